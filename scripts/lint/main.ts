@@ -1,7 +1,12 @@
-/** The step "imports" of `npm run check`. */
+/** The step "imports" of `npm run check`, which also checks the width of comments. */
+import { checkComments } from "./check-comments.js";
 import { checkImports } from "./check-imports.js";
 import { checkLists, LISTS } from "./check-lists.js";
 
-const problems = [...checkImports("src"), ...LISTS.flatMap(checkLists)];
+const problems = [
+  ...checkImports("src"),
+  ...LISTS.flatMap(checkLists),
+  ...["src", "test", "scripts", "examples"].flatMap(checkComments),
+];
 for (const problem of problems) console.error(problem);
 process.exitCode = problems.length === 0 ? 0 : 1;

@@ -15,12 +15,13 @@ export interface ProtocolMethods {
 }
 
 /** The class whose instance each method returns. @internal */
-export const protocolClasses: { readonly [Name in keyof ProtocolMethods]: ClassOf<ReturnType<ProtocolMethods[Name]>> } =
-  {
-    amqp: AmqpAdmin,
-    mqtt: MqttAdmin,
-    halfMessages: RocketmqHalfMessages,
-  };
+export const protocolClasses: {
+  readonly [Name in keyof ProtocolMethods]: ClassOf<ReturnType<ProtocolMethods[Name]>>;
+} = {
+  amqp: AmqpAdmin,
+  mqtt: MqttAdmin,
+  halfMessages: RocketmqHalfMessages,
+};
 
 /** @internal */
 export type ClassOf<Instance> = new (calls: Calls, options: ClientOptions) => Instance;

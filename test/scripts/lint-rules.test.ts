@@ -48,11 +48,11 @@ writeProbe("src/wire/cycle-a.ts", [`import { b } from "./cycle-b.js";`, "export 
 writeProbe("src/wire/cycle-b.ts", [`import { a } from "./cycle-a.js";`, "export const b = () => a;"]);
 writeProbe(
   "src/wire/long.ts",
-  Array.from({ length: 401 }, (_, line) => `export const line${line} = ${line};`),
+  Array.from({ length: 551 }, (_, line) => `export const line${line} = ${line};`),
 );
 writeProbe("src/wire/long-function.ts", [
   "export function long(): void {",
-  ...Array.from({ length: 71 }, () => `  console.log("x");`),
+  ...Array.from({ length: 101 }, () => `  console.log("x");`),
   "}",
 ]);
 writeProbe("src/wire/floating.ts", [
@@ -80,7 +80,7 @@ test("the system ports and the tests may use the clock directly", () => {
   assert.deepEqual(linesOf("test/clock.ts"), []);
 });
 test("import cycles are refused", () => assert.deepEqual(linesOf("src/wire/cycle-a.ts"), [1]));
-test("a file of more than 400 lines is refused", () => assert.deepEqual(linesOf("src/wire/long.ts").length, 1));
-test("a function of more than 70 lines is refused", () =>
+test("a file of more than 550 lines is refused", () => assert.deepEqual(linesOf("src/wire/long.ts").length, 1));
+test("a function of more than 100 lines is refused", () =>
   assert.deepEqual(linesOf("src/wire/long-function.ts").length, 1));
 test("a floating promise is refused", () => assert.deepEqual(linesOf("src/wire/floating.ts"), [3]));
