@@ -52,7 +52,7 @@ writeProbe(
 );
 writeProbe("src/wire/long-function.ts", [
   "export function long(): void {",
-  ...Array.from({ length: 101 }, () => `  console.log("x");`),
+  ...Array.from({ length: 121 }, () => `  console.log("x");`),
   "}",
 ]);
 writeProbe("src/wire/floating.ts", [
@@ -81,6 +81,6 @@ test("the system ports and the tests may use the clock directly", () => {
 });
 test("import cycles are refused", () => assert.deepEqual(linesOf("src/wire/cycle-a.ts"), [1]));
 test("a file of more than 550 lines is refused", () => assert.deepEqual(linesOf("src/wire/long.ts").length, 1));
-test("a function of more than 100 lines is refused", () =>
+test("a function of more than 120 lines is refused", () =>
   assert.deepEqual(linesOf("src/wire/long-function.ts").length, 1));
 test("a floating promise is refused", () => assert.deepEqual(linesOf("src/wire/floating.ts"), [3]));

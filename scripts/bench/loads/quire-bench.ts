@@ -81,13 +81,11 @@ function steadyFigures(result: BenchResult): Readonly<Record<string, unknown>> {
   // If there is a consumer, records count only when it has read them.
   const rate = consumed ?? acknowledged;
   const records = (rate?.recordsPerSecond ?? 0) * seconds;
-  const brokers = processes
-    .filter(isBroker)
-    .map((each) => ({
-      ...each,
-      syncs: (each.syncsPerSecond ?? 0) * seconds,
-      messages: (each.messagesPerSecond ?? 0) * seconds,
-    }));
+  const brokers = processes.filter(isBroker).map((each) => ({
+    ...each,
+    syncs: (each.syncsPerSecond ?? 0) * seconds,
+    messages: (each.messagesPerSecond ?? 0) * seconds,
+  }));
   const clientSeconds = processes.reduce((sum, each) => sum + (isBroker(each) ? 0 : each.cpuSeconds), 0);
   return {
     "records/s": rate?.recordsPerSecond,

@@ -41,12 +41,10 @@ export function readRoutes(console: Pick<ClusterAnswer, "playground">): readonly
         }) satisfies ClusterAnswer,
     ),
     readRoute("/topics", PAGE_FIELDS, (quire, fields) =>
-      quire
-        .statistics()
-        .topics({
-          ...pageOf(fields),
-          ...given({ order: fields.oneOf("order", ["name", "traffic", "size", "health"]) }),
-        }),
+      quire.statistics().topics({
+        ...pageOf(fields),
+        ...given({ order: fields.oneOf("order", ["name", "traffic", "size", "health"]) }),
+      }),
     ),
     readRoute("/topics/:topic", [], async (quire, _, { topic: name }) => {
       const [topic, partitions] = await Promise.all([

@@ -48,13 +48,11 @@ async function scene(fleet: Partial<FleetSettings>, limits: Partial<ListenerLimi
   }
   const tryConnect = (port: string): ClientSession | undefined => {
     const at = accepted.length;
-    ports
-      .get(port)
-      ?.accept({ on() {}, destroy() {} } as unknown as ByteSocket, {
-        host: "10.0.0.1",
-        address: `10.0.0.1:${at}`,
-        security: PLAINTEXT,
-      });
+    ports.get(port)?.accept({ on() {}, destroy() {} } as unknown as ByteSocket, {
+      host: "10.0.0.1",
+      address: `10.0.0.1:${at}`,
+      security: PLAINTEXT,
+    });
     return accepted[at];
   };
   return {

@@ -63,14 +63,12 @@ test("a partition counts once as under-replicated if one replica is down and ano
     clock: systemClock,
   } as unknown as BrokerReporterOptions);
   const report = await reporter.report();
-  const brokers = view
-    .brokers()
-    .map((info) => ({
-      info,
-      isAlive: view.isAlive(info.nodeId),
-      report: info.nodeId === view.self ? report : undefined,
-      silentSinceMs: undefined,
-    }));
+  const brokers = view.brokers().map((info) => ({
+    info,
+    isAlive: view.isAlive(info.nodeId),
+    report: info.nodeId === view.self ? report : undefined,
+    silentSinceMs: undefined,
+  }));
   const placements = finish(new Placements(view).all());
   const { topics } = finish(
     combine({ measuredMs: 0, self: view.self, controller: view.self, brokers, placements, groups: [], queues: [] }),

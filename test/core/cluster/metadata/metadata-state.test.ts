@@ -194,14 +194,12 @@ const topics = fc.constantFrom({ name: "a", n: 1 }, { name: "b", n: 2 }, { name:
 const rowsOf = (n: number): fc.Arbitrary<number[][]> =>
   fc.array(fc.shuffledSubarray([1, 2, 3], { minLength: n, maxLength: n }), { minLength: 1, maxLength: 2 });
 const commands: fc.Arbitrary<MetadataCommand> = fc.oneof(
-  fc
-    .record({ nodeId: nodes, disk: fc.integer({ min: 1, max: 3 }) })
-    .map(
-      ({ nodeId, disk }): MetadataCommand => ({
-        kind: "register-broker",
-        broker: broker(nodeId, `disk-${nodeId}-${disk}`),
-      }),
-    ),
+  fc.record({ nodeId: nodes, disk: fc.integer({ min: 1, max: 3 }) }).map(
+    ({ nodeId, disk }): MetadataCommand => ({
+      kind: "register-broker",
+      broker: broker(nodeId, `disk-${nodeId}-${disk}`),
+    }),
+  ),
   topics.chain(({ name, n }) => rowsOf(n).map((rows) => create(name, rows))),
   topics.chain(({ name, n }) =>
     fc
