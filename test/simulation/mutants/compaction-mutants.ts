@@ -39,8 +39,8 @@ export const compactionMutants: readonly Mutant[] = [
   ]),
   mutant("compaction ignores compactionLagMs", [
     "core/broker/compaction/compactor.js",
-    "return compactionLagMs === 0 ||",
-    "return true ||",
+    "compactionLagMs === 0 ||",
+    "true ||",
   ]),
   leftTo(
     "test/client/table/table.test.ts",

@@ -3,22 +3,24 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
+import { parseSync } from "oxc-parser";
 import { mutate } from "../../support/mutate.js";
 import { ALL_MUTANTS } from "./all-mutants.js";
 
 const built = fileURLToPath(new URL("../../..", import.meta.url));
 
-test("every mutant replaces code that occurs exactly once in its file", () => {
-  const unmatched = ALL_MUTANTS.flatMap(({ name, edits }) =>
-    edits.flatMap((edit) => {
-      try {
-        mutate(readFileSync(join(built, edit.file), "utf8"), edit);
-        return [];
-      } catch (thrown) {
-        return [`${name}: ${thrown}`];
-      }
-    }),
-  );
+test("every mutant replaces code that occurs exactly once in its file, and leaves valid code", () => {
+  const unmatched = ALL_MUTANTS.flatMap(({ name, edits }) => {
+    const files = new Map(edits.map(({ file }) => [file, readFileSync(join(built, file), "utf8")]));
+    try {
+      for (const edit of edits) files.set(edit.file, mutate(files.get(edit.file) ?? "", edit));
+    } catch (thrown) {
+      return [`${name}: ${thrown}`];
+    }
+    return [...files].flatMap(([file, code]) =>
+      parseSync(file, code).errors.map(({ message }) => `${name}: ${message}`),
+    );
+  });
   assert.deepEqual(unmatched, []);
 });
 
