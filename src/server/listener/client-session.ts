@@ -9,9 +9,9 @@ import { boundedClientId, type LoginMessages } from "../security/logins/login-po
 import type { SessionCall } from "../security/session-call.js";
 import type { ClientGuards } from "./client-guards.js";
 import type { AcceptedConnection, ClientConnection } from "./connections/client-connection.js";
-import { LastingCall } from "./lasting-call.js";
 import { LazyAbort } from "./lazy-abort.js";
 import type { FleetSettings } from "./listener-limits.js";
+import { LongLivedCall } from "./long-lived-call.js";
 import { SessionLogin } from "./session-login.js";
 import { SessionQuota } from "./session-quota.js";
 
@@ -123,7 +123,7 @@ export class ClientSession {
     this.#listed?.identify(caller, quota.client.clientId);
     const subscriptions = this.#listed?.subscriptions;
     if (this.#options.fleet !== undefined && signal === undefined && timeoutMs === Number.POSITIVE_INFINITY) {
-      return new LastingCall({ guards: this.#guards, session: this, caller, method, quota, subscriptions });
+      return new LongLivedCall({ guards: this.#guards, session: this, caller, method, quota, subscriptions });
     }
     const context = {
       caller,

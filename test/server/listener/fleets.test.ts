@@ -116,7 +116,7 @@ test("the anonymous user admits only clients of the fleet that send no credentia
   );
 });
 
-test("the lasting call of a device can be copied, obeys a later quota, and ends with its session", async () => {
+test("the long-lived call of a device can be copied, obeys a later quota, and ends with its session", async () => {
   const { connect, fixture } = await scene({ anonymousUser: "guest" });
   const session = connect();
   await session.login.logIn(undefined, "");

@@ -22,11 +22,11 @@ export function* brokersDown({ now, seen }: Findings): Iterable<Problem> {
   const self = now.brokers.find(({ info }) => info.nodeId === now.self);
   if (self?.report !== undefined && hasJustStarted(self.report, now, CONNECT_MS)) return;
   const down = now.brokers.filter(({ isAlive }) => !isAlive);
-  const isControlled = now.controller !== undefined || seen.lasting("no controller", ELECTION_MS) === undefined;
+  const isControlled = now.controller !== undefined || seen.ongoingSince("no controller", ELECTION_MS) === undefined;
   for (const { info } of down) {
     const stops = (coordinators: Snapshot["coordinators"]): boolean =>
       (coordinators?.losses.get(info.nodeId)?.stopped ?? 0) > 0 &&
-      seen.lasting("a coordinator is stopped", ELECTION_MS) !== undefined;
+      seen.ongoingSince("a coordinator is stopped", ELECTION_MS) !== undefined;
     const effects = [
       effectOf(lossOf(now, info.nodeId)),
       stops(now.coordinators) ? "some transactions cannot end" : "",
@@ -89,7 +89,7 @@ function effectOf({ partitions, stopped, atLimit }: Loss): string {
 /** Finds a missing controller that no dead broker explains. */
 export function* controllerMissing({ now, seen }: Findings): Iterable<Problem> {
   if (now.controller !== undefined || now.brokers.some(({ isAlive }) => !isAlive)) return;
-  const sinceMs = seen.lasting("no controller", ELECTION_MS);
+  const sinceMs = seen.ongoingSince("no controller", ELECTION_MS);
   if (sinceMs === undefined) return;
   yield {
     kind: "CONTROLLER_MISSING",
@@ -112,7 +112,7 @@ export function* coordinatorsLeaderless({ now, seen }: Findings): Iterable<Probl
     { name: "Kafka group coordinator", count: now.kafkaCoordinators?.unexplained ?? 0, effect: KAFKA_GROUPS_STOP },
     { name: "MQTT coordinator", count: now.mqttCoordinators?.unexplained ?? 0, effect: MQTT_STOPS },
   ].filter(({ count }) => count > 0);
-  const sinceMs = kinds.length > 0 ? seen.lasting("a coordinator has no leader", ELECTION_MS) : undefined;
+  const sinceMs = kinds.length > 0 ? seen.ongoingSince("a coordinator has no leader", ELECTION_MS) : undefined;
   if (sinceMs === undefined) return;
   const names = kinds.map(({ name, count }) => plural(count, name)).join(" and ");
   const verb = kinds.length === 1 && kinds[0]?.count === 1 ? "has" : "have";
@@ -131,7 +131,7 @@ export function* partitionsLeaderless({ now, seen }: Findings): Iterable<Problem
   let partitions = 0;
   let firstMs = now.measuredMs;
   for (const [name, { unexplained }] of now.topics) {
-    const sinceMs = unexplained > 0 ? seen.lasting(`topic ${name} has no leader`, ELECTION_MS) : undefined;
+    const sinceMs = unexplained > 0 ? seen.ongoingSince(`topic ${name} has no leader`, ELECTION_MS) : undefined;
     if (sinceMs === undefined) continue;
     topics.push(name);
     partitions += unexplained;

@@ -43,7 +43,7 @@ export function* diskProblems({ now, earlier, seen }: Findings): Iterable<Proble
     }
     const fullInMs = Math.min(...reports.map((report) => report.diskFullInMs ?? Number.POSITIVE_INFINITY));
     if (fullInMs > SOON_MS) continue;
-    const sinceMs = seen.lasting(`${condition} soon`, Math.min(FORECAST_MS_MAX, fullInMs * FORECAST_PART));
+    const sinceMs = seen.ongoingSince(`${condition} soon`, Math.min(FORECAST_MS_MAX, fullInMs * FORECAST_PART));
     if (sinceMs === undefined) continue;
     const { cause, ...advice } = growthOf(disk, { now, earlier });
     yield {

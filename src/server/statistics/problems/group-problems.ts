@@ -67,7 +67,7 @@ function stuck(group: GroupState, stalled: StalledAt, { now, seen }: Findings): 
   const owner = ownerOf(group, stalled, now);
   if (
     owner === undefined ||
-    seen.lasting(`group ${key} is stuck`, RESUME_MS) === undefined ||
+    seen.ongoingSince(`group ${key} is stuck`, RESUME_MS) === undefined ||
     now.measuredMs - sinceMs < STUCK_MS
   )
     return undefined;
@@ -94,7 +94,7 @@ function unconsumed(
   const { title, key, argument } = namesOf(group);
   // While a group assigns its partitions anew, some of them have no owner for a moment.
   if (
-    seen.lasting(`group ${key} has no owner of a partition`, RESUME_MS) === undefined ||
+    seen.ongoingSince(`group ${key} has no owner of a partition`, RESUME_MS) === undefined ||
     now.measuredMs - sinceMs < UNCONSUMED_MS
   )
     return undefined;
@@ -132,7 +132,7 @@ function behind(
   if (lagMsBefore === undefined || elapsedMs < GROWTH_MS_MIN) return undefined;
   const condition = `group ${key} falls behind`;
   if (lagMs - lagMsBefore < (seen.wasSeen(condition) ? 0 : GROWTH * elapsedMs)) return undefined;
-  const sinceMs = seen.lasting(condition, RESUME_MS);
+  const sinceMs = seen.ongoingSince(condition, RESUME_MS);
   if (sinceMs === undefined) return undefined;
   const partitions = topics.reduce((sum, topic) => sum + (now.topics.get(topic)?.topic.partitions ?? 0), 0);
   // One consumer processes a record of each of its partitions at the same time. If its handler only waits, another

@@ -23,7 +23,7 @@ export function* replicasIncomplete({ now, seen }: Findings, explained: Readonly
     const catchesUp = `broker ${nodeId} catches up`;
     const isBack = seen.wasSeen(isDown(nodeId)) || seen.wasSeen(catchesUp) || hasRestarted(nodeId, now);
     if (isBack) seen.since(catchesUp);
-    const sinceMs = seen.lasting(`broker ${nodeId} lacks records`, isBack ? 0 : CATCH_UP_MS);
+    const sinceMs = seen.ongoingSince(`broker ${nodeId} lacks records`, isBack ? 0 : CATCH_UP_MS);
     if (sinceMs === undefined || explained.has(nodeId)) continue;
     yield {
       kind: "REPLICAS_INCOMPLETE",

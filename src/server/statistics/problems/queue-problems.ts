@@ -75,7 +75,7 @@ function noWorker(
 ): Finding | undefined {
   // A backlog without consumers is an ordinary use of an AMQP queue, for example for delays.
   if (info.amqp?.ownsTopic === true || waiting === 0 || workers > 0 || donePerSecond > 0) return undefined;
-  const sinceMs = seen.lasting(`queue ${info.id} has no worker`, NO_WORKER_MS);
+  const sinceMs = seen.ongoingSince(`queue ${info.id} has no worker`, NO_WORKER_MS);
   if (sinceMs === undefined) return undefined;
   return {
     kind: "QUEUE_NO_WORKER",
@@ -88,7 +88,7 @@ function noWorker(
 }
 
 function full({ info, title, words, fullPartitions }: Subject, { seen }: Findings): Finding | undefined {
-  const sinceMs = fullPartitions > 0 ? seen.lasting(`queue ${info.id} is full`, RESUME_MS) : undefined;
+  const sinceMs = fullPartitions > 0 ? seen.ongoingSince(`queue ${info.id} is full`, RESUME_MS) : undefined;
   if (sinceMs === undefined) return undefined;
   if (info.amqp?.rules.deadLetterExchange !== undefined) {
     return {
@@ -117,7 +117,7 @@ function behind(
   { seen }: Findings,
 ): Finding | undefined {
   if (oldestWaitingMs < QUEUE_BEHIND_MS || (workers === 0 && donePerSecond === 0)) return undefined;
-  const sinceMs = seen.lasting(`queue ${info.id} is behind`, RESUME_MS);
+  const sinceMs = seen.ongoingSince(`queue ${info.id} is behind`, RESUME_MS);
   if (sinceMs === undefined) return undefined;
   const more =
     isLimited(info.settings) || hasTenantLimits(info.settings)

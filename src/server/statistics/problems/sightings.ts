@@ -27,7 +27,7 @@ export class Sightings {
   }
 
   /** Like `since`, but returns undefined while the condition has held for less than `graceMs`. */
-  lasting(condition: string, graceMs: number): number | undefined {
+  ongoingSince(condition: string, graceMs: number): number | undefined {
     const sinceMs = this.since(condition);
     return this.#atMs - sinceMs >= graceMs ? sinceMs : undefined;
   }

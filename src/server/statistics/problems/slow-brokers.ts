@@ -61,7 +61,7 @@ export function* slowBrokers({ now, seen }: Findings): Iterable<Problem> {
     const { silentSinceMs } = broker;
     const isSlow = silentSinceMs !== undefined || sign !== undefined;
     const slowSinceMs = isSlow
-      ? seen.lasting(condition, SLOW_MS)
+      ? seen.ongoingSince(condition, SLOW_MS)
       : seen.ended(condition, { holdMs: HOLD_MS, graceMs: SLOW_MS });
     if (silentSinceMs !== undefined && isSilent(broker, now))
       yield {

@@ -5,7 +5,7 @@ import type { CallQuota, SessionCall } from "../security/session-call.js";
 import type { ClientGuards } from "./client-guards.js";
 import type { SessionQuota } from "./session-quota.js";
 
-interface LastingCallParts extends Pick<SessionCall, "caller" | "subscriptions"> {
+interface LongLivedCallParts extends Pick<SessionCall, "caller" | "subscriptions"> {
   readonly guards: ClientGuards;
   readonly method: string;
   readonly session: Pick<SessionCall, "signal">;
@@ -19,8 +19,8 @@ const forever = (): number => Number.POSITIVE_INFINITY;
  * be own properties that need no `this`. Here they are getters, which all instances share, and which create functions
  * and the signal only on use.
  */
-export class LastingCall implements SessionCall {
-  static readonly #getters = Object.entries(Object.getOwnPropertyDescriptors(LastingCall.prototype)).flatMap(
+export class LongLivedCall implements SessionCall {
+  static readonly #getters = Object.entries(Object.getOwnPropertyDescriptors(LongLivedCall.prototype)).flatMap(
     ([name, { get }]) => (get === undefined ? [] : [{ name, descriptor: { get, enumerable: true } }]),
   );
 
@@ -29,17 +29,17 @@ export class LastingCall implements SessionCall {
   declare readonly permissions?: NonNullable<SessionCall["permissions"]>;
   readonly forwarded = false;
   readonly remainingMs = forever;
-  readonly #parts: LastingCallParts;
+  readonly #parts: LongLivedCallParts;
   readonly #restriction: Restriction | undefined;
 
   /** @throws QuireError NOT_READY */
-  constructor(parts: LastingCallParts) {
+  constructor(parts: LongLivedCallParts) {
     this.caller = parts.caller;
     this.subscriptions = parts.subscriptions;
     this.#parts = parts;
     this.#restriction = parts.guards.authorizer.restrictionOf(this, parts.method);
     if (this.#restriction !== undefined) this.permissions = this.#restriction.permissions;
-    for (const { name, descriptor } of LastingCall.#getters) Object.defineProperty(this, name, descriptor);
+    for (const { name, descriptor } of LongLivedCall.#getters) Object.defineProperty(this, name, descriptor);
   }
 
   get signal(): AbortSignal {
