@@ -37,10 +37,11 @@ test("the comment of each numeric option states its default and its limits", () 
   );
   const options = [...declarations.matchAll(/\/\*\*([\s\S]*?)\*\/\s*readonly (\w+): \{/g)];
   assert.ok(options.length > 10);
-  for (const [, comment = "", name = ""] of options) {
+  for (const [, lines = "", name = ""] of options) {
+    const comment = lines.replace(/\s+\*\s+/g, " ");
     const { [name as "stallMs"]: value } = resolveOptions({ brokers });
     assert.ok(comment.includes(`Default ${value.toLocaleString("en")};`), `${name} has the default ${value}`);
-    const [, min = "", max = ""] = /; ([\d,]+) to ([\d,]+)\./.exec(comment.replace(/\s+\*\s+/g, " ")) ?? [];
+    const [, min = "", max = ""] = /; ([\d,]+) to ([\d,]+)\./.exec(comment) ?? [];
     const limit = (text: string): number => Number(text.replaceAll(",", ""));
     const set = (number: number): unknown =>
       resolveOptions({ brokers, idempotence: false, retryDelayMsMin: 1, retryDelayMsMax: 60_000, [name]: number });
