@@ -1,7 +1,7 @@
 const FILES_PER_GROUP_MAX = 24;
 
 /**
- * Real clusters, tests that need other programs, and any file that takes more than about two seconds. CI runs these
+ * Real clusters, tests that need other programs, and any file that takes more than about five seconds. CI runs these
  * files, but `npm test` leaves them out.
  */
 export const isSlow = (file: string): boolean => file.startsWith("test/system/") || file.endsWith(".slow.test.ts");
