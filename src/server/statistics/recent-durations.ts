@@ -19,7 +19,7 @@ export class RecentDurations {
     this.#total += 1;
   }
 
-  /** Returns a quantile in seconds, accurate to 10 %, and begins anew. Undefined if nothing was recorded. */
+  /** Returns a quantile in seconds, accurate to 10 %, and clears the samples. Undefined if nothing was recorded. */
   take(quantile: number): number | undefined {
     if (this.#total === 0) return undefined;
     let left = Math.ceil(this.#total * quantile);

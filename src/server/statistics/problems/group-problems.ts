@@ -92,7 +92,7 @@ function unconsumed(
 ): Problem | undefined {
   const { members } = group.info;
   const { title, key, argument } = namesOf(group);
-  // While a group assigns its partitions anew, some of them have no owner for a moment.
+  // During a rebalance, some partitions of a group briefly have no owner.
   if (
     seen.ongoingSince(`group ${key} has no owner of a partition`, RESUME_MS) === undefined ||
     now.measuredMs - sinceMs < UNCONSUMED_MS

@@ -22,7 +22,7 @@ export class ProblemWatch {
     }
     const problems = findProblems({ now, earlier: this.#earlier ?? now, seen: this.#seen }, ofProtocols);
     // Without this, a single missed request would end the conditions that only this broker reports, and they would
-    // begin anew.
+    // lose their start times.
     if (now.brokers.some((broker) => broker.silentSinceMs !== undefined && !isSilent(broker, now)))
       this.#seen.keepOthers();
     return problems;

@@ -6,7 +6,7 @@ interface Sighting {
 
 /**
  * Remembers since when conditions hold, over successive snapshots. A condition that does not hold in one snapshot
- * begins anew.
+ * loses its start time.
  */
 export class Sightings {
   readonly #atMs: number;
