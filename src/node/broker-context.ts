@@ -1,4 +1,5 @@
 import type { Logger, Metrics } from "../base/ports.js";
+import type { Scheduler } from "../base/scheduler/scheduler.js";
 import type { FolderPlace } from "../core/broker/tiers/tiers-port.js";
 import type { ClusterMembership } from "../core/cluster/formation/cluster-membership.js";
 import type { BrokerInfo } from "../core/cluster/view.js";
@@ -35,6 +36,7 @@ export interface BrokerContext {
   readonly peerClient: PeerClient;
   readonly formationPeers: GrpcFormationPeers;
   readonly ports: BrokerPorts;
+  readonly scheduler: Scheduler;
   readonly logger: Logger;
   readonly metrics: Metrics;
   readonly audit: Audit;

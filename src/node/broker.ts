@@ -1,5 +1,6 @@
 import { nodeId } from "../base/ids.js";
 import { type Logger, type Metrics, noOpMetrics, silentLogger } from "../base/ports.js";
+import { Scheduler } from "../base/scheduler/scheduler.js";
 import { Formation } from "../core/cluster/formation/formation.js";
 import { OwnCompleteness } from "../core/cluster/own-completeness.js";
 import { Callers } from "../core/links/callers.js";
@@ -87,6 +88,7 @@ export async function startBroker(config: Config, options: StartOptions = {}): P
   } = options;
   const { clock, random } = ports;
   const { metrics, ...durations } = recordDurations(options.metrics ?? noOpMetrics, clock);
+  const scheduler = new Scheduler(clock);
   const heldPorts = new HeldPorts();
   const undo: (() => Promise<void>)[] = [async () => heldPorts.releaseAll()];
   let stopping: Promise<void> | undefined;
@@ -152,6 +154,7 @@ export async function startBroker(config: Config, options: StartOptions = {}): P
       peerClient,
       formationPeers,
       ports,
+      scheduler,
       heldPorts,
       logger,
       metrics,

@@ -33,7 +33,7 @@ const LEADER_WAIT_MS_MAX = 3_000;
 
 /** Creates the routing, which answers each request on this broker or forwards it to the broker in charge. */
 export function createRequestRouting(
-  { config, disk, peerClient, ports, metrics, logger, audit }: BrokerContext,
+  { config, disk, peerClient, ports, scheduler, metrics, logger, audit }: BrokerContext,
   parts: RequestRoutingParts,
 ): Routing {
   const { view, controlPlane, dataPlane, coordinator } = parts;
@@ -53,6 +53,7 @@ export function createRequestRouting(
       accessAdmin: controlPlane.controller,
       operationsAdmin: { ...controlPlane.controller, store: parts.tiers?.keeper.admin },
       clock,
+      scheduler,
       time: disk.time,
       administrators: config.auth.administrators,
       random,

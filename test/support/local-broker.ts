@@ -3,6 +3,7 @@ import { QuireError } from "../../src/base/errors.js";
 import type { ReplicaSetId } from "../../src/base/ids.js";
 import { KIB, MIB } from "../../src/base/limits.js";
 import { type Clock, noOpMetrics, silentLogger } from "../../src/base/ports.js";
+import { Scheduler } from "../../src/base/scheduler/scheduler.js";
 import { systemClock, systemRandom } from "../../src/base/system-ports.js";
 import { LocalDataPlane } from "../../src/core/broker/data-plane.js";
 import { GroupCoordinator } from "../../src/core/broker/groups/group-coordinator.js";
@@ -69,6 +70,7 @@ export function createLocalBroker(
   const groups = new FakeGroupsView();
   const replicas = new Map<ReplicaSetId, FakeReplica>();
   const time = wallTime(clock);
+  const scheduler = new Scheduler(clock);
   const dataPlane = new LocalDataPlane({
     ...noQueues,
     view,
@@ -130,6 +132,7 @@ export function createLocalBroker(
     operationsAdmin: { ...noOperationsAdmin, newestGroupVersion },
     coordinator,
     clock,
+    scheduler,
     time,
     random: systemRandom,
   };

@@ -1,6 +1,7 @@
 import type { Permission } from "../../base/access/access.js";
 import { WRITER_OWNER } from "../../base/access/producer-owner.js";
 import { type Clock, type ClusterTime, type Metrics, noOpMetrics, type Random } from "../../base/ports.js";
+import type { Scheduler } from "../../base/scheduler/scheduler.js";
 import type { DataPlane } from "../../core/broker/data-plane-port.js";
 import type { GroupCoordinator } from "../../core/broker/groups/group-coordinator.js";
 import type { LocalQueues } from "../../core/broker/queues/local-queues.js";
@@ -42,6 +43,7 @@ export interface LocalBroker {
   readonly accessAdmin: AccessAdmin;
   readonly operationsAdmin: OperationsAdmin;
   readonly clock: Clock;
+  readonly scheduler: Scheduler;
   readonly time: ClusterTime;
   readonly random: Random;
   /** The users of `auth.administrators`. */
@@ -119,6 +121,7 @@ export function createRouting(
     accessAdmin,
     operationsAdmin: broker.operationsAdmin,
     clock,
+    scheduler: broker.scheduler,
     time,
     random,
     administrators: broker.administrators ?? [],

@@ -1,0 +1,14 @@
+/** The kinds of background work. Operators see these names. */
+export const BACKGROUND_KINDS = [
+  "write-behind",
+  "checkpoints",
+  "deletion",
+  "retention",
+  "compaction",
+  "uploads",
+  "catch-up",
+  "statistics",
+  "housekeeping",
+] as const;
+
+export type BackgroundKind = (typeof BACKGROUND_KINDS)[number];

@@ -1,0 +1,168 @@
+import type { Clock } from "../ports.js";
+import { Account, type Load } from "./account.js";
+import type { BackgroundKind } from "./background-kinds.js";
+import { type Lane, type LaneParts, ScheduledLane } from "./lane.js";
+import { Share } from "./share.js";
+import { type Step, Turns } from "./turns.js";
+import { type Admission, type WindowSize, WorkWindow } from "./work-window.js";
+
+export type { Lane } from "./lane.js";
+
+/** The shares of the event loop while all three kinds of work wait. */
+const REPLICATION_WEIGHT = 32;
+const CLIENTS_WEIGHT = 8;
+const BACKGROUND_WEIGHT_MIN = 1;
+/** With the highest debt, background work gets as much time as the clients that cause it. */
+const BACKGROUND_WEIGHT_MAX = CLIENTS_WEIGHT;
+
+const CLIENTS_WINDOW: WindowSize = { costMax: 64, lightCostMax: 8 };
+/** Background work leaves at least half of libuv's four threads to the syncs for which clients wait. */
+const BACKGROUND_WINDOW: WindowSize = { costMax: 2, lightCostMax: 0 };
+const REPLICATION_WINDOW: WindowSize = { costMax: 256, lightCostMax: 0 };
+
+/** The number of users without a connection whose totals are kept, so that short connections remain visible. */
+const ABSENT_USERS_MAX = 1_000;
+
+type SchedulerClock = Pick<Clock, "monotonicMs" | "after" | "soon">;
+/** The shares and the account above several lanes. */
+type Group = Pick<LaneParts, "window" | "steps" | "admissions" | "account">;
+
+export interface ClientLane extends Lane {
+  /** Removes the connection from the accounts. Its waiting and later work still runs. */
+  close(): void;
+}
+
+export interface BackgroundLane extends Lane {
+  /** Sets how far this work has fallen behind, from 0 to 1. At 1, further delay harms clients. */
+  owe(debt: number): void;
+}
+
+export interface Loads {
+  readonly users: Iterable<readonly [user: string, load: Load]>;
+  readonly connections: Iterable<{ readonly user: string; readonly connection: string; readonly account: Load }>;
+  readonly background: Iterable<readonly [kind: BackgroundKind, load: Load]>;
+  readonly replication: Load;
+}
+
+class ConnectionLane extends ScheduledLane implements ClientLane {
+  readonly user: string;
+  readonly connection: string;
+  readonly #closed: (lane: ConnectionLane) => void;
+
+  constructor(parts: LaneParts, names: { user: string; connection: string }, closed: (lane: ConnectionLane) => void) {
+    super(parts);
+    this.user = names.user;
+    this.connection = names.connection;
+    this.#closed = closed;
+  }
+
+  close(): void {
+    this.#closed(this);
+  }
+}
+
+class KindLane extends ScheduledLane implements BackgroundLane {
+  readonly #changed: () => void;
+
+  constructor(parts: LaneParts, changed: () => void) {
+    super(parts);
+    this.#changed = changed;
+  }
+
+  owe(debt: number): void {
+    const share = Math.min(1, Math.max(0, debt));
+    const weight = BACKGROUND_WEIGHT_MIN + share * (BACKGROUND_WEIGHT_MAX - BACKGROUND_WEIGHT_MIN);
+    this.steps.weight = weight;
+    this.admissions.weight = weight;
+    this.#changed();
+  }
+}
+
+/** Decides what a broker does next. README.md has the rules. */
+export class Scheduler {
+  /** For bursts of consensus work, such as the elections of thousands of partitions. */
+  readonly replication: Lane;
+  readonly #clock: SchedulerClock;
+  readonly #turns: Turns;
+  readonly #replication: Group;
+  readonly #clients: Group;
+  readonly #background: Group;
+  readonly #users = new Map<string, Group & { connections: number }>();
+  /** The users without a connection, in the order in which they left. */
+  readonly #absentUsers = new Set<string>();
+  readonly #connections = new Set<ConnectionLane>();
+  readonly #kinds = new Map<BackgroundKind, KindLane>();
+
+  constructor(clock: SchedulerClock) {
+    this.#clock = clock;
+    this.#turns = new Turns(clock);
+    this.#replication = this.#topGroup(REPLICATION_WEIGHT, REPLICATION_WINDOW);
+    this.#clients = this.#topGroup(CLIENTS_WEIGHT, CLIENTS_WINDOW);
+    this.#background = this.#topGroup(BACKGROUND_WEIGHT_MIN, BACKGROUND_WINDOW);
+    this.replication = new ScheduledLane(this.#partsIn(this.#replication));
+  }
+
+  /** Creates the lane of a connection. Users share in turns, and then their connections. */
+  client(user: string, connection: string): ClientLane {
+    const group = this.#users.get(user) ?? { ...this.#partsIn(this.#clients), connections: 0 };
+    group.connections += 1;
+    this.#users.set(user, group);
+    this.#absentUsers.delete(user);
+    const lane = new ConnectionLane(this.#partsIn(group), { user, connection }, this.#closed);
+    this.#connections.add(lane);
+    return lane;
+  }
+
+  /** Returns the lane of a kind of background work. All callers share it. */
+  background(kind: BackgroundKind): BackgroundLane {
+    const lane = this.#kinds.get(kind) ?? new KindLane(this.#partsIn(this.#background), this.#debtChanged);
+    this.#kinds.set(kind, lane);
+    return lane;
+  }
+
+  /** Returns the totals since each user, connection or kind of work appeared. Connections are a live list. */
+  loads(): Loads {
+    return {
+      users: Array.from(this.#users, ([user, { account }]) => [user, account]),
+      connections: this.#connections,
+      background: Array.from(this.#kinds, ([kind, { account }]) => [kind, account]),
+      replication: this.#replication.account,
+    };
+  }
+
+  #topGroup(weight: number, size: WindowSize): Group {
+    const window = new WorkWindow(this.#clock, size);
+    const steps = new Share<Step>(this.#turns.root);
+    steps.weight = weight;
+    return { window, steps, admissions: window.root, account: new Account() };
+  }
+
+  #partsIn({ window, steps, admissions, account }: Group): LaneParts {
+    return {
+      clock: this.#clock,
+      turns: this.#turns,
+      window,
+      steps: new Share<Step>(steps),
+      admissions: new Share<Admission>(admissions),
+      account: new Account(account),
+    };
+  }
+
+  readonly #closed = (lane: ConnectionLane): void => {
+    const group = this.#users.get(lane.user);
+    if (!this.#connections.delete(lane) || group === undefined) return;
+    group.connections -= 1;
+    if (group.connections === 0) this.#absentUsers.add(lane.user);
+    for (const user of this.#absentUsers) {
+      if (this.#absentUsers.size <= ABSENT_USERS_MAX) break;
+      this.#absentUsers.delete(user);
+      this.#users.delete(user);
+    }
+  };
+
+  readonly #debtChanged = (): void => {
+    let weight = BACKGROUND_WEIGHT_MIN;
+    for (const { steps } of this.#kinds.values()) weight = Math.max(weight, steps.weight);
+    this.#background.steps.weight = weight;
+  };
+}

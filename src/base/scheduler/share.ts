@@ -1,0 +1,65 @@
+import { Fifo } from "../algorithms/fifo.js";
+import { IndexedHeap } from "../algorithms/indexed-heap.js";
+
+const isServedLess = <Item>(a: Share<Item>, b: Share<Item>): boolean => a.served < b.served;
+
+/**
+ * A node in a tree of fair queues. Items wait in the leaves, and each node serves the waiting child that has received
+ * the least. An idle child saves no credit. This is start-time fair queueing (Goyal, Vin and Cheng 1996).
+ */
+export class Share<Item> {
+  /** A child with twice the weight receives twice as much. */
+  weight = 1;
+  /** The sum of this node's charges, each divided by its weight. */
+  served = 0;
+  /** The position in the parent's heap. */
+  place = -1;
+  readonly #parent: Share<Item> | undefined;
+  /** The children with waiting items. */
+  #children: IndexedHeap<"place", Share<Item>> | undefined;
+  #items: Fifo<Item> | undefined;
+  /** The value of `served` with which an idle child begins. */
+  #floor = 0;
+
+  constructor(parent?: Share<Item>) {
+    this.#parent = parent;
+  }
+
+  /** Whether an item waits in this node or below it. */
+  get hasItems(): boolean {
+    return this.size > 0 || this.#children?.first !== undefined;
+  }
+
+  /** The number of items in this leaf. */
+  get size(): number {
+    return this.#items?.size ?? 0;
+  }
+
+  push(item: Item): void {
+    this.#items ??= new Fifo();
+    this.#items.push(item);
+    if (this.place === -1) this.charge(0);
+  }
+
+  /** Removes and returns the item whose turn it is. The caller then charges its leaf. */
+  shift(): Item | undefined {
+    const child = this.#children?.first;
+    if (child === undefined) return this.#items?.shift();
+    const item = child.shift();
+    if (!child.hasItems) this.#children?.remove(child);
+    return item;
+  }
+
+  /** Counts service that this node has received, also for the nodes above it. */
+  charge(amount: number): void {
+    const parent = this.#parent;
+    if (parent === undefined) return;
+    parent.#children ??= new IndexedHeap("place", isServedLess);
+    parent.#children.remove(this);
+    const start = Math.max(this.served, parent.#floor);
+    this.served = start + amount / this.weight;
+    if (amount > 0) parent.#floor = Math.max(parent.#floor, Math.min(start, parent.#children.first?.served ?? start));
+    if (this.hasItems) parent.#children.add(this);
+    parent.charge(amount);
+  }
+}
