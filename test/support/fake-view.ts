@@ -195,6 +195,9 @@ export class FakeView implements ClusterView {
   leader(id: ReplicaSetId): PartitionLeader | undefined {
     return this.#leaders.get(id);
   }
+  isServed(id: ReplicaSetId): boolean {
+    return this.#leaders.has(id);
+  }
   watch(changed: (change: ViewChange) => void): () => void {
     this.watchers.add(changed);
     return () => this.watchers.delete(changed);

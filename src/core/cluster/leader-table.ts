@@ -7,6 +7,8 @@ interface Row {
   readonly nodeId: NodeId | undefined;
   /** The monotonic time at which this broker learned of the leader or of its resignation. */
   readonly sinceMs: number;
+  /** False while only a follower has named the leader, which may still have to commit an entry of its term. */
+  readonly isServing: boolean;
 }
 
 /**
@@ -22,18 +24,31 @@ export class LeaderTable {
     return row?.nodeId === undefined ? undefined : { nodeId: row.nodeId, term: row.term, sinceMs: row.sinceMs };
   }
 
+  isServed(id: ReplicaSetId): boolean {
+    return this.#rows.get(id)?.isServing === true;
+  }
+
   ledBy(nodeId: NodeId): ReadonlySet<ReplicaSetId> {
     return this.#ledBy.get(nodeId) ?? NONE;
   }
 
   /**
-   * Sets the leader of a replica set. Does nothing if a later term, or a leader of the same term, is known. Returns
-   * whether the known leader or its term has changed.
+   * Sets the leader of a replica set, on the word of a follower. Does nothing if a later term, or a leader of the same
+   * term, is known. Returns whether the known leader or its term has changed.
    */
-  claim(id: ReplicaSetId, nodeId: NodeId, term: Term, nowMs: number): boolean {
+  hint(id: ReplicaSetId, nodeId: NodeId, term: Term, nowMs: number): boolean {
     const row = this.#rows.get(id);
     if (row !== undefined && (row.term > term || (row.term === term && row.nodeId !== undefined))) return false;
-    this.#set(id, { term, nodeId, sinceMs: nowMs });
+    this.#set(id, { term, nodeId, sinceMs: nowMs, isServing: false });
+    return true;
+  }
+
+  /** Like `hint`, on the word of the leader, which serves. Also returns true if only that is new. */
+  claim(id: ReplicaSetId, nodeId: NodeId, term: Term, nowMs: number): boolean {
+    this.hint(id, nodeId, term, nowMs);
+    const row = this.#rows.get(id);
+    if (row?.nodeId !== nodeId || row.term !== term || row.isServing) return false;
+    this.#rows.set(id, { ...row, isServing: true });
     return true;
   }
 
@@ -44,13 +59,13 @@ export class LeaderTable {
   resign(id: ReplicaSetId, nodeId: NodeId, term: Term, nowMs: number): boolean {
     const row = this.#rows.get(id);
     if (row?.nodeId !== nodeId || row.term > term) return false;
-    this.#set(id, { term: row.term, nodeId: undefined, sinceMs: nowMs });
+    this.#set(id, { term: row.term, nodeId: undefined, sinceMs: nowMs, isServing: false });
     return true;
   }
 
   /**
    * Applies an announcement by the broker `from`. `full` means that `list` contains all leaderships of that broker.
-   * Returns the replica sets whose known leader or its term has changed.
+   * Returns the replica sets whose row has changed.
    */
   announced(from: NodeId, list: readonly Leadership[], full: boolean, nowMs: number): ReplicaSetId[] {
     const changed: ReplicaSetId[] = [];

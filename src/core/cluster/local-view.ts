@@ -191,6 +191,10 @@ export class LocalView implements ClusterView, GroupsView {
     return { nodeId: leader.nodeId, term: leader.term };
   }
 
+  isServed(id: ReplicaSetId): boolean {
+    return this.#leaders.isServed(id) && this.leader(id) !== undefined;
+  }
+
   /**
    * Returns the time since this broker learned of the leader of a replica set's present term; 0 if no leader is known.
    */
@@ -265,7 +269,7 @@ export class LocalView implements ClusterView, GroupsView {
     if (!leads) changed = this.#leaders.resign(replicaSetId, this.self, term, nowMs);
     if (leads && serving) changed = this.#leaders.claim(replicaSetId, this.self, term, nowMs);
     if (!leads && leader !== null && leader.nodeId !== this.self)
-      changed = this.#leaders.claim(replicaSetId, leader.nodeId, leader.term, nowMs) || changed;
+      changed = this.#leaders.hint(replicaSetId, leader.nodeId, leader.term, nowMs) || changed;
     // A change in the metadata's replica can make the view ready. Watchers must be called then, even if no leader has
     // changed.
     if (changed || replicaSetId === METADATA_REPLICA_SET) this.#leadersChanged([replicaSetId]);

@@ -212,6 +212,8 @@ export interface ClusterView {
   partition(at: TopicPartition): PartitionInfo | undefined;
   partitionOf(replicaSetId: ReplicaSetId): { topic: TopicInfo; partition: PartitionInfo } | undefined;
   leader(replicaSetId: ReplicaSetId): PartitionLeader | undefined;
+  /** Whether the leader has announced that it serves. `leader` may name it earlier, while it still refuses requests. */
+  isServed(replicaSetId: ReplicaSetId): boolean;
   /** Calls `changed` after changes, at most once per turn of the event loop, until the returned function is called. */
   watch(changed: (change: ViewChange) => void): () => void;
   /** Like `watch`, but calls `changed` synchronously after each change to the metadata. `changed` must not throw. */

@@ -222,7 +222,7 @@ const refuseToForward = (what: string): Promise<never> =>
   Promise.reject(new QuireError("UNSUPPORTED", `only the controller accepts a request with ${what}; send it there`));
 
 const hasLeaders = (view: ClusterView, partitions: readonly PartitionInfo[]): boolean =>
-  partitions.every(({ replicaSetId }) => view.leader(replicaSetId) !== undefined);
+  partitions.every(({ replicaSetId }) => view.isServed(replicaSetId));
 
 /**
  * Waits until the cluster view shows the controller's answer `changed`, with leaders for the partitions that `before`

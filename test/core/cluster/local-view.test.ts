@@ -87,6 +87,18 @@ test("leaders are also learned from this broker's replicas, and its own leadersh
   assert.equal(view.leader(id(1)), undefined);
 });
 
+test("a leader that only a follower has named serves once it says so, which changes the view", () => {
+  const { view } = setUp();
+  view.onOwnReplica(own(1, 2, "follower", 3));
+  assert.equal(view.isServed(id(1)), false);
+  const { version } = view;
+  view.onLeaderships(node(3), [leads(1, 2)], false);
+  assert.deepEqual([view.isServed(id(1)), view.version > version], [true, true]);
+  view.onOwnReplica(own(1, 3, "follower", 2));
+  view.onLeaderships(node(3), [leads(1, 2)], false);
+  assert.equal(view.isServed(id(1)), false);
+});
+
 test("an elected leader that is not confirmed by its quorum is not in the view", () => {
   const { view } = setUp();
   view.onOwnReplica({ ...own(1, 3, "leader", 1), serving: false });
