@@ -108,6 +108,7 @@ function createParts(
     groups: view,
     admin: controlPlane.groups,
     clock,
+    lane: context.scheduler.background("groups"),
     time: disk.time,
     logger: groupsLogger,
     metrics,

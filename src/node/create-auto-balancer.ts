@@ -1,5 +1,5 @@
 import { QuireError } from "../base/errors.js";
-import { runSliced } from "../core/broker/groups/sliced.js";
+import { runSliced } from "../base/scheduler/sliced.js";
 import { AutoBalancer } from "../core/cluster/balance/auto-balancer.js";
 import type { DiskLimits } from "../core/cluster/balance/disk-limits.js";
 import { planBalance } from "../core/cluster/balance/plan-balance.js";
@@ -16,23 +16,24 @@ export const diskLimitsOf = ({ balance, disk }: BrokerContext["config"]): DiskLi
 
 /** Creates the job that gives new brokers their share of the partitions, and relieves disks. */
 export function createAutoBalancer(
-  { config, ports, logger }: BrokerContext,
+  { config, ports, scheduler, logger }: BrokerContext,
   view: ClusterView,
   admin: Controller,
   statistics: Statistics,
 ): AutoBalancer {
   const { clock } = ports;
+  const lane = scheduler.background("balancing");
   const diskLimits = diskLimitsOf(config);
   return new AutoBalancer({
     view,
     admin,
     async plan(goal, pinned) {
-      const cluster = await measureCluster({ view, statistics, diskLimits, clock }, pinned);
+      const cluster = await measureCluster({ view, statistics, diskLimits, lane }, pinned);
       const [silent] = cluster.silent;
       // A share is planned only once, so it must not rest on guessed sizes. A relief cannot wait.
       if (silent !== undefined && goal.kind === "share")
         throw new QuireError("NOT_READY", `broker ${silent} has not reported the sizes of its partitions`);
-      return await runSliced(clock, planBalance(cluster, goal));
+      return await runSliced(lane, planBalance(cluster, goal));
     },
     settings: config.balance,
     diskLimits,

@@ -29,7 +29,8 @@ export function createClientGuards({ config, logger, metrics, audit }: BrokerCon
     audit,
     waivers: routing.waivers,
   });
-  const connections = new ConnectionRegistry({ nodeId: view.self, clock, random });
+  const lane = routing.scheduler.background("connections");
+  const connections = new ConnectionRegistry({ nodeId: view.self, clock, lane, random });
   const guards = {
     isRequired: config.auth.mode === "required",
     allowPlaintext: config.auth.allowPlaintext,
@@ -46,6 +47,7 @@ export function createClientGuards({ config, logger, metrics, audit }: BrokerCon
     administrators: config.auth.administrators,
     jwt: config.jwt,
     clock,
+    lane,
     time,
     audit,
     metrics,

@@ -96,7 +96,7 @@ export function createControlPlane(
             view,
             statistics,
             diskLimits: diskLimitsOf(config),
-            clock,
+            lane: context.scheduler.background("balancing"),
           });
           return { brokers: brokers.filter(({ nodeId }) => !silent.includes(nodeId)), partitions };
         },

@@ -21,7 +21,7 @@ interface DataPlaneParts {
 }
 
 export function createDataPlane(
-  { config, disk, ports, metrics, logger }: BrokerContext,
+  { config, disk, ports, scheduler, metrics, logger }: BrokerContext,
   parts: DataPlaneParts,
 ): LocalDataPlane {
   const { view, metadata, replicas, hasRoomAt, queueCluster, askLeaders } = parts;
@@ -30,6 +30,7 @@ export function createDataPlane(
     replicaOf: (id) => replicas.get(id),
     onCommitted: (bytes, tookMs) => replicas.committed(bytes, tookMs),
     clock: ports.clock,
+    scheduler,
     time: disk.time,
     hasRoom: (bytes) => disk.space.admits(bytes),
     hasRoomAt,

@@ -58,6 +58,7 @@ export function createStatistics(
 ): BrokerStatistics {
   const { config, disk, ports, peerClient, httpAddress, durations } = context;
   const { clock, processUsage } = ports;
+  const lane = context.scheduler.background("statistics");
   const all = (): ReturnType<LocalReplicaManager["all"]> => replicas.all();
   const resources = new ResourceMeter({
     usage: processUsage,
@@ -71,7 +72,7 @@ export function createStatistics(
     view,
     replicas,
     rates: new TrafficRates({ counters: dataPlane.traffic, view, clock }),
-    lags: new GroupLags({ replicas: all, view, groups: view, leaderships: dataPlane.leaderships, clock }),
+    lags: new GroupLags({ replicas: all, view, groups: view, leaderships: dataPlane.leaderships, clock, lane }),
     queues: new QueueMeter({ queues: () => dataPlane.queues.all, count: reportOf, clock }),
     heldSchedules: () => dataPlane.queues.heldSchedules,
     suspendedRoutes: () => routing.authorRights.suspended,
@@ -91,6 +92,7 @@ export function createStatistics(
     httpAddress,
     release,
     clock,
+    lane,
   });
   const addressOf = (broker: NodeId): string => {
     const address = view.broker(broker)?.peerAddress;
@@ -113,6 +115,7 @@ export function createStatistics(
         ? own.partitions(query)
         : (await peerClient.call(addressOf(broker), peerService.ReportPartitions, query, to(broker))).partitions,
     clock,
+    lane,
   });
   const forPeers: OwnStatistics = {
     report: () => own.report(),
@@ -128,6 +131,7 @@ export function createStatistics(
       ask: async (broker, query) =>
         (await peerClient.call(addressOf(broker), peerService.ReportHistory, query, to(broker))).subjects,
       clock,
+      lane,
     });
   return { own, cluster, forPeers, resources, startRecorder };
 }

@@ -37,6 +37,7 @@ export class Listeners {
       view,
       openSession,
       clock,
+      lane: routing.scheduler.background("connections"),
       logger,
       metrics,
     });

@@ -18,6 +18,7 @@ import { createRouting } from "../../src/server/routing/routing.js";
 import { dial } from "../../src/wire/channel/grpc-channel.js";
 import { createServer } from "../../src/wire/server/grpc-server.js";
 import type { FakeReplica } from "../support/fake-replica.js";
+import { immediateLane } from "../support/immediate-lane.js";
 import { createLocalBroker, type LocalBrokerOptions } from "../support/local-broker.js";
 import { noPipes } from "../support/local-peers.js";
 import { localWrites } from "../support/local-writes.js";
@@ -101,7 +102,12 @@ export async function startEdge(
     openWorkChannel: noWorkChannel,
   });
   const statistics = createOwnStatistics({ ...broker, replicas }).cluster;
-  const connections = new ConnectionRegistry({ nodeId: broker.view.self, clock, random: broker.random });
+  const connections = new ConnectionRegistry({
+    lane: immediateLane,
+    nodeId: broker.view.self,
+    clock,
+    random: broker.random,
+  });
   const server = new PublicServer({
     methods,
     routing,

@@ -12,6 +12,7 @@ import type { LocalBroker } from "../../src/server/routing/routing.js";
 import { FakeGroupsView } from "./fake-groups-view.js";
 import { FakeReplica } from "./fake-replica.js";
 import { FakeView } from "./fake-view.js";
+import { immediateLane } from "./immediate-lane.js";
 import { noOperationsAdmin } from "./no-operations.js";
 import { noQueues, noQueuesAdmin } from "./no-queues.js";
 import { wallTime } from "./wall-time.js";
@@ -72,6 +73,7 @@ export function createLocalBroker(
   const time = wallTime(clock);
   const scheduler = new Scheduler(clock);
   const dataPlane = new LocalDataPlane({
+    scheduler,
     ...noQueues,
     view,
     replicaOf: (id) => replicas.get(id),
@@ -89,6 +91,7 @@ export function createLocalBroker(
     settings: { producers: { perPartitionMax: 1_000, expireMs: 60_000 } },
   });
   const coordinator = new GroupCoordinator({
+    lane: immediateLane,
     view,
     groups,
     admin: groups,

@@ -13,6 +13,7 @@ import { Statistics } from "../../src/server/statistics/statistics.js";
 import { TrafficRates } from "../../src/server/statistics/traffic-rates.js";
 import type { FakeReplica } from "./fake-replica.js";
 import type { FakeView } from "./fake-view.js";
+import { immediateLane } from "./immediate-lane.js";
 
 interface OwnStatisticsParts {
   readonly view: FakeView;
@@ -26,10 +27,18 @@ export function createOwnStatistics({ view, groups, replicas, dataPlane }: OwnSt
   const clock = systemClock;
   const disk = { measured: { sizeBytes: 1_000, freeBytes: 400 }, look: async () => undefined };
   const own = new BrokerReporter({
+    lane: immediateLane,
     view,
     replicas: { all: () => replicas.values(), get: (id) => replicas.get(id) },
     rates: new TrafficRates({ counters: dataPlane.traffic, view, clock }),
-    lags: new GroupLags({ replicas: () => replicas.values(), view, groups, leaderships: dataPlane.leaderships, clock }),
+    lags: new GroupLags({
+      lane: immediateLane,
+      replicas: () => replicas.values(),
+      view,
+      groups,
+      leaderships: dataPlane.leaderships,
+      clock,
+    }),
     queues: new QueueMeter({ queues: () => dataPlane.queues.all, count: reportOf, clock }),
     incomplete: new IncompleteReplicas(view, clock),
     followerDelays: new FollowerDelays(clock),
@@ -45,6 +54,7 @@ export function createOwnStatistics({ view, groups, replicas, dataPlane }: OwnSt
     throw new Error("the other brokers do not report");
   };
   const cluster = new Statistics({
+    lane: immediateLane,
     view,
     groups,
     queues: () => dataPlane.queues.view.groups(),

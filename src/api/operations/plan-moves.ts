@@ -32,7 +32,9 @@ export async function planMoves(
   // The ids are read first, because a topic may be deleted and created again while the plan is computed.
   const topicIds = new Map(allTopics(edge.view).map(({ name, topicId }) => [name, topicId]));
   const idOf = (name: string): string | undefined => topicIds.get(name) ?? edge.view.topic(name)?.topicId;
-  const { work, moves, ...rest } = await previewMoves(edge, goal);
+  const { view, statistics, diskLimits, scheduler } = edge;
+  const lane = scheduler.background("balancing");
+  const { work, moves, ...rest } = await previewMoves({ view, statistics, diskLimits, lane }, goal);
   return {
     ...rest,
     moves: moves.map((move) => ({

@@ -7,6 +7,9 @@ export const BACKGROUND_KINDS = [
   "compaction",
   "uploads",
   "catch-up",
+  "groups",
+  "connections",
+  "balancing",
   "statistics",
   "housekeeping",
 ] as const;

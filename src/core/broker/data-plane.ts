@@ -1,6 +1,7 @@
 import { QuireError } from "../../base/errors.js";
 import { type NodeId, type Offset, type ReplicaSetId, type Term, offset as toOffset } from "../../base/ids.js";
 import { type Metrics, noOpMetrics } from "../../base/ports.js";
+import type { Scheduler } from "../../base/scheduler/scheduler.js";
 import type { TopicPartition } from "../cluster/view.js";
 import type { Replica } from "../replica/replica-ports.js";
 import type { SegmentInfo } from "../storage/log.js";
@@ -58,6 +59,7 @@ import type { ProduceAdmission } from "./write/produce-admission.js";
 import { produceInTransaction } from "./write/produce-in-transaction.js";
 
 export interface DataPlaneOptions extends ModuleServices, QueueOptions, TransactionOptions {
+  readonly scheduler: Scheduler;
   readonly queuePolicies: LocalQueuesOptions["queuePolicies"];
   readonly replicaOf: (id: ReplicaSetId) => Replica | undefined;
   /**

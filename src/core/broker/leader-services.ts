@@ -1,5 +1,6 @@
 import type { Offset, ReplicaSetId } from "../../base/ids.js";
 import type { Clock, ClusterTime, Logger, Metrics, Random } from "../../base/ports.js";
+import type { Scheduler } from "../../base/scheduler/scheduler.js";
 import type { ClusterView, TopicPartition } from "../cluster/view.js";
 import type { Replica } from "../replica/replica-ports.js";
 import type { RecordCodec } from "./formats/record-codec.js";
@@ -11,6 +12,7 @@ import type { Cursor } from "./read/cursor.js";
 export interface LeaderServices extends ConfirmOptions {
   readonly view: ClusterView;
   readonly clock: Clock;
+  readonly scheduler: Scheduler;
   readonly time: ClusterTime;
   readonly random: Random;
   readonly logger: Logger;

@@ -24,7 +24,8 @@ export const kafkaProtocol: Protocol = {
     const { initialRebalanceDelayMs, sessionTimeoutMs } = kafkaConfig(config);
     const settings = { initialRebalanceDelayMs, sessionTimeoutMs, offsetsRetentionMs: config.groups.expireMs };
     const groups = dataPlane.parts.add(new LocalKafkaGroups({ ...host.leaderServices, settings }));
-    const lags = new KafkaGroupLags({ groups, view, lagsAt: (offsets) => askLags(routing, offsets), clock });
+    const lane = routing.scheduler.background("statistics");
+    const lags = new KafkaGroupLags({ groups, view, lagsAt: (offsets) => askLags(routing, offsets), clock, lane });
     // Reading the broker's report starts the next measurement.
     addKafkaLagGauges(metrics, () => statistics.own.latest() && lags.latest, clock);
     return {

@@ -1,5 +1,6 @@
 import type { Clock, Timer } from "../../base/ports.js";
-import { visitInTurns } from "../../base/visit-in-turns.js";
+import type { Lane } from "../../base/scheduler/scheduler.js";
+import { runSliced, type Sliced, visitEach } from "../../base/scheduler/sliced.js";
 import type { ClientSession } from "./client-session.js";
 import { ConnectionRefusal } from "./connection-refusal.js";
 import type { ProtocolConnection } from "./listener.js";
@@ -18,6 +19,7 @@ interface Stranger {
  */
 export class OpenConnections {
   readonly #clock: Clock;
+  readonly #lane: Lane;
   readonly #limits: ListenerLimits;
   readonly #all = new Set<ProtocolConnection>();
   /** The connections that had no login when they were last seen, oldest first. */
@@ -32,8 +34,13 @@ export class OpenConnections {
   #inspection: Timer | undefined;
   #isInspecting = false;
 
-  constructor(clock: Clock, limits: ListenerLimits, kind: "fleet" | "others") {
+  constructor(
+    { clock, lane }: { readonly clock: Clock; readonly lane: Lane },
+    limits: ListenerLimits,
+    kind: "fleet" | "others",
+  ) {
     this.#clock = clock;
+    this.#lane = lane;
     this.#limits = limits;
     this.#isFleet = kind === "fleet";
     this.#room = { connections: limits.connections, remedy: "" };
@@ -53,7 +60,7 @@ export class OpenConnections {
 
   add(connection: ProtocolConnection, session: ClientSession): void {
     this.#all.add(connection);
-    this.#inspection ??= this.#clock.every(INSPECT_MS, () => this.#inspect());
+    this.#inspection ??= this.#clock.every(INSPECT_MS, () => this.#beginInspection());
     if (!session.login.isStranger) return;
     const { strangers } = this.#limits;
     for (const [oldest, stranger] of this.#strangers) {
@@ -77,32 +84,32 @@ export class OpenConnections {
   }
 
   /** Counts periods instead of reading the clock, so that a pause of this process is not blamed on the clients. */
-  #inspect(): void {
+  #beginInspection(): void {
     if (this.#isInspecting) return;
     this.#isInspecting = true;
-    let unsentBytes = 0;
-    const count = (connection: ProtocolConnection): void => {
-      unsentBytes += connection.unsentBytes;
-    };
-    const inspect = (connection: ProtocolConnection): void =>
-      connection.inspect(INSPECT_MS, this.#limits, unsentBytes > this.#limits.unsentBytes);
-    const finish = (): void => {
-      this.#isInspecting = false;
-      this.#age(this.#strangers);
-      this.#age(this.#spared);
-    };
-    visitInTurns(this.#clock, this.#all.values(), count, () =>
-      visitInTurns(this.#clock, this.#all.values(), inspect, finish),
-    );
+    void runSliced(this.#lane, this.#inspect());
   }
 
-  #age(strangers: Map<ProtocolConnection, Stranger>): void {
+  *#inspect(): Sliced<void> {
+    let unsentBytes = 0;
+    yield* visitEach(this.#all, (connection) => {
+      unsentBytes += connection.unsentBytes;
+    });
+    const isOverBudget = unsentBytes > this.#limits.unsentBytes;
+    yield* visitEach(this.#all, (connection) => connection.inspect(INSPECT_MS, this.#limits, isOverBudget));
+    yield* this.#age(this.#strangers);
+    yield* this.#age(this.#spared);
+    this.#isInspecting = false;
+  }
+
+  *#age(strangers: Map<ProtocolConnection, Stranger>): Sliced<void> {
     const limits = this.#limits;
     for (const [connection, stranger] of strangers) {
       stranger.ageMs += INSPECT_MS;
       if (!stranger.session.login.isStranger) strangers.delete(connection);
       else if (stranger.ageMs > limits.loginMs)
         connection.close(new ConnectionRefusal("login", `the client did not log in within ${limits.loginMs} ms`));
+      yield;
     }
   }
 }

@@ -2,6 +2,7 @@ import { QuireError } from "../../base/errors.js";
 import { connectionLimits } from "../../base/limits.js";
 import { onAbort } from "../../base/on-abort.js";
 import type { Clock, Logger, Metrics } from "../../base/ports.js";
+import type { Lane } from "../../base/scheduler/scheduler.js";
 import type { ClusterView } from "../../core/cluster/view.js";
 import type { PortTls } from "../../wire/tls/tls-gate.js";
 import type { ProtocolGate } from "../../wire/wrong-port/protocol-gate.js";
@@ -30,6 +31,8 @@ export interface SocketServerOptions {
   readonly view: Pick<ClusterView, "ready" | "featureLevel">;
   readonly openSession: OpenSession;
   readonly clock: Clock;
+  /** For the periodic checks of all connections. */
+  readonly lane: Lane;
   readonly logger: Logger;
   readonly metrics: Metrics;
   readonly limits?: Partial<ListenerLimits>;
@@ -50,9 +53,9 @@ export class SocketServer implements Sockets {
     const limits = { ...listenerLimits, ...options.limits };
     this.#options = options;
     this.budget = new RequestBudget(limits.unfinishedBytes);
-    this.#open = new OpenConnections(options.clock, limits, "others");
+    this.#open = new OpenConnections(options, limits, "others");
     this.#fleet = new OpenConnections(
-      options.clock,
+      options,
       { ...limits, strangers: fleetLimits.strangers, ...options.limits },
       "fleet",
     );

@@ -1,9 +1,10 @@
 import { QuireError } from "../../base/errors.js";
 import type { NodeId } from "../../base/ids.js";
 import type { Clock } from "../../base/ports.js";
+import type { Lane } from "../../base/scheduler/scheduler.js";
+import { runSliced, type Sliced } from "../../base/scheduler/sliced.js";
 import { isInternalTopic } from "../../base/topics/coordinator-topic.js";
 import { sumTiers } from "../../base/topics/tier-sums.js";
-import { runSliced, type Sliced } from "../../core/broker/groups/sliced.js";
 import type { HeldSchedule } from "../../core/broker/queues/queues-port.js";
 import { earliestOffset } from "../../core/broker/readable-range.js";
 import type { HoldUp } from "../../core/broker/transactions/participant/hold-ups.js";
@@ -49,6 +50,7 @@ export interface BrokerReporterOptions {
   readonly httpAddress: string;
   readonly release: string;
   readonly clock: Clock;
+  readonly lane: Lane;
 }
 
 /** The time for which a report is used again. It is short, because the brokers that ask add their own time. */
@@ -145,14 +147,14 @@ export class BrokerReporter {
   }
 
   async #make(): Promise<MadeReport> {
-    const { view, rates, followerDelays, lags, resources, streams, refusesRecords, httpAddress, release, clock } =
+    const { view, rates, followerDelays, lags, resources, streams, refusesRecords, httpAddress, release, lane } =
       this.#options;
     if (!view.ready)
       throw new QuireError("NOT_READY", "this broker has not read the cluster's metadata yet", { retryAfterMs: 500 });
     rates.update();
     followerDelays.update();
     const tiers = new TierMeter(this.#options.store);
-    const { topics, followers, count } = await runSliced(clock, this.#replicas(tiers));
+    const { topics, followers, count } = await runSliced(lane, this.#replicas(tiers));
     const [measured, queues, ...ofProtocols] = await Promise.all([
       lags.measure(),
       this.#options.queues.measure(),

@@ -1,7 +1,8 @@
 import { toQuireError } from "../../base/errors.js";
 import type { NodeId } from "../../base/ids.js";
 import type { Clock } from "../../base/ports.js";
-import { runSliced } from "../../core/broker/groups/sliced.js";
+import type { Lane } from "../../base/scheduler/scheduler.js";
+import { runSliced } from "../../base/scheduler/sliced.js";
 import type { GroupsView } from "../../core/cluster/group-info.js";
 import type { QueueGroupInfo } from "../../core/cluster/queue-info.js";
 import type { ClusterView } from "../../core/cluster/view.js";
@@ -20,6 +21,7 @@ export interface CollectorOptions {
    */
   readonly ask: (broker: NodeId) => Promise<BrokerReport>;
   readonly clock: Clock;
+  readonly lane: Lane;
 }
 
 /** The time for which a snapshot is used again. */
@@ -68,11 +70,11 @@ export class Collector {
   }
 
   async #collect(): Promise<Snapshot> {
-    const { view, groups, queues, clock } = this.#options;
+    const { view, groups, queues, clock, lane } = this.#options;
     for (const nodeId of this.#asked.keys()) if (!view.isAlive(nodeId)) this.#asked.delete(nodeId);
     await Promise.all(view.brokers().map(({ nodeId }) => (view.isAlive(nodeId) ? this.#ask(nodeId) : undefined)));
     const measuredMs = clock.wallMs();
-    const placements = await runSliced(clock, this.#placements.all());
+    const placements = await runSliced(lane, this.#placements.all());
     const brokers = view.brokers().map((info) => {
       const isAlive = view.isAlive(info.nodeId);
       const asked = isAlive ? this.#asked.get(info.nodeId) : undefined;
@@ -80,7 +82,7 @@ export class Collector {
     });
     const { self, controller } = view;
     return await runSliced(
-      clock,
+      lane,
       combine({ measuredMs, self, controller, brokers, placements, groups: groups.groups(), queues: queues() }),
     );
   }

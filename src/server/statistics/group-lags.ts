@@ -1,9 +1,10 @@
 import { type Offset, offset } from "../../base/ids.js";
 import type { Clock } from "../../base/ports.js";
+import type { Lane } from "../../base/scheduler/scheduler.js";
+import { runSliced, type Sliced } from "../../base/scheduler/sliced.js";
 import type { GroupOffset } from "../../core/broker/group-offsets/group-offset-table.js";
 import { GroupOffsetWriter } from "../../core/broker/group-offsets/group-offset-writer.js";
 import { isDeletedGroup } from "../../core/broker/group-offsets/group-owners.js";
-import { runSliced, type Sliced } from "../../core/broker/groups/sliced.js";
 import type { ModuleLeaderships } from "../../core/broker/partition/module-leaderships.js";
 import {
   abortedOffsets,
@@ -25,6 +26,7 @@ export interface GroupLagsOptions {
   readonly groups: GroupsView;
   readonly leaderships: ModuleLeaderships;
   readonly clock: Clock;
+  readonly lane: Lane;
 }
 
 /** The lag of a consumer group in one partition. */
@@ -130,14 +132,14 @@ export class GroupLags {
   }
 
   async measure(): Promise<MeasuredLags> {
-    const { clock } = this.#options;
+    const { clock, lane } = this.#options;
     const measurement = new Measurement();
-    await runSliced(clock, this.#compareOffsets(measurement));
+    await runSliced(lane, this.#compareOffsets(measurement));
     await this.#readTimes(measurement.behind);
-    await runSliced(clock, addAges(measurement.behind, clock.wallMs()));
+    await runSliced(lane, addAges(measurement.behind, clock.wallMs()));
     const { rows, partitions } = measurement;
-    const { groups, read } = await runSliced(clock, reportsOf(rows));
-    const reported = await runSliced(clock, limitGroupReports(groups, read));
+    const { groups, read } = await runSliced(lane, reportsOf(rows));
+    const reported = await runSliced(lane, limitGroupReports(groups, read));
     return { groups, reported, partitions: partitions.length > PARTITION_LAGS_MAX ? [] : partitions };
   }
 

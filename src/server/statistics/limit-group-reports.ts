@@ -1,6 +1,6 @@
 import { assert } from "../../base/assert.js";
 import { limits } from "../../base/limits.js";
-import type { Sliced } from "../../core/broker/groups/sliced.js";
+import type { Sliced } from "../../base/scheduler/sliced.js";
 import { type GroupReport, OTHER_TOPICS } from "../../core/links/broker-report.js";
 
 /** The maximum number of reports on single topics. Each group can have one more report for its other topics. */

@@ -1,5 +1,5 @@
 import type { NodeId } from "../../base/ids.js";
-import type { Sliced } from "../../core/broker/groups/sliced.js";
+import type { Sliced } from "../../base/scheduler/sliced.js";
 import { allTopics } from "../../core/cluster/all-topics.js";
 import { countMachines } from "../../core/cluster/failure-domains.js";
 import { isLost } from "../../core/cluster/lost-broker.js";

@@ -1,4 +1,5 @@
 import type { NodeId } from "../../base/ids.js";
+import type { Sliced } from "../../base/scheduler/sliced.js";
 import {
   COORDINATOR_TOPIC,
   isInternalTopic,
@@ -6,7 +7,6 @@ import {
   MQTT_TOPIC,
 } from "../../base/topics/coordinator-topic.js";
 import { sumTiers, type TierSizes } from "../../base/topics/tier-sums.js";
-import type { Sliced } from "../../core/broker/groups/sliced.js";
 import type { GroupInfo } from "../../core/cluster/group-info.js";
 import type { QueueGroupInfo } from "../../core/cluster/queue-info.js";
 import type { BrokerInfo } from "../../core/cluster/view.js";

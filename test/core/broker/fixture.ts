@@ -1,6 +1,7 @@
 import type { ReplicaSetId } from "../../../src/base/ids.js";
 import { MIB } from "../../../src/base/limits.js";
 import { noOpMetrics } from "../../../src/base/ports.js";
+import { Scheduler } from "../../../src/base/scheduler/scheduler.js";
 import { type DataPlaneOptions, LocalDataPlane } from "../../../src/core/broker/data-plane.js";
 import { FakeClock } from "../../support/fake-clock.js";
 import { FakeGroupsView } from "../../support/fake-groups-view.js";
@@ -22,6 +23,7 @@ export function fixture(change: Partial<DataPlaneOptions> = {}) {
   const groups = new FakeGroupsView();
   const replicas = new Map<ReplicaSetId, FakeReplica>([[partition.replicaSetId, replica]]);
   const dataPlane = new LocalDataPlane({
+    scheduler: new Scheduler(clock),
     ...noQueues,
     view,
     replicaOf: (id) => replicas.get(id),

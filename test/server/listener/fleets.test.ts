@@ -1,4 +1,5 @@
 /** A port for a fleet beside an ordinary one. All clients have the same address. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { QuireError } from "../../../src/base/errors.js";
@@ -9,6 +10,7 @@ import type { ByteSocket, ListenOptions } from "../../../src/server/listener/soc
 import { SocketServer } from "../../../src/server/listener/socket-server.js";
 import { PLAINTEXT } from "../../../src/wire/tls/connection-security.js";
 import { settle } from "../../support/fake-clock.js";
+import { immediateLane } from "../../support/immediate-lane.js";
 import { NO_LIMITS } from "../../support/quotas.js";
 import { recordingLogger } from "../../support/recording-logger.js";
 import { until } from "../../support/until.js";
@@ -24,6 +26,7 @@ async function scene(fleet: Partial<FleetSettings>, limits: Partial<ListenerLimi
   const accepted: ClientSession[] = [];
   const inspected = new Set<ClientSession>();
   const sockets = new SocketServer({
+    lane: immediateLane,
     ...{ tls: undefined, view, clock, metrics, limits, logger: recordingLogger([]) },
     openSession: (options) => new ClientSession(guards, clock, options),
     async listenSockets(options) {

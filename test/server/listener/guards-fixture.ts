@@ -3,6 +3,7 @@ import { ConnectionRegistry } from "../../../src/server/listener/connections/con
 import type { AuditEvent } from "../../../src/server/security/audit.js";
 import { Authorizer } from "../../../src/server/security/authorizer.js";
 import { Quotas } from "../../../src/server/security/quotas/quotas.js";
+import { immediateLane } from "../../support/immediate-lane.js";
 import { recordingLogger } from "../../support/recording-logger.js";
 import { LoginFixture } from "../security/logins/login-fixture.js";
 
@@ -30,7 +31,7 @@ export function guardsFixture(overrides: Partial<ClientGuards> = {}) {
       audit,
     }),
     quotas: new Quotas({ access, clock, metrics, logger: recordingLogger([]), waitingCallsMax: 10 }),
-    connections: new ConnectionRegistry({ nodeId: 1, clock, random: { below: () => 0 } as never }),
+    connections: new ConnectionRegistry({ lane: immediateLane, nodeId: 1, clock, random: { below: () => 0 } as never }),
     ...overrides,
   };
   return { fixture, guards, counts };

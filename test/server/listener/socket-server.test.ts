@@ -1,4 +1,5 @@
 /** Two protocols on one server, on the simulated network. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ClientSession } from "../../../src/server/listener/client-session.js";
@@ -7,6 +8,7 @@ import type { ListenerLimits } from "../../../src/server/listener/listener-limit
 import type { ByteSocket } from "../../../src/server/listener/socket-port.js";
 import { SocketServer } from "../../../src/server/listener/socket-server.js";
 import { TestNetwork } from "../../simulation/network/test-network.js";
+import { immediateLane } from "../../support/immediate-lane.js";
 import { recordingLogger } from "../../support/recording-logger.js";
 import { guardsFixture, MESSAGES } from "./guards-fixture.js";
 
@@ -30,6 +32,7 @@ async function scene(limits: Partial<ListenerLimits> = {}) {
     },
   };
   const sockets = new SocketServer({
+    lane: immediateLane,
     ...{
       listenSockets: net.server.ports.listenSockets,
       tls: undefined,

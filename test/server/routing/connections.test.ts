@@ -14,6 +14,7 @@ import { openBidi, openServerStream } from "../../../src/wire/call.js";
 import { fetchService, queueService } from "../../../src/wire/services.js";
 import type { Dial } from "../../../src/wire/transport.js";
 import { FakeClock } from "../../support/fake-clock.js";
+import { immediateLane } from "../../support/immediate-lane.js";
 import { refusal } from "../../support/refusals.js";
 
 async function startCluster(t: TestContext) {
@@ -147,7 +148,7 @@ test("an administrator can close its own connection, and learns why another one 
 function fakeRouting(): ConnectionRouting {
   const clock = new FakeClock();
   const [own, other] = [1, 2].map(
-    (nodeId) => new ConnectionRegistry({ nodeId, clock, random: new RandomStream(nodeId, "run") }),
+    (nodeId) => new ConnectionRegistry({ lane: immediateLane, nodeId, clock, random: new RandomStream(nodeId, "run") }),
   );
   for (const address of ["a", "b", "c", "d", "e", "f"]) {
     const accepted = {

@@ -11,6 +11,7 @@ import { combine } from "../../../src/server/statistics/snapshot.js";
 import { TrafficSum } from "../../../src/server/statistics/traffic.js";
 import { FakeClock } from "../../support/fake-clock.js";
 import { FakeView } from "../../support/fake-view.js";
+import { immediateLane } from "../../support/immediate-lane.js";
 import { finish } from "./history/snapshot-of.js";
 
 test("a report that has waited a minute for the disk is replaced within seconds", async () => {
@@ -18,6 +19,7 @@ test("a report that has waited a minute for the disk is replaced within seconds"
   const state = { lookMs: 60_000, isFull: false };
   const disk = { measured: { sizeBytes: 1_000, freeBytes: 400 }, look: async () => clock.advance(state.lookMs) };
   const reporter = new BrokerReporter({
+    lane: immediateLane,
     view: new FakeView(1),
     replicas: { all: () => [] },
     rates: { update: () => undefined },
@@ -47,6 +49,7 @@ test("a partition counts once as under-replicated if one replica is down and ano
   view.addTopic("orders", assignments.length, { assignments });
   view.setAlive(3, false);
   const reporter = new BrokerReporter({
+    lane: immediateLane,
     view,
     replicas: {
       all: () => assignments.map(({ replicaSetId }) => ({ replicaSetId, serving: true, log: { bytes: 0 } })),

@@ -10,6 +10,7 @@ import { ask } from "../../../src/protocols/kafka/service/group-requests.js";
 import { GroupLags, type GroupLagsOptions } from "../../../src/server/statistics/group-lags.js";
 import { AT, CompactedCluster, keyedBatch } from "../../core/broker/compaction/compacted-cluster.js";
 import { FakeGroupsView } from "../../support/fake-groups-view.js";
+import { immediateLane } from "../../support/immediate-lane.js";
 import { withKafkaCalls } from "../../support/with-kafka-calls.js";
 
 const HOUR_MS = 3_600_000;
@@ -27,6 +28,7 @@ async function setUp() {
   const writer = { table, times: new BatchTimes(leader.log, leader.machine), rateOf: () => 0 };
   const view = { partitionOf: () => ({ topic: { name: AT.topic }, partition: AT }) };
   const lags = new GroupLags({
+    lane: immediateLane,
     replicas: () => [leader],
     view,
     groups,

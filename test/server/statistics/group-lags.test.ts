@@ -10,6 +10,7 @@ import { FakeClock, settle } from "../../support/fake-clock.js";
 import { FakeGroupsView } from "../../support/fake-groups-view.js";
 import { FakeReplica } from "../../support/fake-replica.js";
 import { FakeView } from "../../support/fake-view.js";
+import { immediateLane } from "../../support/immediate-lane.js";
 
 const HOUR_MS = 3_600_000;
 
@@ -42,7 +43,14 @@ class Partition {
     const leaderships = { ifUsed: () => writer } as unknown as ConstructorParameters<
       typeof GroupLags
     >[0]["leaderships"];
-    this.#lags = new GroupLags({ replicas: () => [replica], view, groups: this.groups, leaderships, clock });
+    this.#lags = new GroupLags({
+      lane: immediateLane,
+      replicas: () => [replica],
+      view,
+      groups: this.groups,
+      leaderships,
+      clock,
+    });
   }
 
   get end(): Offset {

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type MeasureOptions, measureCluster } from "../../../src/server/statistics/plans/measure-cluster.js";
 import { broker } from "../../core/cluster/examples.js";
-import { FakeClock } from "../../support/fake-clock.js";
+import { immediateLane } from "../../support/immediate-lane.js";
 
 async function roomsWith(diskFreeBytes: number): Promise<number[]> {
   const brokers = [broker(1), broker(2), { ...broker(1001), machine: "broker-1" }];
@@ -17,7 +17,7 @@ async function roomsWith(diskFreeBytes: number): Promise<number[]> {
   const measured = await measureCluster({
     ...parts,
     diskLimits: { percentMax: 80, reserveBytes: 0 },
-    clock: new FakeClock(),
+    lane: immediateLane,
   });
   return measured.brokers.map(({ roomBytes }) => roomBytes);
 }

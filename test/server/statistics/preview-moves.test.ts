@@ -4,7 +4,7 @@ import type { BrokerInfo } from "../../../src/core/cluster/view.js";
 import type { MeasureOptions } from "../../../src/server/statistics/plans/measure-cluster.js";
 import { type PreviewGoal, previewMoves } from "../../../src/server/statistics/plans/preview-moves.js";
 import { broker, id, node, rid, spec } from "../../core/cluster/examples.js";
-import { FakeClock } from "../../support/fake-clock.js";
+import { immediateLane } from "../../support/immediate-lane.js";
 
 /** Returns brokers with the machines that `processes` gives them. */
 const brokersOf = (...nodeIds: number[]): BrokerInfo[] =>
@@ -33,9 +33,8 @@ async function notesOf(
     },
     statistics: { cluster: async () => ({ snapshot: { topics: new Map(), brokers: [] } }) },
   } as unknown as Pick<MeasureOptions, "view" | "statistics">;
-  return (
-    await previewMoves({ ...parts, diskLimits: { percentMax: 80, reserveBytes: 0 }, clock: new FakeClock() }, goal)
-  ).notes;
+  return (await previewMoves({ ...parts, diskLimits: { percentMax: 80, reserveBytes: 0 }, lane: immediateLane }, goal))
+    .notes;
 }
 
 const removal = (nodeId: number): PreviewGoal => ({ kind: "removal", nodeId: node(nodeId), successor: undefined });

@@ -1,7 +1,7 @@
 import type { ReplicaSetId } from "../../../base/ids.js";
+import type { Sliced } from "../../../base/scheduler/sliced.js";
 import type { AssignmentInput, TargetAssignment } from "./assignment.js";
 import { type ClassLoad, type MemberLoad, MemberLoads } from "./member-loads.js";
-import type { Sliced } from "./sliced.js";
 
 export interface EvenlyOptions {
   /**

@@ -1,10 +1,10 @@
 import { matcher } from "../../../base/algorithms/matcher.js";
 import { placeOf } from "../../../base/algorithms/sorted-names.js";
 import type { ReplicaSetId } from "../../../base/ids.js";
+import type { Sliced } from "../../../base/scheduler/sliced.js";
 import type { GroupMemberInfo, GroupSubscription } from "../../cluster/group-info.js";
 import type { TopicInfo } from "../../cluster/view.js";
 import type { AssignmentInput, MemberClass } from "./assignment.js";
-import type { Sliced } from "./sliced.js";
 
 const CHARACTERS_PER_SLICE = 200_000;
 

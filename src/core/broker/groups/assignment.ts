@@ -1,9 +1,9 @@
 import { unreachable } from "../../../base/assert.js";
 import type { ReplicaSetId } from "../../../base/ids.js";
+import type { Sliced } from "../../../base/scheduler/sliced.js";
 import type { AssignmentStrategy } from "../../cluster/group-info.js";
 import { assignEvenly } from "./assign-evenly.js";
 import { assignRanges } from "./assign-ranges.js";
-import type { Sliced } from "./sliced.js";
 
 /** Members with the same subscription. */
 export interface MemberClass {

@@ -2,6 +2,7 @@ import { placeOf } from "../../../base/algorithms/sorted-names.js";
 import type { ReplicaSetId } from "../../../base/ids.js";
 import type { Clock, ClusterTime, Counter, Logger, Metrics, Timer } from "../../../base/ports.js";
 import { leaderUnknown, metadataNotRead } from "../../../base/refusals.js";
+import type { Lane } from "../../../base/scheduler/scheduler.js";
 import type {
   AssignmentStrategy,
   GroupInfo,
@@ -23,6 +24,8 @@ export interface CoordinatorOptions {
   readonly groups: GroupsView;
   readonly admin: GroupsAdmin;
   readonly clock: Clock;
+  /** For the computation of assignments. */
+  readonly lane: Lane;
   readonly time: ClusterTime;
   readonly logger: Logger;
   readonly metrics: Metrics;
@@ -174,12 +177,13 @@ export class GroupCoordinator {
   #run(name: string): GroupRunner {
     let runner = this.#runners.get(name);
     if (runner === undefined) {
-      const { view, groups, admin, clock, time, logger } = this.#options;
+      const { view, groups, admin, clock, lane, time, logger } = this.#options;
       runner = new GroupRunner(name, {
         view,
         groups,
         admin,
         clock,
+        lane,
         time,
         logger,
         rebalances: this.#rebalances,

@@ -1,6 +1,8 @@
 import { type QuireError, toQuireError } from "../../../base/errors.js";
 import type { NodeId, ReplicaSetId } from "../../../base/ids.js";
 import type { Clock, ClusterTime, Counter, Logger } from "../../../base/ports.js";
+import type { Lane } from "../../../base/scheduler/scheduler.js";
+import { runSliced } from "../../../base/scheduler/sliced.js";
 import { delay } from "../../../base/waiting.js";
 import type {
   AssignmentStrategy,
@@ -20,13 +22,13 @@ import { filterRefusal } from "./group-filter.js";
 import { type EnteringMember, GroupMembers } from "./group-members.js";
 import type { MemberSession, MemberStream } from "./member-session.js";
 import { planChange } from "./plan-change.js";
-import { runSliced } from "./sliced.js";
 
 export interface RunnerParts {
   readonly view: ClusterView;
   readonly groups: GroupsView;
   readonly admin: GroupsAdmin;
   readonly clock: Clock;
+  readonly lane: Lane;
   readonly time: ClusterTime;
   readonly logger: Logger;
   readonly rebalances: Counter;
@@ -272,7 +274,7 @@ export class GroupRunner {
 
   /** Computes the target assignment for all members that are not leaving. */
   async #computeTarget(): Promise<void> {
-    const { clock, view, rebalances } = this.#parts;
+    const { lane, view, rebalances } = this.#parts;
     this.#recompute.taken();
     const group = this.#group;
     const members = [...(group?.members.values() ?? [])].filter(({ memberId }) => !this.#members.leaving.has(memberId));
@@ -284,8 +286,8 @@ export class GroupRunner {
       const next = former?.get(id);
       return next !== undefined && stays.has(next) ? next : group?.owners.get(id)?.memberId;
     };
-    const input = await runSliced(clock, assignmentInput(members, view.topics(), owner));
-    const target = await runSliced(clock, assign(this.#strategy, input));
+    const input = await runSliced(lane, assignmentInput(members, view.topics(), owner));
+    const target = await runSliced(lane, assign(this.#strategy, input));
     this.#target = target;
     if (isMoved(target, owner)) rebalances.add();
     this.#sendAssignments();

@@ -1,8 +1,9 @@
 import { QuireError } from "../../../base/errors.js";
 import { MIB } from "../../../base/limits.js";
 import type { Clock } from "../../../base/ports.js";
+import type { Lane } from "../../../base/scheduler/scheduler.js";
+import { runSliced, type Sliced } from "../../../base/scheduler/sliced.js";
 import type { CommittedOffset } from "../../../core/broker/group-offsets/group-offsets-port.js";
-import { runSliced, type Sliced } from "../../../core/broker/groups/sliced.js";
 import type { ClusterView } from "../../../core/cluster/view.js";
 import type { GroupReport, KafkaGroupReport } from "../../../core/links/broker-report.js";
 import { PARTITION_LAGS_MAX, type PartitionLag, STALLED_MS } from "../../../server/statistics/group-lags.js";
@@ -25,6 +26,7 @@ export interface KafkaGroupLagsOptions {
   /** Asks the leaders of the partitions, and returns one outcome for each offset. */
   readonly lagsAt: (offsets: readonly OffsetProgress[]) => Promise<readonly (Lag | QuireError)[]>;
   readonly clock: Clock;
+  readonly lane: Lane;
 }
 
 export interface MeasuredKafkaLags {
@@ -84,15 +86,15 @@ export class KafkaGroupLags {
   }
 
   async #update(): Promise<void> {
-    const { clock, lagsAt } = this.#options;
+    const { clock, lane, lagsAt } = this.#options;
     const beganMs = clock.monotonicMs();
     this.#nextMs = Number.POSITIVE_INFINITY;
     try {
-      const groups = await runSliced(clock, this.#inspect());
+      const groups = await runSliced(lane, this.#inspect());
       const asked = groups.flatMap(({ offsets }) => offsets).slice(0, OFFSETS_MAX);
       const outcomes = await lagsAt(asked);
       this.#latest = await runSliced(
-        clock,
+        lane,
         reportsOf(groups, new Map(asked.map((offset, at) => [offset, outcomes[at]])), clock.wallMs()),
       );
     } finally {

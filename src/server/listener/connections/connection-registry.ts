@@ -10,7 +10,7 @@ import {
 import { QuireError } from "../../../base/errors.js";
 import { connectionLimits } from "../../../base/limits.js";
 import type { Clock, Random, Timer } from "../../../base/ports.js";
-import { visitInTurns } from "../../../base/visit-in-turns.js";
+import type { Lane } from "../../../base/scheduler/scheduler.js";
 import type { LocalConnections } from "../../routing/connections.js";
 import { type AcceptedConnection, ClientConnection } from "./client-connection.js";
 import { connectionMatcher } from "./connection-matcher.js";
@@ -18,6 +18,7 @@ import { connectionMatcher } from "./connection-matcher.js";
 export interface ConnectionRegistryOptions {
   readonly nodeId: number;
   readonly clock: Clock;
+  readonly lane: Lane;
   readonly random: Random;
 }
 
@@ -113,8 +114,8 @@ export class ConnectionRegistry implements LocalConnections {
   }
 
   #sample(): void {
-    const { clock } = this.#options;
-    visitInTurns(clock, this.#bySerial.values(), (connection) => connection.sample(clock.monotonicMs()));
+    const { clock, lane } = this.#options;
+    void lane.each(this.#bySerial.values(), (connection) => connection.sample(clock.monotonicMs()));
   }
 
   #describe(connection: ClientConnection, nowMs: number): ConnectionDescription {

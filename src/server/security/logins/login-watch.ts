@@ -1,6 +1,7 @@
 import type { QuireError } from "../../../base/errors.js";
 import type { Clock, Timer } from "../../../base/ports.js";
-import { visitInTurns } from "../../../base/visit-in-turns.js";
+import type { Lane } from "../../../base/scheduler/scheduler.js";
+import { runSliced, type Sliced, visitEach } from "../../../base/scheduler/sliced.js";
 import type { Login } from "./login.js";
 
 const PERIOD_MS = 1_000;
@@ -16,31 +17,36 @@ interface Watched {
  */
 export class LoginWatch {
   readonly #clock: Clock;
+  readonly #lane: Lane;
   readonly #refusalOf: (login: Login) => QuireError | undefined;
   readonly #watched = new Set<Watched>();
   #timer: Timer | undefined;
 
-  constructor(clock: Clock, refusalOf: (login: Login) => QuireError | undefined) {
+  constructor(clock: Clock, lane: Lane, refusalOf: (login: Login) => QuireError | undefined) {
     this.#refusalOf = refusalOf;
     this.#clock = clock;
+    this.#lane = lane;
   }
 
   /** Calls `end` once, soon after the login is refused, unless the returned function was called before. */
   add(watched: Watched): () => void {
     this.#watched.add(watched);
-    this.#timer ??= this.#clock.after(PERIOD_MS, () => this.#check());
+    this.#schedule();
     return () => this.#watched.delete(watched);
   }
 
-  #check(): void {
-    const check = (watched: Watched): void => {
+  #schedule(): void {
+    this.#timer ??= this.#clock.after(PERIOD_MS, () => void runSliced(this.#lane, this.#check()));
+  }
+
+  *#check(): Sliced<void> {
+    yield* visitEach(this.#watched, (watched) => {
       const error = this.#refusalOf(watched.login);
       if (error === undefined) return;
       this.#watched.delete(watched);
       watched.end(error);
-    };
-    visitInTurns(this.#clock, this.#watched.values(), check, () => {
-      this.#timer = this.#watched.size === 0 ? undefined : this.#clock.after(PERIOD_MS, () => this.#check());
     });
+    this.#timer = undefined;
+    if (this.#watched.size > 0) this.#schedule();
   }
 }

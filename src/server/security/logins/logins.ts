@@ -3,6 +3,7 @@ import { QuireError } from "../../../base/errors.js";
 import { MQTT_LEVEL } from "../../../base/feature-level.js";
 import type { Clock, ClusterTime, Logger, Metrics } from "../../../base/ports.js";
 import { metadataNotRead } from "../../../base/refusals.js";
+import type { Lane } from "../../../base/scheduler/scheduler.js";
 import type { SetUser } from "../../../core/cluster/access-info.js";
 import type { ClusterView } from "../../../core/cluster/view.js";
 import type { Audit } from "../audit.js";
@@ -35,6 +36,8 @@ export interface LoginsOptions {
   /** With an empty issuer, no JWT is accepted. */
   readonly jwt: JwtSettings;
   readonly clock: Clock;
+  /** For the periodic check of the logins of streams. */
+  readonly lane: Lane;
   readonly time: ClusterTime;
   readonly audit: Audit;
   readonly metrics: Metrics;
@@ -68,7 +71,7 @@ export class Logins {
     this.#throttle = new LoginThrottle(clock);
     this.#passwords = new PasswordLogins(this.#identities, this.#throttle, clock);
     this.#jwts = jwt.issuer === "" ? undefined : new JwtLogins(jwt, { clock, logger, nowMs });
-    this.#watch = new LoginWatch(clock, (login) => this.refusalOf(login));
+    this.#watch = new LoginWatch(clock, options.lane, (login) => this.refusalOf(login));
     this.reports = new LoginReports({ access: view.access, audit, metrics });
   }
 

@@ -1,7 +1,8 @@
 import type { NodeId } from "../../../base/ids.js";
 import type { Clock, Timer } from "../../../base/ports.js";
+import type { Lane } from "../../../base/scheduler/scheduler.js";
+import { runSliced } from "../../../base/scheduler/sliced.js";
 import { delay } from "../../../base/waiting.js";
-import { runSliced } from "../../../core/broker/groups/sliced.js";
 import type { ClusterView } from "../../../core/cluster/view.js";
 import type { HistoryQuery, SubjectValues } from "../../../core/links/broker-report.js";
 import type { Snapshot } from "../snapshot.js";
@@ -20,6 +21,7 @@ export interface HistoryRecorderOptions {
   /** Called with the state of each recorded step. */
   readonly onRecorded?: (snapshot: Snapshot) => void;
   readonly clock: Clock;
+  readonly lane: Lane;
 }
 
 /** The time between the end of a step and its recording. Timers may fire a little early. */
@@ -79,7 +81,7 @@ export class HistoryRecorder {
   }
 
   async #record(): Promise<void> {
-    const { history, view, snapshot, clock } = this.#options;
+    const { history, view, snapshot, clock, lane } = this.#options;
     const isLate = clock.monotonicMs() - this.#dueMs > LATE_MS_MAX;
     this.#schedule();
     const step = this.#presentStep() - 1;
@@ -90,7 +92,7 @@ export class HistoryRecorder {
       await delay(clock, REPEAT_MS);
       state = await snapshot();
     }
-    await runSliced(clock, history.record(step, state));
+    await runSliced(lane, history.record(step, state));
     this.#options.onRecorded?.(state);
     // `History.record` has discarded everything if the clock was set back by more than an hour.
     if (this.#next - step > FINE.steps) this.#missingSinceMs = 0;

@@ -1,4 +1,4 @@
-import type { Sliced } from "../../../core/broker/groups/sliced.js";
+import type { Sliced } from "../../../base/scheduler/sliced.js";
 import { FINE, SubjectHistory } from "./subject-history.js";
 import type { SubjectKind } from "./subjects.js";
 

@@ -1,4 +1,4 @@
-import type { Sliced } from "../../../core/broker/groups/sliced.js";
+import type { Sliced } from "../../../base/scheduler/sliced.js";
 import type { HistoryQuery, SubjectValues } from "../../../core/links/broker-report.js";
 import { type GroupProgress, progressOf } from "../group-progress.js";
 import type { Snapshot } from "../snapshot.js";

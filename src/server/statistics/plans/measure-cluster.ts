@@ -1,8 +1,8 @@
 /** Collects the input of the planner: the placement from the cluster view, and the sizes from the statistics. */
 
 import type { NodeId, ReplicaSetId } from "../../../base/ids.js";
-import type { Clock } from "../../../base/ports.js";
-import { runSliced, type Sliced } from "../../../core/broker/groups/sliced.js";
+import type { Lane } from "../../../base/scheduler/scheduler.js";
+import { runSliced, type Sliced } from "../../../base/scheduler/sliced.js";
 import { allTopics } from "../../../core/cluster/all-topics.js";
 import type { BalanceInput, BalancePartition } from "../../../core/cluster/balance/balance-types.js";
 import { type DiskLimits, roomBytesOf } from "../../../core/cluster/balance/disk-limits.js";
@@ -16,7 +16,7 @@ export interface MeasureOptions {
   readonly view: ClusterView;
   readonly statistics: Pick<Statistics, "cluster" | "partitions">;
   readonly diskLimits: DiskLimits;
-  readonly clock: Clock;
+  readonly lane: Lane;
 }
 
 export interface MeasuredCluster extends BalanceInput {
@@ -38,7 +38,7 @@ export async function measureCluster(
   options: MeasureOptions,
   pinned: ReadonlySet<ReplicaSetId> = new Set(),
 ): Promise<MeasuredCluster> {
-  const { view, statistics, diskLimits, clock } = options;
+  const { view, statistics, diskLimits, lane } = options;
   const { snapshot } = await statistics.cluster();
   const incomingBytes = new Map<NodeId, number>();
   const measured = await reportsOfLargest(statistics, snapshot);
@@ -65,7 +65,7 @@ export async function measureCluster(
     }
     return partitions;
   }
-  const partitions = await runSliced(clock, list());
+  const partitions = await runSliced(lane, list());
   const reports = new Map(snapshot.brokers.map(({ info, report }) => [info.nodeId, report]));
   const sharers = brokersPerMachine(view.brokers());
   const brokers = view.brokers().map((broker) => {

@@ -4,8 +4,8 @@ import { sumOf } from "../../../base/algorithms/sum-of.js";
 import { unreachable } from "../../../base/assert.js";
 import type { NodeId } from "../../../base/ids.js";
 import { limits } from "../../../base/limits.js";
+import { runSliced } from "../../../base/scheduler/sliced.js";
 import { plural } from "../../../base/text/format.js";
-import { runSliced } from "../../../core/broker/groups/sliced.js";
 import type { PlannedMove } from "../../../core/cluster/balance/balance-types.js";
 import type { Work } from "../../../core/cluster/balance/estimate-duration.js";
 import { planBalance } from "../../../core/cluster/balance/plan-balance.js";
@@ -56,8 +56,8 @@ export async function previewMoves(options: MeasureOptions, goal: PreviewGoal): 
   }
 }
 
-async function previewRebalance({ view, clock }: MeasureOptions, cluster: MeasuredCluster): Promise<Preview> {
-  const all = await runSliced(clock, planBalance(cluster, { kind: "rebalance" }));
+async function previewRebalance({ view, lane }: MeasureOptions, cluster: MeasuredCluster): Promise<Preview> {
+  const all = await runSliced(lane, planBalance(cluster, { kind: "rebalance" }));
   const moves = all.slice(0, limits.movesPerPlan);
   const loads = new Map(cluster.brokers.map(({ nodeId }) => [nodeId, { nodeId, before: noLoad(), after: noLoad() }]));
   const add = (side: "before" | "after", replicas: readonly NodeId[], bytes: number): void => {
@@ -70,7 +70,7 @@ async function previewRebalance({ view, clock }: MeasureOptions, cluster: Measur
   };
   const targets = new Map(moves.map(({ topic, partition, target }) => [`${topic}/${partition}`, target]));
   await runSliced(
-    clock,
+    lane,
     (function* () {
       for (const { topic, partition, replicas, bytes } of cluster.partitions) {
         add("before", replicas, bytes);

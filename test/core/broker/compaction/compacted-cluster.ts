@@ -5,6 +5,7 @@ import { MIB } from "../../../../src/base/limits.js";
 import { noOpMetrics, silentLogger } from "../../../../src/base/ports.js";
 import { EntryKind } from "../../../../src/base/records/entry-kind.js";
 import { Compression, plainHeader } from "../../../../src/base/records/record-batch.js";
+import { Scheduler } from "../../../../src/base/scheduler/scheduler.js";
 import { systemRandom } from "../../../../src/base/system-ports.js";
 import { Compactor, type CompactorOptions } from "../../../../src/core/broker/compaction/compactor.js";
 import { LocalDataPlane } from "../../../../src/core/broker/data-plane.js";
@@ -64,6 +65,7 @@ export class CompactedCluster {
     this.replicas.featureLevelOf = () => NEWEST_FEATURE_LEVEL;
     this.#view.featureLevel = NEWEST_FEATURE_LEVEL;
     this.dataPlane = new LocalDataPlane({
+      scheduler: new Scheduler(this.clock),
       ...noQueues,
       view: this.#view,
       replicaOf: () => this.#leader,

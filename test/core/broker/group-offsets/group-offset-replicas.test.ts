@@ -3,6 +3,7 @@ import { test } from "node:test";
 import { type NodeId, nodeId, offset } from "../../../../src/base/ids.js";
 import { MIB } from "../../../../src/base/limits.js";
 import { noOpMetrics } from "../../../../src/base/ports.js";
+import { Scheduler } from "../../../../src/base/scheduler/scheduler.js";
 import { LocalDataPlane } from "../../../../src/core/broker/data-plane.js";
 import { GroupOffsetTable } from "../../../../src/core/broker/group-offsets/group-offset-table.js";
 import { PartitionState } from "../../../../src/core/broker/partition/partition-state.js";
@@ -56,6 +57,7 @@ class Brokers {
     const view = new FakeView(leader.replicaId);
     assert.equal(view.addTopic("orders").assignments[0]?.replicaSetId, SET);
     return new LocalDataPlane({
+      scheduler: new Scheduler(this.cluster.clock),
       ...noQueues,
       view,
       replicaOf: () => leader,

@@ -1,4 +1,5 @@
 /** The group coordinators of three brokers that share one metadata, and members that follow the protocol. */
+
 import assert from "node:assert/strict";
 import type { QuireError } from "../../../../src/base/errors.js";
 import { NEWEST_FEATURE_LEVEL } from "../../../../src/base/feature-level.js";
@@ -24,6 +25,7 @@ import { encodeCommand } from "../../../../src/core/cluster/metadata/metadata-co
 import { MetadataMachine } from "../../../../src/core/cluster/metadata/metadata-machine.js";
 import type { MetadataCommand } from "../../../../src/core/cluster/metadata/metadata-sections.js";
 import { EntryKind, type Frame } from "../../../../src/core/replica/replica-ports.js";
+import { immediateLane } from "../../../support/immediate-lane.js";
 import { MemoryMetrics } from "../../../support/memory-metrics.js";
 import { wallTime } from "../../../support/wall-time.js";
 import { founding, node, spec } from "../../cluster/examples.js";
@@ -68,6 +70,7 @@ export class Coordinators {
     this.coordinators.set(
       id,
       new GroupCoordinator({
+        lane: immediateLane,
         view,
         groups: view,
         admin,

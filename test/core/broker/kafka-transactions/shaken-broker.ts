@@ -5,6 +5,7 @@ import { MIB } from "../../../../src/base/limits.js";
 import { noOpMetrics } from "../../../../src/base/ports.js";
 import { bodyFormatOf, type Frame } from "../../../../src/base/records/frame.js";
 import { plainHeader } from "../../../../src/base/records/record-batch.js";
+import { Scheduler } from "../../../../src/base/scheduler/scheduler.js";
 import { COORDINATOR_TOPIC, KAFKA_GROUPS_TOPIC } from "../../../../src/base/topics/coordinator-topic.js";
 import { LocalDataPlane } from "../../../../src/core/broker/data-plane.js";
 import type { ProduceRequest, ProduceResult } from "../../../../src/core/broker/data-plane-port.js";
@@ -119,6 +120,7 @@ export class ShakenBroker {
     }
     const askLeaders = (requests: readonly TransactionRequest[]) => requests.map((request) => this.#ask(request));
     this.dataPlane = new LocalDataPlane({
+      scheduler: new Scheduler(this.clock),
       ...noQueues,
       ...{
         hasRoom: () => true,

@@ -14,6 +14,7 @@ import { StoredGroups } from "../../../../src/protocols/kafka/state/groups/store
 import { fixture } from "../../../core/broker/fixture.js";
 import { FakeClock, settle } from "../../../support/fake-clock.js";
 import { FakeView } from "../../../support/fake-view.js";
+import { immediateLane } from "../../../support/immediate-lane.js";
 import { withKafkaCalls } from "../../../support/with-kafka-calls.js";
 
 /**
@@ -36,6 +37,7 @@ function setUp(ofLeader?: KafkaGroupLagsOptions["lagsAt"]) {
     );
   };
   const lags = new KafkaGroupLags({
+    lane: immediateLane,
     groups: { coordinators: () => [coordinator] },
     view,
     clock,

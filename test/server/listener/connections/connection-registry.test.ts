@@ -11,11 +11,17 @@ import type { QuireError } from "../../../../src/base/errors.js";
 import { ConnectionRegistry } from "../../../../src/server/listener/connections/connection-registry.js";
 import { RandomStream } from "../../../../src/testing/kernel/random-stream.js";
 import { FakeClock } from "../../../support/fake-clock.js";
+import { immediateLane } from "../../../support/immediate-lane.js";
 import { refusal } from "../../../support/refusals.js";
 
 function createRegistry(seed = 1) {
   const clock = new FakeClock();
-  const registry = new ConnectionRegistry({ nodeId: 2, clock, random: new RandomStream(seed, "run") });
+  const registry = new ConnectionRegistry({
+    lane: immediateLane,
+    nodeId: 2,
+    clock,
+    random: new RandomStream(seed, "run"),
+  });
   const open = (protocol = "grpc", address = "10.0.0.7:4000") => {
     const traffic = { bytesRead: 0, bytesWritten: 0 };
     const closes: QuireError[] = [];

@@ -9,6 +9,7 @@ import { verifiersFor } from "../../../../src/server/security/logins/password-ve
 import { deriveVerifier } from "../../../../src/server/security/logins/scram.js";
 import { FakeClock } from "../../../support/fake-clock.js";
 import { FakeView } from "../../../support/fake-view.js";
+import { immediateLane } from "../../../support/immediate-lane.js";
 import { MemoryMetrics } from "../../../support/memory-metrics.js";
 import { recordingLogger } from "../../../support/recording-logger.js";
 import { until } from "../../../support/until.js";
@@ -33,6 +34,7 @@ export class LoginFixture {
 
   constructor(jwt: Partial<JwtSettings> = {}) {
     this.logins = new Logins({
+      lane: immediateLane,
       view: this.view,
       catchUp: () => this.catchUp(),
       setUser: async (command) => void this.proposed.push(command),

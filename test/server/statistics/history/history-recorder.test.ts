@@ -6,6 +6,7 @@ import { HistoryRecorder } from "../../../../src/server/statistics/history/histo
 import { clusterSubject } from "../../../../src/server/statistics/history/subjects.js";
 import type { Snapshot } from "../../../../src/server/statistics/snapshot.js";
 import { FakeClock, settle } from "../../../support/fake-clock.js";
+import { immediateLane } from "../../../support/immediate-lane.js";
 import { snapshotOf } from "./snapshot-of.js";
 
 /** The brokers of a cluster that have run since the given times. The traffic rises by one with each ten seconds. */
@@ -38,6 +39,7 @@ class Cluster {
     this.#startedMs[id - 1] = clock.wallMs();
     this.histories.set(id, history);
     const recorder = new HistoryRecorder({
+      lane: immediateLane,
       history,
       view: {
         self: nodeId(id),

@@ -1,5 +1,5 @@
 import { term } from "../../../../src/base/ids.js";
-import type { Sliced } from "../../../../src/core/broker/groups/sliced.js";
+import type { Sliced } from "../../../../src/base/scheduler/sliced.js";
 import type { BrokerReport } from "../../../../src/core/links/broker-report.js";
 import { Placements } from "../../../../src/server/statistics/placements.js";
 import { combine, type Snapshot } from "../../../../src/server/statistics/snapshot.js";

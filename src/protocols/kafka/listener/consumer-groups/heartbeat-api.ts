@@ -4,7 +4,7 @@ import { hostOf } from "../../../../base/address.js";
 import { maySee } from "../../../../base/call-context.js";
 import { kafkaGroupSubscription } from "../../../../base/connections/subscription-log.js";
 import { kafkaGroupLimits, limits } from "../../../../base/limits.js";
-import type { Sliced } from "../../../../core/broker/groups/sliced.js";
+import type { Sliced } from "../../../../base/scheduler/sliced.js";
 import type { Routing } from "../../../../server/routing/routing.js";
 import { ErrorCode } from "../../protocol/error-codes.js";
 import type {

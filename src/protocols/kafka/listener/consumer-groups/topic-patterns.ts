@@ -1,5 +1,5 @@
 import { RE2JS, RE2JSException } from "re2js";
-import type { Sliced } from "../../../../core/broker/groups/sliced.js";
+import type { Sliced } from "../../../../base/scheduler/sliced.js";
 import type { TopicInfo } from "../../../../core/cluster/view.js";
 
 const LENGTH_MAX = 2_048;

@@ -263,7 +263,7 @@ export class KafkaGroupCoordinator {
   }
 
   #host(groupId: string, type: GroupType): MembershipHost {
-    const { view, clock, random, logger, settings } = this.#services;
+    const { view, clock, scheduler, random, logger, settings } = this.#services;
     const save = (change: MembersChange): Promise<Refusal | undefined> => {
       const step = { kind: "members", group: groupId, type, nowMs: this.#nowMs(), ...change } as const;
       return this.#writeWithinLimits(step, Buffer.byteLength(JSON.stringify(step)), "GROUP_MAX_SIZE_REACHED");
@@ -277,6 +277,7 @@ export class KafkaGroupCoordinator {
       groupId,
       view,
       clock,
+      lane: scheduler.background("groups"),
       random,
       logger: logger.child({ part: "kafka", group: groupId }),
       settings,

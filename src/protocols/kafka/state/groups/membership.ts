@@ -2,7 +2,9 @@
  * The interface between a coordinator and the protocols by which members join. The offsets of a group belong to the
  * coordinator, whatever its protocol is.
  */
+
 import type { Clock, Logger, Random } from "../../../../base/ports.js";
+import type { Lane } from "../../../../base/scheduler/scheduler.js";
 import type { ClusterView } from "../../../../core/cluster/view.js";
 import type { MembersChange } from "./group-steps.js";
 import type {
@@ -47,6 +49,7 @@ export interface MembershipHost {
   readonly groupId: string;
   readonly view: ClusterView;
   readonly clock: Clock;
+  readonly lane: Lane;
   readonly random: Random;
   /** Its lines name the group. */
   readonly logger: Logger;

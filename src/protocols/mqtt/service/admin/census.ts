@@ -1,5 +1,6 @@
 import type { Clock } from "../../../../base/ports.js";
-import { visitInTurns } from "../../../../base/visit-in-turns.js";
+import type { Lane } from "../../../../base/scheduler/scheduler.js";
+import { runSliced, type Sliced } from "../../../../base/scheduler/sliced.js";
 import type { MqttTotals } from "../../model/descriptions.js";
 
 export type Sums = Record<"subscriptions" | "backlog" | "inflight", number>;
@@ -20,13 +21,15 @@ const REUSE_MS_MAX = 15_000;
 /** The sums that need a scan. It runs in turns and only on demand, and all readers share it. */
 export class Census {
   readonly #clock: Clock;
-  readonly #items: () => Iterator<Partial<Sums>>;
+  readonly #lane: Lane;
+  readonly #items: () => Iterable<Partial<Sums>>;
   #sums: Sums = { subscriptions: 0, backlog: 0, inflight: 0 };
   #counted: Promise<Sums> | undefined;
   #freshUntilMs = 0;
 
-  constructor(clock: Clock, items: () => Iterator<Partial<Sums>>) {
+  constructor(clock: Clock, lane: Lane, items: () => Iterable<Partial<Sums>>) {
     this.#clock = clock;
+    this.#lane = lane;
     this.#items = items;
   }
 
@@ -38,22 +41,23 @@ export class Census {
 
   fresh(): Promise<Sums> {
     if (this.#counted !== undefined && this.#clock.monotonicMs() < this.#freshUntilMs) return this.#counted;
+    this.#freshUntilMs = Number.POSITIVE_INFINITY;
+    this.#counted = runSliced(this.#lane, this.#count());
+    return this.#counted;
+  }
+
+  *#count(): Sliced<Sums> {
     const sums = { subscriptions: 0, backlog: 0, inflight: 0 };
     let count = 0;
-    const add = ({ subscriptions = 0, backlog = 0, inflight = 0 }: Partial<Sums>): void => {
+    for (const { subscriptions = 0, backlog = 0, inflight = 0 } of this.#items()) {
       count += 1;
       sums.subscriptions += subscriptions;
       sums.backlog += backlog;
       sums.inflight += inflight;
-    };
-    this.#freshUntilMs = Number.POSITIVE_INFINITY;
-    this.#counted = new Promise((resolve) =>
-      visitInTurns(this.#clock, this.#items(), add, () => {
-        this.#freshUntilMs = this.#clock.monotonicMs() + Math.min(REUSE_MS_MAX, Math.floor(count * REUSE_MS_PER_ITEM));
-        this.#sums = sums;
-        resolve(sums);
-      }),
-    );
-    return this.#counted;
+      yield;
+    }
+    this.#freshUntilMs = this.#clock.monotonicMs() + Math.min(REUSE_MS_MAX, Math.floor(count * REUSE_MS_PER_ITEM));
+    this.#sums = sums;
+    return sums;
   }
 }

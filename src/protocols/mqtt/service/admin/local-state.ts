@@ -1,6 +1,7 @@
 import type { ReplicaSetId } from "../../../../base/ids.js";
 import { limits } from "../../../../base/limits.js";
 import { metadataNotRead } from "../../../../base/refusals.js";
+import type { Lane } from "../../../../base/scheduler/scheduler.js";
 import { findState } from "../../../../core/broker/partition/partition-state.js";
 import type {
   MqttClient,
@@ -46,10 +47,12 @@ export class LocalState {
   readonly #routing: MqttRouting<MqttParts>;
   readonly #stored = new WeakMap<Tables, Census>();
   readonly #hosted: Census;
+  readonly #lane: Lane;
 
   constructor(routing: MqttRouting<MqttParts>) {
     this.#routing = routing;
-    this.#hosted = new Census(routing.clock, function* () {
+    this.#lane = routing.scheduler.background("statistics");
+    this.#hosted = new Census(routing.clock, this.#lane, function* () {
       for (const session of routing.mqtt.sessions?.all() ?? []) yield session.isStored ? {} : session.describe();
     });
   }
@@ -85,15 +88,14 @@ export class LocalState {
 
   async storedClients(id: ReplicaSetId, query: ListQuery): Promise<Page<MqttClient>> {
     const sessions = (await this.#tablesAt(id)).sessions.byClientId.values();
-    return await scanPage(this.#routing.clock, sessions, query, {
+    return await scanPage(this.#lane, sessions, query, {
       select: (each) => (isStored(each) ? ifSelected(clientOf(each), query) : undefined),
       keyOf,
     });
   }
 
   hostedClients(query: ListQuery): Promise<Page<MqttClient>> {
-    const { clock, mqtt } = this.#routing;
-    return scanPage(clock, mqtt.sessions?.all() ?? [].values(), query, {
+    return scanPage(this.#lane, this.#routing.mqtt.sessions?.all() ?? [], query, {
       select: (each) => (each.isStored ? undefined : ifSelected(each.describe(), query)),
       keyOf,
     });
@@ -131,7 +133,7 @@ export class LocalState {
   }
 
   async groups(id: ReplicaSetId, query: ListQuery): Promise<Page<MqttSharedGroup>> {
-    return await scanPage(this.#routing.clock, (await this.#tablesAt(id)).groups.byFilter.values(), query, {
+    return await scanPage(this.#lane, (await this.#tablesAt(id)).groups.byFilter.values(), query, {
       select: (group) => (group.filter.includes(query.contains ?? "") ? groupOf(group) : undefined),
       keyOf: ({ filter }) => filter,
     });
@@ -142,7 +144,7 @@ export class LocalState {
     if (group === undefined) return null;
     const query = { order: "inflight", countMax: limits.pageSize } as const;
     const { rows }: Page<MqttSharedGroupDetail["clients"][number]> = await scanPage(
-      this.#routing.clock,
+      this.#lane,
       group.members.values(),
       query,
       {
@@ -173,7 +175,7 @@ export class LocalState {
   }
 
   #censusOf(tables: Tables): Census {
-    const census = this.#stored.get(tables) ?? new Census(this.#routing.clock, () => subscribersOf(tables));
+    const census = this.#stored.get(tables) ?? new Census(this.#routing.clock, this.#lane, () => subscribersOf(tables));
     this.#stored.set(tables, census);
     return census;
   }

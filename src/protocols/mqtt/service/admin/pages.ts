@@ -2,10 +2,10 @@
  * Sorted pages from unsorted tables. A page costs a scan, because an index would cost every session memory, and every
  * message time.
  */
+
 import { sumOf } from "../../../../base/algorithms/sum-of.js";
 import { limits } from "../../../../base/limits.js";
-import type { Clock } from "../../../../base/ports.js";
-import { visitInTurns } from "../../../../base/visit-in-turns.js";
+import type { Lane } from "../../../../base/scheduler/scheduler.js";
 import type { MqttCounts } from "../../model/descriptions.js";
 
 /** The highest rank comes first, and then the lowest key. */
@@ -33,9 +33,9 @@ const ROW_BYTES = 1_024;
 const compare = (a: Position, b: Position): number => b.rank - a.rank || (a.key < b.key ? -1 : a.key > b.key ? 1 : 0);
 
 /** Scans in turns, and keeps at most two pages in memory. `select` returns undefined for a value that is left out. */
-export function scanPage<Value, Item extends Partial<MqttCounts>>(
-  clock: Clock,
-  values: Iterator<Value>,
+export async function scanPage<Value, Item extends Partial<MqttCounts>>(
+  lane: Lane,
+  values: Iterable<Value>,
   { order, after, countMax }: PageQuery,
   { select, keyOf }: { select(value: Value): Item | undefined; keyOf(item: Item): string },
 ): Promise<Page<Item>> {
@@ -53,12 +53,9 @@ export function scanPage<Value, Item extends Partial<MqttCounts>>(
     if ((after && compare(row, after) <= 0) || (firstOmitted && compare(row, firstOmitted) > 0)) return;
     if (rows.push(row) >= 2 * countMax) trim();
   };
-  return new Promise((resolve) =>
-    visitInTurns(clock, values, visit, () => {
-      trim();
-      resolve({ rows, total, hasMore: firstOmitted !== undefined });
-    }),
-  );
+  await lane.each(values, visit);
+  trim();
+  return { rows, total, hasMore: firstOmitted !== undefined };
 }
 
 /**

@@ -20,6 +20,7 @@ import { SocketServer } from "../../../../../src/server/listener/socket-server.j
 import type { ConnectionSecurity } from "../../../../../src/wire/tls/connection-security.js";
 import { guardsFixture } from "../../../../server/listener/guards-fixture.js";
 import { TestNetwork } from "../../../../simulation/network/test-network.js";
+import { immediateLane } from "../../../../support/immediate-lane.js";
 import { recordingLogger } from "../../../../support/recording-logger.js";
 import { Closed, methodOf, type OpenOptions, RawClient } from "../../support/raw-client.js";
 
@@ -92,6 +93,7 @@ export class ListenerScene {
     this.fixture = fixture;
     this.guards = guards;
     this.sockets = new SocketServer({
+      lane: immediateLane,
       listenSockets,
       tls: undefined,
       view,

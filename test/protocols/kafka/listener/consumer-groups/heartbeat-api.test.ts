@@ -10,6 +10,7 @@ import { ConsumerMembership } from "../../../../../src/protocols/kafka/state/gro
 import type { MembershipHost } from "../../../../../src/protocols/kafka/state/groups/membership.js";
 import type { Routing } from "../../../../../src/server/routing/routing.js";
 import { FakeClock } from "../../../../support/fake-clock.js";
+import { immediateLane } from "../../../../support/immediate-lane.js";
 import { defaultKafkaGroupSettings } from "../../state/groups/attach-groups.js";
 import { TestGroup } from "../../state/groups/consumer/test-group.js";
 
@@ -32,6 +33,7 @@ test("members and descriptions reveal only the groups and topics that their user
   const host = {
     view,
     clock: new FakeClock(),
+    lane: immediateLane,
     logger: silentLogger,
     settings: defaultKafkaGroupSettings,
     save: async () => undefined,

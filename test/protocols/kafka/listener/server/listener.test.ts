@@ -1,4 +1,5 @@
 /** The listener on a real socket, with handlers and a clock that the test controls. */
+
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";
@@ -28,6 +29,7 @@ import type { LoginPolicy } from "../../../../../src/server/security/logins/logi
 import { Quotas } from "../../../../../src/server/security/quotas/quotas.js";
 import { freePorts } from "../../../../../src/tools/local-cluster/free-ports.js";
 import { FakeClock, settle } from "../../../../support/fake-clock.js";
+import { immediateLane } from "../../../../support/immediate-lane.js";
 import { recordingLogger } from "../../../../support/recording-logger.js";
 import { until } from "../../../../support/until.js";
 
@@ -84,7 +86,7 @@ async function listen(t: TestContext, { featureLevel = KAFKA_LEVEL, quota, limit
     audit,
   });
   const quotas = new Quotas({ ...shared, access, clock, waitingCallsMax: 10 });
-  const connections = new ConnectionRegistry({ nodeId: 1, clock, random: systemRandom });
+  const connections = new ConnectionRegistry({ lane: immediateLane, nodeId: 1, clock, random: systemRandom });
   const guards = {
     logins: undefined,
     isRequired: false,
@@ -101,6 +103,7 @@ async function listen(t: TestContext, { featureLevel = KAFKA_LEVEL, quota, limit
     ...{ openSession, statistics: {} as never, settings: {} as never },
     port: { name: "kafka", title: "Kafka", featureLevel: KAFKA_LEVEL, listen: address, advertise: address },
     sockets: new SocketServer({
+      lane: immediateLane,
       ...shared,
       listenSockets: listenNodeSockets,
       tls: undefined,

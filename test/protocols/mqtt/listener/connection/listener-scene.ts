@@ -22,6 +22,7 @@ import { SocketServer } from "../../../../../src/server/listener/socket-server.j
 import type { ConnectionSecurity } from "../../../../../src/wire/tls/connection-security.js";
 import { guardsFixture } from "../../../../server/listener/guards-fixture.js";
 import { TestNetwork } from "../../../../simulation/network/test-network.js";
+import { immediateLane } from "../../../../support/immediate-lane.js";
 import { recordingLogger } from "../../../../support/recording-logger.js";
 import { type ConnectOptions, RawClient } from "../../support/raw-client.js";
 
@@ -101,6 +102,7 @@ export class ListenerScene {
       });
     this.fixture = fixture;
     this.sockets = new SocketServer({
+      lane: immediateLane,
       ...{
         listenSockets,
         clock,

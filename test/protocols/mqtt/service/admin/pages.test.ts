@@ -1,8 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { Scheduler } from "../../../../../src/base/scheduler/scheduler.js";
 import { systemClock } from "../../../../../src/base/system-ports.js";
 import { Census } from "../../../../../src/protocols/mqtt/service/admin/census.js";
 import { mergePages, type Position, scanPage } from "../../../../../src/protocols/mqtt/service/admin/pages.js";
+import { immediateLane } from "../../../../support/immediate-lane.js";
 
 test("pages have each item once and in order, even if one part has all the first ones", async () => {
   const items = Array.from({ length: 200 }, (_, at) => ({ key: String(1_000 + ((at * 37) % 200)), backlog: at % 7 }));
@@ -12,7 +14,7 @@ test("pages have each item once and in order, even if one part has all the first
   for (let hasMore = true; hasMore; ) {
     const query = { order: "backlog", after: found.at(-1), countMax: 6 } as const;
     const page = mergePages(
-      await Promise.all(parts.map((part) => scanPage(systemClock, part.values(), query, read))),
+      await Promise.all(parts.map((part) => scanPage(immediateLane, part.values(), query, read))),
       10,
     );
     assert.equal(page.total, 200);
@@ -27,7 +29,8 @@ test("pages have each item once and in order, even if one part has all the first
 
 test("a large census takes several turns, and is shared until it is old", async () => {
   let [nowMs, scans] = [0, 0];
-  const census = new Census({ ...systemClock, monotonicMs: () => nowMs }, () =>
+  const clock = { ...systemClock, monotonicMs: () => nowMs };
+  const census = new Census(clock, new Scheduler(clock).background("statistics"), () =>
     new Array(8_000).fill({ backlog: ++scans }).values(),
   );
   assert.equal(census.latest().backlog, 0);

@@ -2,8 +2,8 @@
 import { maySee } from "../../../../../base/call-context.js";
 import { QuireError } from "../../../../../base/errors.js";
 import { replicaSetId } from "../../../../../base/ids.js";
+import { runSliced } from "../../../../../base/scheduler/sliced.js";
 import { COORDINATOR_TOPIC, isInternalTopic } from "../../../../../base/topics/coordinator-topic.js";
-import { runSliced } from "../../../../../core/broker/groups/sliced.js";
 import type { TransactionalId } from "../../../../../core/broker/kafka-transactions/transactional-ids.js";
 import type { Routing } from "../../../../../server/routing/routing.js";
 import { ErrorCode } from "../../../protocol/error-codes.js";
@@ -75,7 +75,7 @@ export async function listTransactions(
     .map(summaryOf);
   const names = selected.map(({ transactionalId }) => ({ name: transactionalId }));
   const matching = pattern
-    ? new Set(await runSliced(routing.clock, new TopicPatterns().match(pattern, names)))
+    ? new Set(await runSliced(routing.scheduler.background("statistics"), new TopicPatterns().match(pattern, names)))
     : undefined;
   return {
     unknownStateFilters: [...states].filter((state) => STATES.every((known) => known !== state)),

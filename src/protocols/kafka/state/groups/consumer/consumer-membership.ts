@@ -1,7 +1,7 @@
 import { QuireError } from "../../../../../base/errors.js";
 import { kafkaGroupLimits } from "../../../../../base/limits.js";
+import { runSliced } from "../../../../../base/scheduler/sliced.js";
 import { SessionTimer } from "../../../../../core/broker/groups/session-timer.js";
-import { runSliced } from "../../../../../core/broker/groups/sliced.js";
 import type { TopicPartition } from "../../../../../core/cluster/view.js";
 import type { Committer, KafkaGroupDescription, KafkaGroupState, Refusal } from "../kafka-groups-port.js";
 import type { Membership, MembershipHost } from "../membership.js";
@@ -199,8 +199,8 @@ export class ConsumerMembership implements Membership {
   }
 
   async #decide(requests: readonly Heartbeat[]): Promise<Decided["outcomes"]> {
-    const { clock, view } = this.#host;
-    const { group, outcomes } = await runSliced(clock, heartbeats(this.#group, requests, view));
+    const { clock, lane, view } = this.#host;
+    const { group, outcomes } = await runSliced(lane, heartbeats(this.#group, requests, view));
     const accepted = requests.filter((_, at) => !("refusal" in (outcomes[at] as Accepted | Refusal)));
     const refusal =
       accepted.length === 0
@@ -275,9 +275,9 @@ export class ConsumerMembership implements Membership {
   }
 
   async #remove(memberIds: readonly string[]): Promise<Refusal | undefined> {
-    const { clock, view } = this.#host;
+    const { lane, view } = this.#host;
     const next =
-      memberIds.length === 0 ? this.#group : await runSliced(clock, removeMembers(this.#group, memberIds, view));
+      memberIds.length === 0 ? this.#group : await runSliced(lane, removeMembers(this.#group, memberIds, view));
     return await this.#change(next, { mayGrow: true });
   }
 }

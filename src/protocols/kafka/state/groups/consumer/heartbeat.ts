@@ -1,6 +1,6 @@
 /** Decides what heartbeats do to a group. The functions here change nothing: they return the next state. */
 import { kafkaGroupLimits } from "../../../../../base/limits.js";
-import type { Sliced } from "../../../../../core/broker/groups/sliced.js";
+import type { Sliced } from "../../../../../base/scheduler/sliced.js";
 import type { Committer, Refusal } from "../kafka-groups-port.js";
 import {
   AWAY,

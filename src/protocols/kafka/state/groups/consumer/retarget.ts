@@ -1,6 +1,6 @@
 import type { ReplicaSetId } from "../../../../../base/ids.js";
+import type { Sliced } from "../../../../../base/scheduler/sliced.js";
 import { assign, type MemberClass } from "../../../../../core/broker/groups/assignment.js";
-import type { Sliced } from "../../../../../core/broker/groups/sliced.js";
 import type { PartitionInfo } from "../../../../../core/cluster/view.js";
 import {
   type Assignor,

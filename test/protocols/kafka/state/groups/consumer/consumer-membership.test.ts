@@ -12,6 +12,7 @@ import { ConsumerMembership } from "../../../../../../src/protocols/kafka/state/
 import type { MembershipHost } from "../../../../../../src/protocols/kafka/state/groups/membership.js";
 import { StoredGroups } from "../../../../../../src/protocols/kafka/state/groups/stored-groups.js";
 import { FakeClock } from "../../../../../support/fake-clock.js";
+import { immediateLane } from "../../../../../support/immediate-lane.js";
 import { defaultKafkaGroupSettings } from "../attach-groups.js";
 import { type Beat, TestGroup } from "./test-group.js";
 
@@ -23,6 +24,7 @@ function setUp() {
     ...{
       groupId: "g",
       clock,
+      lane: immediateLane,
       random: systemRandom,
       logger: silentLogger,
       settings: defaultKafkaGroupSettings,

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { replicaSetId } from "../../../../../../src/base/ids.js";
-import type { Sliced } from "../../../../../../src/core/broker/groups/sliced.js";
+import type { Sliced } from "../../../../../../src/base/scheduler/sliced.js";
 import {
   type ConsumerGroup,
   EMPTY_GROUP,

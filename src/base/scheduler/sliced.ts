@@ -1,0 +1,22 @@
+import type { Lane } from "./lane.js";
+
+/** A long computation that yields after short steps, so that `runSliced` can let other work run in between. */
+export type Sliced<T> = Generator<void, T, void>;
+
+/** Runs a computation in the turns of a lane. A short one ends within this call if the broker has time. */
+export async function runSliced<T>(lane: Pick<Lane, "each">, sliced: Sliced<T>): Promise<T> {
+  let result: T | undefined;
+  function* steps(): Sliced<void> {
+    result = yield* sliced;
+  }
+  await lane.each(steps(), () => undefined);
+  return result as T;
+}
+
+/** Visits items as a part of a computation. */
+export function* visitEach<Item>(items: Iterable<Item>, visit: (item: Item) => void): Sliced<void> {
+  for (const item of items) {
+    visit(item);
+    yield;
+  }
+}
