@@ -1,5 +1,6 @@
 import { PEER_FORWARDING_LEVEL } from "../base/feature-level.js";
 import type { Clock } from "../base/ports.js";
+import { ANONYMOUS, BROKERS, type ClientLane, type Scheduler } from "../base/scheduler/scheduler.js";
 import type { ClusterView } from "../core/cluster/view.js";
 import type { CallStep } from "../server/listener/grpc/active-call.js";
 import { shuttingDown } from "../server/listener/grpc/call-pipeline.js";
@@ -16,6 +17,26 @@ export const acceptForwarded: CallStep = (call) => {
     caller: forwardedCaller(call.headers) ?? call.context.caller,
   };
 };
+
+/**
+ * Gives a forwarded call a lane of its original user, which the calls of one connection share while they overlap. The
+ * calls of another broker itself, such as its relays, count for `BROKERS`. Follows `acceptForwarded`.
+ */
+export function forwardedLanes(scheduler: Scheduler): CallStep {
+  const open = new Map<string, { readonly lane: ClientLane; calls: number }>();
+  return (call) => {
+    const { principal, address } = call.context.caller;
+    const user = principal ?? (forwardedCaller(call.headers) === undefined ? BROKERS : ANONYMOUS);
+    const key = `${address} ${user}`;
+    const used = open.get(key) ?? { lane: scheduler.client(user, `forwarded from ${address}`), calls: 0 };
+    open.set(key, used);
+    used.calls += 1;
+    call.context = { ...call.context, lane: used.lane };
+    call.onEnd(() => {
+      if (--used.calls === 0 && open.delete(key)) used.lane.close();
+    });
+  };
+}
 
 /**
  * Marks the calls that another broker has forwarded to the public server. Only brokers of release 0.1.0 forward

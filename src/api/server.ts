@@ -16,7 +16,12 @@ import { publicServerOptions } from "../wire/channel-options.js";
 import { bindServer, stopServer } from "../wire/server/grpc-server.js";
 import type { CreateServer, RpcServer } from "../wire/transport.js";
 import type { Edge } from "./edge.js";
-import { acceptForwarded, acceptForwardedFromOldBrokers, ForwardedRequestDrain } from "./forwarded-requests.js";
+import {
+  acceptForwarded,
+  acceptForwardedFromOldBrokers,
+  ForwardedRequestDrain,
+  forwardedLanes,
+} from "./forwarded-requests.js";
 import { Health, type Readiness } from "./health.js";
 import type { MethodTable } from "./method-row.js";
 import { addMethods, rowsFor, serviceNames } from "./method-table.js";
@@ -180,6 +185,7 @@ export class PublicServer {
       this.#forwardedRequests.step,
       limitUnary,
       acceptForwarded,
+      forwardedLanes(this.#edge.scheduler),
       ...(this.#options.forwardedSteps ?? []),
     ]);
     this.#forwardedCalls = calls;

@@ -1,6 +1,7 @@
 import type { CredentialKind, Permissions } from "./access/access.js";
 import type { SubscriptionLog } from "./connections/subscription-log.js";
 import type { Clock } from "./ports.js";
+import type { ClientLane } from "./scheduler/scheduler.js";
 
 /** The client that made a call, or the broker itself for its own calls. */
 export interface Caller {
@@ -34,6 +35,8 @@ export interface CallContext {
    * The subscriptions of the caller's connection. Absent for a forwarded request, and for the calls of a broker itself.
    */
   readonly subscriptions?: SubscriptionLog | undefined;
+  /** The lane of the caller's connection. Absent for the calls of a broker itself: see `Scheduler.of`. */
+  readonly lane?: ClientLane | undefined;
   /**
    * Whether another broker forwarded the request. This broker answers or refuses a forwarded request, and never
    * forwards it again.

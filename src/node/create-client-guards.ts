@@ -30,7 +30,7 @@ export function createClientGuards({ config, logger, metrics, audit }: BrokerCon
     waivers: routing.waivers,
   });
   const lane = routing.scheduler.background("connections");
-  const connections = new ConnectionRegistry({ nodeId: view.self, clock, lane, random });
+  const connections = new ConnectionRegistry({ nodeId: view.self, clock, lane, random, scheduler: routing.scheduler });
   const guards = {
     isRequired: config.auth.mode === "required",
     allowPlaintext: config.auth.allowPlaintext,

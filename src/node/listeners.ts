@@ -47,7 +47,7 @@ export class Listeners {
       for (const [protocol, { connections = 0 }] of new Map([...byProtocol, ...sockets.listeners]))
         report(connections, { protocol });
     });
-    const shared = { routing, logger, metrics, sockets, openSession, guards, grpcServerOf: transport.listenerServer };
+    const shared = { routing, logger, metrics, sockets, guards, grpcServerOf: transport.listenerServer };
     for (const addresses of context.listeners) {
       const { name } = addresses;
       const row = context.config.protocols.find((each) => each.name === name);

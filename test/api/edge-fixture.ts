@@ -104,6 +104,7 @@ export async function startEdge(
   const statistics = createOwnStatistics({ ...broker, replicas }).cluster;
   const connections = new ConnectionRegistry({
     lane: immediateLane,
+    scheduler: broker.scheduler,
     nodeId: broker.view.self,
     clock,
     random: broker.random,

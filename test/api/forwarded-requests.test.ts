@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { acceptForwarded } from "../../src/api/forwarded-requests.js";
+import { acceptForwarded, forwardedLanes } from "../../src/api/forwarded-requests.js";
+import { Scheduler } from "../../src/base/scheduler/scheduler.js";
 import { systemClock } from "../../src/base/system-ports.js";
 import type { PeerHandlersOptions } from "../../src/core/links/peer-handlers.js";
 import { PeerServer } from "../../src/core/links/peer-server.js";
@@ -8,6 +9,7 @@ import { ActiveCall } from "../../src/server/listener/grpc/active-call.js";
 import { freePorts } from "../../src/tools/local-cluster/free-ports.js";
 import { forwardingHeaders } from "../../src/wire/forwarding.js";
 import { createServer } from "../../src/wire/server/grpc-server.js";
+import { FakeClock } from "../support/fake-clock.js";
 import { refusal } from "../support/refusals.js";
 import { Stubs, until } from "../support/stubs.js";
 import { startEdge, startPair } from "./edge-fixture.js";
@@ -26,6 +28,28 @@ test("a request at the server for brokers has its original caller", () => {
   const call = new ActiveCall(received, { isStream: false, remainingMs: () => 1_000 });
   void acceptForwarded(call);
   assert.deepEqual([call.context.caller, call.context.forwarded], [caller, true]);
+});
+
+test("forwarded calls count for their original user, and share a lane until the last one ends", () => {
+  const scheduler = new Scheduler(new FakeClock());
+  const step = forwardedLanes(scheduler);
+  const ada = { principal: "ada", address: "client:1" };
+  const calls = [ada, ada, { principal: undefined, address: "client:2" }, undefined].map((caller) => {
+    const received = {
+      getPath: () => "",
+      sendMetadata() {},
+      getPeer: () => "b:1",
+      metadata: forwardingHeaders(caller),
+    };
+    const call = new ActiveCall(received, { isStream: false, remainingMs: () => 1_000 });
+    for (const each of [acceptForwarded, step]) void each(call);
+    return call;
+  });
+  const users = () => Array.from(scheduler.loads().connections, ({ user }) => user);
+  calls[0]?.end();
+  assert.deepEqual(users(), ["ada", "", "(brokers)"]);
+  for (const call of calls) call.end();
+  assert.deepEqual(users(), []);
 });
 
 test("a client cannot mark its request as forwarded once the feature level is 2", async (context) => {

@@ -23,11 +23,17 @@ const REPLICATION_WINDOW: WindowSize = { costMax: 256, lightCostMax: 0 };
 /** The number of users without a connection whose totals are kept, so that short connections remain visible. */
 const ABSENT_USERS_MAX = 1_000;
 
+/** The user of clients without a login. */
+export const ANONYMOUS = "";
+/** The user of the work that brokers do for many clients together, such as relayed batches. */
+export const BROKERS = "(brokers)";
+
 type SchedulerClock = Pick<Clock, "monotonicMs" | "after" | "soon">;
 /** The shares and the account above several lanes. */
 type Group = Pick<LaneParts, "window" | "steps" | "admissions" | "account">;
 
 export interface ClientLane extends Lane {
+  readonly user: string;
   /** Removes the connection from the accounts. Its waiting and later work still runs. */
   close(): void;
 }
@@ -92,6 +98,7 @@ export class Scheduler {
   readonly #absentUsers = new Set<string>();
   readonly #connections = new Set<ConnectionLane>();
   readonly #kinds = new Map<BackgroundKind, KindLane>();
+  #shared: ClientLane | undefined;
 
   constructor(clock: SchedulerClock) {
     this.#clock = clock;
@@ -111,6 +118,13 @@ export class Scheduler {
     const lane = new ConnectionLane(this.#partsIn(group), { user, connection }, this.#closed);
     this.#connections.add(lane);
     return lane;
+  }
+
+  /** Returns the lane of a call. The calls of the broker itself have none, and share one. */
+  of({ lane }: { readonly lane?: ClientLane | undefined }): ClientLane {
+    if (lane !== undefined) return lane;
+    this.#shared ??= this.client(BROKERS, "this broker");
+    return this.#shared;
   }
 
   /** Returns the lane of a kind of background work. All callers share it. */

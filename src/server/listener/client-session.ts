@@ -2,6 +2,7 @@ import { type Caller, countdown } from "../../base/call-context.js";
 import type { QuireError } from "../../base/errors.js";
 import { onAbort } from "../../base/on-abort.js";
 import type { Clock } from "../../base/ports.js";
+import type { ClientLane } from "../../base/scheduler/scheduler.js";
 import type { ConnectionSecurity } from "../../wire/tls/connection-security.js";
 import { changeEvent } from "../security/audit.js";
 import { callerOf, type Login } from "../security/logins/login.js";
@@ -25,11 +26,8 @@ export interface ClientSessionOptions {
   readonly fleet?: FleetSettings | undefined;
   /** Closes the connection at once, because its login was revoked or has expired. */
   disconnect(why: QuireError): void;
-  /**
-   * Puts the connection into the list of connections. Absent if a gRPC server has accepted it, because that server
-   * lists it.
-   */
-  readonly listing?: Pick<AcceptedConnection, "traffic" | "close">;
+  /** Puts the connection into the list of connections. */
+  readonly listing: Pick<AcceptedConnection, "traffic" | "close">;
 }
 
 export interface CallOptions {
@@ -52,7 +50,7 @@ export class ClientSession {
   readonly #options: ClientSessionOptions;
   readonly #cancelled = new LazyAbort();
   readonly #closed = new LazyAbort();
-  readonly #listed: ClientConnection | undefined;
+  readonly #listed: ClientConnection;
   #deviceId: string | undefined;
   #quota: SessionQuota | undefined;
 
@@ -61,21 +59,24 @@ export class ClientSession {
     this.#guards = guards;
     this.#clock = clock;
     this.#options = options;
-    this.#listed =
-      listing &&
-      guards.connections.add({
-        traffic: listing.traffic,
-        close: listing.close,
-        protocol,
-        address,
-        isEncrypted: security.isEncrypted,
-      });
+    this.#listed = guards.connections.add({
+      traffic: listing.traffic,
+      close: listing.close,
+      protocol,
+      address,
+      isEncrypted: security.isEncrypted,
+    });
     this.login = new SessionLogin(guards, options, this);
   }
 
   /** The client's `host:port`. */
   get address(): string {
     return this.#options.address;
+  }
+
+  /** The lane of this connection's work. A login as another user changes it. */
+  get lane(): ClientLane {
+    return this.#listed.laneOf(this.login.user);
   }
 
   /**
@@ -119,9 +120,9 @@ export class ClientSession {
     const quota = this.quotaOf(clientId);
     const caller = this.#callerOf(quota.client.clientId);
     const method = `${this.#options.protocol}/${name}`;
-    this.#listed?.countRequest();
-    this.#listed?.identify(caller, quota.client.clientId);
-    const subscriptions = this.#listed?.subscriptions;
+    this.#listed.countRequest();
+    this.#listed.identify(caller, quota.client.clientId);
+    const subscriptions = this.#listed.subscriptions;
     if (this.#options.fleet !== undefined && signal === undefined && timeoutMs === Number.POSITIVE_INFINITY) {
       return new LongLivedCall({ guards: this.#guards, session: this, caller, method, quota, subscriptions });
     }
@@ -131,6 +132,7 @@ export class ClientSession {
       signal: signal ?? this.signal,
       remainingMs: countdown(this.#clock, timeoutMs),
       subscriptions,
+      lane: this.lane,
     };
     const auditChange = (object: object, outcome: string): void => audit(changeEvent(caller, method, object, outcome));
     return Object.assign(context, authorizer.accessOf(context, method), quota.ofCall(context), { auditChange });
@@ -153,7 +155,7 @@ export class ClientSession {
   /** See `LoginOwner`. */
   identified(login: Login | undefined, clientId: string): void {
     if (this.#options.fleet !== undefined && clientId !== "") this.#deviceId = clientId;
-    this.#listed?.identify(login && callerOf(login), boundedClientId(clientId));
+    this.#listed.identify(login && callerOf(login), boundedClientId(clientId));
   }
 
   /** See `LoginOwner`. */
@@ -173,7 +175,7 @@ export class ClientSession {
     this.#closed.abort(why);
     this.login.close();
     this.#quota?.close();
-    if (this.#listed !== undefined) this.#guards.connections.remove(this.#listed);
+    this.#guards.connections.remove(this.#listed);
   }
 
   #callerOf(clientId: string): Caller {

@@ -44,8 +44,6 @@ export interface ListenerParts {
   readonly logger: Logger;
   readonly metrics: Metrics;
   readonly sockets: Sockets;
-  /** For a protocol whose connections `sockets` does not accept. It must close its sessions itself. */
-  readonly openSession: OpenSession;
 }
 
 /** What a listener over gRPC needs in place of `sockets`. */

@@ -8,7 +8,7 @@ import type { SessionQuota } from "./session-quota.js";
 interface LongLivedCallParts extends Pick<SessionCall, "caller" | "subscriptions"> {
   readonly guards: ClientGuards;
   readonly method: string;
-  readonly session: Pick<SessionCall, "signal">;
+  readonly session: Pick<SessionCall, "signal" | "lane">;
   readonly quota: SessionQuota;
 }
 
@@ -44,6 +44,10 @@ export class LongLivedCall implements SessionCall {
 
   get signal(): AbortSignal {
     return this.#parts.session.signal;
+  }
+
+  get lane(): SessionCall["lane"] {
+    return this.#parts.session.lane;
   }
 
   get may(): SessionCall["may"] {

@@ -14,7 +14,7 @@ const READ_ORDERS = { operation: "read", resource: "topic", name: "orders" } as 
 const GONE = new QuireError("CANCELLED", "the client has gone");
 
 function scene(overrides: Partial<ClientGuards> = {}) {
-  const { fixture, guards, counts } = guardsFixture(overrides);
+  const { fixture, guards, counts, scheduler } = guardsFixture(overrides);
   const { access } = fixture.view;
   for (const user of ["ada", "eve"]) access.apply({ kind: "set-user", user });
   const disconnects: string[] = [];
@@ -25,12 +25,13 @@ function scene(overrides: Partial<ClientGuards> = {}) {
       ...peer,
       protocol: "toy",
       messages: MESSAGES,
+      listing: { traffic: { bytesRead: 0, bytesWritten: 0 }, close() {} },
       disconnect: ({ reason }) => disconnects.push(reason),
     });
   };
   const rule = { ...READ_ORDERS, principal: "user:ada", deny: false };
   return {
-    ...{ fixture, access, counts, disconnects, open },
+    ...{ fixture, access, counts, disconnects, open, scheduler },
     allow: () => access.apply({ kind: "change-rules", add: [rule], remove: [] }),
     withdraw: () => access.apply({ kind: "change-rules", add: [], remove: [rule] }),
     events: (event: string) => fixture.audited.filter((each) => each.event === event),
@@ -123,4 +124,14 @@ test("a turn waits for the debt of the client, and ends with the session, which 
   const turn = second.call("Write", STREAM).turn({ bytesInPerSecond: 1 }) ?? assert.fail();
   fixture.clock.advance(2_100);
   await turn;
+});
+
+test("the calls of a session share the lane of its user, which ends with the session", async () => {
+  const { loggedIn, scheduler } = scene();
+  const session = await loggedIn();
+  assert.equal(session.call("Read", REQUEST).lane, session.lane);
+  const lanes = () => Array.from(scheduler.loads().connections, ({ user, connection }) => `${user} ${connection}`);
+  assert.deepEqual(lanes(), ["ada 1-000000-1"]);
+  session.close(new QuireError("CANCELLED", "closed"));
+  assert.deepEqual(lanes(), []);
 });

@@ -1,3 +1,4 @@
+import { Scheduler } from "../../../src/base/scheduler/scheduler.js";
 import type { ClientGuards } from "../../../src/server/listener/client-guards.js";
 import { ConnectionRegistry } from "../../../src/server/listener/connections/connection-registry.js";
 import type { AuditEvent } from "../../../src/server/security/audit.js";
@@ -22,6 +23,7 @@ export function guardsFixture(overrides: Partial<ClientGuards> = {}) {
   const catchUp = async (): Promise<void> => {
     counts.catchUps += 1;
   };
+  const scheduler = new Scheduler(clock);
   const guards: ClientGuards = {
     ...{ logins, isRequired: true, allowPlaintext: true, audit },
     authorizer: new Authorizer({
@@ -31,8 +33,14 @@ export function guardsFixture(overrides: Partial<ClientGuards> = {}) {
       audit,
     }),
     quotas: new Quotas({ access, clock, metrics, logger: recordingLogger([]), waitingCallsMax: 10 }),
-    connections: new ConnectionRegistry({ lane: immediateLane, nodeId: 1, clock, random: { below: () => 0 } as never }),
+    connections: new ConnectionRegistry({
+      lane: immediateLane,
+      scheduler,
+      nodeId: 1,
+      clock,
+      random: { below: () => 0 } as never,
+    }),
     ...overrides,
   };
-  return { fixture, guards, counts };
+  return { fixture, guards, counts, scheduler };
 }

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { ownCall } from "../../../src/base/call-context.js";
 import type { ConnectionQuery } from "../../../src/base/connections/connection-query.js";
+import { Scheduler } from "../../../src/base/scheduler/scheduler.js";
 import type { ConnectionDescription, ListConnectionsOptions } from "../../../src/client/index.js";
 import { ConnectionRegistry } from "../../../src/server/listener/connections/connection-registry.js";
 import { type ConnectionRouting, closeConnection, listConnections } from "../../../src/server/routing/connections.js";
@@ -148,7 +149,14 @@ test("an administrator can close its own connection, and learns why another one 
 function fakeRouting(): ConnectionRouting {
   const clock = new FakeClock();
   const [own, other] = [1, 2].map(
-    (nodeId) => new ConnectionRegistry({ lane: immediateLane, nodeId, clock, random: new RandomStream(nodeId, "run") }),
+    (nodeId) =>
+      new ConnectionRegistry({
+        lane: immediateLane,
+        scheduler: new Scheduler(clock),
+        nodeId,
+        clock,
+        random: new RandomStream(nodeId, "run"),
+      }),
   );
   for (const address of ["a", "b", "c", "d", "e", "f"]) {
     const accepted = {

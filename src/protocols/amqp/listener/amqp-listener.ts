@@ -16,9 +16,7 @@ const LOGIN_MESSAGES = {
     "the client would send its password without TLS; use amqps://, or set auth.allowPlaintext if the network encrypts",
 };
 
-export interface AmqpListenerOptions
-  extends Omit<ListenerParts, "openSession">,
-    Partial<Pick<AmqpEdge, "createParts">> {
+export interface AmqpListenerOptions extends ListenerParts, Partial<Pick<AmqpEdge, "createParts">> {
   readonly routing: AmqpRouting;
   readonly settings: ServerIdentity;
 }

@@ -4,6 +4,7 @@ import type { ConnectionDescription, ConnectionRates } from "../../../base/conne
 import type { QuireError } from "../../../base/errors.js";
 import { connectionLimits } from "../../../base/limits.js";
 import type { Clock } from "../../../base/ports.js";
+import { ANONYMOUS, type ClientLane } from "../../../base/scheduler/scheduler.js";
 import { SubscriptionTable } from "./subscription-table.js";
 
 /** What a server knows about a connection when it accepts it. */
@@ -18,6 +19,12 @@ export interface AcceptedConnection {
   close(why: QuireError): void;
 }
 
+/** What the connections of a registry share. */
+export interface ConnectionHost {
+  readonly clock: Clock;
+  openLane(user: string, connection: ClientConnection): ClientLane;
+}
+
 /** The totals of a connection at one time of the monotonic clock. */
 interface Sample {
   atMs: number;
@@ -29,6 +36,7 @@ interface Sample {
 /** The rates of a younger connection are divided by this time, so that its first request does not look like a flood. */
 const RATE_MS_MIN = 1_000;
 const NO_USERS: readonly string[] = [];
+const NO_LANES: readonly ClientLane[] = [];
 
 /** The entry of one connection in the registry. Its server reports requests and logins to it. */
 export class ClientConnection {
@@ -37,6 +45,10 @@ export class ClientConnection {
   readonly openedMs: number;
   readonly subscriptions = new SubscriptionTable();
   readonly #openedMonotonicMs: number;
+  readonly #host: ConnectionHost;
+  /** The newest first. Each call of gRPC has its own credentials, so a connection may have several users. */
+  #lanes = NO_LANES;
+  #isClosed = false;
   #user: string | undefined;
   #credential: CredentialKind | undefined;
   #otherUsers = NO_USERS;
@@ -46,7 +58,9 @@ export class ClientConnection {
   #older: Sample;
   #newer: Sample;
 
-  constructor(serial: number, accepted: AcceptedConnection, clock: Clock) {
+  constructor(serial: number, accepted: AcceptedConnection, host: ConnectionHost) {
+    const { clock } = host;
+    this.#host = host;
     this.serial = serial;
     this.accepted = accepted;
     this.openedMs = Math.floor(clock.wallMs());
@@ -62,6 +76,22 @@ export class ClientConnection {
   /** The users who have logged in, the latest first. */
   get users(): readonly string[] {
     return this.#user === undefined ? NO_USERS : [this.#user, ...this.#otherUsers];
+  }
+
+  /** Returns the lane of a user's work on this connection. */
+  laneOf(user = ANONYMOUS): ClientLane {
+    for (const lane of this.#lanes) if (lane.user === user) return lane;
+    const lane = this.#host.openLane(user, this);
+    this.#lanes[connectionLimits.otherUsers]?.close();
+    this.#lanes = [lane].concat(this.#lanes.slice(0, connectionLimits.otherUsers));
+    if (this.#isClosed) lane.close();
+    return lane;
+  }
+
+  /** Called when the connection has ended. Its remaining work still runs. */
+  closeLanes(): void {
+    this.#isClosed = true;
+    for (const lane of this.#lanes) lane.close();
   }
 
   countRequest(): void {

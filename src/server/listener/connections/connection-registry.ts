@@ -10,9 +10,9 @@ import {
 import { QuireError } from "../../../base/errors.js";
 import { connectionLimits } from "../../../base/limits.js";
 import type { Clock, Random, Timer } from "../../../base/ports.js";
-import type { Lane } from "../../../base/scheduler/scheduler.js";
+import type { Lane, Scheduler } from "../../../base/scheduler/scheduler.js";
 import type { LocalConnections } from "../../routing/connections.js";
-import { type AcceptedConnection, ClientConnection } from "./client-connection.js";
+import { type AcceptedConnection, ClientConnection, type ConnectionHost } from "./client-connection.js";
 import { connectionMatcher } from "./connection-matcher.js";
 
 export interface ConnectionRegistryOptions {
@@ -20,6 +20,7 @@ export interface ConnectionRegistryOptions {
   readonly clock: Clock;
   readonly lane: Lane;
   readonly random: Random;
+  readonly scheduler: Scheduler;
 }
 
 interface Candidate extends ConnectionPlace {
@@ -35,27 +36,33 @@ const RUN_LENGTH = 6;
 export class ConnectionRegistry implements LocalConnections {
   readonly #options: ConnectionRegistryOptions;
   readonly #bySerial = new Map<number, ClientConnection>();
+  readonly #host: ConnectionHost;
   #newestSerial = 0;
   #run: string | undefined;
   #timer: Timer | undefined;
 
   constructor(options: ConnectionRegistryOptions) {
     this.#options = options;
+    this.#host = {
+      clock: options.clock,
+      openLane: (user, connection) => options.scheduler.client(user, this.#idOf(connection)),
+    };
   }
 
   /** Lists a connection until `remove` is called. */
   add(accepted: AcceptedConnection): ClientConnection {
     const { clock } = this.#options;
     this.#newestSerial += 1;
-    const connection = new ClientConnection(this.#newestSerial, accepted, clock);
+    const connection = new ClientConnection(this.#newestSerial, accepted, this.#host);
     this.#bySerial.set(connection.serial, connection);
     this.#timer ??= clock.every(connectionLimits.sampleMs, () => this.#sample());
     return connection;
   }
 
   /** Idempotent. */
-  remove({ serial }: ClientConnection): void {
-    this.#bySerial.delete(serial);
+  remove(connection: ClientConnection): void {
+    connection.closeLanes();
+    this.#bySerial.delete(connection.serial);
     if (this.#bySerial.size > 0) return;
     this.#timer?.cancel();
     this.#timer = undefined;

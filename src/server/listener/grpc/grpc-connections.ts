@@ -21,7 +21,7 @@ interface OpenConnection {
   readonly lastingCalls: Set<ActiveCall>;
 }
 
-/** Keeps the connections of a gRPC server in the registry, and attributes each call to its connection. */
+/** Keeps the connections of a gRPC server in the registry, and gives each call the lane of its connection. */
 export class GrpcConnections {
   readonly #options: GrpcConnectionsOptions;
   readonly #byAddress = new Map<string, OpenConnection>();
@@ -58,6 +58,7 @@ export class GrpcConnections {
     const { listed, lastingCalls } = open;
     listed.countRequest();
     listed.identify(caller, caller.clientId ?? clientIdOf(call));
+    call.context = { ...call.context, lane: listed.laneOf(caller.principal) };
     if (!isLasting(call, this.#options.rules)) return;
     // Only these calls read records.
     call.context = { ...call.context, subscriptions: listed.subscriptions };

@@ -8,6 +8,7 @@ import {
   topicSubscription,
 } from "../../../../src/base/connections/subscription-log.js";
 import type { QuireError } from "../../../../src/base/errors.js";
+import { Scheduler } from "../../../../src/base/scheduler/scheduler.js";
 import { ConnectionRegistry } from "../../../../src/server/listener/connections/connection-registry.js";
 import { RandomStream } from "../../../../src/testing/kernel/random-stream.js";
 import { FakeClock } from "../../../support/fake-clock.js";
@@ -18,6 +19,7 @@ function createRegistry(seed = 1) {
   const clock = new FakeClock();
   const registry = new ConnectionRegistry({
     lane: immediateLane,
+    scheduler: new Scheduler(clock),
     nodeId: 2,
     clock,
     random: new RandomStream(seed, "run"),

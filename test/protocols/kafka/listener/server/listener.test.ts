@@ -10,6 +10,7 @@ import { QuireError } from "../../../../../src/base/errors.js";
 import { KAFKA_LEVEL } from "../../../../../src/base/feature-level.js";
 import { KIB, MIB } from "../../../../../src/base/limits.js";
 import { noOpMetrics } from "../../../../../src/base/ports.js";
+import { Scheduler } from "../../../../../src/base/scheduler/scheduler.js";
 import { systemRandom } from "../../../../../src/base/system-ports.js";
 import { type KafkaCall, serve } from "../../../../../src/protocols/kafka/listener/server/api.js";
 import { KafkaListener } from "../../../../../src/protocols/kafka/listener/server/listener.js";
@@ -86,7 +87,13 @@ async function listen(t: TestContext, { featureLevel = KAFKA_LEVEL, quota, limit
     audit,
   });
   const quotas = new Quotas({ ...shared, access, clock, waitingCallsMax: 10 });
-  const connections = new ConnectionRegistry({ lane: immediateLane, nodeId: 1, clock, random: systemRandom });
+  const connections = new ConnectionRegistry({
+    lane: immediateLane,
+    scheduler: new Scheduler(clock),
+    nodeId: 1,
+    clock,
+    random: systemRandom,
+  });
   const guards = {
     logins: undefined,
     isRequired: false,
@@ -100,7 +107,7 @@ async function listen(t: TestContext, { featureLevel = KAFKA_LEVEL, quota, limit
   const openSession: OpenSession = (options) => new ClientSession(guards, clock, options);
   const listener = new KafkaListener({
     ...shared,
-    ...{ openSession, statistics: {} as never, settings: {} as never },
+    ...{ statistics: {} as never, settings: {} as never },
     port: { name: "kafka", title: "Kafka", featureLevel: KAFKA_LEVEL, listen: address, advertise: address },
     sockets: new SocketServer({
       lane: immediateLane,
