@@ -203,3 +203,6 @@ export const CLOSED_QUEUES_LEVEL = 10;
 export const LEASE_HOLDERS_LEVEL = 10;
 /** An attached topic knows its cancelled and replaced jobs, and a restore can add records and groups to it. */
 export const ATTACHED_JOBS_LEVEL = 10;
+
+/** Frequent requests between brokers travel over lines, and a broker can be asked for its version of AMQP's objects. */
+export const LINE_CALLS_LEVEL = 10;

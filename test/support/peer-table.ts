@@ -17,7 +17,8 @@ import { noPipes } from "./local-peers.js";
 
 type Sender = (request: never) => Promise<unknown>;
 
-const call = ownCall(() => 1_000);
+/** The requests of clients always travel as RPCs. */
+const call = { ...ownCall(() => 1_000), caller: { principal: "ann", address: "127.0.0.1:1" } };
 
 /** Remembers how to send each kind, and its feature level. */
 class RecordingPeers extends Peers {
@@ -63,8 +64,8 @@ function setUp() {
     return { ask } as unknown as RemoteBroker;
   };
   const forwarder: PeersOptions["forwarder"] = {
-    run: (_call, { to, writes, remote }) => remote(via(to, writes)),
-    runAt: (_nodeId, _call, { writes, remote }) => remote(via("broker", writes)),
+    run: (_call, { to, writes, remote }) => remote(via(to, writes), nodeId(2)),
+    runAt: (to, _call, { writes, remote }) => remote(via("broker", writes), to),
     runEach: async (_call, { items, writes, remote }) => [
       ...(await remote(via(items[0] ?? assert.fail(), writes), items)),
     ],

@@ -7,8 +7,7 @@ import type { TopicSettings } from "./view.js";
  */
 export interface SectionsAdmin {
   /**
-   * Proposes the command that `decide` returns, and announces its commit to the followers at once. Must be called on
-   * the controller.
+   * Proposes the command that `decide` returns. Must be called on the controller.
    * @param decide may throw a refusal. It gets the controller's defaults for new topics
    * @throws QuireError the refusal of `decide` or of the command
    */

@@ -24,6 +24,8 @@ export class FollowerProgress {
   next: LogIndex;
   /** The newest round of read confirmations that the member has confirmed. */
   round = 0;
+  /** The commit index in the last heartbeat to the member. */
+  announced: LogIndex = logIndex(0);
   /** Ticks since the member's last reply in this term. */
   silentTicks = 0;
   /** The link to the member's broker is down. Only heartbeats are sent. */

@@ -5,7 +5,7 @@ import { leaveJoint, planChange } from "./configuration.js";
 import { wakeUp } from "./quiescence.js";
 import { quorumIndex } from "./quorum.js";
 import { beginRound, endRound } from "./read-index.js";
-import { matchOf, replicateToAll, sendHeartbeats, trackMembers } from "./replication.js";
+import { announceCommit, matchOf, replicateToAll, sendHeartbeats, trackMembers } from "./replication.js";
 import {
   announceConfiguration,
   commitThrough,
@@ -98,6 +98,7 @@ export function advanceCommit<P>(state: State<P>): void {
   if (index <= state.commit || state.log.termAt(index) !== termOf(state)) return;
   commitThrough(state, index);
   if (beginRound(state, leadership)) sendHeartbeats(state, leadership);
+  announceCommit(state);
   completeChange(state, leadership);
 }
 

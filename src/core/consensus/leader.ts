@@ -7,7 +7,14 @@ import { beginTransfer, giveUpTransfer, promptTarget, tickTransfer } from "./lea
 import { sleepWhenIdle, wakeUp } from "./quiescence.js";
 import { hasQuorum } from "./quorum.js";
 import { addRead, beginRound, endRound, tickRound } from "./read-index.js";
-import { onAcknowledgement, replicateTo, replicateToAll, sendHeartbeats, trackMembers } from "./replication.js";
+import {
+  announceCommit,
+  onAcknowledgement,
+  replicateTo,
+  replicateToAll,
+  sendHeartbeats,
+  trackMembers,
+} from "./replication.js";
 import { announceRole, type Leadership, nextIndex, type State, termOf } from "./state.js";
 import { EntryKind, type Event, type Member, type Message } from "./types.js";
 
@@ -70,6 +77,8 @@ export function onAppendReply<P>(state: State<P>, from: Member, reply: AppendRep
   if (member === undefined || state.leadership === undefined) return;
   if (onAcknowledgement(state, member, reply)) {
     advanceCommit(state);
+    // A slow member acknowledges entries after their commit.
+    announceCommit(state);
     const { leadership } = state;
     if (leadership?.transfer?.to === from.replicaId) promptTarget(state, leadership);
   }

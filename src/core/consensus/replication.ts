@@ -24,18 +24,24 @@ export function trackMembers<P>(state: State<P>, { progress }: Leadership): void
 
 export function sendHeartbeats<P>(state: State<P>, leadership: Leadership): void {
   leadership.heartbeatTicks = 0;
-  const { commit } = state;
-  const { round, progress } = leadership;
-  for (const { member, match } of progress.values()) {
-    send(state, member, {
-      kind: "heartbeat",
-      term: termOf(state),
-      commit: match < commit ? match : commit,
-      round,
-      quiesce: false,
-    });
-  }
+  for (const member of leadership.progress.values()) sendHeartbeat(state, leadership, member);
 }
+
+/** With `announcesCommits`, sends a heartbeat to each member that has committed entries and may not know it. */
+export function announceCommit<P>(state: State<P>): void {
+  const { leadership, options } = state;
+  if (leadership === undefined || options.announcesCommits !== true) return;
+  for (const member of leadership.progress.values())
+    if (commitFor(state, member) > member.announced) sendHeartbeat(state, leadership, member);
+}
+
+function sendHeartbeat<P>(state: State<P>, { round }: Leadership, progress: FollowerProgress): void {
+  const commit = commitFor(state, progress);
+  progress.announced = commit;
+  send(state, progress.member, { kind: "heartbeat", term: termOf(state), commit, round, quiesce: false });
+}
+
+const commitFor = <P>({ commit }: State<P>, { match }: FollowerProgress): LogIndex => (match < commit ? match : commit);
 
 export function replicateToAll<P>(state: State<P>, { progress }: Leadership): void {
   for (const member of progress.values()) replicateTo(state, member);

@@ -153,6 +153,11 @@ export interface CoreOptions {
    */
   readonly inflightBytesMax: number;
   /**
+   * Whether the leader tells each member of a commit at once, and not with the next append or heartbeat. This costs two
+   * messages per member and commit, and suits a log whose followers act on its entries.
+   */
+  readonly announcesCommits?: boolean;
+  /**
    * Returns a uniformly distributed whole number `n` with `0 <= n < bound`. The core has no other source of randomness.
    */
   readonly random: (bound: number) => number;

@@ -269,7 +269,8 @@ export class LocalReplicaManager implements ReplicaManager {
       ...machineFor(replicaSetId),
       logger,
       electionsWon: this.#electionsWon,
-      core: this.#core,
+      // Clients wait until all brokers have applied a change of the cluster metadata.
+      core: replicaSetId === METADATA_REPLICA_SET ? { ...this.#core, announcesCommits: true } : this.#core,
       // The cluster metadata has its own budget, because it must not wait for records.
       budget: replicaSetId === METADATA_REPLICA_SET ? new ReplicationBudget(this.#core.inflightBytesMax) : this.#budget,
       delays: this.#delays,

@@ -42,7 +42,7 @@ export interface ForwardableRequest<Answer> {
    */
   local(): Promise<Answer>;
   /** Answers the request through the broker in charge. */
-  remote(broker: RemoteBroker): Promise<Answer>;
+  remote(broker: RemoteBroker, nodeId: NodeId): Promise<Answer>;
 }
 
 /** A request for many partitions. Items whose partitions have the same leader share a call. */
@@ -127,7 +127,7 @@ export class Forwarder {
     const broker = this.broker(nodeId, context);
     if (broker === undefined) throw notConnected(nodeId);
     try {
-      return await request.remote(broker);
+      return await request.remote(broker, nodeId);
     } catch (thrown) {
       throw thrown instanceof NoAnswerError ? judgeFailure(thrown, request).error : thrown;
     }
@@ -163,7 +163,7 @@ export class Forwarder {
     if (broker === undefined) return { refusal };
     const topicId = to === "controller" ? undefined : this.#topicIdOf(to);
     try {
-      return { answer: await request.remote(this.#options.connect(broker, context)) };
+      return { answer: await request.remote(this.#options.connect(broker, context), broker.nodeId) };
     } catch (thrown) {
       const { error, isOpen } = judgeFailure(thrown, request);
       if (isOpen) return { refusal: error };

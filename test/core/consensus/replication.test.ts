@@ -179,3 +179,27 @@ test("a follower whose replica opens after its broker has reconnected gets the l
     restart 3
     tick 1 1
     > n3 append 2/1 "a"`));
+
+test("a leader that announces commits tells each follower as soon as it has the entry, without a tick", () =>
+  scenario(`
+    nodes 3 announce=commits
+    elect 1
+    slow 3
+    propose 1 "a"
+    > n2 commit 2
+    ! n3 commit 2
+    sync 3
+    > n3 commit 2
+    slow 1 3                    # the leader's own disk completes the quorum
+    propose 1 "b"
+    ! n2 commit 3
+    sync 1
+    > n2 commit 3`));
+
+test("otherwise a follower learns of a commit with the next message", () =>
+  scenario(`
+    nodes 3
+    elect 1
+    propose 1 "a"
+    > n1 commit 2
+    ! n2 commit 2`));

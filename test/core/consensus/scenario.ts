@@ -157,7 +157,11 @@ class Scenario {
       this.#cluster = new ModelCluster({
         nodes: count,
         configuration: configurationOf(voters, quorum("w"), quorum("r"), words.list("learners")),
-        core: { ...CORE, quiesceTicks: Number(words.option("quiesce") ?? CORE.quiesceTicks) },
+        core: {
+          ...CORE,
+          quiesceTicks: Number(words.option("quiesce") ?? CORE.quiesceTicks),
+          announcesCommits: words.option("announce") === "commits",
+        },
         entriesPerMessage: () => this.#entriesPerMessage,
         onEffect: (node, effect) => {
           for (const line of traceEffect(effect)) this.#trace.push(`n${node.id} ${line}`);

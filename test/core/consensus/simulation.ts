@@ -60,6 +60,7 @@ export class Simulation {
       quiesceTicks: 8,
       inflightMessagesMax: 1 + random.below(4),
       inflightBytesMax: 1_000,
+      announcesCommits: options.seed % 4 === 0,
       random: (bound) => random.below(bound),
     };
     this.cluster = new ModelCluster({

@@ -34,6 +34,11 @@ export interface BrokerCall<Request, Answer> {
    */
   readonly writes: boolean | ((request: Request) => boolean);
   /**
+   * From `LINE_CALLS_LEVEL` on, a broker's own requests of this kind travel over a line instead of an RPC. Only for
+   * small requests and answers, because all of them share one pipe. A refusal loses its `retryAfterMs` and `fields`.
+   */
+  readonly isFrequent?: true;
+  /**
    * Returns the permissions that the receiver demands of the user on whose behalf another broker asks. A broker's own
    * requests need none. This is a second check: the method that the user has called must check its permissions too,
    * because a broker that answers itself skips this one.
@@ -55,7 +60,7 @@ export interface PeerCall<Request, Answer> extends BrokerCall<Request, Answer> {
 
 /** A request to the leader of its partition. Requests with the same leader share a call. */
 export interface PartitionCall<Request extends TopicPartition, Answer>
-  extends Omit<BrokerCall<Request, Answer>, "queueId"> {
+  extends Omit<BrokerCall<Request, Answer>, "queueId" | "isFrequent"> {
   /** Returns the number of these requests that fit into one call, with their answers. */
   requestsPerCall(requests: readonly Request[]): number;
   /** Default: the receiver answers all requests of a call concurrently. */

@@ -3,6 +3,8 @@ import { assert, InvariantError } from "../../../base/assert.js";
 import type { OpenBytePipe, PipeRpc } from "../../../base/byte-pipe.js";
 import type { CallContext } from "../../../base/call-context.js";
 import { QuireError, toRefusal } from "../../../base/errors.js";
+import { LINE_CALLS_LEVEL } from "../../../base/feature-level.js";
+import type { NodeId } from "../../../base/ids.js";
 import type { Clock } from "../../../base/ports.js";
 import { metadataNotRead } from "../../../base/refusals.js";
 import type { BrokerInfo, ClusterView, TopicPartition } from "../../../core/cluster/view.js";
@@ -10,6 +12,7 @@ import type { Forwarder } from "../forwarder.js";
 import { mapSome } from "../map-some.js";
 import { fromOutcome, type Outcome, toOutcome } from "../peer-outcome.js";
 import type { RemoteBroker } from "../remote-broker.js";
+import { answerOverLine, askOverLine } from "./line-calls.js";
 import { type Dial, Lines, type ServeLine } from "./lines.js";
 import type {
   Ask,
@@ -46,11 +49,19 @@ export class Peers {
   readonly #rpcsWithQueueIds = new Set<PeerRpc>();
   readonly #pipeServers = new Map<PipeRpc, (pipe: OpenBytePipe) => void>();
   readonly #lines: Lines;
+  /** Dials the lines of frequent requests. They have their own pipe, so that they never wait behind deliveries. */
+  readonly #callLines: Lines;
+  readonly #dialCall: Dial;
 
   constructor(options: PeersOptions) {
     this.#options = options;
     // The RPC bears the name of its first user.
-    this.#lines = new Lines({ ...options, pipeTo: this.pipe("MqttPipe", (pipe) => this.#lines.accept(pipe)) });
+    const pipeTo = this.pipe("MqttPipe", (pipe) => this.#lines.accept(pipe));
+    this.#lines = new Lines({ ...options, pipeTo });
+    this.#callLines = new Lines({ ...options, pipeTo });
+    const serveCall = answerOverLine(options.clock, (rpc, request, call) => this.answer(rpc, request, call));
+    this.#lines.serve("call", serveCall);
+    this.#dialCall = this.#callLines.serve("call", serveCall);
   }
 
   define<Request extends object, Answer>(row: PeerCall<Request, Answer>): Ask<Request, Answer> {
@@ -60,7 +71,7 @@ export class Peers {
       return await this.#options.forwarder.run(call, {
         to: to === "controller" ? to : to(request),
         writes,
-        ...attemptsOf(row, request, call),
+        ...this.#attemptsOf(row, request, call),
       });
     };
     return Object.assign((request: Request, call: CallContext) => run(request, call, isWrite(row, request)), {
@@ -75,7 +86,7 @@ export class Peers {
       this.#checkEnabled(row);
       return await this.#options.forwarder.runAt(nodeId, call, {
         writes: isWrite(row, request),
-        ...attemptsOf(row, request, call),
+        ...this.#attemptsOf(row, request, call),
       });
     };
   }
@@ -157,6 +168,7 @@ export class Peers {
   /** Ends all streams, and refuses new ones. The user of a `pipe` closes it. */
   close(): void {
     this.#lines.close();
+    this.#callLines.close();
   }
 
   /** Returns the permissions for a request of another broker. @throws QuireError UNSUPPORTED for an unknown kind */
@@ -181,6 +193,20 @@ export class Peers {
    */
   async answer(rpc: PeerRpc, request: PeerMessage, call: CallContext): Promise<unknown> {
     return (await this.#rowOf(rpc, request).answer(request, call)) ?? null;
+  }
+
+  #attemptsOf<Request extends object, Answer>(row: BrokerCall<Request, Answer>, request: Request, call: CallContext) {
+    const { view, clock } = this.#options;
+    const ask = (broker: RemoteBroker, nodeId: NodeId): Promise<unknown> => {
+      if (!row.isFrequent || !isOwn(call) || view.featureLevel < LINE_CALLS_LEVEL) return send(broker, row, request);
+      const greeting = { rpc: rpcOf(row), request: { kind: row.kind, ...request } };
+      return askOverLine({ dial: this.#dialCall, clock }, nodeId, greeting, call);
+    };
+    return {
+      local: async (): Promise<Answer> => await row.answer(request, call),
+      // The other broker answers with the same row.
+      remote: (broker: RemoteBroker, nodeId: NodeId) => ask(broker, nodeId) as Promise<Answer>,
+    };
   }
 
   #serve<Request>(row: Named, served: Served<Request>): void {
@@ -217,15 +243,9 @@ const isWrite = <Request>({ writes }: Pick<BrokerCall<Request, unknown>, "writes
 const send = (broker: RemoteBroker, row: Named, request: object): Promise<unknown> =>
   broker.ask(rpcOf(row), { kind: row.kind, ...request });
 
-const attemptsOf = <Request extends object, Answer>(
-  row: BrokerCall<Request, Answer>,
-  request: Request,
-  call: CallContext,
-) => ({
-  local: async (): Promise<Answer> => await row.answer(request, call),
-  // The other broker answers with the same row.
-  remote: (broker: RemoteBroker) => send(broker, row, request) as Promise<Answer>,
-});
+/** A client without a login has an address, so its requests do not count as a broker's own. */
+const isOwn = ({ caller, permissions }: CallContext): boolean =>
+  caller.principal === undefined && caller.address === "" && permissions === undefined;
 
 /** A broken invariant must stop this process, so it fails the whole call. */
 function refusedOutcome(thrown: unknown): Outcome {

@@ -2,12 +2,13 @@ import { test } from "node:test";
 import { defineAmqpCalls } from "../../../../src/protocols/amqp/service/topology/amqp-calls.js";
 import { checkPeerTable } from "../../../support/peer-table.js";
 
-test("AMQP's requests to the controller keep their JSON, route, feature level and permissions", () =>
+test("AMQP's requests between brokers keep their JSON, route, feature level and permissions", () =>
   checkPeerTable(
     defineAmqpCalls,
     `
 operations {"kind":"change-amqp","command":{}} | controller | writes | 9 | alter cluster
 operations {"kind":"amqp-version","holder":2} | controller | reads | 9 | describe cluster
 operations {"kind":"amqp-leases","holders":[2]} | controller | reads | 10 | describe cluster
+operations {"kind":"await-amqp-version","version":3} | broker | reads | 10 | describe cluster
 `,
   ));

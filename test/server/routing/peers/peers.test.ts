@@ -7,6 +7,7 @@ import { QuireError, toQuireError } from "../../../../src/base/errors.js";
 import { NEWEST_FEATURE_LEVEL } from "../../../../src/base/feature-level.js";
 import { nodeId } from "../../../../src/base/ids.js";
 import { onTopic } from "../../../../src/server/routing/needs.js";
+import { Lines } from "../../../../src/server/routing/peers/lines.js";
 import type { PeerCall } from "../../../../src/server/routing/peers/peer-call.js";
 import { Peers } from "../../../../src/server/routing/peers/peers.js";
 import type { Routing } from "../../../../src/server/routing/routing.js";
@@ -112,6 +113,44 @@ for (const named of [false, true]) {
       assert.deepEqual(answered, [controller]);
     }));
 }
+
+test("a frequent request is an RPC only for a client, and passes its answer or its refusal on", (t) =>
+  Scenario.run(async (scenario) => {
+    const lines = t.mock.method(Lines.prototype, "accept");
+    const answer: Row["answer"] = ({ topic }, { forwarded }) => {
+      if (!forwarded) throw new QuireError("NOT_LEADER", "another broker");
+      if (topic === "old") throw new QuireError("CONFLICT", "taken", { details: { topic } });
+      return topic;
+    };
+    const { ask } = defineGreeting(scenario, { isFrequent: true, answer });
+    assert.equal(await ask(NEWS, as("ada")), "news");
+    assert.equal(lines.mock.callCount(), 0);
+    await assert.rejects(ask({ topic: "old" }, call), { reason: "CONFLICT", details: { topic: "old" } });
+    assert.equal(await ask(NEWS, call), "news");
+    assert.equal(lines.mock.callCount(), 1);
+  }));
+
+test("a frequent write has an unknown outcome after its deadline or a lost answer, and is not repeated", () =>
+  Scenario.run(async (scenario) => {
+    const calls: CallContext[] = [];
+    const answer: Row["answer"] = (_, received) => {
+      if (!received.forwarded) throw new QuireError("NOT_LEADER", "another broker");
+      calls.push(received);
+      return calls.length === 1 ? new Promise(() => {}) : (dying(scenario)() as Promise<never>);
+    };
+    const { ask } = defineGreeting(scenario, { isFrequent: true, answer });
+    await assert.rejects(
+      ask(
+        NEWS,
+        ownCall(() => 300),
+      ),
+      { reason: "WRITE_OUTCOME_UNKNOWN", message: /300 ms/ },
+    );
+    await scenario.until(() => calls[0]?.signal.aborted === true);
+    await assert.rejects(ask(NEWS, call), { reason: "WRITE_OUTCOME_UNKNOWN" });
+    await scenario.sleep(5_000);
+    assert.equal(calls.length, 2);
+  }));
 
 test("a read whose answer is lost is repeated at the next controller", () =>
   Scenario.run(async (scenario) => {

@@ -1,9 +1,12 @@
-/** The requests about AMQP's objects that brokers send the controller. */
+/** The requests between brokers about AMQP's stored objects. */
 
 import { type CallContext, countdown, ownCall } from "../../../../base/call-context.js";
-import { AMQP_LEVEL, LEASE_HOLDERS_LEVEL } from "../../../../base/feature-level.js";
+import { AMQP_LEVEL, LEASE_HOLDERS_LEVEL, LINE_CALLS_LEVEL } from "../../../../base/feature-level.js";
 import type { NodeId } from "../../../../base/ids.js";
+import { BROKER_WAIT_MS_MAX } from "../../../../server/routing/await-brokers.js";
+import { awaitView } from "../../../../server/routing/await-view.js";
 import { onCluster } from "../../../../server/routing/needs.js";
+import type { AskBroker } from "../../../../server/routing/peers/peer-call.js";
 import { amqpNotEnabled } from "../../model/amqp-refusals.js";
 import type { AmqpCommand, AmqpOutcome } from "../../state/amqp-info.js";
 import type { AmqpRouting } from "../amqp-routing.js";
@@ -14,6 +17,8 @@ export interface AmqpCalls {
   /** These two are the methods of `LeaseHolders`. */
   version(request: { readonly holder?: NodeId }, call: CallContext): Promise<number>;
   leases(request: { readonly holders: readonly NodeId[] }, call: CallContext): Promise<number>;
+  /** Resolves when a broker has applied this version, or has waited for `BROKER_WAIT_MS_MAX`. */
+  awaitVersion: AskBroker<{ readonly version: number }, void>;
 }
 
 /** The maximum time for which a new controller collects the names of temporary queues. */
@@ -30,6 +35,7 @@ export function defineAmqpCalls(routing: AmqpRouting): AmqpCalls {
       featureLevel: AMQP_LEVEL,
       notEnabled: amqpNotEnabled,
       writes: true,
+      isFrequent: true,
       needs: () => [onCluster("alter")],
       answer: ({ command }) => changeAsController(routing, command),
     }),
@@ -44,6 +50,17 @@ export function defineAmqpCalls(routing: AmqpRouting): AmqpCalls {
       ...describes,
       featureLevel: LEASE_HOLDERS_LEVEL,
       answer: ({ holders }) => leaseHolders.remainingMs(holders),
+    }),
+    awaitVersion: peers.defineForBrokers({
+      kind: "await-amqp-version",
+      featureLevel: LINE_CALLS_LEVEL,
+      writes: false,
+      isFrequent: true,
+      needs: describes.needs,
+      async answer({ version }, { signal }) {
+        const isApplied = (): boolean => routing.view.sectionVersion("amqp") >= version;
+        if (!isApplied()) await awaitView(routing, BROKER_WAIT_MS_MAX, signal, isApplied);
+      },
     }),
   };
 }

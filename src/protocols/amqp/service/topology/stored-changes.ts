@@ -1,6 +1,7 @@
 import { type CallContext, countdown, ownCall } from "../../../../base/call-context.js";
 import { QuireError, toRefusal } from "../../../../base/errors.js";
-import { LEASE_HOLDERS_LEVEL } from "../../../../base/feature-level.js";
+import { LEASE_HOLDERS_LEVEL, LINE_CALLS_LEVEL } from "../../../../base/feature-level.js";
+import type { NodeId } from "../../../../base/ids.js";
 import { retryDelayMs } from "../../../../base/retry.js";
 import { delay } from "../../../../base/waiting.js";
 import { awaitBrokers, BROKER_WAIT_MS_MAX } from "../../../../server/routing/await-brokers.js";
@@ -83,12 +84,26 @@ export class StoredChanges {
   async #outlastLeases(amqpVersion: number): Promise<void> {
     const { view, clock } = this.#routing;
     const leftMs = countdown(clock, BROKER_WAIT_MS_MAX);
-    // `MetadataLease` relies on the full wait, so no caller's deadline may shorten it.
-    const unhurried = ownCall(() => Number.POSITIVE_INFINITY);
-    const holders = await awaitBrokers(this.#routing, { amqpVersion }, unhurried);
+    const holders = await this.#unanswered(amqpVersion);
     if (holders.length === 0 || leftMs() === 0 || view.featureLevel < LEASE_HOLDERS_LEVEL) return;
     const leasedMs = await this.#routing.amqp.calls.leases({ holders }, ownCall(leftMs)).catch(toRefusal);
     const waitMs = typeof leasedMs === "number" ? Math.min(leasedMs, leftMs()) : leftMs();
     if (waitMs > 0) await delay(clock, Math.ceil(waitMs));
+  }
+
+  /**
+   * Waits until the other brokers have a version, and returns those that have not answered. `MetadataLease` relies on
+   * the full wait, so no caller's deadline may shorten it.
+   */
+  async #unanswered(version: number): Promise<NodeId[]> {
+    const { view, clock, amqp } = this.#routing;
+    if (view.featureLevel < LINE_CALLS_LEVEL) {
+      const unhurried = ownCall(() => Number.POSITIVE_INFINITY);
+      return await awaitBrokers(this.#routing, { amqpVersion: version }, unhurried);
+    }
+    const call = ownCall(countdown(clock, BROKER_WAIT_MS_MAX));
+    const others = view.brokers().flatMap(({ nodeId }) => (nodeId === view.self ? [] : nodeId));
+    const outcomes = await Promise.allSettled(others.map((id) => amqp.calls.awaitVersion(id, { version }, call)));
+    return others.filter((_, at) => outcomes[at]?.status === "rejected");
   }
 }
