@@ -7,7 +7,13 @@ import { ExitCode } from "../command-line/exit-codes.js";
 import { optimizeEarly } from "../command-line/optimize-early.js";
 import { onStopSignal, surviveClosedOutput } from "../command-line/signals.js";
 import { checkMachine } from "../machine/check-machine.js";
-import { brokerSettingOptions, resolveBrokerSettings, settingsFileOption } from "../options/broker-settings.js";
+import { fitHeap, restartWithHeapFlags } from "../machine/fit-heap.js";
+import {
+  brokerSettingOptions,
+  resolveBrokerSettings,
+  settingsFileName,
+  settingsFileOption,
+} from "../options/broker-settings.js";
 
 /** The time that a closed broker has to write its last output. */
 const EXIT_DELAY_MS = 1_000;
@@ -48,15 +54,17 @@ export const serverCommand = command({
 async function serve(args: Parameters<typeof resolveBrokerSettings>[0]): Promise<void> {
   const resolved = await resolveBrokerSettings(args, process.env);
   const { config } = resolved;
-  const { createLogger } = await import("../../server/observe/logger.js");
   const isOneOfSeveral = args["only"] !== undefined;
+  const isSupervisor = config.processes > 1 && !isOneOfSeveral;
+  if (!isSupervisor) restartWithHeapFlags(config, settingsFileName(args, process.env));
+  const { createLogger } = await import("../../server/observe/logger.js");
   if (!isOneOfSeveral) checkMachine(config);
   const logger = isOneOfSeveral ? createLogger(config.log).child({ broker: config.nodeId }) : createLogger(config.log);
   for (const problem of resolved.warnings) logger.warn({ problem }, "a setting is ambiguous");
   exitOnBugs((error) => logger.error({ error }, "bug: the broker stops, because its state in memory may be wrong"));
   const stop = stopRequest();
-  if (config.processes > 1 && !isOneOfSeveral)
-    return await (await import("../machine/run-machine.js")).runMachine(config, stop.requested, logger);
+  if (isSupervisor) return await (await import("../machine/run-machine.js")).runMachine(config, stop.requested, logger);
+  fitHeap(config, logger);
   const { startServerConsole } = await import("../local/server-console.js");
   // The thread of the console starts while this one loads the broker's program.
   const [server, { startBroker }] = await Promise.all([

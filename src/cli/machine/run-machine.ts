@@ -1,12 +1,14 @@
 import { spawn } from "node:child_process";
 import { createInterface } from "node:readline";
 import { QuireError } from "../../base/errors.js";
+import type { NodeStart } from "../../base/heap/node-start.js";
 import type { Logger } from "../../base/ports.js";
 import { systemClock } from "../../base/system-ports.js";
 import { newBrokers } from "../../node/new-brokers.js";
 import { machineBrokers } from "../../server/config/machine-brokers.js";
 import type { Config } from "../../server/config/settings.js";
 import { ExitCode } from "../command-line/exit-codes.js";
+import { brokerStart } from "./fit-heap.js";
 import { type Child, type ChildEvents, Supervisor } from "./supervisor.js";
 
 /**
@@ -29,7 +31,8 @@ export async function runMachine(config: Config, stopRequested: Promise<unknown>
   const supervisor = new Supervisor({
     nodeIds: machineBrokers(config).map(({ nodeId }) => nodeId),
     newNodeIds,
-    start: (nodeId, events) => startChild(nodeId, { ...events, onFolderAdvice }, logger.child({ broker: nodeId })),
+    start: (nodeId, events) =>
+      startChild(nodeId, brokerStart(config), { ...events, onFolderAdvice }, logger.child({ broker: nodeId })),
     onReady() {
       logger.info({ processes: config.processes }, "all brokers of this machine have started");
       if (process.connected) process.send?.({ kind: "ready" });
@@ -53,12 +56,13 @@ export async function runMachine(config: Config, stopRequested: Promise<unknown>
  */
 function startChild(
   nodeId: number,
+  { flags, environment }: NodeStart,
   events: ChildEvents & { readonly onFolderAdvice: (nodeId: number) => void },
   logger: Logger,
 ): Child {
-  const args = [...process.execArgv, ...process.argv.slice(1), "--only", String(nodeId)];
+  const args = [...flags, ...process.argv.slice(1), "--only", String(nodeId)];
   // A broker writes its log itself, so that its last lines do not depend on this process.
-  const child = spawn(process.execPath, args, { stdio: ["ignore", "inherit", "pipe", "ipc"] });
+  const child = spawn(process.execPath, args, { stdio: ["ignore", "inherit", "pipe", "ipc"], env: environment });
   logger.info({ pid: child.pid }, "started the process of a broker");
   child.on("message", ({ kind }: { readonly kind?: string }) => {
     if (kind === "ready") events.onReady();

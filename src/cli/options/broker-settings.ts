@@ -71,11 +71,16 @@ export async function resolveBrokerSettings(
   };
 }
 
+export const settingsFileName = (
+  args: Readonly<Record<string, unknown>>,
+  environment: NodeJS.ProcessEnv,
+): string | undefined => (typeof args["config"] === "string" ? args["config"] : environment["QUIRE_CONFIG"]);
+
 async function resolveGiven(
   args: Readonly<Record<string, unknown>>,
   environment: NodeJS.ProcessEnv,
 ): Promise<Resolved> {
-  const name = typeof args["config"] === "string" ? args["config"] : environment["QUIRE_CONFIG"];
+  const name = settingsFileName(args, environment);
   const flags = Object.fromEntries(settingNames.map((setting) => [flagOf(setting), args[flagOf(setting)]]));
   if (name === undefined) return resolve({ environment, flags });
   if (name === "")

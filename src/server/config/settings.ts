@@ -104,6 +104,14 @@ const settingsBeforeProtocols = {
       "Number of brokers that `quire server` runs on this machine. " +
       "Each additional one adds 1,000 to the node id and 1 to every port.",
   }),
+  memoryBytes: bytes({
+    default: 0,
+    min: 0,
+    max: 1024 * GIB,
+    doc:
+      "Memory from which each broker sizes its heap; less than 256 MiB counts as 256 MiB. " +
+      "0: the memory of the machine or container, divided by `processes`.",
+  }),
 
   "http.listen": address({
     default: "127.0.0.1:9601",

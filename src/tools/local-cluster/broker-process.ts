@@ -5,31 +5,12 @@ import { dirname } from "node:path";
 import { createInterface } from "node:readline";
 import { assert } from "../../base/assert.js";
 import { QuireError } from "../../base/errors.js";
+import { heapPlan } from "../../base/heap/heap-plan.js";
+import { machineMemory, plannedStart } from "../../base/heap/node-start.js";
 import { packageFile } from "../../base/package-file.js";
 import { systemClock } from "../../base/system-ports.js";
 
 const MAIN = packageFile("dist/package/main.js");
-/**
- * Options of V8, the same as in `deploy/quire.service`:
- *
- * - `max-semi-space-size`: half of the memory for new objects. With Node's default of 16 MiB, a broker needs 24 MiB
- *   more memory and is not faster.
- * - `initial-old-space-size`: the memory for old objects below which V8 does not collect all objects. Buffers count as
- *   old objects, also the up to 32 MiB of dead ones that wait for the next collection of new objects. If the heap
- *   (about 30 MiB) leaves no more room than that, V8 collects everything many times a second, which takes a third to a
- *   half of a busy broker's time. It does so after 64 MiB of further buffers in any case, so more room brings little.
- * - `heap-growing-percent`: how much the heap may grow between two collections of all objects. Without this limit, V8
- *   lets a heap that changes slowly grow to several times its size: a broker with 10,000 partitions that uses 130 MiB
- *   grows to 430 MiB.
- * - `no-allocation-site-pretenuring`: V8 otherwise creates objects as old ones if earlier objects from the same place
- *   in the code lived long. Only a collection of all objects then frees the messages to which they refer.
- */
-const MEMORY_ARGUMENTS = [
-  "--no-allocation-site-pretenuring",
-  "--max-semi-space-size=4",
-  "--initial-old-space-size=96",
-  "--heap-growing-percent=30",
-];
 /** If a broker does not start, the error message shows this many lines from the end of its output. */
 const LAST_LINES_MAX = 10;
 const STOP_TIMEOUT_MS = 15_000;
@@ -44,6 +25,8 @@ export interface BrokerProcessOptions {
   readonly node?: string | undefined;
   /** Arguments of Node itself. */
   readonly nodeArguments?: readonly string[];
+  /** The number of brokers that share the memory of this machine. Default: 1. */
+  readonly brokersOnMachine?: number;
   /** A command, such as `env`, that precedes the broker's command and runs it in the same process. */
   readonly launcher?: readonly string[];
   /** The main file of the command line, for example of another release. Default: that of this release. */
@@ -103,20 +86,10 @@ export class BrokerProcess {
     this.#expectedToEnd = false;
     this.#lastLines = [];
     const { launcher = [], node = process.execPath, nodeArguments = [], program: main = MAIN, flags } = this.#options;
-    const [program = node, ...args] = [
-      ...launcher,
-      node,
-      ...MEMORY_ARGUMENTS,
-      ...nodeArguments,
-      main,
-      "server",
-      ...flags,
-      ...once,
-    ];
-    const child = spawn(program, args, {
-      stdio: ["ignore", "pipe", "pipe", "ipc"],
-      env: { UV_THREADPOOL_SIZE: "16", ...process.env },
-    });
+    const plan = heapPlan({ ...machineMemory(), brokers: this.#options.brokersOnMachine ?? 1 });
+    const start = plannedStart(plan, { flags: nodeArguments, environment: process.env });
+    const [program = node, ...args] = [...launcher, node, ...start.flags, main, "server", ...flags, ...once];
+    const child = spawn(program, args, { stdio: ["ignore", "pipe", "pipe", "ipc"], env: start.environment });
     this.#child = child;
     this.#collectOutput(child);
     const ready = new Promise<boolean>((resolve) => {

@@ -149,6 +149,7 @@ export class LocalCluster {
         ...(flagsOf?.(nodeId) ?? []),
       ],
       node,
+      brokersOnMachine: Math.max(this.#options.brokers, nodeId),
       ...(nodeArguments === undefined ? {} : { nodeArguments }),
       ...(program === undefined ? {} : { program }),
       onLine: (line) => onLine?.(nodeId, line),

@@ -84,7 +84,7 @@ test("the unit's command runs a broker as the unit's user, and SIGTERM stops it 
     ...field("Environment").split(" "),
     "sh",
     "-c",
-    `exec ${field("ExecStart").replaceAll("$$", "$")}`,
+    `exec ${field("ExecStart")}`,
   ];
   const broker = spawn("chroot", [`--userspec=${field("User")}:${field("Group")}`, root, ...start], {
     stdio: ["ignore", "ignore", "inherit"],

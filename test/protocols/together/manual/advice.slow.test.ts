@@ -12,7 +12,7 @@ import { type UserText, userTexts } from "./user-texts.js";
 /** Flags that no table of options has, by their program. */
 const OTHER_FLAGS = Object.values({
   yargs: "--help --version",
-  node: "--import --max-semi-space-size --heap-growing-percent --initial-old-space-size --no-allocation-site-pretenuring",
+  node: "--import --max-semi-space-size --max-old-space-size --initial-old-space-size",
   v8: "--interrupt-budget --max-inlined-bytecode-size-cumulative",
   docker: "--build-arg --format --ulimit",
   helm: "--create-namespace --set --set-file --no-hooks",

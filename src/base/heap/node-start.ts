@@ -1,0 +1,50 @@
+/** The flags and variables of a broker that Node reads only when it starts. Those that the user has set win. */
+import { totalmem } from "node:os";
+import type { HeapPlan, MemoryFacts } from "./heap-plan.js";
+
+/** Lets many partitions write and sync at the same time. libuv's default is 4. */
+const THREAD_POOL_SIZE = "16";
+/**
+ * V8 otherwise creates objects as old ones if earlier objects from the same place in the code lived long. Only a
+ * collection of the whole heap then frees the messages to which they refer.
+ */
+export const NO_PRETENURING = "--no-allocation-site-pretenuring";
+
+export interface NodeStart {
+  /** The arguments of Node itself. */
+  readonly flags: readonly string[];
+  readonly environment: Readonly<Record<string, string | undefined>>;
+}
+
+/** Node reads the limit from the control group of this process, in version 1 or 2. */
+export const machineMemory = (): Pick<MemoryFacts, "machineBytes" | "limitBytes"> => ({
+  machineBytes: totalmem(),
+  limitBytes: process.constrainedMemory() ?? 0,
+});
+
+/** Returns the flags about the heap, also those in `NODE_OPTIONS`. V8 accepts `_` for `-`, and a single dash. */
+export const heapFlagsOf = ({ flags, environment }: NodeStart): string[] =>
+  [...(environment["NODE_OPTIONS"] ?? "").replaceAll('"', "").split(" "), ...flags]
+    .map((flag) => flag.replaceAll("_", "-").replace(/^--?/, "--"))
+    .filter((flag) => /^--[a-z-]*(-space-size|-heap-size|heap-growing|pretenuring)/.test(flag));
+
+/** Adds what a plan needs and `given` leaves open. A second call adds nothing. */
+export function plannedStart(plan: HeapPlan, given: NodeStart): NodeStart {
+  const givenFlags = heapFlagsOf(given);
+  const unless = (decided: RegExp, flag: string): string[] =>
+    givenFlags.some((other) => decided.test(other)) ? [] : [flag];
+  return {
+    flags: [
+      ...unless(/semi-space|max-heap/, `--max-semi-space-size=${plan.semiSpaceMibMax}`),
+      // The user's own maximum may be below the initial size.
+      ...unless(/old-space|-heap-size/, `--initial-old-space-size=${plan.oldSpaceInitialMib}`),
+      ...unless(/max-old-space|max-heap/, `--max-old-space-size=${plan.oldSpaceMibMax}`),
+      ...unless(/pretenuring/, NO_PRETENURING),
+      ...given.flags,
+    ],
+    environment: {
+      ...given.environment,
+      UV_THREADPOOL_SIZE: given.environment["UV_THREADPOOL_SIZE"] ?? THREAD_POOL_SIZE,
+    },
+  };
+}

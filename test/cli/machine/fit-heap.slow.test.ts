@@ -1,0 +1,42 @@
+import assert from "node:assert/strict";
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { createInterface } from "node:readline";
+import { type TestContext, test } from "node:test";
+import { QUIRE } from "../../support/run-quire.js";
+
+const canRestart = "execve" in process && process.platform !== "win32";
+
+/** Runs a broker until it serves, stops it with SIGTERM, and returns its line about the heap. */
+async function heapLine(context: TestContext, nodeOptions: string, flags: string[]): Promise<Record<string, unknown>> {
+  const folder = mkdtempSync(join(tmpdir(), "quire-heap-"));
+  const addresses = ["--listen", "127.0.0.1:0", "--peer-listen", "127.0.0.1:0", "--http-listen", "off"];
+  const child = spawn(process.execPath, [QUIRE, "server", "--data-folder", folder, ...addresses, ...flags], {
+    stdio: ["ignore", "pipe", "inherit"],
+    env: { ...process.env, NODE_OPTIONS: nodeOptions, UV_THREADPOOL_SIZE: undefined },
+  });
+  context.after(() => {
+    child.kill("SIGKILL");
+    rmSync(folder, { recursive: true, force: true });
+  });
+  const exit = once(child, "exit");
+  const lines: Record<string, unknown>[] = [];
+  for await (const text of createInterface({ input: child.stdout })) {
+    lines.push(JSON.parse(text));
+    if (text.includes('"msg":"serving"')) child.kill("SIGTERM");
+  }
+  assert.deepEqual(await exit, [0, null]);
+  const [line, ...others] = lines.filter(({ msg }) => msg === "sized the heap");
+  assert.ok(line !== undefined && others.length === 0);
+  return line;
+}
+
+test("a plain broker sizes its heap in the process that was started, keeps the user's limit, and logs the result", async (context) => {
+  const line = await heapLine(context, "--max-old-space-size=200", ["--memory-bytes", "256MiB"]);
+  assert.equal(line["memoryMib"], 256);
+  if (canRestart) assert.deepEqual([line["heapMibMax"], line["threads"]], [200 + 3 * 4, 16]);
+  else assert.deepEqual([line["nodeFlags"], line["threads"]], ["--max-old-space-size=200", 4]);
+});
