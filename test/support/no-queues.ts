@@ -15,7 +15,7 @@ const unused = (): never => {
 };
 
 /** The options of a data plane in a cluster without queue groups and transactions. */
-export const noQueues: Omit<QueueOptions, "view" | "clock" | "time" | "metrics"> &
+export const noQueues: Omit<QueueOptions, "view" | "clock" | "scheduler" | "time" | "metrics"> &
   TransactionOptions &
   Pick<DataPlaneOptions, "modules" | "queuePolicies"> = {
   modules: installedModules,

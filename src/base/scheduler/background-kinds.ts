@@ -10,6 +10,7 @@ export const BACKGROUND_KINDS = [
   "groups",
   "connections",
   "balancing",
+  "queues",
   "statistics",
   "housekeeping",
 ] as const;

@@ -51,6 +51,7 @@ export class LocalQueue implements DispatcherOwner, DistributedGroup {
   #highest = -1;
   readonly #changed = new Set<Taker>();
   #isScheduled = false;
+  #isPolled = false;
 
   constructor(info: QueueGroupInfo, policy: QueuePolicy, services: QueueServices) {
     this.info = info;
@@ -75,6 +76,11 @@ export class LocalQueue implements DispatcherOwner, DistributedGroup {
   /** Whether some worker would take a job. */
   get hasDemand(): boolean {
     return this.hasWaiters || this.#takers.size > 0;
+  }
+
+  /** Whether no worker needs the jobs to be found ahead. A worker without a stream may return at any time. */
+  get isUnattended(): boolean {
+    return this.#takers.size === 0 && !this.#isPolled;
   }
 
   /** Whether a worker without a stream waits for jobs. */
@@ -107,6 +113,7 @@ export class LocalQueue implements DispatcherOwner, DistributedGroup {
     this.visits += 1;
     this.#takers.set(taker.workerId, { taker, renewal: this.renewals.acquire(taker.workerId) });
     this.renew(taker.workerId);
+    for (const dispatcher of this.dispatchers.values()) if (dispatcher.hasSkipped) dispatcher.wake();
     for (const { leases, consumers } of this.dispatchers.values()) {
       leases.remind(taker);
       consumers?.attached(taker);
@@ -150,6 +157,7 @@ export class LocalQueue implements DispatcherOwner, DistributedGroup {
 
   /** Hands a worker what is available now. */
   serveNow(taker: Taker): void {
+    this.#polled();
     this.renewals.acquire(taker.workerId).renewedMs = this.#services.clock.monotonicMs();
     this.#serve(taker, taker.room);
     this.renewals.release(taker.workerId);
@@ -158,6 +166,7 @@ export class LocalQueue implements DispatcherOwner, DistributedGroup {
   /** Calls `run` once, when jobs are available. The returned function cancels the call. */
   whenAvailable(run: () => void): () => void {
     this.visits += 1;
+    this.#polled();
     this.#waiters.add(run);
     this.#schedule();
     return () => this.#waiters.delete(run);
@@ -169,7 +178,7 @@ export class LocalQueue implements DispatcherOwner, DistributedGroup {
       dispatcher.leases.remind(taker);
       dispatcher.consumers?.offer(taker);
     }
-    this.wake(dispatcher);
+    dispatcher.wakeUnlessDormant();
   }
 
   removed(dispatcher: Dispatcher): void {
@@ -190,10 +199,21 @@ export class LocalQueue implements DispatcherOwner, DistributedGroup {
     this.#callWaiters();
   }
 
+  #polled(): void {
+    if (this.#isPolled) return;
+    this.#isPolled = true;
+    for (const dispatcher of this.dispatchers.values()) {
+      if (!dispatcher.hasSkipped) continue;
+      dispatcher.advance();
+      if (dispatcher.backlog > 0) this.ready.add(dispatcher);
+      dispatcher.wake();
+    }
+  }
+
   #schedule(): void {
     if (this.#isScheduled) return;
     this.#isScheduled = true;
-    this.#services.clock.soon(() => {
+    this.#services.scheduleRound(() => {
       this.#isScheduled = false;
       this.#round();
     });

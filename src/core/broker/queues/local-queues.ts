@@ -8,6 +8,7 @@ import { hasTenantLimits, isLimited } from "../../../base/queues/queue-settings.
 import { describeQueue, type ServedQueue } from "../../../base/queues/served-queue.js";
 import { tenantLimitsOf } from "../../../base/queues/tenant-limits.js";
 import { metadataNotRead, queuesNotEnabled } from "../../../base/refusals.js";
+import type { Lane } from "../../../base/scheduler/scheduler.js";
 import type { QueueGroupInfo, QueuesView } from "../../cluster/queue-info.js";
 import type { TopicPartition, ViewChange } from "../../cluster/view.js";
 import type { Replica } from "../../replica/replica-ports.js";
@@ -32,8 +33,7 @@ import { type QueueOptions, type QueueServices, queueTime } from "./queue-servic
 import { queuesModule } from "./queues-module.js";
 import type { Allocation, Demand, HeldSchedule, Reservation } from "./queues-port.js";
 import { Pollers } from "./receipts/pollers.js";
-import { SharedTurns } from "./shared-turns.js";
-import { SlicedRounds } from "./sliced-rounds.js";
+import { Rounds } from "./rounds.js";
 import { signatureOf, type TenantAnswer, type TenantReport } from "./tenants/permit-messages.js";
 import { TenantAllocator } from "./tenants/tenant-allocator.js";
 
@@ -65,7 +65,10 @@ export class LocalQueues implements QueuePartitionOwner {
   /** The allocators of this broker as the controller in one term, by group. */
   #allocators = { term: 0, byGroup: new Map<number, LimitAllocator>() };
   readonly #tenantAllocators = new Map<number, TenantAllocator>();
-  readonly #ticks: SlicedRounds<QueuePartition>;
+  readonly #background: Lane;
+  /** The served partitions that wait for `reconcile`. After a failover there are thousands. */
+  readonly #unreconciled = new Set<ReplicaSetId>();
+  #ticksLeft = 0;
   readonly #unwatch: () => void;
   #timer: Timer | undefined;
   #version = -1;
@@ -74,14 +77,15 @@ export class LocalQueues implements QueuePartitionOwner {
   constructor(options: LocalQueuesOptions) {
     this.#options = options;
     this.pollers = new Pollers(options.clock);
+    this.#background = options.scheduler.background("queues");
     this.#services = {
       ...options,
       cache: new BatchCache(CACHE_BYTES),
       excerptCache: new BatchCache(EXCERPT_CACHE_BYTES),
-      turns: new SharedTurns(options.clock),
+      background: this.#background,
+      scheduleRound: new Rounds(options.clock, options.scheduler.replication).add,
       nowMs: () => queueTime(options),
     };
-    this.#ticks = new SlicedRounds(options.clock, (partition) => partition.tick());
     this.#unwatch = options.view.watch((change) => this.#viewChanged(change));
   }
 
@@ -106,6 +110,7 @@ export class LocalQueues implements QueuePartitionOwner {
    */
   get heldSchedules(): readonly HeldSchedule[] {
     return [...this.#led.values()]
+      .filter(({ hasSchedules }) => hasSchedules)
       .flatMap(({ heldSchedules }) => heldSchedules)
       .sort((a, b) => (a.heldBy?.sinceMs ?? 0) - (b.heldBy?.sinceMs ?? 0));
   }
@@ -119,7 +124,10 @@ export class LocalQueues implements QueuePartitionOwner {
     if (this.#closed !== undefined) throw this.#closed;
     const queues = this.#options.queues();
     const info = queues.group(id);
-    if (info !== undefined) return this.groupOf(info);
+    if (info !== undefined) {
+      this.#reconcileFirst(info.topic);
+      return this.groupOf(info);
+    }
     if (queues.isDeleted(id)) throw deleted(`with the id ${id}`);
     const remedy = "use an id from ConfigureQueue or a token from Take, and try again";
     throw new QuireError(
@@ -275,7 +283,7 @@ export class LocalQueues implements QueuePartitionOwner {
   setTicking(partition: QueuePartition, isTicking: boolean): void {
     if (isTicking) {
       this.#ticking.add(partition);
-      this.#timer ??= periodically(this.#options.clock, TICK_MS, () => this.#ticks.begin(this.#ticking));
+      this.#timer ??= periodically(this.#options.clock, TICK_MS, () => this.#tick());
     } else if (this.#ticking.delete(partition) && this.#ticking.size === 0) {
       this.#timer?.cancel();
       this.#timer = undefined;
@@ -320,8 +328,33 @@ export class LocalQueues implements QueuePartitionOwner {
       ...leaders,
     ]);
     for (const id of ids) {
-      const replica = id === METADATA_REPLICA_SET ? undefined : replicaOf(id);
-      if (replica !== undefined && this.#uses(replica)) this.#partitionOf(replica).reconcile();
+      if (id === METADATA_REPLICA_SET || this.#unreconciled.has(id) || replicaOf(id)?.serving !== true) continue;
+      this.#unreconciled.add(id);
+      this.#background.run(() => this.#reconcile(id));
+    }
+  }
+
+  /** A topic that a client uses does not wait for the idle ones. */
+  #reconcileFirst(topic: string): void {
+    if (this.#unreconciled.size === 0) return;
+    for (const { replicaSetId } of this.#options.view.topic(topic)?.assignments ?? []) this.#reconcile(replicaSetId);
+  }
+
+  #reconcile(id: ReplicaSetId): void {
+    const { view, replicaOf } = this.#options;
+    const replica = this.#unreconciled.delete(id) && view.ready ? replicaOf(id) : undefined;
+    if (replica !== undefined && this.#uses(replica)) this.#partitionOf(replica).reconcile();
+  }
+
+  /** A round of ticks ends before the next begins. The tick of a large backlog takes milliseconds. */
+  #tick(): void {
+    if (this.#ticksLeft > 0) return;
+    this.#ticksLeft = this.#ticking.size;
+    for (const partition of [...this.#ticking]) {
+      this.#background.run(() => {
+        this.#ticksLeft -= 1;
+        partition.tick();
+      });
     }
   }
 

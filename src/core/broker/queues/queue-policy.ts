@@ -59,6 +59,8 @@ export interface ConsumerRules {
   readonly count: number;
   /** Whether `tick` must be called although the partition rests. */
   readonly needsTicks: boolean;
+  /** Whether the queue has no consumer, and no rule that acts on its messages without one. */
+  readonly isIdle: boolean;
   /** Whether no job may be handed out yet. */
   readonly isAwaiting: boolean;
   /** Whether new messages must wait, because the queue may be about to be deleted. */

@@ -1,5 +1,6 @@
 import { QuireError } from "../../../base/errors.js";
 import type { Clock, ClusterTime, Logger, Metrics, Random } from "../../../base/ports.js";
+import type { Lane, Scheduler } from "../../../base/scheduler/scheduler.js";
 import type { QueuesView } from "../../cluster/queue-info.js";
 import type { ClusterView, TopicPartition } from "../../cluster/view.js";
 import type { Replica } from "../../replica/replica-ports.js";
@@ -9,7 +10,6 @@ import type { Deadlines } from "../partition/deadlines.js";
 import type { TrafficCounters } from "../partition/partition-traffic.js";
 import type { BatchCache } from "./leader/batch-cache.js";
 import type { QueueCluster } from "./queues-port.js";
-import type { SharedTurns } from "./shared-turns.js";
 
 export interface QueueOptions {
   readonly view: ClusterView;
@@ -17,6 +17,7 @@ export interface QueueOptions {
   readonly queueCluster: () => QueueCluster;
   readonly records: RecordCodec;
   readonly clock: Clock;
+  readonly scheduler: Scheduler;
   readonly time: ClusterTime;
   readonly random: Random;
   readonly logger: Logger;
@@ -27,7 +28,10 @@ export interface QueueOptions {
 export interface QueueServices extends QueueOptions {
   readonly cache: BatchCache;
   readonly excerptCache: BatchCache;
-  readonly turns: SharedTurns;
+  /** For work that no job waits for yet. */
+  readonly background: Pick<Lane, "turn">;
+  /** Runs a round of deliveries after this turn of the event loop, in slices with those of the other groups. */
+  readonly scheduleRound: (round: () => void) => void;
   readonly chunks: ChunkCache;
   readonly deadlines: Deadlines;
   readonly traffic: TrafficCounters;

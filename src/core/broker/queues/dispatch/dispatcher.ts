@@ -1,5 +1,6 @@
 import { queueLimits } from "../../../../base/limits.js";
 import { type PrioritySet, PriorityShare, STRICT_PRIORITIES } from "../../../../base/queues/priority-share.js";
+import { hasTenantLimits, isLimited, type QueueSettings } from "../../../../base/queues/queue-settings.js";
 import { readableOffset } from "../../readable-range.js";
 import type { LedQueuePartition } from "../leader/led-partition.js";
 import type { ConsumerRules, MessageRules, QueuePolicy } from "../queue-policy.js";
@@ -32,6 +33,7 @@ import { UnfitJobs } from "./unfit-jobs.js";
 export interface DispatcherOwner extends DispatcherGroup {
   /** Whether some worker would take a job. */
   readonly hasDemand: boolean;
+  readonly isUnattended: boolean;
   /** Rises whenever a worker connects or asks for jobs. */
   readonly visits: number;
   added(dispatcher: Dispatcher): void;
@@ -47,6 +49,12 @@ export interface DispatcherOwner extends DispatcherGroup {
 const FIRST_LOOK_MS = 100;
 /** The maximum number of finished jobs that one call to `pick` passes over. */
 const DROPPED_MAX = 10_000;
+
+const isPlain = (settings: QueueSettings): boolean =>
+  settings.filter === undefined &&
+  settings.keepFinishedMs === undefined &&
+  !isLimited(settings) &&
+  !hasTenantLimits(settings);
 
 /**
  * Hands out the jobs of one group in one partition that this broker leads. Everything in it is derived from the
@@ -83,6 +91,8 @@ export class Dispatcher implements GroupObserver {
   readonly #timer: DueTimer;
   readonly #wakeWhenDue = (): void => this.wake();
   readonly #drafter: JobDrafter;
+  /** Whether it was dormant when records arrived, and has not looked for jobs since. */
+  hasSkipped = false;
   #isWoken = false;
   #hasFoundAll = false;
   #isClosed = false;
@@ -170,7 +180,7 @@ export class Dispatcher implements GroupObserver {
    * Whether it is certain that no job is ready. False while the dispatcher may still find one, in memory or on disk.
    */
   get isEmpty(): boolean {
-    return this.#hasFoundAll && !this.#isWoken && this.backlog === 0 && !this.leases.isReturning;
+    return this.#hasFoundAll && !this.hasSkipped && !this.#isWoken && this.backlog === 0 && !this.leases.isReturning;
   }
 
   /**
@@ -182,6 +192,13 @@ export class Dispatcher implements GroupObserver {
       return false;
     const hasTimes = (this.#queue?.lanes.nextDueMs ?? 0) < Number.POSITIVE_INFINITY;
     return !hasTimes || this.state.nextUnfinished(0) >= this.partition.replica.highWatermark;
+  }
+
+  /** Whether nothing depends on the jobs until a worker comes, so that an append needs no round and no tick. */
+  get isDormant(): boolean {
+    const { group, state, partition } = this;
+    if (!group.isUnattended || this.consumers?.isIdle !== true || partition.state.marks.offsets.size > 0) return false;
+    return state.isUnworked && state.tried.dying === 0 && isPlain(group.info.settings);
   }
 
   /** The number of jobs that can be handed out now. */
@@ -224,8 +241,15 @@ export class Dispatcher implements GroupObserver {
     this.group.wake(this);
   }
 
+  wakeUnlessDormant(): void {
+    if (!this.isDormant) return this.wake();
+    this.hasSkipped = true;
+    this.#events.appended();
+  }
+
   /** Finds new and due jobs. */
   advance(): void {
+    this.hasSkipped = false;
     this.#isWoken = false;
     if (this.#isClosed) return;
     this.#hasFoundAll = false;
@@ -335,7 +359,7 @@ export class Dispatcher implements GroupObserver {
     // Jobs that were finished without running stay in the lanes until they are taken, which needs a worker.
     const unfinished = this.state.countUnfinished(0, this.partition.replica.highWatermark);
     if ((this.#queue?.lanes.size ?? 0) > 2 * unfinished + DROPPED_MAX) this.cleared();
-    this.wake();
+    this.wakeUnlessDormant();
   }
 
   close(): void {

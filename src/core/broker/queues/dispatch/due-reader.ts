@@ -71,7 +71,7 @@ export class DueReader {
 
   async #load(offset: number): Promise<JobBatch | undefined> {
     const { batches, services } = this.#partition;
-    await services.turns.next();
+    await services.background.turn();
     // The dispatcher reports a failed read when the job is due.
     return this.#isClosed ? undefined : await batches.load(offset).catch(() => undefined);
   }

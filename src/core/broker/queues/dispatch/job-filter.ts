@@ -202,7 +202,7 @@ export class JobFilter {
   #awaitTurn(): void {
     const { partition, wake } = this.#parts;
     this.#isWaitingForTurn = true;
-    void partition.services.turns.next().then(() => {
+    void partition.services.background.turn().then(() => {
       this.#isWaitingForTurn = false;
       if (this.#isClosed) return;
       this.#examine(1);

@@ -94,6 +94,10 @@ export class QueuePartition implements LedQueuePartition {
     return !this.#isClosed && this.replica.serving && this.replica.term === this.term;
   }
 
+  get hasSchedules(): boolean {
+    return this.#schedules.size > 0;
+  }
+
   get heldSchedules(): HeldSchedule[] {
     return [...this.#schedules.values()].flatMap(({ held }) => held ?? []);
   }
@@ -173,6 +177,11 @@ export class QueuePartition implements LedQueuePartition {
     this.#quietTicks = 0;
   }
 
+  get #isDormant(): boolean {
+    for (const { isDormant } of this.dispatchers.values()) if (!isDormant) return false;
+    return this.#mayRest;
+  }
+
   get #mayRest(): boolean {
     const { marks, jobIds, pieces } = this.state;
     if (
@@ -182,7 +191,8 @@ export class QueuePartition implements LedQueuePartition {
     )
       return false;
     if (this.state.flowEntries.hasBacklog || (this.state.flows?.forgotten.offsets.size ?? 0) > 0) return false;
-    return [...this.dispatchers.values()].every(({ mayRest }) => mayRest);
+    for (const { mayRest } of this.dispatchers.values()) if (!mayRest) return false;
+    return true;
   }
 
   /** Without its policy, a group keeps its state and its records, and hands out nothing. */
@@ -258,12 +268,12 @@ export class QueuePartition implements LedQueuePartition {
 
   #replicaChanged(): void {
     if (!this.isLed) return this.close();
-    this.rouse();
+    if (!this.#isDormant) this.rouse();
     this.#runFlows();
     const readable = readableOffset(this.replica);
     if (readable === this.#readableOffset) return;
     this.#readableOffset = readable;
-    this.#wake();
+    for (const dispatcher of this.dispatchers.values()) dispatcher.wakeUnlessDormant();
   }
 
   #wake(): void {

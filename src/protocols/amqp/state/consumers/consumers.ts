@@ -17,6 +17,7 @@ import type {
 } from "../../../../core/broker/queues/state/served-group-state.js";
 import { amqpLimits } from "../../model/amqp-limits.js";
 import { brokerOfWorker } from "../../model/worker-id.js";
+import { hasLengthLimit } from "../message-limits/length-admission.js";
 import { MessageLimits } from "../message-limits/message-limits.js";
 import { answerConsumerRequest } from "./consumer-requests.js";
 import { ConsumerTurns } from "./consumer-turns.js";
@@ -78,6 +79,13 @@ export class Consumers implements ConsumerRules {
   /** Whether `tick` has anything to watch. */
   get needsTicks(): boolean {
     return this.#state.consumers.size > 0 || this.#dispatcher.leases.running > 0;
+  }
+
+  get isIdle(): boolean {
+    const { amqp } = this.#dispatcher.group.info;
+    if (amqp?.ownsTopic !== true || this.#state.consumers.size > 0 || this.#state.endsWithoutConsumers) return false;
+    const { messageTtlMs, formerTtls, expiresMs } = amqp.rules;
+    return (messageTtlMs ?? formerTtls ?? expiresMs) === undefined && !hasLengthLimit(amqp) && !this.limits?.leaving;
   }
 
   /** Whether no job may be handed out yet. */

@@ -168,7 +168,7 @@ for (const [records, keyBytes, prompt, perTurn] of [
     const turns: (() => void)[] = [];
     Object.assign(led.services, {
       records: recordCodec,
-      turns: { next: () => new Promise<void>((resolve) => turns.push(resolve)) },
+      background: { turn: () => new Promise<void>((resolve) => turns.push(resolve)) },
     });
     Object.assign(led.writer, { addLater: led.writer.add });
     const group = { info: withGroup(1, { filter: EU }).group(1) ?? assert.fail(), visits: 0 };
