@@ -1,0 +1,52 @@
+import { Producer, SimpleConsumer } from "rocketmq-client-nodejs";
+import { type Flow, type FlowContext, openOrClose } from "./flow.js";
+import { createTopic, removeQueue } from "./topics.js";
+
+const INVISIBLE_MS = 15_000;
+
+/** A producer that repeats no send, so that a message has one position, and a simple consumer. */
+export function rocketmqFlow({ admin, addresses }: FlowContext): Flow {
+  const options = () => ({
+    // The Node client takes only one endpoint.
+    endpoints: addresses("rocketmq")[0] ?? "",
+    namespace: "",
+    requestTimeout: 10_000,
+    logger: { info() {}, warn() {}, error() {} },
+  });
+  return {
+    name: "rocketmq",
+    isOrdered: false,
+    create: (route) => createTopic(admin, route),
+    async openSender({ topic }) {
+      const producer = new Producer({ ...options(), topic, maxAttempts: 1 });
+      const close = () => producer.shutdown();
+      await openOrClose(close, () => producer.startup());
+      return { send: (key, body) => producer.send({ topic, keys: [key], body: Buffer.from(body) }), close };
+    },
+    async openReceiver({ topic, group }, receive) {
+      const subscriptions = new Map([[topic, "*"]]);
+      const consumer = new SimpleConsumer({ ...options(), consumerGroup: group, subscriptions, awaitDuration: 1_000 });
+      await openOrClose(
+        () => consumer.shutdown(),
+        () => consumer.startup(),
+      );
+      let isOpen = true;
+      const poll = async (): Promise<void> => {
+        while (isOpen) {
+          const messages = await consumer.receive(32, INVISIBLE_MS);
+          for (const { body, offset } of messages) receive({ body: String(body), position: String(offset) });
+          await Promise.all(messages.map((message) => consumer.ack(message)));
+        }
+      };
+      const ended = poll();
+      // A receive after the deletion of the group would create the group again, so `close` waits for the last one.
+      const close = async (): Promise<void> => {
+        isOpen = false;
+        await Promise.allSettled([ended]);
+        await consumer.shutdown();
+      };
+      return { ended, close };
+    },
+    remove: (route) => removeQueue(admin, route),
+  };
+}

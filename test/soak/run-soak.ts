@@ -1,0 +1,42 @@
+/** The command `npm run test:soak`. The README of this folder describes it. */
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import yargs from "yargs";
+import { hideBin } from "yargs/helpers";
+import { interruption } from "../../src/cli/command-line/signals.js";
+import { plural } from "../../src/cli/output/print.js";
+import { SoakReport } from "./soak-report.js";
+import { JUDGED_MINUTES_MIN, runSoak } from "./soak-run.js";
+
+const args = await yargs(hideBin(process.argv))
+  .locale("en")
+  .usage("npm run test:soak -- [options]\n\nChecks that three brokers lose nothing and do not grow while in use.")
+  .options({
+    minutes: {
+      type: "number",
+      requiresArg: true,
+      default: 60,
+      describe: `The length of the run. Below ${JUDGED_MINUTES_MIN}, only the ledgers are checked`,
+    },
+    "heap-snapshots": { type: "boolean", default: false, describe: "Save the heap of broker 1 twice, to find a leak" },
+  })
+  .check(({ minutes }) => minutes > 0 || "--minutes must be a number above 0")
+  .strict()
+  .parseAsync();
+
+const folder = mkdtempSync(join(tmpdir(), "quire-soak-"));
+const report = new SoakReport(folder);
+const signal = interruption();
+// The outside clients leave some rejections unhandled when their broker stops. The ledgers notice any harm.
+process.on("unhandledRejection", (reason) => report.onError(`unhandled rejection: ${reason}`));
+
+report.event(`soak of ${args.minutes} minutes; report and logs: ${folder}`);
+await runSoak({ folder, minutes: args.minutes, savesHeaps: args.heapSnapshots, report, signal }).catch((thrown) =>
+  report.onProblem(thrown instanceof Error ? String(thrown.stack) : String(thrown)),
+);
+if (report.problems === 0) rmSync(join(folder, "data"), { recursive: true, force: true });
+const outcome = report.problems > 0 ? `FAILED with ${plural(report.problems, "problem")}` : "success";
+report.print(`${signal.aborted ? "interrupted" : outcome}; report and logs: ${folder}`);
+// Some outside clients keep timers after they are closed.
+process.exit(report.problems > 0 ? 1 : process.exitCode);
