@@ -58,6 +58,7 @@ export function createControlPlane(
     stored: () => disk.folder.store.replicas(),
     logSettings: logSettingsOf(topicDefaults),
     clock,
+    scheduler: context.scheduler,
     logger: logger.child({ part: "reconciler" }),
     onRemoved: (id) => ownLeaderships.removed(id),
     onReplaced: fatal,

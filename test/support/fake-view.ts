@@ -175,6 +175,9 @@ export class FakeView implements ClusterView {
   topic(name: string): TopicInfo | undefined {
     return this.#topics.get(name);
   }
+  topicWithId(id: string): TopicInfo | undefined {
+    return this.topics().find(({ topicId }) => topicId === id);
+  }
   isProducerIdReserved(): boolean {
     return true;
   }

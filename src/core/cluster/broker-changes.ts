@@ -4,7 +4,6 @@ import type { NodeId } from "../../base/ids.js";
 import type { Configuration } from "../replica/replica-ports.js";
 import type { ControllerOptions } from "./controller/controller.js";
 import { MetadataLeader } from "./controller/metadata-leader.js";
-import { hasPartitionsOn } from "./metadata/check-leaving.js";
 import { planVoters } from "./metadata-voters.js";
 import { WorkQueue } from "./work-queue.js";
 
@@ -84,7 +83,7 @@ export class BrokerChanges {
     if (
       brokers.voters.includes(nodeId) ||
       votes(this.#leader.check().configuration, nodeId) ||
-      hasPartitionsOn(nodeId, topics.all.values())
+      topics.counts.hasPartitionsOn(nodeId)
     )
       return;
     await this.#leader.propose({ kind: "remove-broker", nodeId });

@@ -1,4 +1,4 @@
-import { placeOf } from "../../base/algorithms/sorted-names.js";
+import { SortedByName } from "../../base/algorithms/sorted-by-name.js";
 import { NEWEST_FEATURE_LEVEL } from "../../base/feature-level.js";
 import { METADATA_REPLICA_SET, type NodeId, type ReplicaSetId } from "../../base/ids.js";
 import type { Clock } from "../../base/ports.js";
@@ -12,9 +12,11 @@ import type { MetadataChange } from "./metadata/metadata-change.js";
 import type { MetadataMachine } from "./metadata/metadata-machine.js";
 import type { MetadataSections } from "./metadata/metadata-sections.js";
 import type { StoredPartition } from "./metadata/partitions.js";
+import type { BrokerLoad } from "./metadata/replica-counts.js";
 import type { SectionField, SectionKey, TopicQueue } from "./metadata/section-key.js";
 import type { StoredTopic } from "./metadata/topics.js";
 import type { BrokerInfo, ClusterView, Leadership, PartitionLeader, TopicPartition, ViewChange } from "./view.js";
+import { ViewWatchers } from "./view-watchers.js";
 
 export interface LocalViewOptions {
   readonly self: NodeId;
@@ -24,18 +26,6 @@ export interface LocalViewOptions {
 }
 
 type MetadataReplica = Pick<Replica, "current"> & Partial<Pick<Replica, "failure">>;
-
-interface PendingChange extends ViewChange {
-  all: boolean;
-  readonly topics: Set<string>;
-  readonly leaders: Set<ReplicaSetId>;
-}
-
-/**
- * The maximum number of changed topics that are inserted into the sorted list one by one. If one command changes more
- * topics, the whole list is sorted again, because each insertion moves the rest of the list.
- */
-const INSERTED_MAX = 16;
 
 interface Link {
   readonly incarnation: string;
@@ -58,23 +48,30 @@ export class LocalView implements ClusterView, GroupsView {
   readonly #leaders = new LeaderTable();
   readonly #links = new Map<NodeId, Link>();
   readonly #misplaced = new Set<ReplicaSetId>();
-  readonly #watchers = new Set<(change: ViewChange) => void>();
+  readonly #watchers: ViewWatchers;
   readonly #metadataWatchers = new Set<(change: MetadataChange) => void>();
   readonly #groupWatchers = new Set<(names: readonly string[]) => void>();
   #version = 1;
-  /** The changes since watchers were last called. */
-  #pending: PendingChange | undefined;
+  /** The version of the queue groups up to which their changes were passed to the watchers. */
+  #queuesVersion = 0;
   #ready = false;
   #metadataReplica: MetadataReplica | undefined;
-  #sortedTopics: readonly StoredTopic[] | undefined;
+  readonly #sortedTopics = new SortedByName({
+    all: () => [...this.#metadata.topics.all.values()].filter(({ name }) => !isInternalTopic(name)),
+    get: (name) => this.topic(name),
+  });
   #sortedBrokers: readonly StoredBroker[] | undefined;
-  #sortedGroups: readonly GroupInfo[] | undefined;
+  readonly #sortedGroups = new SortedByName<GroupInfo>({
+    all: () => this.#metadata.groups.all.values(),
+    get: (name) => this.group(name),
+  });
 
   constructor({ self, incarnation, machine, clock }: LocalViewOptions) {
     this.self = self;
     this.#incarnation = incarnation;
     this.#machine = machine;
     this.#clock = clock;
+    this.#watchers = new ViewWatchers(clock);
     this.access = new LocalAccess(machine);
     machine.watch((change) => this.#metadataChanged(change));
   }
@@ -158,14 +155,20 @@ export class LocalView implements ClusterView, GroupsView {
   }
 
   topics(): readonly StoredTopic[] {
-    this.#sortedTopics ??= [...this.#metadata.topics.all.values()]
-      .filter(({ name }) => !isInternalTopic(name))
-      .sort((a, b) => (a.name < b.name ? -1 : 1));
-    return this.#sortedTopics;
+    return this.#sortedTopics.items;
   }
 
   topic(name: string): StoredTopic | undefined {
     return this.#metadata.topics.all.get(name);
+  }
+
+  topicWithId(topicId: string): StoredTopic | undefined {
+    const topic = this.#metadata.topics.withId(topicId);
+    return topic === undefined || isInternalTopic(topic.name) ? undefined : topic;
+  }
+
+  loadOf(nodeId: NodeId): BrokerLoad {
+    return this.#metadata.topics.counts.loadOf(nodeId);
   }
 
   producerName(producerId: number): string | undefined {
@@ -222,8 +225,7 @@ export class LocalView implements ClusterView, GroupsView {
   }
 
   groups(): readonly GroupInfo[] {
-    this.#sortedGroups ??= [...this.#metadata.groups.all.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
-    return this.#sortedGroups;
+    return this.#sortedGroups.items;
   }
 
   watchMetadata(changed: (change: MetadataChange) => void): () => void {
@@ -236,9 +238,8 @@ export class LocalView implements ClusterView, GroupsView {
     return () => this.#groupWatchers.delete(changed);
   }
 
-  watch(changed: (change: ViewChange) => void): () => void {
-    this.#watchers.add(changed);
-    return () => this.#watchers.delete(changed);
+  watch(changed: (change: ViewChange) => void, topic?: string): () => void {
+    return this.#watchers.add(changed, topic);
   }
 
   /**
@@ -289,11 +290,11 @@ export class LocalView implements ClusterView, GroupsView {
 
   onPeerUp(nodeId: NodeId, incarnation: string, featureLevel: number): void {
     this.#links.set(nodeId, { incarnation, featureLevel, sinceMs: this.#clock.monotonicMs() });
-    this.#leadersChanged(this.#leaders.ledBy(nodeId));
+    this.#linkChanged(nodeId);
   }
 
   onPeerDown(nodeId: NodeId): void {
-    if (this.#links.delete(nodeId)) this.#leadersChanged(this.#leaders.ledBy(nodeId));
+    if (this.#links.delete(nodeId)) this.#linkChanged(nodeId);
   }
 
   #metadataChanged(change: MetadataChange): void {
@@ -305,63 +306,50 @@ export class LocalView implements ClusterView, GroupsView {
     if (groups.length > 0) this.#groupsChanged(groups);
   }
 
-  #clusterChanged({ all, replicaSets, topics: changed }: MetadataChange): void {
-    const topics = changed.filter((name) => !isInternalTopic(name));
-    this.#sortedTopics = all ? undefined : this.#sortedWith(topics);
+  #clusterChanged({ all, brokers, replicaSets, topics }: MetadataChange): void {
+    const pending = this.#watchers.notifySoon();
+    pending.all ||= all;
+    pending.concernsCluster ||= all || brokers;
+    if (all) this.#sortedTopics.reset();
     this.#sortedBrokers = undefined;
+    for (const name of topics) {
+      pending.concerned.add(name);
+      if (isInternalTopic(name)) continue;
+      pending.topics.add(name);
+      this.#sortedTopics.changed(name);
+    }
+    const { queues } = this.#metadata;
+    const queueChanges = queues.changedSince(this.#queuesVersion);
+    this.#queuesVersion = queues.version;
+    pending.concernsCluster ||= queueChanges === undefined;
+    for (const { topic } of queueChanges ?? []) pending.concerned.add(topic);
     const ids = all ? [...this.#leaders.ids()] : replicaSets;
     for (const id of ids) if (this.#machine.state.isDeleted(id)) this.#leaders.forget(id);
     this.#leadersChanged(ids);
-    const pending = this.#notifySoon();
-    pending.all ||= all;
-    for (const name of topics) pending.topics.add(name);
-  }
-
-  /**
-   * Returns the sorted list with the named topics inserted, replaced or removed. Returns undefined if all topics must
-   * be sorted again.
-   */
-  #sortedWith(names: readonly string[]): readonly StoredTopic[] | undefined {
-    if (this.#sortedTopics === undefined || names.length === 0) return this.#sortedTopics;
-    if (names.length > INSERTED_MAX) return undefined;
-    const sorted = [...this.#sortedTopics];
-    for (const name of names) {
-      const at = placeOf(sorted, name);
-      const topic = this.topic(name);
-      sorted.splice(at, sorted[at]?.name === name ? 1 : 0, ...(topic === undefined ? [] : [topic]));
-    }
-    return sorted;
   }
 
   #groupsChanged(names: readonly string[]): void {
-    this.#sortedGroups = undefined;
+    for (const name of names) this.#sortedGroups.changed(name);
     for (const changed of [...this.#groupWatchers]) changed(names);
   }
 
+  #linkChanged(nodeId: NodeId): void {
+    this.#watchers.notifySoon().concernsCluster = true;
+    this.#leadersChanged(this.#leaders.ledBy(nodeId));
+  }
+
   #leadersChanged(ids: Iterable<ReplicaSetId>): void {
-    const pending = this.#notifySoon();
+    const pending = this.#watchers.notifySoon();
     for (const id of ids) {
       pending.leaders.add(id);
-      const preferred = this.#metadata.topics.partitionOf(id)?.partition.replicas[0]?.nodeId;
+      const found = this.#metadata.topics.partitionOf(id);
+      if (found !== undefined) pending.concerned.add(found.topic.name);
+      pending.concernsCluster ||= id === METADATA_REPLICA_SET;
+      const preferred = found?.partition.replicas[0]?.nodeId;
       const leader = this.leader(id)?.nodeId;
       if (preferred !== undefined && leader !== undefined && leader !== preferred) this.#misplaced.add(id);
       else this.#misplaced.delete(id);
     }
     this.#version += 1;
-  }
-
-  /**
-   * Schedules a call of the watchers for the end of this turn of the event loop, if none is scheduled. Returns the
-   * change that is passed to them. Callers add to this change.
-   */
-  #notifySoon(): PendingChange {
-    if (this.#pending !== undefined) return this.#pending;
-    const pending: PendingChange = { all: false, topics: new Set<string>(), leaders: new Set<ReplicaSetId>() };
-    this.#pending = pending;
-    this.#clock.soon(() => {
-      this.#pending = undefined;
-      for (const changed of [...this.#watchers]) changed(pending);
-    });
-    return pending;
   }
 }

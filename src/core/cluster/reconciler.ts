@@ -1,6 +1,7 @@
 import { QuireError, toQuireError } from "../../base/errors.js";
 import { METADATA_REPLICA_SET, type NodeId, type ReplicaId, type ReplicaSetId } from "../../base/ids.js";
 import type { Clock, Logger } from "../../base/ports.js";
+import type { Scheduler } from "../../base/scheduler/scheduler.js";
 import type {
   Configuration,
   LogSettings,
@@ -18,6 +19,7 @@ import type { MetadataMachine } from "./metadata/metadata-machine.js";
 import type { TargetConfiguration } from "./metadata/metadata-state.js";
 import { everyReplica } from "./metadata/partition-move.js";
 import { planConfiguration, planExit, planReplica } from "./reconcile-plan.js";
+import { ReplicaRemovals } from "./replica-removals.js";
 import { WorkQueue } from "./work-queue.js";
 
 export interface ReconcilerOptions {
@@ -33,19 +35,17 @@ export interface ReconcilerOptions {
    */
   readonly logSettings: LogSettings;
   readonly clock: Clock;
+  readonly scheduler: Pick<Scheduler, "replication" | "background">;
   readonly logger: Logger;
-  /** Called after a replica was stopped and its data deleted. */
+  /** Called when a replica has stopped for good. Its data is deleted later. */
   readonly onRemoved: (id: ReplicaSetId) => void;
   /** Called when the metadata shows that another disk has replaced this broker's disk. The process must then end. */
   readonly onReplaced: (why: QuireError) => void;
 }
 
-/**
- * The maximum number of replica sets that are reconciled concurrently. Each new replica waits for several syncs, and
- * the file system combines the syncs of concurrent starts. With this limit, replicas start about 1.6 times as fast as
- * with a limit of 8.
- */
-const CONCURRENCY = 24;
+/** The maximum number of concurrent starts. They share their write to the database and its sync. */
+const STARTS_MAX = 64;
+const RECONFIGURATIONS_MAX = 24;
 /**
  * The maximum number of replicas that `Reconciler.start` opens concurrently. Each of them may read the end of its log
  * from disk.
@@ -65,10 +65,18 @@ const withoutLearners = ({ voters, w, r }: QuorumSet): Configuration => ({ voter
  * Starts, updates and removes the replicas of this broker according to the metadata. Also changes the configurations of
  * the replica sets that this broker leads. Examines all replica sets after a start or a restored snapshot, and
  * otherwise only those that have changed. Sets no timer when there is no work.
+ *
+ * Starts, configurations and removals have separate queues, because a client waits for a start, a configuration may
+ * wait for a quorum, and nobody waits for a removal.
  */
 export class Reconciler {
   readonly #options: ReconcilerOptions;
-  readonly #work: WorkQueue<ReplicaSetId>;
+  /** Starts and halts replicas. The key of the metadata's own set stands for the wait until the metadata is fresh. */
+  readonly #replicas: WorkQueue<ReplicaSetId>;
+  readonly #configurations: WorkQueue<ReplicaSetId>;
+  readonly #removals: ReplicaRemovals;
+  /** The number of changes whose replica sets are not all queued yet. */
+  #scans = 0;
   readonly #catchUp = new LearnerCatchUp();
   readonly #stored = new Map<ReplicaSetId, ReplicaId>();
   /** The log settings with which each replica was started or last updated. */
@@ -89,18 +97,30 @@ export class Reconciler {
 
   constructor(options: ReconcilerOptions) {
     this.#options = options;
-    this.#work = new WorkQueue({
-      clock: options.clock,
-      concurrency: CONCURRENCY,
-      retryMsMin: RETRY_MS_MIN,
-      retryMsMax: RETRY_MS_MAX,
-      run: (id) => this.#reconcile(id),
+    const { clock, scheduler, host } = options;
+    const pace = { clock, lane: scheduler.replication, retryMsMin: RETRY_MS_MIN, retryMsMax: RETRY_MS_MAX };
+    this.#replicas = new WorkQueue({
+      ...pace,
+      concurrency: STARTS_MAX,
+      run: (id) => this.#attempt(id, () => this.#reconcileReplica(id)),
+    });
+    this.#configurations = new WorkQueue({
+      ...pace,
+      concurrency: RECONFIGURATIONS_MAX,
+      run: (id) => this.#attempt(id, () => this.#reconcileConfiguration(id)),
+    });
+    this.#removals = new ReplicaRemovals({
+      clock,
+      lane: scheduler.background("deletion"),
+      remove: (id) => host.remove(id),
+      removed: (id) => this.#removed(id),
+      failed: (id, error) => this.#failed(id, error),
     });
   }
 
   /** An upper bound for the number of replica sets that still have to be reconciled. 0 if there are none. */
   get pending(): number {
-    return this.#work.size;
+    return this.#scans + this.#replicas.size + this.#configurations.size + this.#removals.size;
   }
 
   /**
@@ -125,13 +145,13 @@ export class Reconciler {
    */
   leadershipChanged(replica: Pick<Replica, "replicaSetId" | "role" | "serving" | "current">): void {
     if (replica.replicaSetId === METADATA_REPLICA_SET) this.#noteFreshness(replica);
-    if (replica.role === "leader" && replica.serving) this.#work.add(replica.replicaSetId);
+    if (replica.role === "leader" && replica.serving) this.#configurations.add(replica.replicaSetId);
   }
 
   async stop(): Promise<void> {
     this.#unwatch();
     this.#stop();
-    await this.#work.stop();
+    await Promise.all([this.#replicas.stop(), this.#configurations.stop(), this.#removals.stop()]);
   }
 
   async #resume(ids: ReplicaSetId[]): Promise<void> {
@@ -157,8 +177,20 @@ export class Reconciler {
         ),
       );
     }
-    const ids = change.all ? this.#all() : change.replicaSets;
-    for (const id of ids) this.#work.add(id);
+    if (change.all) this.#scan(this.#all());
+    else if (change.replicaSets.length > 0) this.#scan(change.replicaSets);
+  }
+
+  /** Queues those sets that concern this broker. Scans take turns, so a large topic does not delay the next one. */
+  #scan(ids: Iterable<ReplicaSetId>): void {
+    this.#scans += 1;
+    const visit = (id: ReplicaSetId): void => {
+      if (id === METADATA_REPLICA_SET) this.#configurations.add(id, ids);
+      else if (this.#stored.has(id) || this.#assignedReplica(id) !== undefined) this.#replicas.add(id, ids);
+    };
+    void this.#options.scheduler.replication.each(ids, visit).then(() => {
+      this.#scans -= 1;
+    });
   }
 
   *#all(): Iterable<ReplicaSetId> {
@@ -168,20 +200,22 @@ export class Reconciler {
       for (const partition of topic.assignments) yield partition.replicaSetId;
   }
 
-  async #reconcile(id: ReplicaSetId): Promise<"done" | "again"> {
+  async #attempt(id: ReplicaSetId, step: () => Promise<"done" | "again">): Promise<"done" | "again"> {
     if (this.#replaced) return "done";
     try {
-      if (id !== METADATA_REPLICA_SET && (await this.#reconcileReplica(id)) === "again") return "again";
-      const outcome = await this.#reconcileConfiguration(id);
-      this.#failures.delete(id);
+      const outcome = await step();
+      if (outcome === "done" && !this.#removals.has(id)) this.#failures.delete(id);
       return outcome;
     } catch (error) {
-      this.#failed(id, error);
+      // A halt fails the change of a configuration.
+      if (!this.#removals.has(id)) this.#failed(id, error);
       return "again";
     }
   }
 
   async #reconcileReplica(id: ReplicaSetId): Promise<"done" | "again"> {
+    if (id === METADATA_REPLICA_SET) return this.#isFresh() ? "done" : "again";
+    if (this.#removals.has(id)) return "done";
     const { host, onRemoved } = this.#options;
     const assigned = this.#assignedReplica(id);
     const running = host.get(id) !== undefined;
@@ -192,21 +226,31 @@ export class Reconciler {
       deleted: this.#isObsolete(id),
       fresh: this.#isFresh(),
     });
-    if (action === "wait") return "again";
-    if (action === "remove") {
-      await host.remove(id);
-      this.#stored.delete(id);
-      this.#settings.delete(id);
+    if (action === "wait") {
+      this.#replicas.add(METADATA_REPLICA_SET);
+    } else if (action === "remove") {
+      host.halt(id);
       onRemoved(id);
-      // The partition may have moved away and back since this broker last looked.
-      if (assigned !== undefined) return "again";
+      this.#catchUp.forget(id);
+      this.#removals.add(id);
     } else if (action === "start" && assigned !== undefined) {
       if (this.#options.machine.state.sections.store.seeds.get(id) === null) return "again";
       await this.#start(id, assigned);
     } else if (running) {
       this.#updateSettings(id);
     }
+    if (host.get(id)?.role === "leader") this.#configurations.add(id);
     return "done";
+  }
+
+  #removed(id: ReplicaSetId): void {
+    this.#stored.delete(id);
+    this.#settings.delete(id);
+    this.#failures.delete(id);
+    // A replica that was being opened during the halt may have led meanwhile.
+    this.#options.onRemoved(id);
+    // The partition may have moved away and back.
+    if (this.#assignedReplica(id) !== undefined) this.#replicas.add(id);
   }
 
   /**
@@ -235,12 +279,13 @@ export class Reconciler {
   }
 
   /**
-   * When the metadata has caught up, queues the stored replicas, whose logs may then use the `flush` of their topics.
+   * When the metadata has caught up, blank replicas may be created, and the logs of stored ones may use the `flush` of
+   * their topics.
    */
   #noteFreshness(metadata: Pick<Replica, "current">): void {
     if (!metadata.current || metadata === this.#freshMetadata) return;
     this.#freshMetadata = metadata;
-    for (const id of this.#stored.keys()) this.#work.add(id);
+    this.#scan(this.#all());
   }
 
   async #start(id: ReplicaSetId, replicaId: ReplicaId): Promise<void> {
@@ -272,6 +317,8 @@ export class Reconciler {
   }
 
   async #reconcileConfiguration(id: ReplicaSetId): Promise<"done" | "again"> {
+    // Watchers are called while an entry is applied, and `appliedIndex` includes it only afterwards.
+    await Promise.resolve();
     const { host, machine, clock, logger } = this.#options;
     const replica = host.get(id);
     const target = machine.state.targetOf(id);
@@ -300,7 +347,7 @@ export class Reconciler {
     // leader completes or repeats the change.
     const changed = replica.reconfigure({ ...plan.target, basis }).then(() => true);
     if (await Promise.race([changed, this.#stopping])) logger.info(change, "changed the members of a replica set");
-    this.#work.add(id);
+    this.#configurations.add(id);
     return "done";
   }
 

@@ -205,6 +205,8 @@ export interface ClusterView {
   /** Returns all topics of users, sorted by name. The other methods also know the internal topics. */
   topics(): readonly TopicInfo[];
   topic(name: string): TopicInfo | undefined;
+  /** Finds only the topics of users. */
+  topicWithId(topicId: string): TopicInfo | undefined;
   /** Returns the name of a producer; undefined for a producer without a name. */
   producerName(producerId: number): string | undefined;
   /** Whether the controller has handed out this id, which has no owner. */
@@ -214,8 +216,13 @@ export interface ClusterView {
   leader(replicaSetId: ReplicaSetId): PartitionLeader | undefined;
   /** Whether the leader has announced that it serves. `leader` may name it earlier, while it still refuses requests. */
   isServed(replicaSetId: ReplicaSetId): boolean;
-  /** Calls `changed` after changes, at most once per turn of the event loop, until the returned function is called. */
-  watch(changed: (change: ViewChange) => void): () => void;
+  /**
+   * Calls `changed` after changes, at most once per turn of the event loop, until the returned function is called.
+   *
+   * @param topic limits the calls to the changes of this topic, its leaders and its queue groups, and of brokers, links
+   *   and the controller. A watcher that exists for each consumer must name one
+   */
+  watch(changed: (change: ViewChange) => void, topic?: string): () => void;
   /** Like `watch`, but calls `changed` synchronously after each change to the metadata. `changed` must not throw. */
   watchMetadata(changed: (change: MetadataChange) => void): () => void;
 }

@@ -1,8 +1,12 @@
+import { Fifo } from "../../base/algorithms/fifo.js";
 import type { Clock, Timer } from "../../base/ports.js";
+import type { Lane } from "../../base/scheduler/scheduler.js";
 
 export interface WorkQueueOptions<Key> {
   readonly clock: Clock;
   readonly concurrency: number;
+  /** If present, each attempt begins as a step of this lane. */
+  readonly lane?: Pick<Lane, "run">;
   /**
    * The pause after the first attempt that returns `again`. The pause doubles after each further such attempt, up to
    * `retryMsMax`.
@@ -20,6 +24,10 @@ export interface WorkQueueOptions<Key> {
 export class WorkQueue<Key> {
   readonly #options: WorkQueueOptions<Key>;
   readonly #waiting = new Set<Key>();
+  /** The waiting keys by their source, except those that are also running. No line is empty. */
+  readonly #lines = new Map<unknown, Fifo<Key>>();
+  /** The sources in `#lines`, in the order of their turns. */
+  readonly #turns = new Fifo<unknown>();
   readonly #running = new Set<Key>();
   /** The time of the next attempt for each key that is pausing. */
   readonly #dueMs = new Map<Key, number>();
@@ -38,12 +46,16 @@ export class WorkQueue<Key> {
     return this.#waiting.size + this.#running.size + this.#dueMs.size;
   }
 
-  /** Queues a key. If the key is pausing, its pause ends. The key's next pause is `retryMsMin` again. */
-  add(key: Key): void {
+  /**
+   * Queues a key. If the key is pausing, its pause ends. The key's next pause is `retryMsMin` again.
+   *
+   * @param source the keys of one source keep their order, and the sources take turns
+   */
+  add(key: Key, source?: unknown): void {
     if (this.#stopped) return;
     this.#dueMs.delete(key);
     this.#delayMs.delete(key);
-    this.#waiting.add(key);
+    this.#wait(key, source);
     this.#pump();
   }
 
@@ -52,31 +64,51 @@ export class WorkQueue<Key> {
     this.#stopped = true;
     this.#timer?.cancel();
     this.#waiting.clear();
+    this.#lines.clear();
+    this.#turns.clear();
     this.#dueMs.clear();
     this.#delayMs.clear();
     if (this.#running.size > 0) await new Promise<void>((resolve) => this.#whenIdle.push(resolve));
   }
 
+  #wait(key: Key, source?: unknown): void {
+    if (this.#waiting.has(key)) return;
+    this.#waiting.add(key);
+    // The key joins a line when its running work has ended.
+    if (this.#running.has(key)) return;
+    const line = this.#lines.get(source) ?? new Fifo<Key>();
+    if (line.size === 0) {
+      this.#lines.set(source, line);
+      this.#turns.push(source);
+    }
+    line.push(key);
+  }
+
   #pump(): void {
-    for (const key of this.#waiting) {
-      if (this.#running.size >= this.#options.concurrency) return;
-      // The key was added again while it was being worked on. It stays in the queue until that work has ended.
-      if (this.#running.has(key)) continue;
+    const { concurrency, lane } = this.#options;
+    while (this.#turns.size > 0 && this.#running.size < concurrency) {
+      const source = this.#turns.shift();
+      const line = this.#lines.get(source) as Fifo<Key>;
+      const key = line.shift() as Key;
+      if (line.size > 0) this.#turns.push(source);
+      else this.#lines.delete(source);
       this.#waiting.delete(key);
       this.#running.add(key);
-      void this.#work(key);
+      if (lane === undefined) void this.#work(key);
+      else lane.run(() => void this.#work(key));
     }
   }
 
   async #work(key: Key): Promise<void> {
-    const outcome = await this.#options.run(key);
+    const outcome = this.#stopped ? "done" : await this.#options.run(key);
     this.#running.delete(key);
     if (this.#stopped) {
       if (this.#running.size === 0) for (const idle of this.#whenIdle.splice(0)) idle();
       return;
     }
-    if (outcome === "done") this.#delayMs.delete(key);
-    else if (!this.#waiting.has(key)) this.#tryLater(key);
+    if (this.#waiting.delete(key)) this.#wait(key);
+    else if (outcome === "done") this.#delayMs.delete(key);
+    else this.#tryLater(key);
     this.#pump();
   }
 
@@ -106,7 +138,7 @@ export class WorkQueue<Key> {
         nextMs = Math.min(nextMs, dueMs);
       } else {
         this.#dueMs.delete(key);
-        this.#waiting.add(key);
+        this.#wait(key);
       }
     }
     if (nextMs < Number.POSITIVE_INFINITY) this.#arm(nextMs);

@@ -77,6 +77,8 @@ export class LocalReplicaManager implements ReplicaManager {
    * opened again later.
    */
   readonly #logSettings = new Map<ReplicaSetId, LogSettings>();
+  /** The replicas that wait for `remove`. Their logs are still open. */
+  readonly #halted = new Map<ReplicaSetId, LocalReplica>();
   readonly #down = new Set<NodeId>();
   readonly #ticker: ReplicaTicker;
   readonly #known: KnownReplicas;
@@ -130,6 +132,13 @@ export class LocalReplicaManager implements ReplicaManager {
   update(id: ReplicaSetId, logSettings: LogSettings): void {
     this.#logSettings.set(id, logSettings);
     this.#replicas.get(id)?.log.configure(logSettings);
+  }
+
+  halt(id: ReplicaSetId): void {
+    const replica = this.#forget(id);
+    if (replica === undefined) return;
+    this.#halted.set(id, replica);
+    replica.halt();
   }
 
   remove(id: ReplicaSetId): Promise<void> {
@@ -194,7 +203,7 @@ export class LocalReplicaManager implements ReplicaManager {
     this.#ticker.stop();
     this.#budget.fill?.stop();
     await Promise.allSettled(this.#tasks.values());
-    const replicas = [...this.#replicas.values()];
+    const replicas = [...this.#replicas.values(), ...this.#halted.values()];
     const errors: unknown[] = [];
     const workers = Array.from({ length: STOPS_MAX }, async () => {
       for (let replica = replicas.pop(); replica !== undefined; replica = replicas.pop())
@@ -229,7 +238,9 @@ export class LocalReplicaManager implements ReplicaManager {
 
   async #remove(id: ReplicaSetId): Promise<void> {
     const { logger, logs, store } = this.#options;
-    const replica = this.#forget(id);
+    this.halt(id);
+    const replica = this.#halted.get(id);
+    this.#halted.delete(id);
     // The data is deleted even if the replica does not stop cleanly.
     await replica
       ?.stop()

@@ -194,6 +194,11 @@ export interface ReplicaManager {
    */
   start(spec: ReplicaSpec): Promise<Replica>;
   update(id: ReplicaSetId, logSettings: LogSettings): void;
+  /**
+   * Ends the work of a replica whose data is not needed any more, at once and without IO. Its requests fail, and `get`
+   * does not find it. `remove` must follow before the next `start` of this set.
+   */
+  halt(id: ReplicaSetId): void;
   /** Stops the replica and deletes its data. */
   remove(id: ReplicaSetId): Promise<void>;
 }

@@ -228,13 +228,20 @@ export class LocalReplica implements Replica, CoreRunnerListener {
     return this.#stopping;
   }
 
-  async #stop(): Promise<void> {
+  /** The first half of `stop`, which needs no IO. The data will be deleted, so `stop` then saves no snapshot. */
+  halt(): void {
+    if (this.#isStopped) return;
     this.#isStopped = true;
     this.#end("this broker stopped");
     this.onChange();
+  }
+
+  async #stop(): Promise<void> {
+    const isKept = !this.#isStopped;
+    this.halt();
     // All writes must end before this method resolves, because the replica's data may then be deleted or opened again.
     // A late write would overwrite the term and vote of the next replica.
-    await this.#runner.settle({ withCheckpoint: this.#failure === undefined });
+    await this.#runner.settle({ withCheckpoint: isKept && this.#failure === undefined });
     await this.log.close();
   }
 

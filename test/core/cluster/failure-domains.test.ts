@@ -66,7 +66,7 @@ function placed(
   down: readonly number[] = [],
 ): NodeId[][] {
   const { view } = viewOf(brokers, [], down);
-  return place({ ...shape, candidates: candidatesFor(shape.replicas, { ...view, topics: () => [] }) });
+  return place({ ...shape, candidates: candidatesFor(shape.replicas, view) });
 }
 
 function rebalanced(input: BalanceInput): PlannedMove[] {

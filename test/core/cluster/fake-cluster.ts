@@ -7,6 +7,7 @@ import type { QuireError } from "../../../src/base/errors.js";
 import { NEWEST_FEATURE_LEVEL } from "../../../src/base/feature-level.js";
 import { METADATA_REPLICA_SET, type NodeId, type ReplicaId, type ReplicaSetId } from "../../../src/base/ids.js";
 import { silentLogger } from "../../../src/base/ports.js";
+import { Scheduler } from "../../../src/base/scheduler/scheduler.js";
 import { type Controller, createController } from "../../../src/core/cluster/controller/controller.js";
 import { type FoundingRecord, metadataInitial } from "../../../src/core/cluster/formation/cluster-membership.js";
 import { LocalView } from "../../../src/core/cluster/local-view.js";
@@ -127,6 +128,7 @@ export class FakeBroker {
   readonly machine: MetadataMachine;
   readonly view: LocalView;
   readonly host: FakeHost;
+  readonly scheduler: Scheduler;
   readonly leaderships: OwnLeaderships;
   readonly reconciler: Reconciler;
   readonly controller: Controller;
@@ -146,6 +148,7 @@ export class FakeBroker {
     const host = new FakeHost(this);
     this.machine = machine;
     this.host = host;
+    this.scheduler = new Scheduler(clock);
     this.view = new LocalView({ self, incarnation, machine, clock });
     this.leaderships = new OwnLeaderships(clock, (changes) => {
       for (const other of cluster.brokers.values()) if (other !== this) other.view.onLeaderships(self, changes, false);
@@ -159,6 +162,7 @@ export class FakeBroker {
         [...disk.replicas].map(([replicaSetId, replicaId]): ReplicaRecord => ({ replicaSetId, replicaId })),
       logSettings: settings,
       clock,
+      scheduler: this.scheduler,
       logger: silentLogger,
       onRemoved: (id) => this.leaderships.removed(id),
       onReplaced: (why) => this.replaced.push(why),

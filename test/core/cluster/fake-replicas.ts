@@ -74,6 +74,8 @@ export class FakeHost implements ReplicaManager {
   readonly calls: string[] = [];
   /** The number of starts that will fail. */
   failStarts = 0;
+  /** Lets a test delay or fail removals. */
+  beforeRemoval: (id: ReplicaSetId) => Promise<void> | undefined = () => undefined;
 
   constructor(broker: FakeBroker) {
     this.#broker = broker;
@@ -109,8 +111,12 @@ export class FakeHost implements ReplicaManager {
     this.calls.push(`update ${id} ${flush}`);
   }
 
+  halt(id: ReplicaSetId): void {
+    this.#replicas.delete(id);
+  }
+
   async remove(id: ReplicaSetId): Promise<void> {
-    await Promise.resolve();
+    await this.beforeRemoval(id);
     this.calls.push(`remove ${id}`);
     this.#replicas.delete(id);
     this.#broker.disk.replicas.delete(id);

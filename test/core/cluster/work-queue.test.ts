@@ -93,3 +93,10 @@ test("stopping waits for running work and starts no more", async () => {
   assert.deepEqual(log, ["a"]);
   assert.equal(clock.timers, 0);
 });
+
+test("the sources of keys take turns", async () => {
+  const { log, queue, end } = setUp(1);
+  for (const key of ["a1", "a2", "a3", "a4", "b1", "b2"]) queue.add(key, key[0]);
+  for (let at = 0; at < 6; at++) await end(log[at] ?? assert.fail(), "done");
+  assert.deepEqual(log, ["a1", "a2", "b1", "a3", "b2", "a4"]);
+});

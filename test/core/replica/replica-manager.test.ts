@@ -115,6 +115,21 @@ test("a replica is not opened while it is being removed", async () => {
   await manager.stop();
 });
 
+test("a halted replica takes no requests, saves no snapshot, and is closed by its removal or by a stop", async (t) => {
+  const { manager, store, open, events } = new Fixture();
+  const sets = [SET, replicaSetId(8)];
+  const replicas = await Promise.all(sets.map((set, at) => manager.start(specOf(at + 1, set))));
+  await settle();
+  const saves = t.mock.method(store, "saveSnapshot");
+  for (const set of sets) manager.halt(set);
+  assert.deepEqual([[...manager.all()], manager.awake, open.size], [[], 0, 2]);
+  for (const replica of replicas) await assert.rejects(replica.readIndex(), { reason: "SHUTTING_DOWN" });
+  await manager.remove(SET);
+  assert.deepEqual([events.at(-1), open.size], ["delete 7-1", 1]);
+  await manager.stop();
+  assert.deepEqual([open.size, saves.mock.callCount()], [0, 0]);
+});
+
 test("a newer replica replaces an older one and its data, and an older one is refused", async () => {
   const { manager, store, events } = new Fixture();
   await manager.start(specOf(4));

@@ -1,4 +1,3 @@
-import { placeOf } from "../../../base/algorithms/sorted-names.js";
 import type { ReplicaSetId } from "../../../base/ids.js";
 import type { Clock, ClusterTime, Counter, Logger, Metrics, Timer } from "../../../base/ports.js";
 import { leaderUnknown, metadataNotRead } from "../../../base/refusals.js";
@@ -77,7 +76,8 @@ export class GroupCoordinator {
   readonly #unwatch: readonly (() => void)[];
   /** Groups that have changed in the metadata since the last check. */
   readonly #changed = new Set<string>();
-  #topics: readonly TopicInfo[] = [];
+  /** The topics at the last check. Undefined while changes are missed. */
+  #topics: Map<string, TopicInfo> | undefined;
   /** The live brokers and the controller at the last check. */
   #alive = "";
   #takeOver: Timer | undefined;
@@ -267,6 +267,7 @@ export class GroupCoordinator {
   #pause(): void {
     this.#endAll();
     this.#alive = "";
+    this.#topics = undefined;
   }
 
   #endAll(): void {
@@ -293,17 +294,19 @@ export class GroupCoordinator {
   /** Notifies the groups whose members subscribe to a topic that was created, deleted or given more partitions. */
   #checkTopics(change: ViewChange | undefined): void {
     const { view } = this.#options;
-    const before = this.#topics;
-    const topics = view.topics();
-    if (topics === before) return;
-    this.#topics = topics;
-    const candidates =
-      change === undefined || change.all ? new Set([...before, ...topics].map(({ name }) => name)) : change.topics;
-    const names = [...candidates].filter((name) => {
-      const former = before[placeOf(before, name)];
-      const now = view.topic(name);
-      return former?.name !== now?.name || former?.topicId !== now?.topicId || former?.partitions !== now?.partitions;
-    });
+    const known = this.#topics ?? new Map<string, TopicInfo>();
+    const isComplete = this.#topics !== undefined && change !== undefined && !change.all;
+    this.#topics = known;
+    const candidates = isComplete
+      ? change.topics
+      : new Set([...known.keys(), ...view.topics().map(({ name }) => name)]);
+    const names: string[] = [];
+    for (const name of candidates) {
+      const [former, now] = [known.get(name), view.topic(name)];
+      if (now === undefined) known.delete(name);
+      else known.set(name, now);
+      if (former?.topicId !== now?.topicId || former?.partitions !== now?.partitions) names.push(name);
+    }
     if (names.length === 0) return;
     for (const runner of this.#runners.values()) if (isSubscribed(runner.group, names)) runner.topicsChanged();
   }

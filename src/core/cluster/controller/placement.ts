@@ -1,9 +1,8 @@
 import { QuireError } from "../../../base/errors.js";
 import type { NodeId } from "../../../base/ids.js";
 import { countMachines, countRacks, machineOf, rackKeyOf } from "../failure-domains.js";
-import type { LocalView } from "../local-view.js";
 import { isLost } from "../lost-broker.js";
-import { finalBrokers } from "../metadata/partition-move.js";
+import { type BrokerLoad, NO_LOAD } from "../metadata/replica-counts.js";
 import type { ClusterView } from "../view.js";
 import { type Domain, type Load, spreadLeaders, spreadReplicas } from "./spread.js";
 
@@ -28,20 +27,9 @@ export const defaultReplicas = (view: Pick<ClusterView, "brokers">): number =>
  */
 export function candidatesFor(
   replicas: number,
-  view: Pick<LocalView, "brokers" | "broker" | "topics" | "isAlive">,
+  view: Pick<ClusterView, "brokers" | "broker" | "isAlive">,
+  loadOf: (nodeId: NodeId) => BrokerLoad = () => NO_LOAD,
 ): Candidate[] {
-  const counts = new Map<NodeId, { replicas: number; preferredLeaders: number }>();
-  for (const { nodeId } of view.brokers()) counts.set(nodeId, { replicas: 0, preferredLeaders: 0 });
-  for (const { assignments } of view.topics()) {
-    for (const partition of assignments) {
-      finalBrokers(partition).forEach((nodeId, place) => {
-        const count = counts.get(nodeId);
-        if (count === undefined) return;
-        count.replicas += 1;
-        if (place === 0) count.preferredLeaders += 1;
-      });
-    }
-  }
   const all = view
     .brokers()
     // A replica set whose first voters include lost brokers might never elect a leader.
@@ -51,7 +39,7 @@ export function candidatesFor(
         nodeId: broker.nodeId,
         rack: broker.rack,
         machine: machineOf(broker),
-        ...(counts.get(broker.nodeId) ?? { replicas: 0, preferredLeaders: 0 }),
+        ...loadOf(broker.nodeId),
       }),
     );
   const alive = all.filter(({ nodeId }) => view.isAlive(nodeId));

@@ -37,7 +37,7 @@ async function attach(
   const placements = place({
     partitions,
     replicas,
-    candidates: candidatesFor(replicas, view),
+    candidates: candidatesFor(replicas, view, (nodeId) => view.loadOf(nodeId)),
     rotation: random.below(65_536),
   });
   if (replaces?.name !== name) sections.topics.checkCreate(spec, placements, sections);

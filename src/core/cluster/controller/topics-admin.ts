@@ -186,7 +186,12 @@ function placePartitions(
   chosen: TopicRequest["placements"],
 ): CreateTopic["placements"] {
   if (chosen === undefined)
-    return place({ partitions, replicas, candidates: candidatesFor(replicas, view), rotation: random.below(65_536) });
+    return place({
+      partitions,
+      replicas,
+      candidates: candidatesFor(replicas, view, (nodeId) => view.loadOf(nodeId)),
+      rotation: random.below(65_536),
+    });
   checkChosenPlacements(chosen, { partitions, replicas }, view);
   return chosen;
 }

@@ -8,7 +8,7 @@ import type { BrokerState } from "../broker-info.js";
 import type { FoundingRecord } from "../formation/cluster-membership.js";
 import type { FoundingPeer } from "../formation/peer-list.js";
 import type { BrokerInfo, BrokerRegistration } from "../view.js";
-import { checkDomainsStay, checkEnoughStay, checkSuccessor, hasPartitionsOn } from "./check-leaving.js";
+import { checkDomainsStay, checkEnoughStay, checkSuccessor } from "./check-leaving.js";
 import { raisedMeanwhile } from "./cluster-feature-level.js";
 import { type Applied, type ApplyContext, type MetadataSection, NO_CHANGE } from "./metadata-section.js";
 
@@ -192,7 +192,7 @@ export class Brokers implements MetadataSection {
 
   #remove({ nodeId }: RemoveBroker, { sections }: ApplyContext): Applied<undefined> {
     const { state, incarnation, peerAddress } = this.#get(nodeId);
-    if (state !== "leaving" || this.voters.includes(nodeId) || hasPartitionsOn(nodeId, sections.topics.all.values()))
+    if (state !== "leaving" || this.voters.includes(nodeId) || sections.topics.counts.hasPartitionsOn(nodeId))
       throw changedMeanwhile(nodeId);
     this.#brokers.delete(nodeId);
     const isFounder = this.#founders.some((founder) => founder.nodeId === nodeId) && !this.#formerFounders.has(nodeId);

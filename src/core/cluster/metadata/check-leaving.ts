@@ -5,7 +5,7 @@ import type { NodeId } from "../../../base/ids.js";
 import { plural } from "../../../base/text/format.js";
 import { COORDINATOR_TOPIC, isInternalTopic } from "../../../base/topics/coordinator-topic.js";
 import { countMachines, countRacks } from "../failure-domains.js";
-import type { BrokerInfo, PartitionInfo, TopicInfo } from "../view.js";
+import type { BrokerInfo, TopicInfo } from "../view.js";
 
 /**
  * @throws QuireError NOT_ENOUGH_BROKERS if the brokers that stay cannot hold the metadata or all replicas of a topic
@@ -106,14 +106,4 @@ export function unfitSuccessor(nodeId: NodeId, successor: NodeId, why: string): 
     details: { nodeId: successor },
     fields: [{ field: "successor", description }],
   });
-}
-
-/** Whether a partition has a replica on the broker, or will get one. */
-export function hasPartitionsOn(nodeId: NodeId, topics: Iterable<TopicInfo>): boolean {
-  const isThere = (replica: { readonly nodeId: NodeId }): boolean => replica.nodeId === nodeId;
-  const names = ({ replicas, move }: PartitionInfo): boolean =>
-    replicas.some(isThere) ||
-    (move !== undefined && (move.target.includes(nodeId) || move.joining.some(isThere) || move.leaving.some(isThere)));
-  for (const { assignments } of topics) if (assignments.some(names)) return true;
-  return false;
 }

@@ -82,6 +82,7 @@ export class Queues implements MetadataSection, QueuesView {
   readonly #shareSettings = new Map<string, Partial<ShareSettings>>();
   #nextId = 1;
   #version = 0;
+  #sorted: readonly QueueGroupInfo[] | undefined;
   /** Has all changes after the version `since`. */
   #recent = { since: 0, changes: [] as { readonly version: number; readonly id: number; readonly topic: string }[] };
 
@@ -112,9 +113,10 @@ export class Queues implements MetadataSection, QueuesView {
   }
 
   groups(): readonly QueueGroupInfo[] {
-    return [...this.#groups.byId.values()].sort((a, b) =>
+    this.#sorted ??= [...this.#groups.byId.values()].sort((a, b) =>
       (a.topic === b.topic ? a.name < b.name : a.topic < b.topic) ? -1 : 1,
     );
+    return this.#sorted;
   }
 
   group(id: number): QueueGroupInfo | undefined {
@@ -382,6 +384,7 @@ export class Queues implements MetadataSection, QueuesView {
 
   #nextVersion(changed: readonly (QueueGroupInfo | ScheduleInfo)[]): void {
     this.#version += 1;
+    this.#sorted = undefined;
     const { changes } = this.#recent;
     for (const { id, topic } of changed) changes.push({ version: this.#version, id, topic });
     const forgotten =

@@ -19,6 +19,7 @@ import {
   rowOf,
   type StoredPartition,
 } from "./partitions.js";
+import { ReplicaCounts } from "./replica-counts.js";
 import type { ReplicaIds } from "./replica-ids.js";
 import type { StagedSeeds } from "./store-section.js";
 
@@ -82,6 +83,8 @@ interface TopicRow extends Omit<StoredTopic, "assignments" | "partitions"> {
 
 export class Topics implements MetadataSection {
   readonly #topics = new Map<string, StoredTopic>();
+  readonly #namesById = new Map<string, string>();
+  readonly #counts = new ReplicaCounts();
   readonly #places = new Map<ReplicaSetId, { readonly topic: string; readonly partition: number }>();
   readonly #moving = new Set<ReplicaSetId>();
 
@@ -101,6 +104,15 @@ export class Topics implements MetadataSection {
   /** The replica sets of the partitions that have a move. */
   get moving(): ReadonlySet<ReplicaSetId> {
     return this.#moving;
+  }
+
+  get counts(): Pick<ReplicaCounts, "loadOf" | "hasPartitionsOn"> {
+    return this.#counts;
+  }
+
+  withId(topicId: string): StoredTopic | undefined {
+    const name = this.#namesById.get(topicId);
+    return name === undefined ? undefined : this.#topics.get(name);
   }
 
   hasPartition(id: ReplicaSetId): boolean {
@@ -145,7 +157,9 @@ export class Topics implements MetadataSection {
     }
     for (const [name, assignments] of lists) {
       const topic = this.#get(name);
-      this.#topics.set(name, { ...topic, assignments, version: topic.version + 1 });
+      const changedTopic = { ...topic, assignments, version: topic.version + 1 };
+      this.#topics.set(name, changedTopic);
+      this.#counts.replace(topic, changedTopic);
     }
     return { ...NO_CHANGE, replicaSets: changed.map(({ replicaSetId }) => replicaSetId), topics: [...lists.keys()] };
   }
@@ -252,6 +266,8 @@ export class Topics implements MetadataSection {
     const refusal = protocols.deletionRefusal(name);
     if (refusal !== undefined) throw refusal;
     this.#topics.delete(name);
+    this.#namesById.delete(topic.topicId);
+    this.#counts.replace(topic, undefined);
     const change = changeOf(topic);
     for (const id of change.replicaSets) {
       this.#places.delete(id);
@@ -267,7 +283,8 @@ export class Topics implements MetadataSection {
 
   /** Two topics with one id would write into one folder. */
   #checkAttach(topicId: string, seeds: StagedSeeds, { store }: MetadataSections): void {
-    for (const topic of this.#topics.values()) if (topic.topicId === topicId) throw topicExists(topic, topic);
+    const topic = this.withId(topicId);
+    if (topic !== undefined) throw topicExists(topic, topic);
     store.checkStaged(seeds);
   }
 
@@ -297,7 +314,9 @@ export class Topics implements MetadataSection {
   }
 
   #set(topic: StoredTopic): void {
+    this.#counts.replace(this.#topics.get(topic.name), topic);
     this.#topics.set(topic.name, topic);
+    this.#namesById.set(topic.topicId, topic.name);
     for (const partition of topic.assignments) {
       this.#places.set(partition.replicaSetId, { topic: topic.name, partition: partition.partition });
       this.#noteMove(partition);

@@ -40,22 +40,14 @@ export function amqpAdmin(options: Options): AmqpAdmin {
   };
 }
 
-/**
- * The brokers take turns. Counting their loads would visit every partition for each queue, and would place queues that
- * are declared together alike.
- */
+/** The brokers take turns, because their loads would place queues that are declared together alike. */
 function newTopic(
   { view, clock, random }: Options,
   topicDefaults: TopicSettings,
   rotation: number,
 ): Omit<NewTopic, "mayNameTopic"> {
   const replicas = defaultReplicas(view);
-  const candidates = candidatesFor(replicas, {
-    brokers: () => view.brokers(),
-    broker: (id) => view.broker(id),
-    isAlive: (id) => view.isAlive(id),
-    topics: () => [],
-  });
+  const candidates = candidatesFor(replicas, view);
   return {
     topicId: random.uuid(),
     createdMs: clock.wallMs(),

@@ -75,7 +75,7 @@ export class Lines {
       if (!isOpen || view.leader(partition)?.nodeId === leader) return;
       line.close();
       ended(this.#noLeader(partition));
-    });
+    }, view.partitionOf(partition)?.topic.name);
     return {
       send: line.send,
       close(why) {

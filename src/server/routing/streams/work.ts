@@ -224,7 +224,7 @@ class RelayedWork implements Work {
       if (call.signal.aborted) return this.#finish();
       this.#phase = "working";
       this.#cleanUps.push(
-        this.#routing.view.watch((change) => this.#viewChanged(change)),
+        this.#routing.view.watch((change) => this.#viewChanged(change), this.#group.topic),
         call.whenWithdrawn(needed, (refusal) => this.#withdrawn(refusal)),
         onAbort(call.signal, () => void this.close(false)),
       );

@@ -8,7 +8,6 @@ import { usesAppendTime } from "../../../../base/topics/timestamp-type.js";
 import type { FetchedPartition, FetchTarget, MultiFetcher } from "../../../../core/broker/data-plane-port.js";
 import { decodeJobIndex } from "../../../../core/broker/formats/job-index.js";
 import { jobIndexOf } from "../../../../core/broker/formats/merged-index.js";
-import type { TopicInfo } from "../../../../core/cluster/view.js";
 import { limitFailureLog, type ReportFailure } from "../../../../wire/tls/failure-log.js";
 import { ErrorCode } from "../../protocol/error-codes.js";
 import {
@@ -72,7 +71,6 @@ export class FetchHandler {
   readonly #messageSets: ToMessageSets;
   readonly #consumers = new WeakMap<object, Consumer>();
   readonly #logUnreadable: ReportFailure;
-  #byId = { topics: [] as readonly TopicInfo[], map: new Map<string, TopicInfo>() };
 
   constructor(edge: KafkaEdge) {
     this.#edge = edge;
@@ -145,7 +143,7 @@ export class FetchHandler {
     const wanted: Wanted[] = [];
     let isRefused = false;
     for (const { topic, partitions } of request.topics) {
-      const info = isById ? this.#topicWithId(topic) : view.topic(topic);
+      const info = isById ? view.topicWithId(topic) : view.topic(topic);
       const refusal =
         isById && info === undefined ? ErrorCode.UNKNOWN_TOPIC_ID : topicRefusal(call, "read", info?.name ?? topic);
       const errorCode =
@@ -263,14 +261,6 @@ export class FetchHandler {
     };
     this.#consumers.set(connection, consumer);
     return consumer;
-  }
-
-  #topicWithId(topicId: string): TopicInfo | undefined {
-    // The view returns the same list until a topic changes.
-    const topics = this.#edge.routing.view.topics();
-    if (topics !== this.#byId.topics)
-      this.#byId = { topics, map: new Map(topics.map((topic) => [topic.topicId, topic])) };
-    return this.#byId.map.get(topicId);
   }
 }
 

@@ -29,7 +29,7 @@ export class ShareAnswers {
   }
 
   /** Names the leader of each partition that has moved, which saves the client a Metadata request. */
-  toResponse(edge: KafkaEdge, topicsById: ReadonlyMap<string, TopicInfo>) {
+  toResponse(edge: KafkaEdge, topicsById: Pick<ReadonlyMap<string, TopicInfo>, "get">) {
     const { view } = edge.routing;
     const leaders = new Set<NodeId>();
     const leaderOf = (topicId: string, partition: number) => {

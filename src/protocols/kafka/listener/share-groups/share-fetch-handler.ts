@@ -55,7 +55,6 @@ interface Exchange {
 export class ShareFetchHandler {
   readonly #edge: KafkaEdge;
   readonly #sessions: ShareSessions;
-  #byId = { topics: [] as readonly TopicInfo[], map: new Map<string, TopicInfo>() };
 
   constructor(edge: KafkaEdge) {
     this.#edge = edge;
@@ -194,12 +193,8 @@ export class ShareFetchHandler {
     return group;
   }
 
-  get #topicsById(): ReadonlyMap<string, TopicInfo> {
-    // The view returns the same list until a topic changes.
-    const topics = this.#edge.routing.view.topics();
-    if (topics !== this.#byId.topics)
-      this.#byId = { topics, map: new Map(topics.map((topic) => [topic.topicId, topic])) };
-    return this.#byId.map;
+  get #topicsById(): Pick<ReadonlyMap<string, TopicInfo>, "get"> {
+    return { get: (topicId) => this.#edge.routing.view.topicWithId(topicId) };
   }
 }
 

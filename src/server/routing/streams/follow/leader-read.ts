@@ -58,7 +58,7 @@ export class LeaderRead {
     // A leader that was replaced may not know it yet, and would send nothing.
     this.#unwatch = parts.view.watch(() => {
       if (this.#findLeader() !== this.#leader) this.#open();
-    });
+    }, this.#at.topic);
     this.#open();
   }
 

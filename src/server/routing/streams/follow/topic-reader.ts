@@ -67,7 +67,7 @@ export class TopicReader {
     this.#unwatch = [
       call.whenWithdrawn(toRead(selection.topic), (refusal) => this.#end(refusal)),
       onAbort(call.signal, () => this.#end(toQuireError(call.signal.reason))),
-      routing.view.watch(() => this.#checkTopic()),
+      routing.view.watch(() => this.#checkTopic(), this.#selection.topic),
       call.subscriptions?.hold(topicSubscription(selection.topic)),
     ];
     for (const partition of new Set(selection.partitions ?? topic.assignments.keys())) {

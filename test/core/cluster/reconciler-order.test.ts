@@ -1,0 +1,86 @@
+/** What waits for what in the reconciler. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { QuireError } from "../../../src/base/errors.js";
+import { founding, id, node } from "./examples.js";
+import { clusterOfThree } from "./fake-cluster.js";
+
+async function withTopic(partitions: number) {
+  const cluster = await clusterOfThree(founding(1, 2, 3));
+  const one = cluster.brokers.get(node(1)) ?? assert.fail();
+  await one.controller.createTopic({ name: "orders", partitions });
+  await cluster.clock.settle();
+  return { cluster, clock: cluster.clock, one };
+}
+
+test("the replica of a new topic starts while the data of 300 deleted ones still waits for its removal", async () => {
+  const { clock, one } = await withTopic(300);
+  let release = (): void => {};
+  const disk = new Promise<void>((resolve) => (release = resolve));
+  let removing = 0;
+  one.host.beforeRemoval = () => {
+    removing += 1;
+    return disk;
+  };
+  await one.controller.deleteTopic("orders");
+  await one.controller.createTopic({ name: "new" });
+  await clock.settle();
+  assert.deepEqual(
+    [...one.host.all()].map(({ replicaSetId }) => replicaSetId),
+    [0, 301],
+    "the deleted replicas have stopped, and the new one runs",
+  );
+  const batches = (): number => new Map(one.scheduler.loads().background).get("deletion")?.work ?? 0;
+  assert.deepEqual([batches(), removing <= 16], [1, true]);
+
+  release();
+  await clock.settle();
+  assert.deepEqual([[...one.disk.replicas.keys()], one.reconciler.pending, clock.timers], [[0, 301], 0, 0]);
+  assert.ok(batches() <= 21, `${batches()} batches`);
+});
+
+test("a removal that fails is tried again, and blocks no other", async () => {
+  const { clock, one } = await withTopic(40);
+  one.host.beforeRemoval = (set) => (set <= 16 ? Promise.reject(new QuireError("DISK_FULL", "no room")) : undefined);
+  await one.controller.deleteTopic("orders");
+  await clock.advance(1_000);
+  assert.equal(one.disk.replicas.size, 1 + 16);
+  one.host.beforeRemoval = () => undefined;
+  await clock.advance(1_000);
+  assert.deepEqual([one.disk.replicas.size, one.reconciler.pending], [1, 0]);
+});
+
+test("a broker that stops before its removals have ended continues them after its next start", async () => {
+  const { cluster, clock, one } = await withTopic(40);
+  const two = cluster.brokers.get(node(2)) ?? assert.fail();
+  two.host.beforeRemoval = () => Promise.reject(new QuireError("DISK_FULL", "no room"));
+  await one.controller.deleteTopic("orders");
+  await clock.settle();
+  const restarted = await cluster.boot(two.info, two.metadataReplicaId, await cluster.stop(node(2)));
+  assert.deepEqual([...restarted.disk.replicas.keys()], [0]);
+});
+
+test("the start of a small topic does not wait for all partitions of a large one", async () => {
+  const { clock, one } = await withTopic(1);
+  await Promise.all([
+    one.controller.createTopic({ name: "large", partitions: 1_000 }),
+    one.controller.createTopic({ name: "small" }),
+  ]);
+  await clock.settle();
+  const place = one.host.calls.findIndex((call) => call.startsWith("create 1002/"));
+  assert.ok(place > 0 && place < 300, `it is start number ${place}`);
+  assert.equal(one.disk.replicas.size, 1_003);
+});
+
+test("changes of configurations that do not end delay no start", async () => {
+  const { cluster, clock, one } = await withTopic(100);
+  for (let set = 1; set <= 100; set++) {
+    await cluster.elect(id(set), node(1));
+    (one.host.get(id(set)) ?? assert.fail()).reconfigure = () => new Promise(() => {});
+  }
+  await one.controller.updateTopic("orders", { writeQuorum: 3 });
+  await clock.settle();
+  await one.controller.createTopic({ name: "new" });
+  await clock.settle();
+  assert.ok(one.host.get(id(101)));
+});
