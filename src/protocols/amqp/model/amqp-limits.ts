@@ -72,10 +72,14 @@ export const amqpLimits = {
   readAheadBytes: 128 * KIB,
   /** The memory of a connection's messages that wait for their queues, at which its publishes pause. */
   unconfirmedBytes: 64 * MIB,
-  /**
-   * The decoded headers of one message, times the number of its queues. Each copy is encoded separately, in one turn of
-   * the event loop.
-   */
+  /** The messages that a channel accepts while earlier ones are on their way to many queues. They share the writes. */
+  joiningBytes: 256 * KIB,
+  /** The copies that a channel routes, and the work that it passes to queues, in one step. See `workOf`. */
+  routedCopiesPerStep: 4_096,
+  publishWorkPerStep: 512,
+  /** The cost of creating or deleting a queue in the scheduler's window. Other declarations cost 1. */
+  queueChangeCost: 4,
+  /** The decoded headers of one message, times the number of its queues. Each copy is encoded separately. */
   copiedHeaderBytes: 256 * MIB,
   /** The header `amqp-types` of a record. A larger one is not decoded, because no frame could carry it. */
   typesHeaderBytes: 256 * KIB,

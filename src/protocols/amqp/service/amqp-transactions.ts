@@ -22,6 +22,7 @@ import { amqpOf } from "../state/local-amqp.js";
 import type { AmqpQueue, Published } from "./amqp-queue.js";
 import type { AmqpRouting } from "./amqp-routing.js";
 import { topicCall } from "./own-call.js";
+import { publishAll } from "./publish-in-turns.js";
 import { toReach } from "./rights/route-needs.js";
 import { recordsFor } from "./topic-publish.js";
 
@@ -77,10 +78,15 @@ export class AmqpTransactions {
     // lease that a failover has lost.
     if (messageCount > 1 || jobs.length > 0 || (wasBehind && stored.length > 0))
       await this.#transact(new Map(stored), jobs, call, wasBehind);
-    else for (const refusal of await refusalsOf(stored, call)) throw refusal;
+    else for (const refusal of await this.#refusalsOf(stored, call)) throw refusal;
     const temporary = [...copies].filter(([{ kind }]) => kind === "temporary");
-    for (const { message } of await refusalsOf(temporary, call))
+    for (const { message } of await this.#refusalsOf(temporary, call))
       throw preconditionFailed(`partial tx completion: ${message}`);
+  }
+
+  async #refusalsOf(copies: readonly [AmqpQueue, readonly Published[]][], call: SessionCall): Promise<QuireError[]> {
+    const answers = await publishAll(copies, { call, lane: this.#routing.scheduler.of(call) });
+    return answers.flatMap((refusals) => [...refusals.values()]);
   }
 
   /**
@@ -95,7 +101,7 @@ export class AmqpTransactions {
           `the limit is ${transactionLimits.progressPerRequest}: commit more often`,
       );
     }
-    const context = ownCall(countdown(clock, amqpLimits.commitMs));
+    const context = { ...ownCall(countdown(clock, amqpLimits.commitMs)), lane: call.lane };
     for (let attempt = 1; ; attempt++) {
       const appends = await this.#appendsOf(copies, call, wasBehind);
       if (appends.length + jobs.length === 0) return;
@@ -112,7 +118,9 @@ export class AmqpTransactions {
     const routing = this.#routing;
     const byTopic = new Map<string, PlainRecord[]>();
     const topicIds = new Map<string, string | undefined>();
+    const lane = routing.scheduler.of(call);
     for (const [queue, messages] of copies) {
+      if (copies.size > 1) await lane.turn();
       const info =
         routing.amqp.topology.queue(queue.spec) === queue ? amqpOf(routing.view).queue(queue.spec) : undefined;
       if (info === undefined && (wasBehind || queue.wasDeletedEmpty === true)) throw amqpQueueNotFound(queue.spec);
@@ -121,32 +129,28 @@ export class AmqpTransactions {
       await topicCall(call, info).require([{ operation: "write", resource: "topic", name: info.topic }]);
       byTopic.set(info.topic, (byTopic.get(info.topic) ?? []).concat(recordsFor(routing, info, messages)));
     }
-    return [...byTopic].flatMap(([topic, records]) => {
+    const appends: PartitionAppend[][] = [];
+    await lane.each(byTopic, ([topic, records]) => {
       const parts = distributeRecords(routing, topic, records);
       const batches = encodeBatches(
         parts,
         routing.time.now().latestMs,
         sizeLimitsFor({ limits: routing.writer.limits, view: routing.view }, topic),
       );
-      return batches.map(
-        (batch, at): PartitionAppend => ({
-          topic,
-          topicId: topicIds.get(topic),
-          acks: "quorum",
-          batch,
-          ...(parts[at] as (typeof parts)[number]),
-        }),
+      appends.push(
+        batches.map(
+          (batch, at): PartitionAppend => ({
+            topic,
+            topicId: topicIds.get(topic),
+            acks: "quorum",
+            batch,
+            ...(parts[at] as (typeof parts)[number]),
+          }),
+        ),
       );
     });
+    return appends.flat();
   }
-}
-
-async function refusalsOf(
-  copies: readonly [AmqpQueue, readonly Published[]][],
-  call: SessionCall,
-): Promise<QuireError[]> {
-  const answers = await Promise.all(copies.map(([queue, messages]) => queue.publish(messages, call)));
-  return answers.flatMap((refusals) => [...refusals.values()]);
 }
 
 /**

@@ -14,6 +14,8 @@ import { delayMsOf } from "../model/message-delay.js";
 import { withHiddenBlindCopies } from "../model/routing-keys.js";
 import { decodedBytes } from "../model/table-codec.js";
 import type { AmqpQueue, Published } from "./amqp-queue.js";
+import type { AmqpRouting } from "./amqp-routing.js";
+import { publishAll } from "./publish-in-turns.js";
 import { heldRefusal, publisherRefusal } from "./rights/publisher-refusal.js";
 import type { Route, TopologyView } from "./topology-port.js";
 
@@ -125,7 +127,7 @@ export function copyFor({ message, delayed }: Pick<RoutedMessage, "message" | "d
  * @throws QuireError as `MessageRouter.route`, or a queue's refusal
  */
 export async function publishMessage(
-  topology: TopologyView,
+  { amqp: { topology }, scheduler }: AmqpRouting,
   message: AmqpMessage,
   publisher: Publisher,
 ): Promise<boolean> {
@@ -133,7 +135,10 @@ export async function publishMessage(
   await call.turn(usageOf(message));
   const routed = await new MessageRouter(topology, publisher).route(message, true);
   if (routed.refusal !== undefined) throw routed.refusal;
-  const answers = await Promise.all(routed.queues.map((queue) => queue.publish([copyFor(routed, queue)], call)));
+  const answers = await publishAll(
+    routed.queues.map((queue) => [queue, [copyFor(routed, queue)]] as const),
+    { call, lane: scheduler.of(call) },
+  );
   for (const refusals of answers) for (const refusal of refusals.values()) throw refusal;
   return routed.queues.length > 0;
 }

@@ -71,7 +71,7 @@ export async function publishToTopic(
   return refusals;
 }
 
-const refuseAll = (positions: Iterable<number>, error: QuireError | undefined): Refusals =>
+export const refuseAll = (positions: Iterable<number>, error: QuireError | undefined): Refusals =>
   error === undefined ? NO_REFUSALS : new Map(Array.from(positions, (position) => [position, error]));
 
 /**

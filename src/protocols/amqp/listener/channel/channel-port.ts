@@ -1,6 +1,7 @@
 /** The interfaces between a channel and its three parts, and among the parts. */
 
 import type { Logger, Metrics } from "../../../../base/ports.js";
+import type { Lane } from "../../../../base/scheduler/scheduler.js";
 import type { SessionCall } from "../../../../server/security/session-call.js";
 import type { AmqpMessage } from "../../model/message.js";
 import type { Delivery, DeliverySource, Disposition } from "../../service/amqp-queue.js";
@@ -31,6 +32,7 @@ export interface ChannelConnection {
   readonly isBrokerStopping: () => boolean;
   /** A content header must fit into one frame. */
   readonly frameMax: number;
+  readonly lane: Lane;
   readonly unconfirmed: UnconfirmedMemory;
   /** The number of consumers on all channels. */
   consumers: number;

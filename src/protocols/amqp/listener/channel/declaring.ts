@@ -1,4 +1,5 @@
 import { unreachable } from "../../../../base/assert.js";
+import { amqpLimits } from "../../model/amqp-limits.js";
 import { amqpQueueNotFound } from "../../model/amqp-refusals.js";
 import { exchangeTypeOf } from "../../model/exchange-rules.js";
 import type { BindingSpec } from "../../model/topology.js";
@@ -18,7 +19,9 @@ export class Declaring implements DeclaringPart {
 
   async handle(method: DeclaringMethod): Promise<void> {
     await this.#port.settled();
-    const answer = await this.#answer(method, this.#port.request(method.kind));
+    const answer = await this.#port.connection.lane.admit(costOf(method), () =>
+      this.#answer(method, this.#port.request(method.kind)),
+    );
     if (!("noWait" in method && method.noWait)) this.#port.send(answer);
   }
 
@@ -123,6 +126,11 @@ export class Declaring implements DeclaringPart {
     };
   }
 }
+
+const costOf = (method: DeclaringMethod): number =>
+  method.kind === "queue.delete" || (method.kind === "queue.declare" && method.durable && !method.passive)
+    ? amqpLimits.queueChangeCost
+    : 1;
 
 /** A stream can have more messages than the field can count. */
 const countField = (count: number): number => Math.min(count, 0xffff_ffff);

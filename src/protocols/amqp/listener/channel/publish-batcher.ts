@@ -2,13 +2,20 @@ import type { QuireError } from "../../../../base/errors.js";
 import { delay } from "../../../../base/waiting.js";
 import type { SessionCall } from "../../../../server/security/session-call.js";
 import { amqpLimits } from "../../model/amqp-limits.js";
-import type { AmqpQueue, Published } from "../../service/amqp-queue.js";
+import { amqpQueueNotFound } from "../../model/amqp-refusals.js";
+import { recordOfMessage } from "../../model/message-record.js";
+import type { AmqpQueue, Published, Refusals } from "../../service/amqp-queue.js";
 import { copyFor, type RoutedMessage } from "../../service/publish.js";
+import { publishInTurns } from "../../service/publish-in-turns.js";
+import { refuseAll } from "../../service/topic-publish.js";
+import type { Topology } from "../../service/topology-port.js";
 import type { ChannelPort } from "./channel-port.js";
 
 interface BatcherPort extends Pick<ChannelPort, "hold" | "isOpen"> {
-  readonly connection: Pick<ChannelPort["connection"], "unconfirmed">;
-  readonly routing: Pick<ChannelPort["routing"], "clock">;
+  readonly connection: Pick<ChannelPort["connection"], "unconfirmed" | "lane">;
+  readonly routing: Pick<ChannelPort["routing"], "clock"> & {
+    readonly amqp: { readonly topology: Pick<Topology, "isCurrent" | "queue"> };
+  };
 }
 
 export interface BatcherEvents {
@@ -33,21 +40,34 @@ interface PendingPublish {
 interface Copy extends Published {
   readonly pending: PendingPublish;
   readonly sequence: number;
+  /** Whether this broker may have missed a change when it routed the message. */
+  readonly wasBehind: boolean;
 }
 
+/** An estimate of the memory of a waiting message apart from its body. */
+const MESSAGE_BYTES = 512;
+
 /**
- * Takes the messages of a channel to their queues, in one batch for each queue and turn. It keeps those that meet a
- * full disk, and blocks the publisher.
+ * Takes the messages of a channel to their queues, in one batch for each queue. Many queues take several turns, and
+ * the messages that arrive meanwhile join the batches that still wait. It keeps the messages that meet a full disk, and
+ * blocks the publisher.
  */
 export class PublishBatcher {
   readonly #port: BatcherPort;
   readonly #events: BatcherEvents;
+  /** The copies that are not sent yet. A queue is never both here and in `#parked`. */
   readonly #batches = new Map<AmqpQueue, Copy[]>();
-  readonly #sending = new Set<Promise<void>>();
   /** The copies that wait for disk space, with the refusal that they get if they cannot wait any longer. */
   readonly #parked = new Map<AmqpQueue, { readonly copies: Copy[]; readonly error: QuireError }>();
+  readonly #sending = new Set<Promise<void>>();
+  /** Present while `#batches` are sent in turns. */
+  #draining: Promise<void> | undefined;
   #retrying: Promise<void> | undefined;
   #sequence = 0;
+  /** The copies since the last `flush`. */
+  #routedCopies = 0;
+  /** The messages since `#draining` began. */
+  #joinedBytes = 0;
 
   constructor(port: BatcherPort, events: BatcherEvents) {
     this.#port = port;
@@ -56,6 +76,7 @@ export class PublishBatcher {
 
   /** The message must have a queue. */
   add(routed: RoutedMessage, tag: number): void {
+    const { message, queues, delayed } = routed;
     const pending: PendingPublish = {
       tag,
       memoryBytes: this.#port.connection.unconfirmed.add(routed),
@@ -63,28 +84,56 @@ export class PublishBatcher {
       refusal: undefined,
     };
     const sequence = this.#sequence++;
-    for (const queue of routed.queues) {
-      const { message, delayMs } = copyFor(routed, queue);
-      const copy = { message, delayMs, pending, sequence };
+    const isShared = queues.length > 1 && queues.some(({ kind }) => kind !== "temporary");
+    const record = isShared ? recordOfMessage(message) : undefined;
+    const wasBehind = !this.#port.routing.amqp.topology.isCurrent;
+    const common: Copy = { message, delayMs: 0, record, pending, sequence, wasBehind };
+    for (const queue of queues) {
+      const copy = delayed.has(queue) ? { ...common, ...copyFor(routed, queue), record: undefined } : common;
       const batch = this.#parked.get(queue)?.copies ?? this.#batches.get(queue);
       if (batch === undefined) this.#batches.set(queue, [copy]);
       else batch.push(copy);
     }
+    this.#pace(routed);
   }
 
   flush(call: SessionCall): void {
-    for (const [queue, copies] of this.#batches) this.#send(queue, copies, call);
-    this.#batches.clear();
+    this.#routedCopies = 0;
+    if (this.#draining !== undefined || this.#batches.size === 0) return;
+    const { lane } = this.#port.connection;
+    const draining = publishInTurns(this.#batches, { call, lane }, (queue, copies) => this.#send(queue, copies, call));
+    this.#draining = draining?.then(() => {
+      this.#draining = undefined;
+      this.#joinedBytes = 0;
+      this.flush(call);
+    });
   }
 
   /** Call `flush` first. */
   settled(): Promise<void> | undefined {
-    if (this.#sending.size === 0 && this.#retrying === undefined) return undefined;
-    return Promise.all(this.#sending).then(() => this.#retrying);
+    if (this.#sending.size === 0 && (this.#draining ?? this.#retrying) === undefined) return undefined;
+    return this.#answers().then(() => this.#retrying);
+  }
+
+  async #answers(): Promise<void> {
+    while (this.#draining !== undefined) await this.#draining;
+    await Promise.all(this.#sending);
+  }
+
+  /** Pauses the publisher after a step of routing, and when enough messages have joined the waiting batches. */
+  #pace({ message, queues }: RoutedMessage): void {
+    this.#routedCopies += queues.length;
+    if (this.#routedCopies >= amqpLimits.routedCopiesPerStep) this.#port.hold(this.#port.connection.lane.turn());
+    if (this.#draining === undefined) return;
+    this.#joinedBytes += MESSAGE_BYTES + message.body.length;
+    if (this.#joinedBytes >= amqpLimits.joiningBytes) this.#port.hold(this.#draining);
   }
 
   #send(queue: AmqpQueue, copies: readonly Copy[], call: SessionCall): void {
-    const sending = queue.publish(copies, call).then((refusals) => {
+    // The batch may have been parked while it waited for its turn.
+    if (this.#batches.get(queue) !== copies) return;
+    this.#batches.delete(queue);
+    const sending = this.#publish(queue, copies, call).then((refusals) => {
       this.#sending.delete(sending);
       copies.forEach((copy, position) => {
         this.#answered(queue, copy, refusals.get(position), call);
@@ -92,8 +141,16 @@ export class PublishBatcher {
       this.#events.flush();
     });
     this.#sending.add(sending);
-    const backlog = queue.backlog(call);
+    const backlog = this.#batches.size === 0 ? queue.backlog(call) : undefined;
     if (backlog !== undefined) this.#port.hold(backlog);
+  }
+
+  /** As in `publishToTopic`, a deletion that this broker may have missed when it routed does not excuse a loss. */
+  #publish(queue: AmqpQueue, copies: readonly Copy[], call: SessionCall): Promise<Refusals> {
+    const mayBeStale = queue.kind !== "temporary" && copies.some(({ wasBehind }) => wasBehind);
+    return mayBeStale && this.#port.routing.amqp.topology.queue(queue.spec) !== queue
+      ? Promise.resolve(refuseAll(copies.keys(), amqpQueueNotFound(queue.spec)))
+      : queue.publish(copies, call);
   }
 
   #answered(queue: AmqpQueue, copy: Copy, error: QuireError | undefined, call: SessionCall): void {
@@ -118,6 +175,8 @@ export class PublishBatcher {
     const parked = this.#parked.get(queue) ?? { copies: [], error };
     this.#parked.set(queue, parked);
     parked.copies.push(copy);
+    for (const later of this.#batches.get(queue) ?? []) parked.copies.push(later);
+    this.#batches.delete(queue);
     if (this.#retrying !== undefined) return;
     this.#retrying = this.#retry(call);
     this.#port.hold(this.#retrying, "low on disk");
@@ -126,11 +185,11 @@ export class PublishBatcher {
   async #retry(call: SessionCall): Promise<void> {
     while (this.#parked.size > 0) {
       await delay(this.#port.routing.clock, amqpLimits.fullDiskRetryMs);
-      await Promise.all(this.#sending);
-      const parked = [...this.#parked];
+      await this.#answers();
+      for (const [queue, { copies }] of this.#parked) this.#batches.set(queue, copies.sort(bySequence));
       this.#parked.clear();
-      for (const [queue, { copies }] of parked) this.#send(queue, copies.sort(bySequence), call);
-      await Promise.all(this.#sending);
+      this.flush(call);
+      await this.#answers();
     }
     this.#retrying = undefined;
   }

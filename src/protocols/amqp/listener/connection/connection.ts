@@ -43,6 +43,7 @@ export class Connection implements ProtocolConnection {
   #hasClientClosed = false;
   #hasInputEnded = false;
   #isAdvancing = false;
+  #isAwaitingTurn = false;
   #hasFailed = false;
   /** Whether nothing but the socket is left. */
   #isFinished = false;
@@ -71,7 +72,7 @@ export class Connection implements ProtocolConnection {
     socket.on("data", (chunk: Buffer) => {
       this.#liveness.silentMs = 0;
       this.#reader.add(chunk);
-      this.#advance();
+      this.#advanceInTurn();
     });
     socket.on("end", () => this.#inputEnded()).on("close", () => this.#inputEnded());
     socket.resume();
@@ -117,6 +118,21 @@ export class Connection implements ProtocolConnection {
   get #isClosing(): boolean {
     return this.#state === "closing" || this.#state === "closed";
   }
+
+  /** Node reads up to 2 MiB from a socket in one turn, so each chunk waits for the lane, and the socket with it. */
+  #advanceInTurn(): void {
+    const { session, socket } = this.#accepted;
+    if (!this.#isAwaitingTurn) {
+      this.#isAwaitingTurn = true;
+      session.lane.run(this.#takeTurn);
+    }
+    if (this.#isAwaitingTurn && this.#reader.unreadBytes > SMALL_REQUEST_BYTES) socket.pause();
+  }
+
+  readonly #takeTurn = (): void => {
+    this.#isAwaitingTurn = false;
+    this.#advance();
+  };
 
   readonly #advance = (): void => {
     if (this.#isAdvancing) return;

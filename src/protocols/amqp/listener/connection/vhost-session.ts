@@ -61,6 +61,7 @@ export class VhostSession {
       hasLivePrefetch,
       isBrokerStopping,
       frameMax,
+      lane: session.lane,
       unconfirmed,
       consumers: 0,
     };

@@ -49,7 +49,7 @@ export const messageRoutes: Routes = {
         oneOf("payload_encoding", body["payload_encoding"], ["string", "base64"]) === "string" ? "utf8" : "base64",
       ),
     };
-    return ok({ routed: await publishMessage(routing.amqp.topology, message, { vhost: at.vhost, user, call }) });
+    return ok({ routed: await publishMessage(routing, message, { vhost: at.vhost, user, call }) });
   },
 
   /** Holds all messages until the last one is taken, because a requeued message would come again at once. */

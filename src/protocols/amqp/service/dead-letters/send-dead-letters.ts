@@ -11,6 +11,7 @@ import type { AmqpName, AmqpQueueSpec, QueueRules } from "../../model/topology.j
 import type { AmqpQueue, Published, Refusals } from "../amqp-queue.js";
 import type { AmqpRouting } from "../amqp-routing.js";
 import { copyFor } from "../publish.js";
+import { publishInTurns } from "../publish-in-turns.js";
 import { DeadLetterRights } from "../rights/route-rights.js";
 import { deadLetterOf, queuesOfCycle } from "./dead-letter-of.js";
 
@@ -55,7 +56,12 @@ export async function sendDeadLetters(
   if (behind !== undefined) await behind;
   const { copies, routed, refusals } = routeLetters(routing, queue, rules, letters, rights);
   const call = ownSessionCall();
-  await Promise.all([...copies].map(([target, own]) => publishCopies(target, own, call, refusals)));
+  const answers: Promise<void>[] = [];
+  const sent = publishInTurns(copies, { call, lane: routing.scheduler.of(call) }, (target, own) =>
+    answers.push(publishCopies(target, own, call, refusals)),
+  );
+  if (sent !== undefined) await sent;
+  await Promise.all(answers);
   for (const [position, { reason }] of letters.entries()) {
     const outcome = routed.has(position) ? "routed" : "discarded";
     if (!refusals.has(position))

@@ -9,6 +9,8 @@ import type { FieldTable } from "../../../../../src/protocols/amqp/model/field-t
 import type { AmqpQueue, Published, Refusals } from "../../../../../src/protocols/amqp/service/amqp-queue.js";
 import { FakeClock, settle } from "../../../../support/fake-clock.js";
 import { fakeSessionCall } from "../../../../support/fake-session-call.js";
+import { immediateLane } from "../../../../support/immediate-lane.js";
+import { at } from "../../support/specs.js";
 
 const DISK_FULL = new QuireError("DISK_FULL", "full");
 const { call } = fakeSessionCall();
@@ -25,7 +27,7 @@ function fakeQueue() {
       batches.push({ tags: copies.map(({ message }) => Number(message.routingKey)), answer });
     });
   const batch = (at: number) => batches[at] ?? assert.fail(`the queue has only ${batches.length} batches`);
-  return { batches, batch, publish, backlog: () => undefined };
+  return { batches, batch, publish, spec: at("q"), backlog: (): Promise<void> | undefined => undefined };
 }
 
 type FakeQueue = ReturnType<typeof fakeQueue>;
@@ -35,7 +37,15 @@ function setUp() {
   const outcomes: [number, string | undefined][] = [];
   const holds: { readonly until: Promise<unknown>; readonly reason: string | undefined }[] = [];
   const hold = (until: Promise<unknown>, reason?: string) => void holds.push({ until, reason });
-  const port = { routing: { clock }, isOpen: true, hold, connection: { unconfirmed: new UnconfirmedMemory(hold) } };
+  const turns: (() => void)[] = [];
+  const lane = { ...immediateLane, turn: () => new Promise<void>((resolve) => turns.push(resolve)) };
+  const topology = { isCurrent: true, queue: () => undefined };
+  const connection = { unconfirmed: new UnconfirmedMemory(hold), lane };
+  const port = { routing: { clock, amqp: { topology } }, isOpen: true, hold, connection };
+  const nextTurn = () => {
+    for (const resolve of turns.splice(0)) resolve();
+    return settle();
+  };
   const batcher = new PublishBatcher(port, {
     finished: (tag, refusal) => outcomes.push([tag, refusal?.error.reason]),
     flush() {},
@@ -61,7 +71,7 @@ function setUp() {
     clock.advance(amqpLimits.fullDiskRetryMs);
     return settle();
   };
-  return { port, batcher, outcomes, holds, add, publish, nextAttempt, queue: fakeQueue() };
+  return { port, batcher, outcomes, holds, add, publish, nextAttempt, nextTurn, topology, queue: fakeQueue() };
 }
 
 test("a message is finished when all its queues have answered, and one refusal is its outcome", async () => {
@@ -129,4 +139,76 @@ test("publishes pause while small messages keep much memory, in their headers or
     await queue.batch(0).answer();
     await (holds[0] ?? assert.fail("the publisher is held")).until;
   }
+});
+
+const fakeQueues = (count: number): FakeQueue[] => Array.from({ length: count }, fakeQueue);
+const reached = (queues: readonly FakeQueue[]): number => queues.filter(({ batches }) => batches.length > 0).length;
+
+test("a message reaches many queues in turns, and later messages join the batches that still wait", async () => {
+  const { batcher, outcomes, publish, nextTurn } = setUp();
+  const queues = fakeQueues(100);
+  publish(queues, 1);
+  const first = reached(queues);
+  assert.ok(first > 1 && first < 50, `${first} queues in the first turn`);
+  publish(queues, 2);
+  let isSettled = false;
+  void batcher.settled()?.then(() => (isSettled = true));
+  await nextTurn();
+  assert.ok(reached(queues) > first && reached(queues) <= 2 * first, "the next turn reaches as many at most");
+  for (const queue of queues.slice(0, first)) await queue.batch(0).answer();
+  for (let turn = 0; turn < 5; turn++) await nextTurn();
+  assert.deepEqual(
+    queues.map(({ batches }) => batches.map(({ tags }) => tags)),
+    queues.map((_, at) => (at < first ? [[1], [2]] : [[1, 2]])),
+  );
+  assert.deepEqual([outcomes, isSettled], [[], false]);
+  await Promise.all(queues.map(({ batches }) => batches.at(-1)?.answer()));
+  assert.deepEqual([outcomes.map(([tag]) => tag), isSettled], [[1, 2], true]);
+});
+
+test("no further queue gets a message while the writes have a backlog, and the publisher soon waits too", async () => {
+  const { holds, add, publish, queue } = setUp();
+  const other = fakeQueue();
+  let release = (): void => {};
+  queue.backlog = () => new Promise((resolve) => (release = resolve));
+  publish([queue, other], 1);
+  add([other], 2, { body: Buffer.alloc(amqpLimits.joiningBytes), properties: {} });
+  await settle();
+  assert.deepEqual([other.batches.length, holds.length], [0, 1]);
+  release();
+  await holds[0]?.until;
+  assert.deepEqual(other.batch(0).tags, [1, 2]);
+});
+
+test("a publisher pauses when it has routed the copies of one step", () => {
+  const { holds, add } = setUp();
+  const queues = fakeQueues(amqpLimits.routedCopiesPerStep / 2);
+  add(queues, 1);
+  assert.equal(holds.length, 0);
+  add(queues, 2);
+  assert.equal(holds.length, 1);
+});
+
+test("a batch that waits for its turn does not overtake a message that has met a full disk", async () => {
+  const { publish, nextTurn, nextAttempt, queue } = setUp();
+  const others = fakeQueues(40);
+  publish([queue], 1);
+  publish([...others, queue], 2);
+  await queue.batch(0).answer(DISK_FULL);
+  publish([queue], 3);
+  await nextTurn();
+  await Promise.all(others.map(({ batch }) => batch(0).answer()));
+  await nextAttempt();
+  assert.deepEqual(
+    queue.batches.map(({ tags }) => tags),
+    [[1], [1, 2, 3]],
+  );
+});
+
+test("a message that was routed with old metadata is refused if its queue is gone when its turn comes", async () => {
+  const { outcomes, publish, topology, queue } = setUp();
+  topology.isCurrent = false;
+  publish([queue], 1);
+  await settle();
+  assert.deepEqual([outcomes, queue.batches.length], [[[1, "QUEUE_NOT_FOUND"]], 0]);
 });

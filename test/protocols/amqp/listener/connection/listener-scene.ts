@@ -71,6 +71,7 @@ export class ListenerScene {
   }: SceneOptions) {
     const { fixture, guards } = guardsFixture(overrides);
     const { clock, metrics } = fixture;
+    clock.soon = (run) => this.net.server.process.clock.soon(run);
     const logger = recordingLogger(this.warnings);
     const hasVhost = (vhost: string): boolean => this.vhosts.has(vhost);
     const watchMetadata = (changed: (change: AmqpMetadataChange) => void) => {
