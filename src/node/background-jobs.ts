@@ -32,6 +32,7 @@ import { recordCodec } from "./record-codec.js";
 import type { RunningProtocols } from "./running-protocols.js";
 
 const TRANSFER_MS_MAX = 10_000;
+const AMPLE_FREE_SHARE = 0.1;
 
 interface BackgroundJobsParts {
   readonly view: LocalView;
@@ -141,12 +142,23 @@ function createLeaderBalancer(
   });
 }
 
+/** Returns the debt of work that frees space: 0 with ample room, and 1 when the disk begins to refuse records. */
+function diskDebt({ config, disk }: BrokerContext): number {
+  if (disk.space.room !== "enough") return 1;
+  const { sizeBytes, freeBytes } = disk.space.measured;
+  const freeShare = (freeBytes - config.disk.reserveBytes) / sizeBytes;
+  return freeShare < AMPLE_FREE_SHARE ? 1 - freeShare / AMPLE_FREE_SHARE : 0;
+}
+
 function createCompactor(
-  { config, disk, ports, metrics, logger }: BrokerContext,
+  context: BrokerContext,
   { view, replicas, dataPlane, hasRoomAt }: BackgroundJobsParts,
 ): Compactor {
+  const { config, disk, ports, scheduler, metrics, logger } = context;
   return new Compactor({
-    replicas: () => replicas.all(),
+    replicas,
+    lane: scheduler.background("compaction"),
+    debt: () => diskDebt(context),
     view,
     queues: dataPlane.queues,
     parts: dataPlane.parts,
@@ -169,17 +181,21 @@ function createCompactor(
  * offsets of deleted groups. The jobs measure age in cluster time.
  */
 function createExpiryJobs(context: BrokerContext, parts: BackgroundJobsParts): readonly { stop(): void }[] {
-  const { config, disk, peerClient, ports, logger } = context;
+  const { config, disk, peerClient, ports, scheduler, logger } = context;
   const { view, metadata, replicas, dataPlane, controlPlane } = parts;
   const { clock } = ports;
   const { time } = disk;
   const all = (): ReturnType<LocalReplicaManager["all"]> => replicas.all();
+  const lane = scheduler.background("housekeeping");
   const compactor = createCompactor(context, parts);
   return [
     compactor,
     new RetentionJob({
-      replicas: all,
+      replicas,
       view,
+      isQueue: (topic) => dataPlane.queues.view.groupsOf(topic).some(({ amqp }) => amqp?.ownsTopic === true),
+      lane: scheduler.background("retention"),
+      debt: () => diskDebt(context),
       isMetadataCurrent: () => view.controller !== undefined && replicas.get(METADATA_REPLICA_SET)?.current === true,
       expire: (at, segments) => dataPlane.expire(at, segments),
       completeSegment: (at) => dataPlane.completeSegment(at),
@@ -189,7 +205,10 @@ function createExpiryJobs(context: BrokerContext, parts: BackgroundJobsParts): r
       logger,
       periodMs: config.retention.checkMs,
     }),
-    new ModuleTicks({ replicas: all, leaderships: dataPlane.leaderships, clock, settings: config }, installedModules),
+    new ModuleTicks(
+      { replicas: all, leaderships: dataPlane.leaderships, clock, lane, settings: config },
+      installedModules,
+    ),
     new GroupExpiry({
       groups: view,
       admin: controlPlane.controller,

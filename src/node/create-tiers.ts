@@ -19,7 +19,7 @@ interface TiersParts {
 
 /** Returns undefined for a broker without a store. */
 export function createTiers(
-  { config, ports, disk, place, metrics, logger }: BrokerContext,
+  { config, ports, disk, place, scheduler, metrics, logger }: BrokerContext,
   { view, metadata, replicas }: TiersParts,
 ): LocalTiers | undefined {
   const stop = new AbortController();
@@ -44,7 +44,8 @@ export function createTiers(
     random: ports.random,
     settings: config.tiering,
     view,
-    replicas: () => replicas().all(),
+    replicas,
+    lane: scheduler.background("uploads"),
     isDiskLow: () => disk.space.room !== "enough" || disk.space.measured.freeBytes < 2 * config.disk.reserveBytes,
     periodMs: Math.min(PERIOD_MS_MAX, config.retention.checkMs),
     clock: ports.clock,

@@ -7,6 +7,7 @@ export const BACKGROUND_KINDS = [
   "compaction",
   "uploads",
   "catch-up",
+  "copies",
   "groups",
   "connections",
   "balancing",

@@ -190,10 +190,12 @@ export class LocalDataPlane implements DataPlane {
     this.selector = new RecordSelector(options.records, clock);
     const caches = { chunks, conversions: new KafkaConversions(options.records, clock), selector: this.selector };
     this.#fetch = { ...shared, ...caches, reads: new ReadMetrics(options), waitersMax: fetchWaitersMax, waiters: 0 };
-    this.#readCopy = { view, fetch: this.#fetch, records: options.records, queues: this.queues };
-    this.#writeCopy = { ...this.#produce, view, queues: this.queues };
+    const lane = options.scheduler.background("copies");
+    this.#readCopy = { view, lane, fetch: this.#fetch, records: options.records, queues: this.queues };
+    this.#writeCopy = { ...this.#produce, view, lane, queues: this.queues };
     this.backup = new LocalBackup({
       ...this.#fetch,
+      lane,
       records: options.records,
       view,
       groups,

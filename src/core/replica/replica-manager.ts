@@ -12,6 +12,7 @@ import { KnownReplicas } from "./known-replicas.js";
 import { type LeadershipClaim, orphansOf } from "./leadership-claims.js";
 import { hasOtherVoters, type LogFactory, openReplica, setAside } from "./open-replica.js";
 import type { LocalReplica } from "./replica.js";
+import type { ReplicasWatcher, WatchedReplicas } from "./replica-ports.js";
 import {
   EntryKind,
   type Peers,
@@ -58,7 +59,7 @@ const STOPS_MAX = 16;
  * Manages all replicas of this broker: opens, ticks, stops and removes them, and passes them the events of the links to
  * other brokers.
  */
-export class LocalReplicaManager implements ReplicaManager {
+export class LocalReplicaManager implements ReplicaManager, WatchedReplicas {
   readonly #options: ReplicaManagerOptions;
   readonly #core: CoreOptions;
   readonly #replicas = new Map<ReplicaSetId, LocalReplica>();
@@ -79,6 +80,7 @@ export class LocalReplicaManager implements ReplicaManager {
   readonly #logSettings = new Map<ReplicaSetId, LogSettings>();
   /** The replicas that wait for `remove`. Their logs are still open. */
   readonly #halted = new Map<ReplicaSetId, LocalReplica>();
+  readonly #watchers: ReplicasWatcher[] = [];
   readonly #down = new Set<NodeId>();
   readonly #ticker: ReplicaTicker;
   readonly #known: KnownReplicas;
@@ -109,6 +111,10 @@ export class LocalReplicaManager implements ReplicaManager {
 
   all(): Iterable<LocalReplica> {
     return this.#replicas.values();
+  }
+
+  watchAll(watcher: ReplicasWatcher): void {
+    this.#watchers.push(watcher);
   }
 
   /** See `FillPace.committed`. */
@@ -259,8 +265,14 @@ export class LocalReplicaManager implements ReplicaManager {
     if (replica === undefined) return undefined;
     this.#replicas.delete(id);
     this.#ticker.setTicking(replica, false);
+    for (const watcher of this.#watchers) watcher.removed(replica);
     return replica;
   }
+
+  readonly #changed = (replica: Replica): void => {
+    if (this.#replicas.get(replica.replicaSetId) !== replica) return;
+    for (const watcher of this.#watchers) watcher.changed(replica);
+  };
 
   async #open(spec: ReplicaSpec): Promise<LocalReplica> {
     const { replicaSetId, replicaId } = spec;
@@ -289,6 +301,7 @@ export class LocalReplicaManager implements ReplicaManager {
       events: {
         ticking: (self, isNeeded) => this.#setTicking(self, isNeeded),
         leadershipChanged: (self) => this.#onLeadershipChanged(self),
+        changed: this.#changed,
         reconfigured: (self) => this.#reportDownMembers(self),
         failed: (self, why) => this.#onFailed(self, spec, why),
       },
@@ -300,6 +313,7 @@ export class LocalReplicaManager implements ReplicaManager {
     replica.log.configure(this.#logSettings.get(replicaSetId) ?? spec.logSettings);
     assert(!this.#replicas.has(replicaSetId), "a replica set has one replica per broker");
     this.#replicas.set(replicaSetId, replica);
+    this.#changed(replica);
     this.#setTicking(replica, replica.ticking);
     for (const nodeId of this.#down) replica.step({ kind: "peer-down", nodeId });
     const early = this.#earlyPreVotes.get(replicaSetId);

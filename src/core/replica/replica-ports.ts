@@ -185,6 +185,17 @@ export interface Replica {
   notifyWatchers(): void;
 }
 
+export interface ReplicasWatcher {
+  /** Called when a replica was opened, and at each change that `Replica.watch` reports. Must be cheap. */
+  changed(replica: Replica): void;
+  removed(replica: Replica): void;
+}
+
+/** The replicas of a broker, for jobs that visit only those that have changed. */
+export interface WatchedReplicas extends Pick<ReplicaManager, "get" | "all"> {
+  watchAll(watcher: ReplicasWatcher): void;
+}
+
 export interface ReplicaManager {
   get(id: ReplicaSetId): Replica | undefined;
   all(): Iterable<Replica>;

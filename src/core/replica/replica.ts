@@ -34,6 +34,8 @@ export interface ReplicaEvents {
    * the first time.
    */
   leadershipChanged(replica: Replica): void;
+  /** Called at each change that `Replica.watch` reports. */
+  changed?(replica: Replica): void;
   /** Called after a reconfiguration was proposed, which may have added members. */
   reconfigured(replica: Replica): void;
   /**
@@ -299,6 +301,7 @@ export class LocalReplica implements Replica, CoreRunnerListener {
   }
 
   onChange(): void {
+    this.#events.changed?.(this);
     for (const changed of this.#watchers?.keys() ?? []) changed();
   }
 }

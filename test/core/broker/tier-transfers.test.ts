@@ -1,10 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Transfers } from "../../../src/core/broker/tiers/upload/transfers.js";
+import { immediateLane } from "../../support/immediate-lane.js";
 
 test("transfers share memory one after another, but not at the same time, after a failure or after a pause", async () => {
   let nowMs = 0;
-  const transfers = new Transfers({ monotonicMs: () => nowMs });
+  const transfers = new Transfers({ monotonicMs: () => nowMs }, immediateLane);
   const take = (bytes = 8) => transfers.run(async (memory) => memory(bytes));
   const first = await take();
   assert.equal(await take(4), first);

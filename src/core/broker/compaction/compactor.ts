@@ -2,11 +2,14 @@ import { QuireError, toQuireError } from "../../../base/errors.js";
 import { type NodeId, offset } from "../../../base/ids.js";
 import { MIB } from "../../../base/limits.js";
 import type { Clock, ClusterTime, Logger, Metrics, Random } from "../../../base/ports.js";
+import type { BackgroundLane } from "../../../base/scheduler/scheduler.js";
+import { runSliced, type Sliced } from "../../../base/scheduler/sliced.js";
 import { compactionOf, hasRetention } from "../../../base/topics/cleanup.js";
 import { servedBytesMaxOf } from "../../../base/topics/size-limits.js";
 import type { ClusterView, TopicPartition, TopicSettings } from "../../cluster/view.js";
 import type { Replica } from "../../replica/replica-ports.js";
 import type { RecordCodec } from "../formats/record-codec.js";
+import { DueReplicas, type DueReplicasOptions } from "../partition/due-replicas.js";
 import type { LeaderParts } from "../partition/leader-parts.js";
 import { PartitionState } from "../partition/partition-state.js";
 import type { LocalQueues } from "../queues/local-queues.js";
@@ -30,9 +33,8 @@ const OVERDRAFT_BYTES = 32 * MIB;
 /** With retention by age, the records of a chunk are at most this part of that age apart. */
 const SPAN_OF_RETENTION = 1 / 8;
 
-export interface CompactorOptions {
-  readonly replicas: () => Iterable<Replica>;
-  readonly view: Pick<ClusterView, "partitionOf" | "ready" | "self">;
+export interface CompactorOptions extends DueReplicasOptions {
+  readonly view: Pick<ClusterView, "partitionOf" | "ready" | "self" | "topic" | "watch">;
   readonly queues: Pick<LocalQueues, "beforeCompaction">;
   readonly parts?: Pick<LeaderParts, "beforeRemoval">;
   readonly pace: Pick<ReadPace, "turn" | "done">;
@@ -43,6 +45,9 @@ export interface CompactorOptions {
   readonly memoryBytes: number;
   /** The time between two calls to `check`. */
   readonly checkMs: number;
+  /** Returns how urgently the disk needs space, from 0 to 1. */
+  readonly debt: () => number;
+  readonly lane: BackgroundLane;
   readonly clock: Clock;
   readonly time: ClusterTime;
   readonly random: Random;
@@ -62,6 +67,8 @@ interface Due {
 /** Compacts the partitions that this broker leads, one pass at a time. */
 export class Compactor {
   readonly #options: CompactorOptions;
+  /** The compacted partitions that this broker leads are always due, because time alone can call for a pass. */
+  readonly #replicas: DueReplicas;
   /** The monotonic time before which a partition gets no pass. */
   readonly #waitingUntilMs = new WeakMap<Replica, number>();
   /**
@@ -74,6 +81,7 @@ export class Compactor {
 
   constructor(options: CompactorOptions) {
     this.#options = options;
+    this.#replicas = new DueReplicas(options);
   }
 
   /**
@@ -81,17 +89,23 @@ export class Compactor {
    * with the other partitions.
    */
   async check(): Promise<void> {
-    if (this.#isRunning) return;
+    const { view, lane, debt } = this.#options;
+    // After a restart, the view has the settings of an old snapshot until it is ready.
+    if (this.#isRunning || !view.ready) return;
     this.#isRunning = true;
     try {
       for (let hasMore = true; hasMore; ) {
         hasMore = false;
-        for (const replica of [...this.#options.replicas()]) {
-          const due = this.#dueOf(replica);
-          if (due !== undefined && (await this.#compact(due))) hasMore = true;
+        const replicas = this.#replicas.take().values();
+        for (;;) {
+          lane.owe(debt());
+          const pass = await runSliced(lane, this.#nextPass(replicas));
+          if (pass === undefined) break;
+          if (await pass.isPartial) hasMore = true;
         }
       }
     } finally {
+      lane.owe(0);
       this.#isRunning = false;
     }
   }
@@ -100,16 +114,29 @@ export class Compactor {
     this.#isStopped = true;
   }
 
+  /** Visits replicas until one needs a pass, and begins it in the same step, while its plan is still valid. */
+  *#nextPass(replicas: Iterator<Replica>): Sliced<{ readonly isPartial: Promise<boolean> } | undefined> {
+    for (let next = replicas.next(); next.done !== true; next = replicas.next()) {
+      const due = this.#dueOf(next.value);
+      if (due !== undefined) return { isPartial: this.#compact(due) };
+      yield;
+    }
+    return undefined;
+  }
+
   #dueOf(replica: Replica): Due | undefined {
     const { view, clock, time, checkMs } = this.#options;
     const { machine: partition, term } = replica;
-    // After a restart, the view has the settings of an old snapshot until it is ready.
-    const found =
-      replica.serving && view.ready && !this.#isStopped ? view.partitionOf(replica.replicaSetId) : undefined;
+    const found = replica.serving && !this.#isStopped ? view.partitionOf(replica.replicaSetId) : undefined;
     const compaction = found?.topic.isReadOnly ? undefined : found && compactionOf(found.topic.settings);
     if (found === undefined || compaction === undefined || !(partition instanceof PartitionState)) return undefined;
+    this.#replicas.add(replica);
     const now = time.now();
-    if (now.earliestMs === 0 || clock.monotonicMs() < (this.#waitingUntilMs.get(replica) ?? Number.NEGATIVE_INFINITY))
+    if (
+      !view.ready ||
+      now.earliestMs === 0 ||
+      clock.monotonicMs() < (this.#waitingUntilMs.get(replica) ?? Number.NEGATIVE_INFINITY)
+    )
       return undefined;
     if (clock.monotonicMs() < this.#storeRetryMs && historyOf(replica).logStart.index < replica.log.logStart.index)
       return undefined;
@@ -156,9 +183,9 @@ export class Compactor {
   }
 
   #run(due: Due, logBytesMax: number): Promise<PassResult> {
-    const { pace, records, random, clock, time, metrics } = this.#options;
+    const { pace, records, random, lane, time, metrics } = this.#options;
     const { replica, partition, settings, plan } = due;
-    const pause = (): Promise<void> => new Promise((resolve) => clock.soon(resolve));
+    const pause = (): Promise<void> => lane.turn();
     const log = new PassLog({
       replica,
       state: partition.stateOf(PassState),

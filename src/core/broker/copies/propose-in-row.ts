@@ -1,6 +1,7 @@
 import { assert } from "../../../base/assert.js";
 import { QuireError } from "../../../base/errors.js";
 import type { Clock } from "../../../base/ports.js";
+import type { Lane } from "../../../base/scheduler/scheduler.js";
 import type { Committed, Proposal, Replica } from "../../replica/replica-ports.js";
 import type { TrafficCounters } from "../partition/partition-traffic.js";
 
@@ -13,7 +14,7 @@ const SLICE_ENTRIES = 128;
  * every proposed entry has its outcome.
  */
 export function proposeInRow(
-  { clock, traffic }: { readonly clock: Clock; readonly traffic: TrafficCounters },
+  { clock, lane, traffic }: { readonly clock: Clock; readonly lane: Lane; readonly traffic: TrafficCounters },
   replica: Replica,
   entries: readonly Proposal[],
   done: (failure: Error | undefined, isPartial: boolean) => void,
@@ -50,7 +51,7 @@ export function proposeInRow(
     }
     if (failure !== undefined || end === entries.length) return close();
     const next = replica.log.endOffset;
-    clock.soon(() => proposeSlice(next));
+    clock.soon(() => lane.run(() => proposeSlice(next)));
   };
   proposeSlice(replica.log.endOffset);
 }

@@ -2,11 +2,11 @@ import { crc32 } from "../../../base/algorithms/crc32.js";
 import { QuireError } from "../../../base/errors.js";
 import { offset } from "../../../base/ids.js";
 import { limits } from "../../../base/limits.js";
-import type { Clock } from "../../../base/ports.js";
 import { type CopiedBatch, copyLimits } from "../../../base/records/copied-batch.js";
 import { EntryKind } from "../../../base/records/entry-kind.js";
 import { endOffsetOf, type Frame } from "../../../base/records/frame.js";
 import { Compression } from "../../../base/records/record-batch.js";
+import type { Lane } from "../../../base/scheduler/scheduler.js";
 import type { ClusterView } from "../../cluster/view.js";
 import type { Replica } from "../../replica/replica-ports.js";
 import type { FetchResult } from "../data-plane-port.js";
@@ -26,6 +26,7 @@ export interface ReadCopyOptions {
   readonly view: ClusterView;
   readonly fetch: FetchOptions;
   readonly records: RecordCodec;
+  readonly lane: Lane;
   readonly queues: Pick<LocalQueues, "view">;
 }
 
@@ -57,7 +58,7 @@ export async function readCopy(
   const [first] = fetched.frames;
   if (first === undefined || first.baseOffset >= from)
     return { ...state, batches: fetched.frames.map(copiedBatch), nextOffset: fetched.nextOffset };
-  const rest = await restOf({ records: options.records, clock: options.fetch.clock }, first, from);
+  const rest = await restOf(options, first, from);
   return { ...state, batches: [rest], nextOffset: from + rest.recordCount };
 }
 
@@ -112,20 +113,15 @@ export const copiedBatch = ({ kind, baseOffset, batch, body, recordIndex }: Fram
 
 export interface RestOptions {
   readonly records: RecordCodec;
-  readonly clock: Clock;
+  readonly lane: Lane;
 }
 
 /**
  * Returns the records of a batch from an offset on. If they are too large for one batch, the next read gets the others.
  */
-export async function restOf({ records: codec, clock }: RestOptions, frame: Frame, from: number): Promise<CopiedBatch> {
+export async function restOf({ records: codec, lane }: RestOptions, frame: Frame, from: number): Promise<CopiedBatch> {
   const body = frame.batch.compression === Compression.none ? frame.body : await codec.uncompress(frame);
-  const { ends } = await codec.layoutInSlices(
-    body,
-    frame.batch.recordCount,
-    () => new Promise((resolve) => clock.soon(resolve)),
-    limits.largeBatchBytes,
-  );
+  const { ends } = await codec.layoutInSlices(body, frame.batch.recordCount, () => lane.turn(), limits.largeBatchBytes);
   const first = from - frame.baseOffset;
   const start = ends[first - 1] as number;
   let recordCount = 1;

@@ -5,6 +5,7 @@ import { limits } from "../../../base/limits.js";
 import { RESTORE_ORIGIN_PREFIX } from "../../../base/records/copied-batch.js";
 import { EntryKind } from "../../../base/records/entry-kind.js";
 import { FRAME_HEADER_BYTES_MAX } from "../../../base/records/frame-codec.js";
+import type { Lane } from "../../../base/scheduler/scheduler.js";
 import { mayHaveLargeRecords } from "../../../base/topics/size-limits.js";
 import type { ClusterView } from "../../cluster/view.js";
 import type { Proposal, Replica } from "../../replica/replica-ports.js";
@@ -27,6 +28,7 @@ import { adoptionOf, CopyState, encodeOrigins, MILESTONE_MARK } from "./state/co
 
 export interface WriteCopyOptions extends ProduceOptions {
   readonly view: ClusterView;
+  readonly lane: Lane;
   readonly queues: ProduceOptions["queues"] & Pick<LocalQueues, "view" | "beforeRetention">;
 }
 

@@ -1,4 +1,5 @@
 import type { Clock, Timer } from "../../../base/ports.js";
+import type { Lane } from "../../../base/scheduler/scheduler.js";
 import type { Replica } from "../../replica/replica-ports.js";
 import type { ModuleLeaderships } from "./module-leaderships.js";
 import type { PartitionModule, PartitionSettings } from "./partition-module.js";
@@ -7,6 +8,7 @@ export interface ModuleTicksOptions {
   readonly replicas: () => Iterable<Replica>;
   readonly leaderships: ModuleLeaderships;
   readonly clock: Clock;
+  readonly lane: Lane;
   readonly settings: PartitionSettings;
 }
 
@@ -17,13 +19,20 @@ export interface ModuleTicksOptions {
 export class ModuleTicks {
   readonly #timers: readonly Timer[];
 
-  constructor({ replicas, leaderships, clock, settings }: ModuleTicksOptions, modules: readonly PartitionModule[]) {
+  constructor(
+    { replicas, leaderships, clock, lane, settings }: ModuleTicksOptions,
+    modules: readonly PartitionModule[],
+  ) {
     this.#timers = modules.flatMap((module) => {
       const tickMs = module.tickMs?.(settings);
-      const tick = (): void => {
-        for (const replica of [...replicas()]) leaderships.tick(module, replica);
+      let isTicking = false;
+      const tick = async (): Promise<void> => {
+        if (isTicking) return;
+        isTicking = true;
+        await lane.each([...replicas()], (replica) => leaderships.tick(module, replica));
+        isTicking = false;
       };
-      return tickMs === undefined ? [] : [clock.every(tickMs, tick)];
+      return tickMs === undefined ? [] : [clock.every(tickMs, () => void tick())];
     });
   }
 

@@ -1,6 +1,9 @@
 import { QuireError } from "../../../base/errors.js";
 import type { Timer } from "../../../base/ports.js";
-import type { Replica } from "../../replica/replica-ports.js";
+import type { BackgroundLane } from "../../../base/scheduler/scheduler.js";
+import { runSliced, type Sliced, visitEach } from "../../../base/scheduler/sliced.js";
+import type { Replica, WatchedReplicas } from "../../replica/replica-ports.js";
+import { DueReplicas } from "../partition/due-replicas.js";
 import { findState } from "../partition/partition-state.js";
 import { ReadOnlyReplica } from "./attach/read-only-replica.js";
 import { RecoveredReplica } from "./attach/recovered-replica.js";
@@ -20,10 +23,15 @@ import { Transfers } from "./upload/transfers.js";
 export interface LocalTiersOptions
   extends OwnerServices,
     Omit<TierServices, "claim" | "pages" | "transfers" | "stopped"> {
-  readonly replicas: () => Iterable<Replica>;
+  /** A function, because the replicas are created after the tiers. */
+  readonly replicas: () => WatchedReplicas;
+  readonly lane: BackgroundLane;
   readonly isDiskLow: () => boolean;
   readonly periodMs: number;
 }
+
+/** Uploads that are this much later than planned have the highest debt. */
+const OVERDUE_MS_MAX = 60_000;
 
 /** The tiered partitions of one broker. */
 export class LocalTiers {
@@ -38,6 +46,7 @@ export class LocalTiers {
   readonly #replicas = new WeakMap<Replica, TieredReplica>();
   readonly #stopped = new AbortController();
   #timer: Timer | undefined;
+  #isTicking = false;
 
   constructor(options: LocalTiersOptions) {
     this.#options = options;
@@ -46,7 +55,7 @@ export class LocalTiers {
       ...options,
       claim: this.keeper.claim,
       pages: new Pages(options.store),
-      transfers: new Transfers(options.clock),
+      transfers: new Transfers(options.clock, options.lane),
       stopped: this.#stopped.signal,
     };
     this.reader = new ObjectReader(options.store, options.settings.cacheBytes, options.clock);
@@ -61,7 +70,14 @@ export class LocalTiers {
   }
 
   start(): void {
-    this.#timer = this.#options.clock.every(this.#options.periodMs, () => this.#tick());
+    const { replicas, view, clock, lane, periodMs } = this.#options;
+    const due = new DueReplicas({ replicas: replicas(), view });
+    this.#timer = clock.every(periodMs, () => {
+      // After a restart, the view has the settings of an old snapshot until it is ready.
+      if (!view.ready || this.#isTicking) return;
+      this.#isTicking = true;
+      void runSliced(lane, this.#tick(due));
+    });
   }
 
   stop(): void {
@@ -109,31 +125,46 @@ export class LocalTiers {
     return this.#recovered.get(replica);
   }
 
-  #tick(): void {
-    const { view, replicas, isDiskLow } = this.#options;
-    // After a restart, the view has the settings of an old snapshot until it is ready.
-    if (!view.ready) return;
-    this.keeper.tick();
+  /** Tiered partitions stay due, and the others are visited only when they change. */
+  *#tick(due: DueReplicas): Sliced<void> {
+    const { lane, settings, isDiskLow } = this.#options;
+    if (!this.#stopped.signal.aborted) this.keeper.tick();
     this.services.transfers.releaseIdle();
-    for (const replica of replicas()) {
-      const found = view.partitionOf(replica.replicaSetId);
-      if (found === undefined || replica.failure !== undefined) continue;
-      const [{ topic }, { partition }] = [found, found.partition];
-      if (topic.isReadOnly) {
-        this.#readOnlyOf(replica)?.tick();
-        continue;
-      }
-      if (topic.settings.tiered === undefined && findState(replica, TierState)?.isEmpty !== false) continue;
-      const recovered = this.#recoveredOf(replica);
-      if (recovered?.isPending) {
-        recovered.tick();
-        continue;
-      }
-      const tiered =
-        this.#replicas.get(replica) ??
-        new TieredReplica({ services: this.services, replica, folder: this.#folderOf(replica) });
-      this.#replicas.set(replica, tiered);
-      tiered.tick(topic, partition, isDiskLow());
+    let debt = 0;
+    yield* visitEach(due.take(), (replica) => {
+      if (this.#stopped.signal.aborted || !this.#tickReplica(replica)) return;
+      due.add(replica);
+      const { lagMs = 0, failure } = this.reportOf(replica) ?? {};
+      // More time does not help while the store fails.
+      if (lagMs > 0 && failure === undefined)
+        debt = Math.max(debt, isDiskLow() ? 1 : (lagMs - settings.uploadAfterMs) / OVERDUE_MS_MAX);
+    });
+    lane.owe(debt);
+    this.#isTicking = false;
+  }
+
+  /** Returns whether the replica needs further ticks. */
+  #tickReplica(replica: Replica): boolean {
+    const { view, isDiskLow } = this.#options;
+    if (!view.ready) return true;
+    const found = view.partitionOf(replica.replicaSetId);
+    if (found === undefined || replica.failure !== undefined) return false;
+    const [{ topic }, { partition }] = [found, found.partition];
+    if (topic.isReadOnly) {
+      this.#readOnlyOf(replica)?.tick();
+      return true;
     }
+    if (topic.settings.tiered === undefined && findState(replica, TierState)?.isEmpty !== false) return false;
+    const recovered = this.#recoveredOf(replica);
+    if (recovered?.isPending) {
+      recovered.tick();
+      return true;
+    }
+    const tiered =
+      this.#replicas.get(replica) ??
+      new TieredReplica({ services: this.services, replica, folder: this.#folderOf(replica) });
+    this.#replicas.set(replica, tiered);
+    tiered.tick(topic, partition, isDiskLow());
+    return true;
   }
 }

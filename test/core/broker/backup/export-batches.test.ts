@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { EntryKind } from "../../../../src/base/records/entry-kind.js";
-import { systemClock } from "../../../../src/base/system-ports.js";
 import { exportCarried } from "../../../../src/core/broker/backup/export-batches.js";
 import { encodeCarried } from "../../../../src/core/broker/queues/state/carried-entry.js";
 import type { Replica } from "../../../../src/core/replica/replica-ports.js";
 import { recordCodec } from "../../../../src/node/record-codec.js";
 import { RecordsEncoder } from "../../../../src/wire/codecs/records-codec.js";
+import { immediateLane } from "../../../support/immediate-lane.js";
 import { Partition } from "../queues/state/partition.js";
 
 test("the batch of a carried record states the record's own timestamp as its largest", async () => {
@@ -23,7 +23,7 @@ test("the batch of a carried record states the record's own timestamp as its lar
     machine: partition.machine,
     log: { read: async () => [{ kind: EntryKind.carriedRecords, body }] },
   } as unknown as Replica;
-  const { batches } = await exportCarried({ records: recordCodec, clock: systemClock }, replica, {
+  const { batches } = await exportCarried({ records: recordCodec, lane: immediateLane }, replica, {
     offset: 0,
     endOffset: 1,
   });

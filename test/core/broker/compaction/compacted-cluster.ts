@@ -18,7 +18,9 @@ import { RecordsCursor, RecordsEncoder } from "../../../../src/wire/codecs/recor
 import { settle } from "../../../support/fake-clock.js";
 import { FakeGroupsView } from "../../../support/fake-groups-view.js";
 import { FakeView } from "../../../support/fake-view.js";
+import { immediateLane } from "../../../support/immediate-lane.js";
 import { noQueues } from "../../../support/no-queues.js";
+import { ReplicaList } from "../../../support/replica-list.js";
 import { wallTime } from "../../../support/wall-time.js";
 import { proposeTo, ReplicaCluster } from "../../replica/replica-cluster.js";
 
@@ -142,7 +144,9 @@ export class CompactedCluster {
   }: Partial<CompactorOptions> & { afterMs?: number } = {}): Promise<void> {
     await this.wait(afterMs);
     await new Compactor({
-      replicas: () => [this.leader],
+      replicas: new ReplicaList([this.leader]),
+      lane: this.dataPlane.services.scheduler.background("compaction"),
+      debt: () => 0,
       view: this.#view,
       queues: { beforeCompaction: async () => undefined },
       pace: this.dataPlane.pace,
@@ -165,7 +169,8 @@ export class CompactedCluster {
     const options = { view: this.#view, clock: this.clock, time: this.#time, logger: silentLogger, periodMs: CHECK_MS };
     const job = new RetentionJob({
       ...options,
-      replicas: () => [this.leader],
+      ...{ lane: immediateLane, debt: () => 0, isQueue: () => false },
+      replicas: new ReplicaList([this.leader]),
       isMetadataCurrent: () => true,
       expire: (at, parts) => this.dataPlane.expire(at, parts),
       completeSegment: (at) => this.dataPlane.completeSegment(at),

@@ -5,6 +5,7 @@ import { EntryKind } from "../../../../src/core/replica/replica-ports.js";
 import { installedModules } from "../../../../src/installed/state.js";
 import { batchOf, headerOf } from "../../../support/batches.js";
 import { settle } from "../../../support/fake-clock.js";
+import { immediateLane } from "../../../support/immediate-lane.js";
 import { fixture } from "../fixture.js";
 
 test("a leader forgets idle producers by an entry in the log, and proposes nothing where nobody writes", async () => {
@@ -14,6 +15,7 @@ test("a leader forgets idle producers by an entry in the log, and proposes nothi
       replicas: () => [replica],
       leaderships: dataPlane.leaderships,
       clock,
+      lane: immediateLane,
       settings: { producers: { expireMs: 60_000, perPartitionMax: 1_000 } },
     },
     installedModules,

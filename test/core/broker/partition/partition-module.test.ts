@@ -18,6 +18,7 @@ import { FakeClock, settle } from "../../../support/fake-clock.js";
 import { FakeGroupsView } from "../../../support/fake-groups-view.js";
 import { FakeReplica } from "../../../support/fake-replica.js";
 import { FakeView } from "../../../support/fake-view.js";
+import { immediateLane } from "../../../support/immediate-lane.js";
 import { wallTime } from "../../../support/wall-time.js";
 
 /** Counts urgent records, and is set back by an entry of its own. */
@@ -79,7 +80,10 @@ function scene() {
     producerEpoch: () => undefined,
   };
   const leaderships = new ModuleLeaderships({ ...services, replicaOf: () => replica }, modules);
-  const ticks = new ModuleTicks({ replicas: () => [replica], leaderships, clock, settings }, modules);
+  const ticks = new ModuleTicks(
+    { replicas: () => [replica], leaderships, clock, lane: immediateLane, settings },
+    modules,
+  );
   const write = async (priority: number): Promise<void> => {
     const batch = batchOf(["a", "b"]);
     replica.propose({ kind: EntryKind.records, batch: { ...headerOf(batch), priority }, body: batch.body }, () => {});

@@ -7,6 +7,8 @@ import { RetentionJob } from "../../../../src/core/broker/retention/retention-jo
 import { SegmentedLog } from "../../../../src/core/storage/segments/segmented-log.js";
 import { startTestCluster } from "../../../../src/testing/start-test-cluster.js";
 import { FakeView } from "../../../support/fake-view.js";
+import { immediateLane } from "../../../support/immediate-lane.js";
+import { ReplicaList } from "../../../support/replica-list.js";
 import { wallTime } from "../../../support/wall-time.js";
 import { CompactedCluster } from "../compaction/compacted-cluster.js";
 
@@ -157,7 +159,8 @@ test("a segment that is completed while retention waits for another partition ke
   const { clock } = busy;
   const job = new RetentionJob({
     ...{ view, clock, time: wallTime(clock), logger: silentLogger, periodMs: HOUR_MS, isMetadataCurrent: () => true },
-    replicas: () => [slow.leader, busy.leader],
+    ...{ lane: immediateLane, debt: () => 0, isQueue: () => false },
+    replicas: new ReplicaList([slow.leader, busy.leader]),
     expire: async () => {
       await busy.wait(60_000);
       for (const _ of [1, 2]) await busy.write(large);

@@ -1,5 +1,6 @@
 import { Slots, withSlot } from "../../../../base/algorithms/slots.js";
 import type { Clock } from "../../../../base/ports.js";
+import type { Lane } from "../../../../base/scheduler/scheduler.js";
 import { tierLimits } from "../tiers-port.js";
 
 const IDLE_MS = 10_000;
@@ -18,15 +19,18 @@ export class Transfers {
   readonly #slots = new Slots(tierLimits.transfers);
   readonly #reads = new Slots(tierLimits.transfers - 1);
   readonly #clock: Pick<Clock, "monotonicMs">;
+  readonly #lane: Lane;
   #free: { readonly buffer: Buffer; readonly sinceMs: number }[] = [];
 
-  constructor(clock: Pick<Clock, "monotonicMs">) {
+  constructor(clock: Pick<Clock, "monotonicMs">, lane: Lane) {
+    this.#lane = lane;
     this.#clock = clock;
   }
 
   /** The memory of work that fails is not used again, because its request may still be under way. */
   run<Result>(work: (memory: TransferMemory) => Promise<Result>): Promise<Result> {
     return withSlot(this.#slots, async () => {
+      await this.#lane.turn();
       let buffer: Buffer | undefined;
       const result = await work((bytes) => {
         buffer ??= this.#free.pop()?.buffer;

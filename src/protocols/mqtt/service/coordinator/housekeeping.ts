@@ -1,5 +1,6 @@
 import { groupBy } from "../../../../base/algorithms/group-by.js";
 import type { ReplicaSetId } from "../../../../base/ids.js";
+import type { Lane } from "../../../../base/scheduler/scheduler.js";
 import { MQTT_TOPIC } from "../../../../base/topics/coordinator-topic.js";
 import type { Membership } from "../../state/sessions/steps.js";
 import { coordinatorOf } from "../coordinator-notes.js";
@@ -18,11 +19,13 @@ export class Housekeeping {
   /** No will and no session is due before this time. */
   dueMs = 0;
   readonly #leadership: Leadership;
+  readonly #lane: Lane;
   readonly #running = new Set<string>();
   #offlineMembers: Iterator<Membership> | undefined;
 
   constructor(leadership: Leadership) {
     this.#leadership = leadership;
+    this.#lane = leadership.routing.scheduler.background("housekeeping");
   }
 
   tick(ticks: number): void {
@@ -31,7 +34,7 @@ export class Housekeeping {
     if (this.dueMs <= earliestMs) this.#run("expire", () => this.#expire(earliestMs));
     if (ticks % MEMBERS_TICKS === 0 && tables.groups.byFilter.size > 0)
       this.#run("members", () => this.#checkMembers());
-    if (ticks % RETENTION_TICKS === 0) this.#checkSources();
+    if (ticks % RETENTION_TICKS === 0) this.#run("sources", () => this.#checkSources());
   }
 
   #run(name: string, job: () => Promise<unknown>): void {
@@ -47,10 +50,10 @@ export class Housekeeping {
     const { tables, writer } = this.#leadership;
     const due: string[] = [];
     this.dueMs = Number.POSITIVE_INFINITY;
-    for (const { dueMs, clientId } of tables.sessions.byClientId.values()) {
+    await this.#lane.each(tables.sessions.byClientId.values(), ({ dueMs, clientId }) => {
       if (dueMs <= nowMs && due.length < EXPIRED_PER_TICK) due.push(clientId);
       this.dueMs = Math.min(this.dueMs, dueMs);
-    }
+    });
     while (due.length > 0) await writer.commit({ kind: "expire", clientIds: due.splice(0, EXPIRED_PER_STEP) });
   }
 
@@ -84,11 +87,13 @@ export class Housekeeping {
     }
   }
 
-  #checkSources(): void {
+  async #checkSources(): Promise<void> {
     const { positions, tracks } = this.#leadership.tables.backlogs;
     const oldest = new Map(Array.from(positions.keys(), (source) => [source, Number.POSITIVE_INFINITY]));
-    for (const { source, offsets } of tracks)
-      oldest.set(source, Math.min(oldest.get(source) ?? 0, offsets.offsetAt(offsets.first)));
+    await this.#lane.each(tracks, ({ source, offsets }) => {
+      const known = oldest.get(source);
+      if (known !== undefined) oldest.set(source, Math.min(known, offsets.offsetAt(offsets.first)));
+    });
     for (const [source, offset] of oldest) this.#run(`trim ${source}`, () => this.#trim(source, offset));
   }
 

@@ -81,7 +81,7 @@ export class RetainedStore {
   }
 
   readonly pause = async (): Promise<void> => {
-    await new Promise<void>((resolve) => this.local.clock.soon(resolve));
+    await this.local.scheduler.background("housekeeping").turn();
     this.check();
   };
 
