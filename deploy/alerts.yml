@@ -211,7 +211,7 @@ groups:
           summary: The event loop of broker {{ $labels.instance }} is up to {{ $value | humanizeDuration }} late
           cause: The CPU is overloaded, or low memory causes long garbage collections.
           effect: All requests to this broker wait. After a second, other brokers take over its partitions.
-          first_step: Check the machine's CPU and memory. `quire broker drain` relieves the broker meanwhile.
+          first_step: Check the machine's CPU and memory. `quire top load` shows who causes the load, and `quire broker drain` relieves the broker meanwhile.
 
       - alert: QuireBrokerErrors
         expr: |

@@ -7,6 +7,7 @@ import { answerOf } from "../server/listener/grpc/answer-of.js";
 import type { CallLimits } from "../server/listener/grpc/limit-calls.js";
 import type { LocalConnections } from "../server/routing/connections.js";
 import type { EdgeMetrics } from "../server/routing/edge-metrics.js";
+import type { LocalLoad } from "../server/routing/load.js";
 import type { Routing } from "../server/routing/routing.js";
 import type { Audit } from "../server/security/audit.js";
 import type { Statistics } from "../server/statistics/statistics.js";
@@ -27,6 +28,7 @@ export interface Edge extends Routing {
   readonly statistics: Pick<Statistics, "cluster" | "partitions" | "history">;
   readonly diskLimits: DiskLimits;
   readonly connections: LocalConnections;
+  readonly load: LocalLoad;
   readonly kafkaGroups?: KafkaGroupAdmin | undefined;
   readonly logger: Logger;
   /** For changes that the row of a method cannot recognise from the request alone. */

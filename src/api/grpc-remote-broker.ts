@@ -3,6 +3,7 @@ import type { ConnectionDescription } from "../base/connections/connection-descr
 import type { ConnectionQuery, SelectedConnections } from "../base/connections/connection-query.js";
 import { QuireError } from "../base/errors.js";
 import { type NodeId, type Offset, offset } from "../base/ids.js";
+import type { LoadSource } from "../base/load/load-source.js";
 import { ALL_KAFKA_COMPRESSIONS } from "../base/records/kafka-batch.js";
 import { Acks } from "../base/records/record-batch.js";
 import { filterIgnored } from "../base/refusals.js";
@@ -34,6 +35,7 @@ import type {
 } from "../server/routing/request-types.js";
 import type { AppendRecordMessage, AppendResponse } from "../wire/generated/messages.js";
 import { connectionFrom } from "../wire/messages/connection-messages.js";
+import { clusterLoadFrom } from "../wire/messages/load-messages.js";
 import type { Init } from "../wire/messages/messages.js";
 import type { UnaryMethod } from "../wire/method.js";
 import {
@@ -47,6 +49,7 @@ import {
   operationsPeerService,
   produceService,
   queuePeerService,
+  statisticsService,
   transactionPeerService,
 } from "../wire/services.js";
 import { fromStatus } from "../wire/status.js";
@@ -173,6 +176,10 @@ export class GrpcRemoteBroker implements RemoteBroker {
 
   async closeConnection(id: string): Promise<ConnectionDescription> {
     return connectionFrom((await this.#call(connectionService.CloseConnection, { id })).connection);
+  }
+
+  async getLoad(): Promise<readonly LoadSource[]> {
+    return clusterLoadFrom(await this.#call(statisticsService.GetLoad, {})).sources;
   }
 
   initProducer(name: string): Promise<ProducerInfo> {

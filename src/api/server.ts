@@ -31,7 +31,10 @@ import { SubscribeMemory } from "./subscribe-stream.js";
 import type { Tunnel } from "./tunnel.js";
 
 export interface PublicServerOptions
-  extends Pick<Edge, "completeness" | "statistics" | "diskLimits" | "kafkaGroups" | "logger" | "audit" | "limits"> {
+  extends Pick<
+    Edge,
+    "completeness" | "statistics" | "load" | "diskLimits" | "kafkaGroups" | "logger" | "audit" | "limits"
+  > {
   readonly routing: Routing;
   readonly methods: MethodTable;
   readonly connections: ConnectionRegistry;
@@ -75,6 +78,7 @@ export class PublicServer {
       routing,
       completeness,
       statistics,
+      load,
       diskLimits,
       kafkaGroups,
       connections,
@@ -91,6 +95,7 @@ export class PublicServer {
       ...routing,
       completeness,
       statistics,
+      load,
       diskLimits,
       kafkaGroups,
       connections,

@@ -184,6 +184,9 @@ export const FETCHED_JOBS_LEVEL = 10;
  */
 export const WHOLE_FLOWS_LEVEL = 10;
 
+/** A broker can be asked for the sources of its load. */
+export const LOAD_LEVEL = 10;
+
 /** Tiered storage: the settings of topics, and the entries and snapshot section about objects. */
 export const TIERS_LEVEL = 9;
 

@@ -12,6 +12,7 @@ export type {
 } from "../base/connections/connection-description.js";
 export { QuireError, type Reason } from "../base/errors.js";
 export type { Filter } from "../base/filters/filter.js";
+export type { ClusterLoad, LoadClient, LoadSource } from "../base/load/load-source.js";
 export type { OnChildFailure } from "../base/queues/flow-link.js";
 export type { MissedOccurrences, ScheduleHolder, ScheduleOverlap } from "../base/queues/schedule-rules.js";
 export type { AcksName, CompressionName } from "../base/records/record-batch.js";

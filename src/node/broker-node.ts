@@ -17,6 +17,7 @@ import type { Outcome } from "../server/routing/peer-outcome.js";
 import { queueCluster } from "../server/routing/queues/queue-cluster.js";
 import type { Routing } from "../server/routing/routing.js";
 import { answerEach, ownAskLeaders } from "../server/routing/transactions/ask-leaders.js";
+import { LoadSeries } from "../server/statistics/load/load-series.js";
 import { advertisedBy } from "./addresses.js";
 import { announceDiskRoom } from "./announce-disk-room.js";
 import { BackgroundJobs } from "./background-jobs.js";
@@ -169,6 +170,9 @@ function createParts(
   addPartitionGauges(metrics, { view, replicas });
   addMoveGauges(metrics, view, controlPlane.controller);
   addStatisticsGauges(metrics, { view, traffic: dataPlane.traffic, statistics, clock });
+  new LoadSeries({ scheduler: context.scheduler, clock, lane: context.scheduler.background("statistics") }).exportTo(
+    metrics,
+  );
   addBrokerGauges(context, { view, replicas, network, dataPlane, clientServer });
   return {
     metadata,

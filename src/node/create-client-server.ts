@@ -12,6 +12,7 @@ import { authorize } from "../server/listener/grpc/authorize.js";
 import { enforceQuotas, enforceQuotasInTunnel } from "../server/listener/grpc/enforce-quotas.js";
 import { refusePlaintextSecrets } from "../server/listener/grpc/refuse-plaintext-secrets.js";
 import type { Routing } from "../server/routing/routing.js";
+import { LoadMeter } from "../server/statistics/load/load-meter.js";
 import type { BrokerContext } from "./broker-context.js";
 import { diskLimitsOf } from "./create-auto-balancer.js";
 import type { ControlPlane } from "./create-control-plane.js";
@@ -50,6 +51,12 @@ export function createClientServer(context: BrokerContext, parts: ClientServerPa
     routing,
     methods,
     connections,
+    load: new LoadMeter({
+      scheduler: context.scheduler,
+      clientOf: (id) => connections.find(id),
+      clock: routing.clock,
+      lane: context.scheduler.background("statistics"),
+    }),
     completeness: controlPlane.completeness.survey,
     statistics: statistics.cluster,
     diskLimits: diskLimitsOf(config),

@@ -118,6 +118,7 @@ export async function startEdge(
     metrics,
     completeness,
     statistics,
+    load: { report: async () => [] },
     diskLimits: { percentMax: 85, reserveBytes: 0 },
     logger: silentLogger,
     limits: { ...defaultLimits, recordBytesMax: 64 * KIB, ...limits },

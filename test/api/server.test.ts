@@ -78,6 +78,7 @@ test("an address in use is refused with the name of the setting", async (context
   const second = new PublicServer({
     methods: createMethodTable(),
     ...shared,
+    load: { report: async () => [] },
     diskLimits: { percentMax: 85, reserveBytes: 0 },
     listen: server.address,
     createServer,

@@ -187,6 +187,7 @@ const adminExamples: Example[] = [
   ["StatisticsService.ListPartitionStatistics", { topic }, ["describe topic shop"]],
   ["StatisticsService.ListGroupStatistics", { topic }, ["describe topic shop"]],
   ["StatisticsService.ListQueueStatistics", {}, []],
+  ["StatisticsService.GetLoad", {}, ["describe cluster"]],
   ["StatisticsService.GetHistory", { cluster: true }, ["describe cluster"]],
   ["StatisticsService.GetHistory", { nodeId: 1 }, ["describe cluster"]],
   ["StatisticsService.GetHistory", { topic }, ["describe topic shop"]],

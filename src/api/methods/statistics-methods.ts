@@ -1,6 +1,7 @@
 import type { Permission } from "../../base/access/access.js";
 import type { ConnectionDescription } from "../../base/connections/connection-description.js";
 import { shortened } from "../../base/shown.js";
+import { clusterLoad } from "../../server/routing/load.js";
 import { onCluster, onGroup, onQueue, onTopic } from "../../server/routing/needs.js";
 import type { GetHistoryRequest } from "../../wire/generated/messages.js";
 import { connectionService, statisticsService } from "../../wire/services.js";
@@ -52,6 +53,12 @@ export const statisticsMethods: readonly MethodRow[] = [
     writes: false,
     needs: toGetHistory,
     handle: getHistory,
+  }),
+  unary(statisticsService.GetLoad, {
+    deadlineMs: LOOKUP_MS,
+    writes: false,
+    needs: describesCluster,
+    handle: (edge, _, context) => clusterLoad(edge, context),
   }),
 ];
 

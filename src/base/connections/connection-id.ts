@@ -13,6 +13,8 @@ const ID = /^([1-9]\d{0,8})-([0-9a-z]{6})-([1-9]\d{0,14})$/;
 
 export const formatConnectionId = ({ nodeId, run, serial }: ConnectionId): string => `${nodeId}-${run}-${serial}`;
 
+export const isConnectionId = (text: string): boolean => ID.test(text);
+
 /** @throws QuireError INVALID_FIELD */
 export function parseConnectionId(id: string): ConnectionId {
   const [, nodeId, run, serial] = ID.exec(id) ?? [];

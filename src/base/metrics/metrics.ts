@@ -1,3 +1,4 @@
+import { loadMetrics } from "./load-metrics.js";
 import { tierMetrics } from "./tier-metrics.js";
 import { topicMetrics } from "./topic-metrics.js";
 
@@ -278,6 +279,7 @@ export const coreMetrics = {
     help: "How long a transaction held up the readers of a partition, from its first record to its end.",
   },
   ...tierMetrics,
+  ...loadMetrics,
   quire_disk_size_bytes: {
     type: "gauge",
     unit: "bytes",

@@ -48,6 +48,8 @@ export interface Loads {
   readonly connections: Iterable<{ readonly user: string; readonly connection: string; readonly account: Load }>;
   readonly background: Iterable<readonly [kind: BackgroundKind, load: Load]>;
   readonly replication: Load;
+  /** The sum of all users, also of those that have left. */
+  readonly clients: Load;
 }
 
 class ConnectionLane extends ScheduledLane implements ClientLane {
@@ -134,14 +136,19 @@ export class Scheduler {
     return lane;
   }
 
-  /** Returns the totals since each user, connection or kind of work appeared. Connections are a live list. */
+  /** Returns the totals since each user, connection or kind of work appeared. Users and connections are live lists. */
   loads(): Loads {
     return {
-      users: Array.from(this.#users, ([user, { account }]) => [user, account]),
+      users: { [Symbol.iterator]: () => this.#userLoads() },
       connections: this.#connections,
       background: Array.from(this.#kinds, ([kind, { account }]) => [kind, account]),
       replication: this.#replication.account,
+      clients: this.#clients.account,
     };
+  }
+
+  *#userLoads(): Generator<readonly [string, Load]> {
+    for (const [user, { account }] of this.#users) yield [user, account];
   }
 
   #topGroup(weight: number, size: WindowSize): Group {

@@ -13,7 +13,7 @@ const INTERVAL_MS_MAX = 3_600_000;
 
 export const topCommand = command({
   usage: "top [view]",
-  summary: "Show live what the cluster does: problems, busy topics, the lag of groups, brokers and queues",
+  summary: "Show live what the cluster does: problems, busy topics, the lag of groups, brokers, queues and load",
   positionals: { view: { choices: VIEWS, default: VIEWS[0], describe: "What to list first" } },
   options: {
     filter: { type: "string", requiresArg: true, default: "", describe: "Only names that contain this text" },
@@ -32,9 +32,10 @@ export const topCommand = command({
     [
       "$0 top",
       "in a terminal. " +
-        "Keys: t g b w show topics, groups, brokers and work queues, s sorts, / filters, p pauses, q quits",
+        "Keys: t g b w l show topics, groups, brokers, work queues and load, s sorts, / filters, p pauses, q quits",
     ],
     ["$0 top groups --once", "the consumer groups that are furthest behind"],
+    ["$0 top load", "the busiest users, connections and kinds of background work"],
     ["$0 top --json --interval 10s", "one JSON object per line, every ten seconds"],
   ],
   async run(args) {

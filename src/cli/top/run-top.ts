@@ -82,11 +82,13 @@ const textOf = (sample: TopSample): string =>
 /** Returns what `--json` prints. Scripts depend on the names of the fields. */
 async function takeWholeSample(source: StatisticsSource, { filter, rows, state, signal }: Job): Promise<object> {
   const page = { contains: filter, pageSize: rows, signal };
-  const [cluster, topics, groups, queues] = await Promise.all([
+  const [cluster, topics, groups, queues, load] = await Promise.all([
     source.cluster({ signal }),
     source.topics({ ...page, order: state.orders.topics }),
     source.groups({ ...page, withKafka: true, order: state.orders.groups }),
     source.queues({ ...page, order: state.orders.queues }),
+    // Only on request, because the first answer takes a second, and older brokers have none.
+    state.view === "load" ? source.load({ signal }) : undefined,
   ]);
-  return { cluster, topics: topics.items, groups: groups.items, queues: queues.items };
+  return { cluster, topics: topics.items, groups: groups.items, queues: queues.items, load };
 }

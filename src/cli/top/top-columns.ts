@@ -13,6 +13,7 @@ import {
 import type {
   BrokerStatistics,
   GroupStatistics,
+  LoadSource,
   QueueStatistics,
   StalledPartition,
   TopicStatistics,
@@ -21,6 +22,7 @@ import type {
 import { diskUse, QUANTITIES } from "../../console/web/model/broker-resources.js";
 import { standOuts } from "../../console/web/model/comparison.js";
 import { type ConditionText, lagTrend, topicHealth } from "../../console/web/model/conditions.js";
+import { sourceName } from "../../console/web/model/load.js";
 import { formatOldest, formatReported, queueCondition } from "../../console/web/model/queues.js";
 import type { Span } from "../live/styled-line.js";
 import type { Column } from "./fit-columns.js";
@@ -126,6 +128,21 @@ export const queueColumns: readonly Column<QueueStatistics>[] = [
 function queueStateCell(queue: QueueStatistics): Span {
   const condition = queueCondition(queue);
   return typeof condition === "string" ? condition : conditionSpan(condition);
+}
+
+export const loadColumns: readonly Column<LoadSource>[] = [
+  { head: "KIND", importance: 9, widthUsual: "connection".length, cell: ({ kind }) => kind },
+  // The id of a connection is not cut, because `quire connection close` needs it.
+  { head: "NAME", importance: 10, widthMin: 22, cell: sourceName },
+  { head: "BUSY", align: "right", importance: 8, widthUsual: "100 %".length, cell: ({ busy }) => formatShare(busy) },
+  { head: "OPERATIONS", align: "right", importance: 7, cell: ({ operations }) => formatRate(operations) },
+  { head: "WAITING", align: "right", importance: 6, cell: ({ waiting }) => formatShare(waiting) },
+  { head: "USER", importance: 4, widthMin: 12, cell: ({ client }) => client?.user ?? "" },
+  { head: "CLIENT", importance: 5, widthMin: 16, cell: clientText },
+];
+
+export function clientText({ client }: LoadSource): string {
+  return client === undefined ? "" : `${client.protocol} ${client.address} ${client.clientId}`.trimEnd();
 }
 
 /** @param all all brokers, because a broker is marked if it differs from the others */

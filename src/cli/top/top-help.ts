@@ -1,7 +1,7 @@
 import type { Line } from "../live/styled-line.js";
 
 const ROWS: readonly (readonly [name: string, meaning: string])[] = [
-  ["t g b w Tab", "show topics, consumer groups, brokers or work queues"],
+  ["t g b w l Tab", "show topics, consumer groups, brokers, work queues or the load"],
   ["s", "change the order"],
   ["/", "only names with a text; Esc shows all again"],
   ["↑ ↓ PgUp PgDn", "scroll, also with Home and End"],
@@ -14,6 +14,8 @@ const ROWS: readonly (readonly [name: string, meaning: string])[] = [
   ["OLDEST", "time since which the oldest waiting job has been due"],
   ["DISK SYNC", "99 of 100 writes to the disk take at most this time"],
   ["EVENT LOOP", "99 of 100 times, the broker is late by at most this time"],
+  ["BUSY", "share of a core that a user, connection or background work uses"],
+  ["WAITING", "in the load: share of the time in which work waited for its turn"],
   ["▲", "needs attention, or is far from the other brokers"],
   ["–", "unknown"],
 ];

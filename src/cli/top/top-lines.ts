@@ -9,14 +9,22 @@ import { type Line, type Span, textOf } from "../live/styled-line.js";
 import { plural } from "../output/print.js";
 import { fitColumns, type Part } from "./fit-columns.js";
 import { problemLines } from "./problem-lines.js";
-import { BYTE_RATE_WIDTH, brokerColumns, groupColumns, queueColumns, topicColumns } from "./top-columns.js";
+import {
+  BYTE_RATE_WIDTH,
+  brokerColumns,
+  groupColumns,
+  loadColumns,
+  queueColumns,
+  topicColumns,
+} from "./top-columns.js";
 import { HELP_LINES } from "./top-help.js";
 import type { TopSample } from "./top-sample.js";
 import { ORDERS, type TopState, VIEWS } from "./top-state.js";
 
 /** The part of the screen that problems may take. The list gets the other lines. */
 const PROBLEMS_SHARE = 0.4;
-const KEYS = "q quit  t topics  g groups  b brokers  w queues  s sort  / filter  ? help";
+const KEYS = "q quit  t topics  g groups  b brokers  w queues  l load  s sort  / filter  ? help";
+const FEWER_KEYS = KEYS.replace("  s sort", "");
 const TYPING_KEYS = "Enter keeps the filter  Esc removes it";
 const HELP_KEYS = "Esc back  q quit";
 
@@ -40,6 +48,7 @@ export function topLines(
   const above: Line[] = [
     ...(warning === undefined ? [] : [[{ text: warning, style: "red" } as const]]),
     ...stateLines(sample.cluster, { width, linesMax: Math.max(1, Math.floor(rows * PROBLEMS_SHARE)) }),
+    ...noteLines(sample),
     figuresLine(screen, width),
     [],
   ];
@@ -47,7 +56,7 @@ export function topLines(
   // The list has a line with the names of the views, and a head.
   const visible = below - 2;
   const body = state.isHelp ? HELP_LINES : bodyLines(screen, { width, visible });
-  const keys = state.isHelp ? HELP_KEYS : state.isTyping ? TYPING_KEYS : KEYS;
+  const keys = state.isHelp ? HELP_KEYS : state.isTyping ? TYPING_KEYS : KEYS.length > width ? FEWER_KEYS : KEYS;
   return {
     lines: [...above, ...Array.from({ length: below }, (_, at) => body[at] ?? []), [{ text: keys, style: "dim" }]],
     visible,
@@ -55,16 +64,20 @@ export function topLines(
 }
 
 /** Returns a sample without a screen around it, for output that is not a terminal. */
-export function plainLines({ cluster, list }: TopSample, time: string): readonly Line[] {
+export function plainLines(sample: TopSample, time: string): readonly Line[] {
+  const { cluster, list } = sample;
   const width = Number.POSITIVE_INFINITY;
   const figures = figuresOf(cluster).map(([name, value]) => `${name} ${value}`);
   return [
     [`${time}  ${figures.join("  ")}`],
     ...stateLines(cluster, { width, linesMax: Number.POSITIVE_INFINITY }),
+    ...noteLines(sample),
     [],
     ...listLines({ cluster, list }, { first: 0, end: list.rows.length, width }),
   ];
 }
+
+const noteLines = ({ notes = [] }: TopSample): Line[] => notes.map((text) => [{ text, style: "yellow" }]);
 
 /** What needs attention, or that nothing does. */
 function stateLines(cluster: ClusterStatistics, space: { readonly width: number; readonly linesMax: number }): Line[] {
@@ -130,7 +143,7 @@ function viewLine(
 ): Line {
   const counts = { topics, groups, brokers: brokers.length, queues };
   const names = VIEWS.filter((name) => name !== "queues" || name === view || queues > 0).flatMap((name): Span[] => {
-    const text = plural(counts[name], name.slice(0, -1));
+    const text = name === "load" ? name : plural(counts[name], name.slice(0, -1));
     return [name === view ? { text: ` ${text.toUpperCase()} `, style: "inverse" } : ` ${text} `, " "];
   });
   const order = (ORDERS[view] as Readonly<Record<string, string>>)[orders[view]] ?? UNKNOWN;
@@ -144,5 +157,6 @@ function listLines({ cluster, list }: Pick<TopSample, "cluster" | "list">, part:
   if (list.view === "topics") return fitColumns(topicColumns, list.rows, part);
   if (list.view === "groups") return fitColumns(groupColumns(cluster.measuredMs), list.rows, part);
   if (list.view === "queues") return fitColumns(queueColumns, list.rows, part);
+  if (list.view === "load") return fitColumns(loadColumns, list.rows, part);
   return fitColumns(brokerColumns(cluster.brokers), list.rows, part);
 }

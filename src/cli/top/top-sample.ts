@@ -2,21 +2,25 @@ import type {
   BrokerStatistics,
   ClusterStatistics,
   GroupStatistics,
+  LoadSource,
   QueueStatistics,
   Statistics,
   TopicStatistics,
 } from "../../client/index.js";
 import { diskUse } from "../../console/web/model/broker-resources.js";
+import { missingLoadTexts, sourceName } from "../../console/web/model/load.js";
+import { clientText } from "./top-columns.js";
 import type { OrderOf, TopState } from "./top-state.js";
 
 /** The part of the client that `quire top` uses. */
-export type StatisticsSource = Pick<Statistics, "cluster" | "topics" | "groups" | "queues">;
+export type StatisticsSource = Pick<Statistics, "cluster" | "topics" | "groups" | "queues" | "load">;
 
 /** The rows of the chosen view, in order. */
 export type TopRows =
   | { readonly view: "topics"; readonly rows: readonly TopicStatistics[] }
   | { readonly view: "groups"; readonly rows: readonly GroupStatistics[] }
   | { readonly view: "queues"; readonly rows: readonly QueueStatistics[] }
+  | { readonly view: "load"; readonly rows: readonly LoadSource[] }
   | { readonly view: "brokers"; readonly rows: readonly BrokerStatistics[] };
 
 export interface TopSample {
@@ -24,6 +28,8 @@ export interface TopSample {
   readonly list: TopRows;
   /** The number of rows that the filter selects. `list` may have fewer. */
   readonly total: number;
+  /** Say why the list is incomplete. */
+  readonly notes?: readonly string[];
 }
 
 /** The maximum number of rows in a sample. It is the maximum page size of the API. */
@@ -56,6 +62,16 @@ export async function takeSample(
       source.queues({ ...page, order: state.orders.queues }),
     ]);
     return { cluster, list: { view: "queues", rows: items }, total };
+  }
+  if (state.view === "load") {
+    const [cluster, load] = await Promise.all([source.cluster(limits), source.load(limits)]);
+    const order = state.orders.load;
+    const rows = load.sources.filter((row) =>
+      [row.kind, sourceName(row), row.client?.user, clientText(row)].join(" ").includes(state.filter),
+    );
+    if (order !== "cost") rows.sort((a, b) => b[order] - a[order]);
+    const list = { view: "load", rows: rows.slice(0, rowsMax) } as const;
+    return { cluster, list, total: rows.length, notes: missingLoadTexts(load) };
   }
   const cluster = await source.cluster(limits);
   const rows = sortBrokers(cluster.brokers, state.orders.brokers).filter(({ nodeId, address }) =>

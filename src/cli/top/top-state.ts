@@ -1,6 +1,6 @@
 /** What the user has chosen in `quire top`, and how keys change it. */
 
-export const VIEWS = ["topics", "groups", "brokers", "queues"] as const;
+export const VIEWS = ["topics", "groups", "brokers", "queues", "load"] as const;
 export type ViewName = (typeof VIEWS)[number];
 
 /** The orders of each view, with their descriptions. The first one is the default. */
@@ -14,6 +14,7 @@ export const ORDERS = {
     dead: "most dead letters first",
     name: "by name",
   },
+  load: { cost: "busiest first", operations: "most operations first", waiting: "longest waits first" },
 } as const;
 
 type Orders = typeof ORDERS;
@@ -34,7 +35,7 @@ export interface TopState {
 
 export const INITIAL_STATE: TopState = {
   view: "topics",
-  orders: { topics: "traffic", groups: "lagTime", brokers: "number", queues: "oldestWaiting" },
+  orders: { topics: "traffic", groups: "lagTime", brokers: "number", queues: "oldestWaiting", load: "cost" },
   filter: "",
   isTyping: false,
   isPaused: false,
@@ -59,6 +60,8 @@ export function pressed(state: TopState, key: string): TopState | "quit" {
       return { ...state, view: "brokers" };
     case "w":
       return { ...state, view: "queues" };
+    case "l":
+      return { ...state, view: "load" };
     case "tab":
       return { ...state, view: after(VIEWS, view) };
     case "s":

@@ -1,5 +1,8 @@
+import { QuireError } from "../../base/errors.js";
+import type { ClusterLoad } from "../../base/load/load-source.js";
 import { checkGroupName, checkQueueGroupName, checkTopicName } from "../../base/names.js";
 import type { GetHistoryRequest } from "../../wire/generated/messages.js";
+import { clusterLoadFrom } from "../../wire/messages/load-messages.js";
 import type { Init } from "../../wire/messages/messages.js";
 import { GroupOrderCode, QueueOrderCode, TopicOrderCode } from "../../wire/messages/statistics-messages.js";
 import { statisticsService } from "../../wire/services.js";
@@ -48,6 +51,23 @@ export class Statistics {
     return clusterStatistics(
       await this.#metadata.calls.callUpgraded(statisticsService.GetClusterStatistics, {}, limits),
     );
+  }
+
+  /**
+   * Returns who causes the load: the busiest users, connections and kinds of background work. The first call takes a
+   * second, because brokers measure only while somebody asks.
+   *
+   * @throws QuireError UNSUPPORTED if all brokers run an older release
+   */
+  async load(limits: CallLimits = {}): Promise<ClusterLoad> {
+    try {
+      return clusterLoadFrom(await this.#metadata.calls.callUpgraded(statisticsService.GetLoad, {}, limits));
+    } catch (cause) {
+      if (!(cause instanceof QuireError) || cause.reason !== "UNSUPPORTED") throw cause;
+      throw new QuireError("UNSUPPORTED", "the brokers run a release that does not measure its load; upgrade them", {
+        cause,
+      });
+    }
   }
 
   /** Returns a page of topics with their rates and sizes. @throws QuireError INVALID_SETTING */

@@ -20,6 +20,7 @@
  * | `GET /topics/:topic/schedules?contains=`, `GET /topics/:topic/schedules/:schedule` | `SchedulesAnswer`, `WholeSchedule` |
  * | `GET /transactions` | `TransactionList` of the client |
  * | `GET /connections?contains=&order=&after=&pageSize=` | `ConnectionPage` of the client |
+ * | `GET /load` | `ClusterLoad` of the client |
  * | `GET /history?cluster=true` or `?nodeId=` or `?topic=` or `?group=` or `?topic=&queue=`, with `&durationMs=` | `History` |
  * | `GET /topics/:topic/records?…` (the fields of `RecordQuery`) | lines of `SearchLine`, as the search goes on; ends when the browser cancels the request |
  * | `GET /topics/:topic/records/:partition/:offset` | `WholeRecord` |

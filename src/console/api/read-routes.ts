@@ -40,6 +40,7 @@ export function readRoutes(console: Pick<ClusterAnswer, "playground">): readonly
           ...console,
         }) satisfies ClusterAnswer,
     ),
+    readRoute("/load", [], (quire) => quire.statistics().load()),
     readRoute("/topics", PAGE_FIELDS, (quire, fields) =>
       quire.statistics().topics({
         ...pageOf(fields),

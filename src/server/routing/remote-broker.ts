@@ -3,6 +3,7 @@ import type { ConnectionDescription } from "../../base/connections/connection-de
 import type { ConnectionQuery, SelectedConnections } from "../../base/connections/connection-query.js";
 import type { QuireError } from "../../base/errors.js";
 import type { NodeId, Offset } from "../../base/ids.js";
+import type { LoadSource } from "../../base/load/load-source.js";
 import type { CopyRead, CopyReadResult, CopyWrite, CopyWriteResult } from "../../core/broker/copies/copies-port.js";
 import type { FetchRequest } from "../../core/broker/data-plane-port.js";
 import type { CommittedOffsetQuery, OffsetCommit } from "../../core/broker/group-offsets/group-offsets-port.js";
@@ -87,6 +88,8 @@ export interface RemoteBroker {
   /** These two concern the other broker's own clients. It must support feature level 9. */
   listConnections(query: ConnectionQuery): Promise<SelectedConnections>;
   closeConnection(id: string): Promise<ConnectionDescription>;
+  /** Returns the other broker's own busiest sources. It must support feature level 10. */
+  getLoad(): Promise<readonly LoadSource[]>;
 }
 
 /** Prepares requests to another broker on behalf of one call. Sends nothing yet. */

@@ -145,6 +145,14 @@ class FakeSource implements StatisticsSource {
     this.orders.push(order);
     return { items: this.queueList, total: this.queueList.length, next: UNKNOWN };
   };
+  load: StatisticsSource["load"] = async () => {
+    const client = { nodeId: 2, protocol: "amqp", address: "10.0.0.7:51822", clientId: "import\u001b[2J", user: "ada" };
+    const sources = [
+      { kind: "connection", name: "2-k3f9xa-17", busy: 0.61, operations: 9_400, waiting: 0.1, client },
+      { kind: "user", name: "", busy: 0.02, operations: 100, waiting: 0.3 },
+    ] as const;
+    return { sources, unreportedBrokers: [], outdatedBrokers: [3] };
+  };
   groups: StatisticsSource["groups"] = async ({ contains = "", order = "name" } = {}) => {
     this.orders.push(order);
     const found = this.groupList.filter((each) => each.group.includes(contains));
@@ -193,7 +201,21 @@ test("top shows the busiest topics first, and other orders and lists after a key
   assert.deepEqual(source.orders, ["traffic", "size", "lagTime"]);
   assert.match(await press("tab"), /1 +● up +60 % +– +4 ms +11 ms +43 % +210 MB +2\.1 MB\/s/);
   assert.match(await press("tab"), /No queues/);
+  assert.match(await press("tab"), /2-k3f9xa-17/);
   assert.match(await press("tab"), /orders/);
+});
+
+test("the load names a busy connection by its id and client, and says which broker is missing", async (t) => {
+  const { press } = await startTop(t, new FakeSource(), new FakeTerminal({ columns: 80, rows: 24 }));
+  const text = await press("l");
+  assert.match(text, /Broker 3 runs an older release, so its load is missing/);
+  assert.match(
+    text,
+    /connection +2-k3f9xa-17 +61 % +9,400\/s +10 % +ada +amqp 10\.0\.0\.7:51822.*\nuser +\(no login\)/,
+  );
+  assert.match(text, /\? help$/);
+  assert.match(await press("s", "s"), /longest waits first\n.*\nuser .*\nconnection /);
+  assert.doesNotMatch(await press("/", ..."import"), /no login/);
 });
 
 test("the most urgent problems come first, with their remedies if there is room", async (t) => {

@@ -4,7 +4,7 @@ import { createReadStream, existsSync } from "node:fs";
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
 import { extname, join } from "node:path";
-import type { BrokerStatistics, ConnectionPage, TransactionList } from "../../../src/client/index.js";
+import type { BrokerStatistics, ClusterLoad, ConnectionPage, TransactionList } from "../../../src/client/index.js";
 import type {
   Acknowledgement,
   ClusterAnswer,
@@ -42,6 +42,7 @@ export interface MockOptions {
   /** The dead half messages of the topic `orders`. */
   readonly halfMessages?: readonly object[];
   readonly connections?: ConnectionPage;
+  readonly load?: ClusterLoad;
   /** The AMQP objects by their kind. */
   readonly amqp?: Readonly<Record<string, readonly object[]>>;
 }
@@ -85,6 +86,7 @@ export async function startMockServer(options: MockOptions = {}): Promise<MockSe
       const items = options.amqp?.[url.searchParams.get("kind") ?? "vhost"] ?? [];
       return json(response, path.length === 1 ? { vhosts: items } : { items, total: items.length });
     }
+    if (path[0] === "load") return json(response, options.load);
     if (path[0] === "connections") return json(response, options.connections);
     if (path[0] === "mqtt") return json(response, { version: 0, mappings: [], defaultPartitions: 0 });
     const answer = readQueues(path, url.searchParams, now()) ?? read(cluster, path, url.searchParams, options);

@@ -60,6 +60,7 @@ function remoteBroker(routing: Routing, { caller, signal, remainingMs }: CallCon
     changeAccess: (command) => routing.accessAdmin.changeAccess(command),
     newestAccessVersion: () => routing.accessAdmin.newestAccessVersion(),
     listConnections: () => Promise.reject(noAnswer),
+    getLoad: () => Promise.reject(noAnswer),
     closeConnection: () => Promise.reject(noAnswer),
   };
 }

@@ -38,13 +38,16 @@ export const CLOSE_EFFECT =
   "to keep one out, revoke its credential or its permissions first.";
 
 /** Returns a sentence for each reason why the list is incomplete. */
-export function missingBrokerTexts({ unreportedBrokers, outdatedBrokers }: ConnectionPage): string[] {
+export function missingBrokerTexts(
+  { unreportedBrokers, outdatedBrokers }: Pick<ConnectionPage, "unreportedBrokers" | "outdatedBrokers">,
+  subject = "connections are",
+): string[] {
   const sentence = (nodeIds: readonly number[], one: string, many: string): string[] => {
     if (nodeIds.length === 0) return [];
     return [
       nodeIds.length === 1
-        ? `Broker ${nodeIds[0]} ${one}, so its connections are missing.`
-        : `Brokers ${nodeIds.join(", ")} ${many}, so their connections are missing.`,
+        ? `Broker ${nodeIds[0]} ${one}, so its ${subject} missing.`
+        : `Brokers ${nodeIds.join(", ")} ${many}, so their ${subject} missing.`,
     ];
   };
   return [

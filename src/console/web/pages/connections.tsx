@@ -23,20 +23,12 @@ interface ConnectionProps {
   readonly connection: ConnectionDescription;
 }
 
+type Closable = Pick<ConnectionDescription, "id" | "protocol" | "address" | "user" | "clientId">;
+
 const COLUMNS: readonly Column<ConnectionDescription>[] = [
-  { title: "Client", cell: (connection) => <Client connection={connection} /> },
+  { title: "Client", cell: (connection) => <ClientName {...connection} /> },
   { title: "User", cell: (connection) => <User connection={connection} /> },
-  {
-    title: "Connection",
-    cell: ({ id, nodeId, protocol, tls }) => (
-      <span class="two-lines">
-        <span>
-          {protocol} {tls && <span class="tag">TLS</span>} to <a href={links.broker(nodeId)}>broker {nodeId}</a>
-        </span>
-        <small>{id}</small>
-      </span>
-    ),
-  },
+  { title: "Connection", cell: (connection) => <ConnectionName {...connection} /> },
   { title: "Subscriptions", cell: (connection) => <Subscriptions connection={connection} /> },
   { title: "In", numeric: true, order: "bytesIn", cell: ({ bytesIn }) => formatByteRate(bytesIn) },
   { title: "Out", numeric: true, order: "bytesOut", cell: ({ bytesOut }) => formatByteRate(bytesOut) },
@@ -46,17 +38,7 @@ const COLUMNS: readonly Column<ConnectionDescription>[] = [
 
 const actionsColumn = (onChange: () => void): Column<ConnectionDescription> => ({
   title: "Actions",
-  cell: (connection) => (
-    <span class="row-actions">
-      <button
-        type="button"
-        aria-label={`Close connection ${connection.id}`}
-        onClick={() => close(connection, onChange)}
-      >
-        Close
-      </button>
-    </span>
-  ),
+  cell: (connection) => <CloseButton connection={connection} onChange={onChange} />,
 });
 
 /** The oldest connection comes first, so that no row moves away from a pointer that is about to close it. */
@@ -78,7 +60,35 @@ export const Connections = () => (
   </Page>
 );
 
-const Client = ({ connection: { clientId, address } }: ConnectionProps) => (
+export const CloseButton = ({
+  connection,
+  onChange,
+}: {
+  readonly connection: Closable;
+  readonly onChange: () => void;
+}) => (
+  <span class="row-actions">
+    <button type="button" aria-label={`Close connection ${connection.id}`} onClick={() => close(connection, onChange)}>
+      Close
+    </button>
+  </span>
+);
+
+export const ConnectionName = ({
+  id,
+  nodeId,
+  protocol,
+  tls,
+}: Pick<ConnectionDescription, "id" | "nodeId" | "protocol"> & { readonly tls?: boolean }) => (
+  <span class="two-lines">
+    <span>
+      {protocol} {tls && <span class="tag">TLS</span>} to <a href={links.broker(nodeId)}>broker {nodeId}</a>
+    </span>
+    <small>{id}</small>
+  </span>
+);
+
+export const ClientName = ({ clientId, address }: Pick<ConnectionDescription, "clientId" | "address">) => (
   <span class="two-lines">
     {clientId === "" ? <span class="muted">no client id</span> : <bdi class="client-text">{clientId}</bdi>}
     <small>{address}</small>
@@ -131,7 +141,7 @@ function linkOf({ kind, topic, group }: ConnectionSubscription): string {
     : links.topic(topic);
 }
 
-const close = ({ id, protocol, address, user, clientId }: ConnectionDescription, onChange: () => void): void =>
+const close = ({ id, protocol, address, user, clientId }: Closable, onChange: () => void): void =>
   confirmChange({
     title: `Close connection ${id}?`,
     children: (
@@ -139,7 +149,7 @@ const close = ({ id, protocol, address, user, clientId }: ConnectionDescription,
         <p>
           This closes the {protocol} connection from {address}
           {clientId !== "" && <Named label="client id" name={clientId} />}
-          {user !== undefined && <Named label="user" name={user} />}.
+          {user && <Named label="user" name={user} />}.
         </p>
         <p>{CLOSE_EFFECT}</p>
       </>

@@ -8,6 +8,7 @@ import { Connections } from "../pages/connections.js";
 import { GroupPage } from "../pages/group.js";
 import { Groups } from "../pages/groups.js";
 import { JobPage } from "../pages/job.js";
+import { Load } from "../pages/load.js";
 import { Login } from "../pages/login.js";
 import { Overview } from "../pages/overview.js";
 import { Playground } from "../pages/playground.js";
@@ -78,7 +79,7 @@ function needsOf([view = "", name, part, detail]: Route["segments"]): readonly P
   if (view === "queues" && name !== undefined && part !== undefined)
     return [onGroup("describe", part), onTopic(detail === "job" ? "read" : "describe", name)];
   if (view === "schemas") return [onSchemas("read")];
-  return view === "transactions" || view === "connections" || view === "brokers" ? [DESCRIBE_CLUSTER] : [];
+  return ["transactions", "connections", "load", "brokers"].includes(view) ? [DESCRIBE_CLUSTER] : [];
 }
 
 function View({ route: { segments, query } }: { readonly route: Route }) {
@@ -111,6 +112,7 @@ function View({ route: { segments, query } }: { readonly route: Route }) {
   if (view === "queues") return <Queues />;
   if (view === "transactions") return <Transactions />;
   if (view === "connections") return <Connections />;
+  if (view === "load") return <Load />;
   if (view === "brokers") return <Brokers />;
   if (view === "schemas") return <Schemas />;
   if (view === "access") return <Access tab={name} />;

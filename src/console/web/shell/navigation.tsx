@@ -24,6 +24,7 @@ const ICONS = {
   queues: "M4 7v10M9 7v10M14 12h7M18 9l3 3-3 3",
   transactions: "M8 4H4v16h4M16 4h4v16h-4M8.500 12l2.500 3 4.500-6",
   connections: "M9 3v5M15 3v5M6 8h12v3a6 6 0 0 1-12 0zM12 17v4",
+  load: "M4 18a9 9 0 1 1 16 0M12 14l4-5",
   brokers: "M4 5h16v6H4zM4 13h16v6H4zM8 8h.01M8 16h.01",
   schemas: "M6 3h8l4 4v14H6zM9 12h6M9 16h6",
   access: "M5 11h14v9H5zM8 11V8a4 4 0 0 1 8 0v3M12 15v1",
@@ -91,6 +92,9 @@ export function Navigation() {
               </Item>
               <Item href="/connections" icon={ICONS.connections}>
                 Connections
+              </Item>
+              <Item href="/load" icon={ICONS.load}>
+                Load
               </Item>
               <Item href="/brokers" icon={ICONS.brokers}>
                 Brokers

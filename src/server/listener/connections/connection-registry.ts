@@ -104,10 +104,16 @@ export class ConnectionRegistry implements LocalConnections {
     };
   }
 
+  /** Returns undefined if the connection is not open. */
+  find(id: string): ConnectionDescription | undefined {
+    const connection = this.#withId(id);
+    return connection && this.#describe(connection, this.#options.clock.monotonicMs());
+  }
+
   close(id: string): ConnectionDescription {
     const { nodeId, clock } = this.#options;
-    const connection = this.#bySerial.get(parseConnectionId(id).serial);
-    if (connection === undefined || this.#idOf(connection) !== id) throw connectionNotFound(id);
+    const connection = this.#withId(id);
+    if (connection === undefined) throw connectionNotFound(id);
     const description = this.#describe(connection, clock.monotonicMs());
     this.remove(connection);
     // Clients of every release treat this reason like a lost connection: they connect again, and know that writes in
@@ -118,6 +124,11 @@ export class ConnectionRegistry implements LocalConnections {
       }),
     );
     return description;
+  }
+
+  #withId(id: string): ClientConnection | undefined {
+    const connection = this.#bySerial.get(parseConnectionId(id).serial);
+    return connection !== undefined && this.#idOf(connection) === id ? connection : undefined;
   }
 
   #sample(): void {

@@ -1,0 +1,63 @@
+/** Finds who causes the load of the cluster, through any broker. */
+import { groupBy } from "../../base/algorithms/group-by.js";
+import { sumOf } from "../../base/algorithms/sum-of.js";
+import type { CallContext } from "../../base/call-context.js";
+import { toQuireError } from "../../base/errors.js";
+import { LOAD_LEVEL } from "../../base/feature-level.js";
+import type { NodeId } from "../../base/ids.js";
+import { busiestFirst, SOURCES_MAX } from "../../base/load/busiest.js";
+import type { ClusterLoad, LoadSource } from "../../base/load/load-source.js";
+import type { Routing } from "./routing.js";
+import { checkReady } from "./topics.js";
+
+/** The busiest sources of this broker. */
+export interface LocalLoad {
+  report(): Promise<readonly LoadSource[]>;
+}
+
+export interface LoadRouting extends Pick<Routing, "view" | "forwarder"> {
+  readonly load: LocalLoad;
+}
+
+type Report = readonly LoadSource[] | "unreported" | "outdated";
+
+/** A broker that nobody has asked lately measures for a second, and a busy one needs longer. */
+const REPORT_MS_MAX = 3_000;
+
+/** @throws QuireError NOT_READY */
+export async function clusterLoad(routing: LoadRouting, context: CallContext): Promise<ClusterLoad> {
+  const { view } = routing;
+  if (!context.forwarded) checkReady(view);
+  const brokers = context.forwarded ? [view.self] : view.brokers().map(({ nodeId }) => nodeId);
+  const soon = { ...context, remainingMs: () => Math.min(REPORT_MS_MAX, context.remainingMs() * 0.75) };
+  const reports = await Promise.all(brokers.map((nodeId) => reportOf(routing, nodeId, soon)));
+  return {
+    sources: merge(reports.flatMap((report) => (typeof report === "string" ? [] : report))),
+    unreportedBrokers: brokers.filter((_, at) => reports[at] === "unreported"),
+    outdatedBrokers: brokers.filter((_, at) => reports[at] === "outdated"),
+  };
+}
+
+async function reportOf({ view, forwarder, load }: LoadRouting, nodeId: NodeId, context: CallContext): Promise<Report> {
+  if (nodeId === view.self) return await load.report();
+  if ((view.featureLevelOf(nodeId) ?? LOAD_LEVEL) < LOAD_LEVEL) return "outdated";
+  try {
+    return (await forwarder.broker(nodeId, context)?.getLoad()) ?? "unreported";
+  } catch (thrown) {
+    return toQuireError(thrown).reason === "UNSUPPORTED" ? "outdated" : "unreported";
+  }
+}
+
+/** Adds up the sources with the same name. A connection with several users is shown with the busiest one. */
+function merge(sources: readonly LoadSource[]): LoadSource[] {
+  const byName = groupBy([...sources].sort(busiestFirst), ({ kind, name }) => `${kind} ${name}`);
+  const sums = Array.from(byName.values(), (parts) => ({
+    ...(parts[0] as LoadSource),
+    busy: sumOf(parts, ({ busy }) => busy),
+    operations: sumOf(parts, ({ operations }) => operations),
+    waiting: sumOf(parts, ({ waiting }) => waiting),
+  }));
+  return [...groupBy(sums.sort(busiestFirst), ({ kind }) => kind).values()]
+    .flatMap((ofKind) => ofKind.slice(0, SOURCES_MAX))
+    .sort(busiestFirst);
+}

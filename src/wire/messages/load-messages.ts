@@ -1,0 +1,16 @@
+import type { ClusterLoad, LoadSource } from "../../base/load/load-source.js";
+import type { GetLoadResponse } from "../generated/messages.js";
+
+/** A load needs no conversion in the other direction, because the encoder leaves out its undefined fields. */
+export const clusterLoadFrom = ({ sources, unreportedBrokers, outdatedBrokers }: GetLoadResponse): ClusterLoad => ({
+  sources: sources.map(({ kind, name, busy, operations, waiting, client }) => ({
+    kind: kind as LoadSource["kind"],
+    name,
+    busy,
+    operations,
+    waiting,
+    client: client === null ? undefined : { ...client },
+  })),
+  unreportedBrokers,
+  outdatedBrokers,
+});
