@@ -66,6 +66,8 @@ export class MetadataWatch implements StreamHandler {
     const relevant = this.#includes === undefined ? change : { brokers, ...selected(change, this.#includes) };
     const hasTopics = relevant.topics.size + relevant.leaders.size > 0;
     if (!hasTopics && !brokers && !controller) return;
+    for (const name of relevant.topics) this.#seekLeaders(name);
+    for (const [name, partitions] of relevant.leaders) this.#seekLeaders(name, partitions);
     if (!this.#isBehind && this.#stream.writable && bytesOfParts(view, relevant) <= limits.responseBytes) {
       this.#write(relevant === change ? change.delta() : metadataDelta(view, relevant));
       return;
@@ -73,6 +75,17 @@ export class MetadataWatch implements StreamHandler {
     for (const name of [...relevant.topics, ...relevant.leaders.keys()]) this.#unsentTopics.add(name);
     this.#areBrokersUnsent ||= brokers || controller;
     this.#catchUp();
+  }
+
+  /**
+   * A client sends nothing to a partition without a leader, and waits for this stream instead. The elections of the
+   * topics that it has named must therefore come early.
+   */
+  #seekLeaders(name: string, partitions?: readonly number[]): void {
+    const { view } = this.#edge;
+    const assignments = this.#selection === undefined ? [] : (view.topic(name)?.assignments ?? []);
+    for (const { replicaSetId } of partitions?.flatMap((at) => assignments[at] ?? []) ?? assignments)
+      view.seekLeader(replicaSetId);
   }
 
   /** Sends a new snapshot. */
@@ -113,6 +126,7 @@ export class MetadataWatch implements StreamHandler {
     } else {
       const page = topicPage(visibleTopics(view, this.#stream.context), this.#selection, after);
       this.#next = page.next;
+      for (const { name } of page.topics) this.#seekLeaders(name);
       this.#write(toMessage(page));
     }
   }

@@ -408,11 +408,10 @@ export const timing = {
   electionTicks: 20,
   /** The maximum number of ticks between the loss of the connection to the leader and a pre-vote. */
   suspicionTicks: 3,
-  /**
-   * Idle ticks after which a replica set sleeps. The time is short, because a broker that stops may wake thousands of
-   * replica sets, which tick until they sleep again.
-   */
+  /** Idle ticks after which a busy replica set sleeps. */
   quiesceTicks: 20,
+  /** Idle ticks after which a replica set sleeps if a single request has woken it. */
+  quiesceTicksMin: 1,
 } as const;
 
 assert(limits.batchBytes >= limits.recordBytes + 64 * KIB, "the largest record fits into a batch");

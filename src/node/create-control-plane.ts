@@ -56,6 +56,7 @@ export function createControlPlane(
     machine: metadata,
     host: replicas,
     stored: () => disk.folder.store.replicas(),
+    takeAwaited: () => replicas.takeAwaited(),
     logSettings: logSettingsOf(topicDefaults),
     clock,
     scheduler: context.scheduler,

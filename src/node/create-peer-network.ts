@@ -29,7 +29,7 @@ export function createPeerNetwork(
   return new PeerNetwork({
     self: { ...self, clusterId: membership.founding.clusterId, featureLevel: NEWEST_FEATURE_LEVEL },
     events: {
-      onMessage: (from, envelope) => replicas().receive(from, envelope),
+      onMessage: (from, envelope, position) => replicas().receive(from, envelope, position),
       onPeerUp: (id, incarnation, featureLevel) => {
         view.onPeerUp(id, incarnation, featureLevel);
         replicas().peerUp(id);

@@ -1,4 +1,5 @@
 import { METADATA_REPLICA_SET } from "../base/ids.js";
+import { timing } from "../base/limits.js";
 import type { LocalTiers } from "../core/broker/tiers/local-tiers.js";
 import { historyWithoutStore } from "../core/broker/tiers/read/without-store.js";
 import type { LocalView } from "../core/cluster/local-view.js";
@@ -48,6 +49,7 @@ export function createReplicaManager(context: BrokerContext, parts: ReplicaManag
     logs: disk.logs,
     peers: network,
     clock: ports.clock,
+    lane: context.scheduler.replication,
     random: ports.random,
     logger: logger.child({ part: "replica" }),
     metrics,
@@ -61,6 +63,7 @@ export function createReplicaManager(context: BrokerContext, parts: ReplicaManag
       electionTicks: ticks(config.timing.electionTimeoutMs),
       suspicionTicks: ticks(config.timing.suspicionMs),
       quiesceTicks: ticks(config.timing.quiesceMs),
+      quiesceTicksMin: timing.quiesceTicksMin,
       inflightMessagesMax: INFLIGHT_MESSAGES_MAX,
       inflightBytesMax: config.replication.inflightBytesMax,
     },
@@ -68,6 +71,7 @@ export function createReplicaManager(context: BrokerContext, parts: ReplicaManag
     leadershipChanged: leadershipListener(context, parts),
   };
   const replicas = new LocalReplicaManager(observer?.decorate(options) ?? options);
+  parts.view.onLeaderSought((id) => replicas.seekLeader(id));
   observer?.created(replicas);
   return replicas;
 }

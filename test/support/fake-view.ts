@@ -198,6 +198,9 @@ export class FakeView implements ClusterView {
   leader(id: ReplicaSetId): PartitionLeader | undefined {
     return this.#leaders.get(id);
   }
+  seekLeader(id: ReplicaSetId): PartitionLeader | undefined {
+    return this.leader(id);
+  }
   isServed(id: ReplicaSetId): boolean {
     return this.#leaders.has(id);
   }

@@ -51,6 +51,7 @@ export class LocalView implements ClusterView, GroupsView {
   readonly #watchers: ViewWatchers;
   readonly #metadataWatchers = new Set<(change: MetadataChange) => void>();
   readonly #groupWatchers = new Set<(names: readonly string[]) => void>();
+  #leaderSought: ((id: ReplicaSetId) => void) | undefined;
   #version = 1;
   /** The version of the queue groups up to which their changes were passed to the watchers. */
   #queuesVersion = 0;
@@ -196,6 +197,17 @@ export class LocalView implements ClusterView, GroupsView {
 
   isServed(id: ReplicaSetId): boolean {
     return this.#leaders.isServed(id) && this.leader(id) !== undefined;
+  }
+
+  seekLeader(id: ReplicaSetId): PartitionLeader | undefined {
+    const leader = this.leader(id);
+    if (leader === undefined) this.#leaderSought?.(id);
+    return leader;
+  }
+
+  /** Sets the function that is called when `seekLeader` finds no leader. */
+  onLeaderSought(sought: (id: ReplicaSetId) => void): void {
+    this.#leaderSought = sought;
   }
 
   /**

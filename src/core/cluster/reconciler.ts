@@ -29,6 +29,8 @@ export interface ReconcilerOptions {
   readonly host: ReplicaManager;
   /** Returns all replicas on this broker's disk. */
   readonly stored: () => Promise<readonly ReplicaRecord[]>;
+  /** Returns a replica set for which other brokers wait, and each only once. `start` opens these first. */
+  readonly takeAwaited?: () => ReplicaSetId | undefined;
   /**
    * The log settings for replicas whose topic is not in the local metadata yet. Such replicas sync every batch,
    * whatever `flush` says.
@@ -133,7 +135,7 @@ export class Reconciler {
       if (replicaSetId !== METADATA_REPLICA_SET) this.#stored.set(replicaSetId, replicaId);
     }
     this.#unwatch = this.#options.machine.watch((change) => this.#metadataChanged(change));
-    const ids = [...this.#stored.keys()];
+    const ids = this.#busyFirst([...this.#stored.keys()]);
     await Promise.all(Array.from({ length: RESUMES_MAX }, () => this.#resume(ids)));
     this.#metadataChanged({ all: true, brokers: true, replicaSets: [], topics: [], groups: [] });
   }
@@ -154,8 +156,17 @@ export class Reconciler {
     await Promise.all([this.#replicas.stop(), this.#configurations.stop(), this.#removals.stop()]);
   }
 
-  async #resume(ids: ReplicaSetId[]): Promise<void> {
-    for (let id = ids.pop(); id !== undefined; id = ids.pop()) {
+  /** Yields each id once. The leaders of busy partitions send messages as soon as they have a link to this broker. */
+  *#busyFirst(ids: ReplicaSetId[]): Generator<ReplicaSetId> {
+    const closed = new Set(ids);
+    while (closed.size > 0) {
+      const id = this.#options.takeAwaited?.() ?? ids.pop();
+      if (id !== undefined && closed.delete(id)) yield id;
+    }
+  }
+
+  async #resume(ids: Iterable<ReplicaSetId>): Promise<void> {
+    for (const id of ids) {
       const replicaId = this.#stored.get(id);
       if (replicaId === undefined || this.#isObsolete(id)) continue;
       await this.#start(id, replicaId).catch((error: unknown) => this.#failed(id, error));

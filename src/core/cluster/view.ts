@@ -214,6 +214,8 @@ export interface ClusterView {
   partition(at: TopicPartition): PartitionInfo | undefined;
   partitionOf(replicaSetId: ReplicaSetId): { topic: TopicInfo; partition: PartitionInfo } | undefined;
   leader(replicaSetId: ReplicaSetId): PartitionLeader | undefined;
+  /** Like `leader`, for a client that needs the partition now. If no leader is known, its election comes early. */
+  seekLeader(replicaSetId: ReplicaSetId): PartitionLeader | undefined;
   /** Whether the leader has announced that it serves. `leader` may name it earlier, while it still refuses requests. */
   isServed(replicaSetId: ReplicaSetId): boolean;
   /**

@@ -7,6 +7,7 @@ import type { LogIndex, ReplicaId, Term } from "../../base/ids.js";
 import { restartElectionTimer } from "./election-timer.js";
 import { agreedIndex } from "./follower.js";
 import { handleEvent } from "./handle-event.js";
+import { isCampaignDue } from "./leader-failure.js";
 import { countVoters } from "./quorum.js";
 import { matchOf } from "./replication.js";
 import { createState, isCurrent, isServing, type State, termOf } from "./state.js";
@@ -51,6 +52,16 @@ export interface Core<P = unknown> {
   readonly current: boolean;
   /** Whether the core needs `tick` events. Initially true. */
   readonly ticking: boolean;
+  /** The next tick starts a pre-vote. A runner paces elections by holding that tick back. */
+  readonly isCampaignDue: boolean;
+  /** The number of campaigns since this replica last followed a leader, or a broker became reachable. */
+  readonly campaignAttempts: number;
+  /** This replica has refused a candidate because its own log is ahead, and no leader has sent a message since. */
+  readonly blocksCandidate: boolean;
+  /** This replica leads, or follows a leader that it does not suspect. */
+  readonly hasLiveLeader: boolean;
+  /** This replica leads, and still searches for the last common entry with a member that is up. */
+  readonly isProbing: boolean;
   /** The entries that this log may have lost; undefined if the log is whole. */
   readonly doubt: Doubt | undefined;
   /** Returns the term at `index`. Undefined before the log start and after the last entry. */
@@ -127,6 +138,24 @@ class ReplicaCore<P> implements Core<P> {
   }
   get ticking(): boolean {
     return this.#state.ticking;
+  }
+  get isCampaignDue(): boolean {
+    return isCampaignDue(this.#state);
+  }
+  get campaignAttempts(): number {
+    return this.#state.campaign.attempts;
+  }
+  get blocksCandidate(): boolean {
+    return this.#state.campaign.blocksCandidate;
+  }
+  get hasLiveLeader(): boolean {
+    const { leadership, leader, following } = this.#state;
+    return leadership !== undefined || (leader !== null && !following.isSuspect);
+  }
+  get isProbing(): boolean {
+    for (const { isDown, flow } of this.#state.leadership?.progress.values() ?? [])
+      if (!isDown && flow !== "replicate") return true;
+    return false;
   }
   get doubt(): Doubt | undefined {
     return this.#state.doubt;

@@ -15,7 +15,7 @@ import {
   tickLeader,
   transfer,
 } from "./leader.js";
-import { onLeaderDown, tickFollower } from "./leader-failure.js";
+import { onLeaderDown, onLeaderUp, tickFollower } from "./leader-failure.js";
 import { advanceCommit, propose, reconfigure } from "./leader-log.js";
 import { askForHeartbeat } from "./quiescence.js";
 import { onReplicated, onSnapshotSent } from "./replication.js";
@@ -66,6 +66,9 @@ export function handleEvent<P>(state: State<P>, event: Event<P>): void {
       return;
     case "peer-up":
       onPeerUp(state, event.nodeId);
+      return;
+    case "leader-up":
+      onLeaderUp(state, event.nodeId, event.term);
       return;
     default:
       unreachable(event);

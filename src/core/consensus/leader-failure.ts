@@ -1,6 +1,8 @@
 /** How a follower notices that its leader has failed: by silence, or by a broken link to the leader's broker. */
+import type { NodeId, Term } from "../../base/ids.js";
 import { startPreVote } from "./candidate.js";
-import { announceRole, isPromotable, type State, setTicking } from "./state.js";
+import { onLeaderContact } from "./election-timer.js";
+import { announceRole, isPromotable, type State, setTicking, termOf } from "./state.js";
 
 /**
  * Counts the ticks since the leader's last message. After the election timeout, starts a pre-vote or, if this replica
@@ -29,9 +31,29 @@ export function tickFollower<P>(state: State<P>): void {
  */
 export function onLeaderDown<P>(state: State<P>): void {
   const { campaign, following, options } = state;
+  if (!following.isSuspect) following.wasAsleep = !state.ticking;
   setTicking(state, true);
   following.isSuspect = true;
   campaign.attempts = 0;
   campaign.elapsedTicks = 0;
   campaign.timeoutTicks = 1 + options.random(options.suspicionTicks);
+}
+
+/**
+ * Lets a follower sleep again that only the broken link has woken. A broker that was silent for a moment thus keeps
+ * its idle leaderships. A follower that was awake may lack entries, so only a message from its leader ends its
+ * suspicion.
+ */
+export function onLeaderUp<P>(state: State<P>, nodeId: NodeId, term: Term): void {
+  const { leader, following } = state;
+  if (leader?.nodeId !== nodeId || term !== termOf(state) || !following.isSuspect || !following.wasAsleep) return;
+  onLeaderContact(state);
+  setTicking(state, false);
+}
+
+/** Whether the next tick starts a pre-vote. */
+export function isCampaignDue<P>(state: State<P>): boolean {
+  const { elapsedTicks, timeoutTicks, ownVotePending } = state.campaign;
+  if (elapsedTicks + 1 < timeoutTicks || ownVotePending !== undefined) return false;
+  return state.ticking && state.role !== "leader" && isPromotable(state);
 }

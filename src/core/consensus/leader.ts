@@ -4,7 +4,7 @@ import { becomeFollower } from "./become-follower.js";
 import type { FollowerProgress } from "./follower-progress.js";
 import { advanceCommit, appendOwn } from "./leader-log.js";
 import { beginTransfer, giveUpTransfer, promptTarget, tickTransfer } from "./leader-transfer.js";
-import { sleepWhenIdle, wakeUp } from "./quiescence.js";
+import { hasLinksToQuorum, sleepWhenIdle, wakeUp } from "./quiescence.js";
 import { hasQuorum } from "./quorum.js";
 import { addRead, beginRound, endRound, tickRound } from "./read-index.js";
 import {
@@ -43,6 +43,7 @@ export function becomeLeader<P>(state: State<P>): void {
     transfer: undefined,
     heartbeatTicks: 0,
     idleTicks: 0,
+    idleTicksMax: Math.min(state.options.quiesceTicksMin, state.options.quiesceTicks),
     isAsleep: false,
   };
   state.leadership = leadership;
@@ -159,13 +160,13 @@ const reachesQuorum = <P>(state: State<P>, { progress }: Leadership): boolean =>
 
 /**
  * Stops replication to a member while the link to its broker is down. Discards the member's acknowledgements, because
- * the broker may come back with another disk.
+ * the broker may come back with another disk. A sleeping leader that keeps its quorum has nothing to do, and sleeps on.
  */
 export function onMemberDown<P>(state: State<P>, leadership: Leadership, member: FollowerProgress): void {
-  wakeUp(state, leadership);
   member.forgetMatch();
   member.isDown = true;
   member.hasReplied = false;
+  if (!leadership.isAsleep || !hasLinksToQuorum(state, leadership)) wakeUp(state, leadership);
   if (leadership.transfer?.to === member.member.replicaId) giveUpTransfer(state, leadership);
 }
 

@@ -4,16 +4,19 @@
  * heartbeats: a follower wakes when its broker loses the link to the leader's broker. A follower that misses the last
  * heartbeat still gets ticks, and campaigns after its election timeout. The leader then wakes, and later puts the
  * replica set to sleep again.
+ *
+ * A replica set stays awake for one idle tick for each request since it woke, up to `quiesceTicks`. Its heartbeats
+ * thus never cost much more than its requests. With a fixed second, one record would cause forty of them.
  */
 import { hasQuorum } from "./quorum.js";
 import { type Leadership, type State, send, setTicking, termOf } from "./state.js";
 import type { Member } from "./types.js";
 
-/** Puts the replica set to sleep if it has been idle for `quiesceTicks` and no work is left. */
+/** Puts the replica set to sleep if it has been idle for long enough and no work is left. */
 export function sleepWhenIdle<P>(state: State<P>, leadership: Leadership): void {
   const { log, commit, options, membership } = state;
   const { progress, reads, transfer, idleTicks } = leadership;
-  if (idleTicks < options.quiesceTicks || commit !== log.lastIndex || log.syncedIndex !== log.lastIndex) return;
+  if (idleTicks < leadership.idleTicksMax || commit !== log.lastIndex || log.syncedIndex !== log.lastIndex) return;
   if (
     membership.current.incoming !== undefined ||
     transfer !== undefined ||
@@ -24,8 +27,7 @@ export function sleepWhenIdle<P>(state: State<P>, leadership: Leadership): void 
   for (const member of progress.values()) {
     if (!member.isDown && (!member.isCaughtUp(log.lastIndex) || member.silentTicks >= options.electionTicks)) return;
   }
-  // A leader without a quorum needs ticks to step down (safety rule 5).
-  if (!hasQuorum(membership.current, "commit", (id) => id === state.self || progress.get(id)?.isDown === false)) return;
+  if (!hasLinksToQuorum(state, leadership)) return;
   for (const { member, isDown } of progress.values()) {
     if (!isDown)
       send(state, member, { kind: "heartbeat", term: termOf(state), commit, round: leadership.round, quiesce: true });
@@ -34,12 +36,18 @@ export function sleepWhenIdle<P>(state: State<P>, leadership: Leadership): void 
   setTicking(state, false);
 }
 
+/** A leader without links to a quorum must not sleep, because it needs ticks to step down (safety rule 5). */
+export const hasLinksToQuorum = <P>({ self, membership }: State<P>, { progress }: Leadership): boolean =>
+  hasQuorum(membership.current, "commit", (id) => id === self || progress.get(id)?.isDown === false);
+
 /**
  * Resets the idle time, and wakes the leader if it sleeps. A leader that wakes also resets the silent time of all
  * members, because they sent nothing while the replica set slept.
  */
 export function wakeUp<P>(state: State<P>, leadership: Leadership): void {
+  const { quiesceTicks, quiesceTicksMin } = state.options;
   leadership.idleTicks = 0;
+  leadership.idleTicksMax = Math.min(quiesceTicks, leadership.isAsleep ? quiesceTicksMin : leadership.idleTicksMax + 1);
   if (!leadership.isAsleep) return;
   leadership.isAsleep = false;
   leadership.heartbeatTicks = state.options.heartbeatTicks;

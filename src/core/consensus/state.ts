@@ -40,6 +40,8 @@ export interface Following {
    * elections.
    */
   isSuspect: boolean;
+  /** This replica slept when its leader became suspect. Has no meaning while the leader is not suspect. */
+  wasAsleep: boolean;
   /**
    * The snapshot that is being installed; undefined if there is none. The log accepts no entries during an
    * installation.
@@ -115,6 +117,8 @@ export interface Leadership {
   transfer: Transfer | undefined;
   heartbeatTicks: number;
   idleTicks: number;
+  /** The idle ticks after which the replica set sleeps. Each request adds one, up to `CoreOptions.quiesceTicks`. */
+  idleTicksMax: number;
   /** The replica set sleeps: every member that is up has the whole log, and the leader gets no ticks. */
   isAsleep: boolean;
 }
@@ -204,6 +208,7 @@ export function createState<P>(initial: InitialState, options: CoreOptions): Sta
       leaderCommit: undefined,
       silentTicks: 0,
       isSuspect: false,
+      wasAsleep: false,
       installing: undefined,
     },
     campaign: {

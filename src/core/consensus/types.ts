@@ -144,7 +144,10 @@ export interface CoreOptions {
   readonly heartbeatTicks: number;
   readonly electionTicks: number;
   readonly suspicionTicks: number;
+  /** The idle ticks after which a busy replica set sleeps. */
   readonly quiesceTicks: number;
+  /** The idle ticks after which a replica set sleeps if it has had only one request since it woke. */
+  readonly quiesceTicksMin: number;
   /** The maximum number of append messages in flight to one follower. */
   readonly inflightMessagesMax: number;
   /**
@@ -294,7 +297,12 @@ export type Event<P = unknown> =
    * these hints.
    */
   | { readonly kind: "peer-down"; readonly nodeId: NodeId }
-  | { readonly kind: "peer-up"; readonly nodeId: NodeId };
+  | { readonly kind: "peer-up"; readonly nodeId: NodeId }
+  /**
+   * The link to a broker works again, and that broker reports that it still leads this replica set in `term`. The
+   * runner must report a later resignation like a broken link. Safety does not depend on this hint either.
+   */
+  | { readonly kind: "leader-up"; readonly nodeId: NodeId; readonly term: Term };
 
 export type ProposalRefusal = "not-leader" | "transferring" | "reconfiguring" | "term-not-committed" | "invalid";
 

@@ -226,7 +226,8 @@ export class PeerLink {
     if (diskRoom !== undefined) this.#peerDiskRoom = diskRoom;
     if (wallMs !== undefined) this.#options.events.onClock(this.nodeId, wallMs);
     if (leaderships !== undefined) this.#receivedLeaderships(leaderships);
-    for (const envelope of envelopes) this.#options.events.onMessage(this.nodeId, envelope);
+    let position = 0;
+    for (const envelope of envelopes) this.#options.events.onMessage(this.nodeId, envelope, position++);
     if (notes !== undefined) for (const note of notes) this.#options.events.onNote(this.nodeId, note);
   }
 

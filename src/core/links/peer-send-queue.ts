@@ -10,6 +10,8 @@ import {
 
 /** The maximum total size of the parts in one message. A larger part has a message of its own. */
 const MESSAGE_BYTES = limits.sharedMessageBytes;
+/** The receiver decodes a message in one piece, and each envelope is work for it, however small. */
+const MESSAGE_ENVELOPES_MAX = 1_024;
 /**
  * While gRPC buffers this many bytes, further envelopes wait in the send queue, where `clear` can still drop them. The
  * buffered bytes are enough to keep the connection busy.
@@ -136,7 +138,7 @@ export class PeerSendQueue {
     let count = 0;
     let bytes = 0;
     for (const item of this.#envelopes) {
-      if (bytes > 0 && bytes + item.bytes > MESSAGE_BYTES) break;
+      if (count === MESSAGE_ENVELOPES_MAX || (bytes > 0 && bytes + item.bytes > MESSAGE_BYTES)) break;
       bytes += item.bytes;
       count += 1;
     }

@@ -1,9 +1,10 @@
-import type { NodeId, ReplicaSetId } from "../../base/ids.js";
+import type { NodeId, ReplicaSetId, Term } from "../../base/ids.js";
 import type { LocalReplica } from "./replica.js";
 
 /** A broker's report on whether it leads a replica set. */
 export interface LeadershipClaim {
   readonly replicaSetId: ReplicaSetId;
+  readonly term: Term;
   readonly leads: boolean;
 }
 

@@ -2,15 +2,20 @@ import { assert } from "../../base/assert.js";
 import { QuireError } from "../../base/errors.js";
 import { METADATA_REPLICA_SET, type NodeId, type ReplicaId, type ReplicaSetId } from "../../base/ids.js";
 import type { Clock, Counter, Logger, Metrics, Random } from "../../base/ports.js";
+import type { Lane } from "../../base/scheduler/scheduler.js";
 import { membersOf } from "../consensus/configuration.js";
 import type { CoreOptions } from "../consensus/types.js";
 import type { LogSettings } from "../storage/log.js";
 import type { ReplicaRecord, ReplicaStore } from "../storage/replica-store.js";
+import { EarlyMessages } from "./early-messages.js";
 import { FillPace } from "./fill-pace.js";
 import type { FrameOptions } from "./frames.js";
+import { Inbox } from "./inbox.js";
 import { KnownReplicas } from "./known-replicas.js";
-import { type LeadershipClaim, orphansOf } from "./leadership-claims.js";
+import type { LeadershipClaim } from "./leadership-claims.js";
+import { LinkEvents } from "./link-events.js";
 import { hasOtherVoters, type LogFactory, openReplica, setAside } from "./open-replica.js";
+import { PACE_LIMITS, type PaceLimits } from "./pace-limits.js";
 import type { LocalReplica } from "./replica.js";
 import type { ReplicasWatcher, WatchedReplicas } from "./replica-ports.js";
 import {
@@ -33,6 +38,8 @@ export interface ReplicaManagerOptions extends FrameOptions {
   readonly logs: LogFactory;
   readonly peers: Peers;
   readonly clock: Clock;
+  /** Runs bursts of messages and long loops over replicas. */
+  readonly lane: Lane;
   readonly random: Random;
   readonly logger: Logger;
   readonly metrics: Metrics;
@@ -44,6 +51,8 @@ export interface ReplicaManagerOptions extends FrameOptions {
   /** Returns the throttle for filling the learners of partitions; 0 if there is none. */
   readonly fillBytesPerSecond?: () => number;
   readonly tickMs: number;
+  /** Defaults to `PACE_LIMITS`. */
+  readonly paceLimits?: PaceLimits;
   readonly core: Omit<CoreOptions, "random">;
   readonly machineFor: (replicaSetId: ReplicaSetId) => { machine: StateMachine; cutPolicy: CutPolicy };
   /**
@@ -68,11 +77,7 @@ export class LocalReplicaManager implements ReplicaManager, WatchedReplicas {
    * while it is being removed.
    */
   readonly #tasks = new Map<ReplicaSetId, Promise<unknown>>();
-  /**
-   * The pre-vote for the first term of each replica set that is being opened. Brokers create their replicas at about
-   * the same time, and the first candidate would otherwise often have to wait for its next attempt.
-   */
-  readonly #earlyPreVotes = new Map<ReplicaSetId, { readonly from: NodeId; readonly envelope: ReplicaEnvelope }>();
+  readonly #early = new EarlyMessages();
   /**
    * The newest log settings of each replica set. They may change while its log is being opened, and a damaged log is
    * opened again later.
@@ -81,7 +86,8 @@ export class LocalReplicaManager implements ReplicaManager, WatchedReplicas {
   /** The replicas that wait for `remove`. Their logs are still open. */
   readonly #halted = new Map<ReplicaSetId, LocalReplica>();
   readonly #watchers: ReplicasWatcher[] = [];
-  readonly #down = new Set<NodeId>();
+  readonly #inbox: Inbox;
+  readonly #links: LinkEvents;
   readonly #ticker: ReplicaTicker;
   readonly #known: KnownReplicas;
   readonly #budget: ReplicationBudget;
@@ -91,10 +97,26 @@ export class LocalReplicaManager implements ReplicaManager, WatchedReplicas {
   #isStopped = false;
 
   constructor(options: ReplicaManagerOptions) {
-    const { core, random, clock, tickMs, store } = options;
+    const { core, random, clock, lane, tickMs, store, paceLimits: limits = PACE_LIMITS } = options;
     this.#options = options;
     this.#core = { ...core, random: (bound) => random.below(bound) };
-    this.#ticker = new ReplicaTicker(clock, tickMs);
+    this.#ticker = new ReplicaTicker({ ...options, limits, isDown: (nodeId) => this.#links.down.has(nodeId) });
+    this.#inbox = new Inbox({
+      clock,
+      lane,
+      limits,
+      deliver: (from, envelope) => this.#deliver(from, envelope),
+      isUrgent: (id) => id === METADATA_REPLICA_SET || this.#isBusy(id),
+    });
+    this.#links = new LinkEvents({
+      replicas: this.#replicas,
+      inbox: this.#inbox,
+      ticker: this.#ticker,
+      limits,
+      clock,
+      tickMs,
+      electionTicks: core.electionTicks,
+    });
     this.#known = new KnownReplicas(store);
     this.#budget = new ReplicationBudget(
       core.inflightBytesMax,
@@ -154,50 +176,41 @@ export class LocalReplicaManager implements ReplicaManager, WatchedReplicas {
 
   /**
    * Passes a message from another broker to the replica that it is addressed to. Drops the message if that replica is
-   * not open on this broker (except a first pre-vote while it opens), or if the disk has no room for the records in the
+   * not open on this broker (except a first pre-vote), or if the disk has no room for the records in the
    * message.
    */
-  receive(from: NodeId, envelope: ReplicaEnvelope): void {
-    const replica = this.#replicas.get(envelope.replicaSetId);
-    if (replica === undefined) return this.#holdPreVote(from, envelope);
-    if (replica.replicaId !== envelope.to) return;
-    const bytes = newRecordBytes(replica, envelope);
-    // If the disk has no room for the records, the message is dropped as if it were lost. This broker reports the full
-    // disk to its peers separately, and the leader sends the entries again when there is room.
-    if (bytes > 0 && !this.#options.takesRecords(bytes)) return;
-    replica.step({ kind: "message", from: { replicaId: envelope.from, nodeId: from }, message: envelope.message });
-    // The last messages of a broker can arrive after its link has broken, and the core takes them as a sign of life.
-    // After a late heartbeat, a follower would sleep although its leader is gone.
-    if (this.#down.has(from)) replica.step({ kind: "peer-down", nodeId: from });
+  receive(from: NodeId, envelope: ReplicaEnvelope, position = 0): void {
+    if (!this.#isStopped) this.#inbox.receive(from, envelope, position);
   }
 
   peerUp(nodeId: NodeId): void {
-    this.#down.delete(nodeId);
-    for (const replica of this.#replicas.values()) {
-      if (hasMemberOn(replica, nodeId)) replica.step({ kind: "peer-up", nodeId });
-    }
+    this.#links.peerUp(nodeId);
   }
 
   peerDown(nodeId: NodeId): void {
-    this.#down.add(nodeId);
-    for (const replica of this.#replicas.values()) {
-      if (hasMemberOn(replica, nodeId)) replica.step({ kind: "peer-down", nodeId });
-    }
+    this.#links.peerDown(nodeId);
+  }
+
+  /** Moves the election of a replica set ahead of those of idle ones, because a client waits for its leader. */
+  seekLeader(id: ReplicaSetId): void {
+    const replica = this.#replicas.get(id);
+    if (replica === undefined) return;
+    replica.soughtMs = this.#options.clock.monotonicMs();
+    this.#ticker.review(replica);
+  }
+
+  /** Returns a replica set that is not open here although other brokers have sent it messages, the oldest first. */
+  takeAwaited(): ReplicaSetId | undefined {
+    return this.#early.takeAwaited();
   }
 
   brokerRemoved(nodeId: NodeId): void {
     this.#delays.forget(nodeId);
   }
 
-  /**
-   * Handles another broker's report on the replica sets that it leads. The sleeping followers of a leader that has
-   * resigned get the same events as after a broken link.
-   */
+  /** Handles another broker's report on the replica sets that it leads. */
   onLeadershipClaims(broker: NodeId, claims: readonly LeadershipClaim[], isComplete: boolean): void {
-    for (const replica of orphansOf(this.#replicas, { broker, claims, isComplete })) {
-      replica.step({ kind: "peer-down", nodeId: broker });
-      if (!this.#down.has(broker)) replica.step({ kind: "peer-up", nodeId: broker });
-    }
+    this.#links.onClaims({ broker, claims, isComplete });
   }
 
   /**
@@ -207,6 +220,8 @@ export class LocalReplicaManager implements ReplicaManager, WatchedReplicas {
   async stop(): Promise<void> {
     this.#isStopped = true;
     this.#ticker.stop();
+    this.#links.stop();
+    this.#inbox.clear();
     this.#budget.fill?.stop();
     await Promise.allSettled(this.#tasks.values());
     const replicas = [...this.#replicas.values(), ...this.#halted.values()];
@@ -220,10 +235,27 @@ export class LocalReplicaManager implements ReplicaManager, WatchedReplicas {
     if (errors.length > 0) throw errors[0];
   }
 
-  #holdPreVote(from: NodeId, envelope: ReplicaEnvelope): void {
-    const { replicaSetId, message } = envelope;
-    if (message.kind === "pre-vote" && message.term === 1 && this.#tasks.has(replicaSetId))
-      this.#earlyPreVotes.set(replicaSetId, { from, envelope });
+  #deliver(from: NodeId, envelope: ReplicaEnvelope): void {
+    const replica = this.#replicas.get(envelope.replicaSetId);
+    if (replica === undefined) return this.#early.add(from, envelope);
+    if (replica.replicaId !== envelope.to) return;
+    const { message } = envelope;
+    const bytes = newRecordBytes(replica, envelope);
+    // If the disk has no room for the records, the message is dropped as if it were lost. This broker reports the full
+    // disk to its peers separately, and the leader sends the entries again when there is room.
+    if (bytes > 0 && !this.#options.takesRecords(bytes)) return;
+    if (message.kind === "append" && (message.entries.at(-1)?.kind ?? EntryKind.noOp) !== EntryKind.noOp)
+      replica.writtenMs = this.#options.clock.monotonicMs();
+    replica.step({ kind: "message", from: { replicaId: envelope.from, nodeId: from }, message });
+    // The last messages of a broker can arrive after its link has broken, and the core takes them as a sign of life.
+    // After a late heartbeat, a follower would sleep although its leader is gone.
+    if (this.#links.down.has(from)) replica.step({ kind: "peer-down", nodeId: from });
+    this.#ticker.review(replica);
+  }
+
+  /** Only a steady flow of requests keeps a replica awake for long. */
+  #isBusy(id: ReplicaSetId): boolean {
+    return (this.#replicas.get(id)?.awakeTicks ?? 0) >= this.#core.quiesceTicks;
   }
 
   #enqueue<T>(id: ReplicaSetId, task: () => Promise<T>): Promise<T> {
@@ -236,7 +268,7 @@ export class LocalReplicaManager implements ReplicaManager, WatchedReplicas {
       })
       .finally(() => {
         if (this.#tasks.get(id) === done) this.#tasks.delete(id);
-        this.#earlyPreVotes.delete(id);
+        this.#early.take(id);
       });
     this.#tasks.set(id, done);
     return done;
@@ -266,6 +298,7 @@ export class LocalReplicaManager implements ReplicaManager, WatchedReplicas {
     this.#replicas.delete(id);
     this.#ticker.setTicking(replica, false);
     for (const watcher of this.#watchers) watcher.removed(replica);
+    this.#links.forget(replica);
     return replica;
   }
 
@@ -282,10 +315,11 @@ export class LocalReplicaManager implements ReplicaManager, WatchedReplicas {
     refuseOlder(spec, known);
     if (former !== undefined) await this.#remove(replicaSetId);
     const { peers, store, logs, logger, machineFor } = this.#options;
-    const replica = await openReplica({
+    const preferredLeader = known?.replicaId === replicaId ? undefined : this.#preferredLeaderOf(spec);
+    const replica: LocalReplica = await openReplica({
       spec,
       known: await this.#known.get(replicaSetId),
-      preferredLeader: known?.replicaId === replicaId ? undefined : this.#preferredLeaderOf(spec),
+      preferredLeader,
       store,
       logs,
       peers,
@@ -302,6 +336,7 @@ export class LocalReplicaManager implements ReplicaManager, WatchedReplicas {
         ticking: (self, isNeeded) => this.#setTicking(self, isNeeded),
         leadershipChanged: (self) => this.#onLeadershipChanged(self),
         changed: this.#changed,
+        transferring: () => this.#links.reportReturns(replica),
         reconfigured: (self) => this.#reportDownMembers(self),
         failed: (self, why) => this.#onFailed(self, spec, why),
       },
@@ -315,16 +350,25 @@ export class LocalReplicaManager implements ReplicaManager, WatchedReplicas {
     this.#replicas.set(replicaSetId, replica);
     this.#changed(replica);
     this.#setTicking(replica, replica.ticking);
-    for (const nodeId of this.#down) replica.step({ kind: "peer-down", nodeId });
-    const early = this.#earlyPreVotes.get(replicaSetId);
-    if (early !== undefined && !this.#down.has(early.from)) this.receive(early.from, early.envelope);
+    for (const nodeId of this.#links.down) replica.step({ kind: "peer-down", nodeId });
+    const early = this.#early.take(replicaSetId);
+    if (early !== undefined && !this.#links.down.has(early.from)) this.#deliver(early.from, early.envelope);
+    if (preferredLeader === replicaId) this.#options.clock.soon(() => this.#campaignFirst(replica));
     return replica;
+  }
+
+  /** Gives the preferred leader of a new replica set its first tick early. The creation of replicas is paced already. */
+  #campaignFirst(replica: LocalReplica): void {
+    const { isCampaignDue, campaignAttempts } = replica.consensus;
+    if (!isCampaignDue || campaignAttempts > 0 || this.#isStopped) return;
+    replica.tick();
+    this.#ticker.review(replica);
   }
 
   /** Returns the preferred leader of a new replica set: the first voter, unless its broker is down. */
   #preferredLeaderOf({ initial }: ReplicaSpec): ReplicaId | undefined {
     const [first] = initial.voters;
-    return first === undefined || this.#down.has(first.nodeId) ? undefined : first.replicaId;
+    return first === undefined || this.#links.down.has(first.nodeId) ? undefined : first.replicaId;
   }
 
   #onLeadershipChanged(replica: Replica): void {
@@ -334,7 +378,7 @@ export class LocalReplicaManager implements ReplicaManager, WatchedReplicas {
 
   /**
    * A new leader assumes that all members are up, and every leader assumes this of a new member. It would never sleep
-   * while the broker of one is down, and would accept a transfer to that member. `#down` does not suffice here, because
+   * while the broker of one is down, and would accept a transfer to that member. `LinkEvents.down` does not suffice here, because
    * it lacks the brokers that have never connected to this process.
    */
   #reportDownMembers(replica: Replica): void {
@@ -369,7 +413,9 @@ export class LocalReplicaManager implements ReplicaManager, WatchedReplicas {
   /** Starts or stops the ticks of a replica. Does nothing if the replica was replaced or removed. */
   #setTicking(self: Replica, isNeeded: boolean): void {
     const replica = this.#replicas.get(self.replicaSetId);
-    if (replica !== undefined && replica === self) this.#ticker.setTicking(replica, isNeeded);
+    if (replica === undefined || replica !== self) return;
+    this.#ticker.setTicking(replica, isNeeded);
+    if (isNeeded) this.#links.reportReturns(replica);
   }
 }
 
@@ -383,17 +429,6 @@ function newRecordBytes({ log }: LocalReplica, { message }: ReplicaEnvelope): nu
   }
   return bytes;
 }
-
-const hasMemberOn = (replica: LocalReplica, nodeId: NodeId): boolean => {
-  const { voters, learners, incoming } = replica.configuration;
-  const isThere = (member: { nodeId: NodeId }): boolean => member.nodeId === nodeId;
-  return (
-    voters.some(isThere) ||
-    learners.some(isThere) ||
-    (incoming?.voters.some(isThere) ?? false) ||
-    replica.leader?.nodeId === nodeId
-  );
-};
 
 /**
  * Refuses to start a replica with a lower id than the one on disk. Replica ids are never used again and only increase,

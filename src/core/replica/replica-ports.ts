@@ -267,7 +267,8 @@ export interface SnapshotPayload {
 }
 
 export interface PeerEvents {
-  onMessage(from: NodeId, envelope: ReplicaEnvelope): void;
+  /** `position` is the number of envelopes before this one in the same message. */
+  onMessage(from: NodeId, envelope: ReplicaEnvelope, position: number): void;
   /** Called when the link to the broker is up. `featureLevel` is the highest feature level that the broker supports. */
   onPeerUp(nodeId: NodeId, incarnation: string, featureLevel: number): void;
   /**

@@ -1,40 +1,140 @@
+import { METADATA_REPLICA_SET, type NodeId } from "../../base/ids.js";
 import type { Clock, Timer } from "../../base/ports.js";
+import type { Lane } from "../../base/scheduler/scheduler.js";
+import type { CoreOptions } from "../consensus/types.js";
+import { ElectionPace } from "./election-pace.js";
+import type { PaceLimits } from "./pace-limits.js";
 import type { LocalReplica } from "./replica.js";
 
-/** Calls `tick` on all replicas that need ticks, with one timer. The replicas of idle replica sets need no ticks. */
+/** The number of ticks in a round above which replicas with a live leader skip rounds. */
+const ROUND_TICKS_MAX = 256;
+/** Even with skipped rounds, this many heartbeats fit into the election timeout of a follower that skips none. */
+const HEARTBEATS_PER_TIMEOUT_MIN = 2.5;
+
+export interface ReplicaTickerOptions {
+  readonly self: NodeId;
+  readonly clock: Clock;
+  readonly lane: Lane;
+  readonly limits: PaceLimits;
+  readonly tickMs: number;
+  readonly core: Pick<CoreOptions, "heartbeatTicks" | "electionTicks">;
+  readonly isDown: (nodeId: NodeId) => boolean;
+}
+
+/**
+ * Calls `tick` on all replicas that need ticks, with one timer. The replicas of idle replica sets need no ticks.
+ *
+ * Replicas count time only in ticks, and missed ticks are never made up for. A round does not begin before the last
+ * one has ended. The timeouts of a stalled or overloaded broker therefore grow, and it does not take its own delay for
+ * the silence of others. The replica of the cluster metadata gets every tick, and campaigns without waiting.
+ */
 export class ReplicaTicker {
-  readonly #clock: Clock;
-  readonly #tickMs: number;
+  readonly #options: ReplicaTickerOptions;
+  readonly #elections: ElectionPace;
   readonly #awake = new Set<LocalReplica>();
+  /** The replicas that get no ticks until `#elections` lets them campaign. */
+  readonly #held = new Set<LocalReplica>();
+  /** The metadata's replica while it is awake. It is not in `#awake`. */
+  #metadata: LocalReplica | undefined;
+  #rounds = 0;
+  #isInRound = false;
   #timer: Timer | undefined;
   #isStopped = false;
 
-  constructor(clock: Clock, tickMs: number) {
-    this.#clock = clock;
-    this.#tickMs = tickMs;
+  constructor(options: ReplicaTickerOptions) {
+    this.#options = options;
+    this.#elections = new ElectionPace({
+      ...options,
+      electionTicks: options.core.electionTicks,
+      start: (replica) => this.#campaign(replica),
+    });
   }
 
   /** The number of replicas that need ticks. */
   get awake(): number {
-    return this.#awake.size;
+    return this.#awake.size + this.#held.size + (this.#metadata === undefined ? 0 : 1);
   }
 
   setTicking(replica: LocalReplica, isNeeded: boolean): void {
-    if (isNeeded) this.#awake.add(replica);
+    if (this.#isStopped) return;
+    if (this.#held.delete(replica)) this.#elections.leave(replica);
+    if (!isNeeded) replica.awakeTicks = 0;
+    if (replica.replicaSetId === METADATA_REPLICA_SET) this.#metadata = isNeeded ? replica : undefined;
+    else if (isNeeded) this.#awake.add(replica);
     else this.#awake.delete(replica);
-    if (this.#awake.size === 0) {
+    if (this.#awake.size > 0 || this.#metadata !== undefined) {
+      this.#timer ??= this.#options.clock.every(this.#options.tickMs, () => this.#beginRound());
+    } else {
       this.#timer?.cancel();
       this.#timer = undefined;
-    } else if (this.#timer === undefined && !this.#isStopped) {
-      this.#timer = this.#clock.every(this.#tickMs, () => {
-        for (const each of this.#awake) each.tick();
-      });
     }
+  }
+
+  /** Must be called after an event or a request that may have ended the wait for a campaign, or made it urgent. */
+  review(replica: LocalReplica): void {
+    if (this.#held.size === 0 || !this.#held.has(replica)) return;
+    if (!replica.consensus.isCampaignDue) this.setTicking(replica, true);
+    else if (this.#elections.enter(replica)) this.#campaign(replica);
+  }
+
+  /** See `ElectionPace.isInUse`. */
+  isInUse(replica: LocalReplica, nowMs: number): boolean {
+    return this.#elections.isInUse(replica, nowMs);
   }
 
   stop(): void {
     this.#isStopped = true;
     this.#timer?.cancel();
+    this.#elections.stop();
     this.#awake.clear();
+    this.#held.clear();
+    this.#metadata = undefined;
+  }
+
+  #campaign(replica: LocalReplica): void {
+    this.setTicking(replica, true);
+    replica.tick();
+  }
+
+  #beginRound(): void {
+    this.#metadata?.tick();
+    if (this.#isInRound) return;
+    this.#rounds += 1;
+    this.#isInRound = this.#awake.size > this.#options.limits.directMax;
+    if (this.#isInRound) void this.#options.lane.each(this.#round(), (replica) => this.#tick(replica));
+    else for (const replica of this.#awake) this.#tick(replica);
+  }
+
+  *#round(): Iterable<LocalReplica> {
+    const stride = this.#stride();
+    const rounds = this.#rounds;
+    for (const replica of [...this.#awake])
+      if ((replica.replicaSetId + rounds) % stride === 0 || !replica.consensus.hasLiveLeader) yield replica;
+    this.#isInRound = false;
+  }
+
+  /**
+   * Returns the number of rounds in which a replica with a live leader gets one tick. Otherwise the heartbeats of
+   * thousands of replica sets would slow down the requests that keep those sets awake. It is a power of two, so that no
+   * replica waits longer when it changes.
+   */
+  #stride(): number {
+    const { heartbeatTicks, electionTicks } = this.#options.core;
+    const strideMax = electionTicks / (heartbeatTicks * HEARTBEATS_PER_TIMEOUT_MIN);
+    let stride = 1;
+    while (2 * stride <= strideMax && this.#awake.size > stride * ROUND_TICKS_MAX) stride *= 2;
+    return stride;
+  }
+
+  #tick(replica: LocalReplica): void {
+    if (!this.#awake.has(replica)) return;
+    // The proposals of a former leader need ticks to fail in time.
+    if (replica.consensus.isCampaignDue && !replica.hasWaitingProposals && !this.#elections.enter(replica)) {
+      this.#awake.delete(replica);
+      this.#held.add(replica);
+      return;
+    }
+    replica.awakeTicks += 1;
+    replica.tick();
   }
 }

@@ -36,6 +36,8 @@ export interface ReplicaEvents {
   leadershipChanged(replica: Replica): void;
   /** Called at each change that `Replica.watch` reports. */
   changed?(replica: Replica): void;
+  /** Called before a leadership transfer, which needs to know the members that are up. */
+  transferring(replica: Replica): void;
   /** Called after a reconfiguration was proposed, which may have added members. */
   reconfigured(replica: Replica): void;
   /**
@@ -54,6 +56,12 @@ export class LocalReplica implements Replica, CoreRunnerListener {
   readonly replicaId: ReplicaId;
   readonly log: Log;
   readonly machine: StateMachine;
+  /** The monotonic time at which a leader last sent entries of clients. Kept by the manager, to rank elections. */
+  writtenMs = Number.NEGATIVE_INFINITY;
+  /** The monotonic time at which a client last asked for the leader in vain. Kept by the manager too. */
+  soughtMs = Number.NEGATIVE_INFINITY;
+  /** The ticks since this replica last slept. Kept by the ticker. */
+  awakeTicks = 0;
   readonly #core: Core<Payload>;
   readonly #logger: Logger;
   readonly #electionsWon: Counter;
@@ -94,6 +102,16 @@ export class LocalReplica implements Replica, CoreRunnerListener {
   }
   get isConfigurationCommitted(): boolean {
     return this.#core.isConfigurationCommitted;
+  }
+  /** What the manager needs to know to pace elections and probes. */
+  get consensus(): Pick<
+    Core,
+    "isCampaignDue" | "campaignAttempts" | "blocksCandidate" | "hasLiveLeader" | "isProbing"
+  > {
+    return this.#core;
+  }
+  get hasWaitingProposals(): boolean {
+    return this.#waiting.size > 0;
   }
   get ticking(): boolean {
     return this.#isRunning && this.#core.ticking;
@@ -179,6 +197,7 @@ export class LocalReplica implements Replica, CoreRunnerListener {
   transfer(to: ReplicaId): Promise<boolean> {
     const refusal = this.#refusal();
     if (refusal !== undefined) return Promise.reject(refusal);
+    this.#events.transferring(this);
     for (const beforeTransfer of this.#watchers?.values() ?? []) beforeTransfer?.();
     return new Promise((resolve) => this.step({ kind: "transfer", id: this.#pending.addTransfer(resolve), to }));
   }

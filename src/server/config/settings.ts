@@ -428,7 +428,7 @@ const settingsAfterProtocols = {
     default: timing.quiesceTicks * timing.tickMs,
     min: timing.tickMs,
     max: 3600 * SECOND_MS,
-    doc: "A replica set that is idle for this long stops its heartbeats.",
+    doc: "A replica set stops its heartbeats after at most this idle time, and earlier after few requests.",
   }),
 } as const;
 

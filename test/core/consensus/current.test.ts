@@ -29,6 +29,7 @@ function restarted(lastIndex: number): Core<string> {
       electionTicks: 10,
       suspicionTicks: 3,
       quiesceTicks: 20,
+      quiesceTicksMin: 20,
       inflightMessagesMax: 4,
       inflightBytesMax: 10_000,
       random: () => 0,

@@ -13,6 +13,7 @@ const options: CoreOptions = {
   electionTicks: 10,
   suspicionTicks: 1,
   quiesceTicks: 10,
+  quiesceTicksMin: 10,
   inflightMessagesMax: 1,
   inflightBytesMax: 1,
   random: () => 1,

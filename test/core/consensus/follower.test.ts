@@ -10,6 +10,7 @@ const CORE = {
   electionTicks: 10,
   suspicionTicks: 3,
   quiesceTicks: 20,
+  quiesceTicksMin: 20,
   inflightMessagesMax: 4,
   inflightBytesMax: 10_000,
   random: () => 0,

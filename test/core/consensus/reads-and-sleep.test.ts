@@ -134,8 +134,9 @@ test("a replica set sleeps only when every member has the whole log, except memb
     > n1 sleeps
     cut 3
     down 1 3
-    > n1 wakes
+    ! n1 wakes                  # it keeps its quorum
     propose 1 "b"
+    > n1 wakes
     tick 40
     > n1 sleeps
     ! n1 tell n3
@@ -197,7 +198,7 @@ test("a follower that cannot reach the leader of a sleeping replica set does not
     cut 1>2 2>1
     down 1 2
     tick 25
-    > n1 sleeps
+    = n1 leader 1/1 asleep
     down 2 1
     tick 3 2
     > n3 wakes
@@ -284,3 +285,49 @@ test("a lost snapshot is sent again, and a late one has no effect", () =>
     replay
     ! n3 install
     = n3 follower 5/1`));
+
+test("a replica set stays awake for one idle tick for each request since it woke, up to the limit", () =>
+  scenario(`
+    nodes 3 quiesce=4 brief=1
+    elect 1
+    tick 1
+    = n3 follower 1/1 commit 1 asleep
+    propose 1 "a"
+    tick 1
+    = n3 follower 2/1 commit 2 asleep
+    propose 1 "b" "c"
+    tick 1
+    = n1 leader 4/1 awake
+    tick 1
+    = n1 leader 4/1 asleep
+    propose 1 "d" "e" "f" "g" "h" "i"
+    tick 3
+    = n1 leader 10/1 awake
+    tick 1
+    = n1 leader 10/1 asleep`));
+
+test("a follower that only a broken link has woken sleeps again if its leader still leads in the same term", () =>
+  scenario(`
+    nodes 3
+    elect 1
+    tick 25
+    down 2 1
+    up 2 1
+    leads 2 3 term=1
+    leads 2 1 term=2
+    = n2 follower 1/1 awake
+    leads 2 1 term=1
+    = n2 follower 1/1 asleep
+    down 3 1
+    tick 3 3
+    ! n3 leads                  # n2 protects its leader again`));
+
+test("a follower that was awake when the link broke stays awake until it hears from its leader", () =>
+  scenario(`
+    nodes 3
+    elect 1
+    propose 1 "a"
+    down 2 1
+    up 2 1
+    leads 2 1 term=1
+    = n2 follower 2/1 awake`));

@@ -10,7 +10,7 @@
  * lists the commands. Their arguments are node numbers, quoted payloads and `name=value` options.
  */
 import assert from "node:assert/strict";
-import { logIndex, replicaId } from "../../../src/base/ids.js";
+import { logIndex, replicaId, term } from "../../../src/base/ids.js";
 import { majority } from "../../../src/base/topics/quorum-settings.js";
 import type { CoreOptions } from "../../../src/core/consensus/types.js";
 import { configurationOf, type Envelope, ModelCluster } from "./model-cluster.js";
@@ -24,6 +24,7 @@ const CORE: CoreOptions = {
   electionTicks: 10,
   suspicionTicks: 3,
   quiesceTicks: 20,
+  quiesceTicksMin: 20,
   inflightMessagesMax: 4,
   inflightBytesMax: 10_000,
   random: (bound) => (bound > 1_000_000 ? ++nonces : bound - 1),
@@ -147,7 +148,8 @@ class Scenario {
 
   readonly #commands: Record<string, (words: Words, raw: readonly string[]) => void> = {
     /**
-     * `nodes 3 [w=2 r=2] [voters=1,2] [learners=3] [quiesce=TICKS] [batch=N]`: at most N entries go into one message.
+     * `nodes 3 [w=2 r=2] [voters=1,2] [learners=3] [quiesce=TICKS] [brief=TICKS] [batch=N]`: `brief` sets
+     * `quiesceTicksMin`, and at most N entries go into one message.
      */
     nodes: (words) => {
       const count = words.nodes[0] ?? 0;
@@ -160,6 +162,7 @@ class Scenario {
         core: {
           ...CORE,
           quiesceTicks: Number(words.option("quiesce") ?? CORE.quiesceTicks),
+          quiesceTicksMin: Number(words.option("brief") ?? CORE.quiesceTicksMin),
           announcesCommits: words.option("announce") === "commits",
         },
         entriesPerMessage: () => this.#entriesPerMessage,
@@ -265,6 +268,13 @@ class Scenario {
     },
     down: (words) => this.#node(words.nodes[0]).step({ kind: "peer-down", nodeId: member(words.nodes[1] ?? 0).nodeId }),
     up: (words) => this.#node(words.nodes[0]).step({ kind: "peer-up", nodeId: member(words.nodes[1] ?? 0).nodeId }),
+    /** `leads 2 1 term=1`: the broker of n1 reports to n2 that it still leads. */
+    leads: (words) =>
+      this.#node(words.nodes[0]).step({
+        kind: "leader-up",
+        nodeId: member(words.nodes[1] ?? 0).nodeId,
+        term: term(Number(words.option("term"))),
+      }),
     compact: (words) => this.#node(words.nodes[0]).compact(logIndex(words.nodes[1] ?? 0)),
     batch: (words) => {
       this.#entriesPerMessage = words.nodes[0] ?? 1;

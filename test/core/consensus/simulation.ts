@@ -58,6 +58,7 @@ export class Simulation {
       electionTicks: 6,
       suspicionTicks: 2,
       quiesceTicks: 8,
+      quiesceTicksMin: options.seed % 2 === 0 ? 1 : 8,
       inflightMessagesMax: 1 + random.below(4),
       inflightBytesMax: 1_000,
       announcesCommits: options.seed % 4 === 0,
@@ -145,14 +146,15 @@ export class Simulation {
       node.compact(logIndex(node.start.index + 1 + this.random.below(Math.max(1, node.applied - node.start.index))));
   }
 
-  /** Reports that a link broke or came back, true or not. */
+  /** Reports that a link broke or came back, true or not. After a broken link, a leader reports that it still leads. */
   #hint(): void {
     const node = this.#anyNode();
-    if (node.isUp)
-      node.step({
-        kind: this.random.oneIn(2) ? "peer-down" : "peer-up",
-        nodeId: member(1 + this.random.below(this.#universe)).nodeId,
-      });
+    if (!node.isUp) return;
+    const kind = this.random.oneIn(2) ? "peer-down" : "peer-up";
+    const { id, core } = this.#anyNode();
+    node.step({ kind, nodeId: member(id).nodeId });
+    if (kind === "peer-up" && core?.serving === true)
+      node.step({ kind: "leader-up", nodeId: member(id).nodeId, term: core.term });
   }
 
   /** An old message arrives once more. */

@@ -21,6 +21,7 @@ test("a candidate whose disk is slower than an election timeout waits for it and
       electionTicks: 10,
       suspicionTicks: 2,
       quiesceTicks: 100,
+      quiesceTicksMin: 100,
       inflightMessagesMax: 4,
       inflightBytesMax: 1_000,
       random: () => 0,

@@ -20,6 +20,16 @@ test("a thousand envelopes of one turn are sent in one message", () => {
   assert.equal(decodePeerMessage(written[0]?.message ?? Buffer.alloc(0)).envelopes.length, 1_000);
 });
 
+test("thousands of small envelopes are divided into several messages", () => {
+  const { box, written } = sendQueue();
+  for (let round = 0; round < 2_500; round++) box.push(heartbeatEnvelope(round));
+  box.flush();
+  assert.deepEqual(
+    written.map(({ message }) => decodePeerMessage(message).envelopes.length),
+    [1_024, 1_024, 452],
+  );
+});
+
 test("two batches that have just passed half a megabyte share a message", () => {
   const { box, written } = sendQueue();
   for (const round of [0, 1]) box.push(appendEnvelope(MIB / 2 + 16_384, round));

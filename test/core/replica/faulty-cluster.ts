@@ -1,6 +1,7 @@
 import { type NodeId, nodeId, replicaId, replicaSetId } from "../../../src/base/ids.js";
 import { KIB, timing } from "../../../src/base/limits.js";
 import { noOpMetrics, silentLogger } from "../../../src/base/ports.js";
+import { Scheduler } from "../../../src/base/scheduler/scheduler.js";
 import type { Configuration } from "../../../src/core/consensus/types.js";
 import type { LocalReplica } from "../../../src/core/replica/replica.js";
 import { LocalReplicaManager } from "../../../src/core/replica/replica-manager.js";
@@ -65,6 +66,7 @@ const CORE = {
   electionTicks: 12,
   suspicionTicks: 3,
   quiesceTicks: 20,
+  quiesceTicksMin: 1,
   inflightMessagesMax: 3,
   inflightBytesMax: 4 * KIB,
 };
@@ -180,6 +182,7 @@ export class FaultyCluster {
         takesRecords: () => true,
       },
       clock,
+      lane: new Scheduler(clock).replication,
       random: { below, uuid: () => "" },
       logger: silentLogger,
       metrics: noOpMetrics,

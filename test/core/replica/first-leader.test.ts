@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { replicaSetId } from "../../../src/base/ids.js";
 import { timing } from "../../../src/base/limits.js";
 import { settle } from "../../support/fake-clock.js";
 import { ReplicaCluster } from "./replica-cluster.js";
@@ -58,4 +59,16 @@ test("in an existing replica set nobody waits for the first voter", async () => 
     cluster.clock.monotonicMs() - beginMs < timing.electionTicks * timing.tickMs,
     "the election starts after a few ticks",
   );
+});
+
+test("the first leader serves without a tick, also if the others learn of the replica set after its pre-vote", async () => {
+  const cluster = new ReplicaCluster(3, { w: 2, r: 2 });
+  for (const id of [1, 2, 3]) await cluster.start(id);
+  const set = replicaSetId(2);
+  const first = await cluster.startSet(1, set);
+  await settle();
+  assert.equal(first.role, "pre-candidate");
+  await cluster.startSet(2, set);
+  await cluster.untilQuiet();
+  assert.ok(first.serving);
 });

@@ -1,8 +1,9 @@
 import { crc32 } from "node:zlib";
-import { type NodeId, nodeId, replicaId, replicaSetId } from "../../../src/base/ids.js";
+import { type NodeId, nodeId, type ReplicaSetId, replicaId, replicaSetId } from "../../../src/base/ids.js";
 import { KIB, timing } from "../../../src/base/limits.js";
 import { silentLogger } from "../../../src/base/ports.js";
 import { EntryKind } from "../../../src/base/records/entry-kind.js";
+import { Scheduler } from "../../../src/base/scheduler/scheduler.js";
 import { PartitionState } from "../../../src/core/broker/partition/partition-state.js";
 import type { Configuration } from "../../../src/core/consensus/types.js";
 import type { LocalReplica } from "../../../src/core/replica/replica.js";
@@ -29,6 +30,7 @@ export class ReplicaCluster {
   readonly managers = new Map<NodeId, LocalReplicaManager>();
   readonly stores = new Map<NodeId, MemoryStore>();
   readonly #cut = new Set<NodeId>();
+  #sentCount = 0;
   /** Whether a message is lost without a notice to its sender. */
   isLost: (from: NodeId, to: NodeId, envelope: ReplicaEnvelope) => boolean = () => false;
   /** The feature level of the cluster as each broker knows it. It may rise while they run. */
@@ -72,6 +74,7 @@ export class ReplicaCluster {
         takesRecords: () => true,
       },
       clock: this.clock,
+      lane: new Scheduler(this.clock).replication,
       random: { below, uuid: () => "" },
       logger: silentLogger,
       metrics: this.metrics,
@@ -86,6 +89,18 @@ export class ReplicaCluster {
     this.managers.set(self, manager);
     for (const [other, otherManager] of this.managers) if (other !== self) otherManager.peerUp(self);
     return manager.start({ replicaSetId: SET, replicaId: replicaId(id), initial: this.#initial, logSettings: LOG });
+  }
+
+  /** Opens a further replica set on a running broker. */
+  startSet(id: number, set: ReplicaSetId): Promise<LocalReplica> {
+    const spec = { replicaSetId: set, replicaId: replicaId(id), initial: this.#initial, logSettings: LOG };
+    return this.manager(id).start(spec);
+  }
+
+  manager(id: number): LocalReplicaManager {
+    const manager = this.managers.get(nodeId(id));
+    if (manager === undefined) throw new Error(`broker ${id} is not running`);
+    return manager;
   }
 
   /** Ends the broker's process. Its links break at once. */
@@ -103,14 +118,19 @@ export class ReplicaCluster {
     this.#cut.clear();
   }
 
-  replica(id: number): LocalReplica {
-    const replica = this.managers.get(nodeId(id))?.get(SET);
+  replica(id: number, set = SET): LocalReplica {
+    const replica = this.managers.get(nodeId(id))?.get(set);
     if (replica === undefined) throw new Error(`broker ${id} is not running`);
     return replica;
   }
 
   replicas(): LocalReplica[] {
     return [...this.managers.keys()].map((id) => this.replica(id));
+  }
+
+  /** Waits until no more messages are sent, without moving the clock. */
+  async untilQuiet(): Promise<void> {
+    for (let before = -1; before < this.#sentCount; await settle()) before = this.#sentCount;
   }
 
   /** Advances the clock until the condition holds. */
@@ -133,6 +153,7 @@ export class ReplicaCluster {
   }
 
   #send(from: NodeId, to: NodeId, envelope: ReplicaEnvelope): boolean {
+    this.#sentCount += 1;
     if (this.#cut.has(from) || this.#cut.has(to) || this.isLost(from, to, envelope)) return true;
     this.clock.soon(() => this.managers.get(to)?.receive(from, envelope));
     return this.managers.has(to);

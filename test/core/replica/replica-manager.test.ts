@@ -3,6 +3,7 @@ import { test } from "node:test";
 import { logIndex, nodeId, replicaId, replicaSetId, term } from "../../../src/base/ids.js";
 import { KIB, timing } from "../../../src/base/limits.js";
 import { noOpMetrics, silentLogger } from "../../../src/base/ports.js";
+import { Scheduler } from "../../../src/base/scheduler/scheduler.js";
 import { PartitionState } from "../../../src/core/broker/partition/partition-state.js";
 import { entryOf } from "../../../src/core/replica/frames.js";
 import { LocalReplicaManager } from "../../../src/core/replica/replica-manager.js";
@@ -62,6 +63,7 @@ class Fixture {
     },
     peers: { send: (_to, { message }) => this.sent.push(message) > 0, queuedBytes: () => 0, takesRecords: () => true },
     clock: this.clock,
+    lane: new Scheduler(this.clock).replication,
     random: { below: () => 0, uuid: () => "" },
     logger: silentLogger,
     metrics: noOpMetrics,

@@ -4,6 +4,7 @@ import { test } from "node:test";
 import { assert as assertInvariant } from "../../../src/base/assert.js";
 import { QuireError } from "../../../src/base/errors.js";
 import { nodeId, offset } from "../../../src/base/ids.js";
+import { timing } from "../../../src/base/limits.js";
 import { EntryKind } from "../../../src/base/records/entry-kind.js";
 import { encodeTrimEntry } from "../../../src/core/broker/formats/trim-entry.js";
 import type { LocalReplica } from "../../../src/core/replica/replica.js";
@@ -40,6 +41,8 @@ test("a truncated proposal is not reported as not written while another replica 
   const cluster = new ReplicaCluster(5, { w: 3, r: 3 });
   for (let id = 1; id <= 5; id++) await cluster.start(id);
   const a = await cluster.leader();
+  // Sleeping followers would not notice lost messages while their links are up.
+  await Promise.all(Array.from({ length: timing.quiesceTicks }, () => a.readIndex()));
   await cluster.until("all replicas have all entries", () =>
     cluster
       .replicas()

@@ -159,7 +159,7 @@ test("sleeping followers replace a leader that no longer claims its leadership, 
   leader.fail(new Error("the disk broke"));
   const from = nodeId(leader.replicaId);
   for (const [id, manager] of cluster.managers)
-    if (id !== from) manager.onLeadershipClaims(from, [{ replicaSetId: SET, leads: false }], false);
+    if (id !== from) manager.onLeadershipClaims(from, [{ replicaSetId: SET, term: leader.term, leads: false }], false);
   await cluster.until("another replica leads", () =>
     cluster.replicas().some((replica) => replica.serving && replica.replicaId !== leader.replicaId),
   );

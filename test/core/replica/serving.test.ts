@@ -3,6 +3,7 @@ import { test } from "node:test";
 import { nodeId, replicaId, replicaSetId } from "../../../src/base/ids.js";
 import { KIB, timing } from "../../../src/base/limits.js";
 import { noOpMetrics, silentLogger } from "../../../src/base/ports.js";
+import { Scheduler } from "../../../src/base/scheduler/scheduler.js";
 import { PartitionState } from "../../../src/core/broker/partition/partition-state.js";
 import { LocalReplicaManager } from "../../../src/core/replica/replica-manager.js";
 import type { Log } from "../../../src/core/storage/log.js";
@@ -40,6 +41,7 @@ test("a leader serves only after it has applied an entry of its own term, becaus
     },
     peers: { send: () => true, queuedBytes: () => 0, takesRecords: () => true },
     clock,
+    lane: new Scheduler(clock).replication,
     random: { below: () => 0, uuid: () => "" },
     logger: silentLogger,
     metrics: noOpMetrics,

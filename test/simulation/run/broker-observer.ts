@@ -3,6 +3,7 @@ import type { ReplicaId, ReplicaSetId } from "../../../src/base/ids.js";
 import { EntryKind } from "../../../src/base/records/entry-kind.js";
 import { PartitionState } from "../../../src/core/broker/partition/partition-state.js";
 import { MetadataMachine } from "../../../src/core/cluster/metadata/metadata-machine.js";
+import type { PaceLimits } from "../../../src/core/replica/pace-limits.js";
 import type { LocalReplica } from "../../../src/core/replica/replica.js";
 import type { LocalReplicaManager, ReplicaManagerOptions } from "../../../src/core/replica/replica-manager.js";
 import type { Committed, Proposal, StateMachine } from "../../../src/core/replica/replica-ports.js";
@@ -15,6 +16,8 @@ import { type DurableDisk, DurableJournal } from "../checkers/durable-journal.js
 import type { ReplicaSetChecker } from "../checkers/replica-set-checker.js";
 import { watchLog } from "../checkers/watch-log.js";
 import type { ClusterObserver } from "./cluster-observer.js";
+
+const LOW_PACE_LIMITS: PaceLimits = { directMax: 1, urgentCampaignsMax: 2, idleCampaignsMax: 1, probesMax: 1 };
 
 export interface BrokerObserverOptions {
   readonly cluster: ClusterObserver;
@@ -44,6 +47,8 @@ export class BrokerObserver implements ReplicaManagerObserver {
     const journal = new DurableJournal(disk, "/data/journal");
     return {
       ...options,
+      // A run has too few partitions to reach the real limits.
+      ...(process.world.random("pace").below(2) === 0 && { paceLimits: LOW_PACE_LIMITS }),
       store: this.#observedStore(options.store),
       machineFor: (id) => {
         const chosen = options.machineFor(id);

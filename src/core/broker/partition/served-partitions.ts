@@ -134,7 +134,7 @@ export class ServedPartitions {
    * term.
    */
   #newestLeader(id: ReplicaSetId, replica: Replica | undefined): LeaderHint | undefined {
-    const announced = this.#view.leader(id);
+    const announced = this.#view.seekLeader(id);
     const followed = replica?.leader ?? undefined;
     if (announced === undefined || followed === undefined) return announced ?? followed;
     return followed.term > announced.term ? followed : announced;

@@ -60,7 +60,7 @@ export class Lines {
   /** See `Dial.toLeader`. */
   open(partition: ReplicaSetId, kind: string, greeting: unknown, events: LineEvents): Line {
     const { view, clock } = this.#options;
-    const leader = view.leader(partition)?.nodeId;
+    const leader = view.seekLeader(partition)?.nodeId;
     const pipe = leader === undefined || this.#isClosed ? undefined : (this.#dialled.get(leader) ?? this.#dial(leader));
     if (pipe === undefined) return refusedLine(clock.after(0, () => events.ended(this.#noLeader(partition))));
     let isOpen = true;

@@ -80,7 +80,7 @@ function askThrough<Kind extends RequestKind>(
   const remote = new Map<NodeId, number[]>();
   requests.forEach((request, at) => {
     const partition = view.partition(request);
-    const leader = (partition && view.leader(partition.replicaSetId)?.nodeId) ?? view.self;
+    const leader = (partition && view.seekLeader(partition.replicaSetId)?.nodeId) ?? view.self;
     if (leader === view.self) answers[at] = transactions.answer(request as TransactionRequest).catch(toRefusal);
     else if (remote.get(leader)?.push(at) === undefined) remote.set(leader, [at]);
   });

@@ -68,7 +68,7 @@ export class MarkerSender {
     for (const marker of markers) {
       const { producerId, epoch, participant, commit, isAwaited } = marker;
       const id = replicaSetId(participant);
-      const found = view.leader(id) && view.partitionOf(id);
+      const found = view.seekLeader(id) && view.partitionOf(id);
       if (found === undefined) this.#settle(marker, isDeleted(id));
       else {
         sent.push(marker);

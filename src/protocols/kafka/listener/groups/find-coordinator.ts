@@ -89,7 +89,7 @@ async function placeOf(
 function leaderOf(edge: KafkaEdge, at: TopicPartition): Coordinator | undefined {
   const { view } = edge.routing;
   const partition = view.partition(at);
-  const nodeId = partition && view.leader(partition.replicaSetId)?.nodeId;
+  const nodeId = partition && view.seekLeader(partition.replicaSetId)?.nodeId;
   const address = nodeId === undefined ? undefined : edge.addressOf(nodeId);
   return address && { nodeId, host: address.host, port: address.port, errorMessage: null };
 }

@@ -34,6 +34,9 @@ async function metadata(edge: KafkaEdge, request: MetadataRequest, call: KafkaCa
   const names = new Set(asked?.flatMap(({ name, topicId }) => (topicId === ZERO_UUID ? (name ?? []) : [])));
   const ids = new Set(asked?.flatMap(({ topicId }) => (topicId === ZERO_UUID ? [] : topicId)));
   const named = await findNamedTopics(edge, names, request.allowAutoTopicCreation, call);
+  // A Kafka client sends nothing to a partition without a leader, and asks for the metadata of its topic instead.
+  for (const found of named.values())
+    if (typeof found !== "number") for (const { replicaSetId } of found.assignments) view.seekLeader(replicaSetId);
   // Brokers and leaders are read in the same turn, so each leader is in the list.
   const brokers = brokersOf(edge);
   const listed = new Set(brokers.map(({ nodeId }) => nodeId));

@@ -123,7 +123,7 @@ export class LeaderRead {
   #findLeader(): NodeId | undefined {
     const { view } = this.#parts;
     const partition = view.partition(this.#at);
-    const leader = partition && view.leader(partition.replicaSetId)?.nodeId;
+    const leader = partition && view.seekLeader(partition.replicaSetId)?.nodeId;
     return leader !== undefined && view.isAlive(leader) ? leader : undefined;
   }
 

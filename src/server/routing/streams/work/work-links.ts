@@ -78,7 +78,7 @@ export class WorkLinks {
   toLeader(partition: number): WorkLink | undefined {
     const { view } = this.#routing;
     const replicaSetId = view.partition({ topic: this.#topic, partition })?.replicaSetId;
-    const nodeId = replicaSetId === undefined ? undefined : view.leader(replicaSetId)?.nodeId;
+    const nodeId = replicaSetId === undefined ? undefined : view.seekLeader(replicaSetId)?.nodeId;
     return nodeId === undefined ? undefined : this.#links.get(nodeId);
   }
 

@@ -157,7 +157,7 @@ export class WriteQueue {
     const { view, dataPlane } = this.#services;
     if (this.#attempt !== undefined || this.#pause !== undefined || this.isEmpty) return;
     if (view.partitionOf(this.#replicaSetId) === undefined) return this.failAll(topicDeleted(this.#at));
-    const leader = view.leader(this.#replicaSetId);
+    const leader = view.seekLeader(this.#replicaSetId);
     const remote = otherBroker(view, leader?.nodeId);
     if (leader === undefined || (remote === undefined && leader.nodeId !== view.self))
       return this.#pauseAfter(this.#lastError);
