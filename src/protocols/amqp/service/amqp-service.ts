@@ -21,6 +21,7 @@ import { sumOf } from "../../../base/algorithms/sum-of.js";
 import type { CallContext } from "../../../base/call-context.js";
 import { AMQP_RULES_LEVEL } from "../../../base/feature-level.js";
 import { limits } from "../../../base/limits.js";
+import { filterInTurns, mapInTurns, sortInTurns } from "../../../base/scheduler/long-lists.js";
 import { shown } from "../../../base/shown.js";
 import { checkReady } from "../../../server/routing/topics.js";
 import type { SessionCall } from "../../../server/security/session-call.js";
@@ -73,33 +74,44 @@ const rowOf = (key: string, object: AmqpObject, message = () => objectMessage(ob
 
 const keyOf = (...parts: readonly string[]): string => parts.join("\0");
 
+const byKey = (a: Row, b: Row): number => (a.key < b.key ? -1 : 1);
+
 const ROWS: Readonly<
-  Record<AmqpKind, (edge: Edge & AmqpRouting, selection: Selection, context: CallContext) => Row[] | Promise<Row[]>>
+  Record<AmqpKind, (edge: Edge & AmqpRouting, selection: Selection, context: CallContext) => Promise<Row[]>>
 > = {
-  vhost: (edge, { chosenVhost, matches }, context) =>
-    listObjects(edge, "vhost", chosenVhost, context)
-      .filter(({ name }) => matches(name))
-      .map((spec) =>
-        rowOf(spec.name, { kind: "vhost", spec }, () => ({ vhost: withCounts(edge, spec.name, context) })),
-      ),
-  policy: (edge, { chosenVhost, matches }, context) =>
-    listObjects(edge, "policy", chosenVhost, context).flatMap((spec) =>
+  async vhost(edge, { chosenVhost, matches }, context) {
+    const rows: Row[] = [];
+    for (const spec of await listObjects(edge, "vhost", chosenVhost, context)) {
+      if (!matches(spec.name)) continue;
+      await edge.scheduler.of(context).turn();
+      const vhost = await withCounts(edge, spec.name, context);
+      rows.push(rowOf(spec.name, { kind: "vhost", spec }, () => ({ vhost })));
+    }
+    return rows;
+  },
+  policy: async (edge, { chosenVhost, matches }, context) =>
+    (await listObjects(edge, "policy", chosenVhost, context)).flatMap((spec) =>
       matches(spec.name) ? rowOf(keyOf(spec.vhost, spec.name), { kind: "policy", spec }) : [],
     ),
-  exchange(edge, { chosenVhost, matches }, context) {
+  async exchange(edge, { chosenVhost, matches }, context) {
+    const lane = edge.scheduler.of(context);
     const counts = new Map<string, number>();
-    for (const { vhost, source } of listObjects(edge, "binding", chosenVhost, context))
-      counts.set(keyOf(vhost, source), (counts.get(keyOf(vhost, source)) ?? 0) + 1);
-    return listObjects(edge, "exchange", chosenVhost, context).flatMap((exchange) => {
+    await lane.each(await listObjects(edge, "binding", chosenVhost, context), ({ vhost, source }) =>
+      counts.set(keyOf(vhost, source), (counts.get(keyOf(vhost, source)) ?? 0) + 1),
+    );
+    const all = await listObjects(edge, "exchange", chosenVhost, context);
+    return await mapInTurns(lane, await filterInTurns(lane, all, ({ name }) => matches(name)), (exchange) => {
       const key = keyOf(exchange.vhost, exchange.name);
       const spec = { ...exchange, bindings: counts.get(key) ?? 0 };
-      return matches(spec.name) ? rowOf(key, { kind: "exchange", spec }) : [];
+      return rowOf(key, { kind: "exchange", spec });
     });
   },
   async queue(edge, { chosenVhost: vhost, matches, withoutStatus, fullestFirst }, context) {
-    const queues = listObjects(edge, "queue", vhost, context).filter(({ spec }) => matches(spec.name));
+    const lane = edge.scheduler.of(context);
+    const all = await listObjects(edge, "queue", vhost, context);
+    const queues = await filterInTurns(lane, all, ({ spec }) => matches(spec.name));
     const describe = await queueDescriber(edge, withoutStatus ? undefined : edge.statistics, queues, context);
-    const rows = queues.map((queue) => {
+    const rows = await mapInTurns(lane, queues, (queue) => {
       const { spec, kind, rules } = queue;
       const ttls =
         kind === "stored" && edge.view.featureLevel >= AMQP_RULES_LEVEL
@@ -114,16 +126,21 @@ const ROWS: Readonly<
         ready: fullestFirst ? (describe(queue).ready ?? 0) : 0,
       };
     });
-    if (fullestFirst) rows.sort((a, b) => b.ready - a.ready || (a.row.key < b.row.key ? -1 : 1));
-    return rows.map(({ row }) => row);
+    const sorted = fullestFirst
+      ? await sortInTurns(lane, rows, (a, b) => b.ready - a.ready || byKey(a.row, b.row))
+      : rows;
+    return sorted.map(({ row }) => row);
   },
-  binding: (edge, { chosenVhost, matches, source }, context) =>
-    listObjects(edge, "binding", chosenVhost, context)
-      .filter(
-        (each) =>
-          (source === "" || each.source === source) && [each.source, each.destination, each.routingKey].some(matches),
-      )
-      .map((spec) => rowOf(keyOfBinding(spec), { kind: "binding", spec })),
+  async binding(edge, { chosenVhost, matches, source }, context) {
+    const lane = edge.scheduler.of(context);
+    const bindings = await filterInTurns(
+      lane,
+      await listObjects(edge, "binding", chosenVhost, context),
+      (each) =>
+        (source === "" || each.source === source) && [each.source, each.destination, each.routingKey].some(matches),
+    );
+    return await mapInTurns(lane, bindings, (spec) => rowOf(keyOfBinding(spec), { kind: "binding", spec }));
+  },
 };
 
 /** The arguments are hashed, because a page token contains the key. */
@@ -144,14 +161,19 @@ const keyOfBinding = ({
     table.length === 0 ? "" : createHash("sha256").update(encodeTable(table)).digest("base64"),
   );
 
-const withCounts = (edge: Edge & AmqpRouting, name: string, context: CallContext) => ({
-  name,
-  defaultQueueType: edge.amqp.topology.defaultQueueType(name) ?? "",
-  policies: listObjects(edge, "policy", name, context).length,
-  exchanges: listObjects(edge, "exchange", name, context).filter((exchange) => !isBuiltIn(exchange)).length,
-  queues: listObjects(edge, "queue", name, context).length,
-  bindings: listObjects(edge, "binding", name, context).length,
-});
+async function withCounts(edge: Edge & AmqpRouting, name: string, context: CallContext) {
+  // The virtual host may have been deleted since it was listed.
+  const list = async <Kind extends AmqpKind>(kind: Kind) =>
+    edge.amqp.topology.hasVhost(name) ? await listObjects(edge, kind, name, context) : [];
+  return {
+    name,
+    defaultQueueType: edge.amqp.topology.defaultQueueType(name) ?? "",
+    policies: (await list("policy")).length,
+    exchanges: (await list("exchange")).filter((exchange) => !isBuiltIn(exchange)).length,
+    queues: (await list("queue")).length,
+    bindings: (await list("binding")).length,
+  };
+}
 
 export async function listAmqpObjects(
   edge: Edge & AmqpRouting,
@@ -178,11 +200,7 @@ export async function listAmqpObjects(
   const { items, nextPageToken } =
     fullestFirst && kind === "queue"
       ? page.ofItems(rows, bytesOf)
-      : page.ofNames(
-          rows.sort((a, b) => (a.key < b.key ? -1 : 1)),
-          ({ key }) => key,
-          bytesOf,
-        );
+      : page.ofNames(await sortInTurns(edge.scheduler.of(context), rows, byKey), ({ key }) => key, bytesOf);
   const objects = items.map((row) => {
     const route = routeOf(row);
     return { ...row.message(), ...(route?.authors && authorshipField(edge, route, route.needs())) };

@@ -4,6 +4,7 @@ import type { Edge } from "../../../../src/api/edge.js";
 import { ownCall } from "../../../../src/base/call-context.js";
 import type { AmqpRouting } from "../../../../src/protocols/amqp/service/amqp-routing.js";
 import { listAmqpObjects } from "../../../../src/protocols/amqp/service/amqp-service.js";
+import { immediateLane } from "../../../support/immediate-lane.js";
 
 test("all pages of a list together describe each queue once", async () => {
   const queues = Array.from({ length: 30 }, (_, at) => ({
@@ -13,6 +14,7 @@ test("all pages of a list together describe each queue once", async () => {
   }));
   let described = 0;
   const edge = {
+    scheduler: { of: () => immediateLane },
     amqp: { topology: { catchUpIfPossible: () => undefined, vhosts: () => ["/"], queues: () => queues } },
     view: { ready: true, section: () => ({ vhosts: { get: () => ({ queues: { get: () => ({ group: 7 }) } }) } }) },
     queues: { view: { group: () => ({ name: `group-${++described}` }) } },

@@ -115,9 +115,10 @@ export class Consuming implements ConsumingPart {
   close(): Promise<void> | undefined {
     this.#closeReplies();
     this.#deliveries.close();
-    for (const consumer of this.#open) consumer.close();
     this.#getters.close();
-    return this.#deliveries.settlements.settled();
+    const settled = (): Promise<void> | undefined => this.#deliveries.settlements.settled();
+    if (this.#open.size === 0) return settled();
+    return this.#port.connection.lane.each(this.#open, (consumer) => consumer.close()).then(settled);
   }
 
   /** As in RabbitMQ, a limit for each consumer removes the shared one. */

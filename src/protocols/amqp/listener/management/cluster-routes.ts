@@ -1,4 +1,5 @@
 /** The overview, health checks, connections and consumers. */
+
 import type { Permission } from "../../../../base/access/access.js";
 import { onQueue } from "../../../../base/access/scoped-rule-names.js";
 import { portOf, splitAddress } from "../../../../base/address.js";
@@ -9,6 +10,7 @@ import type {
 } from "../../../../base/connections/connection-description.js";
 import { connectionNotFound } from "../../../../base/connections/connection-id.js";
 import { type ConnectionPlace, placeOf } from "../../../../base/connections/connection-query.js";
+import { filterInTurns, mapInTurns } from "../../../../base/scheduler/long-lists.js";
 import { audited } from "../../../../server/routing/audited.js";
 import { closeConnection, listConnections } from "../../../../server/routing/connections.js";
 import { onVhost } from "../../model/amqp-permissions.js";
@@ -18,7 +20,7 @@ import { listObjects } from "../../service/definitions/list-objects.js";
 import type { ListedConsumer } from "../../service/listed-consumers.js";
 import { type Answer, NO_CONTENT, ok } from "./http-problem.js";
 import { listed, listedByName, withColumns } from "./list-query.js";
-import { type ApiRequest, nodeName, type Routes } from "./route.js";
+import { type ApiRequest, laneOf, nodeName, type Routes } from "./route.js";
 
 const DESCRIBE_CLUSTER: Permission = { operation: "describe", resource: "cluster", name: "" };
 export const ALTER_CLUSTER: Permission = { operation: "alter", resource: "cluster", name: "" };
@@ -78,7 +80,7 @@ async function overview(request: ApiRequest): Promise<Answer> {
   const [queues, connections] = await Promise.all([describeQueues(routing, statistics, {}, call), counting]);
   const total = (field: keyof AmqpQueueStatus): number => sumOf(queues, (queue) => queue[field] ?? 0);
   const [ready, unacknowledged] = [total("ready"), total("unacknowledged")];
-  const exchanges = listObjects(routing, "exchange", undefined, call).length;
+  const exchanges = (await listObjects(routing, "exchange", undefined, call)).length;
   const json = {
     ...{
       product_name: about.product,
@@ -191,11 +193,13 @@ function connectionJson({
 
 /** The addresses and users of other clients are facts about the cluster, like its connections. */
 async function listConsumers(request: ApiRequest): Promise<Answer> {
-  const { routing, vhost, call, query } = request;
+  const { routing, vhost, call } = request;
   await call.require([DESCRIBE_CLUSTER]);
   const isVisible = ({ queue }: ListedConsumer): boolean =>
     may(request, onVhost("describe", queue.vhost)) && may(request, onQueue("describe", queue));
-  return listed((await routing.amqp.temporary.listConsumers(vhost, call)).filter(isVisible).map(consumerJson), query);
+  const lane = laneOf(request);
+  const consumers = await filterInTurns(lane, await routing.amqp.temporary.listConsumers(vhost, call), isVisible);
+  return await listed(await mapInTurns(lane, consumers, consumerJson), request);
 }
 
 /** Only the leader of a queue knows which single consumer is active, so all count as active. */

@@ -1,6 +1,7 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { QuireError } from "../../../../base/errors.js";
 import { onAbort } from "../../../../base/on-abort.js";
+import { jsonInTurns } from "../../../../base/scheduler/long-lists.js";
 import { abortable } from "../../../../base/waiting.js";
 import type { ClientSession } from "../../../../server/listener/client-session.js";
 import { ConnectionRefusal } from "../../../../server/listener/connection-refusal.js";
@@ -62,7 +63,7 @@ export class HttpConnection implements ProtocolConnection {
       .catch((thrown: unknown) => {
         const refusal = answerOfError(thrown);
         if (refusal.status === 500) this.#report(thrown);
-        this.#send(response, refusal);
+        return this.#send(response, refusal);
       })
       .finally(() => this.#budget.release(this.#budgetBytes));
   }
@@ -143,8 +144,8 @@ export class HttpConnection implements ProtocolConnection {
     });
   }
 
-  #send(response: ServerResponse, { status, json }: Answer): void {
-    const body = json === undefined ? undefined : Buffer.from(JSON.stringify(json));
+  async #send(response: ServerResponse, { status, json }: Answer): Promise<void> {
+    const body = json === undefined ? undefined : Buffer.from(await jsonInTurns(this.#accepted.session.lane, json));
     this.#enter("answered");
     response.writeHead(status, {
       ...HEADERS,

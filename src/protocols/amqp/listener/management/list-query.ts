@@ -2,22 +2,23 @@
  * The query parameters that all lists take: `name` with `use_regex`, `sort`, `sort_reverse`, `columns`, `page` and
  * `page_size`.
  */
+import { filterInTurns, mapInTurns, sortInTurns } from "../../../../base/scheduler/long-lists.js";
 import { namePattern, patternProblem } from "../../state/name-pattern.js";
 import { type Answer, badRequest, ok } from "./http-problem.js";
-import { type ApiRequest, wholeNumber } from "./route.js";
+import { type ApiRequest, laneOf, wholeNumber } from "./route.js";
 
 const PAGE_SIZE = 100;
 const PAGE_SIZE_MAX = 500;
 const COLUMNS_MAX = 50;
 /** Matching takes at most one step for each instruction and each character. */
-const STEPS_PER_TURN = 250_000;
+const STEPS_PER_TURN = 25_000;
 
 /** Returns a filter for these names, which ignores case like RabbitMQ. Undefined if the query has none. */
 export async function nameFilterOf(
   request: ApiRequest,
-  names: () => readonly string[],
+  names: () => Promise<readonly string[]>,
 ): Promise<((name: string) => boolean) | undefined> {
-  const { query, routing, call } = request;
+  const { query, call } = request;
   const wanted = query.get("name") ?? "";
   if (wanted === "") return undefined;
   const lowerCase = wanted.toLowerCase();
@@ -27,12 +28,12 @@ export async function nameFilterOf(
   const pattern = namePattern(wanted, { ignoresCase: true });
   const matching = new Set<string>();
   let steps = 0;
-  for (const name of names()) {
+  for (const name of await names()) {
     if (pattern.matches(name)) matching.add(name);
     steps += name.length * pattern.instructions;
     if (steps < STEPS_PER_TURN) continue;
     steps = 0;
-    await new Promise<void>((resolve) => routing.clock.soon(resolve));
+    await laneOf(request).turn();
     if (call.remainingMs() === 0 || call.signal.aborted)
       throw badRequest("the regular expression in name takes too long; use a simpler one");
   }
@@ -40,25 +41,31 @@ export async function nameFilterOf(
 }
 
 /** @param totalCount the number of items before the filter of names */
-export function listed(items: readonly object[], query: URLSearchParams, totalCount = items.length): Answer {
-  const sorted = sortedBy(items, query);
+export async function listed(
+  items: readonly object[],
+  request: ApiRequest,
+  totalCount = items.length,
+): Promise<Answer> {
+  const { query } = request;
+  const sorted = await sortedBy(items, request);
   const columns = columnsOf(query);
-  const shape = (some: readonly object[]) => (columns === undefined ? some : some.map((item) => pick(item, columns)));
-  if (!query.has("page")) return ok(shape(sorted));
+  const shape = (some: readonly object[]) =>
+    columns === undefined ? some : mapInTurns(laneOf(request), some, (item) => pick(item, columns));
+  if (!query.has("page")) return ok(await shape(sorted));
   const page = wholeNumber("page", query.get("page"), 1, Number.MAX_SAFE_INTEGER);
   const pageSize = wholeNumber("page_size", query.get("page_size") ?? PAGE_SIZE, 1, PAGE_SIZE_MAX);
   const pageCount = Math.ceil(sorted.length / pageSize);
   if (page > Math.max(1, pageCount))
     throw badRequest(`page_out_of_range: page is ${page}, and the list has ${pageCount}`);
-  const onPage = shape(sorted.slice((page - 1) * pageSize, page * pageSize));
+  const onPage = await shape(sorted.slice((page - 1) * pageSize, page * pageSize));
   const counts = { total_count: totalCount, filtered_count: sorted.length, item_count: onPage.length };
   return ok({ ...counts, page, page_size: pageSize, page_count: pageCount, items: onPage });
 }
 
 export async function listedByName(items: readonly { readonly name: string }[], request: ApiRequest): Promise<Answer> {
-  const { query } = request;
-  const matches = await nameFilterOf(request, () => items.map(({ name }) => name));
-  return listed(matches === undefined ? items : items.filter(({ name }) => matches(name)), query, items.length);
+  const matches = await nameFilterOf(request, async () => items.map(({ name }) => name));
+  const matching = matches && (await filterInTurns(laneOf(request), items, ({ name }) => matches(name)));
+  return await listed(matching ?? items, request, items.length);
 }
 
 export function withColumns(item: object, query: URLSearchParams): Answer {
@@ -90,12 +97,13 @@ function pick(item: unknown, columns: readonly (readonly string[])[]): unknown {
   return Object.fromEntries([...keys].map((key) => [key, pick(valueAt(item, [key]), below(key))]));
 }
 
-function sortedBy(items: readonly object[], query: URLSearchParams): readonly object[] {
-  const path = query.get("sort")?.split(".");
-  const keyed = items.map((item) => ({ item, key: path && valueAt(item, path) }));
-  if (path !== undefined) keyed.sort(({ key: a }, { key: b }) => compare(a, b));
-  if (query.get("sort_reverse") === "true") keyed.reverse();
-  return keyed.map(({ item }) => item);
+async function sortedBy(items: readonly object[], request: ApiRequest): Promise<readonly object[]> {
+  const path = request.query.get("sort")?.split(".");
+  const sorted =
+    path === undefined
+      ? items
+      : await sortInTurns(laneOf(request), items, (a, b) => compare(valueAt(a, path), valueAt(b, path)));
+  return request.query.get("sort_reverse") === "true" ? sorted.toReversed() : sorted;
 }
 
 function compare(a: unknown, b: unknown): number {

@@ -1,4 +1,5 @@
 import { onQueue } from "../../../../base/access/scoped-rule-names.js";
+import { mapInTurns } from "../../../../base/scheduler/long-lists.js";
 import { audited } from "../../../../server/routing/audited.js";
 import { amqpQueueNotFound } from "../../model/amqp-refusals.js";
 import { queueJson } from "../../model/definitions-json.js";
@@ -8,7 +9,7 @@ import { describeQueues, queueDescriber } from "../../service/definitions/descri
 import { listObjects } from "../../service/definitions/list-objects.js";
 import { type Answer, declared, NO_CONTENT } from "./http-problem.js";
 import { listed, nameFilterOf, withColumns } from "./list-query.js";
-import { type ApiRequest, entryOf, nodeName, type Routes } from "./route.js";
+import { type ApiRequest, entryOf, laneOf, nodeName, type Routes } from "./route.js";
 
 export const queueRoutes: Routes = {
   "GET queues/detailed": listQueues,
@@ -59,12 +60,13 @@ export const queueRoutes: Routes = {
 
 async function listQueues(request: ApiRequest): Promise<Answer> {
   const { routing, statistics, vhost, call, query } = request;
-  const names = () => listObjects(routing, "queue", vhost, call).map(({ spec }) => spec.name);
+  const names = async () => (await listObjects(routing, "queue", vhost, call)).map(({ spec }) => spec.name);
   const matches = await nameFilterOf(request, names);
   const numbers =
     query.get("disable_stats") === "true" && query.get("enable_queue_totals") !== "true" ? undefined : statistics;
   const queues = await describeQueues(routing, numbers, { vhost, ...(matches && { matches }) }, call);
-  return listed(queues.map(statusJson), query, matches && query.has("page") ? names().length : undefined);
+  const totalCount = matches && query.has("page") ? (await names()).length : undefined;
+  return await listed(await mapInTurns(laneOf(request), queues, statusJson), request, totalCount);
 }
 
 const rate = (perSecond: number | undefined) => (perSecond === undefined ? undefined : { rate: perSecond });

@@ -1,5 +1,6 @@
 /** The input of a route, and the matching of paths to routes. */
 
+import type { Lane } from "../../../../base/scheduler/scheduler.js";
 import { shown } from "../../../../base/shown.js";
 import type { ListenerPort } from "../../../../server/listener/listener.js";
 import type { LocalConnections } from "../../../../server/routing/connections.js";
@@ -110,3 +111,5 @@ export function oneOf<const Choice extends string>(field: string, value: unknown
 }
 
 export const nodeName = (nodeId: number): string => `quire@broker-${nodeId}`;
+
+export const laneOf = ({ routing, call }: ApiRequest): Lane => routing.scheduler.of(call);

@@ -4,6 +4,7 @@
  */
 
 import { createHash } from "node:crypto";
+import { filterInTurns, mapInTurns, sortInTurns } from "../../../../base/scheduler/long-lists.js";
 import { DEFAULT_EXCHANGE_NAME, onExchange } from "../../model/amqp-permissions.js";
 import { describeObject, exchangeNotFound } from "../../model/amqp-refusals.js";
 import { bindingKey } from "../../model/binding-key.js";
@@ -20,12 +21,12 @@ import { importDefinitions } from "../../service/definitions/import-definitions.
 import { listObjects } from "../../service/definitions/list-objects.js";
 import { type Answer, declared, NO_CONTENT, notFound, ok } from "./http-problem.js";
 import { listed, listedByName, withColumns } from "./list-query.js";
-import { type ApiRequest, entryOf, oneOf, type Routes } from "./route.js";
+import { type ApiRequest, entryOf, laneOf, oneOf, type Routes } from "./route.js";
 
 const REPORTED_MAX = 10;
 
 export const topologyRoutes: Routes = {
-  "GET vhosts": (request) => listedByName(visible(request, "vhost").map(vhostJson), request),
+  "GET vhosts": async (request) => await listedByName((await visible(request, "vhost")).map(vhostJson), request),
   "GET vhosts/:vhost": ({ routing, at: { vhost: name }, query }) =>
     withColumns(vhostJson({ name, defaultQueueType: routing.amqp.topology.defaultQueueType(name) }), query),
   async "PUT vhosts/:name"({ routing, at: { name }, body, call }) {
@@ -40,8 +41,8 @@ export const topologyRoutes: Routes = {
   "DELETE vhosts/:vhost": (request) =>
     request.routing.amqp.topology.deleteVhost(request.at.vhost, request).then(() => NO_CONTENT),
 
-  "GET exchanges/:vhost?": (request) =>
-    listedByName(visible(request, "exchange").sort(compareNames).map(exchangeJson), request),
+  "GET exchanges/:vhost?": async (request) =>
+    await listSorted(await visible(request, "exchange"), exchangeJson, request),
   "GET exchanges/:vhost/:name": async (request) =>
     withColumns(exchangeJson(await existingExchange(request, "describe")), request.query),
   async "PUT exchanges/:vhost/:name"({ routing, at, body, call }) {
@@ -98,13 +99,12 @@ export const topologyRoutes: Routes = {
     );
     return declared(false);
   },
-  "GET bindings/:vhost/e/:source/:type/:destination/:key": (request) =>
-    withColumns(keyedJson(existingBinding(request)), request.query),
-  "DELETE bindings/:vhost/e/:source/:type/:destination/:key": (request) =>
-    request.routing.amqp.topology.unbind(existingBinding(request), request).then(() => NO_CONTENT),
+  "GET bindings/:vhost/e/:source/:type/:destination/:key": async (request) =>
+    withColumns(keyedJson(await existingBinding(request)), request.query),
+  "DELETE bindings/:vhost/e/:source/:type/:destination/:key": async (request) =>
+    await request.routing.amqp.topology.unbind(await existingBinding(request), request).then(() => NO_CONTENT),
 
-  "GET policies/:vhost?": (request) =>
-    listedByName(visible(request, "policy").sort(compareNames).map(policyJson), request),
+  "GET policies/:vhost?": async (request) => await listSorted(await visible(request, "policy"), policyJson, request),
   "GET policies/:vhost/:name": (request) => withColumns(policyJson(existingPolicy(request)), request.query),
   async "PUT policies/:vhost/:name"(request) {
     const { routing, at, body, call } = request;
@@ -148,6 +148,15 @@ export const topologyRoutes: Routes = {
 const visible = <Kind extends AmqpKind>({ routing, vhost, call }: ApiRequest, kind: Kind) =>
   listObjects(routing, kind, vhost, call);
 
+async function listSorted<Item extends AmqpName>(
+  items: readonly Item[],
+  jsonOf: (item: Item) => { readonly name: string },
+  request: ApiRequest,
+): Promise<Answer> {
+  const lane = laneOf(request);
+  return await listedByName(await mapInTurns(lane, await sortInTurns(lane, items, compareNames), jsonOf), request);
+}
+
 export const exchangeAt = ({ vhost, name }: AmqpName): AmqpName => ({
   vhost,
   name: name === DEFAULT_EXCHANGE_NAME ? "" : name,
@@ -189,8 +198,14 @@ function isBetween(request: ApiRequest): (binding: BindingSpec) => boolean {
 }
 
 /** Includes the implicit binding of each queue to the default exchange. */
-function visibleBindings(request: ApiRequest): BindingSpec[] {
-  const implicit = visible(request, "queue").map(
+async function visibleBindings(
+  request: ApiRequest,
+  matches: (binding: BindingSpec) => boolean,
+): Promise<BindingSpec[]> {
+  const lane = laneOf(request);
+  const implicit = await mapInTurns(
+    lane,
+    await visible(request, "queue"),
     ({ spec }): BindingSpec => ({
       vhost: spec.vhost,
       source: "",
@@ -200,19 +215,19 @@ function visibleBindings(request: ApiRequest): BindingSpec[] {
       arguments: [],
     }),
   );
-  return [...implicit, ...visible(request, "binding")];
+  return await filterInTurns(lane, implicit.concat(await visible(request, "binding")), matches);
 }
 
-const listBindings = (request: ApiRequest, matches: (binding: BindingSpec) => boolean): Answer =>
-  listed(visibleBindings(request).filter(matches).map(keyedJson), request.query);
+const listBindings = async (request: ApiRequest, matches: (binding: BindingSpec) => boolean): Promise<Answer> =>
+  await listed(await mapInTurns(laneOf(request), await visibleBindings(request, matches), keyedJson), request);
 
 /**
  * Scripts write the routing key itself in place of `properties_key`, which RabbitMQ accepts unless it has `%`, `+` or
  * `~`.
  */
-function existingBinding(request: ApiRequest): BindingSpec {
+async function existingBinding(request: ApiRequest): Promise<BindingSpec> {
   const { key } = request.parameters;
-  const between = visibleBindings(request).filter(isBetween(request));
+  const between = await visibleBindings(request, isBetween(request));
   const binding =
     between.find((each) => propertiesKey(each) === key) ??
     between.find((each) => each.arguments.length === 0 && each.routingKey === key);

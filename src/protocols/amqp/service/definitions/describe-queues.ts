@@ -1,5 +1,6 @@
 import { type CallContext, countdown } from "../../../../base/call-context.js";
 import type { NodeId } from "../../../../base/ids.js";
+import { filterInTurns, mapInTurns, sortInTurns } from "../../../../base/scheduler/long-lists.js";
 import { type AmqpQueueDescription, type AmqpQueueStatus, compareNames } from "../../model/descriptions.js";
 import { amqpOf } from "../../state/local-amqp.js";
 import type { AmqpQueue, QueueCounts } from "../amqp-queue.js";
@@ -59,8 +60,11 @@ export async function describeQueues(
   { vhost, matches = () => true }: QueueSelection,
   context: CallContext,
 ): Promise<AmqpQueueDescription[]> {
-  const queues = listObjects(routing, "queue", vhost, context).filter(({ spec }) => matches(spec.name));
-  return queues.map(await queueDescriber(routing, statistics, queues, context)).sort(compareNames);
+  const lane = routing.scheduler.of(context);
+  const all = await listObjects(routing, "queue", vhost, context);
+  const queues = await filterInTurns(lane, all, ({ spec }) => matches(spec.name));
+  const described = await mapInTurns(lane, queues, await queueDescriber(routing, statistics, queues, context));
+  return await sortInTurns(lane, described, compareNames);
 }
 
 /**
@@ -173,7 +177,7 @@ async function countTemporary(
   queues: readonly AmqpQueue[],
   context: CallContext,
 ): Promise<ReadonlyMap<AmqpQueue, QueueCounts>> {
-  const vhosts = new Set(queues.flatMap(({ kind, spec }) => (kind === "temporary" ? spec.vhost : [])));
+  const vhosts = new Set(queues.filter(({ kind }) => kind === "temporary").map(({ spec }) => spec.vhost));
   const remainingMs = countdown(clock, Math.min(NUMBERS_WAIT_MS, context.remainingMs()));
   const counts = await Promise.all(
     [...vhosts].map((vhost) => amqp.temporary.counts(vhost, { ...context, remainingMs })),

@@ -15,12 +15,13 @@ export async function exportDefinitions(
   context: CallContext,
 ): Promise<Record<string, unknown>> {
   await routing.amqp.topology.catchUp(context);
-  const lists = {
-    vhost: listObjects(routing, "vhost", vhost, context),
-    policy: listObjects(routing, "policy", vhost, context),
-    exchange: listObjects(routing, "exchange", vhost, context),
-    binding: listObjects(routing, "binding", vhost, context),
-    queue: await describeQueues(routing, undefined, { vhost }, context),
-  };
-  return definitionsJson(lastingObjects(lists), vhost);
+  // The lists begin together, so that they show one version of the objects.
+  const [vhosts, policy, exchange, binding, queue] = await Promise.all([
+    listObjects(routing, "vhost", vhost, context),
+    listObjects(routing, "policy", vhost, context),
+    listObjects(routing, "exchange", vhost, context),
+    listObjects(routing, "binding", vhost, context),
+    describeQueues(routing, undefined, { vhost }, context),
+  ]);
+  return definitionsJson(lastingObjects({ vhost: vhosts, policy, exchange, binding, queue }), vhost);
 }

@@ -60,13 +60,15 @@ export async function importFile(
   const entries = new Map<string, ImportEntry>();
   const importing: Importing = { routing, call, file, outcomeOf: (subject) => entries.get(keyOf(subject))?.outcome };
   const failure = new AbortController();
-  const run = (step: Step): Promise<ImportEntry> => {
-    for (const { signal } of [call, failure]) signal.throwIfAborted();
-    return runStep(step, dryRun).catch((thrown: unknown) => {
-      failure.abort(thrown);
-      throw thrown;
+  const lane = routing.scheduler.of(call);
+  const run = (step: Step): Promise<ImportEntry> =>
+    lane.admit(step.kind === "queue" ? amqpLimits.queueChangeCost : 1, () => {
+      for (const { signal } of [call, failure]) signal.throwIfAborted();
+      return runStep(step, dryRun).catch((thrown: unknown) => {
+        failure.abort(thrown);
+        throw thrown;
+      });
     });
-  };
   for (const stepsOf of STAGES) {
     for (const entry of await mapSome(stepsOf(importing), amqpLimits.importChangesAtOnce, run))
       entries.set(keyOf(entry), entry);

@@ -1,7 +1,9 @@
 /** The objects that a caller may describe. A caller that may not describe a virtual host sees none of its objects. */
+
 import type { Permission } from "../../../../base/access/access.js";
 import { onQueue } from "../../../../base/access/scoped-rule-names.js";
 import type { CallContext } from "../../../../base/call-context.js";
+import { filterInTurns } from "../../../../base/scheduler/long-lists.js";
 import { onExchange, onVhost } from "../../model/amqp-permissions.js";
 import { vhostNotFound } from "../../model/amqp-refusals.js";
 import type { AmqpKind, AmqpSpecs } from "../../model/descriptions.js";
@@ -10,46 +12,49 @@ import type { AmqpRouting } from "../amqp-routing.js";
 import type { TopologyView } from "../topology-port.js";
 
 export type Listed = Omit<AmqpSpecs, "queue"> & { readonly queue: AmqpQueue };
-type Viewer = Pick<CallContext, "permissions">;
+type Viewer = Pick<CallContext, "permissions" | "lane">;
 
-const allows = ({ permissions }: Viewer, permission: () => Permission): boolean =>
-  permissions?.allows(permission()) ?? true;
+interface List<Item> {
+  all(topology: TopologyView, vhost: string): readonly Item[];
+  /** The permissions that show an item, besides that on its virtual host. */
+  needs?(item: Item): readonly Permission[];
+}
 
-const LISTS: {
-  readonly [Kind in AmqpKind]: (topology: TopologyView, vhost: string, viewer: Viewer) => readonly Listed[Kind][];
-} = {
-  vhost: (topology, name) => [{ name, defaultQueueType: topology.defaultQueueType(name) }],
-  policy: (topology, vhost) => topology.policies(vhost),
-  exchange: (topology, vhost, viewer) =>
-    topology.exchanges(vhost).filter((exchange) => allows(viewer, () => onExchange("describe", exchange))),
-  queue: (topology, vhost, viewer) =>
-    topology.queues(vhost).filter(({ spec }) => allows(viewer, () => onQueue("describe", spec))),
-  binding: (topology, vhost, viewer) =>
-    topology
-      .bindings(vhost)
-      .filter(
-        ({ source, destination, destinationType }) =>
-          allows(viewer, () => onExchange("describe", { vhost, name: source })) &&
-          allows(viewer, () =>
-            (destinationType === "queue" ? onQueue : onExchange)("describe", { vhost, name: destination }),
-          ),
-      ),
+const LISTS: { readonly [Kind in AmqpKind]: List<Listed[Kind]> } = {
+  vhost: { all: (topology, name) => [{ name, defaultQueueType: topology.defaultQueueType(name) }] },
+  policy: { all: (topology, vhost) => topology.policies(vhost) },
+  exchange: {
+    all: (topology, vhost) => topology.exchanges(vhost),
+    needs: (exchange) => [onExchange("describe", exchange)],
+  },
+  queue: { all: (topology, vhost) => topology.queues(vhost), needs: ({ spec }) => [onQueue("describe", spec)] },
+  binding: {
+    all: (topology, vhost) => topology.bindings(vhost),
+    needs: ({ vhost, source, destination, destinationType }) => [
+      onExchange("describe", { vhost, name: source }),
+      (destinationType === "queue" ? onQueue : onExchange)("describe", { vhost, name: destination }),
+    ],
+  },
 };
 
 /**
- * Returns the objects of one virtual host, or of all, in no particular order. Call `catchUp` of the topology first.
+ * Returns the objects that one virtual host, or all, have at the time of the call, in no particular order. Call
+ * `catchUp` of the topology first.
  *
  * @throws QuireError VHOST_NOT_FOUND, also for a virtual host that the caller may not describe
  */
-export function listObjects<Kind extends AmqpKind>(
-  { amqp: { topology } }: AmqpRouting,
+export async function listObjects<Kind extends AmqpKind>(
+  { amqp: { topology }, scheduler }: AmqpRouting,
   kind: Kind,
   vhost: string | undefined,
   viewer: Viewer,
-): Listed[Kind][] {
-  const isVisible = (name: string): boolean => allows(viewer, () => onVhost("describe", name));
+): Promise<Listed[Kind][]> {
+  const allows = (permission: Permission): boolean => viewer.permissions?.allows(permission) ?? true;
+  const isVisible = (name: string): boolean => allows(onVhost("describe", name));
   if (vhost !== undefined && !(topology.hasVhost(vhost) && isVisible(vhost))) throw vhostNotFound(vhost);
-  return (vhost === undefined ? topology.vhosts().filter(isVisible) : [vhost]).flatMap((each) =>
-    LISTS[kind](topology, each, viewer),
-  );
+  const { all, needs }: List<Listed[Kind]> = LISTS[kind];
+  const vhosts = vhost === undefined ? topology.vhosts().filter(isVisible) : [vhost];
+  const objects = ([] as Listed[Kind][]).concat(...vhosts.map((each) => all(topology, each)));
+  if (needs === undefined || viewer.permissions === undefined) return objects;
+  return await filterInTurns(scheduler.of(viewer), objects, (object) => needs(object).every(allows));
 }

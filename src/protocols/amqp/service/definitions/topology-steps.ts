@@ -163,9 +163,9 @@ export function bindingSteps(importing: Importing): Step[] {
     amqpOf(routing.view).bindings(vhost),
   );
   const present = new Set(
-    candidates.flatMap((each) =>
-      destinations.has(each.destination) ? JSON.stringify([each.vhost, bindingName(each)]) : [],
-    ),
+    candidates
+      .filter((each) => destinations.has(each.destination))
+      .map((each) => JSON.stringify([each.vhost, bindingName(each)])),
   );
   return file.bindings.map(
     ({ vhost, source, destination, destination_type: type, routing_key: routingKey, arguments: json }) => {

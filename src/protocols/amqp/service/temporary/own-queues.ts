@@ -1,6 +1,8 @@
 import { authorsIn, joinAuthors } from "../../../../base/access/authors.js";
 import { QuireError } from "../../../../base/errors.js";
 import { onAbort } from "../../../../base/on-abort.js";
+import { mapInTurns } from "../../../../base/scheduler/long-lists.js";
+import type { Lane } from "../../../../base/scheduler/scheduler.js";
 import { temporaryLimits } from "../../model/amqp-limits.js";
 import { amqpQueueNotFound } from "../../model/amqp-refusals.js";
 import { pack, unpack } from "../../model/packed.js";
@@ -122,7 +124,7 @@ export class OwnQueues {
     return {
       end: async () => {
         this.#connections.delete(id);
-        await Promise.all([...queues].map((own) => this.#delete(own)));
+        await Promise.all(await mapInTurns(this.#lane, [...queues], (own) => this.#delete(own)));
       },
     };
   }
@@ -142,11 +144,12 @@ export class OwnQueues {
   /** Follows any change of the cluster metadata. */
   changed(): void {
     const { stored } = this.#parts;
-    for (const own of this.#queues.values()) {
-      const { queue } = own;
-      if (!stored.hasVhost(queue.spec.vhost)) void this.#delete(own);
-      else queue.rules = stored.rulesOf(queue.spec);
-    }
+    for (const own of this.#queues.values()) if (!stored.hasVhost(own.queue.spec.vhost)) void this.#delete(own);
+    // Each queue is matched with the pattern of each policy.
+    if (this.#queues.size > 0)
+      void this.#lane.each(this.#queues.values(), ({ queue }) => {
+        queue.rules = stored.rulesOf(queue.spec);
+      });
     for (const exchangeId of this.#bindingsByExchange.keys())
       if (stored.isExchangeDeleted(exchangeId)) this.exchangeDeleted(exchangeId);
   }
@@ -164,6 +167,10 @@ export class OwnQueues {
 
   async deleteAll(): Promise<void> {
     await Promise.all([...this.#queues.values()].map((own) => this.#delete(own)));
+  }
+
+  get #lane(): Lane {
+    return this.#parts.routing.scheduler.of({});
   }
 
   #bind(own: OwnQueue, binding: ExchangeBinding): void {

@@ -1,3 +1,4 @@
+import type { Scheduler } from "../../../../base/scheduler/scheduler.js";
 import type { Clock, Random } from "../../../../base/ports.js";
 import type { QueuesAdmin } from "../../../../core/cluster/queue-info.js";
 import type { ClusterView } from "../../../../core/cluster/view.js";
@@ -15,6 +16,7 @@ export interface TemporaryRouting {
   >;
   readonly queuesAdmin: Pick<QueuesAdmin, "controllerTerm" | "confirmController">;
   readonly clock: Clock;
+  readonly scheduler: Pick<Scheduler, "of">;
   readonly random: Random;
   /** Without it, this broker sees no queue of another one. */
   readonly relay: RelayOptions | undefined;

@@ -22,6 +22,7 @@ import type {
 import { ListedConsumers } from "../../../../../src/protocols/amqp/service/listed-consumers.js";
 import { ownSessionCall } from "../../../../../src/server/routing/streams/own-session-call.js";
 import { FakeClock, settle } from "../../../../support/fake-clock.js";
+import { immediateLane } from "../../../../support/immediate-lane.js";
 import { recordingLogger } from "../../../../support/recording-logger.js";
 
 export const messageOf = (body: string, properties = {}): AmqpMessage => ({
@@ -126,6 +127,7 @@ export function openChannel({ capabilities = ["consumer_cancel_notify"], clientP
       frameMax: 4_096,
       hasLivePrefetch: expectsLivePrefetch(clientProduct, { product, version: "4.2.0" }),
       consumers: 0,
+      lane: immediateLane,
     },
     get isOpen() {
       return client.failure === "";

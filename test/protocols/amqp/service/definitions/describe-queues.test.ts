@@ -1,18 +1,20 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ownCall } from "../../../../../src/base/call-context.js";
+import { Scheduler } from "../../../../../src/base/scheduler/scheduler.js";
 import type { AmqpRouting } from "../../../../../src/protocols/amqp/service/amqp-routing.js";
 import {
   describeQueues,
   type QueueStatistics,
 } from "../../../../../src/protocols/amqp/service/definitions/describe-queues.js";
-import { FakeClock } from "../../../../support/fake-clock.js";
+import { FakeClock, settle } from "../../../../support/fake-clock.js";
 
 test("while new statistics take long, queues are listed after a second with their previous numbers", async () => {
   const clock = new FakeClock();
   const queue = { kind: "stored", topic: "jobs", spec: { vhost: "/", name: "jobs" }, rules: { type: "classic" } };
   const routing = {
     clock,
+    scheduler: new Scheduler(clock),
     amqp: { topology: { vhosts: () => ["/"], queues: () => [queue] } },
     view: { section: () => ({ vhosts: { get: () => ({ queues: { get: () => ({ group: 7 }) } }) } }) },
     queues: { view: { group: () => ({ name: "amqp" }) } },
@@ -34,6 +36,7 @@ test("while new statistics take long, queues are listed after a second with thei
   };
   const context = ownCall(() => 30_000);
   const listed = describeQueues(routing, statistics, {}, context);
+  await settle();
   clock.advance(1_000);
   assert.equal((await listed)[0]?.ready, 3);
 });
