@@ -1,10 +1,12 @@
 import { rmSync } from "node:fs";
+import { join } from "node:path";
 import { untilComplete } from "../../src/cli/status/until-complete.js";
 import type { ConnectOptions, CreateTopicOptions, Quire, Topic } from "../../src/client/index.js";
 import { Probes } from "../../src/tools/bench/probes/probes.js";
 import { LocalCluster, type LocalClusterOptions } from "../../src/tools/local-cluster/local-cluster.js";
 import type { Client } from "./builds.js";
 import { probeArguments, probeMeter } from "./costs.js";
+import { HOLDINGS_ARGUMENTS } from "./holdings.js";
 import { createFolder } from "./programs.js";
 import type { Meter, Setup } from "./scenario.js";
 
@@ -12,7 +14,10 @@ const BROKERS = 3;
 const TIMEOUT_MS = 120_000;
 
 type ClusterOptions = Pick<LocalClusterOptions, "http" | "listenerPortBases" | "flags" | "flagsOf"> &
-  Pick<ConnectOptions, "tls">;
+  Pick<ConnectOptions, "tls"> & {
+    /** Whether the probes also report `Holdings`. */
+    readonly withHoldings?: boolean;
+  };
 
 /**
  * Three brokers and a client of the side's build. Only a cluster that must end before its side needs to be disposed.
@@ -20,6 +25,8 @@ type ClusterOptions = Pick<LocalClusterOptions, "http" | "listenerPortBases" | "
 export interface Cluster extends AsyncDisposable {
   readonly local: LocalCluster;
   readonly quire: Quire;
+  readonly probes: Probes;
+  dataFolder(nodeId: number): string;
   /** @param noun what the work counts, such as "job" */
   meter(noun: string): Meter;
   /** Creates a topic for bytes, with the durability of the run, and waits for its replicas. */
@@ -28,8 +35,8 @@ export interface Cluster extends AsyncDisposable {
 }
 
 export async function startCluster(
-  { build, fsync }: Setup,
-  { tls, ...options }: ClusterOptions = {},
+  { build, fsync }: Pick<Setup, "build" | "fsync">,
+  { tls, withHoldings = false, ...options }: ClusterOptions = {},
 ): Promise<Cluster> {
   const { connect, bytes } = (await import(build.client)) as Client;
   const folder = createFolder("cluster");
@@ -40,7 +47,7 @@ export async function startCluster(
     brokers: BROKERS,
     program: build.program,
     node: build.node,
-    nodeArguments: probeArguments(probes),
+    nodeArguments: [...probeArguments(probes), ...(withHoldings ? HOLDINGS_ARGUMENTS : [])],
   });
   // Left alone, the brokers would stop cleanly, and write into the folder while it is removed.
   const kill = (): void => {
@@ -56,6 +63,8 @@ export async function startCluster(
   const cluster: Cluster = {
     local,
     quire,
+    probes,
+    dataFolder: (nodeId) => join(folder, `broker-${nodeId}`),
     meter: (noun) => probeMeter(probes, noun),
     untilComplete: () => untilComplete(quire, { brokers: local.brokers.length, timeoutMs: TIMEOUT_MS }),
     async createTopic(name, topicOptions) {

@@ -17,6 +17,7 @@ Measures scenarios with three real brokers on this machine. Each takes one to a 
   --seconds N        Length of a turn. Default: that of the scenario
   --warm-up N        Seconds of load before the measurement. Default: that of the scenario
   --devices N        Connections of mqtt-idle, or sessions and retained names of mqtt-fleet
+  --partitions N     Partitions of small-partitions, or queues of many-queues
   --megabytes N      History of tiered-read and tiered-replace
   --objects N        Objects of tiered-objects
   --folder-store     Let tiered-produce and tiered-replace upload to a folder instead of MinIO
@@ -70,6 +71,7 @@ export function readOptions(args: readonly string[]): Options {
       seconds: text,
       "warm-up": text,
       devices: text,
+      partitions: text,
       megabytes: text,
       objects: text,
     },
@@ -88,7 +90,7 @@ export function readOptions(args: readonly string[]): Options {
     );
   }
   const numberOf = (
-    name: "rounds" | "seconds" | "warm-up" | "devices" | "megabytes" | "objects",
+    name: "rounds" | "seconds" | "warm-up" | "devices" | "partitions" | "megabytes" | "objects",
     min: number,
   ): number | undefined => {
     const given = values[name];
@@ -108,6 +110,7 @@ export function readOptions(args: readonly string[]): Options {
       warmUpSeconds: numberOf("warm-up", 0) ?? presets?.warmUpSeconds,
       turnSeconds: numberOf("seconds", 0.1) ?? presets?.turnSeconds,
       devices: numberOf("devices", 1),
+      partitions: numberOf("partitions", 1),
       megabytes: numberOf("megabytes", 1),
       objects: numberOf("objects", 1),
       folderStore: values["folder-store"],

@@ -27,6 +27,8 @@ export interface Setup {
   readonly turnSeconds: number | undefined;
   /** Replaces the size of an MQTT fleet. */
   readonly devices: number | undefined;
+  /** Replaces the number of small partitions or queues. */
+  readonly partitions: number | undefined;
   /** These two replace the size of a tiered history. */
   readonly megabytes: number | undefined;
   readonly objects: number | undefined;
@@ -86,3 +88,16 @@ export const perSecond = (count: number, sinceMs: number): number => (1_000 * co
 /** NaN without values. */
 export const quantile = (values: readonly number[], share: number): number =>
   values.toSorted((a, b) => a - b)[Math.floor((values.length - 1) * share)] ?? Number.NaN;
+
+/** Calls `act` with the numbers below `count`, of which `atOnce` are in progress at a time. */
+export async function forEachNumber(
+  count: number,
+  atOnce: number,
+  act: (number: number) => Promise<unknown>,
+): Promise<void> {
+  let next = 0;
+  const work = async (): Promise<void> => {
+    while (next < count) await act(next++);
+  };
+  await Promise.all(Array.from({ length: atOnce }, work));
+}

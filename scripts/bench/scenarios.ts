@@ -1,14 +1,17 @@
 /** All scenarios of `npm run bench`. Each backs a figure of the manual, or measures a property on which users rely. */
 
 import { missingJava } from "./java.js";
+import { bystander } from "./loads/bystander.js";
 import { compression } from "./loads/compression.js";
 import { coldBrokers, goClients, likeForLike } from "./loads/go-clients.js";
 import { delayedJobs, flows, jobs } from "./loads/jobs.js";
 import { type KafkaLoad, onKafka, onQuire } from "./loads/kafka-brokers.js";
 import { javaClients, javaTools } from "./loads/kafka-clients.js";
 import { manyClients } from "./loads/many-clients.js";
+import { manyQueues } from "./loads/many-queues.js";
 import { mqttFanOut, mqttFleet, mqttIdle, mqttPairs, mqttPublish } from "./loads/mqtt.js";
 import { compaction, grow, rollingRestart, scrape } from "./loads/operations.js";
+import { overload } from "./loads/overload.js";
 import {
   catchUp,
   coldRead,
@@ -21,6 +24,7 @@ import {
   throughOneAddress,
 } from "./loads/quire-bench.js";
 import { rocketmq } from "./loads/rocketmq.js";
+import { smallPartitions } from "./loads/small-partitions.js";
 import { startup, testClusters } from "./loads/startup.js";
 import { filteredRead, manyConnections, streams } from "./loads/streams.js";
 import { tieredObjects } from "./loads/tiered-objects.js";
@@ -187,6 +191,17 @@ export const SCENARIOS: ReadonlyMap<string, Scenario> = new Map(
       title: "A broker restarts with generated, not uploaded, history in 100 partitions (default: a million objects)",
       load: tieredObjects,
     },
+
+    "small-partitions": {
+      title: "What a small partition costs each replica, from its creation to its deletion (default: 1,000)",
+      load: smallPartitions,
+    },
+    "many-queues": {
+      title: "AMQP queues are declared and get fan-out messages, beside a bystander (default: 2,000)",
+      ...manyQueues,
+    },
+    bystander: { title: "Two clients send 100 messages a second each, beside a heavy program", ...bystander },
+    overload: { title: "AMQP publishers offer three times the messages that the cluster can take", load: overload },
 
     failover: { title: "A leader is killed at 20,000 records/s", ...failover },
     "cold-read": { title: "5 GB are read from disk beside a producer", ...coldRead },

@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Qos } from "../../../src/protocols/mqtt/model/message.js";
 import { serveParent } from "../../../src/tools/bench/workers/worker-process.js";
-import { perSecond, type Work } from "../scenario.js";
+import { forEachNumber, perSecond, type Work } from "../scenario.js";
 import { Device, encodeMessage } from "./mqtt-device.js";
 
 export interface FlowPlan {
@@ -65,14 +65,6 @@ class Lane {
     const room = this.#plan.inflight - this.inflight;
     if (this.isRunning && room > 0) this.#publisher.publish(Array(room).fill(this.#packet));
   }
-}
-
-async function forEachNumber(count: number, atOnce: number, act: (number: number) => Promise<unknown>): Promise<void> {
-  let next = 0;
-  const work = async (): Promise<void> => {
-    while (next < count) await act(next++);
-  };
-  await Promise.all(Array.from({ length: atOnce }, work));
 }
 
 /** Connects again until `prepare` succeeds, because a cluster refuses clients while it starts or elects. */

@@ -1,18 +1,13 @@
-/** Runs the loads of the scenarios `jobs` and `flows` on Redis and RabbitMQ from Debian's packages. */
-import { existsSync, mkdirSync, writeFileSync } from "node:fs";
-import { connect } from "node:net";
-import { join } from "node:path";
-import { setTimeout as sleep } from "node:timers/promises";
+/** Runs the loads of the scenarios `jobs` and `flows` on Redis and RabbitMQ. */
+import { existsSync } from "node:fs";
 import { freePorts } from "../../../src/tools/local-cluster/free-ports.js";
 import { cachedFolder } from "../builds.js";
 import { sendAndWork } from "../loads/jobs.js";
-import { createFolder, startProgram } from "../programs.js";
 import type { Load, Meter, Setup } from "../scenario.js";
+import { startRabbitmq } from "./rabbitmq.js";
+import { startServer } from "./start-server.js";
 
 const REDIS = "/usr/bin/redis-server";
-/** The program in `/usr/sbin` changes to another user, and ignores the folders given here. */
-const RABBITMQ = "/usr/lib/rabbitmq/bin/rabbitmq-server";
-const START_MS_MAX = 180_000;
 
 const withoutCosts: Meter = async (work) => (await work()).figures;
 
@@ -22,26 +17,6 @@ const install = (client: string): string =>
 
 function checkInstalled(program: string, debianPackage: string): void {
   if (!existsSync(program)) throw new Error(`the peer needs ${program}, from Debian's package ${debianPackage}`);
-}
-
-const isListening = (port: number): Promise<boolean> =>
-  new Promise((resolve) => {
-    const socket = connect(port, "127.0.0.1", () => resolve(socket.destroy().destroyed)).on("error", () =>
-      resolve(false),
-    );
-  });
-
-async function startServer(
-  program: string,
-  args: readonly string[],
-  port: number,
-  environment?: NodeJS.ProcessEnv,
-): Promise<void> {
-  const server = startProgram(program, args, environment);
-  server.stdout.resume();
-  for (const endMs = performance.now() + START_MS_MAX; !(await isListening(port)); await sleep(200)) {
-    if (server.exitCode !== null || performance.now() > endMs) throw new Error(`${program} did not start`);
-  }
 }
 
 /**
@@ -68,42 +43,7 @@ export const bullmqJobs: Load = async (setup) => {
 
 /** Three nodes with quorum queues. */
 export const rabbitmqJobs: Load = async (setup) => {
-  checkInstalled(RABBITMQ, "rabbitmq-server");
-  if (!setup.fsync) throw new Error("quorum queues always sync; leave out --no-fsync");
-  const home = createFolder("rabbitmq");
-  const [mapperPort = 0, ...ports] = await freePorts(7);
-  const nodes = ["a", "b", "c"].map((name, at) => ({
-    name: `${name}@localhost`,
-    port: ports[at] ?? 0,
-    peerPort: ports[at + 3] ?? 0,
-  }));
-  const members = nodes.map(({ name }, at) => `cluster_formation.classic_config.nodes.${at + 1} = ${name}`);
-  await startServer("epmd", ["-address", "127.0.0.1", "-port", String(mapperPort)], mapperPort);
-  for (const { name, port, peerPort } of nodes) {
-    const folder = join(home, name);
-    mkdirSync(folder);
-    const settings = [
-      `listeners.tcp.default = 127.0.0.1:${port}`,
-      "cluster_formation.peer_discovery_backend = classic_config",
-      ...members,
-    ];
-    writeFileSync(join(folder, "rabbitmq.conf"), `${settings.join("\n")}\n`);
-    await startServer(RABBITMQ, [], port, {
-      HOME: home,
-      ERL_EPMD_PORT: String(mapperPort),
-      RABBITMQ_NODENAME: name,
-      RABBITMQ_DIST_PORT: String(peerPort),
-      RABBITMQ_CONFIG_FILE: join(folder, "rabbitmq.conf"),
-      RABBITMQ_MNESIA_BASE: folder,
-      RABBITMQ_LOG_BASE: folder,
-      RABBITMQ_ENABLED_PLUGINS_FILE: join(folder, "plugins"),
-      RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS: "-kernel inet_dist_use_interface {127,0,0,1}",
-    });
-  }
-  const plan = {
-    system: "rabbitmq",
-    addresses: nodes.map(({ port }) => `127.0.0.1:${port}`),
-    library: install("amqplib@0.10"),
-  } as const;
+  const { addresses } = await startRabbitmq(setup);
+  const plan = { system: "rabbitmq", addresses: [...addresses], library: install("amqplib@0.10") } as const;
   return await sendAndWork(setup, { plan, backlog: 30_000, meter: withoutCosts });
 };
