@@ -1,3 +1,4 @@
+import { appendFileSync } from "node:fs";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -18,6 +19,8 @@ export interface FaultClusterOptions {
   readonly spares?: number;
   /** The program that can cut the power of a disk, if there is one. */
   readonly powerCutter: string | undefined;
+  /** Called with each line of a broker's log, which then has the level `debug`. */
+  readonly onDebugLine?: (nodeId: Host, line: string) => void;
 }
 
 /** A broker that has ended by itself. */
@@ -138,7 +141,11 @@ export class FaultCluster {
     return new BrokerProcess({
       nodeId,
       address: at(PORT),
-      logFile: join(this.#options.folder, `broker-${nodeId}.log`),
+      logFile: join(this.#options.folder, `last-start-${nodeId}.log`),
+      onLine: (line) => {
+        appendFileSync(join(this.#options.folder, `broker-${nodeId}.log`), `${line}\n`);
+        this.#options.onDebugLine?.(nodeId, line);
+      },
       launcher: [...this.network.launcher(nodeId), "env", `FAULTS_CLOCK_FILE=${this.#clockFile(nodeId)}`],
       nodeArguments: ["--import", CLOCK_SHIFT],
       flags: [
@@ -161,6 +168,7 @@ export class FaultCluster {
           "--http-listen",
           "off",
         ],
+        ...(this.#options.onDebugLine === undefined ? [] : ["--log-level", "debug"]),
       ],
       onDeath: (how) => this.deaths.push({ nodeId, how }),
     });

@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { connect, type Quire, QuireError, type Topic } from "quiremq";
 import { bytesOf, type KeySequence, type Kind, SendLedger } from "./send-ledger.js";
+import { STALL_MS, type Stall } from "./stalls.js";
 
 const PAUSE_MS = 10;
 const PER_PAUSE = 4;
@@ -31,6 +32,8 @@ export async function connectClients(brokers: readonly string[]): Promise<Client
 interface PartitionActivity {
   lastAcknowledgedMs: number;
   longestGapMs: number;
+  /** The wall time of the last acknowledgement. Unlike `lastAcknowledgedMs`, it is never reset. */
+  progressAtMs: number;
   /** When the newest acknowledged record was sent. */
   servedMs: number;
   pending: number;
@@ -42,6 +45,7 @@ export class Load {
   readonly partitions: number;
   readonly #topics: Readonly<Record<Kind, Topic<Uint8Array>>>;
   readonly #activities: PartitionActivity[];
+  readonly #stalls: Stall[] = [];
   readonly #running: Promise<void>;
   #pending = 0;
   #pauseMs = PAUSE_MS;
@@ -59,6 +63,7 @@ export class Load {
     this.#activities = Array.from({ length: partitions }, () => ({
       lastAcknowledgedMs: nowMs,
       longestGapMs: 0,
+      progressAtMs: Date.now(),
       servedMs: 0,
       pending: 0,
     }));
@@ -83,6 +88,14 @@ export class Load {
         Math.max(longestGapMs, nowMs - lastAcknowledgedMs),
       ),
     );
+  }
+
+  /** The times in which a partition has acknowledged nothing, including those that still last. */
+  get stalls(): Stall[] {
+    const lasting = this.#activities.flatMap((activity, partition) =>
+      activity.pending > 0 ? this.#stallUntilNow(partition, activity) : [],
+    );
+    return [...this.#stalls, ...lasting];
   }
 
   /** Returns the partitions that have acknowledged no record sent after that time. */
@@ -114,6 +127,11 @@ export class Load {
     }
   }
 
+  #stallUntilNow(partition: number, { progressAtMs: fromMs }: PartitionActivity): Stall[] {
+    const toMs = Date.now();
+    return toMs - fromMs < STALL_MS ? [] : [{ partition: `${this.topic.name}/${partition}`, fromMs, toMs }];
+  }
+
   #sendNext(): void {
     const sequence = this.ledger.sequenceOf(this.ledger.size);
     const activity = this.#activities[sequence?.partition ?? -1];
@@ -131,6 +149,8 @@ export class Load {
           const nowMs = performance.now();
           activity.longestGapMs = Math.max(activity.longestGapMs, nowMs - activity.lastAcknowledgedMs);
           activity.lastAcknowledgedMs = nowMs;
+          this.#stalls.push(...this.#stallUntilNow(sequence.partition, activity));
+          activity.progressAtMs = Date.now();
           activity.servedMs = Math.max(activity.servedMs, sentMs);
         },
         (error: unknown) => {

@@ -8,6 +8,8 @@ import { type Clients, Load } from "./fault-load.js";
 import { lineOf } from "./fault-report.js";
 import { type Trial, tryFault } from "./fault-trial.js";
 import type { RunOptions } from "./run-options.js";
+import type { Stall } from "./stalls.js";
+import type { Timeline } from "./timeline.js";
 
 const PARTITIONS = 5;
 /** A larger topic is replaced with a new one, because each fault reads all of its records. */
@@ -31,15 +33,23 @@ export class FaultRun {
   readonly #cluster: FaultCluster;
   readonly #clients: Clients;
   readonly #random: SeededRandom;
+  readonly #timeline: Timeline;
+  readonly #endedStalls: Stall[] = [];
   readonly #startMs = performance.now();
+  #load: Load | undefined;
   #topicCount = 0;
   #acknowledged = 0;
 
-  constructor(options: RunOptions, cluster: FaultCluster, clients: Clients) {
+  constructor(options: RunOptions, cluster: FaultCluster, clients: Clients, timeline: Timeline) {
+    this.#timeline = timeline;
     this.#options = options;
     this.#cluster = cluster;
     this.#clients = clients;
     this.#random = new SeededRandom(options.seed);
+  }
+
+  get stalls(): Stall[] {
+    return [...this.#endedStalls, ...(this.#load?.stalls ?? [])];
   }
 
   async run(faults: readonly Fault[]): Promise<void> {
@@ -52,7 +62,8 @@ export class FaultRun {
       }
       this.#print(`${fault.name} …`);
       const { patience, stopAtFailure } = this.#options;
-      const trial = await tryFault({ cluster: this.#cluster, ...topic, fault, random: this.#random, patience });
+      const [cluster, random, timeline] = [this.#cluster, this.#random, this.#timeline];
+      const trial = await tryFault({ cluster, ...topic, fault, random, patience, timeline });
       this.trials.push(trial);
       this.#print(`  broker ${trial.victim}: ${lineOf(trial)}`);
       for (const problem of [...trial.problems, ...trial.late].slice(0, PRINTED_PROBLEMS_MAX))
@@ -88,6 +99,9 @@ export class FaultRun {
       .topic(name)
       .create({ partitions: PARTITIONS, replicas, settings: { segmentBytes: 1024 * 1024 } });
     const load = new Load(this.#clients, name, PARTITIONS);
+    this.#endedStalls.push(...(this.#load?.stalls ?? []));
+    this.#load = load;
+    if (this.#options.isStarved) this.#timeline.watchLeaders(load.topic);
     return { load, reader: ContinuousReader.of(load.topic, PARTITIONS) };
   }
 

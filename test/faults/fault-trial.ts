@@ -8,6 +8,7 @@ import type { Fault } from "./fault.js";
 import type { FaultCluster } from "./fault-cluster.js";
 import type { Load } from "./fault-load.js";
 import type { Verdict } from "./send-ledger.js";
+import type { Timeline } from "./timeline.js";
 
 const POLL_MS = 10;
 /** The time without a fault before each one. */
@@ -39,18 +40,21 @@ export interface TrialOptions {
   readonly random: SeededRandom;
   /** Multiplies the time limits, for slow or busy machines. */
   readonly patience: number;
+  readonly timeline: Timeline;
 }
 
 /**
  * Injects a fault, ends it, waits for the cluster to recover and reads all replicas. @throws Error if the cluster does
  * not recover
  */
-export async function tryFault({ cluster, load, reader, fault, random, patience }: TrialOptions): Promise<Trial> {
+export async function tryFault(options: TrialOptions): Promise<Trial> {
+  const { cluster, load, reader, fault, random, patience, timeline } = options;
   await sleep(PAUSE_MS);
   const victim = await leaderOf(load, random.below(load.partitions));
   load.resetGaps();
   const late: string[] = [];
   const beginMs = performance.now();
+  timeline.beginPhase(`fault "${fault.name}" begins at broker ${victim}`);
   const heal = await fault.start({ cluster, victim, random });
   const begunMs = performance.now();
   let servedAfterMs: number | undefined;
@@ -61,6 +65,7 @@ export async function tryFault({ cluster, load, reader, fault, random, patience 
   }
   await sleep(Math.max(0, begunMs + fault.lastsMs - performance.now()));
   const healMs = performance.now();
+  timeline.beginPhase(`fault "${fault.name}" ends`);
   // The full load takes all processor time of a slow machine. The time of the recovery would then depend on what is
   // left for a broker that starts.
   await load.slowerDuring(patience, async () => {
@@ -72,6 +77,7 @@ export async function tryFault({ cluster, load, reader, fault, random, patience 
   if (backAfterMs > fault.backMs * patience)
     late.push(`back after ${ms(backAfterMs)} instead of ${ms(fault.backMs * patience)}`);
   const longestGapMs = load.longestGapMs;
+  timeline.beginPhase("the cluster is complete; the test moves leaderships to read each replica");
   const verdict = await compareReplicas({ load, reader, patience });
   const problems = [...verdict.differences, ...bugsOf(cluster)];
   return {

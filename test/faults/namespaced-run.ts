@@ -12,16 +12,27 @@ import { FaultRun } from "./fault-run.js";
 import { tryDisks } from "./loop-disk.js";
 import { possibleFaults } from "./possible-faults.js";
 import type { RunOptions } from "./run-options.js";
+import { describeStalls } from "./stalls.js";
+import { starve } from "./starve.js";
+import { Timeline } from "./timeline.js";
 
 const FORM_TIMEOUT_MS = 60_000;
+
+/** A long report may still be on its way into the pipe. */
+const exitAfterOutput = (code: number): void => void process.stdout.write("", () => process.exit(code));
 
 /** Returns whether no fault had a problem. */
 async function main(options: RunOptions): Promise<boolean> {
   let run: FaultRun | undefined;
+  const timeline = new Timeline();
+  const printStalls = (): void => {
+    if (options.isStarved) console.log(`${describeStalls(run?.stalls ?? [], timeline.events)}\n`);
+  };
   const stop = (): void => {
     console.error("interrupted");
+    printStalls();
     if (run !== undefined) console.log(tableOf(run.trials));
-    process.exit(ExitCode.interrupted);
+    exitAfterOutput(ExitCode.interrupted);
   };
   process.once("message", stop).once("disconnect", stop);
   const disks = await tryDisks(options.folder);
@@ -33,13 +44,20 @@ async function main(options: RunOptions): Promise<boolean> {
   const faults = await possibleFaults(options, powerCutter);
   if (faults.length === 0) throw new Error(`no possible fault has "${options.only}" in its name`);
   console.error(`starting ${options.brokers} brokers; their logs: ${join(options.folder, "broker-*.log")}`);
-  const cluster = await FaultCluster.create({ folder: options.folder, brokers: options.brokers, powerCutter });
+  const cluster = await FaultCluster.create({
+    folder: options.folder,
+    brokers: options.brokers,
+    powerCutter,
+    ...(options.isStarved && { onDebugLine: timeline.noteLogLine }),
+  });
   await untilClusterComplete(cluster.addresses, { brokers: options.brokers, timeoutMs: FORM_TIMEOUT_MS });
-  run = new FaultRun(options, cluster, await connectClients(cluster.addresses));
+  run = new FaultRun(options, cluster, await connectClients(cluster.addresses), timeline);
+  if (options.isStarved) starve(options.folder, timeline);
   const { problems } = run;
   await run
     .run(faults)
     .catch((error: unknown) => problems.push(error instanceof Error ? error.message : String(error)));
+  printStalls();
   console.log(`\n${tableOf(run.trials)}\n\n${run.summary()}`);
   for (const problem of problems) console.log(`FAILED: ${problem}`);
   return isSuccessful(run);
@@ -62,4 +80,4 @@ const isSuccess = await main(JSON.parse(process.argv[2] ?? "{}") as RunOptions).
   return false;
 });
 // This is the first process of its namespace, so its end kills all other processes in it.
-process.exit(isSuccess ? 0 : 1);
+exitAfterOutput(isSuccess ? 0 : 1);

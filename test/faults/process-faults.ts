@@ -39,6 +39,20 @@ export const processFaults: readonly Fault[] = [
     },
   },
   {
+    name: "paused, one after the other",
+    lastsMs: 4_000,
+    backMs: 6_000,
+    async start({ cluster, victim, random }) {
+      const next = cluster.broker(random.pick(cluster.others(victim)) ?? victim);
+      cluster.broker(victim).signal("SIGSTOP");
+      await sleep(3_000);
+      // The first broker has not caught up, and still believes that it leads, when the quorum needs it.
+      next.signal("SIGSTOP");
+      cluster.broker(victim).signal("SIGCONT");
+      return async () => next.signal("SIGCONT");
+    },
+  },
+  {
     name: "a majority killed",
     lastsMs: 1_000,
     backMs: 6_000,

@@ -1,8 +1,9 @@
 /** The command `npm run test:faults`. The README of this folder describes it. */
 import { spawn, spawnSync } from "node:child_process";
-import { existsSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
+import { appendFileSync, copyFileSync, existsSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import type { Readable, Writable } from "node:stream";
 import { fileURLToPath } from "node:url";
 import yargs from "yargs";
 import { hideBin } from "yargs/helpers";
@@ -11,6 +12,8 @@ import { KILL_LOOPS, REPLACEMENT, type RunOptions } from "./run-options.js";
 
 const PREFIX = "quire-faults-";
 const NAMESPACES = ["--mount", "--net", "--pid", "--fork", "--kill-child", "--mount-proc"];
+const STARVED_PATIENCE = 10;
+const REPORT = "report.txt";
 const TOOLS = ["unshare", "nsenter", "ip", "mount", "umount", "mkfs.ext4", "fsck.ext4", "fallocate", "dd", "env"];
 
 const args = await yargs(hideBin(process.argv))
@@ -29,7 +32,7 @@ const args = await yargs(hideBin(process.argv))
     only: {
       type: "string",
       requiresArg: true,
-      default: "",
+      defaultDescription: 'all; with --starved, "paused"',
       describe: 'Only faults and kill loops with this in their name, such as "power" or "kill loop"',
     },
     "kill-loops": {
@@ -40,14 +43,20 @@ const args = await yargs(hideBin(process.argv))
     patience: {
       type: "number",
       requiresArg: true,
-      default: 1,
+      defaultDescription: `1; with --starved, ${STARVED_PATIENCE}`,
       describe: "For a slow machine: multiply time limits by this, and divide the load during recoveries",
+    },
+    starved: {
+      type: "boolean",
+      default: false,
+      describe: "Run beside heavy CPU and disk load, and list every stall with the events around it",
     },
     "stop-at-failure": { type: "boolean", default: false, describe: "Stop after the first fault with a problem" },
     keep: { type: "boolean", default: false, describe: "Keep the brokers' logs and the images of their disks" },
   })
   .strict()
   .parseAsync();
+const { only = args.starved ? "paused" : "", patience = args.starved ? STARVED_PATIENCE : 1 } = args;
 
 if (process.platform === "linux") removeLeftovers();
 process.exitCode = await runAll();
@@ -77,9 +86,10 @@ function findObstacle(): string | undefined {
 
 /** Runs the selected tests and returns the exit code. */
 async function runAll(): Promise<number> {
-  const { only, minutes, killLoops } = args;
-  const loops = killLoops && (minutes === undefined || only !== "") && KILL_LOOPS.some((name) => name.includes(only));
-  const replaces = minutes === undefined && REPLACEMENT.includes(only);
+  const { minutes, killLoops, starved } = args;
+  const loops =
+    killLoops && !starved && (minutes === undefined || only !== "") && KILL_LOOPS.some((name) => name.includes(only));
+  const replaces = !starved && minutes === undefined && REPLACEMENT.includes(only);
   const injects = (!replaces && !loops) || ALL_FAULTS.some(({ name }) => name.includes(only));
   const obstacle = injects || replaces ? findObstacle() : undefined;
   if (obstacle !== undefined) console.log(`skipped: all faults but the kill loops (${obstacle})`);
@@ -96,8 +106,8 @@ async function runAll(): Promise<number> {
 /** Runs a program of this folder, and returns its exit code. @param launcher the command that precedes Node's */
 async function run(program: string, launcher: readonly string[]): Promise<number> {
   const folder = mkdtempSync(join(tmpdir(), `${PREFIX}${process.pid}-`));
-  const { brokers, seed, minutes, only, stopAtFailure, patience } = args;
-  const options: RunOptions = { folder, brokers, seed, minutes, only, stopAtFailure, patience };
+  const { brokers, seed, minutes, stopAtFailure, starved: isStarved } = args;
+  const options: RunOptions = { folder, brokers, seed, minutes, only, stopAtFailure, patience, isStarved };
   // Detached, because Ctrl-C in a terminal would end the brokers one by one. A message stops the run, and so does the
   // closed channel after the death of this process.
   const [command = "", ...rest] = [
@@ -107,10 +117,11 @@ async function run(program: string, launcher: readonly string[]): Promise<number
     JSON.stringify(options),
   ];
   const child = spawn(command, rest, {
-    stdio: ["ignore", "inherit", "inherit", "ipc"],
+    stdio: ["ignore", "pipe", "pipe", "ipc"],
     detached: true,
     env: { ...process.env, TMPDIR: folder },
   });
+  const outputs = Promise.all([copy(child.stdout, process.stdout, folder), copy(child.stderr, process.stderr, folder)]);
   for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const)
     process.on(signal, () => child.connected && child.send("stop"));
   const code = await new Promise<number>((resolve) => {
@@ -118,9 +129,27 @@ async function run(program: string, launcher: readonly string[]): Promise<number
     child.once("error", () => resolve(1));
   });
   killGroup(child.pid);
+  await outputs;
+  if (code !== 0 || isStarved) console.error(`report and logs: ${keepReport(folder)}`);
   if (args.keep) console.error(`logs and disk images: ${folder}`);
   else rmSync(folder, { recursive: true, force: true, maxRetries: 5 });
   return code;
+}
+
+/** Passes the output of a run on, and adds it to the report in its folder. */
+async function copy(from: Readable | null, to: Writable, folder: string): Promise<void> {
+  for await (const chunk of from ?? []) {
+    appendFileSync(join(folder, REPORT), chunk);
+    to.write(chunk);
+  }
+}
+
+/** Copies the report and the brokers' logs to a new folder, which no later run removes. Returns that folder. */
+function keepReport(folder: string): string {
+  const kept = mkdtempSync(join(tmpdir(), "quire-fault-report-"));
+  for (const name of readdirSync(folder).filter((each) => each === REPORT || /^broker-\d+\.log$/.test(each)))
+    copyFileSync(join(folder, name), join(kept, name));
+  return kept;
 }
 
 /** Kills the processes that a run without namespaces has left after an error. */

@@ -10,6 +10,8 @@ export interface RunOptions {
   readonly stopAtFailure: boolean;
   /** Multiplies all time limits. */
   readonly patience: number;
+  /** Whether other programs take most of the CPU and the disk. */
+  readonly isStarved: boolean;
 }
 
 /** The name by which `only` selects the run of `replacement-run.ts`. */

@@ -22,7 +22,7 @@ export const RULES = {
 export type Quantity = keyof typeof RULES;
 
 /**
- * The log of the metadata is cut after 16 MiB, in segments of 8 MiB. That takes hours, so it has a bound instead of a
+ * The log of the metadata is cut in segments of 8 MiB. One takes hours to fill, so the log has a bound instead of a
  * rule.
  */
 const METADATA_LOG_BYTES_MAX = 32 * MIB;
