@@ -7,6 +7,7 @@ import type { MetadataMachine } from "../core/cluster/metadata/metadata-machine.
 import type { OwnLeaderships } from "../core/cluster/own-leaderships.js";
 import type { Reconciler } from "../core/cluster/reconciler.js";
 import type { PeerNetwork } from "../core/links/peer-network.js";
+import { FillPace } from "../core/replica/fill-pace.js";
 import { LocalReplicaManager, type ReplicaManagerOptions } from "../core/replica/replica-manager.js";
 import type { Replica } from "../core/replica/replica-ports.js";
 import type { RunningProtocol } from "../protocols/protocol.js";
@@ -55,7 +56,11 @@ export function createReplicaManager(context: BrokerContext, parts: ReplicaManag
     metrics,
     takesRecords: (bytes) => disk.space.takes(bytes),
     featureLevel: () => metadata.state.sections.featureLevel.level,
-    fillBytesPerSecond: () => metadata.state.sections.moves.bytesPerSecond,
+    fillPace: new FillPace(
+      ports.clock,
+      context.scheduler.background("catch-up"),
+      () => metadata.state.sections.moves.bytesPerSecond,
+    ),
     time: disk.time,
     tickMs,
     core: {

@@ -11,4 +11,5 @@ export const immediateLane: BackgroundLane = {
   isBehind: false,
   whenCaughtUp: (run) => run(),
   owe() {},
+  account: { addWork() {}, addWait() {} },
 };

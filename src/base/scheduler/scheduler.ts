@@ -41,6 +41,8 @@ export interface ClientLane extends Lane {
 export interface BackgroundLane extends Lane {
   /** Sets how far this work has fallen behind, from 0 to 1. At 1, further delay harms clients. */
   owe(debt: number): void;
+  /** For work and waits that do not pass through `admit`, such as paced reads. */
+  readonly account: Pick<Account, "addWork" | "addWait">;
 }
 
 export interface Loads {

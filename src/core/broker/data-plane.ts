@@ -126,7 +126,7 @@ export class LocalDataPlane implements DataPlane {
     this.partitions = new ServedPartitions(view, replicaOf);
     this.#watch = new PartitionWatch(view, replicaOf);
     this.#deadlines = new Deadlines(clock);
-    this.pace = new ReadPace(clock);
+    this.pace = new ReadPace(clock, options.scheduler.background("catch-up"));
     this.#inflight = new InflightBytes(inflightBytesMax, clock);
     this.#confirm = { partitions: this.partitions, deadlines: this.#deadlines, confirmMsMax: CONFIRM_MS_MAX };
     this.#list = { ...this.#confirm, times: new RecordTimes(options.records, clock) };

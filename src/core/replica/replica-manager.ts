@@ -8,7 +8,7 @@ import type { CoreOptions } from "../consensus/types.js";
 import type { LogSettings } from "../storage/log.js";
 import type { ReplicaRecord, ReplicaStore } from "../storage/replica-store.js";
 import { EarlyMessages } from "./early-messages.js";
-import { FillPace } from "./fill-pace.js";
+import type { FillPace } from "./fill-pace.js";
 import type { FrameOptions } from "./frames.js";
 import { Inbox } from "./inbox.js";
 import { KnownReplicas } from "./known-replicas.js";
@@ -48,8 +48,8 @@ export interface ReplicaManagerOptions extends FrameOptions {
    * used.
    */
   readonly takesRecords: (bytes: number) => boolean;
-  /** Returns the throttle for filling the learners of partitions; 0 if there is none. */
-  readonly fillBytesPerSecond?: () => number;
+  /** Paces the reads that fill the learners of partitions. */
+  readonly fillPace?: FillPace;
   readonly tickMs: number;
   /** Defaults to `PACE_LIMITS`. */
   readonly paceLimits?: PaceLimits;
@@ -118,10 +118,7 @@ export class LocalReplicaManager implements ReplicaManager, WatchedReplicas {
       electionTicks: core.electionTicks,
     });
     this.#known = new KnownReplicas(store);
-    this.#budget = new ReplicationBudget(
-      core.inflightBytesMax,
-      options.fillBytesPerSecond && new FillPace(clock, options.fillBytesPerSecond),
-    );
+    this.#budget = new ReplicationBudget(core.inflightBytesMax, options.fillPace);
     this.#delays = new ReplicationDelays(options);
     this.#electionsWon = options.metrics.counter("quire_elections_won_total", {});
     this.#failures = options.metrics.counter("quire_replicas_failed_total", {});

@@ -3,6 +3,7 @@ import { test } from "node:test";
 import { MIB } from "../../../src/base/limits.js";
 import { FillPace } from "../../../src/core/replica/fill-pace.js";
 import { FakeClock } from "../../support/fake-clock.js";
+import { immediateLane } from "../../support/immediate-lane.js";
 
 const STEP_MS = 5;
 const DISK_MIB_PER_SECOND = 400;
@@ -12,7 +13,7 @@ const DISK_MIB_PER_SECOND = 400;
  */
 class Scene {
   readonly #clock = new FakeClock();
-  readonly #pace = new FillPace(this.#clock, () => this.throttle);
+  readonly #pace = new FillPace(this.#clock, immediateLane, () => this.throttle);
   throttle = 0;
   #waiting = 0;
   #readMib = 0;

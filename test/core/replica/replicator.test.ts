@@ -10,6 +10,7 @@ import type { Frame } from "../../../src/core/storage/log.js";
 import type { Snapshot } from "../../../src/core/storage/replica-store.js";
 import { FakeClock, settle } from "../../support/fake-clock.js";
 import { frames } from "../../support/frames.js";
+import { immediateLane } from "../../support/immediate-lane.js";
 import { at, Fixture, replicateFrom, to } from "./replicator-fixture.js";
 
 test("entries that the log has dropped, though the core does not know it yet, are not read", () => {
@@ -245,7 +246,7 @@ async function fill(
   grownBytesPerSecond = 0,
 ): Promise<number> {
   const clock = new FakeClock();
-  const fixture = new Fixture(new ReplicationBudget(2 ** 30, new FillPace(clock, () => bytesPerSecond)));
+  const fixture = new Fixture(new ReplicationBudget(2 ** 30, new FillPace(clock, immediateLane, () => bytesPerSecond)));
   prepare(fixture);
   fixture.read = Promise.resolve(frames(4, 4, { bodyBytes: 100_000 }));
   for (let asked = 0, step = 0; step < 1_000; step++) {
@@ -324,7 +325,7 @@ test("learners that have waited for the throttle keep to the budget of their bro
   const { learners, filled } = fillMany(
     40,
     MIB / 2,
-    new ReplicationBudget(4 * MIB, new FillPace(clock, () => 10 * MIB)),
+    new ReplicationBudget(4 * MIB, new FillPace(clock, immediateLane, () => 10 * MIB)),
   );
   await pass(clock, 3_000);
   assert.equal(filled(), 4);
@@ -337,7 +338,11 @@ test("learners that have waited for the throttle keep to the budget of their bro
 
 test("small partitions use only as much of the throttle as they have bytes", async () => {
   const clock = new FakeClock();
-  const { filled } = fillMany(100, 1_000, new ReplicationBudget(4 * MIB, new FillPace(clock, () => MIB)));
+  const { filled } = fillMany(
+    100,
+    1_000,
+    new ReplicationBudget(4 * MIB, new FillPace(clock, immediateLane, () => MIB)),
+  );
   await pass(clock, 200);
   assert.equal(filled(), 100);
 });

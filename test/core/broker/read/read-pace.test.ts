@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ReadPace } from "../../../../src/core/broker/read/read-pace.js";
 import { FakeClock, settle } from "../../../support/fake-clock.js";
+import { immediateLane } from "../../../support/immediate-lane.js";
 
 const MIB = 1_048_576;
 const STEP_MS = 5;
@@ -12,7 +13,7 @@ const STEP_MS = 5;
  */
 class Scene {
   readonly clock = new FakeClock();
-  readonly pace = new ReadPace(this.clock);
+  readonly pace = new ReadPace(this.clock, immediateLane);
   readBytes = 0;
   #reading = false;
 
