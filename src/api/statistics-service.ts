@@ -1,7 +1,9 @@
 /** Answers the requests of `StatisticsService`. Every broker answers for the whole cluster. */
+
 import { type CallContext, maySee } from "../base/call-context.js";
 import { QuireError } from "../base/errors.js";
 import { kafkaGroupLimits, limits } from "../base/limits.js";
+import { filterSliced, runSliced } from "../base/scheduler/sliced.js";
 import { checkReady, findTopic } from "../server/routing/topics.js";
 import { groupKeyOf, KAFKA_BEGUN_AFTER } from "../server/statistics/group-facts.js";
 import type { GroupProgress } from "../server/statistics/group-progress.js";
@@ -52,6 +54,14 @@ const QUEUE_BYTES = 150;
 const PROBLEMS_MAX = 100;
 const DURATION_MS = { min: 60_000, max: 86_400_000, otherwise: 3_600_000 };
 
+/** Filters a list that may have a row for every queue. The time counts for the caller. */
+const select = <Item>(
+  edge: Edge,
+  { lane }: CallContext,
+  items: readonly Item[],
+  isKept: (item: Item) => boolean,
+): Promise<Item[]> => runSliced(lane ?? edge.scheduler.background("statistics"), filterSliced(items, isKept));
+
 export async function getClusterStatistics(
   edge: Edge,
   _request: Empty,
@@ -59,7 +69,10 @@ export async function getClusterStatistics(
 ): Promise<Init<GetClusterStatisticsResponse>> {
   checkReady(edge.view);
   const { snapshot, problems: all } = await edge.statistics.cluster();
-  const problems = all.filter(
+  const problems = await select(
+    edge,
+    context,
+    all,
     ({ topic, group }) => (!topic || maySee(context, "topic", topic)) && (!group || maySee(context, "group", group)),
   );
   let partitions = 0;
@@ -97,9 +110,12 @@ export async function listTopicStatistics(
   const page = new ListPage(request, `${order} ${contains}`);
   checkReady(edge.view);
   const { sorted } = await edge.statistics.cluster();
-  const found = sorted
-    .topics(order)
-    .filter(({ topic }) => topic.name.toLowerCase().includes(contains) && maySee(context, "topic", topic.name));
+  const found = await select(
+    edge,
+    context,
+    await sorted.topics(order),
+    ({ topic }) => topic.name.toLowerCase().includes(contains) && maySee(context, "topic", topic.name),
+  );
   const nameOf = ({ topic }: TopicState): string => topic.name;
   const bytesOf = ({ topic }: TopicState): number => TOPIC_BYTES + topic.name.length;
   const { items, nextPageToken } =
@@ -185,12 +201,12 @@ export async function listQueueStatistics(
   checkReady(edge.view);
   const { sorted } = await edge.statistics.cluster();
   const nameOf = ({ info }: QueueProgress): string => `${info.topic} ${info.name}`;
-  const visible = sorted
-    .queues(order)
-    .filter(({ info }) => maySee(context, "topic", info.topic) && maySee(context, "group", info.name));
-  const found = visible.filter(
-    (queue) => (topic === undefined || queue.info.topic === topic) && nameOf(queue).toLowerCase().includes(contains),
-  );
+  const found = await select(edge, context, await sorted.queues(order), (queue) => {
+    const { info } = queue;
+    if (topic !== undefined && info.topic !== topic) return false;
+    if (contains !== "" && !nameOf(queue).toLowerCase().includes(contains)) return false;
+    return maySee(context, "topic", info.topic) && maySee(context, "group", info.name);
+  });
   const bytesOf = (queue: QueueProgress): number => QUEUE_BYTES + nameOf(queue).length;
   const { items, nextPageToken } =
     order === "name" ? page.ofNames(found, nameOf, bytesOf) : page.ofItems(found, bytesOf);

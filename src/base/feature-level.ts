@@ -209,3 +209,6 @@ export const ATTACHED_JOBS_LEVEL = 10;
 
 /** Frequent requests between brokers travel over lines, and a broker can be asked for its version of AMQP's objects. */
 export const LINE_CALLS_LEVEL = 10;
+
+/** From this level on, a broker asks the others only for the rows of their statistics that may have changed. */
+export const CHANGED_ROWS_LEVEL = 10;

@@ -118,6 +118,16 @@ export interface Histogram {
   record(value: number): void;
 }
 
+/** The part of a lane of the scheduler that the collection of metrics uses. */
+export interface CollectingLane {
+  each<Item>(items: Iterable<Item>, visit: (item: Item) => void): Promise<void>;
+}
+
+/** Reports the series of a metric. If there can be thousands, it is a generator that yields between short steps. */
+export type ReadSeries<Labels> =
+  | ((report: (value: number, labels: Labels) => void) => void)
+  | ((report: (value: number, labels: Labels) => void) => Generator<void, void, void>);
+
 /**
  * The metrics of one broker, which `metrics.ts` declares. On hot paths, get a counter or histogram once, in the
  * constructor: getting it may allocate memory, but `add` and `record` do not. Gauges and totals are read only when
@@ -129,18 +139,14 @@ export interface Metrics<Table extends MetricTable = CoreMetrics> {
   /** Stops exporting one series of a histogram, because its subject no longer exists. */
   removeHistogram<Name extends MetricName<"histogram", Table>>(name: Name, labels: LabelValues<Name, Table>): void;
   /** Registers a function that reports the current value of each time series. */
-  gauge<Name extends MetricName<"gauge", Table>>(
-    name: Name,
-    read: (report: (value: number, labels: LabelValues<Name, Table>) => void) => void,
-  ): void;
+  gauge<Name extends MetricName<"gauge", Table>>(name: Name, read: ReadSeries<LabelValues<Name, Table>>): void;
   /**
    * Like `gauge`, for a counter whose totals are kept elsewhere. Each reported value is the total since the broker
    * started.
    */
-  total<Name extends MetricName<"counter", Table>>(
-    name: Name,
-    read: (report: (value: number, labels: LabelValues<Name, Table>) => void) => void,
-  ): void;
+  total<Name extends MetricName<"counter", Table>>(name: Name, read: ReadSeries<LabelValues<Name, Table>>): void;
+  /** Sets how the readers of gauges and totals get their turns. */
+  collectIn?(lane: CollectingLane): void;
 }
 
 export const noOpMetrics: Metrics = {

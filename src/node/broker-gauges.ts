@@ -1,6 +1,6 @@
 import type { PublicServer } from "../api/server.js";
 import type { LocalDataPlane } from "../core/broker/data-plane.js";
-import { ReplicationSurvey } from "../core/cluster/replication-survey.js";
+import { type ReplicationState, ReplicationSurvey } from "../core/cluster/replication-survey.js";
 import type { ClusterView } from "../core/cluster/view.js";
 import type { PeerNetwork } from "../core/links/peer-network.js";
 import type { ReplicaManager } from "../core/replica/replica-ports.js";
@@ -20,16 +20,23 @@ export function addBrokerGauges(
   { view, replicas, network, dataPlane, clientServer }: BrokerGaugesParts,
 ): void {
   const survey = new ReplicationSurvey({ view, replicas: () => replicas.all(), clock: ports.clock });
-  metrics.gauge("quire_partitions_led", (report) => report(survey.state.led, {}));
-  metrics.gauge("quire_replicas", (report) => report(survey.state.replicas, {}));
-  metrics.gauge("quire_partitions_leaderless", (report) => report(survey.state.leaderless, {}));
-  metrics.gauge("quire_partitions_under_replicated", (report) => report(survey.state.underReplicated.size, {}));
-  metrics.gauge("quire_replication_lag_records", (report) => {
-    for (const [broker, { records }] of survey.state.missing) report(Math.ceil(records), { broker: String(broker) });
-  });
-  metrics.gauge("quire_replication_lag_bytes", (report) => {
-    for (const [broker, { bytes }] of survey.state.missing) report(Math.ceil(bytes), { broker: String(broker) });
-  });
+  const counts = [
+    ["quire_partitions_led", (state: ReplicationState) => state.led],
+    ["quire_replicas", (state: ReplicationState) => state.replicas],
+    ["quire_partitions_leaderless", (state: ReplicationState) => state.leaderless],
+    ["quire_partitions_under_replicated", (state: ReplicationState) => state.underReplicated.size],
+  ] as const;
+  for (const [name, read] of counts) {
+    metrics.gauge(name, function* (report) {
+      report(read(yield* survey.state()), {});
+    });
+  }
+  for (const unit of ["records", "bytes"] as const) {
+    metrics.gauge(`quire_replication_lag_${unit}`, function* (report) {
+      const { missing } = yield* survey.state();
+      for (const [broker, amount] of missing) report(Math.ceil(amount[unit]), { broker: String(broker) });
+    });
+  }
   metrics.gauge("quire_brokers", (report) => report(view.brokers().length, {}));
   metrics.gauge("quire_brokers_connected", (report) =>
     report(view.brokers().filter(({ nodeId }) => view.isAlive(nodeId)).length, {}),

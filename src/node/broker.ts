@@ -89,6 +89,7 @@ export async function startBroker(config: Config, options: StartOptions = {}): P
   const { clock, random } = ports;
   const { metrics, ...durations } = recordDurations(options.metrics ?? noOpMetrics, clock);
   const scheduler = new Scheduler(clock);
+  options.metrics?.collectIn?.(scheduler.background("statistics"));
   const heldPorts = new HeldPorts();
   const undo: (() => Promise<void>)[] = [async () => heldPorts.releaseAll()];
   let stopping: Promise<void> | undefined;

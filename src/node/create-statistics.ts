@@ -1,5 +1,6 @@
 import type { PublicServer } from "../api/server.js";
 import { QuireError } from "../base/errors.js";
+import { CHANGED_ROWS_LEVEL } from "../base/feature-level.js";
 import type { NodeId } from "../base/ids.js";
 import type { Clock } from "../base/ports.js";
 import type { LocalDataPlane } from "../core/broker/data-plane.js";
@@ -19,6 +20,8 @@ import { HistoryRecorder } from "../server/statistics/history/history-recorder.j
 import { IncompleteReplicas } from "../server/statistics/incomplete-replicas.js";
 import { QueueMeter } from "../server/statistics/queue-meter.js";
 import { ResourceMeter } from "../server/statistics/resource-meter.js";
+import { RowFeed } from "../server/statistics/row-feed.js";
+import { RowMirror } from "../server/statistics/row-mirror.js";
 import type { Snapshot } from "../server/statistics/snapshot.js";
 import { Statistics } from "../server/statistics/statistics.js";
 import type { MeasuredStore } from "../server/statistics/tier-meter.js";
@@ -68,12 +71,14 @@ export function createStatistics(
     clock,
   });
   const { lacksTls, lacksLogins } = exposureOf(config);
+  const rows = new RowFeed(clock, ports.random);
   const own = new BrokerReporter({
+    rows,
     view,
     replicas,
     rates: new TrafficRates({ counters: dataPlane.traffic, view, clock }),
     lags: new GroupLags({ replicas: all, view, groups: view, leaderships: dataPlane.leaderships, clock, lane }),
-    queues: new QueueMeter({ queues: () => dataPlane.queues.all, count: reportOf, clock }),
+    queues: new QueueMeter({ queues: () => dataPlane.queues.all, count: reportOf, rows, clock, lane }),
     heldSchedules: () => dataPlane.queues.heldSchedules,
     suspendedRoutes: () => routing.authorRights.suspended,
     holdUps: () => dataPlane.transactions.holdUps(),
@@ -101,15 +106,24 @@ export function createStatistics(
     return address;
   };
   const to = (nodeId: NodeId) => ({ nodeId, timeoutMs: REPORT_MS_MAX });
+  const mirrors = new Map<NodeId, RowMirror>();
+  const askOther = (broker: NodeId): Promise<BrokerReport> => {
+    if (view.featureLevel < CHANGED_ROWS_LEVEL)
+      return peerClient.call(addressOf(broker), peerService.ReportStatistics, {}, to(broker));
+    for (const known of mirrors.keys()) if (view.broker(known) === undefined) mirrors.delete(known);
+    const mirror = mirrors.get(broker) ?? new RowMirror(clock, lane);
+    mirrors.set(broker, mirror);
+    return mirror.read({
+      report: (after) => peerClient.call(addressOf(broker), peerService.ReportStatistics, { after }, to(broker)),
+      page: (after) => peerClient.call(addressOf(broker), peerService.ReportRows, after, to(broker)),
+    });
+  };
   const cluster = new Statistics({
     view,
     groups: view,
-    queues: () => dataPlane.queues.view.groups(),
+    queuesOf: (topic) => dataPlane.queues.view.groupsOf(topic),
     protocolProblems: () => protocols().flatMap(({ problems }) => problems ?? []),
-    ask: async (broker) =>
-      broker === view.self
-        ? inTime(own.report(), clock)
-        : peerClient.call(addressOf(broker), peerService.ReportStatistics, {}, to(broker)),
+    ask: async (broker) => (broker === view.self ? inTime(own.report(), clock) : askOther(broker)),
     askPartitions: async (broker, query) =>
       broker === view.self
         ? own.partitions(query)
@@ -118,7 +132,8 @@ export function createStatistics(
     lane,
   });
   const forPeers: OwnStatistics = {
-    report: () => own.report(),
+    report: (after) => (after === null ? own.report() : own.reportAfter(after)),
+    rows: (after) => rows.page(after),
     partitions: (query) => own.partitions(query),
     history: (query) => cluster.history.page(query),
   };

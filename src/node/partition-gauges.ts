@@ -1,4 +1,5 @@
 import type { Metrics } from "../base/ports.js";
+import { scan } from "../base/scheduler/sliced.js";
 import { isInternalTopic } from "../base/topics/coordinator-topic.js";
 import type { ClusterView } from "../core/cluster/view.js";
 import type { Replica, ReplicaManager } from "../core/replica/replica-ports.js";
@@ -8,18 +9,18 @@ export function addPartitionGauges(
   metrics: Metrics,
   { view, replicas }: { readonly view: ClusterView; readonly replicas: ReplicaManager },
 ): void {
-  metrics.gauge("quire_partition_high_watermark", (report) => {
-    for (const replica of replicas.all()) {
-      const labels = labelsOf(view, replica);
-      if (replica.serving && labels !== undefined) report(replica.highWatermark, labels);
-    }
-  });
-  metrics.gauge("quire_partition_log_bytes", (report) => {
-    for (const replica of replicas.all()) {
+  metrics.gauge("quire_partition_high_watermark", (report) =>
+    scan(replicas.all(), (replica) => {
+      const labels = replica.serving ? labelsOf(view, replica) : undefined;
+      if (labels !== undefined) report(replica.highWatermark, labels);
+    }),
+  );
+  metrics.gauge("quire_partition_log_bytes", (report) =>
+    scan(replicas.all(), (replica) => {
       const labels = labelsOf(view, replica);
       if (labels !== undefined) report(replica.log.bytes, labels);
-    }
-  });
+    }),
+  );
 }
 
 /**

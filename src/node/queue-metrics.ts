@@ -1,5 +1,7 @@
+import { reportLargestFirst } from "../base/metrics/report-largest-first.js";
 import type { Metrics } from "../base/ports.js";
 import { JOB_STATES } from "../base/queues/job-states.js";
+import { filterSliced, scan } from "../base/scheduler/sliced.js";
 import type { Finish } from "../core/broker/queues/state/group-state.js";
 import type { MeasuredQueue } from "../server/statistics/queue-meter.js";
 
@@ -30,36 +32,46 @@ const hasHadFilter = ({ info }: MeasuredQueue): boolean =>
  */
 export function addQueueMetrics(metrics: Metrics, measured: () => readonly MeasuredQueue[]): void {
   // Without a partition, a broker knows nothing about the jobs. Its counters stay, because it may lead again.
-  const led = (): MeasuredQueue[] => measured().filter(({ report }) => report.partitions > 0);
-  metrics.gauge("quire_queue_jobs", (each) => {
-    const series = led().flatMap((queue) => JOB_STATES.map((state) => ({ queue, state, jobs: queue.report[state] })));
-    for (const { queue, state, jobs } of series.sort((a, b) => b.jobs - a.jobs))
-      each(jobs, { ...labelsOf(queue), state });
+  const led = () => filterSliced(measured(), ({ report }) => report.partitions > 0);
+  metrics.gauge("quire_queue_jobs", function* (each) {
+    const series: { queue: MeasuredQueue; state: string; jobs: number }[] = [];
+    yield* scan(yield* led(), (queue) => {
+      for (const state of JOB_STATES) series.push({ queue, state, jobs: queue.report[state] });
+    });
+    yield* reportLargestFirst(
+      series,
+      ({ jobs }) => jobs,
+      ({ queue: { info }, state, jobs }) => each(jobs, { group: info.name, topic: info.topic, state }),
+    );
   });
   for (const [name, read] of GAUGES) {
-    metrics.gauge(name, (each) => {
-      for (const queue of led().sort((a, b) => read(b) - read(a))) each(read(queue), labelsOf(queue));
+    metrics.gauge(name, function* (each) {
+      yield* reportLargestFirst(yield* led(), read, (queue) => each(read(queue), labelsOf(queue)));
     });
   }
-  metrics.gauge("quire_queue_unfiltered_records", (each) => {
-    for (const queue of led().filter(hasHadFilter)) each(queue.unfiltered, labelsOf(queue));
+  metrics.gauge("quire_queue_unfiltered_records", function* (each) {
+    yield* scan(yield* led(), (queue) => hasHadFilter(queue) && each(queue.unfiltered, labelsOf(queue)));
   });
-  metrics.gauge("quire_queue_workers", (each) => {
-    for (const queue of led().sort((a, b) => b.report.waiting - a.report.waiting))
-      each(queue.report.workers, labelsOf(queue));
+  metrics.gauge("quire_queue_workers", function* (each) {
+    yield* reportLargestFirst(
+      yield* led(),
+      ({ report }) => report.waiting,
+      (queue) => each(queue.report.workers, labelsOf(queue)),
+    );
   });
-  metrics.total("quire_queue_finished_jobs_total", (each) => {
-    for (const queue of measured()) {
-      for (const [finish, outcome] of Object.entries(OUTCOMES)) {
+  const outcomes = Object.entries(OUTCOMES);
+  metrics.total("quire_queue_finished_jobs_total", (each) =>
+    scan(measured(), (queue) => {
+      const { name: group, topic } = queue.info;
+      for (const [finish, outcome] of outcomes)
         if (finish !== "skipped" || hasHadFilter(queue))
-          each(queue.totals[finish as Finish], { ...labelsOf(queue), outcome });
-      }
-    }
-  });
-  metrics.total("quire_queue_failed_attempts_total", (each) => {
-    for (const queue of measured()) each(queue.totals.failedAttempts, labelsOf(queue));
-  });
-  metrics.total("quire_queue_lost_leases_total", (each) => {
-    for (const queue of measured()) each(queue.totals.lostLeases, labelsOf(queue));
-  });
+          each(queue.totals[finish as Finish], { group, topic, outcome });
+    }),
+  );
+  metrics.total("quire_queue_failed_attempts_total", (each) =>
+    scan(measured(), (queue) => each(queue.totals.failedAttempts, labelsOf(queue))),
+  );
+  metrics.total("quire_queue_lost_leases_total", (each) =>
+    scan(measured(), (queue) => each(queue.totals.lostLeases, labelsOf(queue))),
+  );
 }

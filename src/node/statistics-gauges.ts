@@ -1,4 +1,6 @@
+import { reportLargestFirst } from "../base/metrics/report-largest-first.js";
 import type { Clock, Metrics } from "../base/ports.js";
+import { type Sliced, scan } from "../base/scheduler/sliced.js";
 import { PartitionTraffic, type TrafficCounters } from "../core/broker/partition/partition-traffic.js";
 import type { ClusterView } from "../core/cluster/view.js";
 import type { BrokerReport } from "../core/links/broker-report.js";
@@ -56,34 +58,40 @@ function addTopicMetrics(metrics: Metrics, { view, traffic, report }: TopicMetri
     ["quire_topic_sent_bytes_total", "bytesOut"],
   ] as const;
   for (const [name, key] of totals) {
-    metrics.total(name, (each) => {
-      for (const [topic, total] of trafficByTopic({ view, traffic, report })) each(total[key], { topic });
+    metrics.total(name, function* (each) {
+      yield* scan(yield* trafficByTopic({ view, traffic, report }), ([topic, total]) => each(total[key], { topic }));
     });
   }
-  metrics.gauge("quire_topic_log_bytes", (each) => {
-    for (const { topic, logBytes } of (report()?.topics ?? []).toSorted((a, b) => b.logBytes - a.logBytes))
-      each(logBytes, { topic });
-  });
+  metrics.gauge("quire_topic_log_bytes", (each) =>
+    reportLargestFirst(
+      report()?.topics ?? [],
+      ({ logBytes }) => logBytes,
+      ({ topic, logBytes }) => each(logBytes, { topic }),
+    ),
+  );
 }
 
 /**
  * Topics stay in the order of their first traffic, so that the same ones are reported every time. Led topics without
  * traffic follow.
  */
-function trafficByTopic({ view, traffic, report }: TopicMetricsParts): ReadonlyMap<string, PartitionTraffic> {
+function* trafficByTopic({ view, traffic, report }: TopicMetricsParts): Sliced<ReadonlyMap<string, PartitionTraffic>> {
   const totals = new Map<string, PartitionTraffic>();
-  for (const [id, { recordsIn, bytesIn, recordsOut, bytesOut }] of traffic.all()) {
+  yield* scan(traffic.all(), ([id, { recordsIn, bytesIn, recordsOut, bytesOut }]) => {
     const topic = view.partitionOf(id)?.topic.name;
-    if (topic === undefined) continue;
+    if (topic === undefined) return;
     const total = totals.get(topic) ?? new PartitionTraffic();
     totals.set(topic, total);
     total.recordsIn += recordsIn;
     total.bytesIn += bytesIn;
     total.recordsOut += recordsOut;
     total.bytesOut += bytesOut;
-  }
-  for (const { topic, leaders } of report()?.topics ?? [])
-    if (leaders > 0 && !totals.has(topic)) totals.set(topic, new PartitionTraffic());
+  });
+  const none = new PartitionTraffic();
+  yield* scan(
+    report()?.topics ?? [],
+    ({ topic, leaders }) => leaders > 0 && !totals.has(topic) && totals.set(topic, none),
+  );
   return totals;
 }
 

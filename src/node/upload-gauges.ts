@@ -1,4 +1,6 @@
+import { reportLargestFirst } from "../base/metrics/report-largest-first.js";
 import type { Metrics } from "../base/ports.js";
+import { scan } from "../base/scheduler/sliced.js";
 import type { TierSizes } from "../base/topics/tier-sums.js";
 import type { BrokerReport } from "../core/links/broker-report.js";
 
@@ -12,12 +14,18 @@ export function addUploadGauges(metrics: Metrics, report: () => BrokerReport | u
     ["quire_tier_upload_overdue_seconds", (tier: TierSizes, dueMs: number) => Math.max(0, tier.lagMs - dueMs) / 1_000],
   ] as const;
   for (const [name, read] of ofTopics) {
-    metrics.gauge(name, (each) => {
+    metrics.gauge(name, function* (each) {
       const { topics = [], store } = report() ?? {};
-      const values = topics.flatMap(({ topic, tier }) =>
-        tier ? { topic, value: read(tier, store?.uploadAfterMs ?? 0) } : [],
+      const values: { topic: string; value: number }[] = [];
+      yield* scan(
+        topics,
+        ({ topic, tier }) => tier && values.push({ topic, value: read(tier, store?.uploadAfterMs ?? 0) }),
       );
-      for (const { topic, value } of values.sort((a, b) => b.value - a.value)) each(value, { topic });
+      yield* reportLargestFirst(
+        values,
+        ({ value }) => value,
+        ({ topic, value }) => each(value, { topic }),
+      );
     });
   }
   metrics.gauge("quire_tier_failing_seconds", (each) => {

@@ -48,7 +48,8 @@ export class MemoryMetrics implements Metrics {
     name: Name,
   ): { readonly value: number; readonly labels: object }[] {
     const series: { value: number; labels: object }[] = [];
-    this.#gauges.get(name)?.((value, labels) => series.push({ value, labels }));
+    const steps: unknown = this.#gauges.get(name)?.((value, labels) => series.push({ value, labels }));
+    if (typeof steps === "object") Array.from(steps as Iterable<void>);
     return series;
   }
 

@@ -1,4 +1,4 @@
-import { systemClock } from "../../src/base/system-ports.js";
+import { systemClock, systemRandom } from "../../src/base/system-ports.js";
 import type { LocalDataPlane } from "../../src/core/broker/data-plane.js";
 import { reportOf } from "../../src/core/broker/queues/queue-report.js";
 import type { GroupsView } from "../../src/core/cluster/group-info.js";
@@ -9,6 +9,7 @@ import { IncompleteReplicas } from "../../src/server/statistics/incomplete-repli
 import { QueueMeter } from "../../src/server/statistics/queue-meter.js";
 import { RecentDurations } from "../../src/server/statistics/recent-durations.js";
 import { ResourceMeter } from "../../src/server/statistics/resource-meter.js";
+import { RowFeed } from "../../src/server/statistics/row-feed.js";
 import { Statistics } from "../../src/server/statistics/statistics.js";
 import { TrafficRates } from "../../src/server/statistics/traffic-rates.js";
 import type { FakeReplica } from "./fake-replica.js";
@@ -26,10 +27,12 @@ interface OwnStatisticsParts {
 export function createOwnStatistics({ view, groups, replicas, dataPlane }: OwnStatisticsParts) {
   const clock = systemClock;
   const disk = { measured: { sizeBytes: 1_000, freeBytes: 400 }, look: async () => undefined };
+  const rows = new RowFeed(clock, systemRandom);
   const own = new BrokerReporter({
+    rows,
     lane: immediateLane,
     view,
-    replicas: { all: () => replicas.values(), get: (id) => replicas.get(id) },
+    replicas: { all: () => replicas.values(), get: (id) => replicas.get(id), watchAll() {} },
     rates: new TrafficRates({ counters: dataPlane.traffic, view, clock }),
     lags: new GroupLags({
       lane: immediateLane,
@@ -39,7 +42,7 @@ export function createOwnStatistics({ view, groups, replicas, dataPlane }: OwnSt
       leaderships: dataPlane.leaderships,
       clock,
     }),
-    queues: new QueueMeter({ queues: () => dataPlane.queues.all, count: reportOf, clock }),
+    queues: new QueueMeter({ queues: () => dataPlane.queues.all, count: reportOf, rows, clock, lane: immediateLane }),
     incomplete: new IncompleteReplicas(view, clock),
     followerDelays: new FollowerDelays(clock),
     resources: new ResourceMeter({ usage: undefined, syncs: new RecentDurations(), disk, reserveBytes: 100, clock }),
@@ -57,7 +60,7 @@ export function createOwnStatistics({ view, groups, replicas, dataPlane }: OwnSt
     lane: immediateLane,
     view,
     groups,
-    queues: () => dataPlane.queues.view.groups(),
+    queuesOf: (topic) => dataPlane.queues.view.groupsOf(topic),
     ask: async (broker) => (broker === view.self ? own.report() : silent()),
     askPartitions: async (broker, query) => (broker === view.self ? own.partitions(query) : silent()),
     clock,

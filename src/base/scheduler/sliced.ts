@@ -20,3 +20,21 @@ export function* visitEach<Item>(items: Iterable<Item>, visit: (item: Item) => v
     yield;
   }
 }
+
+/** A yield costs more than a look at a row, so `scan` yields after this many. */
+const ROWS_PER_YIELD = 32;
+
+/** Like `visitEach`, for visits that take about a microsecond. */
+export function* scan<Item>(items: Iterable<Item>, visit: (item: Item) => void): Sliced<void> {
+  let count = 0;
+  for (const item of items) {
+    visit(item);
+    if (++count % ROWS_PER_YIELD === 0) yield;
+  }
+}
+
+export function* filterSliced<Item>(items: Iterable<Item>, isKept: (item: Item) => boolean): Sliced<Item[]> {
+  const kept: Item[] = [];
+  yield* scan(items, (item) => isKept(item) && kept.push(item));
+  return kept;
+}

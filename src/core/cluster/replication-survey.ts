@@ -1,5 +1,6 @@
 import { type LogIndex, METADATA_REPLICA_SET, type NodeId, type ReplicaSetId } from "../../base/ids.js";
 import type { Clock } from "../../base/ports.js";
+import { type Sliced, scan } from "../../base/scheduler/sliced.js";
 import type { Replica } from "../replica/replica-ports.js";
 import { allTopics } from "./all-topics.js";
 import { type Amount, copiedAfter, estimateAfter } from "./completeness.js";
@@ -44,6 +45,7 @@ const PERIOD_MS = 1_000;
 export class ReplicationSurvey {
   readonly #options: SurveyOptions;
   #state: ReplicationState | undefined;
+  #running: Sliced<ReplicationState> | undefined;
   #surveyedMs = 0;
   /**
    * For each partition that was not fully replicated in the last survey: the commit index that all followers have to
@@ -55,32 +57,38 @@ export class ReplicationSurvey {
     this.#options = options;
   }
 
-  get state(): ReplicationState {
-    const nowMs = this.#options.clock.monotonicMs();
-    if (this.#state === undefined || nowMs - this.#surveyedMs >= PERIOD_MS) {
-      this.#state = this.#survey();
-      this.#surveyedMs = nowMs;
+  /** Returns the result of a recent survey. Callers that overlap take the steps of the same one. */
+  *state(): Sliced<ReplicationState> {
+    while (this.#state === undefined || this.#options.clock.monotonicMs() - this.#surveyedMs >= PERIOD_MS) {
+      this.#running ??= this.#survey();
+      const step = this.#running.next();
+      if (step.done !== true) yield;
+      else {
+        this.#running = undefined;
+        this.#state = step.value;
+        this.#surveyedMs = this.#options.clock.monotonicMs();
+      }
     }
     return this.#state;
   }
 
-  #survey(): ReplicationState {
+  *#survey(): Sliced<ReplicationState> {
     const findings: Findings = { goals: new Map(), underReplicated: new Set(), missing: new Map() };
     let led = 0;
     let replicas = 0;
-    for (const replica of this.#options.replicas()) {
-      if (replica.replicaSetId === METADATA_REPLICA_SET) continue;
+    yield* scan(this.#options.replicas(), (replica) => {
+      if (replica.replicaSetId === METADATA_REPLICA_SET) return;
       replicas += 1;
-      if (!replica.serving) continue;
+      if (!replica.serving) return;
       led += 1;
       this.#surveyFollowers(replica, findings);
-    }
+    });
     this.#goals = findings.goals;
     return {
       led,
       replicas,
       underReplicated: findings.underReplicated,
-      leaderless: this.#leaderless(),
+      leaderless: yield* this.#leaderless(),
       missing: findings.missing,
     };
   }
@@ -117,11 +125,12 @@ export class ReplicationSurvey {
     goals.set(replicaSetId, common !== undefined && isBehind && goal !== undefined ? goal : commitIndex);
   }
 
-  #leaderless(): number {
+  *#leaderless(): Sliced<number> {
     const { view } = this.#options;
     let leaderless = 0;
-    for (const { assignments } of allTopics(view))
+    yield* scan(allTopics(view), ({ assignments }) => {
       for (const { replicaSetId } of assignments) if (view.leader(replicaSetId) === undefined) leaderless += 1;
+    });
     return leaderless;
   }
 }

@@ -97,6 +97,24 @@ export interface BrokerReport extends ResourceReport, SecurityReport {
   readonly store?: StoreReport | null;
   /** All other brokers, as the replication to them shows. */
   readonly followers: readonly FollowerReport[];
+  /** Only in the answer to a cursor: the first page of the changed rows. `topics` and `queues` are then empty. */
+  readonly rows?: RowsPage | null;
+}
+
+/** A place in the sequence in which a broker has measured its topics and queue groups. */
+export interface RowsCursor {
+  /** Identifies the sequence. If it changes, all earlier rows are void. */
+  readonly epoch: string;
+  readonly serial: number;
+}
+
+/** The rows after a cursor, and the cursor after them. */
+export interface RowsPage extends RowsCursor {
+  readonly hasMore: boolean;
+  readonly topics: readonly TopicReport[];
+  readonly queues: readonly QueueGroupReport[];
+  readonly deletedTopics: readonly string[];
+  readonly deletedQueues: readonly number[];
 }
 
 /** The replicas on another broker, as the leader of their partitions sees them. */

@@ -12,7 +12,15 @@ import type { GroupChange, GroupInfo } from "../cluster/group-info.js";
 import { decodeCommand } from "../cluster/metadata/metadata-command.js";
 import type { MoveReporter } from "../cluster/moves/move-report.js";
 import type { BrokerRegistration, ClusterAdmin } from "../cluster/view.js";
-import type { BrokerReport, HistoryQuery, PartitionReport, PartitionsQuery, SubjectValues } from "./broker-report.js";
+import type {
+  BrokerReport,
+  HistoryQuery,
+  PartitionReport,
+  PartitionsQuery,
+  RowsCursor,
+  RowsPage,
+  SubjectValues,
+} from "./broker-report.js";
 import type { Callers } from "./callers.js";
 import { checkClaim } from "./check-claim.js";
 import { brokerInfoFrom, featureLevelFrom, probeResponse } from "./formation-messages.js";
@@ -31,7 +39,8 @@ export interface PeerAdmin extends Pick<ClusterAdmin, "registerBroker"> {
 
 /** Reports the statistics of this broker. */
 export interface OwnStatistics {
-  report(): Promise<BrokerReport>;
+  report(after: RowsCursor | null): Promise<BrokerReport>;
+  rows(after: RowsCursor): RowsPage;
   partitions(query: PartitionsQuery): readonly PartitionReport[];
   history(query: HistoryQuery): readonly SubjectValues[];
 }
@@ -100,7 +109,8 @@ export function createPeerHandlers(options: PeerHandlersOptions): Handlers<PeerS
       }),
     ReportMoves: (call, done) =>
       answer(done, async () => ({ reports: options.moves()?.report(call.request.replicaSetIds) ?? [] })),
-    ReportStatistics: (_call, done) => answer(done, () => statisticsOf(options).report()),
+    ReportStatistics: (call, done) => answer(done, () => statisticsOf(options).report(call.request.after)),
+    ReportRows: (call, done) => answer(done, async () => statisticsOf(options).rows(call.request)),
     ReportPartitions: (call, done) =>
       answer(done, async () => ({ partitions: statisticsOf(options).partitions(call.request) })),
     ReportHistory: (call, done) =>

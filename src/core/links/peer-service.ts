@@ -1,10 +1,19 @@
 /** `PeerService` (peer.proto) with its codecs. */
+
 import type { EncodedListeners } from "../../base/cluster/listener-addresses.js";
 import type { ReplicaSetId } from "../../base/ids.js";
 import { type BidiMethod, service, type UnaryMethod } from "../../wire/method.js";
 import type { CompletenessReport } from "../cluster/completeness.js";
 import type { MoveReport } from "../cluster/moves/move-report.js";
-import type { BrokerReport, HistoryQuery, PartitionReport, PartitionsQuery, SubjectValues } from "./broker-report.js";
+import type {
+  BrokerReport,
+  HistoryQuery,
+  PartitionReport,
+  PartitionsQuery,
+  RowsCursor,
+  RowsPage,
+  SubjectValues,
+} from "./broker-report.js";
 import { completenessReportCodec, completenessRequestCodec } from "./completeness-codec.js";
 
 export interface BrokerMessage extends EncodedListeners {
@@ -64,7 +73,8 @@ export type PeerService = {
     { readonly replicaSetIds: readonly ReplicaSetId[] },
     { readonly reports: readonly MoveReport[] }
   >;
-  readonly ReportStatistics: UnaryMethod<Empty, BrokerReport>;
+  readonly ReportStatistics: UnaryMethod<{ readonly after: RowsCursor | null }, BrokerReport>;
+  readonly ReportRows: UnaryMethod<RowsCursor, RowsPage>;
   readonly ReportPartitions: UnaryMethod<PartitionsQuery, { readonly partitions: readonly PartitionReport[] }>;
   readonly ReportHistory: UnaryMethod<HistoryQuery, { readonly subjects: readonly SubjectValues[] }>;
   readonly MqttPipe: BidiMethod<RelayChunk, RelayChunk>;

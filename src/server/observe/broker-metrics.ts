@@ -1,16 +1,15 @@
 import { assert } from "../../base/assert.js";
 import { coreMetrics, type LabelValues, type MetricName, type MetricTable } from "../../base/metrics/metrics.js";
-import type { Clock, Counter, Histogram, Metrics } from "../../base/ports.js";
+import type { Clock, CollectingLane, Counter, Histogram, Metrics, ReadSeries } from "../../base/ports.js";
+import { Scheduler } from "../../base/scheduler/scheduler.js";
+import { runSliced, type Sliced } from "../../base/scheduler/sliced.js";
 import type { MetricFamily } from "./metric-family.js";
 
 /** The maximum number of time series of one metric. */
 const SERIES_MAX = 1_000;
-/** While metrics are collected, other work of the event loop gets a turn after this time. */
-const TURN_MS = 5;
 
 type Labels = Readonly<Record<string, string>>;
 type Report = (value: number, labels: Labels) => void;
-type Read = (report: Report) => void;
 
 interface Series {
   readonly labelValues: readonly string[];
@@ -64,7 +63,7 @@ class HistogramSeries implements Histogram, Series {
 /** The series and readers of one metric. */
 interface Metric {
   readonly series: Map<string, Series>;
-  readonly readers: Read[];
+  readonly readers: ReadSeries<Labels>[];
   /** Series that are not exported because there are too many. The set has the same limit as the exported series. */
   readonly omitted: Set<string>;
 }
@@ -74,7 +73,8 @@ interface Metric {
  * limited. The metric `quire_series_omitted` counts the series that are missing for this reason.
  */
 export class BrokerMetrics implements Metrics {
-  readonly #clock: Clock;
+  /** A lane of its own, until the broker has a scheduler. */
+  #lane: CollectingLane;
   readonly #table: MetricTable;
   readonly #seriesMax: number;
   readonly #metrics = new Map<MetricName, Metric>();
@@ -84,7 +84,7 @@ export class BrokerMetrics implements Metrics {
     table = coreMetrics,
     seriesMax = SERIES_MAX,
   }: { readonly clock: Clock; readonly table?: MetricTable; readonly seriesMax?: number }) {
-    this.#clock = clock;
+    this.#lane = new Scheduler(clock).background("statistics");
     this.#table = table;
     this.#seriesMax = seriesMax;
   }
@@ -105,31 +105,24 @@ export class BrokerMetrics implements Metrics {
     this.#metrics.get(name)?.series.delete(JSON.stringify(valuesOf(this.#declarationOf(name).labels, labels)));
   }
 
-  gauge<Name extends MetricName<"gauge">>(
-    name: Name,
-    read: (report: (value: number, labels: LabelValues<Name>) => void) => void,
-  ): void {
+  gauge<Name extends MetricName<"gauge">>(name: Name, read: ReadSeries<LabelValues<Name>>): void {
     this.#metric(name).readers.push(read);
   }
 
-  total<Name extends MetricName<"counter">>(
-    name: Name,
-    read: (report: (value: number, labels: LabelValues<Name>) => void) => void,
-  ): void {
+  total<Name extends MetricName<"counter">>(name: Name, read: ReadSeries<LabelValues<Name>>): void {
     this.#metric(name).readers.push(read);
+  }
+
+  collectIn(lane: CollectingLane): void {
+    this.#lane = lane;
   }
 
   /** Reads all metrics. If this takes long, other work of the event loop is done in between. */
   async collect(): Promise<MetricFamily[]> {
     const omitted: { readonly name: MetricName; readonly count: number }[] = [];
     const families: MetricFamily[] = [];
-    let turnStartMs = this.#clock.monotonicMs();
     for (const [name, metric] of this.#metrics) {
-      if (this.#clock.monotonicMs() - turnStartMs > TURN_MS) {
-        await new Promise<void>((resolve) => this.#clock.soon(resolve));
-        turnStartMs = this.#clock.monotonicMs();
-      }
-      const { family, count } = this.#read(name, metric);
+      const { family, count } = await runSliced(this.#lane, this.#read(name, metric));
       families.push(family);
       if (count > 0) omitted.push({ name, count });
     }
@@ -141,7 +134,7 @@ export class BrokerMetrics implements Metrics {
     return families;
   }
 
-  #read(name: MetricName, { series, readers, omitted }: Metric): { family: MetricFamily; count: number } {
+  *#read(name: MetricName, { series, readers, omitted }: Metric): Sliced<{ family: MetricFamily; count: number }> {
     const declaration = this.#declarationOf(name);
     const labelValues: string[] = [];
     const numbers: number[] = [];
@@ -156,7 +149,10 @@ export class BrokerMetrics implements Metrics {
       for (const label of declaration.labels) labelValues.push(labels[label] ?? "");
       numbers.push(value);
     };
-    for (const read of readers) read(report);
+    for (const read of readers) {
+      const steps = read(report);
+      if (typeof steps === "object") yield* steps;
+    }
     return { family: { ...declaration, labelValues, numbers }, count: omitted.size + Math.max(0, -left) };
   }
 

@@ -2,7 +2,7 @@ import { toQuireError } from "../../base/errors.js";
 import type { NodeId } from "../../base/ids.js";
 import type { Clock } from "../../base/ports.js";
 import type { Lane } from "../../base/scheduler/scheduler.js";
-import { runSliced } from "../../base/scheduler/sliced.js";
+import { runSliced, type Sliced, scan } from "../../base/scheduler/sliced.js";
 import type { GroupsView } from "../../core/cluster/group-info.js";
 import type { QueueGroupInfo } from "../../core/cluster/queue-info.js";
 import type { ClusterView } from "../../core/cluster/view.js";
@@ -13,8 +13,7 @@ import { combine, type Snapshot } from "./snapshot.js";
 export interface CollectorOptions {
   readonly view: ClusterView;
   readonly groups: GroupsView;
-  /** Returns all queue groups, sorted by topic and name. */
-  readonly queues: () => readonly QueueGroupInfo[];
+  readonly queuesOf: (topic: string) => readonly QueueGroupInfo[];
   /**
    * Requests the report of a connected broker, which may be this one. Fails after about a second if the broker does not
    * answer.
@@ -26,6 +25,8 @@ export interface CollectorOptions {
 
 /** The time for which a snapshot is used again. */
 const FRESH_MS = 1_000;
+/** A large snapshot is used for longer, so that a console costs a few percent of a core: 5 s with 50,000 topics. */
+const FRESH_MS_PER_TOPIC = 0.1;
 
 /** The last request to a broker. */
 interface Asked {
@@ -51,6 +52,7 @@ export class Collector {
   readonly #asked = new Map<NodeId, Asked>();
   #snapshot: Promise<Snapshot> | undefined;
   #beganMs = 0;
+  #freshMs = FRESH_MS;
   #isRunning = false;
 
   constructor(options: CollectorOptions) {
@@ -60,7 +62,8 @@ export class Collector {
 
   snapshot(): Promise<Snapshot> {
     const nowMs = this.#options.clock.monotonicMs();
-    if (this.#snapshot !== undefined && (this.#isRunning || nowMs - this.#beganMs < FRESH_MS)) return this.#snapshot;
+    if (this.#snapshot !== undefined && (this.#isRunning || nowMs - this.#beganMs < this.#freshMs))
+      return this.#snapshot;
     this.#beganMs = nowMs;
     this.#isRunning = true;
     this.#snapshot = this.#collect().finally(() => {
@@ -70,11 +73,13 @@ export class Collector {
   }
 
   async #collect(): Promise<Snapshot> {
-    const { view, groups, queues, clock, lane } = this.#options;
+    const { view, groups, clock, lane } = this.#options;
     for (const nodeId of this.#asked.keys()) if (!view.isAlive(nodeId)) this.#asked.delete(nodeId);
     await Promise.all(view.brokers().map(({ nodeId }) => (view.isAlive(nodeId) ? this.#ask(nodeId) : undefined)));
     const measuredMs = clock.wallMs();
     const placements = await runSliced(lane, this.#placements.all());
+    const queues = await runSliced(lane, this.#queuesIn(placements.keys()));
+    this.#freshMs = Math.max(FRESH_MS, placements.size * FRESH_MS_PER_TOPIC);
     const brokers = view.brokers().map((info) => {
       const isAlive = view.isAlive(info.nodeId);
       const asked = isAlive ? this.#asked.get(info.nodeId) : undefined;
@@ -83,8 +88,18 @@ export class Collector {
     const { self, controller } = view;
     return await runSliced(
       lane,
-      combine({ measuredMs, self, controller, brokers, placements, groups: groups.groups(), queues: queues() }),
+      combine({ measuredMs, self, controller, brokers, placements, groups: groups.groups(), queues }),
     );
+  }
+
+  /** Returns the queue groups of sorted topics, sorted by topic and name. */
+  *#queuesIn(topics: Iterable<string>): Sliced<QueueGroupInfo[]> {
+    const all: QueueGroupInfo[] = [];
+    yield* scan(topics, (topic) => {
+      const groups = this.#options.queuesOf(topic);
+      all.push(...(groups.length > 1 ? groups.toSorted((a, b) => (a.name < b.name ? -1 : 1)) : groups));
+    });
+    return all;
   }
 
   /**

@@ -1,7 +1,7 @@
 import { type Offset, offset } from "../../base/ids.js";
 import type { Clock } from "../../base/ports.js";
 import type { Lane } from "../../base/scheduler/scheduler.js";
-import { runSliced, type Sliced } from "../../base/scheduler/sliced.js";
+import { filterSliced, runSliced, type Sliced } from "../../base/scheduler/sliced.js";
 import type { GroupOffset } from "../../core/broker/group-offsets/group-offset-table.js";
 import { GroupOffsetWriter } from "../../core/broker/group-offsets/group-offset-writer.js";
 import { isDeletedGroup } from "../../core/broker/group-offsets/group-owners.js";
@@ -145,9 +145,10 @@ export class GroupLags {
 
   *#compareOffsets(into: Measurement): Sliced<void> {
     const { view, groups, leaderships } = this.#options;
-    for (const replica of [...this.#options.replicas()]) {
-      const at = replica.serving ? view.partitionOf(replica.replicaSetId) : undefined;
-      const writer = at === undefined ? undefined : leaderships.ifUsed(replica, GroupOffsetWriter);
+    const isUsed = (replica: Replica): boolean => leaderships.ifUsed(replica, GroupOffsetWriter) !== undefined;
+    for (const replica of yield* filterSliced(this.#options.replicas(), isUsed)) {
+      const writer = leaderships.ifUsed(replica, GroupOffsetWriter);
+      const at = writer && view.partitionOf(replica.replicaSetId);
       if (at === undefined || writer === undefined) continue;
       const topic = at.topic.name;
       const { partition } = at.partition;

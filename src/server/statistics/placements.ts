@@ -45,6 +45,7 @@ type MutablePlacement = { -readonly [Key in keyof Placement]: Placement[Key] } &
 };
 
 const NO_LOSS: Loss = { partitions: 0, stopped: 0, atLimit: 0 };
+const NO_LOSSES: Placement["losses"] = new Map();
 
 /** Derives the placements of all topics from the cluster view. Keeps them until the view changes. */
 export class Placements {
@@ -61,6 +62,13 @@ export class Placements {
     const { version } = this.#view;
     if (version === this.#version) return this.#all;
     const all = new Map<string, Placement>();
+    // Thousands of topics have the same few sets of brokers, and a set takes 200 bytes.
+    const known = new Map<string, ReadonlySet<NodeId>>();
+    const shared = (nodeIds: ReadonlySet<NodeId>): ReadonlySet<NodeId> => {
+      const key = [...nodeIds].join();
+      if (!known.has(key)) known.set(key, nodeIds);
+      return known.get(key) ?? nodeIds;
+    };
     const hasMachines = this.#view.brokers().some(({ machine }) => machine !== undefined);
     for (const topic of allTopics(this.#view)) {
       const placement: MutablePlacement = {
@@ -80,7 +88,9 @@ export class Placements {
         if (hasMachines && this.#isCrowded(partition)) placement.crowded += 1;
         yield;
       }
-      all.set(topic.name, placement);
+      const { leaders, holders, losses } = placement;
+      const sets = { leaders: shared(leaders), holders: shared(holders), losses: losses.size > 0 ? losses : NO_LOSSES };
+      all.set(topic.name, Object.assign(placement, sets));
     }
     this.#all = all;
     this.#version = version;

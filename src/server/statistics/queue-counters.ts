@@ -43,6 +43,12 @@ export class QueueCounters {
     return this.#totals;
   }
 
+  /** Notes that nothing has happened until a time, so that the next rates do not cover the whole pause. */
+  restedUntil(atMs: number): void {
+    this.#earlier = { atMs, totals: this.#totals };
+    this.#later = this.#earlier;
+  }
+
   update(leaderships: readonly Leadership[], nowMs: number): void {
     const totals = { ...this.#totals };
     for (const leadership of leaderships) {

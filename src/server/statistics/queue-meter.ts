@@ -1,10 +1,15 @@
 import type { Clock } from "../../base/ports.js";
+import type { Lane } from "../../base/scheduler/scheduler.js";
+import { runSliced, type Sliced, scan, visitEach } from "../../base/scheduler/sliced.js";
 import type { LocalQueue } from "../../core/broker/queues/local-queue.js";
 import type { QueueReport } from "../../core/broker/queues/queues-port.js";
 import type { Totals } from "../../core/broker/queues/state/group-state.js";
 import type { QueueGroupInfo } from "../../core/cluster/queue-info.js";
 import type { QueueGroupReport } from "../../core/links/broker-report.js";
+import { agedQueue } from "./aged-queue.js";
 import { type Leadership, QueueCounters } from "./queue-counters.js";
+import { Rotation } from "./rotation.js";
+import type { RowFeed } from "./row-feed.js";
 
 /**
  * A report waits this long for the numbers of jobs, because counting may read from the disk. Then it uses the last
@@ -13,8 +18,10 @@ import { type Leadership, QueueCounters } from "./queue-counters.js";
 const WAIT_MS_MAX = 300;
 /** Older numbers of jobs count as unknown. */
 const AGE_MS_MAX = 30_000;
-/** The time after which counting lets other work run. */
-const SLICE_MS = 4;
+/** The rates of a group that has rested for this time begin at the end of its rest. */
+const RESTED_MS = 10_000;
+/** More than the workers of a group, so that a worker that leaves does not hide an entry. */
+const STAMP_PER_ENTRY = 2 ** 16;
 
 /** What the meter reads of a queue group on this broker. */
 export interface MeteredQueue extends Pick<LocalQueue, "info" | "hasDemand"> {
@@ -22,7 +29,7 @@ export interface MeteredQueue extends Pick<LocalQueue, "info" | "hasDemand"> {
   readonly dispatchers: ReadonlyMap<
     number,
     Leadership & {
-      readonly partition: { readonly isLed: boolean };
+      readonly partition: { readonly isLed: boolean; readonly replica: { readonly appliedIndex: number } };
       readonly state: { readonly unusedSinceMs?: number };
       readonly consumers?: { readonly count: number } | undefined;
     }
@@ -33,7 +40,9 @@ export interface QueueMeterOptions<Queue> {
   readonly queues: () => readonly Queue[];
   /** Counts the jobs in the partitions that this broker leads. */
   readonly count: (queue: Queue) => Promise<QueueReport>;
+  readonly rows: Pick<RowFeed, "set" | "delete">;
   readonly clock: Clock;
+  readonly lane: Lane;
 }
 
 /** The report on a queue group, and what only the metrics of this broker contain. */
@@ -46,41 +55,106 @@ export interface MeasuredQueue {
   readonly unfiltered: number;
 }
 
-/** Measures the queue groups in the partitions that this broker leads. */
+/** What the meter remembers of a queue group. */
+interface Entry {
+  readonly counters: QueueCounters;
+  /** The last count, its time, and the `stampOf` the group before it. */
+  jobs: { readonly report: QueueReport; readonly atMs: number; readonly stamp: number } | undefined;
+  /** The last time at which `jobs` was known to be right. */
+  validMs: number;
+  /** The last measurement and its time, while only its ages can change without a change of the stamp. */
+  resting: { readonly measured: MeasuredQueue; readonly atMs: number } | undefined;
+}
+
+/** Measures the queue groups in the partitions that this broker leads. An idle group keeps its last numbers. */
 export class QueueMeter<Queue extends MeteredQueue = LocalQueue> {
   readonly #options: QueueMeterOptions<Queue>;
-  readonly #counters = new WeakMap<Queue, QueueCounters>();
-  readonly #jobs = new WeakMap<Queue, { readonly atMs: number; readonly report: QueueReport }>();
+  readonly #entries = new Map<Queue, Entry>();
+  readonly #rotation: Rotation<Queue>;
   #counting: Promise<void> | undefined;
   #measuredMs: number;
 
   constructor(options: QueueMeterOptions<Queue>) {
     this.#options = options;
+    this.#rotation = new Rotation(options.clock, () => this.#entries.keys());
     this.#measuredMs = options.clock.monotonicMs();
   }
 
   /** Returns the groups in the order in which this broker has met them. */
   async measure(): Promise<readonly MeasuredQueue[]> {
-    const { queues, clock } = this.#options;
-    if (queues().length > 0) await this.#countInTime();
-    const nowMs = clock.monotonicMs();
-    const measured = queues().map((queue) => this.#measureOne(queue, nowMs));
-    this.#measuredMs = nowMs;
+    const { clock, lane } = this.#options;
+    const awake = await runSliced(lane, this.#wake());
+    if (awake.length > 0) await this.#countInTime(awake);
+    const measured: MeasuredQueue[] = [];
+    await runSliced(
+      lane,
+      visitEach(this.#entries, ([queue, entry]) => measured.push(this.#present(queue, entry))),
+    );
+    this.#measuredMs = clock.monotonicMs();
     return measured;
   }
 
-  #measureOne(queue: Queue, nowMs: number): MeasuredQueue {
-    const counters = this.#counters.get(queue) ?? new QueueCounters(this.#measuredMs);
-    this.#counters.set(queue, counters);
+  /** Returns the groups whose jobs must be counted, and forgets the deleted ones. */
+  *#wake(): Sliced<Queue[]> {
+    const queues = this.#options.queues();
+    const rotated = new Set(this.#rotation.next());
+    const awake: Queue[] = [];
+    yield* scan(queues, (queue) => {
+      const entry = this.#entryOf(queue);
+      const { resting, jobs, counters } = entry;
+      if (resting !== undefined) {
+        if (!rotated.has(queue) && resting.measured.info === queue.info && jobs?.stamp === stampOf(queue)) return;
+        if (resting.atMs + RESTED_MS < this.#measuredMs) counters.restedUntil(this.#measuredMs);
+        entry.validMs = this.#measuredMs;
+        entry.resting = undefined;
+      }
+      awake.push(queue);
+    });
+    if (this.#entries.size > queues.length) yield* this.#forgetExcept(queues);
+    return awake;
+  }
+
+  #entryOf(queue: Queue): Entry {
+    const known = this.#entries.get(queue);
+    if (known !== undefined) return known;
+    const entry = { counters: new QueueCounters(this.#measuredMs), jobs: undefined, validMs: 0, resting: undefined };
+    this.#entries.set(queue, entry);
+    return entry;
+  }
+
+  *#forgetExcept(queues: readonly Queue[]): Sliced<void> {
+    const present = new Set<Queue>();
+    yield* scan(queues, (queue) => present.add(queue));
+    yield* scan(this.#entries.keys(), (queue) => {
+      if (!present.has(queue) && this.#entries.delete(queue)) this.#options.rows.delete(queue.info.id);
+    });
+  }
+
+  #present(queue: Queue, entry: Entry): MeasuredQueue {
+    const nowMs = this.#options.clock.monotonicMs();
+    if (entry.resting !== undefined) {
+      const { measured, atMs } = entry.resting;
+      const report = agedQueue(measured.report, nowMs - atMs);
+      return report === measured.report ? measured : { ...measured, report };
+    }
+    const last = entry.jobs;
+    const isValid =
+      last !== undefined &&
+      nowMs - entry.validMs < AGE_MS_MAX &&
+      last.report.partitions.every((partition) => queue.dispatchers.has(partition));
+    const measured = this.#measureOne(queue, entry.counters, isValid ? last : undefined);
+    this.#options.rows.set(measured.report);
+    if (isValid && last.stamp === stampOf(queue) && isStill(queue, last.report, measured.report))
+      entry.resting = { measured, atMs: nowMs };
+    return measured;
+  }
+
+  #measureOne(queue: Queue, counters: QueueCounters, last: Entry["jobs"]): MeasuredQueue {
+    const nowMs = this.#options.clock.monotonicMs();
     // A follower goes on applying steps, which the new leader counts.
     const led = [...queue.dispatchers.values()].filter(({ partition }) => partition.isLed);
     counters.update(led, nowMs);
-    const last = this.#jobs.get(queue);
-    const isValid =
-      last !== undefined &&
-      nowMs - last.atMs < AGE_MS_MAX &&
-      last.report.partitions.every((partition) => queue.dispatchers.has(partition));
-    const jobs = isValid ? last.report : undefined;
+    const jobs = last?.report;
     const {
       waiting = 0,
       delayed = 0,
@@ -106,7 +180,7 @@ export class QueueMeter<Queue extends MeteredQueue = LocalQueue> {
       running,
       retrying,
       dead,
-      oldestWaitingMs,
+      oldestWaitingMs: oldestWaitingMs && oldestWaitingMs + Math.round(nowMs - (last?.atMs ?? nowMs)),
       heldKeys,
       fullPartitions,
       // An AMQP channel that only gets single messages, or has cancelled its consumer, does not count as a consumer.
@@ -120,8 +194,8 @@ export class QueueMeter<Queue extends MeteredQueue = LocalQueue> {
     return { info: queue.info, report, totals: counters.totals, unfiltered: jobs?.unfiltered ?? 0 };
   }
 
-  #countInTime(): Promise<void> {
-    this.#counting ??= this.#countAll().finally(() => {
+  #countInTime(queues: readonly Queue[]): Promise<void> {
+    this.#counting ??= this.#countAll(queues).finally(() => {
       this.#counting = undefined;
     });
     const counting = this.#counting;
@@ -131,15 +205,37 @@ export class QueueMeter<Queue extends MeteredQueue = LocalQueue> {
     });
   }
 
-  async #countAll(): Promise<void> {
-    const { queues, count, clock } = this.#options;
-    let untilMs = clock.monotonicMs() + SLICE_MS;
-    for (const queue of queues()) {
+  async #countAll(queues: readonly Queue[]): Promise<void> {
+    const { count, clock, lane } = this.#options;
+    for (const queue of queues) {
+      await lane.turn();
+      const stamp = stampOf(queue);
       const report = await count(queue);
-      this.#jobs.set(queue, { atMs: clock.monotonicMs(), report });
-      if (clock.monotonicMs() < untilMs) continue;
-      await new Promise<void>((resolve) => clock.soon(resolve));
-      untilMs = clock.monotonicMs() + SLICE_MS;
+      const entry = this.#entries.get(queue);
+      if (entry === undefined) continue;
+      entry.validMs = clock.monotonicMs();
+      entry.jobs = { report, atMs: entry.validMs, stamp };
+      // The group may have come to rest with the former count meanwhile.
+      entry.resting = undefined;
     }
   }
+}
+
+/** Returns a number that changes with each applied entry, and when a worker comes or leaves. */
+function stampOf({ dispatchers, takers, hasDemand }: MeteredQueue): number {
+  let stamp = takers.length + Number(hasDemand);
+  for (const { partition, consumers } of dispatchers.values())
+    if (partition.isLed) stamp += partition.replica.appliedIndex * STAMP_PER_ENTRY + (consumers?.count ?? 0);
+  return stamp;
+}
+
+/** Whether time alone changes nothing but the ages. */
+function isStill({ dispatchers }: MeteredQueue, jobs: QueueReport, report: QueueGroupReport): boolean {
+  const { delayed, retrying, fullPartitions, unwrittenDeadLetters, unfiltered = 0, waiting, oldestWaitingMs } = jobs;
+  return (
+    jobs.partitions.length === dispatchers.size &&
+    delayed + retrying + fullPartitions + unwrittenDeadLetters + unfiltered === 0 &&
+    (waiting === 0 || oldestWaitingMs > 0) &&
+    report.donePerSecond + report.failedPerSecond === 0
+  );
 }

@@ -12,35 +12,50 @@ export interface QueueProgress
   readonly failedPerSecond: number | undefined;
 }
 
-type Quantity = Exclude<keyof QueueGroupReport, "deadLetterAgeMs" | "unusedSinceMs">;
-
 /** @param partitions the number of partitions of the group's topic */
 export function queueProgressOf(
   info: QueueGroupInfo,
   partitions: number,
   reports: readonly QueueGroupReport[],
 ): QueueProgress {
-  const sum = (name: Quantity): number => reports.reduce((total, report) => total + report[name], 0);
-  const most = (name: Quantity): number => reports.reduce((highest, report) => Math.max(highest, report[name]), 0);
-  const unreportedPartitions = Math.max(0, partitions - sum("partitions"));
-  const ages = reports.flatMap(({ deadLetterAgeMs }) => deadLetterAgeMs ?? []);
-  const unused = reports.flatMap(({ unusedSinceMs }) => unusedSinceMs ?? []);
-  return {
+  const all: { -readonly [Key in keyof QueueProgress]: QueueProgress[Key] } = {
     info,
-    unreportedPartitions,
-    waiting: sum("waiting"),
-    delayed: sum("delayed"),
-    running: sum("running"),
-    retrying: sum("retrying"),
-    dead: sum("dead"),
-    oldestWaitingMs: most("oldestWaitingMs"),
-    heldKeys: sum("heldKeys"),
-    fullPartitions: sum("fullPartitions"),
-    // Every worker connects to every leader.
-    workers: most("workers"),
-    donePerSecond: unreportedPartitions === 0 ? sum("donePerSecond") : undefined,
-    failedPerSecond: unreportedPartitions === 0 ? sum("failedPerSecond") : undefined,
-    deadLetterAgeMs: ages.length === 0 ? undefined : Math.min(...ages),
-    ...(unused.length > 0 && { unusedSinceMs: Math.min(...unused) }),
+    unreportedPartitions: partitions,
+    waiting: 0,
+    delayed: 0,
+    running: 0,
+    retrying: 0,
+    dead: 0,
+    oldestWaitingMs: 0,
+    heldKeys: 0,
+    fullPartitions: 0,
+    workers: 0,
+    donePerSecond: undefined,
+    failedPerSecond: undefined,
+    deadLetterAgeMs: undefined,
   };
+  let [done, failed] = [0, 0];
+  for (const report of reports) {
+    const { deadLetterAgeMs, unusedSinceMs } = report;
+    all.unreportedPartitions = Math.max(0, all.unreportedPartitions - report.partitions);
+    all.waiting += report.waiting;
+    all.delayed += report.delayed;
+    all.running += report.running;
+    all.retrying += report.retrying;
+    all.dead += report.dead;
+    all.oldestWaitingMs = Math.max(all.oldestWaitingMs, report.oldestWaitingMs);
+    all.heldKeys += report.heldKeys;
+    all.fullPartitions += report.fullPartitions;
+    // Every worker connects to every leader.
+    all.workers = Math.max(all.workers, report.workers);
+    done += report.donePerSecond;
+    failed += report.failedPerSecond;
+    if (deadLetterAgeMs !== undefined)
+      all.deadLetterAgeMs = Math.min(all.deadLetterAgeMs ?? deadLetterAgeMs, deadLetterAgeMs);
+    if (unusedSinceMs !== undefined) all.unusedSinceMs = Math.min(all.unusedSinceMs ?? unusedSinceMs, unusedSinceMs);
+  }
+  if (all.unreportedPartitions > 0) return all;
+  all.donePerSecond = done;
+  all.failedPerSecond = failed;
+  return all;
 }

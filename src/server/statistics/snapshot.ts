@@ -1,5 +1,5 @@
 import type { NodeId } from "../../base/ids.js";
-import type { Sliced } from "../../base/scheduler/sliced.js";
+import { type Sliced, scan } from "../../base/scheduler/sliced.js";
 import {
   COORDINATOR_TOPIC,
   isInternalTopic,
@@ -21,7 +21,7 @@ import { type GroupFacts, groupKeyOf, kafkaGroupFacts } from "./group-facts.js";
 import { progressOf } from "./group-progress.js";
 import type { Placement } from "./placements.js";
 import { type QueueProgress, queueProgressOf } from "./queue-progress.js";
-import { TrafficSum } from "./traffic.js";
+import { NO_TRAFFIC, TrafficSum } from "./traffic.js";
 
 /** A broker and its report. */
 export interface BrokerState {
@@ -108,25 +108,25 @@ export function* combine({
   groups,
   queues,
 }: SnapshotParts): Sliced<Snapshot> {
-  const states = brokers.map(
-    (broker): BrokerState => ({ ...broker, traffic: broker.report && sum(broker.report.topics) }),
-  );
-  const reported = new Set(states.flatMap(({ info, report }) => (report === undefined ? [] : info.nodeId)));
+  const states: BrokerState[] = [];
   const reports = new Map<string, TopicReport[]>();
-  for (const { report } of states) {
-    for (const topic of report?.topics ?? []) {
+  for (const broker of brokers) {
+    const traffic = broker.report && new TrafficSum();
+    yield* scan(broker.report?.topics ?? [], (topic) => {
+      traffic?.add(topic);
       addTo(reports, topic.topic, topic);
-      yield;
-    }
+    });
+    states.push({ ...broker, traffic });
   }
+  const reported = new Set(states.flatMap(({ info, report }) => (report === undefined ? [] : info.nodeId)));
   const topics = new Map<string, TopicState>();
   const leaders = new Set<NodeId>();
-  for (const [name, placement] of placements) {
-    if (isInternalTopic(name)) continue;
+  yield* scan(placements.values(), (placement) => {
+    const { name } = placement.topic;
+    if (isInternalTopic(name)) return;
     for (const leader of placement.leaders) leaders.add(leader);
     topics.set(name, topicState(placement, reports.get(name) ?? [], reported));
-    yield;
-  }
+  });
   const progress = new Map<string, GroupReport[]>();
   for (const { report } of states) {
     for (const group of report?.groups ?? []) {
@@ -154,9 +154,7 @@ export function* combine({
     mqttCoordinators: placements.get(MQTT_TOPIC),
     groups: groupStates,
     queues: yield* combineQueues(queues, states, placements),
-    traffic: [...leaders].every((leader) => reported.has(leader))
-      ? sum(states.flatMap(({ traffic }) => traffic ?? []))
-      : undefined,
+    traffic: hasAll(reported, leaders) ? sum(states.flatMap(({ traffic }) => traffic ?? [])) : undefined,
   };
 }
 
@@ -179,30 +177,29 @@ function* combineQueues(
   placements: SnapshotParts["placements"],
 ): Sliced<QueueProgress[]> {
   const reports = new Map<number, QueueGroupReport[]>();
-  for (const { report } of brokers) {
-    for (const queue of report?.queues ?? []) {
-      addTo(reports, queue.id, queue);
-      yield;
-    }
-  }
+  for (const { report } of brokers) yield* scan(report?.queues ?? [], (queue) => addTo(reports, queue.id, queue));
   const all: QueueProgress[] = [];
-  for (const info of queues) {
+  yield* scan(queues, (info) => {
     const placement = placements.get(info.topic);
     if (placement !== undefined)
       all.push(queueProgressOf(info, placement.topic.partitions, reports.get(info.id) ?? []));
-    yield;
-  }
+  });
   return all;
 }
 
 function topicState(placement: Placement, reports: readonly TopicReport[], reported: ReadonlySet<NodeId>): TopicState {
   const { topic, leaderless, degraded, leaders, holders } = placement;
-  const total = (key: "leaders" | "ledBytes" | "logBytes" | "incomplete"): number =>
-    reports.reduce((all, report) => all + report[key], 0);
-  const led = total("leaders");
+  let [led, ledBytes, logBytes, incomplete, rates] = [0, 0, 0, 0, 0];
+  for (const report of reports) {
+    led += report.leaders;
+    ledBytes += report.ledBytes;
+    logBytes += report.logBytes;
+    incomplete += report.incomplete;
+    rates += report.recordsIn + report.recordsOut + report.bytesIn + report.bytesOut;
+  }
   // While a leadership moves, neither the former nor the new leader may have reported the partition.
-  const isTrafficKnown = led + leaderless >= topic.partitions && [...leaders].every((nodeId) => reported.has(nodeId));
-  const incomplete = total("incomplete");
+  const isTrafficKnown = led + leaderless >= topic.partitions && hasAll(reported, leaders);
+  const traffic = rates === 0 ? NO_TRAFFIC : sum(reports);
   // The fields are listed one by one, because a literal that begins with a spread costs a hidden class for each topic.
   return {
     topic,
@@ -215,15 +212,20 @@ function topicState(placement: Placement, reports: readonly TopicReport[], repor
     moving: placement.moving,
     crowded: placement.crowded,
     losses: placement.losses,
-    traffic: isTrafficKnown ? sum(reports) : undefined,
-    ledBytes: isTrafficKnown && leaderless === 0 ? total("ledBytes") : undefined,
+    traffic: isTrafficKnown ? traffic : undefined,
+    ledBytes: isTrafficKnown && leaderless === 0 ? ledBytes : undefined,
     tier: topic.settings.tiered === undefined ? undefined : sumTiers(reports),
-    reportedBytes: total("logBytes"),
-    isSizeKnown: [...holders].every((nodeId) => reported.has(nodeId)),
+    reportedBytes: logBytes,
+    isSizeKnown: hasAll(reported, holders),
     underReplicated: Math.min(topic.partitions, degraded + incomplete),
     incomplete,
     isReported: isTrafficKnown && leaderless === 0,
   };
+}
+
+function hasAll(all: ReadonlySet<NodeId>, some: ReadonlySet<NodeId>): boolean {
+  for (const nodeId of some) if (!all.has(nodeId)) return false;
+  return true;
 }
 
 function sum(parts: readonly Traffic[]): Traffic {

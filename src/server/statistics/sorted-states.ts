@@ -1,3 +1,6 @@
+import type { Lane } from "../../base/scheduler/scheduler.js";
+import { runSliced } from "../../base/scheduler/sliced.js";
+import { sortSliced } from "../../base/scheduler/sort-sliced.js";
 import { type GroupProgress, progressOf } from "./group-progress.js";
 import type { QueueProgress } from "./queue-progress.js";
 import type { Snapshot, TopicState } from "./snapshot.js";
@@ -39,20 +42,22 @@ function descending(a = Number.MAX_VALUE, b = Number.MAX_VALUE): number {
  */
 export class SortedStates {
   readonly #snapshot: Snapshot;
-  readonly #topics = new Map<TopicOrder, readonly TopicState[]>();
+  readonly #lane: Lane;
+  readonly #topics = new Map<TopicOrder, Promise<readonly TopicState[]>>();
   readonly #groups = new Map<string, readonly GroupProgress[]>();
-  readonly #queues = new Map<QueueOrder, readonly QueueProgress[]>();
+  readonly #queues = new Map<QueueOrder, Promise<readonly QueueProgress[]>>();
 
-  constructor(snapshot: Snapshot) {
+  constructor(snapshot: Snapshot, lane: Lane) {
+    this.#lane = lane;
     this.#snapshot = snapshot;
   }
 
-  topics(order: TopicOrder): readonly TopicState[] {
+  topics(order: TopicOrder): Promise<readonly TopicState[]> {
     let sorted = this.#topics.get(order);
     if (sorted === undefined) {
-      sorted = [...this.#snapshot.topics.values()];
+      const all = [...this.#snapshot.topics.values()];
       // Sorting is stable, so equal topics stay in the order of their names.
-      if (order !== "name") sorted = sorted.toSorted(topicOrders[order]);
+      sorted = order === "name" ? Promise.resolve(all) : runSliced(this.#lane, sortSliced(all, topicOrders[order]));
       this.#topics.set(order, sorted);
     }
     return sorted;
@@ -68,9 +73,10 @@ export class SortedStates {
     return sorted;
   }
 
-  queues(order: QueueOrder): readonly QueueProgress[] {
-    if (order === "name") return this.#snapshot.queues;
-    const sorted = this.#queues.get(order) ?? this.#snapshot.queues.toSorted(queueOrders[order]);
+  queues(order: QueueOrder): Promise<readonly QueueProgress[]> {
+    const { queues } = this.#snapshot;
+    if (order === "name") return Promise.resolve(queues);
+    const sorted = this.#queues.get(order) ?? runSliced(this.#lane, sortSliced(queues, queueOrders[order]));
     this.#queues.set(order, sorted);
     return sorted;
   }

@@ -1,4 +1,6 @@
 import type { Clock } from "../../base/ports.js";
+import type { Lane } from "../../base/scheduler/scheduler.js";
+import { runSliced } from "../../base/scheduler/sliced.js";
 import type { PartitionReport, PartitionsQuery } from "../../core/links/broker-report.js";
 import { Collector, type CollectorOptions } from "./collector.js";
 import { History } from "./history/history.js";
@@ -31,10 +33,13 @@ export class Statistics {
   readonly #partitions: PartitionReports;
   readonly #problems = new ProblemWatch();
   readonly #protocolProblems: StatisticsOptions["protocolProblems"];
+  readonly #lane: Lane;
+  #newest: { readonly snapshot: Snapshot; readonly statistics: Promise<ClusterStatistics> } | undefined;
   #last: ClusterStatistics | undefined;
 
   constructor(options: StatisticsOptions) {
     this.#protocolProblems = options.protocolProblems;
+    this.#lane = options.lane;
     this.#collector = new Collector(options);
     this.#partitions = new PartitionReports({ ...options, ask: options.askPartitions });
   }
@@ -42,12 +47,15 @@ export class Statistics {
   /** Returns the present state of the cluster, which is at most about a second old. */
   async cluster(): Promise<ClusterStatistics> {
     const snapshot = await this.#collector.snapshot();
-    if (this.#last?.snapshot !== snapshot)
-      this.#last = {
-        snapshot,
-        sorted: new SortedStates(snapshot),
-        problems: this.#problems.problemsIn(snapshot, this.#protocolProblems?.()),
-      };
+    if (this.#newest?.snapshot !== snapshot)
+      this.#newest = { snapshot, statistics: this.#derive(snapshot, this.#newest?.statistics) };
+    return await this.#newest.statistics;
+  }
+
+  async #derive(snapshot: Snapshot, before: Promise<unknown> | undefined): Promise<ClusterStatistics> {
+    await before?.catch(() => undefined);
+    const problems = await runSliced(this.#lane, this.#problems.problemsIn(snapshot, this.#protocolProblems?.()));
+    this.#last = { snapshot, sorted: new SortedStates(snapshot, this.#lane), problems };
     return this.#last;
   }
 

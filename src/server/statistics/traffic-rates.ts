@@ -1,8 +1,9 @@
 import type { ReplicaSetId } from "../../base/ids.js";
 import type { Clock } from "../../base/ports.js";
-import type { PartitionTraffic, TrafficCounters } from "../../core/broker/partition/partition-traffic.js";
+import type { TrafficCounters } from "../../core/broker/partition/partition-traffic.js";
 import type { ClusterView } from "../../core/cluster/view.js";
 import type { Traffic } from "../../core/links/broker-report.js";
+import { Rotation } from "./rotation.js";
 import { NO_TRAFFIC } from "./traffic.js";
 
 /** The time between two samples. A rate covers one to two of these intervals, which is the last ten seconds. */
@@ -13,9 +14,10 @@ const SAMPLE_MS = 5_000;
  */
 const SPAN_MS_MIN = 1_000;
 
-interface Sample {
-  readonly atMs: number;
-  readonly totals: ReadonlyMap<ReplicaSetId, Traffic>;
+/** The totals of a partition in the last two samples. */
+interface Samples {
+  readonly earlier: Traffic;
+  readonly later: Traffic;
 }
 
 export interface TrafficRatesOptions {
@@ -27,27 +29,44 @@ export interface TrafficRatesOptions {
 /** Calculates the traffic of partitions from their counters. */
 export class TrafficRates {
   readonly #options: TrafficRatesOptions;
-  #earlier: Sample;
-  #later: Sample;
+  readonly #samples = new Map<ReplicaSetId, Samples>();
+  readonly #active = new Set<ReplicaSetId>();
+  readonly #rotation: Rotation<ReplicaSetId>;
+  #earlierMs: number;
+  #laterMs: number;
 
   constructor(options: TrafficRatesOptions) {
     this.#options = options;
-    this.#earlier = { atMs: options.clock.monotonicMs(), totals: new Map() };
-    this.#later = this.#earlier;
+    this.#rotation = new Rotation(options.clock, () => this.#samples.keys());
+    this.#earlierMs = options.clock.monotonicMs();
+    this.#laterMs = this.#earlierMs;
+  }
+
+  /** The partitions that had traffic at the last update. The samples of all others equal their counters. */
+  get active(): ReadonlySet<ReplicaSetId> {
+    return this.#active;
   }
 
   /** Takes a sample if the last one is old enough. Without regular calls, the rates cover a longer time. */
   update(): void {
     const { counters, view, clock } = this.#options;
+    for (const id of counters.takeChanged()) this.#active.add(id);
     const atMs = clock.monotonicMs();
-    if (atMs - this.#later.atMs < SAMPLE_MS) return;
-    const totals = new Map<ReplicaSetId, Traffic>();
-    for (const [id, counted] of counters.all()) {
-      if (view.ready && view.partitionOf(id) === undefined) counters.forget(id);
-      else totals.set(id, copyOf(counted, this.#later.totals.get(id)));
+    if (atMs - this.#laterMs < SAMPLE_MS) return;
+    this.#earlierMs = this.#laterMs;
+    this.#laterMs = atMs;
+    for (const id of this.#active) {
+      const earlier = this.#samples.get(id)?.later ?? NO_TRAFFIC;
+      const later = copyOf(counters.get(id) ?? earlier, earlier);
+      this.#samples.set(id, { earlier, later });
+      if (later === earlier) this.#active.delete(id);
     }
-    this.#earlier = this.#later;
-    this.#later = { atMs, totals };
+    for (const id of this.#rotation.next()) {
+      if (!view.ready || view.partitionOf(id) !== undefined) continue;
+      counters.forget(id);
+      this.#samples.delete(id);
+      this.#active.delete(id);
+    }
   }
 
   /** Returns the present traffic of a partition. */
@@ -55,8 +74,8 @@ export class TrafficRates {
     const { counters, clock } = this.#options;
     const counted = counters.get(id);
     if (counted === undefined) return NO_TRAFFIC;
-    const before = this.#earlier.totals.get(id) ?? NO_TRAFFIC;
-    const seconds = Math.max(SPAN_MS_MIN, clock.monotonicMs() - this.#earlier.atMs) / 1_000;
+    const before = this.#samples.get(id)?.earlier ?? NO_TRAFFIC;
+    const seconds = Math.max(SPAN_MS_MIN, clock.monotonicMs() - this.#earlierMs) / 1_000;
     return {
       recordsIn: (counted.recordsIn - before.recordsIn) / seconds,
       bytesIn: (counted.bytesIn - before.bytesIn) / seconds,
@@ -66,11 +85,9 @@ export class TrafficRates {
   }
 }
 
-/**
- * Returns the totals as an object that does not change. Most partitions are idle, and their last copy is used again.
- */
-function copyOf({ recordsIn, bytesIn, recordsOut, bytesOut }: PartitionTraffic, last: Traffic | undefined): Traffic {
-  return last?.recordsIn === recordsIn && last.recordsOut === recordsOut
+/** Returns the totals as an object that does not change: the last one, if they are the same. */
+function copyOf({ recordsIn, bytesIn, recordsOut, bytesOut }: Traffic, last: Traffic): Traffic {
+  return last.recordsIn === recordsIn && last.recordsOut === recordsOut
     ? last
     : { recordsIn, bytesIn, recordsOut, bytesOut };
 }

@@ -3,6 +3,7 @@ import { test } from "node:test";
 import { logIndex, nodeId, offset, type ReplicaSetId, replicaId, term } from "../../../src/base/ids.js";
 import { ReplicationSurvey } from "../../../src/core/cluster/replication-survey.js";
 import type { Replica } from "../../../src/core/replica/replica-ports.js";
+import { finish } from "../../server/statistics/history/snapshot-of.js";
 import { FakeClock } from "../../support/fake-clock.js";
 import { FakeView } from "../../support/fake-view.js";
 
@@ -61,7 +62,7 @@ function fixture() {
   const survey = new ReplicationSurvey({ view, clock, replicas: () => leaders as unknown as Replica[] });
   const next = () => {
     clock.advance(1_000);
-    return survey.state;
+    return finish(survey.state());
   };
   const [leader] = leaders;
   assert.ok(leader !== undefined);
@@ -108,6 +109,6 @@ test("partitions without a connected leader are counted for the whole cluster, a
   view.setLeader({ topic: "orders", partition: 1 }, 0, 2);
   for (const leader of leaders) leader.serving = false;
   clock.advance(999);
-  assert.equal(survey.state.leaderless, 0);
+  assert.equal(finish(survey.state()).leaderless, 0);
   assert.deepEqual([next().leaderless, next().led, next().replicas], [1, 0, 2]);
 });

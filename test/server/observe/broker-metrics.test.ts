@@ -43,11 +43,26 @@ test("other work gets a turn while many metrics are collected", async () => {
   for (const name of ["quire_partitions_led", "quire_replicas", "quire_brokers"] as const) {
     metrics.gauge(name, (report) => {
       events.push(name);
-      clock.stall(4);
+      clock.stall(2);
       report(1, {});
     });
   }
   setImmediate(() => events.push("other work"));
   await metrics.collect();
   assert.deepEqual(events, ["quire_partitions_led", "quire_replicas", "other work", "quire_brokers"]);
+});
+
+test("other work gets a turn within a metric that has many series", async () => {
+  const clock = new FakeClock();
+  const metrics = new BrokerMetrics({ clock });
+  let read = 0;
+  metrics.gauge("quire_topic_log_bytes", function* (report) {
+    for (; read < 100; read++) {
+      clock.stall(1);
+      yield report(1, { topic: String(read) });
+    }
+  });
+  const before = new Promise((resolve) => setImmediate(() => resolve(read)));
+  assert.equal((await metrics.collect())[0]?.numbers.length, 100);
+  assert.equal(await before, 7);
 });

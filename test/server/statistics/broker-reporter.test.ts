@@ -12,6 +12,7 @@ import { TrafficSum } from "../../../src/server/statistics/traffic.js";
 import { FakeClock } from "../../support/fake-clock.js";
 import { FakeView } from "../../support/fake-view.js";
 import { immediateLane } from "../../support/immediate-lane.js";
+import { ReplicaList } from "../../support/replica-list.js";
 import { finish } from "./history/snapshot-of.js";
 
 test("a report that has waited a minute for the disk is replaced within seconds", async () => {
@@ -21,8 +22,8 @@ test("a report that has waited a minute for the disk is replaced within seconds"
   const reporter = new BrokerReporter({
     lane: immediateLane,
     view: new FakeView(1),
-    replicas: { all: () => [] },
-    rates: { update: () => undefined },
+    replicas: new ReplicaList(),
+    rates: { update: () => undefined, active: [] },
     lags: { measure: async () => ({ groups: [], reported: [], partitions: [] }) },
     queues: { measure: async () => [] },
     followerDelays: new FollowerDelays(clock),
@@ -51,10 +52,11 @@ test("a partition counts once as under-replicated if one replica is down and ano
   const reporter = new BrokerReporter({
     lane: immediateLane,
     view,
-    replicas: {
-      all: () => assignments.map(({ replicaSetId }) => ({ replicaSetId, serving: true, log: { bytes: 0 } })),
-    },
-    rates: { update: () => undefined, of: () => new TrafficSum() },
+    replicas: new ReplicaList(
+      assignments.map(({ replicaSetId }) => ({ replicaSetId, serving: true, log: { bytes: 0 } }) as never),
+    ),
+    rows: { set() {} },
+    rates: { update: () => undefined, active: [], of: () => new TrafficSum() },
     lags: { measure: async () => ({ groups: [], reported: [], partitions: [] }) },
     queues: { measure: async () => [] },
     incomplete: { of: (_: unknown, { partition }: { partition: number }) => (partition < 2 ? [2] : []) },
@@ -77,4 +79,22 @@ test("a partition counts once as under-replicated if one replica is down and ano
     combine({ measuredMs: 0, self: view.self, controller: view.self, brokers, placements, groups: [], queues: [] }),
   );
   assert.equal(topics.get("orders")?.underReplicated, 2);
+});
+
+test("a broker whose report waits for its turns answers with the last one, instead of seeming silent", async () => {
+  const clock = new FakeClock();
+  const lane = { ...immediateLane };
+  const reporter = new BrokerReporter({
+    ...{ lane, clock, view: new FakeView(1), replicas: new ReplicaList(), followerDelays: new FollowerDelays(clock) },
+    rates: { update: () => undefined, active: [] },
+    lags: { measure: async () => ({ reported: [] }) },
+    queues: { measure: async () => [] },
+    ...{ resources: { report: async () => ({}) }, streams: () => 0, refusesRecords: () => false, security: () => ({}) },
+  } as unknown as BrokerReporterOptions);
+  const first = await reporter.report();
+  Object.assign(lane, { isBehind: true, each: () => new Promise(() => {}) });
+  clock.advance(1_000);
+  const second = reporter.report();
+  clock.advance(500);
+  assert.equal(await second, first);
 });

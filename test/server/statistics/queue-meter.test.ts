@@ -5,12 +5,13 @@ import { sumReports } from "../../../src/core/broker/queues/queue-report.js";
 import { noTotals } from "../../../src/core/broker/queues/state/group-state.js";
 import { type MeasuredQueue, QueueMeter } from "../../../src/server/statistics/queue-meter.js";
 import { FakeClock, settle } from "../../support/fake-clock.js";
+import { immediateLane } from "../../support/immediate-lane.js";
 
 /** Begins to lead a partition in which this many jobs are done already. */
 const leadership = (done: number) => ({
   totalsAtStart: { ...noTotals(), done },
   state: { totals: { ...noTotals(), done } },
-  partition: { isLed: true },
+  partition: { isLed: true, replica: { appliedIndex: 1 } },
 });
 
 function given() {
@@ -30,6 +31,8 @@ function given() {
       disk.hangs
         ? await new Promise<never>(() => {})
         : { ...sumReports(1, []), partitions: [...queue.dispatchers.keys()], waiting: 7 },
+    rows: { set() {}, delete() {} },
+    lane: immediateLane,
     clock,
   });
   const measureAfter = async (ms: number): Promise<MeasuredQueue> => {
@@ -82,4 +85,39 @@ test("a disk that hangs does not hold up the report, and the jobs become unknown
   assert.deepEqual([partitions, waiting], [1, 7]);
   clock.advance(30_000);
   assert.equal((await measureAfter(300)).report.partitions, 0);
+});
+
+test("an idle group is not counted again until an entry is applied or a worker comes, but its jobs grow older", async () => {
+  const { clock, queue } = given();
+  const queues = Array.from({ length: 2_000 }, (_, id) => ({
+    ...queue,
+    info: { ...queue.info, id },
+    dispatchers: new Map([[0, leadership(0)]]),
+  }));
+  const last = queues[1_999] as (typeof queues)[number];
+  const counted = new Set<number>();
+  const jobs = { ...sumReports(1, []), partitions: [0], waiting: 7, oldestWaitingMs: 1 };
+  const meter = new QueueMeter({
+    queues: () => queues,
+    count: async ({ info }) => counted.add(info.id) && jobs,
+    ...{ rows: { set() {}, delete() {} }, lane: immediateLane, clock },
+  });
+  const measure = async (afterMs: number) => {
+    clock.advance(afterMs);
+    counted.clear();
+    return ((await meter.measure()).at(-1) as MeasuredQueue).report;
+  };
+  await measure(0);
+  const { partitions, waiting, oldestWaitingMs } = await measure(60_000);
+  assert.deepEqual([partitions, waiting, oldestWaitingMs, counted.size], [1, 7, 60_001, 500]);
+
+  const led = last.dispatchers.get(0) as ReturnType<typeof leadership>;
+  led.partition.replica.appliedIndex += 1;
+  led.state.totals.done += 20;
+  assert.deepEqual([(await measure(2_000)).donePerSecond, counted.size], [10, 101], "the rate excludes the rest");
+  for (const _ of [1, 2]) await measure(5_000);
+  await measure(0);
+  assert.equal(counted.size, 0);
+  last.hasDemand = true;
+  assert.deepEqual([(await measure(0)).workers, counted.size], [1, 1]);
 });

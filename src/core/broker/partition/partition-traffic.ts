@@ -18,6 +18,7 @@ export class PartitionTraffic {
  */
 export class TrafficCounters {
   readonly #partitions = new Map<ReplicaSetId, PartitionTraffic>();
+  #changed = new Set<ReplicaSetId>();
 
   /** Counts a batch that a producer has written. */
   written(id: ReplicaSetId, records: number, bytes: number): void {
@@ -46,12 +47,20 @@ export class TrafficCounters {
     return this.#partitions;
   }
 
+  /** Returns the partitions that had traffic since the last call. */
+  takeChanged(): ReadonlySet<ReplicaSetId> {
+    const changed = this.#changed;
+    this.#changed = new Set();
+    return changed;
+  }
+
   /** Discards the counter of a deleted partition. */
   forget(id: ReplicaSetId): void {
     this.#partitions.delete(id);
   }
 
   #of(id: ReplicaSetId): PartitionTraffic {
+    this.#changed.add(id);
     const known = this.#partitions.get(id);
     if (known !== undefined) return known;
     const traffic = new PartitionTraffic();

@@ -1,6 +1,8 @@
 import { sumOf } from "../../../base/algorithms/sum-of.js";
 import { metricsOf } from "../../../base/metrics/metrics-of.js";
+import { reportLargestFirst } from "../../../base/metrics/report-largest-first.js";
 import type { Metrics } from "../../../base/ports.js";
+import { scan } from "../../../base/scheduler/sliced.js";
 import type { QueueGroupReport } from "../../../core/links/broker-report.js";
 import type { MeasuredQueue } from "../../../server/statistics/queue-meter.js";
 import { amqpMetrics } from "../model/amqp-metrics.js";
@@ -51,18 +53,30 @@ export function addAmqpMetrics(
     };
     for (const [kind, count] of Object.entries(counts)) each(count, { kind });
   });
-  const led = () =>
-    measured().flatMap(({ info: { amqp: queue }, report }) =>
-      queue && report.partitions > 0 ? { labels: { vhost: queue.vhost, queue: queue.name }, report } : [],
+  const states = Object.entries(STATES);
+  function* led() {
+    const rows: { vhost: string; queue: string; report: MeasuredQueue["report"] }[] = [];
+    yield* scan(measured(), ({ info: { amqp: served }, report }) => {
+      if (served && report.partitions > 0) rows.push({ vhost: served.vhost, queue: served.name, report });
+    });
+    return rows;
+  }
+  metrics.gauge("quire_amqp_queue_messages", function* (each) {
+    const series: { vhost: string; queue: string; state: string; count: number }[] = [];
+    yield* scan(yield* led(), ({ vhost, queue, report }) => {
+      for (const [state, read] of states) series.push({ vhost, queue, state, count: read(report) });
+    });
+    yield* reportLargestFirst(
+      series,
+      ({ count }) => count,
+      ({ vhost, queue, state, count }) => each(count, { vhost, queue, state }),
     );
-  metrics.gauge("quire_amqp_queue_messages", (each) => {
-    const series = led().flatMap(({ labels, report }) =>
-      Object.entries(STATES).map(([state, read]) => ({ labels: { ...labels, state }, count: read(report) })),
-    );
-    for (const { labels, count } of series.sort((a, b) => b.count - a.count)) each(count, labels);
   });
-  metrics.gauge("quire_amqp_queue_consumers", (each) => {
-    for (const { labels, report } of led().sort((a, b) => b.report.waiting - a.report.waiting))
-      each(report.workers, labels);
+  metrics.gauge("quire_amqp_queue_consumers", function* (each) {
+    yield* reportLargestFirst(
+      yield* led(),
+      ({ report }) => report.waiting,
+      ({ vhost, queue, report }) => each(report.workers, { vhost, queue }),
+    );
   });
 }

@@ -1,4 +1,5 @@
-import type { Sliced } from "../../../base/scheduler/sliced.js";
+import { filterSliced, type Sliced, scan } from "../../../base/scheduler/sliced.js";
+import { sortSliced } from "../../../base/scheduler/sort-sliced.js";
 import { FINE, SubjectHistory } from "./subject-history.js";
 import type { SubjectKind } from "./subjects.js";
 
@@ -48,44 +49,46 @@ export class HistoryTable<State> {
   /** Records the present values of the subjects. Forgets the subjects that were deleted. */
   *record(step: number, present: Iterable<State>): Sliced<void> {
     const { keyOf, valuesOf, rankOf, mayBeUnreported } = this.kind;
-    const others = new Map<string, State>();
-    for (const state of present) {
-      const key = keyOf(state);
-      const kept = this.#kept.get(key);
-      if (kept === undefined) others.set(key, state);
-      else {
-        kept.history.record(step, valuesOf(state));
-        kept.recorded = step;
-        kept.rank = rankOf(state);
-      }
+    const others: State[] = [];
+    const known: [Kept, State][] = [];
+    yield* scan(present, (state) => {
+      const kept = this.#kept.get(keyOf(state));
+      if (kept === undefined) others.push(state);
+      else known.push([kept, state]);
+    });
+    for (const [kept, state] of known) {
+      kept.history.record(step, valuesOf(state));
+      kept.recorded = step;
+      kept.rank = rankOf(state);
       yield;
     }
     for (const [key, { recorded }] of this.#kept) {
-      if (recorded === step || others.has(key)) continue;
+      if (recorded === step) continue;
       if (mayBeUnreported?.(key) !== true || Math.abs(step - recorded) > UNREPORTED_STEPS_MAX) this.#kept.delete(key);
     }
-    for (const state of this.#choose(step, [...others.values()])) {
+    for (const state of yield* this.#choose(step, others)) {
       this.open(keyOf(state), step)?.record(step, valuesOf(state));
       yield;
     }
   }
 
   /** Returns the subjects that get a place. */
-  #choose(step: number, others: readonly State[]): readonly State[] {
+  *#choose(step: number, others: readonly State[]): Sliced<readonly State[]> {
     const free = this.kind.max - this.#kept.size;
     if (others.length <= free) return others;
-    return free > 0 ? this.#highestFirst(others).slice(0, free) : this.#replace(step, others);
+    return free > 0 ? (yield* this.#highestFirst(others)).slice(0, free) : yield* this.#replace(step, others);
   }
 
   /** Removes subjects whose ranks are much lower than those of others, and returns the others. */
-  #replace(step: number, others: readonly State[]): readonly State[] {
+  *#replace(step: number, others: readonly State[]): Sliced<readonly State[]> {
     const { rankOf } = this.kind;
     const replaceable = [...this.#kept]
       .filter(([, { since }]) => step - since >= KEPT_STEPS_MIN)
       .sort(([, a], [, b]) => a.rank - b.rank);
     const lowest = replaceable[0]?.[1].rank ?? Number.POSITIVE_INFINITY;
     const chosen: State[] = [];
-    for (const state of this.#highestFirst(others.filter((other) => rankOf(other) > RANK_RATIO * lowest))) {
+    const rivals = yield* filterSliced(others, (other) => rankOf(other) > RANK_RATIO * lowest);
+    for (const state of yield* this.#highestFirst(rivals)) {
       const [key, kept] = replaceable[chosen.length] ?? [];
       if (key === undefined || kept === undefined || rankOf(state) <= RANK_RATIO * kept.rank) break;
       this.#kept.delete(key);
@@ -94,8 +97,8 @@ export class HistoryTable<State> {
     return chosen;
   }
 
-  #highestFirst(states: readonly State[]): readonly State[] {
+  #highestFirst(states: readonly State[]): Sliced<readonly State[]> {
     const { rankOf } = this.kind;
-    return states.toSorted((a, b) => rankOf(b) - rankOf(a));
+    return sortSliced(states, (a, b) => rankOf(b) - rankOf(a));
   }
 }

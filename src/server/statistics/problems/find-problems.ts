@@ -1,3 +1,5 @@
+import type { Sliced } from "../../../base/scheduler/sliced.js";
+import { sortSliced } from "../../../base/scheduler/sort-sliced.js";
 import { brokersDown, controllerMissing, coordinatorsLeaderless, partitionsLeaderless } from "./cluster-problems.js";
 import { diskProblems } from "./disk-problems.js";
 import type { Findings, FindProblems } from "./findings.js";
@@ -13,30 +15,40 @@ import { slowBrokers } from "./slow-brokers.js";
 import { storeProblems } from "./store-problems.js";
 import { transactionProblems } from "./transaction-problems.js";
 
-const KINDS = Object.keys(severities);
+const RANKS = new Map(Object.keys(severities).map((kind, rank) => [kind, rank]));
+const FINDERS: readonly FindProblems[] = [
+  controllerMissing,
+  partitionsLeaderless,
+  coordinatorsLeaderless,
+  sharedMachines,
+  storeProblems,
+  transactionProblems,
+  groupProblems,
+  routeProblems,
+  scheduleProblems,
+  securityProblems,
+];
 
 /**
  * Returns what needs attention, most urgent first, then the oldest first. Each cause is one problem, which names its
  * effects.
  */
-export function findProblems(findings: Findings, ofProtocols: readonly FindProblems[] = []): readonly Problem[] {
+export function* findProblems(
+  findings: Findings,
+  ofProtocols: readonly FindProblems[] = [],
+): Sliced<readonly Problem[]> {
   const ofBrokers = [...brokersDown(findings), ...slowBrokers(findings), ...diskProblems(findings)];
   const explained = new Set(ofBrokers.flatMap(({ nodeId }) => nodeId ?? []));
-  const all = [
-    ...controllerMissing(findings),
-    ...partitionsLeaderless(findings),
-    ...coordinatorsLeaderless(findings),
-    ...ofBrokers,
-    ...replicasIncomplete(findings, explained),
-    ...sharedMachines(findings),
-    ...storeProblems(findings),
-    ...transactionProblems(findings),
-    ...groupProblems(findings),
-    ...routeProblems(findings),
-    ...scheduleProblems(findings),
-    ...queueProblems(findings),
-    ...ofProtocols.flatMap((find) => [...find(findings)]),
-    ...securityProblems(findings),
-  ];
-  return all.sort((a, b) => KINDS.indexOf(a.kind) - KINDS.indexOf(b.kind) || a.sinceMs - b.sinceMs);
+  const all = [...ofBrokers];
+  for (const find of [() => replicasIncomplete(findings, explained), ...FINDERS, ...ofProtocols]) {
+    yield;
+    for (const problem of find(findings)) {
+      all.push(problem);
+      yield;
+    }
+  }
+  return yield* sortSliced(
+    all.concat(yield* queueProblems(findings)),
+    (a, b) => (RANKS.get(a.kind) ?? 0) - (RANKS.get(b.kind) ?? 0) || a.sinceMs - b.sinceMs,
+  );
 }

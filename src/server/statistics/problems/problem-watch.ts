@@ -1,3 +1,4 @@
+import type { Sliced } from "../../../base/scheduler/sliced.js";
 import type { Snapshot } from "../snapshot.js";
 import { findProblems } from "./find-problems.js";
 import type { FindProblems } from "./findings.js";
@@ -14,13 +15,14 @@ export class ProblemWatch {
   #earlier: Snapshot | undefined;
   #later: Snapshot | undefined;
 
-  problemsIn(now: Snapshot, ofProtocols?: readonly FindProblems[]): readonly Problem[] {
+  /** A call must end before the next one begins. */
+  *problemsIn(now: Snapshot, ofProtocols?: readonly FindProblems[]): Sliced<readonly Problem[]> {
     this.#seen = new Sightings(now.measuredMs, this.#seen);
     if (this.#later === undefined || Math.abs(now.measuredMs - this.#later.measuredMs) >= PERIOD_MS) {
       this.#earlier = this.#later ?? now;
       this.#later = now;
     }
-    const problems = findProblems({ now, earlier: this.#earlier ?? now, seen: this.#seen }, ofProtocols);
+    const problems = yield* findProblems({ now, earlier: this.#earlier ?? now, seen: this.#seen }, ofProtocols);
     // Without this, a single missed request would end the conditions that only this broker reports, and they would
     // lose their start times.
     if (now.brokers.some((broker) => broker.silentSinceMs !== undefined && !isSilent(broker, now)))

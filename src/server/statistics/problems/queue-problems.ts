@@ -2,6 +2,7 @@ import { QUEUE_BEHIND_MS } from "../../../base/queues/job-states.js";
 import { hasTenantLimits, isLimited } from "../../../base/queues/queue-settings.js";
 import { describeQueue } from "../../../base/queues/served-queue.js";
 import { servedQueueCommand } from "../../../base/queues/served-queue-guards.js";
+import { filterSliced, type Sliced, visitEach } from "../../../base/scheduler/sliced.js";
 import { formatDuration, plural } from "../../../base/text/format.js";
 import type { QueueProgress } from "../queue-progress.js";
 import type { Findings } from "./findings.js";
@@ -26,9 +27,9 @@ interface Subject extends QueueProgress {
  * Finds queue groups whose jobs do not run, or end as dead letters. Long waits are a problem of their own only if no
  * other explains them.
  */
-export function* queueProblems(findings: Findings): Iterable<Problem> {
-  for (const progress of findings.now.queues) {
-    if (progress.waiting + progress.dead + progress.fullPartitions === 0) continue;
+export function* queueProblems(findings: Findings): Sliced<Problem[]> {
+  const problems: Problem[] = [];
+  yield* visitEach(yield* filterSliced(findings.now.queues, mayHaveProblem), (progress) => {
     const { topic, name, settings } = progress.info;
     const queue = { ...progress, title: `Queue group ${name} of topic ${topic}`, words: `${name} --topic ${topic}` };
     const stopped =
@@ -40,8 +41,16 @@ export function* queueProblems(findings: Findings): Iterable<Problem> {
       isExplained ? undefined : behind(queue, findings),
       keysHeld(queue, findings) ?? deadLetters(queue, findings),
     ];
-    for (const finding of found) if (finding !== undefined) yield { ...finding, topic, group: name };
-  }
+    for (const finding of found) if (finding !== undefined) problems.push({ ...finding, topic, group: name });
+  });
+  return problems;
+}
+
+/** Leaves out empty groups, and AMQP queues whose messages only wait for a consumer. Both come in thousands. */
+function mayHaveProblem(queue: QueueProgress): boolean {
+  if (queue.dead + queue.fullPartitions > 0) return true;
+  const { info, waiting, workers, heldKeys, donePerSecond = 0, unusedSinceMs = 0 } = queue;
+  return waiting > 0 && (info.amqp?.ownsTopic !== true || workers + heldKeys + donePerSecond + unusedSinceMs > 0);
 }
 
 const waits = (count: number): string => plural(count, "job waits", "jobs wait");

@@ -120,7 +120,7 @@ export class ObservedCluster<ProtocolFields = unknown> {
     for (let second = 1; second <= seconds; second++) {
       this.nowMs += 1_000;
       change(second);
-      this.#problems = this.#watch.problemsIn(this.snapshot(), this.#protocolProblems);
+      this.#problems = finish(this.#watch.problemsIn(this.snapshot(), this.#protocolProblems));
     }
     return this.#problems;
   }

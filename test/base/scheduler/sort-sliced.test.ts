@@ -1,0 +1,22 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { sortSliced } from "../../../src/base/scheduler/sort-sliced.js";
+
+test("a sliced sort equals the stable sort of the engine, and yields after few comparisons", () => {
+  for (const length of [0, 1, 256, 257, 3_000]) {
+    for (const rankOf of [() => 0, (at: number) => -at, (at: number) => (at * 7_919) % 97]) {
+      const items = Array.from({ length }, (_, at) => ({ at, rank: rankOf(at) }));
+      let comparisons = 0;
+      const sliced = sortSliced(items, (a, b) => {
+        assert.ok(++comparisons < 2_500, "a step is short");
+        return a.rank - b.rank;
+      });
+      let step = sliced.next();
+      for (; step.done !== true; step = sliced.next()) comparisons = 0;
+      assert.deepEqual(
+        step.value.map(({ at }) => at),
+        items.toSorted((a, b) => a.rank - b.rank).map(({ at }) => at),
+      );
+    }
+  }
+});
