@@ -1,4 +1,4 @@
-import { maySee } from "../base/call-context.js";
+import { type CallContext, maySee } from "../base/call-context.js";
 import { type QuireError, toQuireError } from "../base/errors.js";
 import { limits, MIB, queueLimits } from "../base/limits.js";
 import type {
@@ -31,7 +31,7 @@ const TIMEOUT_MS_MAX = 300_000;
 const TIMEOUT_MS_DEFAULT = 10_000;
 
 /** @throws QuireError INVALID_FIELD, INVALID_NAME */
-function parseProduceBatch(message: ProduceBatch): LocalProduceRequest {
+function parseProduceBatch(message: ProduceBatch, { forwarded, lane }: CallContext): LocalProduceRequest {
   count(message.jobs, "jobs", 0, queueLimits.jobsPerBatch);
   return {
     topic: topicName(message.topic, "topic"),
@@ -42,13 +42,15 @@ function parseProduceBatch(message: ProduceBatch): LocalProduceRequest {
     batch: required(message.batch, "batch"),
     jobs: message.jobs.length === 0 ? undefined : message.jobs,
     isTransactional: message.transactional,
+    // A relayed batch has passed the window of its first broker.
+    lane: forwarded ? undefined : lane,
   };
 }
 
 /**
  * A Produce stream. The client sends batches, and receives the outcomes of each partition in the order of its batches.
  * The broker stops reading batches from the stream while the batches in progress on the broker reach
- * `produce.inflightBytesMax`, or while too many outcomes wait for the client. Outcomes of the same turn of the event
+ * `produce.inflightBytesMax`, while its lane is behind, or while too many outcomes wait for the client. Outcomes of the same turn of the event
  * loop are sent together.
  */
 export class ProduceStream implements BidiHandler<ProduceRequest> {
@@ -59,11 +61,12 @@ export class ProduceStream implements BidiHandler<ProduceRequest> {
   #results: Init<ProduceResult>[] = [];
   #isFlushScheduled = false;
   /**
-   * The message whose batches from `next` on are not written yet, because `produce.inflightBytesMax` is reached or too
-   * many outcomes wait for the client.
+   * The message whose batches from `next` on are not written yet, because `produce.inflightBytesMax` is reached, the
+   * lane is behind, or too many outcomes wait for the client.
    */
   #held: { readonly message: ProduceRequest; readonly receivedMs: number; next: number } | undefined;
   #cancelDrain: (() => void) | undefined;
+  #awaitsTurn = false;
   /**
    * The reason why the stream will end after all batches in progress have an outcome. Undefined while the stream
    * continues.
@@ -110,11 +113,13 @@ export class ProduceStream implements BidiHandler<ProduceRequest> {
   /**
    * Writes the batches of the held message until a limit is reached. After the last batch, continues to read messages.
    */
-  #admit(): void {
+  #admit(hasTurn = false): void {
     const { dataPlane } = this.#edge;
     const held = this.#held;
     if (held === undefined || this.#stream.hasEnded) return;
     const { batches } = held.message;
+    const { lane } = this.#stream.context;
+    const first = held.next;
     for (let batch = batches[held.next]; batch !== undefined; batch = batches[held.next]) {
       const full = fullAdmissionFor(dataPlane, batch.batch?.body.length ?? 0);
       if (full !== undefined) {
@@ -128,6 +133,8 @@ export class ProduceStream implements BidiHandler<ProduceRequest> {
       // The limit also applies within a message, which may contain hundreds of thousands of invalid batches. Each
       // refusal takes a few hundred bytes.
       if (this.#results.length >= RESULTS_WAITING_MAX) return this.#readOrPause();
+      const turn = hasTurn && held.next === first ? undefined : (lane?.appendBacklog() ?? lane?.pace());
+      if (turn !== undefined) return this.#admitAfter(turn);
       held.next += 1;
       this.#produce(batch, held.receivedMs);
     }
@@ -136,11 +143,22 @@ export class ProduceStream implements BidiHandler<ProduceRequest> {
     this.#endIfDone();
   }
 
+  #admitAfter(turn: Promise<void>): void {
+    this.#stream.read(false);
+    this.#awaitsTurn = true;
+    turn
+      .then(() => {
+        this.#awaitsTurn = false;
+        this.#admit(true);
+      })
+      .catch((thrown: unknown) => this.#stream.fail(thrown));
+  }
+
   #produce(message: ProduceBatch, receivedMs: number): void {
     const pending = this.#order.begin(message.correlationId, message.topic, message.partition);
     let request: LocalProduceRequest;
     try {
-      request = parseProduceBatch(message);
+      request = parseProduceBatch(message, this.#stream.context);
     } catch (thrown) {
       pending.settle(this.#refusal(pending, toQuireError(thrown)));
       return;
@@ -221,7 +239,7 @@ export class ProduceStream implements BidiHandler<ProduceRequest> {
       this.#results = results === this.#results ? [] : this.#results.slice(count);
       this.#stream.write({ results }, bytes);
     }
-    if (this.#held !== undefined && this.#cancelDrain === undefined) this.#admit();
+    if (this.#held !== undefined && this.#cancelDrain === undefined && !this.#awaitsTurn) this.#admit();
     this.#readOrPause();
     this.#endIfDone();
   }

@@ -4,6 +4,7 @@ import type { BackgroundLane } from "../../src/base/scheduler/scheduler.js";
 export const immediateLane: BackgroundLane = {
   run: (step) => step(),
   turn: async () => undefined,
+  pace: () => undefined,
   async each(items, visit) {
     for (const item of items) visit(item);
   },

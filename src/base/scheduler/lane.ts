@@ -10,13 +10,18 @@ export interface Lane {
   run(step: () => void): void;
   /** Waits for the lane's turn. The code up to the caller's next `await` counts as a step. */
   turn(): Promise<void>;
+  /**
+   * For each iteration of a loop on a hot path. Returns undefined if the loop may go on at once, or else `turn()`.
+   * Do at least one iteration after that turn.
+   */
+  pace(): Promise<void> | undefined;
   /** Visits the items in steps. The first ones are visited at once if the broker has time. */
   each<Item>(items: Iterable<Item>, visit: (item: Item) => void): Promise<void>;
   /**
    * Calls `start` as a step when the window has room, and holds `cost` of the window until the result settles. The
    * admissions of a lane keep their order, but other steps may pass them. `start` must not await another admission.
    *
-   * @param cost a whole number: 1 for each small append to a partition, or for a file operation in the background
+   * @param cost a whole number: 1 for a small change of the metadata, or for a file operation in the background
    */
   admit<Result>(cost: number, start: () => Promise<Result>): Promise<Result>;
   /** Whether work of this lane waits. A listener then stops reading from the client. */
@@ -42,16 +47,16 @@ export class ScheduledLane implements Lane, StepSource, AdmissionSource {
   readonly admissions: Share<Admission>;
   readonly account: Account;
   held = 0;
-  readonly #clock: Pick<Clock, "monotonicMs">;
-  readonly #turns: Turns;
+  protected readonly clock: Pick<Clock, "monotonicMs">;
+  protected readonly turns: Turns;
   readonly #window: WorkWindow;
   /** The start of the wait that the account does not include yet. Undefined while nothing waits. */
   #waitingSinceMs: number | undefined;
   #whenCaughtUp: (() => void)[] | undefined;
 
   constructor({ clock, turns, window, steps, admissions, account }: LaneParts) {
-    this.#clock = clock;
-    this.#turns = turns;
+    this.clock = clock;
+    this.turns = turns;
     this.#window = window;
     this.steps = steps;
     this.admissions = admissions;
@@ -63,15 +68,21 @@ export class ScheduledLane implements Lane, StepSource, AdmissionSource {
   }
 
   run(step: () => void): void {
-    if (this.#turns.isFree) this.#turns.runNow(this, step);
+    if (this.mayRunNow) this.turns.runNow(this, step);
     else this.#enqueue(step, false);
   }
 
   turn(): Promise<void> {
     const promise = new Promise<void>((resolve) => this.#enqueue(resolve, true));
     // Serve only after the caller awaits the promise, so that its code is charged to this lane.
-    void Promise.resolve().then(() => this.#turns.serve());
+    void Promise.resolve().then(() => this.turns.serve());
     return promise;
+  }
+
+  pace(): Promise<void> | undefined {
+    if (!this.mayRunNow) return this.turn();
+    this.turns.pass(this);
+    return undefined;
   }
 
   each<Item>(items: Iterable<Item>, visit: (item: Item) => void): Promise<void> {
@@ -89,9 +100,9 @@ export class ScheduledLane implements Lane, StepSource, AdmissionSource {
           reject(thrown);
         }
       };
-      const isFree = this.#turns.isFree;
+      const isFree = this.mayRunNow;
       this.#enqueue(step, false);
-      if (isFree) this.#turns.serve();
+      if (isFree) this.turns.serve();
     });
   }
 
@@ -113,9 +124,9 @@ export class ScheduledLane implements Lane, StepSource, AdmissionSource {
           fail(thrown);
         }
       };
-      const admission: Admission = { source: this, cost, begin: () => this.run(step), heldSinceMs: 0 };
+      const admission: Admission = { source: this, cost, begin: () => this.run(step) };
       this.#window.enter(admission);
-      if (this.isBehind) this.#waitingSinceMs ??= this.#clock.monotonicMs();
+      if (this.isBehind) this.#waitingSinceMs ??= this.clock.monotonicMs();
     });
   }
 
@@ -126,7 +137,7 @@ export class ScheduledLane implements Lane, StepSource, AdmissionSource {
   }
 
   dequeued(): void {
-    const nowMs = this.#clock.monotonicMs();
+    const nowMs = this.clock.monotonicMs();
     this.account.addWait(nowMs - (this.#waitingSinceMs ?? nowMs));
     this.#waitingSinceMs = this.isBehind ? nowMs : undefined;
     if (this.isBehind || this.#whenCaughtUp === undefined) return;
@@ -135,8 +146,12 @@ export class ScheduledLane implements Lane, StepSource, AdmissionSource {
     for (const run of waiting) run();
   }
 
+  protected get mayRunNow(): boolean {
+    return !this.turns.root.hasItems && this.turns.hasTime;
+  }
+
   #enqueue(run: () => void, resumes: boolean): void {
-    this.#waitingSinceMs ??= this.#clock.monotonicMs();
-    this.#turns.enqueue({ source: this, run, resumes });
+    this.#waitingSinceMs ??= this.clock.monotonicMs();
+    this.turns.enqueue({ source: this, run, resumes });
   }
 }

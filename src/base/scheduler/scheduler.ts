@@ -1,11 +1,14 @@
 import type { Clock } from "../ports.js";
 import { Account, type Load } from "./account.js";
+import { AppendWindow } from "./append-window.js";
 import type { BackgroundKind } from "./background-kinds.js";
+import { type ClientLane, ConnectionLane, type UserParts } from "./client-lane.js";
 import { type Lane, type LaneParts, ScheduledLane } from "./lane.js";
 import { Share } from "./share.js";
-import { type Step, Turns } from "./turns.js";
+import { SLICE_MS, type Step, Turns } from "./turns.js";
 import { type Admission, type WindowSize, WorkWindow } from "./work-window.js";
 
+export type { ClientLane } from "./client-lane.js";
 export type { Lane } from "./lane.js";
 
 /** The shares of the event loop while all three kinds of work wait. */
@@ -15,10 +18,13 @@ const BACKGROUND_WEIGHT_MIN = 1;
 /** With the highest debt, background work gets as much time as the clients that cause it. */
 const BACKGROUND_WEIGHT_MAX = CLIENTS_WEIGHT;
 
-const CLIENTS_WINDOW: WindowSize = { costMax: 64, lightCostMax: 8 };
+/** A request crosses the event loop about six times, and waits for a slice of background work each time. */
+const BACKGROUND_SLICE_MS_MIN = 1;
+
+const CLIENTS_WINDOW: WindowSize = { costMax: 64, lightCostMax: 8, holdMsMax: 500 };
 /** Background work leaves at least half of libuv's four threads to the syncs for which clients wait. */
-const BACKGROUND_WINDOW: WindowSize = { costMax: 2, lightCostMax: 0 };
-const REPLICATION_WINDOW: WindowSize = { costMax: 256, lightCostMax: 0 };
+const BACKGROUND_WINDOW: WindowSize = { costMax: 2, lightCostMax: 0, holdMsMax: 500 };
+const REPLICATION_WINDOW: WindowSize = { costMax: 256, lightCostMax: 0, holdMsMax: 500 };
 
 /** The number of users without a connection whose totals are kept, so that short connections remain visible. */
 const ABSENT_USERS_MAX = 1_000;
@@ -31,12 +37,6 @@ export const BROKERS = "(brokers)";
 type SchedulerClock = Pick<Clock, "monotonicMs" | "after" | "soon">;
 /** The shares and the account above several lanes. */
 type Group = Pick<LaneParts, "window" | "steps" | "admissions" | "account">;
-
-export interface ClientLane extends Lane {
-  readonly user: string;
-  /** Removes the connection from the accounts. Its waiting and later work still runs. */
-  close(): void;
-}
 
 export interface BackgroundLane extends Lane {
   /** Sets how far this work has fallen behind, from 0 to 1. At 1, further delay harms clients. */
@@ -52,23 +52,6 @@ export interface Loads {
   readonly replication: Load;
   /** The sum of all users, also of those that have left. */
   readonly clients: Load;
-}
-
-class ConnectionLane extends ScheduledLane implements ClientLane {
-  readonly user: string;
-  readonly connection: string;
-  readonly #closed: (lane: ConnectionLane) => void;
-
-  constructor(parts: LaneParts, names: { user: string; connection: string }, closed: (lane: ConnectionLane) => void) {
-    super(parts);
-    this.user = names.user;
-    this.connection = names.connection;
-    this.#closed = closed;
-  }
-
-  close(): void {
-    this.#closed(this);
-  }
 }
 
 class KindLane extends ScheduledLane implements BackgroundLane {
@@ -97,7 +80,8 @@ export class Scheduler {
   readonly #replication: Group;
   readonly #clients: Group;
   readonly #background: Group;
-  readonly #users = new Map<string, Group & { connections: number }>();
+  readonly #appendWindow: AppendWindow;
+  readonly #users = new Map<string, Group & UserParts & { connections: number }>();
   /** The users without a connection, in the order in which they left. */
   readonly #absentUsers = new Set<string>();
   readonly #connections = new Set<ConnectionLane>();
@@ -106,7 +90,8 @@ export class Scheduler {
 
   constructor(clock: SchedulerClock) {
     this.#clock = clock;
-    this.#turns = new Turns(clock);
+    this.#turns = new Turns(clock, () => this.#waitingSliceMs());
+    this.#appendWindow = new AppendWindow(clock);
     this.#replication = this.#topGroup(REPLICATION_WEIGHT, REPLICATION_WINDOW);
     this.#clients = this.#topGroup(CLIENTS_WEIGHT, CLIENTS_WINDOW);
     this.#background = this.#topGroup(BACKGROUND_WEIGHT_MIN, BACKGROUND_WINDOW);
@@ -115,11 +100,19 @@ export class Scheduler {
 
   /** Creates the lane of a connection. Users share in turns, and then their connections. */
   client(user: string, connection: string): ClientLane {
-    const group = this.#users.get(user) ?? { ...this.#partsIn(this.#clients), connections: 0 };
+    const group = this.#users.get(user) ?? {
+      ...this.#partsIn(this.#clients),
+      user,
+      appendWindow: this.#appendWindow,
+      appends: new Share(this.#appendWindow.root),
+      urgent: this.#replication.steps,
+      closed: this.#closed,
+      connections: 0,
+    };
     group.connections += 1;
     this.#users.set(user, group);
     this.#absentUsers.delete(user);
-    const lane = new ConnectionLane(this.#partsIn(group), { user, connection }, this.#closed);
+    const lane = new ConnectionLane(this.#partsIn(group), group, connection);
     this.#connections.add(lane);
     return lane;
   }
@@ -151,6 +144,11 @@ export class Scheduler {
 
   *#userLoads(): Generator<readonly [string, Load]> {
     for (const [user, { account }] of this.#users) yield [user, account];
+  }
+
+  #waitingSliceMs(): number {
+    if (this.#clients.steps.hasItems || this.#replication.steps.hasItems) return SLICE_MS;
+    return Math.max(BACKGROUND_SLICE_MS_MIN, (SLICE_MS * this.#background.steps.weight) / BACKGROUND_WEIGHT_MAX);
   }
 
   #topGroup(weight: number, size: WindowSize): Group {

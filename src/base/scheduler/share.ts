@@ -44,7 +44,12 @@ export class Share<Item> {
   /** Removes and returns the item whose turn it is. The caller then charges its leaf. */
   shift(): Item | undefined {
     const child = this.#children?.first;
-    if (child === undefined) return this.#items?.shift();
+    if (child === undefined) {
+      const item = this.#items?.shift();
+      // Each of 100,000 idle connections would otherwise keep its queue.
+      if (this.size === 0) this.#items = undefined;
+      return item;
+    }
     const item = child.shift();
     if (!child.hasItems) this.#children?.remove(child);
     return item;

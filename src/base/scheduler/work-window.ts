@@ -1,18 +1,10 @@
 import type { Clock, Timer } from "../ports.js";
 import { Share } from "./share.js";
 
-/**
- * Work leaves the window after this time, also if it has not ended. It probably waits for a leader or a remote store,
- * which costs nothing and must not hold up other work.
- */
-const HOLD_MS_MAX = 500;
-
 export interface Admission {
   readonly source: AdmissionSource;
   readonly cost: number;
   readonly begin: () => void;
-  /** When it entered the window. */
-  heldSinceMs: number;
 }
 
 export interface AdmissionSource {
@@ -26,9 +18,18 @@ export interface AdmissionSource {
 export interface WindowSize {
   /** No waiting work begins while the window holds this cost. The last admission may exceed it. */
   readonly costMax: number;
-  /** A source that stays within this cost is light: it does not wait until the window holds twice `costMax`. */
+  /** A source that stays within this cost is light: it may use the reserve while the window is full. */
   readonly lightCostMax: number;
+  /**
+   * Work leaves the window after this time, also if it has not ended. It probably waits for a leader or a remote store,
+   * which costs nothing and must not hold up other work.
+   */
+  readonly holdMsMax: number;
 }
+
+/** The room for light sources. It lies beside the window, so that many of them cannot starve the waiting ones. */
+const RESERVE_COST = 32;
+const CHECKS_PER_HOLD = 4;
 
 /**
  * Limits the work that has begun and not ended. Most of its cost arises later, in queues that all sources share, so the
@@ -38,9 +39,11 @@ export class WorkWindow {
   readonly root = new Share<Admission>();
   readonly #clock: Pick<Clock, "monotonicMs" | "after">;
   readonly #size: WindowSize;
-  /** The work in the window, the oldest first. */
-  readonly #holding = new Set<Admission>();
+  /** The work in the window and in the reserve with the time of its start, the oldest first. */
+  readonly #holding = new Map<Admission, number>();
+  readonly #inReserve = new Set<Admission>();
   #held = 0;
+  #reserved = 0;
   #timer: Timer | undefined;
   #isServing = false;
 
@@ -49,15 +52,24 @@ export class WorkWindow {
     this.#size = size;
   }
 
+  /** The cost of the work in the window, without the reserve. */
+  get held(): number {
+    return this.#held;
+  }
+
   /** Calls `begin` now or later. The caller must then call `leave`. */
   enter(admission: Admission): void {
     const { source, cost } = admission;
     const { costMax, lightCostMax } = this.#size;
     const isLight = source.held + cost <= lightCostMax && source.admissions.size === 0;
-    if (isLight ? this.#held < 2 * costMax : this.#held < costMax && !this.root.hasItems) this.#begin(admission);
-    else {
+    if (this.#held < costMax && !this.root.hasItems) this.#begin(admission);
+    else if (isLight && this.#reserved < RESERVE_COST) {
+      this.#inReserve.add(admission);
+      this.#begin(admission);
+    } else {
       source.admissions.push(admission);
-      this.#serve();
+      if (this.#timer === undefined) this.#releaseOld();
+      else this.#serve();
     }
   }
 
@@ -67,18 +79,22 @@ export class WorkWindow {
   }
 
   #begin(admission: Admission): void {
-    admission.heldSinceMs = this.#clock.monotonicMs();
-    this.#holding.add(admission);
-    this.#held += admission.cost;
-    admission.source.held += admission.cost;
+    this.#holding.set(admission, this.#clock.monotonicMs());
+    this.#count(admission, admission.cost);
     admission.source.admissions.charge(admission.cost);
     admission.begin();
   }
 
   #release(admission: Admission): void {
     if (!this.#holding.delete(admission)) return;
-    this.#held -= admission.cost;
-    admission.source.held -= admission.cost;
+    this.#count(admission, -admission.cost);
+    this.#inReserve.delete(admission);
+  }
+
+  #count(admission: Admission, cost: number): void {
+    if (this.#inReserve.has(admission)) this.#reserved += cost;
+    else this.#held += cost;
+    admission.source.held += cost;
   }
 
   #serve(): void {
@@ -90,7 +106,7 @@ export class WorkWindow {
       admission.source.dequeued();
     }
     this.#isServing = false;
-    if (this.root.hasItems) this.#timer ??= this.#clock.after(HOLD_MS_MAX / 4, this.#releaseOld);
+    if (this.root.hasItems) this.#timer ??= this.#clock.after(this.#size.holdMsMax / CHECKS_PER_HOLD, this.#releaseOld);
     else {
       this.#timer?.cancel();
       this.#timer = undefined;
@@ -99,9 +115,9 @@ export class WorkWindow {
 
   readonly #releaseOld = (): void => {
     this.#timer = undefined;
-    const beforeMs = this.#clock.monotonicMs() - HOLD_MS_MAX;
-    for (const admission of this.#holding) {
-      if (admission.heldSinceMs > beforeMs) break;
+    const beforeMs = this.#clock.monotonicMs() - this.#size.holdMsMax;
+    for (const [admission, sinceMs] of this.#holding) {
+      if (sinceMs > beforeMs) break;
       this.#release(admission);
     }
     this.#serve();

@@ -8,6 +8,7 @@ import type { RecordMatcher } from "../../base/filters/compile-filter.js";
 import type { NodeId, Offset, Term } from "../../base/ids.js";
 import type { BatchJob, Duplicate } from "../../base/queues/job-options.js";
 import type { AcksName, RecordBatchHeader } from "../../base/records/record-batch.js";
+import type { ClientLane } from "../../base/scheduler/scheduler.js";
 import type { TopicPartition } from "../cluster/view.js";
 import type { Frame } from "../storage/log.js";
 import type { Backup } from "./backup/backup-port.js";
@@ -56,6 +57,11 @@ export interface ProduceRequest extends TopicPartition {
   readonly jobs?: readonly BatchJob[] | undefined;
   /** Whether the batch belongs to the transaction of its producer id and epoch. */
   readonly isTransactional?: boolean | undefined;
+  /**
+   * The lane in which the partition waits for the window of appends. Absent if the batch has passed that window on this
+   * or another broker. The caller must ask the lane's `appendBacklog` before the next batch.
+   */
+  readonly lane?: ClientLane | undefined;
 }
 
 /** A request with what `AppendTimes` adds. */

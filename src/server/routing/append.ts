@@ -99,6 +99,7 @@ export async function append(
             batch,
             jobs,
             isTransactional,
+            lane: context.lane,
           },
           (outcome) => (outcome instanceof Error ? reject(outcome) : resolve(outcome)),
         );

@@ -97,7 +97,7 @@ const earlierBatchRefused = ({ topic, partition }: ProduceRequest): QuireError =
   );
 
 const inTerm = (
-  { topic, topicId, partition, acks, timeoutMs, batch, jobs, isTransactional }: ProduceRequest,
+  { topic, topicId, partition, acks, timeoutMs, batch, jobs, isTransactional, lane }: ProduceRequest,
   ifTerm: Term,
 ): Required<ProduceRequest> => ({
   topic,
@@ -109,4 +109,5 @@ const inTerm = (
   batch,
   jobs,
   isTransactional,
+  lane,
 });

@@ -61,15 +61,35 @@ test("a lone request on an idle broker runs within the call", () => {
   assert.equal(lane.isBehind, false);
 });
 
-test("each turn of the event loop runs one slice, and a bystander's step is the first of the next one", async () => {
+test("each turn of the event loop runs one slice, and a bystander's step is in the next one", async () => {
   const { clock, scheduler, ran, work, flood } = scene();
   flood(scheduler.client("ann", "1"), "heavy");
   assert.equal(ran.length, 3);
   await clock.turn();
   assert.equal(ran.length, 6);
-  scheduler.client("ann", "2").run(work("bystander"));
+  flood(scheduler.client("ann", "2"), "second");
+  ran.length = 0;
+  scheduler.client("ann", "3").run(work("bystander"));
   await clock.turn();
-  assert.deepEqual(ran.slice(6), ["bystander", "heavy", "heavy"]);
+  assert.deepEqual(ran.sort(), ["bystander", "heavy", "heavy"]);
+});
+
+test("a stream gets a whole slice beside waiting work, although it has only one step at a time", async () => {
+  const { clock, scheduler, count, work, flood } = scene();
+  flood(scheduler.background("retention"), "background");
+  const lane = scheduler.client("ann", "1");
+  const stream = async (): Promise<void> => {
+    for (let left = 1_000; left > 0; left--) {
+      const turn = lane.pace();
+      if (turn !== undefined) await turn;
+      work("stream")();
+    }
+  };
+  void stream();
+  await clock.turn(20);
+  assert.ok(count("stream") >= 50 && count("stream") <= 100, `${count("stream")} steps`);
+  assert.ok(count("background") > 5);
+  assert.ok(Number(new Map(scheduler.loads().users).get("ann")?.busyMs) > 0.9 * count("stream"));
 });
 
 test("more connections buy a user no more time", async () => {
@@ -96,12 +116,13 @@ test("replication comes before clients, and background work gains on them with i
 
 test("the code after `turn` counts towards the slice and towards its lane", async () => {
   const { clock, scheduler, ran, work } = scene();
-  for (let at = 0; at < 10; at++) void scheduler.background("compaction").turn().then(work("resumed"));
+  const lane = scheduler.client("ann", "1");
+  for (let at = 0; at < 10; at++) void lane.turn().then(work("resumed"));
   await clock.turn(1);
   assert.equal(ran.length, 3);
   await clock.turn(3);
   assert.equal(ran.length, 10);
-  assert.equal(new Map(scheduler.loads().background).get("compaction")?.busyMs, 10);
+  assert.equal(new Map(scheduler.loads().users).get("ann")?.busyMs, 10);
 });
 
 test("a long loop yields, keeps its order, and rejects with the error of a visit", async () => {
@@ -109,7 +130,7 @@ test("a long loop yields, keeps its order, and rejects with the error of a visit
   const visited: number[] = [];
   const items = Array.from({ length: 100 }, (_, at) => at);
   const rejected = assert.rejects(
-    scheduler.background("statistics").each(items, (item) => {
+    scheduler.client("ann", "1").each(items, (item) => {
       assert.notEqual(item, 90, "the visit failed");
       visited.push(item);
       clock.advance(0.1);
@@ -120,6 +141,17 @@ test("a long loop yields, keeps its order, and rejects with the error of a visit
   await clock.turn(3);
   await rejected;
   assert.deepEqual(visited, items.slice(0, 90));
+});
+
+test("background work has short slices until it falls behind", async () => {
+  const { clock, scheduler, ran, flood } = scene();
+  flood(scheduler.background("retention"), "background");
+  ran.length = 0;
+  await clock.turn();
+  assert.equal(ran.length, 1);
+  scheduler.background("retention").owe(1);
+  await clock.turn();
+  assert.equal(ran.length, 4);
 });
 
 test("a full window holds back a heavy client, but not a light one", async () => {

@@ -1,6 +1,8 @@
 import { QuireError } from "../../../base/errors.js";
 import { type Offset, offset, type Term } from "../../../base/ids.js";
 import type { Clock } from "../../../base/ports.js";
+import { AppendPlace } from "../../../base/scheduler/append-place.js";
+import type { ClientLane } from "../../../base/scheduler/scheduler.js";
 import type { TopicSettings } from "../../cluster/view.js";
 import type { Committed, Placed, Replica } from "../../replica/replica-ports.js";
 import type { RecordCodec } from "../formats/record-codec.js";
@@ -21,6 +23,7 @@ export interface AdmittedBatch extends WaitingBatch {
 interface EntryProgress {
   /** `writing` from the entry's placement until it is on this broker's disk or has an outcome. */
   stage: "proposed" | "writing" | "done";
+  hasOutcome: boolean;
   failure: Error | undefined;
   endRound: (() => void) | undefined;
 }
@@ -37,9 +40,14 @@ export class BatchMerger implements RoundMember {
   readonly #replica: Replica;
   readonly #records: RecordCodec;
   #waiting: WaitingParts<AdmittedBatch>;
-  #newest: EntryProgress = { stage: "done", failure: undefined, endRound: undefined };
+  #newest: EntryProgress = { stage: "done", hasOutcome: true, failure: undefined, endRound: undefined };
   /** The rounds for which the batches wait; undefined if none waits. */
   #rounds: Rounds | undefined;
+  /** Whether the waiting batches have passed the window of appends. */
+  #mayJoin = false;
+  readonly #place = new AppendPlace(() => this.#placeGranted());
+  /** The entry whose outcome frees the place. Undefined if this is the entry of the waiting batches. */
+  #placeHolder: EntryProgress | undefined;
 
   constructor(replica: Replica, records: RecordCodec) {
     this.#records = records;
@@ -61,18 +69,39 @@ export class BatchMerger implements RoundMember {
     return this.#waiting.accepts(part, bytesMax) ? undefined : (this.flush() ?? this.makeWay(part, bytesMax));
   }
 
-  /** Adds the batch for which `makeWay` was called last. Without `rounds`, it is proposed at once. */
-  add(admitted: AdmittedBatch, rounds: Rounds | undefined): void {
+  /**
+   * Adds the batch for which `makeWay` was called last. Without `rounds`, it is proposed at once. See `ProduceRequest`
+   * for `lane`.
+   */
+  add(admitted: AdmittedBatch, rounds: Rounds | undefined, lane: ClientLane | undefined): void {
     this.#waiting.push(admitted);
-    if (rounds === undefined) return void this.flush();
+    if (rounds === undefined) {
+      this.flush();
+      if (lane !== undefined && !this.#newest.hasOutcome) this.#place.ask(lane, true);
+      return;
+    }
     admitted.waits(true);
     this.#rounds = rounds;
-    if (!this.#isWriting()) rounds.join(this);
+    if (lane === undefined || this.#place.isHeld) this.#mayJoin = true;
+    if (this.#mayJoin) this.#join();
+    else if (lane !== undefined) this.#place.ask(lane);
+  }
+
+  #placeGranted(): void {
+    if (this.#rounds !== undefined) {
+      this.#mayJoin = true;
+      this.#join();
+    } else if (this.#newest.hasOutcome) this.#place.leave(false);
+    else this.#placeHolder = this.#newest;
+  }
+
+  #join(): void {
+    if (this.#mayJoin && !this.#isWriting()) this.#rounds?.join(this);
   }
 
   proposeInRound(written: () => void): boolean {
     // A batch that could not wait may have become an entry since this merger joined.
-    if (this.#isWriting()) return false;
+    if (this.#isWriting() || !this.#mayJoin) return false;
     this.flush();
     if (!this.#isWriting()) return false;
     this.#newest.endRound = written;
@@ -90,10 +119,17 @@ export class BatchMerger implements RoundMember {
     if (parts.length === 0) return undefined;
     this.#waiting = new WaitingParts(this.#records);
     this.#rounds = undefined;
-    const entry: EntryProgress = { stage: "proposed", failure: undefined, endRound: undefined };
+    const entry: EntryProgress = { stage: "proposed", hasOutcome: false, failure: undefined, endRound: undefined };
     this.#newest = entry;
+    this.#mayJoin = false;
+    if (this.#place.isHeld) this.#placeHolder ??= entry;
     for (const part of parts) part.waits(false);
     const settle = (outcome: Committed | Error): void => {
+      entry.hasOutcome = true;
+      if (entry === this.#placeHolder) {
+        this.#placeHolder = undefined;
+        this.#place.leave(!(outcome instanceof Error));
+      }
       if (outcome instanceof Error) {
         entry.failure = outcome;
         for (const part of parts) part.settle(outcome);
@@ -119,7 +155,7 @@ export class BatchMerger implements RoundMember {
   #written(entry: EntryProgress): void {
     entry.stage = "done";
     entry.endRound?.();
-    if (entry === this.#newest) this.#rounds?.join(this);
+    if (entry === this.#newest) this.#join();
   }
 }
 

@@ -7,6 +7,9 @@ import type { Deadlines, Slot } from "../partition/deadlines.js";
  */
 export const ROUND_MS_MAX = 10;
 
+/** A round is one step of the event loop. Followers work on it while the leader proposes the next one. */
+const ROUND_PARTITIONS_MAX = 128;
+
 /** A partition with waiting batches. */
 export interface RoundMember {
   /**
@@ -24,7 +27,7 @@ export interface RoundMember {
 export class Rounds {
   readonly #clock: Pick<Clock, "soon">;
   readonly #deadlines: Deadlines;
-  #members = new Set<RoundMember>();
+  readonly #members = new Set<RoundMember>();
   /** Whether a round is scheduled or in progress. */
   #isBusy = false;
 
@@ -46,8 +49,11 @@ export class Rounds {
   }
 
   #run(): void {
-    const members = this.#members;
-    this.#members = new Set();
+    const members: RoundMember[] = [];
+    for (const member of this.#members) {
+      this.#members.delete(member);
+      if (members.push(member) === ROUND_PARTITIONS_MAX) break;
+    }
     let slot: Slot | undefined;
     let hasEnded = false;
     const end = (): void => {

@@ -406,7 +406,7 @@ class PendingProduce implements Expiring, AdmittedBatch {
     const { replica, batch, sequences, reservation, merger, rounds } = this.#admitted;
     this.#begun = sequences?.begin(batch);
     reservation?.proposed();
-    merger.add(this, rounds);
+    merger.add(this, rounds, this.#request.lane);
     this.#options.queues.batchProposed(replica);
   }
 

@@ -154,7 +154,7 @@ export class CallPipeline {
 
   /**
    * Runs the steps and then the handler. The handler starts in the same turn of the event loop, unless a step returns a
-   * promise.
+   * promise or the caller's lane must wait.
    */
   async #run<Answer>(active: ActiveCall, handle: () => Promise<Answer>): Promise<Answer> {
     for (const step of this.#steps) {
@@ -163,10 +163,25 @@ export class CallPipeline {
       await waiting;
       active.context.signal.throwIfAborted();
     }
-    const answer = await handle();
+    const answer = await inTurn(active, handle);
     if (active.beforeAnswer !== undefined && !active.hasEnded) await active.beforeAnswer(answer);
     return answer;
   }
+}
+
+/** A call that has ended during its wait costs nothing more. */
+function inTurn<Answer>({ context: { lane, signal } }: ActiveCall, handle: () => Promise<Answer>): Promise<Answer> {
+  if (lane === undefined) return handle();
+  return new Promise((resolve, reject) =>
+    lane.run(() => {
+      try {
+        signal.throwIfAborted();
+        handle().then(resolve, reject);
+      } catch (thrown) {
+        reject(thrown);
+      }
+    }),
+  );
 }
 
 const STREAM = { isStream: true, remainingMs: () => Number.POSITIVE_INFINITY } as const;

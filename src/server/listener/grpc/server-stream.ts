@@ -196,7 +196,7 @@ export class ServerStream<Response> {
 export class BidiStream<Request, Response> extends ServerStream<Response> {
   readonly #call: ServerDuplexStream<Request, Response>;
   readonly #active: ActiveCall;
-  /** The message that waits for `ActiveCall.beforeMessage` or for the client's quota. */
+  /** The message that waits for `ActiveCall.beforeMessage`, for the client's quota or for its lane. */
   #held: Request | undefined;
   #isWanted = true;
   #isHalfClosed = false;
@@ -211,14 +211,15 @@ export class BidiStream<Request, Response> extends ServerStream<Response> {
     super.serve(handler, waitingBytesMax);
     readOneAhead(this.#call);
     const { quota, listedConnection } = this.#active;
-    const release = (): void => this.#release(handler);
+    const pass = (): void => this.#release(handler);
+    const release = (): void => (this.context.lane === undefined ? pass() : this.context.lane.run(pass));
     this.#call.on("data", (message: Request) => {
       if (this.hasEnded) return;
       listedConnection?.countRequest();
       const delay = this.#active.beforeMessage?.(message);
-      if (delay === undefined && quota?.holds(message, release) !== true) return this.#pass(handler, message);
       this.#held = message;
-      this.#call.pause();
+      if (delay === undefined && quota?.holds(message, release) !== true) release();
+      if (this.#held !== undefined) this.#call.pause();
       void delay?.then(() => {
         if (!this.hasEnded && quota?.holds(message, release) !== true) release();
       });
@@ -249,7 +250,7 @@ export class BidiStream<Request, Response> extends ServerStream<Response> {
     const message = this.#held;
     assert(message !== undefined, "a released message was held");
     this.#held = undefined;
-    this.#pass(handler, message);
+    if (!this.hasEnded) this.#pass(handler, message);
     if (this.hasEnded) return;
     if (this.#isHalfClosed) handler.halfClosed();
     else this.read(this.#isWanted);

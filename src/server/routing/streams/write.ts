@@ -92,12 +92,12 @@ export function write(
 }
 
 /**
- * Returns undefined if the caller may write more. Otherwise its writes wait for a quota, a check or a full queue, and
+ * Returns undefined if the caller may write more. Otherwise its writes wait for a quota, a check, a full queue or the window of appends, and
  * the promise resolves when they no longer do. Read no further writes of the client until then, because nothing else
  * bounds their memory.
  */
-export const writeBacklog = ({ writer }: Routing, { signal }: SessionCall): Promise<void> | undefined =>
-  writer.lines.endOf(signal);
+export const writeBacklog = ({ writer }: Routing, { signal, lane }: SessionCall): Promise<void> | undefined =>
+  writer.lines.endOf(signal) ?? lane?.appendBacklog();
 
 /**
  * A step returns a promise only if it must wait, so that the usual write is queued synchronously. The quota comes
@@ -178,6 +178,7 @@ function enqueue(write: Write): Promise<void> | undefined {
   );
   const isFull = queues.some((queue) => queue.isFull) || hasLarge;
   const timeoutMs = Math.min(writer.timeoutMs, call.remainingMs());
+  const lane = routing.scheduler.of(call);
   const written: WrittenPart[] = new Array(parts.length);
   let open = parts.length;
   let release = (): void => {};
@@ -190,7 +191,7 @@ function enqueue(write: Write): Promise<void> | undefined {
     };
     return (queues[at] as WriteQueue).add(
       encoded[at] as EncodedPart,
-      { link, timeoutMs, onOverflow: write.mayOverflow ? onOverflow : undefined },
+      { lane, link, timeoutMs, onOverflow: write.mayOverflow ? onOverflow : undefined },
       (outcome) => {
         written[at] = { partition, positions, outcome };
         if (--open > 0) return;

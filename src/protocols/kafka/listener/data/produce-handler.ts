@@ -38,7 +38,7 @@ type Outcome = ProduceResult | Error;
 
 /**
  * Answers Produce. The batches of a connection reach the data plane in their order, also when some wait for a
- * permission, for memory or for their unpacking.
+ * permission, for their lane, for memory or for their unpacking.
  */
 export class ProduceHandler {
   readonly #edge: KafkaEdge;
@@ -107,6 +107,8 @@ export class ProduceHandler {
           const result: PartitionResult = { index, errorCode, errorMessage: null, baseOffset: -1 };
           results.push(result);
           if (errorCode !== ErrorCode.NONE) continue;
+          const turn = call.lane?.appendBacklog() ?? call.lane?.pace();
+          if (turn !== undefined) await turn;
           const bytes = records?.length ?? 0;
           for (
             let full = fullAdmissionFor(dataPlane, bytes);
@@ -157,7 +159,7 @@ export class ProduceHandler {
     const fail = (thrown: unknown): void => done(thrown instanceof InvariantError ? thrown : toQuireError(thrown));
     const pass = (batch: OfferedKafkaBatch): Promise<void> | undefined => {
       const timeoutMs = request.timeoutMs > 0 ? Math.min(request.timeoutMs, TIMEOUT_MS_MAX) : TIMEOUT_MS_DEFAULT;
-      const write = { topic, partition, acks: ACKS[request.acks] ?? "quorum", timeoutMs, batch };
+      const write = { topic, partition, acks: ACKS[request.acks] ?? "quorum", timeoutMs, batch, lane: call.lane };
       if (batch.isTransactional) return produceTransactional(this.#edge, request.transactionalId, write, call, done);
       this.#edge.routing.dataPlane.produce(write, done);
       return undefined;

@@ -1,6 +1,7 @@
 import { Fifo } from "../../../../base/algorithms/fifo.js";
 import { QuireError } from "../../../../base/errors.js";
 import { KIB } from "../../../../base/limits.js";
+import type { Lane } from "../../../../base/scheduler/scheduler.js";
 import { ConnectionRefusal } from "../../../../server/listener/connection-refusal.js";
 import type { AcceptedSocket, ProtocolConnection } from "../../../../server/listener/listener.js";
 import { type ListenerLimits, SMALL_REQUEST_BYTES } from "../../../../server/listener/listener-limits.js";
@@ -28,6 +29,8 @@ export interface Accepted {
 
 /** Gives meaning to the requests of one connection. Each error closes the connection. */
 export interface RequestHandler {
+  /** Each request starts as a step of this lane. */
+  readonly lane: Pick<Lane, "run">;
   checkLength(length: number, apiKey: number): void;
   /**
    * Returns how many requests of its kind may be in progress together. Requests of other kinds run alone, and return 1.
@@ -73,6 +76,8 @@ export class Connection implements ProtocolConnection {
   #isExclusive = false;
   /** Whether the handler knows the request that waits behind it. */
   #hasReportedQueued = false;
+  /** Whether `#next` waits in the lane, or is in its turn. */
+  #turn: "awaited" | "come" | undefined;
   #lingering: Lingering | undefined;
   #hasInputEnded = false;
   /** Whether no further request starts. */
@@ -203,13 +208,34 @@ export class Connection implements ProtocolConnection {
     if (request === undefined) return false;
     const concurrency = handler.concurrency(request);
     if (this.#isBackedUp || running >= concurrency || (running > 0 && budget.isExhausted)) return false;
-    const accepted = handler.accept(request);
+    if (this.#turn === "awaited") return false;
+    if (this.#turn === undefined) return this.#startInTurn(request, concurrency);
+    this.#start(request, concurrency);
+    return true;
+  }
+
+  /** Returns whether the request has started at once. */
+  #startInTurn(request: Buffer, concurrency: number): boolean {
+    let hasReturned = false;
+    this.#turn = "awaited";
+    this.#options.handler.lane.run(() => {
+      if (!hasReturned) return this.#start(request, concurrency);
+      this.#turn = "come";
+      this.#advance();
+      if (this.#turn === "come") this.#turn = undefined;
+    });
+    hasReturned = true;
+    return this.#turn === undefined;
+  }
+
+  #start(request: Buffer, concurrency: number): void {
+    this.#turn = undefined;
+    const accepted = this.#options.handler.accept(request);
     this.#next = undefined;
     this.#hasReportedQueued = false;
     this.#incompleteMs = this.#idleMs = this.#stalledMs = 0;
     this.#isExclusive = concurrency === 1 || accepted instanceof Promise || accepted.turn !== undefined;
     void this.#run(accepted, request);
-    return true;
   }
 
   async #run(accepting: Accepted | Promise<Accepted>, request: Buffer): Promise<void> {

@@ -55,6 +55,10 @@ export class Session implements RequestHandler {
     this.#sasl = new SaslRequests(client.login);
   }
 
+  get lane(): RequestHandler["lane"] {
+    return this.#client.lane;
+  }
+
   checkLength(length: number, apiKey: number): void {
     if (length >> 16 === TLS_START)
       throw new ConnectionRefusal("malformed", "the client uses TLS, and this broker has no certificate");

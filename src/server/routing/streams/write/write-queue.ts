@@ -4,6 +4,8 @@ import type { ReplicaSetId } from "../../../../base/ids.js";
 import { KIB, limits, writeLimits } from "../../../../base/limits.js";
 import type { Timer } from "../../../../base/ports.js";
 import { overflowOf } from "../../../../base/queues/overflow.js";
+import { AppendPlace } from "../../../../base/scheduler/append-place.js";
+import type { ClientLane } from "../../../../base/scheduler/scheduler.js";
 import { filledBatchBytesOf, isLarge } from "../../../../base/topics/size-limits.js";
 import type { ProduceRequest } from "../../../../core/broker/data-plane-port.js";
 import type { Deadlines, Slot } from "../../../../core/broker/partition/deadlines.js";
@@ -30,6 +32,7 @@ export interface QueueServices extends WriterOptions {
 type Outcome = WrittenRecords | QuireError;
 
 export interface PartTerms {
+  readonly lane: ClientLane;
   readonly link: ChainLink | undefined;
   readonly timeoutMs: number;
   /**
@@ -99,6 +102,9 @@ export class WriteQueue {
   #pause: Timer | undefined;
   #pauseMs = PAUSE_MS_MIN;
   #lastError: QuireError | undefined;
+  /** Each attempt needs it. Parts that arrive during the wait still join the batch. */
+  readonly #place = new AppendPlace(() => this.#placeGranted());
+  #isSending = false;
 
   constructor(services: QueueServices, at: TopicPartition, replicaSetId: ReplicaSetId) {
     this.#services = services;
@@ -124,9 +130,9 @@ export class WriteQueue {
   }
 
   /** Calls `done` once, and later. */
-  add({ batch, jobs, bytes }: EncodedPart, { link, timeoutMs, onOverflow }: PartTerms, done: Part["done"]): Part {
+  add({ batch, jobs, bytes }: EncodedPart, { lane, link, timeoutMs, onOverflow }: PartTerms, done: Part["done"]): Part {
     const expire = (): void => this.#settle(part, part.isSent ? this.#unknown() : this.#notWritten(timeoutMs));
-    const part: Part = { batch, jobs, bytes, link, onOverflow, done, slot: undefined, isSent: false, expire };
+    const part: Part = { batch, jobs, bytes, lane, link, onOverflow, done, slot: undefined, isSent: false, expire };
     part.slot = this.#services.deadlines.add(part, timeoutMs);
     this.#parts.add(part);
     this.#count(part, 1);
@@ -154,6 +160,26 @@ export class WriteQueue {
 
   /** Begins an attempt if one is due. */
   send(): void {
+    this.#isSending = true;
+    this.#send();
+    this.#isSending = false;
+    const hasAttempt = this.#attempt !== undefined;
+    if (!hasAttempt) this.#place.leave(false);
+  }
+
+  #placeGranted(): void {
+    if (!this.#isSending) this.#services.schedule(this);
+  }
+
+  #takePlace(): boolean {
+    for (const { lane } of this.#batch?.parts ?? this.#parts) {
+      if (this.#place.isSaturated) break;
+      this.#place.ask(lane);
+    }
+    return this.#place.isHeld;
+  }
+
+  #send(): void {
     const { view, dataPlane } = this.#services;
     if (this.#attempt !== undefined || this.#pause !== undefined || this.isEmpty) return;
     if (view.partitionOf(this.#replicaSetId) === undefined) return this.failAll(topicDeleted(this.#at));
@@ -165,6 +191,7 @@ export class WriteQueue {
     const next = this.#batch?.parts[0] ?? this.#parts.values().next().value;
     const full = remote === undefined ? fullAdmissionFor(dataPlane, next?.batch.body.length ?? 0) : undefined;
     if (full !== undefined) return this.#awaitMemory(full);
+    if (!this.#takePlace()) return;
     this.#batch ??= this.#nextBatch();
     if (this.#batch !== undefined) this.#begin(this.#batch, leader, remote);
     else if (!this.isEmpty) this.#pauseAfter(this.#services.producer.failure);
@@ -232,6 +259,7 @@ export class WriteQueue {
     const done = (outcome: WrittenRecords | Error): void => {
       if (this.#attempt !== attempt) return;
       this.#attempt = undefined;
+      this.#place.leave(!(outcome instanceof Error));
       if (outcome instanceof Error) this.#failed(batch, toQuireError(outcome), remote === undefined);
       else this.#written(batch, outcome);
     };
@@ -326,6 +354,7 @@ export class WriteQueue {
   #endAttempt(): void {
     this.#attempt?.cancel();
     this.#attempt = undefined;
+    this.#place.leave(false);
   }
 
   /** Parts without an outcome are still the first of the queue. */

@@ -1,0 +1,90 @@
+import type { Clock } from "../ports.js";
+import { type Admission, type AdmissionSource, type WindowSize, WorkWindow } from "./work-window.js";
+
+/** A broker with at most this many busy partitions never waits. An append among so few is quiet. */
+const APPENDS_MIN = 32;
+const APPENDS_MAX = 8_192;
+/** The window grows while an append takes less than this multiple of a quiet one, plus `QUEUE_MS`. */
+const QUIET_TIMES = 2;
+const QUEUE_MS = 15;
+/** The share of a new measurement in the mean. */
+const MEAN_SHARE = 1 / 16;
+const HOLD_MS_MIN = 250;
+/** After this time without a quiet append, the window drains once, because their mean may be out of date. */
+const MEASURE_MS = 10_000;
+
+/** Call it once. Only an append that has been written counts as a measurement. */
+export type EndAppend = (isWritten: boolean) => void;
+
+/**
+ * The window for the partitions with an append in progress. No fixed size suits both a busy CPU, where each further
+ * append only lengthens the queues, and a slow link or disk, where thousands must overlap. The size therefore follows
+ * the delay, like that of TCP Vegas (Brakmo and Peterson 1995).
+ */
+export class AppendWindow implements WindowSize {
+  readonly lightCostMax = 4;
+  readonly #clock: Pick<Clock, "monotonicMs">;
+  readonly #window: WorkWindow;
+  #size = APPENDS_MIN;
+  /** The mean duration of quiet appends. */
+  #quietMs = 0;
+  /** When the latest quiet append began. */
+  #measuredMs = 0;
+  /** The number of quiet appends that must begin before the window has its size again. */
+  #toMeasure = 0;
+
+  constructor(clock: Pick<Clock, "monotonicMs" | "after">) {
+    this.#clock = clock;
+    this.#window = new WorkWindow(clock, this);
+  }
+
+  get root(): WorkWindow["root"] {
+    return this.#window.root;
+  }
+
+  get costMax(): number {
+    return this.#toMeasure > 0 ? APPENDS_MIN : this.#size;
+  }
+
+  get holdMsMax(): number {
+    return Math.max(HOLD_MS_MIN, 2 * this.#targetMs);
+  }
+
+  get #targetMs(): number {
+    return QUIET_TIMES * this.#quietMs + QUEUE_MS;
+  }
+
+  /** Calls `start` when the window has room. */
+  enter(source: AdmissionSource, start: (end: EndAppend) => void): void {
+    const begin = (): void => {
+      const beganMs = this.#clock.monotonicMs();
+      const isQuiet = this.#began(beganMs);
+      // An append that waits for an election says nothing about the links.
+      const countedMsMax = this.holdMsMax;
+      start((isWritten) => {
+        if (isWritten) this.#written(Math.min(countedMsMax, this.#clock.monotonicMs() - beganMs), isQuiet);
+        this.#window.leave(admission);
+      });
+    };
+    const admission: Admission = { source, cost: 1, begin };
+    this.#window.enter(admission);
+  }
+
+  /** Returns whether the append is quiet. */
+  #began(nowMs: number): boolean {
+    const isQuiet = this.#window.held <= APPENDS_MIN;
+    if (isQuiet) {
+      this.#measuredMs = nowMs;
+      this.#toMeasure = Math.max(0, this.#toMeasure - 1);
+    } else if (nowMs - this.#measuredMs > MEASURE_MS) this.#toMeasure = APPENDS_MIN;
+    return isQuiet;
+  }
+
+  /** The size at most doubles or halves in the time of one append, and changes less near the target. */
+  #written(tookMs: number, isQuiet: boolean): void {
+    if (isQuiet) this.#quietMs += (tookMs - this.#quietMs) * MEAN_SHARE;
+    const change = Math.min(1, Math.max(-0.5, this.#targetMs / tookMs - 1));
+    const isInUse = this.root.hasItems && this.#toMeasure === 0;
+    if (change < 0 || isInUse) this.#size = Math.min(APPENDS_MAX, Math.max(APPENDS_MIN, this.#size + change));
+  }
+}

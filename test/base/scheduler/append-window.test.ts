@@ -1,0 +1,98 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { AppendPlace } from "../../../src/base/scheduler/append-place.js";
+import { type ClientLane, Scheduler } from "../../../src/base/scheduler/scheduler.js";
+import { FakeClock } from "../../support/fake-clock.js";
+
+/** Appends pass one server that needs `costMs` for each, and then a link. */
+function scene(path: { costMs: number; linkMs: number }) {
+  const clock = new FakeClock(0);
+  let freeMs = 0;
+  /** Keeps `partitions` appends waiting or in progress. Returns the durations of those that have ended. */
+  const load = (lane: ClientLane, partitions: number): number[] => {
+    const tookMs: number[] = [];
+    const append = (): void => {
+      const askedMs = clock.monotonicMs();
+      lane.append((end) => {
+        freeMs = Math.max(freeMs, clock.monotonicMs()) + path.costMs;
+        clock.after(freeMs + path.linkMs - clock.monotonicMs(), () => {
+          tookMs.push(clock.monotonicMs() - askedMs);
+          end(true);
+          append();
+        });
+      }, false);
+    };
+    for (let left = partitions; left > 0; left--) append();
+    return tookMs;
+  };
+  return { clock, scheduler: new Scheduler(clock), load };
+}
+
+test("a busy CPU stays fully used, and a bystander waits for a small part of a heavy client's appends", () => {
+  const { clock, scheduler, load } = scene({ costMs: 0.25, linkMs: 2 });
+  const heavy = load(scheduler.client("ann", "1"), 2_000);
+  const bystander = load(scheduler.client("ann", "2"), 1);
+  clock.advance(1_000);
+  assert.ok(heavy.length > 3_800, `${heavy.length} of 4,000 possible appends`);
+  assert.ok(Math.max(...bystander) < 60, `${Math.max(...bystander)} ms instead of 500`);
+});
+
+test("on a slow link, the window grows until all partitions overlap", () => {
+  const { clock, scheduler, load } = scene({ costMs: 0.02, linkMs: 100 });
+  const heavy = load(scheduler.client("ann", "1"), 500);
+  clock.advance(1_000);
+  heavy.length = 0;
+  clock.advance(1_000);
+  assert.ok(heavy.length > 4_750, `${heavy.length} of 5,000 possible appends`);
+});
+
+test("the window shrinks again when a slow start is over, although the load never pauses", () => {
+  const path = { costMs: 1, linkMs: 200 };
+  const { clock, scheduler, load } = scene(path);
+  load(scheduler.client("ann", "1"), 2_000);
+  const bystander = load(scheduler.client("bob", "2"), 1);
+  clock.advance(2_000);
+  path.linkMs = 2;
+  clock.advance(11_000);
+  assert.ok(Number(bystander.at(-1)) < 200, `${bystander.at(-1)} ms`);
+});
+
+test("many light connections do not starve another user", () => {
+  const { clock, scheduler, load } = scene({ costMs: 0.5, linkMs: 2 });
+  const many = Array.from({ length: 500 }, (_, at) => load(scheduler.client("ann", `${at}`), 1));
+  const one = load(scheduler.client("bob", "500"), 500);
+  clock.advance(2_000);
+  assert.ok(one.length > 0.6 * many.flat().length, `${one.length} and ${many.flat().length}`);
+});
+
+test("a stuck partition holds one place, and many of them only for a moment", () => {
+  const { clock, scheduler, load } = scene({ costMs: 0, linkMs: 10 });
+  const lane = scheduler.client("ann", "1");
+  const stuck = new AppendPlace(() => {});
+  for (let left = 100; left > 0; left--) stuck.ask(lane);
+  const others = load(lane, 31);
+  clock.advance(10);
+  assert.equal(others.length, 31);
+  for (let left = 64; left > 0; left--) new AppendPlace(() => {}).ask(lane);
+  clock.advance(700);
+  others.length = 0;
+  clock.advance(10);
+  assert.equal(others.length, 31);
+});
+
+test("a client must wait when 1,024 of its partitions do, or one whose append has begun", async () => {
+  const scheduler = new Scheduler(new FakeClock());
+  const [many, large] = [scheduler.client("ann", "1"), scheduler.client("bob", "2")];
+  const ends: ((isWritten: boolean) => void)[] = [];
+  const append = (lane: ClientLane, count: number, hasBegun: boolean): void => {
+    for (let left = count; left > 0; left--) lane.append((end) => ends.push(end), hasBegun);
+  };
+  append(many, 32 + 1_023, false);
+  append(large, 4, true);
+  assert.deepEqual([many.appendBacklog(), large.appendBacklog()], [undefined, undefined]);
+  append(many, 1, false);
+  append(large, 1, true);
+  const backlogs = [many.appendBacklog() ?? assert.fail(), large.appendBacklog() ?? assert.fail()];
+  for (const end of ends.splice(0)) end(false);
+  await Promise.all(backlogs);
+});
