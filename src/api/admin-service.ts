@@ -1,3 +1,4 @@
+import { placeOf } from "../base/algorithms/sorted-names.js";
 import { type CallContext, maySee } from "../base/call-context.js";
 import { limits } from "../base/limits.js";
 import { isInternalTopic } from "../base/topics/coordinator-topic.js";
@@ -76,11 +77,14 @@ export async function listTopics(
     refuseField("name_prefix", `is ${prefix.length} characters long`, `the limit is ${limits.topicNameLength}`);
   const after = decodePageToken(request.pageToken, prefix)?.after;
   routing.checkReady(edge.view);
-  const found = edge.view
-    .topics()
-    .filter(
-      ({ name }) => name.startsWith(prefix) && (after === undefined || name > after) && maySee(context, "topic", name),
-    );
+  // One topic beyond the page shows that a further page exists.
+  const found: TopicInfo[] = [];
+  const all = edge.view.topics();
+  for (let at = placeOf(all, after !== undefined && after > prefix ? after : prefix); found.length <= pageSize; at++) {
+    const topic = all[at];
+    if (topic === undefined || !topic.name.startsWith(prefix)) break;
+    if (topic.name !== after && maySee(context, "topic", topic.name)) found.push(topic);
+  }
   const selected = found.slice(0, pageSize);
   const page = selected.slice(0, listedAtOnce(selected));
   return {

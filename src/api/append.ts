@@ -38,13 +38,16 @@ export async function append(edge: Edge, request: AppendRequest, context: CallCo
   const appends = appendsOf(edge, parsed, parts);
   const { clock, metrics } = edge;
   const receivedMs = clock.monotonicMs();
-  const answered = await Promise.all(
-    parts.map(async ({ partition, positions }, i): Promise<AnsweredPart> => {
-      const outcome = await routing
-        .append(edge, appends[i] as PartitionAppend, context)
-        .catch((thrown: unknown) => answerOf(thrown, edge));
-      if (!(outcome instanceof QuireError)) metrics.produceSeconds.record((clock.monotonicMs() - receivedMs) / 1_000);
-      return { partition, positions, outcome };
+  const outcomes = await routing.appendEach(appends, context, async (each) => {
+    const outcome = await routing.append(edge, each, context).catch((thrown: unknown) => answerOf(thrown, edge));
+    if (!(outcome instanceof QuireError)) metrics.produceSeconds.record((clock.monotonicMs() - receivedMs) / 1_000);
+    return outcome;
+  });
+  const answered = parts.map(
+    ({ partition, positions }, at): AnsweredPart => ({
+      partition,
+      positions,
+      outcome: outcomes[at] as AnsweredPart["outcome"],
     }),
   );
   const refusals = answered.flatMap(({ outcome }) => (outcome instanceof QuireError ? outcome : []));

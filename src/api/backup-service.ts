@@ -7,6 +7,7 @@ import { checkJobFeaturesEnabled, metadataNotRead } from "../base/refusals.js";
 import { decodeDetails } from "../core/broker/backup/details/details-page.js";
 import type { CopyTarget } from "../core/broker/copies/copies-port.js";
 import type { FinishedJobs } from "../core/broker/queues/state/queue-steps.js";
+import { mapSome } from "../server/routing/map-some.js";
 import * as commits from "../server/routing/transactions/pause-commits.js";
 import type * as messages from "../wire/generated/messages.js";
 import type { Empty, Init } from "../wire/messages/messages.js";
@@ -50,7 +51,12 @@ export async function capturePartitions(
   count(request.partitions, "partitions", 1, backupLimits.partitionsAtOnce);
   const wanted = request.partitions.map((each, at) => parsePartition(each, `partitions[${at}]`));
   checkLevel(edge);
-  const captured = await Promise.all(wanted.map((at) => edge.dataPlane.backup.capture(at, request)));
+  const captured = await mapSome(
+    wanted,
+    wanted.length,
+    (at) => edge.dataPlane.backup.capture(at, request),
+    context.lane,
+  );
   const partitions = captured.map((each) => ({
     ...each,
     groups: each.groups.filter(({ group }) => maySee(context, "group", group)),

@@ -191,7 +191,7 @@ export class SubscribeStream implements BidiHandler<SubscribeRequest>, Subscript
     const parsed = parseAdd(add, this.#filters, this.#edge.view.featureLevel);
     if (parsed instanceof QuireError) return this.#refuse(id, parsed);
     const { at, start, bytesMax } = parsed;
-    const subscription = new Subscription(this, id, at);
+    const subscription = new Subscription(this, id, { ...at, lane: this.#stream.context.lane });
     if (bytesMax !== 0) subscription.bytesLeft = bytesMax;
     if (add.grantedBytes !== undefined) {
       subscription.bytesLeft = integer(add.grantedBytes, "add.granted_bytes", 0, Number.MAX_SAFE_INTEGER);
@@ -279,8 +279,15 @@ export class SubscribeStream implements BidiHandler<SubscribeRequest>, Subscript
   }
 
   async #takeTurns(): Promise<void> {
+    let hasWaited = false;
     try {
       while (this.#maySend() && this.#turns.length > 0 && this.#stream.outflow?.isOpen() !== false) {
+        const turn: Promise<void> | undefined = hasWaited ? undefined : this.#stream.context.lane?.pace();
+        hasWaited = turn !== undefined;
+        if (turn !== undefined) {
+          await turn;
+          continue;
+        }
         const subscription = this.#turns.shift();
         if (subscription === undefined) break;
         subscription.isQueued = false;

@@ -86,6 +86,7 @@ export class FollowStream implements StreamHandler {
     for (;;) {
       if (!this.#hasRoom()) await this.#untilRoom();
       const read = await reader.next(memory.shareBytes);
+      await this.#stream.context.lane?.pace();
       if (told.get(read.partition) !== read.nextOffset) await this.#send(read);
     }
   }

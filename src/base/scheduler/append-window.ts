@@ -16,6 +16,11 @@ const MEASURE_MS = 10_000;
 /** Call it once. Only an append that has been written counts as a measurement. */
 export type EndAppend = (isWritten: boolean) => void;
 
+/** The appends that begin before the next one ends. They share their syncs and messages, and so take equally long. */
+interface Flight {
+  isQuiet: boolean;
+}
+
 /**
  * The window for the partitions with an append in progress. No fixed size suits both a busy CPU, where each further
  * append only lengthens the queues, and a slow link or disk, where thousands must overlap. The size therefore follows
@@ -28,10 +33,11 @@ export class AppendWindow implements WindowSize {
   #size = APPENDS_MIN;
   /** The mean duration of quiet appends. */
   #quietMs = 0;
-  /** When the latest quiet append began. */
+  /** When the latest quiet append ended. */
   #measuredMs = 0;
-  /** The number of quiet appends that must begin before the window has its size again. */
+  /** The number of quiet appends that must end before the window has its size again. */
   #toMeasure = 0;
+  #flight: Flight = { isQuiet: true };
 
   constructor(clock: Pick<Clock, "monotonicMs" | "after">) {
     this.#clock = clock;
@@ -58,31 +64,36 @@ export class AppendWindow implements WindowSize {
   enter(source: AdmissionSource, start: (end: EndAppend) => void): void {
     const begin = (): void => {
       const beganMs = this.#clock.monotonicMs();
-      const isQuiet = this.#began(beganMs);
+      const flight = this.#began(beganMs);
       // An append that waits for an election says nothing about the links.
       const countedMsMax = this.holdMsMax;
       start((isWritten) => {
-        if (isWritten) this.#written(Math.min(countedMsMax, this.#clock.monotonicMs() - beganMs), isQuiet);
-        this.#window.leave(admission);
+        if (isWritten) this.#written(Math.min(countedMsMax, this.#clock.monotonicMs() - beganMs), flight);
+        this.#window.leave(admission, isWritten);
       });
     };
     const admission: Admission = { source, cost: 1, begin };
     this.#window.enter(admission);
   }
 
-  /** Returns whether the append is quiet. */
-  #began(nowMs: number): boolean {
-    const isQuiet = this.#window.held <= APPENDS_MIN;
-    if (isQuiet) {
-      this.#measuredMs = nowMs;
-      this.#toMeasure = Math.max(0, this.#toMeasure - 1);
-    } else if (nowMs - this.#measuredMs > MEASURE_MS) this.#toMeasure = APPENDS_MIN;
-    return isQuiet;
+  #began(nowMs: number): Flight {
+    if (this.#window.held > APPENDS_MIN) {
+      this.#flight.isQuiet = false;
+      if (nowMs - this.#measuredMs > MEASURE_MS) this.#toMeasure = APPENDS_MIN;
+    }
+    return this.#flight;
+  }
+
+  #measured(tookMs: number): void {
+    this.#quietMs += (tookMs - this.#quietMs) * MEAN_SHARE;
+    this.#measuredMs = this.#clock.monotonicMs();
+    this.#toMeasure = Math.max(0, this.#toMeasure - 1);
   }
 
   /** The size at most doubles or halves in the time of one append, and changes less near the target. */
-  #written(tookMs: number, isQuiet: boolean): void {
-    if (isQuiet) this.#quietMs += (tookMs - this.#quietMs) * MEAN_SHARE;
+  #written(tookMs: number, { isQuiet }: Flight): void {
+    this.#flight = { isQuiet: true };
+    if (isQuiet) this.#measured(tookMs);
     const change = Math.min(1, Math.max(-0.5, this.#targetMs / tookMs - 1));
     const isInUse = this.root.hasItems && this.#toMeasure === 0;
     if (change < 0 || isInUse) this.#size = Math.min(APPENDS_MAX, Math.max(APPENDS_MIN, this.#size + change));

@@ -21,7 +21,7 @@ export interface WindowSize {
   /** A source that stays within this cost is light: it may use the reserve while the window is full. */
   readonly lightCostMax: number;
   /**
-   * Work leaves the window after this time, also if it has not ended. It probably waits for a leader or a remote store,
+   * Stuck work leaves the window after this time. It probably waits for a leader or a remote store,
    * which costs nothing and must not hold up other work.
    */
   readonly holdMsMax: number;
@@ -44,6 +44,9 @@ export class WorkWindow {
   readonly #inReserve = new Set<Admission>();
   #held = 0;
   #reserved = 0;
+  /** When work was last done, and the latest start of such work. */
+  #doneMs = 0;
+  #passedMs = 0;
   #timer: Timer | undefined;
   #isServing = false;
 
@@ -73,7 +76,12 @@ export class WorkWindow {
     }
   }
 
-  leave(admission: Admission): void {
+  /** @param isDone false if the work was refused or not needed, and so has not passed the shared queues */
+  leave(admission: Admission, isDone = true): void {
+    if (isDone) {
+      this.#doneMs = this.#clock.monotonicMs();
+      this.#passedMs = Math.max(this.#passedMs, this.#holding.get(admission) ?? 0);
+    }
     this.#release(admission);
     this.#serve();
   }
@@ -117,7 +125,9 @@ export class WorkWindow {
     this.#timer = undefined;
     const beforeMs = this.#clock.monotonicMs() - this.#size.holdMsMax;
     for (const [admission, sinceMs] of this.#holding) {
-      if (sinceMs > beforeMs) break;
+      // Work in a queue that moves is not stuck, and further work would only lengthen that queue.
+      const isInLine = sinceMs >= this.#passedMs && this.#doneMs > beforeMs;
+      if (sinceMs > beforeMs || isInLine) break;
       this.#release(admission);
     }
     this.#serve();

@@ -115,6 +115,8 @@ export interface ReadTarget extends TopicPartition {
    * others.
    */
   readonly filter?: RecordMatcher | undefined;
+  /** The lane in which the filter works. Default: that of the broker's own calls. */
+  readonly lane?: ClientLane | undefined;
 }
 
 export interface FetchRequest extends ReadTarget {
@@ -165,6 +167,8 @@ export interface MultiFetch extends Pick<FetchRequest, "bytesMax" | "bytesMin" |
   readonly uncommitted: boolean;
   /** Ends the wait for new records. Those that are readable are still read. */
   readonly interrupt?: AbortSignal;
+  /** Paces the reads of the partitions. */
+  readonly lane?: ClientLane | undefined;
 }
 
 export interface FetchedPartition extends Pick<FetchResult, "frames" | "nextOffset"> {

@@ -187,7 +187,7 @@ export class LocalDataPlane implements DataPlane {
       onCommitted,
       records: options.records,
     };
-    this.selector = new RecordSelector(options.records, clock);
+    this.selector = new RecordSelector(options.records, clock, options.scheduler);
     const caches = { chunks, conversions: new KafkaConversions(options.records, clock), selector: this.selector };
     this.#fetch = { ...shared, ...caches, reads: new ReadMetrics(options), waitersMax: fetchWaitersMax, waiters: 0 };
     const lane = options.scheduler.background("copies");

@@ -3,6 +3,7 @@ import type { CallContext } from "../../base/call-context.js";
 import { QUEUES_LEVEL } from "../../base/feature-level.js";
 import { hasJobFeatures } from "../../base/queues/job-options.js";
 import { checkJobFeaturesEnabled, metadataNotRead, queuesNotEnabled } from "../../base/refusals.js";
+import { mapSome } from "./map-some.js";
 import {
   jobsOf,
   type PartitionAppend,
@@ -67,6 +68,19 @@ function randomPartition({ view, random }: Routing, topic: string, partitions: n
   }
   return start;
 }
+
+/** The appends of one request that are in progress together. A forwarded one has an RPC of its own. */
+const APPENDS_AT_A_TIME = 256;
+
+/** Calls `write` for the batches of one request, in their order and as fast as the caller's lane allows. */
+export const appendEach = <Outcome>(
+  appends: readonly PartitionAppend[],
+  { lane }: CallContext,
+  write: (append: PartitionAppend) => Promise<Outcome>,
+): Promise<Outcome[]> => {
+  const pace = (): Promise<void> | undefined => lane?.appendBacklog() ?? lane?.pace();
+  return mapSome(appends, APPENDS_AT_A_TIME, write, { pace });
+};
 
 /** Writes a batch through the leader of its partition. */
 export async function append(

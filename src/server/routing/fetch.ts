@@ -22,7 +22,7 @@ export function fetch(
     waitMsMax: request.waitMsMax,
     local: async () => {
       const { frames, readableOffset, logStartOffset, nextOffset, leader } = await dataPlane.fetch(
-        withinDeadline(),
+        { ...withinDeadline(), lane: context.lane },
         context.signal,
       );
       return {

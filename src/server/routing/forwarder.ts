@@ -243,9 +243,14 @@ export class Forwarder {
     outcomes: (Answer | QuireError)[],
   ): Promise<void> {
     const answer = (positions: readonly number[]): Promise<unknown> =>
-      mapSome(positions, LOCAL_ITEMS_AT_A_TIME, async (position) => {
-        outcomes[position] = await local(items[position] as Item).catch(toOutcome);
-      });
+      mapSome(
+        positions,
+        LOCAL_ITEMS_AT_A_TIME,
+        async (position) => {
+          outcomes[position] = await local(items[position] as Item).catch(toOutcome);
+        },
+        context.lane,
+      );
     await answer(open);
     const missing = open.filter((position) => isMissing(outcomes[position]));
     if (missing.length === 0) return;

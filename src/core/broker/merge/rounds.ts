@@ -7,8 +7,8 @@ import type { Deadlines, Slot } from "../partition/deadlines.js";
  */
 export const ROUND_MS_MAX = 10;
 
-/** A round is one step of the event loop. Followers work on it while the leader proposes the next one. */
-const ROUND_PARTITIONS_MAX = 128;
+/** A round is one step of the event loop, here and at each follower. Further partitions follow in the next turn. */
+const ROUND_PARTITIONS_MAX = 32;
 
 /** A partition with waiting batches. */
 export interface RoundMember {
@@ -66,7 +66,7 @@ export class Rounds {
     const deadline = { expire: end };
     let isWriting = false;
     for (const member of members) isWriting = member.proposeInRound(end) || isWriting;
-    if (isWriting) slot = this.#deadlines.add(deadline, ROUND_MS_MAX);
+    if (isWriting && this.#members.size === 0) slot = this.#deadlines.add(deadline, ROUND_MS_MAX);
     else end();
   }
 }

@@ -240,7 +240,7 @@ export class Cursor {
     if (frames.length === 0) return frames;
     const seeks = this.#seeks;
     const request = { frames, replicaSetId, matcher, from, bytesMax, atLeastOne, recordBytesMax: this.#recordBytesMax };
-    const { fragments, fragmentBytes, rest, error } = await this.#selector.select(request);
+    const { fragments, fragmentBytes, rest, error } = await this.#selector.select({ ...request, lane: this.#at.lane });
     if (seeks !== this.#seeks) return undefined;
     this.#selectedShare =
       fragmentBytes / bytesOf(rest === undefined ? frames : frames.slice(0, frames.indexOf(rest.frame) + 1));

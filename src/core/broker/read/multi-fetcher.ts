@@ -53,6 +53,8 @@ export class LocalMultiFetcher implements MultiFetcher {
       for (const part of parts) {
         // The usual partition has no new records, and costs no promise.
         if (this.#isCaughtUp(part)) continue;
+        const turn = request.lane?.pace();
+        if (turn !== undefined) await turn;
         bytes += await this.#read(part, bytesMax - bytes, bytes === 0, signal);
         // The answer is full. Each further partition would read a batch from disk, only to find that it does not fit
         // either.

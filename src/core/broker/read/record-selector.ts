@@ -8,8 +8,8 @@ import { ConversionCache } from "../../../base/records/conversion-cache.js";
 import { BodyFormat, endOffsetOf, type Frame, hasPlainBody } from "../../../base/records/frame.js";
 import { frameBytes } from "../../../base/records/frame-codec.js";
 import { Compression } from "../../../base/records/record-batch.js";
+import type { ClientLane, Scheduler } from "../../../base/scheduler/scheduler.js";
 import type { RecordCodec } from "../formats/record-codec.js";
-import { FilterTurns } from "./filter-turns.js";
 
 const CACHE_BYTES = 16 * MIB;
 /**
@@ -37,6 +37,7 @@ export interface SelectionRequest {
   readonly atLeastOne: boolean;
   /** See `servedBytesMaxOf`. Default: the limit of a usual topic. */
   readonly recordBytesMax?: number;
+  readonly lane?: ClientLane | undefined;
 }
 
 export interface Selected {
@@ -63,32 +64,38 @@ interface Divided {
  */
 export class RecordSelector {
   readonly #records: RecordCodec;
-  readonly #turns: FilterTurns;
+  readonly #scheduler: Scheduler;
   readonly #pause: () => Promise<void>;
   readonly #cache = new ConversionCache<Divided | QuireError>(CACHE_BYTES, (divided) =>
     divided instanceof QuireError ? KIB : divided.body.length + divided.ends.byteLength,
   );
 
-  constructor(records: RecordCodec, clock: Pick<Clock, "soon">) {
+  constructor(records: RecordCodec, clock: Pick<Clock, "soon">, scheduler: Scheduler) {
     this.#records = records;
-    this.#turns = new FilterTurns(clock);
+    this.#scheduler = scheduler;
     this.#pause = () => new Promise((resolve) => clock.soon(resolve));
   }
 
   /** Makes progress unless the first matching record does not fit, or the first frame cannot be read. */
   async select(request: SelectionRequest): Promise<Selected> {
     const selection = new Selection(request);
+    const lane = this.#scheduler.of(request);
+    let pausedAt = 0;
     for (let frame = selection.frame; frame !== undefined && !selection.isOver; frame = selection.frame) {
       if (selection.divided === undefined && !isCheap(frame)) selection.begin(await this.#divideCached(frame, request));
-      await this.#turns.run(() => this.#work(selection));
+      await lane.turn();
+      this.#work(selection);
+      // The lane cannot see this work in the simulation, where no time passes during a step.
+      if (selection.steps - pausedAt < filterLimits.stepsPerTurn) continue;
+      pausedAt = selection.steps;
+      await this.#pause();
     }
     return selection.result();
   }
 
   /** Continues for one turn, or up to a frame that needs the cache. */
-  #work(selection: Selection): number {
-    const before = selection.steps;
-    const stepsMax = before + filterLimits.stepsPerTurn;
+  #work(selection: Selection): void {
+    const stepsMax = selection.steps + filterLimits.stepsPerTurn;
     for (
       let frame = selection.frame;
       frame !== undefined && !selection.isOver && selection.steps < stepsMax;
@@ -100,7 +107,6 @@ export class RecordSelector {
       }
       selection.advance(frame, stepsMax);
     }
-    return selection.steps - before;
   }
 
   #divide({ body, batch }: Frame): Divided | QuireError {

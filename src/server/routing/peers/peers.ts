@@ -103,8 +103,11 @@ export class Peers {
     this.#serve<{ readonly requests: readonly Request[] }>(row, {
       needs: ({ requests }) => requests.flatMap((request) => row.needs(request)),
       answer: ({ requests }, call) =>
-        mapSome(requests, row.answersAtATime ?? requests.length, (request) =>
-          local(request, call).then((answer): Outcome => ({ answer }), refusedOutcome),
+        mapSome(
+          requests,
+          row.answersAtATime ?? requests.length,
+          (request) => local(request, call).then((answer): Outcome => ({ answer }), refusedOutcome),
+          call.lane,
         ),
     });
     return {
@@ -135,7 +138,8 @@ export class Peers {
       },
       at: async (nodeId, requests, call) => {
         this.#checkEnabled(row);
-        const all = () => Promise.all(requests.map((request) => local(request, call).catch(toRefusal)));
+        const all = () =>
+          mapSome(requests, requests.length, (request) => local(request, call).catch(toRefusal), call.lane);
         return await forwarder.runAt(nodeId, call, {
           writes: writes(requests),
           local: all,

@@ -3,7 +3,7 @@ import { type CallContext, countdown, ownCall } from "../../../base/call-context
 import { QuireError, toQuireError } from "../../../base/errors.js";
 import { limits, transactionLimits } from "../../../base/limits.js";
 import type { TransactionId } from "../../../base/transaction-id.js";
-import { append } from "../append.js";
+import { append, appendEach } from "../append.js";
 import type { PartitionAppend, WrittenRecords } from "../plain-record.js";
 import type { Routing } from "../routing.js";
 import { addProgress, jobsLost, type Progress } from "./add-progress.js";
@@ -68,11 +68,11 @@ export class WholeTransactions {
     participants: number[],
     context: CallContext,
   ): Promise<WrittenRecords[]> {
-    const outcomes = appends.map((each) => {
+    const outcomes = await appendEach(appends, context, (each) => {
       const batch = { ...each.batch, producerId, producerEpoch: epoch, baseSequence: 0 };
       return append(this.#routing, { ...each, batch, isTransactional: true }, context).catch(toQuireError);
     });
-    return collect(await Promise.all(outcomes), participants);
+    return collect(outcomes, participants);
   }
 
   async #abort(id: TransactionId, participants: readonly number[]): Promise<void> {

@@ -4,8 +4,10 @@ import { QuireError } from "../../../../src/base/errors.js";
 import { MERGED_BATCHES_LEVEL } from "../../../../src/base/feature-level.js";
 import { term } from "../../../../src/base/ids.js";
 import { limits } from "../../../../src/base/limits.js";
+import { Rounds } from "../../../../src/core/broker/merge/rounds.js";
+import { Deadlines } from "../../../../src/core/broker/partition/deadlines.js";
 import { batchOf } from "../../../support/batches.js";
-import { settle } from "../../../support/fake-clock.js";
+import { FakeClock, settle } from "../../../support/fake-clock.js";
 import { FakeReplica } from "../../../support/fake-replica.js";
 import { fixture } from "../fixture.js";
 
@@ -87,4 +89,15 @@ test("a round whose batches are all refused holds up nothing", async () => {
   await sent;
   await b.send();
   assert.deepEqual(await entries(), [[], [1], [], []]);
+});
+
+test("a round has at most 32 partitions, and the others follow in the next turn without waiting for its sync", () => {
+  const due: (() => void)[] = [];
+  const rounds = new Rounds({ soon: (run) => due.push(run) }, new Deadlines(new FakeClock()));
+  let proposed = 0;
+  for (let left = 40; left > 0; left--) rounds.join({ proposeInRound: () => ++proposed > 0 });
+  due.shift()?.();
+  assert.equal(proposed, 32);
+  due.shift()?.();
+  assert.deepEqual([proposed, due.length], [40, 0]);
 });

@@ -6,7 +6,6 @@ import { filterLimits, KIB, MIB } from "../../../../src/base/limits.js";
 import type { Frame } from "../../../../src/base/records/frame.js";
 import { frameBytes } from "../../../../src/base/records/frame-codec.js";
 import type { FetchRequest, FetchResult } from "../../../../src/core/broker/data-plane-port.js";
-import { FilterTurns } from "../../../../src/core/broker/read/filter-turns.js";
 import { offerKafkaBatch } from "../../../../src/protocols/kafka/listener/records/offer-kafka-batch.js";
 import { RecordsCursor } from "../../../../src/wire/codecs/records-codec.js";
 import { settle } from "../../../support/fake-clock.js";
@@ -158,18 +157,19 @@ test("an expensive filter yields to the event loop within one batch, and ends it
   assert.ok(nextOffset > 0 && nextOffset < 1_000);
 });
 
-test("all filtered reads share the work of one turn, in the order of their arrival", async () => {
-  const due: (() => void)[] = [];
-  const turns = new FilterTurns({ soon: (run) => due.push(run) });
-  const order: number[] = [];
-  const work = (id: number) => (): number => {
-    order.push(id);
-    return filterLimits.stepsPerTurn / 2;
+test("all filtered reads share the time of one turn", async () => {
+  const cluster = await CompactedCluster.start();
+  await cluster.write("a=v");
+  let matches = 0;
+  const matchesItem = (): boolean => {
+    matches += 1;
+    cluster.clock.stall(2);
+    return true;
   };
-  const done = [1, 2, 3, 4, 5].map((id) => turns.run(work(id)));
-  assert.deepEqual(order, [1, 2]);
-  due.shift()?.();
-  assert.deepEqual(order, [1, 2, 3, 4]);
-  due.shift()?.();
-  await Promise.all(done);
+  const slow = { steps: 0, matchesItem } as unknown as typeof filter;
+  await settle();
+  const fetches = Array.from({ length: 20 }, () => fetch(cluster, 0, { filter: slow }));
+  await settle();
+  assert.ok(matches > 0 && matches <= 8, `${matches} reads in three turns`);
+  await Promise.all(fetches);
 });

@@ -1,7 +1,6 @@
 /** The steps that all administrative requests share: bounds, permissions and the audit log. */
 import type { Operation, Resource } from "../../../../base/access/access.js";
 import { QuireError } from "../../../../base/errors.js";
-import type { Clock } from "../../../../base/ports.js";
 import { mapSome } from "../../../../server/routing/map-some.js";
 import type { KafkaCall } from "../server/api.js";
 import { refuse, shown } from "./refusal.js";
@@ -13,8 +12,6 @@ import { refuse, shown } from "./refusal.js";
 export const ITEMS_MAX = 10_000;
 /** A new topic waits for its leaders, so a few items overlap. More would hold up the controller. */
 const ITEMS_AT_A_TIME = 16;
-/** A refused item waits for nothing, so thousands of them would stop the heartbeats between brokers for seconds. */
-const ITEMS_PER_TURN = 50;
 
 /**
  * Kafka has no error for a whole request of these kinds, so this one closes the connection.
@@ -26,20 +23,12 @@ export function checkCount(count: number, what: string, limit = ITEMS_MAX): void
     throw new QuireError("INVALID_FIELD", `a request names ${count} ${what}; the limit is ${limit}: split it`);
 }
 
-export function answerEach<Item, Answer>(
-  clock: Clock,
+/** A refused item waits for nothing, so thousands of them would stop the heartbeats if the lane did not pace them. */
+export const answerEach = <Item, Answer>(
+  { lane }: Pick<KafkaCall, "lane">,
   items: readonly Item[],
   answer: (item: Item) => Promise<Answer>,
-): Promise<Answer[]> {
-  let begun = 0;
-  let nextTurn: Promise<void> | undefined;
-  return mapSome(items, ITEMS_AT_A_TIME, async (item) => {
-    begun += 1;
-    if (begun % ITEMS_PER_TURN === 0) nextTurn = new Promise((resolve) => clock.soon(resolve));
-    await nextTurn;
-    return await answer(item);
-  });
-}
+): Promise<Answer[]> => mapSome(items, ITEMS_AT_A_TIME, answer, lane);
 
 /** Returns the first item with each key, and whether the request repeats that key. */
 export function distinct<Item>(

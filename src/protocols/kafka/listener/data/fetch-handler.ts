@@ -107,7 +107,7 @@ export class FetchHandler {
       bytesMin: request.minBytes,
       waitMsMax,
     };
-    const outcomes = await consumer.fetcher.fetch({ ...read, interrupt: call.interrupt }, call.signal);
+    const outcomes = await consumer.fetcher.fetch({ ...read, interrupt: call.interrupt, lane: call.lane }, call.signal);
     const load: Load = { bytes: 0, storedBytes: 0, records: 0, sliceBytes: 0, bytesMax, recordsMax };
     for (const [at, outcome] of outcomes.entries()) {
       const partition = wanted[at] as Wanted;
@@ -118,9 +118,10 @@ export class FetchHandler {
         const { frames, nextOffset } = outcome;
         const early = request.isDueOnly ? frames.findIndex((frame) => this.#hasDelayedJob(frame)) : -1;
         if (early === 0) partition.data.errorCode = ErrorCode.POLICY_VIOLATION;
-        else if (frames.length > 0)
+        else if (frames.length > 0) {
+          await call.lane?.pace();
           await this.#fill(partition, early < 0 ? frames : frames.slice(0, early), load, call.version);
-        else if (nextOffset > partition.offset && isOld) consumer.old.noteGap(partition, nextOffset);
+        } else if (nextOffset > partition.offset && isOld) consumer.old.noteGap(partition, nextOffset);
         else if (nextOffset > partition.offset)
           partition.data.batches.push(gapMarker({ from: partition.offset, to: nextOffset }, call.version));
       }
@@ -143,6 +144,8 @@ export class FetchHandler {
     const wanted: Wanted[] = [];
     let isRefused = false;
     for (const { topic, partitions } of request.topics) {
+      const turn = call.lane?.pace();
+      if (turn !== undefined) await turn;
       const info = isById ? view.topicWithId(topic) : view.topic(topic);
       const refusal =
         isById && info === undefined ? ErrorCode.UNKNOWN_TOPIC_ID : topicRefusal(call, "read", info?.name ?? topic);

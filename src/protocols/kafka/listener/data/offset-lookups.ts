@@ -178,12 +178,17 @@ async function answerEach<Asked, Result>(
   const allowed = answers.flatMap(({ name, partitions }) =>
     partitions.flatMap((answer) => (answer.errorCode === ErrorCode.NONE ? { name, answer } : [])),
   );
-  await mapSome(allowed, LOOKUPS_MAX, async ({ name, answer }) => {
-    try {
-      answer.found = await lookUp(name, answer.asked);
-    } catch (thrown) {
-      answer.errorCode = readErrorCode(thrown);
-    }
-  });
+  await mapSome(
+    allowed,
+    LOOKUPS_MAX,
+    async ({ name, answer }) => {
+      try {
+        answer.found = await lookUp(name, answer.asked);
+      } catch (thrown) {
+        answer.errorCode = readErrorCode(thrown);
+      }
+    },
+    call.lane,
+  );
   return answers;
 }

@@ -26,20 +26,24 @@ export async function describeGroups(
   request: DescribeGroupsRequest,
   call: KafkaCall,
 ): Promise<DescribeGroupsResponse> {
-  const groups = await mapSome([...new Set(request.groups)], GROUPS_AT_A_TIME, (groupId) =>
-    edge.withGroup<DescribedGroup>(
-      call,
-      { operation: "describe", groupId },
-      (errorCode) => ({ groupId, errorCode }),
-      async (coordinator) => ({
-        ...(edge.showsNative(coordinator, groupId, call)
-          ? await edge.native.describe(groupId, call)
-          : describe(coordinator, groupId)),
-        ...(request.includeAuthorizedOperations && {
-          authorizedOperations: authorizedOperations(call, "group", groupId),
+  const groups = await mapSome(
+    [...new Set(request.groups)],
+    GROUPS_AT_A_TIME,
+    (groupId) =>
+      edge.withGroup<DescribedGroup>(
+        call,
+        { operation: "describe", groupId },
+        (errorCode) => ({ groupId, errorCode }),
+        async (coordinator) => ({
+          ...(edge.showsNative(coordinator, groupId, call)
+            ? await edge.native.describe(groupId, call)
+            : describe(coordinator, groupId)),
+          ...(request.includeAuthorizedOperations && {
+            authorizedOperations: authorizedOperations(call, "group", groupId),
+          }),
         }),
-      }),
-    ),
+      ),
+    call.lane,
   );
   return { groups };
 }
@@ -117,21 +121,25 @@ export async function deleteGroups(
   request: DeleteGroupsRequest,
   call: KafkaCall,
 ): Promise<DeleteGroupsResponse> {
-  const results = await mapSome([...new Set(request.groupsNames)], GROUPS_AT_A_TIME, (groupId) =>
-    edge.withGroup(
-      call,
-      { operation: "delete", groupId },
-      (errorCode) => ({ groupId, errorCode }),
-      async (coordinator) => {
-        if (coordinator.summary(groupId) === undefined && isShareGroup(edge.routing, groupId)) {
-          await deleteShareGroup(edge.routing, groupId, call);
-          return { groupId, errorCode: ErrorCode.NONE };
-        }
-        const outcome = await coordinator.deleteGroup(groupId);
-        if (outcome?.refusal !== "GROUP_ID_NOT_FOUND") call.auditChange({ group: groupId }, outcome?.refusal ?? "OK");
-        return { groupId, errorCode: edge.codeOf(groupId, outcome) };
-      },
-    ),
+  const results = await mapSome(
+    [...new Set(request.groupsNames)],
+    GROUPS_AT_A_TIME,
+    (groupId) =>
+      edge.withGroup(
+        call,
+        { operation: "delete", groupId },
+        (errorCode) => ({ groupId, errorCode }),
+        async (coordinator) => {
+          if (coordinator.summary(groupId) === undefined && isShareGroup(edge.routing, groupId)) {
+            await deleteShareGroup(edge.routing, groupId, call);
+            return { groupId, errorCode: ErrorCode.NONE };
+          }
+          const outcome = await coordinator.deleteGroup(groupId);
+          if (outcome?.refusal !== "GROUP_ID_NOT_FOUND") call.auditChange({ group: groupId }, outcome?.refusal ?? "OK");
+          return { groupId, errorCode: edge.codeOf(groupId, outcome) };
+        },
+      ),
+    call.lane,
   );
   return { results };
 }

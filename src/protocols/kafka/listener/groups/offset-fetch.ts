@@ -42,8 +42,11 @@ export async function offsetFetch(
       ? request.groups
       : [{ groupId: request.groupId, memberId: null, memberEpoch: -1, topics: request.topics }],
   );
-  const groups = await mapSome(queries, GROUPS_AT_A_TIME, (query) =>
-    fetchGroup(edge, query, request.requireStable, call),
+  const groups = await mapSome(
+    queries,
+    GROUPS_AT_A_TIME,
+    (query) => fetchGroup(edge, query, request.requireStable, call),
+    call.lane,
   );
   return hasSeveral ? { groups } : { ...groups[0] };
 }

@@ -28,6 +28,7 @@ export async function findNamedTopics(
   const refused = new Map<string, number>();
   const missing: string[] = [];
   for (const name of names) {
+    await call.lane?.pace();
     // The names of internal topics are not valid.
     if (!isTopicName(name)) refused.set(name, ErrorCode.INVALID_TOPIC_EXCEPTION);
     else if (!(await call.may("describe", "topic", name))) refused.set(name, ErrorCode.TOPIC_AUTHORIZATION_FAILED);

@@ -37,7 +37,7 @@ async function metadata(edge: KafkaEdge, request: MetadataRequest, call: KafkaCa
   // A Kafka client sends nothing to a partition without a leader, and asks for the metadata of its topic instead.
   for (const found of named.values())
     if (typeof found !== "number") for (const { replicaSetId } of found.assignments) view.seekLeader(replicaSetId);
-  // Brokers and leaders are read in the same turn, so each leader is in the list.
+  // A leader that joins this list later counts as not available, so the response names only listed brokers.
   const brokers = brokersOf(edge);
   const listed = new Set(brokers.map(({ nodeId }) => nodeId));
   const describe = (topic: TopicInfo): TopicMetadata => ({
@@ -54,15 +54,19 @@ async function metadata(edge: KafkaEdge, request: MetadataRequest, call: KafkaCa
       : [];
   for (const { topicId } of visible) ids.delete(topicId);
   const noName = call.version >= FIRST_VERSION_WITH_NULL_NAMES ? null : "";
+  const controllerId = controllerOf(edge);
+  const lane = edge.routing.scheduler.of(call);
+  const topics: TopicMetadata[] = [];
+  await lane.each(named, ([name, found]) => {
+    topics.push(typeof found === "number" ? { name, errorCode: found } : describe(found));
+  });
+  await lane.each(visible, (topic) => void topics.push(describe(topic)));
+  for (const topicId of ids) topics.push({ name: noName, topicId, errorCode: ErrorCode.UNKNOWN_TOPIC_ID });
   return {
     brokers,
     clusterId: view.clusterId,
-    controllerId: controllerOf(edge),
-    topics: [
-      ...[...named].map(([name, found]) => (typeof found === "number" ? { name, errorCode: found } : describe(found))),
-      ...visible.map(describe),
-      ...[...ids].map((topicId) => ({ name: noName, topicId, errorCode: ErrorCode.UNKNOWN_TOPIC_ID })),
-    ],
+    controllerId,
+    topics,
     ...(request.includeClusterAuthorizedOperations && {
       clusterAuthorizedOperations: authorizedOperations(call, "cluster", ""),
     }),

@@ -27,7 +27,7 @@ export function shareGroupApis(edge: KafkaEdge): ServedApi[] {
     serve(DeleteShareGroupOffsets, (request, call) => deleteOffsets(routing, request, call).catch(failure)),
     serve(ShareGroupDescribe, async ({ groupIds, includeAuthorizedOperations }, call) => {
       checkCount(groupIds.length, "groups");
-      const groups = await answerEach(routing.clock, [...new Set(groupIds)], async (groupId) => ({
+      const groups = await answerEach(call, [...new Set(groupIds)], async (groupId) => ({
         groupId,
         ...(await describeShareGroup(routing, groupId, call).catch(failure)),
         ...(includeAuthorizedOperations && { authorizedOperations: authorizedOperations(call, "group", groupId) }),
@@ -37,7 +37,7 @@ export function shareGroupApis(edge: KafkaEdge): ServedApi[] {
     serve(DescribeShareGroupOffsets, async (request, call) => {
       checkCount(request.groups.length, "groups");
       const named = distinct(request.groups, ({ groupId }) => groupId);
-      const groups = await answerEach(routing.clock, named, async ({ item }) => ({
+      const groups = await answerEach(call, named, async ({ item }) => ({
         groupId: item.groupId,
         ...(await describeOffsets(routing, item, call).catch(failure)),
       }));

@@ -47,7 +47,7 @@ export async function describeOffsets(
   await checkGroup(routing, name, "describe", call);
   const visible = queueGroupsOf(routing, name).flatMap(({ topic }) => (maySee(call, "topic", topic) ? topic : []));
   const topics = await answerEach(
-    routing.clock,
+    call,
     byTopic(request.topics ?? assignmentOf(routing, name, visible)),
     async ({ item: { topicName, partitions } }) => {
       if (!(await call.may("describe", "topic", topicName)))
@@ -90,7 +90,7 @@ export async function alterOffsets(
   checkNoConsumerGroup(routing, name);
   await checkUnused(routing, name, call);
   const responses = await answerEach(
-    routing.clock,
+    call,
     byTopic(topics),
     async ({ item: { topicName: topic, partitions }, isRepeated }) => {
       try {
@@ -171,7 +171,7 @@ export async function deleteOffsets(
   checkCount(topics.length, "topics");
   checkExists(routing, name);
   await checkUnused(routing, name, call);
-  const responses = await answerEach(routing.clock, byTopic(topics), async ({ item: { topicName: topic } }) => {
+  const responses = await answerEach(call, byTopic(topics), async ({ item: { topicName: topic } }) => {
     try {
       await need(call, "read", "topic", topic);
       const group =

@@ -1,4 +1,5 @@
 import { QuireError } from "../../../../base/errors.js";
+import type { Lane } from "../../../../base/scheduler/scheduler.js";
 import { ConnectionRefusal } from "../../../../server/listener/connection-refusal.js";
 import type { AcceptedSocket, ProtocolConnection } from "../../../../server/listener/listener.js";
 import type { ListenerLimits } from "../../../../server/listener/listener-limits.js";
@@ -52,6 +53,10 @@ export class Connection implements ProtocolConnection, SessionClient, PacketHand
     this.#output = new Output(edge.turn, this.#transport, this);
     this.#transport.start(this.#input);
     accepted.socket.on("close", () => this.wake());
+  }
+
+  get lane(): Lane {
+    return this.#accepted.session.lane;
   }
 
   get unsentBytes(): number {
@@ -169,7 +174,8 @@ export class Connection implements ProtocolConnection, SessionClient, PacketHand
     const seconds = this.#keepAliveSeconds;
     // A pause of the broker is no silence of the client, unless the client causes it by not reading.
     const isListening =
-      !input.isStopped && (this.#output.isBackedUp || (this.takesPackets && !this.#transport.isPaused));
+      !input.isStopped &&
+      (this.#output.isBackedUp || (this.takesPackets && !this.#transport.isPaused && !input.isWaitingInLane));
     input.silentMs = isListening ? input.silentMs + elapsedMs : 0;
     // The last packet may have come at the very end of the first period.
     if (seconds === 0 || input.silentMs - elapsedMs < KEEP_ALIVE_TOLERANCE * seconds * 1_000) return undefined;
@@ -197,6 +203,8 @@ export class Connection implements ProtocolConnection, SessionClient, PacketHand
     const terms = termsOf(connect, sender.version, edge);
     sender.checkAnswerFits(terms.connack);
     await logIn(client.login, connect, terms, this.#transport.foreignOrigin);
+    // The logins of a fleet end together. A client that gives up during this wait costs no session.
+    await client.lane.pace();
     if (this.#isShut()) return;
     this.#enter("opening");
     const call = client.call("Connect", { clientId: terms.request.clientId, timeoutMs: Number.POSITIVE_INFINITY });

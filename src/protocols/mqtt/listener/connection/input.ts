@@ -1,3 +1,4 @@
+import type { Lane } from "../../../../base/scheduler/scheduler.js";
 import { ConnectionRefusal } from "../../../../server/listener/connection-refusal.js";
 import { type ListenerLimits, SMALL_REQUEST_BYTES } from "../../../../server/listener/listener-limits.js";
 import { PacketReader } from "../codec/packet-reader.js";
@@ -11,6 +12,7 @@ import type { TurnTaker } from "./turn.js";
 import { messageBytesMax } from "./web-socket.js";
 
 export interface PacketHandler {
+  readonly lane: Lane;
   /** Call `Input.wake` when this or `isWaiting` may have changed. */
   readonly takesPackets: boolean;
   /** Whether a further request would have to wait. */
@@ -31,6 +33,8 @@ export interface PacketHandler {
 export class Input implements Receiver, TurnTaker {
   /** The time without a packet, or without progress of a large one. The handler advances it. */
   silentMs = 0;
+  /** Whether bytes that have arrived wait in the lane. */
+  isWaitingInLane = false;
   readonly #edge: MqttEdge;
   readonly #transport: Transport;
   readonly #handler: PacketHandler;
@@ -49,6 +53,10 @@ export class Input implements Receiver, TurnTaker {
     this.#reader = new PacketReader(edge.settings.packetBytesMax);
   }
 
+  get lane(): Lane {
+    return this.#handler.lane;
+  }
+
   /** A client of an unknown version is answered in MQTT 3.1.1. */
   get version(): Version {
     return this.#reader.version ?? 4;
@@ -65,7 +73,15 @@ export class Input implements Receiver, TurnTaker {
   arrived(socketBytes: number): void {
     this.#turnBytes += socketBytes;
     if (this.#reservation !== undefined) this.silentMs = 0;
-    this.#run();
+    if (!this.isWaitingInLane) {
+      this.isWaitingInLane = true;
+      this.lane.run(() => {
+        this.isWaitingInLane = false;
+        this.#run();
+      });
+    }
+    // Most packets are small, and a pause costs two system calls.
+    if (this.isWaitingInLane && this.#turnBytes > packetLimits.readAheadBytes) this.#transport.isPaused = true;
   }
 
   ended(error?: unknown): void {

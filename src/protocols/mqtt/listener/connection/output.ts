@@ -1,3 +1,4 @@
+import type { Lane } from "../../../../base/scheduler/scheduler.js";
 import { packetLimits } from "../packet-limits.js";
 import type { Transport } from "./transport.js";
 import type { Turn, TurnTaker } from "./turn.js";
@@ -7,13 +8,18 @@ type Part = Buffer | number;
 
 const bytesOf = (part: Part): number => (typeof part === "number" ? 2 : part.length);
 
+interface OutputOwner {
+  readonly lane: Lane;
+  drained(): void;
+}
+
 /** The bytes for one client. Those of one turn leave with one system call. */
 export class Output implements TurnTaker {
   /** The time without progress of the client's reading. The connection advances it. */
   stalledMs = 0;
   readonly #turn: Turn;
   readonly #transport: Transport;
-  readonly #owner: { drained(): void };
+  readonly #owner: OutputOwner;
   #parts: Part[] | undefined;
   #bytes = 0;
   /** The bytes in the socket at the beginning of this turn. */
@@ -22,10 +28,14 @@ export class Output implements TurnTaker {
   #awaitsDrain = false;
   #answerBytes = 0;
 
-  constructor(turn: Turn, transport: Transport, owner: { drained(): void }) {
+  constructor(turn: Turn, transport: Transport, owner: OutputOwner) {
     this.#turn = turn;
     this.#transport = transport;
     this.#owner = owner;
+  }
+
+  get lane(): Lane {
+    return this.#owner.lane;
   }
 
   get unsentBytes(): number {

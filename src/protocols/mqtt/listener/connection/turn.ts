@@ -1,11 +1,13 @@
 import type { Clock } from "../../../../base/ports.js";
+import type { Lane } from "../../../../base/scheduler/scheduler.js";
 import { SharedEncodings } from "../codec/write-packet.js";
 
 export interface TurnTaker {
+  readonly lane: Lane;
   takeTurn(): void;
 }
 
-/** The work that the connections of a listener put off until the event loop has handled the IO that is ready. */
+/** The work that the connections of a listener put off until the event loop has handled the IO that is ready. It then runs in their lanes. */
 export class Turn {
   /** They last for one turn, so they need no other bound. */
   readonly encodings = new SharedEncodings();
@@ -24,6 +26,6 @@ export class Turn {
     const takers = this.#waiting;
     this.#waiting = [];
     this.encodings.clear();
-    for (const taker of takers) taker.takeTurn();
+    for (const taker of takers) taker.lane.run(() => taker.takeTurn());
   };
 }

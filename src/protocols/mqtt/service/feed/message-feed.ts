@@ -22,7 +22,8 @@ export interface FeedReceiver {
 /** The position of a source that begins at its end, until its leader has named that offset. */
 export const AT_END = -1;
 const PORTION_BYTES = 256 * KIB;
-const WORK_PER_TURN = 50_000;
+/** About a millisecond. */
+const WORK_PER_STEP = 5_000;
 const WORK_PER_MESSAGE = 10;
 const CLOSED = new QuireError("CANCELLED", "the feed is closed");
 
@@ -155,7 +156,7 @@ export class MessageFeed {
     { batches, fromOffset, nextOffset }: FollowedBatches,
     signal: AbortSignal,
   ): Promise<void> {
-    const { clock, mqtt } = this.#routing;
+    const { mqtt } = this.#routing;
     let [work, isCaughtUp] = [0, false];
     for (const fetched of batches) {
       const decoding = mqtt.cache.decode(source.id, fetched);
@@ -170,9 +171,9 @@ export class MessageFeed {
       for (const message of batch.admitted ?? []) {
         if (message.offset < fromOffset) continue;
         work += WORK_PER_MESSAGE + this.#receiver.visit(source.id, message);
-        if (work < WORK_PER_TURN) continue;
+        if (work < WORK_PER_STEP) continue;
         work = 0;
-        await (this.#advance(source.id, message.offset + 1) ?? new Promise<void>((resolve) => clock.soon(resolve)));
+        await (this.#advance(source.id, message.offset + 1) ?? this.#pause());
         signal.throwIfAborted();
       }
       const paused = this.#advance(source.id, batch.baseOffset + batch.recordCount);
@@ -180,6 +181,13 @@ export class MessageFeed {
     }
     signal.throwIfAborted();
     if (this.positions.get(source.id) !== nextOffset) await this.#advance(source.id, nextOffset);
+  }
+
+  /** The connections write their deliveries at the end of the turn, and would count as congested without it. */
+  async #pause(): Promise<void> {
+    const { clock, scheduler } = this.#routing;
+    await new Promise<void>((resolve) => clock.soon(resolve));
+    await scheduler.of({}).turn();
   }
 
   /** Returns false, and decides nothing, if a name is foreign although the mappings may be out of date. */

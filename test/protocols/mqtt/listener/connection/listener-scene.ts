@@ -92,6 +92,7 @@ export class ListenerScene {
   }: SceneOptions) {
     const { fixture, guards } = guardsFixture(overrides);
     const { clock, metrics } = fixture;
+    if (listen === undefined) clock.soon = (run) => this.net.server.process.clock.soon(run);
     const listenSockets: ListenSockets = (options) =>
       (listen === undefined ? this.net.server.ports.listenSockets : listenNodeSockets)({
         ...options,

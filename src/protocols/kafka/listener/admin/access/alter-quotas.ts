@@ -36,7 +36,7 @@ export async function alterQuotas(
   call: KafkaCall,
 ): Promise<AlterClientQuotasResponse> {
   checkCount(request.entries.length, "quotas");
-  const entries = await answerEach(routing.clock, distinct(request.entries, keyOf), async ({ item, isRepeated }) => {
+  const entries = await answerEach(call, distinct(request.entries, keyOf), async ({ item, isRepeated }) => {
     const { entity } = item;
     try {
       await need(call, "alter", "cluster");

@@ -74,7 +74,7 @@ export async function alterScramCredentials(
   // Read before any wait. Without the condition, a user's own request could undo a reset of its password, or its
   // deletion, that happens meanwhile.
   const unlessRevoked = { ifPasswordIdMin: edge.routing.view.access.user(self ?? "")?.passwordIdMin ?? 0 };
-  const results = await answerEach(edge.routing.clock, [...byUser], async ([user, alterations]) => {
+  const results = await answerEach(call, [...byUser], async ([user, alterations]) => {
     try {
       const setsPassword = alterations.some((each) => "saltedPassword" in each);
       // A salted password is enough to log in with SCRAM.

@@ -58,7 +58,7 @@ export async function alterReassignments(
     return outcomeOf(thrown);
   }
   const context = { routing, call, mayResize: allowReplicationFactorChange };
-  await answerEach(routing.clock, byTopic(all), ({ name, partitions }) =>
+  await answerEach(call, byTopic(all), ({ name, partitions }) =>
     attempt(partitions, () => alterTopic(context, name, partitions)),
   );
   return {
@@ -90,7 +90,7 @@ async function alterTopic(context: Context, name: string, items: readonly Reassi
   const repeated = distinct(items, ({ partition }) => String(partition)).find(({ isRepeated }) => isRepeated);
   if (repeated !== undefined) refuseRepeated(`${name}/${repeated.item.partition}`);
   const topic = await newestTopic(routing, name, call);
-  await answerEach(routing.clock, items, (item) => attempt([item], () => check(routing, item)));
+  await answerEach(call, items, (item) => attempt([item], () => check(routing, item)));
   const cancellations = items.filter(({ cancels }) => cancels);
   const moves = items.filter(({ cancels }) => !cancels);
   const resized = moves.filter(({ target }) => target.length !== topic.replicas);

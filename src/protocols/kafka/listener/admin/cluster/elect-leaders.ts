@@ -40,7 +40,7 @@ export async function electLeaders(
     const outcome = outcomeOf(thrown);
     return { errorCode: outcome.errorCode, ...responseOf((named ?? []).map((at) => ({ ...at, ...outcome }))) };
   }
-  const results = await answerEach(routing.clock, named ?? visiblePartitions(routing, call), async (at) => ({
+  const results = await answerEach(call, named ?? visiblePartitions(routing, call), async (at) => ({
     ...at,
     ...(await elect(routing, at, electionType, call).catch(outcomeOf)),
   }));

@@ -52,7 +52,7 @@ async function alter<Config extends Omit<ConfigEdit, "configOperation">>(
   const { routing } = edge;
   checkCount(resources.length, "resources");
   const responses = await answerEach(
-    routing.clock,
+    call,
     distinct(resources, keyOfResource),
     async ({ item: { configs, ...resource }, isRepeated }) => {
       const { resourceName: name } = resource;

@@ -17,7 +17,7 @@ export async function describeConfigs(
   checkCount(request.resources.length, "resources", ITEMS_MAX + edge.routing.view.topics().length);
   // A repeated resource is answered once, so that a short request cannot ask for a huge response.
   const results = await answerEach(
-    edge.routing.clock,
+    call,
     distinct(request.resources, keyOfResource),
     async ({ item: { configurationKeys, ...resource } }) => {
       try {

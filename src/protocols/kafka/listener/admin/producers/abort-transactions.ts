@@ -24,7 +24,7 @@ export async function abortTransactions(
   const named = markers.map((marker) => ({ marker, partitions: namedPartitions(marker.topics) }));
   const all = named.flatMap(({ marker, partitions }) => partitions.map((at) => ({ marker, at })));
   checkCount(all.length, "partitions");
-  const results = await answerEach(routing.clock, all, async ({ marker, at }) => {
+  const results = await answerEach(call, all, async ({ marker, at }) => {
     const { producerId, producerEpoch, transactionResult: commit } = marker;
     const place = { topic: at.topic, partitionIndex: at.partition };
     try {

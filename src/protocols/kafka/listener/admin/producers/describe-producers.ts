@@ -17,9 +17,9 @@ export async function describeProducers(
   { topics }: DescribeProducersRequest,
   call: KafkaCall,
 ): Promise<DescribeProducersResponse> {
-  const { view, clock, topicLookup, transactions } = routing;
+  const { view, topicLookup, transactions } = routing;
   const named = namedPartitions(topics);
-  const results = await answerEach(clock, named, async (at) => {
+  const results = await answerEach(call, named, async (at) => {
     const place = { topic: at.topic, partitionIndex: at.partition };
     try {
       await need(call, "read", "topic", at.topic);

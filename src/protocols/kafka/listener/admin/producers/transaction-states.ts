@@ -114,7 +114,7 @@ export async function describeTransactions(
   checkCount(transactionalIds.length, "transactional ids");
   /** Each coordinator confirms its leadership once for a request. */
   const tables: Promise<ReadonlyMap<string, TransactionalId>>[] = [];
-  const transactionStates = await answerEach(routing.clock, [...new Set(transactionalIds)], async (transactionalId) => {
+  const transactionStates = await answerEach(call, [...new Set(transactionalIds)], async (transactionalId) => {
     try {
       await need(call, "describe", "producer", transactionalId);
       const at = await transactionCoordinatorOf(routing, transactionalId, call);

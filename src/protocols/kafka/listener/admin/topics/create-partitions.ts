@@ -22,7 +22,7 @@ export async function createPartitions(
 ): Promise<CreatePartitionsResponse> {
   checkCount(topics.length, "topics");
   const named = distinct(topics, ({ name }) => name);
-  const results = await answerEach(edge.routing.clock, named, async ({ item: topic, isRepeated }) => {
+  const results = await answerEach(call, named, async ({ item: topic, isRepeated }) => {
     const { name, count } = topic;
     try {
       if (isRepeated) refuseRepeated(name);

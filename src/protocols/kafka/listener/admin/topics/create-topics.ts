@@ -31,24 +31,20 @@ export async function createTopics(
   checkCount(topics.length, "topics");
   const named = distinct(topics, ({ name }) => name);
   return {
-    topics: await answerEach(
-      edge.routing.clock,
-      named,
-      async ({ item: topic, isRepeated }): Promise<CreatableTopicResult> => {
-        const { name } = topic;
-        try {
-          if (isRepeated) refuseRepeated(name);
-          await need(call, "create", "topic", name);
-          return await audited(call, validateOnly ? undefined : auditedTopic(topic), () =>
-            create(edge, topic, validateOnly, call),
-          );
-        } catch (thrown) {
-          const outcome = topicOutcomeOf(thrown);
-          logRefusal(call, name, outcome);
-          return { name, ...outcome, configs: [] };
-        }
-      },
-    ),
+    topics: await answerEach(call, named, async ({ item: topic, isRepeated }): Promise<CreatableTopicResult> => {
+      const { name } = topic;
+      try {
+        if (isRepeated) refuseRepeated(name);
+        await need(call, "create", "topic", name);
+        return await audited(call, validateOnly ? undefined : auditedTopic(topic), () =>
+          create(edge, topic, validateOnly, call),
+        );
+      } catch (thrown) {
+        const outcome = topicOutcomeOf(thrown);
+        logRefusal(call, name, outcome);
+        return { name, ...outcome, configs: [] };
+      }
+    }),
   };
 }
 

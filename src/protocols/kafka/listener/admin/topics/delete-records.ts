@@ -26,7 +26,7 @@ export async function deleteRecords(
   );
   checkCount(asked.length, "partitions");
   const newest = new Map<string, Promise<TopicInfo>>();
-  const results = await answerEach(routing.clock, asked, async ({ topic, partition, offset }) => {
+  const results = await answerEach(call, asked, async ({ topic, partition, offset }) => {
     try {
       await need(call, "delete", "topic", topic);
       const object = { topic: shortened(topic), partition, beforeOffset: offset };

@@ -28,7 +28,7 @@ export async function deleteTopics(
   );
   const named = distinct(topics, ({ name, topicId }) => `${topicId} ${name}`);
   const responses = await answerEach(
-    edge.routing.clock,
+    call,
     named,
     async ({ item: topic, isRepeated }): Promise<DeletableTopicResult> => {
       try {
