@@ -1,0 +1,91 @@
+/** The limits of users, rules and quotas. All are listed, and a hundred are used by a client that logs in. */
+import assert from "node:assert/strict";
+import { accessLimits } from "../../src/base/limits.js";
+import { connect } from "../../src/client/index.js";
+import type { Cluster } from "../bench/cluster.js";
+import { forEachNumber } from "../bench/scenario.js";
+import { AT_ONCE, samplesOf, type Trials } from "./trial.js";
+
+/** The benchmark's own client has no credentials, and may do everything. */
+const flags = ["--auth-mode=optional", "--auth-allow-plaintext=true"];
+
+const mayWrite = (principal: string, name: string) =>
+  ({ principal, operation: "write", resource: "topic", name }) as const;
+
+async function sendAs({ quire, local }: Cluster, user: string, topic: string) {
+  const { secret } = await quire.security.createToken({ user });
+  const client = await connect({ brokers: local.addresses, token: secret });
+  try {
+    await client.topic(topic).send(user);
+  } finally {
+    await client.close();
+  }
+}
+
+const forSamples = (count: number, act: (number: number) => Promise<unknown>) => Promise.all(samplesOf(count).map(act));
+
+export const ACCESS_TRIALS: Trials = {
+  users: {
+    limit: accessLimits.users,
+    flags,
+    populate(cluster, count) {
+      const { security } = cluster.quire;
+      return {
+        async create() {
+          await cluster.quire.topic("of-users").create({ partitions: 1 });
+          await security.changeRules({ add: [mayWrite("role:writers", "of-users")] });
+          await forEachNumber(count, AT_ONCE, (at) => security.createUser(`user-${at}`, { roles: ["writers"] }));
+        },
+        async use() {
+          assert.equal((await security.users({ prefix: "user-" })).length, count);
+          await forSamples(count, (at) => sendAs(cluster, `user-${at}`, "of-users"));
+        },
+      };
+    },
+  },
+
+  rules: {
+    limit: accessLimits.rules,
+    flags,
+    populate(cluster, count) {
+      const { security } = cluster.quire;
+      const { rulesPerRequest } = accessLimits;
+      return {
+        async create() {
+          await cluster.quire.topic("of-rules").create({ partitions: 1 });
+          await forSamples(count, (at) => security.createUser(`ruled-${at}`));
+          const rules = Array.from({ length: count }, (_, at) => mayWrite(`user:ruled-${at}`, "of-rules"));
+          for (let from = 0; from < count; from += rulesPerRequest)
+            await security.changeRules({ add: rules.slice(from, from + rulesPerRequest) });
+        },
+        async use() {
+          assert.equal((await security.rules()).filter(({ name }) => name === "of-rules").length, count);
+          await forSamples(count, (at) => sendAs(cluster, `ruled-${at}`, "of-rules"));
+          await assert.rejects(sendAs(cluster, `ruled-${count - 1}`, "other"), { reason: "PERMISSION_DENIED" });
+        },
+      };
+    },
+  },
+
+  quotas: {
+    limit: accessLimits.quotas,
+    flags,
+    populate(cluster, count) {
+      const { security } = cluster.quire;
+      return {
+        async create() {
+          await cluster.quire.topic("of-quotas").create({ partitions: 1 });
+          await security.changeRules({ add: [mayWrite("role:limited", "of-quotas")] });
+          await forSamples(count, (at) => security.createUser(`limited-${at}`, { roles: ["limited"] }));
+          await forEachNumber(count, AT_ONCE, (at) =>
+            security.setQuota({ user: `limited-${at}`, recordsInPerSecond: 100 }),
+          );
+        },
+        async use() {
+          assert.equal((await security.quotas()).length, count);
+          await forSamples(count, (at) => sendAs(cluster, `limited-${at}`, "of-quotas"));
+        },
+      };
+    },
+  },
+};

@@ -1,0 +1,101 @@
+import assert from "node:assert/strict";
+import { mqttLimits } from "../../src/protocols/mqtt/model/mqtt-limits.js";
+import { retainedLimits } from "../../src/protocols/mqtt/state/retained/retained-limits.js";
+import type { Cluster } from "../bench/cluster.js";
+import { Device, encodeMessage } from "../bench/loads/mqtt-device.js";
+import type { MqttCalls } from "../bench/loads/mqtt-program.js";
+import { startWorker } from "../bench/programs.js";
+import { forEachNumber } from "../bench/scenario.js";
+import { AT_ONCE, numbersBelow, samplesOf, type Trials } from "./trial.js";
+
+/** The manual's estimate. The limit itself is in bytes. */
+const SESSIONS = 5_000_000;
+/** The default of `mqtt.connectionsMax`. */
+const CONNECTIONS = 150_000;
+const PORTS_PER_LOCAL_ADDRESS = 14_000;
+
+const addressesOf = ({ local }: Cluster): readonly string[] => local.listenerAddresses("mqtt");
+const startDevices = () =>
+  startWorker<MqttCalls>(new URL("../bench/loads/mqtt-program.js", import.meta.url), "devices");
+
+const open = (cluster: Cluster, clientId: string, options: { isLasting?: true; localAddress?: string } = {}) =>
+  new Device({ address: addressesOf(cluster)[0] ?? "", clientId, ...options }).connected();
+
+async function publish(cluster: Cluster, clientId: string, names: readonly string[]): Promise<void> {
+  const device = await open(cluster, clientId);
+  device.publish(names.map((name) => encodeMessage(name, 1)));
+  (await device.until(({ acknowledged }) => acknowledged === names.length)).drop();
+}
+
+export const MQTT_TRIALS: Trials = {
+  "mqtt-sessions": {
+    limit: SESSIONS,
+    populate: (cluster, count) => ({
+      create: () => startDevices().call("fillSessions", addressesOf(cluster), 0, count),
+      async use() {
+        const numbers = samplesOf(count);
+        await publish(
+          cluster,
+          "commander",
+          numbers.map((number) => `commands/${number}`),
+        );
+        const resume = async (number: number): Promise<void> => {
+          const device = await open(cluster, `device-${number}`, { isLasting: true });
+          assert.ok(device.hadSession, `the session of device ${number} is lost`);
+          (await device.until(({ received }) => received > 0)).drop();
+        };
+        await Promise.all(numbers.map(resume));
+      },
+    }),
+  },
+
+  "mqtt-retained": {
+    limit: retainedLimits.messages,
+    populate: (cluster, count) => ({
+      create: () => startDevices().call("fillRetained", addressesOf(cluster), count),
+      async use() {
+        const device = await open(cluster, "watcher");
+        const numbers = samplesOf(count);
+        for (const number of numbers) await device.subscribe(`status/${number}`, 1);
+        (await device.until(({ received }) => received >= numbers.length)).drop();
+      },
+    }),
+  },
+
+  "mqtt-subscriptions": {
+    limit: mqttLimits.subscriptionsPerSession,
+    populate(cluster, count) {
+      const names = [...numbersBelow(count)].map((number) => `news/${number}`);
+      return {
+        async create() {
+          const device = await open(cluster, "reader", { isLasting: true });
+          for (const name of names) await device.subscribe(name, 1);
+          device.drop();
+        },
+        async use() {
+          await publish(cluster, "reporter", names);
+          const device = await open(cluster, "reader", { isLasting: true });
+          (await device.until(({ received }) => received >= count)).drop();
+        },
+      };
+    },
+  },
+
+  "mqtt-connections": {
+    limit: CONNECTIONS,
+    populate: (cluster, count) => ({
+      create: async () => {},
+      async use() {
+        const devices: Device[] = [];
+        await forEachNumber(count, AT_ONCE, async (at) => {
+          const block = Math.floor(at / PORTS_PER_LOCAL_ADDRESS);
+          const device = await open(cluster, `online-${at}`, block > 0 ? { localAddress: `127.0.0.${block + 1}` } : {});
+          devices.push(await device.subscribe("everybody", 0));
+        });
+        // The publisher uses one of the connections, because the broker may accept no further one.
+        devices[0]?.publish([encodeMessage("everybody", 0)]);
+        await Promise.all(devices.map((device) => device.until(({ received }) => received > 0)));
+      },
+    }),
+  },
+};
