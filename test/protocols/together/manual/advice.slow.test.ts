@@ -12,8 +12,8 @@ import { type UserText, userTexts } from "./user-texts.js";
 /** Flags that no table of options has, by their program. */
 const OTHER_FLAGS = Object.values({
   yargs: "--help --version",
-  node: "--import --max-semi-space-size --max-old-space-size --initial-old-space-size",
-  v8: "--interrupt-budget --max-inlined-bytecode-size-cumulative",
+  node: "--import --inspect --max-semi-space-size --max-old-space-size --initial-old-space-size",
+  v8: "--interrupt-budget --max-inlined-bytecode-size-cumulative --heap-growing-percent --no-allocation-site-pretenuring",
   docker: "--build-arg --format --ulimit",
   helm: "--create-namespace --set --set-file --no-hooks",
   linux: "--level --system --user-group --now",
