@@ -1,3 +1,5 @@
+import { LazyMap } from "../../../base/algorithms/lazy-map.js";
+
 interface Link<Key, Value> {
   readonly key: Key;
   value: Value;
@@ -11,7 +13,7 @@ interface Link<Key, Value> {
  * passes thousands of them in each move.
  */
 export class RecencyMap<Key, Value> {
-  readonly #links = new Map<Key, Link<Key, Value>>();
+  readonly #links = new LazyMap<Key, Link<Key, Value>>();
   #oldest: Link<Key, Value> | undefined;
   #newest: Link<Key, Value> | undefined;
 

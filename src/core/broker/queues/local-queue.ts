@@ -1,3 +1,4 @@
+import { LazyMap } from "../../../base/algorithms/lazy-map.js";
 import type { QuireError } from "../../../base/errors.js";
 import { highestOf, type PrioritySet, PriorityShare } from "../../../base/queues/priority-share.js";
 import { hasTenantLimits } from "../../../base/queues/queue-settings.js";
@@ -39,7 +40,7 @@ export class LocalQueue implements DispatcherOwner, DistributedGroup {
   readonly #workerShare = new WorkerShare();
   #policy: QueuePolicy;
   #distribution: Distribution | undefined;
-  readonly #takers = new Map<string, { readonly taker: Taker; readonly renewal: Renewal }>();
+  readonly #takers = new LazyMap<string, { readonly taker: Taker; readonly renewal: Renewal }>();
   /** The workers that may have room, in the order of their turns. */
   readonly #takersWithRoom = new Set<Taker>();
   readonly #woken = new Set<Dispatcher>();

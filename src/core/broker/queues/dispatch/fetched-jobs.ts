@@ -1,3 +1,4 @@
+import { LazyMap } from "../../../../base/algorithms/lazy-map.js";
 import type { LedQueuePartition } from "../leader/led-partition.js";
 import type { Settlement } from "../queues-port.js";
 import type { GroupState } from "../state/group-state.js";
@@ -18,7 +19,7 @@ export class FetchedJobs {
   readonly #group: DispatcherGroup;
   readonly #state: GroupState;
   /** By offset. */
-  readonly #awaited = new Map<number, (isReleased: boolean) => void>();
+  readonly #awaited = new LazyMap<number, (isReleased: boolean) => void>();
 
   constructor(partition: LedQueuePartition, group: DispatcherGroup, state: GroupState) {
     this.#partition = partition;

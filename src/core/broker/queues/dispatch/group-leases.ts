@@ -1,3 +1,4 @@
+import { LazyMap } from "../../../../base/algorithms/lazy-map.js";
 import { RATE_MEMORY_LEVEL } from "../../../../base/feature-level.js";
 import { isStrict } from "../../../../base/queues/queue-settings.js";
 import { OffsetSet } from "../../formats/offset-set.js";
@@ -56,15 +57,15 @@ export class GroupLeases {
   /** The jobs whose lease is not applied yet. */
   readonly granting = new OffsetSet();
   /** The progress that workers have reported, by offset. They report it again to a new leader. */
-  readonly progress = new Map<number, number>();
+  readonly progress = new LazyMap<number, number>();
   readonly fetched: FetchedJobs;
   readonly #parts: GroupLeasesParts;
   readonly #watch: LeaseWatch;
   readonly #reminders: Reminders;
   /** The leases that are not applied yet, each with the work that waits for it. */
-  readonly #proposed = new Map<number, (() => void)[]>();
+  readonly #proposed = new LazyMap<number, (() => void)[]>();
   /** `Lease.retries` of these leases. */
-  readonly #proposedRetries = new Map<number, readonly OwnRetries[]>();
+  readonly #proposedRetries = new LazyMap<number, readonly OwnRetries[]>();
   #deadlines: DeadlineWatch | undefined;
   #count = 0;
   #lateResults = 0;

@@ -1,3 +1,4 @@
+import { LazyMap } from "../../../../base/algorithms/lazy-map.js";
 import { NO_FLOAT64S } from "../../../../base/empty-arrays.js";
 import { OffsetSet } from "../../formats/offset-set.js";
 import { EMPTY, filled, type JobSlots, type SlotList } from "./job-slots.js";
@@ -36,7 +37,7 @@ interface Bucket extends Line {
 export class KeyOrder {
   /** The offsets of the jobs whose fingerprints are needed. */
   readonly asked = new OffsetSet();
-  readonly #askedHashes = new Map<number, number>();
+  readonly #askedHashes = new LazyMap<number, number>();
   readonly #buckets = new Map<number, Bucket>();
   readonly #slots: JobSlots;
   readonly #pass: (slot: number) => void;

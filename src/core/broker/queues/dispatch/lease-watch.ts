@@ -1,3 +1,4 @@
+import { LazyMap } from "../../../../base/algorithms/lazy-map.js";
 import type { Expiring, Slot } from "../../partition/deadlines.js";
 import type { QueueServices } from "../queue-services.js";
 
@@ -16,7 +17,7 @@ export interface Renewal {
 }
 
 export class Renewals {
-  readonly #byWorker = new Map<string, Renewal>();
+  readonly #byWorker = new LazyMap<string, Renewal>();
 
   /** The caller must call `release` when it no longer needs the result. */
   acquire(worker: string): Renewal {
@@ -55,7 +56,7 @@ export class LeaseWatch {
   readonly #services: QueueServices;
   readonly #renewals: Renewals;
   readonly #expired: (worker: string, lease: number) => void;
-  readonly #holders = new Map<string, Holder>();
+  readonly #holders = new LazyMap<string, Holder>();
 
   constructor(services: QueueServices, renewals: Renewals, expired: (worker: string, lease: number) => void) {
     this.#services = services;

@@ -1,4 +1,5 @@
 import { Fifo } from "../../../../base/algorithms/fifo.js";
+import { LazyMap } from "../../../../base/algorithms/lazy-map.js";
 import type { LedQueuePartition } from "../leader/led-partition.js";
 import type { Taker } from "../queues-port.js";
 import type { GroupState } from "../state/group-state.js";
@@ -16,7 +17,7 @@ export class Reminders {
   readonly #group: DispatcherGroup;
   readonly #state: GroupState;
   /** The ids of leases. The workers take turns, because one that hears nothing for its lease time stops its jobs. */
-  readonly #due = new Map<Taker, Fifo<number>>();
+  readonly #due = new LazyMap<Taker, Fifo<number>>();
   #budget = JOBS_PER_SLICE;
 
   constructor(partition: LedQueuePartition, group: DispatcherGroup, state: GroupState) {

@@ -1,3 +1,4 @@
+import { LazyMap } from "../../../../base/algorithms/lazy-map.js";
 import type { FlowJob } from "./flow-job.js";
 
 interface DeletedGroup {
@@ -23,12 +24,12 @@ const DELETED_MAX = 1_000;
  */
 export class GroupNames {
   /** By the id of the group. */
-  readonly present: Map<number, string>;
-  readonly #deleted: Map<string, DeletedGroup>;
+  readonly present: LazyMap<number, string>;
+  readonly #deleted: LazyMap<string, DeletedGroup>;
 
   constructor(saved?: SavedGroupNames) {
-    this.present = new Map(saved?.present);
-    this.#deleted = new Map(saved?.deleted);
+    this.present = new LazyMap(saved?.present);
+    this.#deleted = new LazyMap(saved?.deleted);
   }
 
   ended(id: number, before: number): void {

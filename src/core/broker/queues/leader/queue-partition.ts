@@ -1,3 +1,4 @@
+import { LazyMap } from "../../../../base/algorithms/lazy-map.js";
 import { assert } from "../../../../base/assert.js";
 import { QuireError } from "../../../../base/errors.js";
 import type { QueueGroupInfo } from "../../../cluster/queue-info.js";
@@ -45,17 +46,17 @@ export class QueuePartition implements LedQueuePartition {
   readonly writer: StepWriter;
   readonly batches: JobBatches;
   readonly services: QueueServices;
-  readonly intake: JobIntake;
   /** By the id of the group. */
   readonly dispatchers = new Map<number, Dispatcher>();
   readonly #owner: QueuePartitionOwner;
-  readonly #schedules = new Map<number, ScheduleRunner>();
+  readonly #schedules = new LazyMap<number, ScheduleRunner>();
   readonly #abandonments = new WeakMap<Dispatcher, Abandonment>();
   readonly #sweeper: Sweeper;
   readonly #unwatch: () => void;
   /** The number of steps of `reconcile` that are not applied yet. */
   #reconciling = 0;
   #readableOffset: number;
+  #intake: JobIntake | undefined;
   #flows: FlowRunner | undefined;
   #quietTicks = 0;
   #isClosed = false;
@@ -78,7 +79,6 @@ export class QueuePartition implements LedQueuePartition {
     this.services = services;
     this.writer = new StepWriter(replica, this.state, services.clock, () => this.#wake());
     this.batches = new JobBatches(replica, this.state, services, this.writer);
-    this.intake = new JobIntake(this, this.dispatchers);
     this.#owner = owner;
     this.#sweeper = new Sweeper(this);
     this.#readableOffset = readableOffset(replica);
@@ -92,6 +92,11 @@ export class QueuePartition implements LedQueuePartition {
 
   get isLed(): boolean {
     return !this.#isClosed && this.replica.serving && this.replica.term === this.term;
+  }
+
+  get intake(): JobIntake {
+    this.#intake ??= new JobIntake(this, this.dispatchers);
+    return this.#intake;
   }
 
   get hasSchedules(): boolean {

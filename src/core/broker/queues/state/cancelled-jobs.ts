@@ -1,3 +1,4 @@
+import { LazyMap } from "../../../../base/algorithms/lazy-map.js";
 import { queueLimits } from "../../../../base/limits.js";
 import { ByteReader, ByteWriter } from "../../formats/bytes.js";
 import { OffsetSet } from "../../formats/offset-set.js";
@@ -22,7 +23,7 @@ const INHERITED = 0;
 export class CancelledJobs {
   /** Rises with each change that needs a new manifest. */
   changes = 0;
-  readonly byName = new Map<string, { readonly id: number; readonly offsets: OffsetSet }>();
+  readonly byName = new LazyMap<string, { readonly id: number; readonly offsets: OffsetSet }>();
 
   constructor(saved?: SavedCancelledJobs) {
     this.changes = saved?.changes ?? 0;

@@ -1,3 +1,4 @@
+import { LazyMap } from "../../../../base/algorithms/lazy-map.js";
 import type { ByteReader, ByteWriter } from "../../formats/bytes.js";
 import { OffsetSet } from "../../formats/offset-set.js";
 import type { DeadLetter } from "./queue-steps.js";
@@ -13,11 +14,11 @@ export const JOB_BYTES = 48;
  */
 export class DeadLetters {
   readonly offsets = new OffsetSet();
-  readonly #holding = new Map<number, DeadLetter>();
+  readonly #holding = new LazyMap<number, DeadLetter>();
   /** Oldest first. */
-  readonly #described = new Map<number, DeadLetter>();
+  readonly #described = new LazyMap<number, DeadLetter>();
   /** The other dead letters, by their number of attempts. */
-  readonly #older = new Map<number, OffsetSet>();
+  readonly #older = new LazyMap<number, OffsetSet>();
   #holdingBytes = 0;
 
   /** The dead letters that hold a key. */

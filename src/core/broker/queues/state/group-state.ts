@@ -1,3 +1,4 @@
+import { LazyMap } from "../../../../base/algorithms/lazy-map.js";
 import { queueLimits } from "../../../../base/limits.js";
 import type { ByteReader, ByteWriter } from "../../formats/bytes.js";
 import { OffsetSet } from "../../formats/offset-set.js";
@@ -57,7 +58,7 @@ const STRIDE = 1_024;
 /** The replicated state of one queue group in one partition. `group-steps.ts` changes it. */
 export class GroupState {
   readonly isOrdered: boolean;
-  readonly leases = new Map<number, Lease>();
+  readonly leases = new LazyMap<number, Lease>();
   /** The offsets in all leases. */
   readonly leased = new OffsetSet();
   /** The leased jobs that a transaction holds. The state of the transactions restores them. */

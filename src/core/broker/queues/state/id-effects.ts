@@ -1,3 +1,4 @@
+import { LazyMap } from "../../../../base/algorithms/lazy-map.js";
 import { queueLimits } from "../../../../base/limits.js";
 import { ByteReader, ByteWriter } from "../../formats/bytes.js";
 import type { IndexedJob } from "../../formats/job-index.js";
@@ -22,7 +23,7 @@ export class IdEffects {
   /** The replaced records that a group is still running, or that a new group would find. */
   readonly replaced = new OffsetSet();
   /** The effects that wait for the commit of their transaction, by the offset of their record. */
-  readonly #deferred = new Map<number, IdEffect>();
+  readonly #deferred = new LazyMap<number, IdEffect>();
   /** The offsets that these effects replace. */
   readonly #doomed = new OffsetSet();
 

@@ -1,4 +1,5 @@
 import { hash } from "node:crypto";
+import { LazyMap } from "../../../../base/algorithms/lazy-map.js";
 import { type ByteReader, type ByteWriter, ownCopy } from "../../formats/bytes.js";
 import { firstPosition } from "../../formats/first-position.js";
 
@@ -32,7 +33,7 @@ export class JobIds {
    */
   #slots: Int32Array | undefined;
   /** The previous row with the id of a row, if there is one. Built with `#slots`. */
-  readonly #earlier = new Map<number, number>();
+  readonly #earlier = new LazyMap<number, number>();
 
   get size(): number {
     return this.#size;

@@ -1,3 +1,4 @@
+import { LazyMap } from "../../../../base/algorithms/lazy-map.js";
 import { EntryKind } from "../../../../base/records/entry-kind.js";
 import type { Frame } from "../../../../base/records/frame.js";
 import { ChunkDirectory } from "../../compaction/chunk-directory.js";
@@ -46,7 +47,7 @@ export class QueueState implements ModuleState {
   /** By the id of the group. */
   readonly groups = new Map<number, GroupState>();
   /** The time through which the occurrences of each schedule are appended or skipped, by its id. */
-  readonly occurrences = new Map<number, number>();
+  readonly occurrences = new LazyMap<number, number>();
   readonly finished: FinishedStores = new FinishedStores(this);
   readonly scheduledJobs = new ScheduledJobs();
   marks = new Marks();
@@ -55,7 +56,7 @@ export class QueueState implements ModuleState {
   flowEntries: FlowEntries;
   cancelled = new CancelledJobs();
   /** Set by the leader. They are not part of the state. */
-  readonly observers = new Map<number, GroupObserver>();
+  readonly observers = new LazyMap<number, GroupObserver>();
   /** The results of the steps in the last applied entry, for the leader that has proposed it. */
   results: readonly StepResult[] = [];
   /**

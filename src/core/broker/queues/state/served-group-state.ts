@@ -1,3 +1,4 @@
+import { LazyMap } from "../../../../base/algorithms/lazy-map.js";
 import { unreachable } from "../../../../base/assert.js";
 
 export interface ConsumerTerms {
@@ -45,7 +46,7 @@ export interface SavedServedGroup extends Horizons {
  */
 export class ServedGroupState {
   /** By the id of the worker, in the order in which they have joined. */
-  readonly consumers: Map<string, ConsumerTerms>;
+  readonly consumers: LazyMap<string, ConsumerTerms>;
   horizons: Horizons;
   closure: Closure | undefined;
   /** Whether the queue is an auto-delete queue that has had a consumer. */
@@ -58,7 +59,7 @@ export class ServedGroupState {
       doubtfulBefore: [],
     },
   ) {
-    this.consumers = new Map(consumers);
+    this.consumers = new LazyMap(consumers);
     this.horizons = horizons;
     this.closure = closure;
     this.endsWithoutConsumers = endsWithoutConsumers === true;

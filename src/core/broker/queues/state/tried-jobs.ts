@@ -1,3 +1,4 @@
+import { LazyMap } from "../../../../base/algorithms/lazy-map.js";
 import type { ByteReader, ByteWriter } from "../../formats/bytes.js";
 import { JOB_BYTES } from "./dead-letters.js";
 import type { DeadReason } from "./queue-steps.js";
@@ -76,7 +77,7 @@ const REASONS: readonly (DeadReason | undefined)[] = [
 
 /** The jobs of one group and partition that have a history, by offset. */
 export class TriedJobs {
-  readonly #jobs = new Map<number, TriedJob>();
+  readonly #jobs = new LazyMap<number, TriedJob>();
   #bytes = 0;
   #dying = 0;
 

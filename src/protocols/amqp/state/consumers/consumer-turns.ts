@@ -1,3 +1,4 @@
+import { LazyMap } from "../../../../base/algorithms/lazy-map.js";
 import type { DispatcherGroup } from "../../../../core/broker/queues/dispatch/dispatcher-group.js";
 import type { Taker } from "../../../../core/broker/queues/queues-port.js";
 import type { ServedGroupState } from "../../../../core/broker/queues/state/served-group-state.js";
@@ -13,7 +14,7 @@ export class ConsumerTurns {
   readonly #state: ServedGroupState;
   readonly #hasLeases: (worker: string) => boolean;
   /** The workers that may have room, by priority, in the order of their turns. */
-  readonly #takersWithRoom = new Map<number, Set<Taker>>();
+  readonly #takersWithRoom = new LazyMap<number, Set<Taker>>();
   /**
    * The only active consumer, and the other consumers whose leases must end before it begins. Derived from the
    * replicated order of the consumers.

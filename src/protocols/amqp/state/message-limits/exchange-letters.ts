@@ -1,3 +1,4 @@
+import { LazyMap } from "../../../../base/algorithms/lazy-map.js";
 import { assert } from "../../../../base/assert.js";
 import { type QuireError, type Reason, toQuireError } from "../../../../base/errors.js";
 import { MIB, queueLimits } from "../../../../base/limits.js";
@@ -49,7 +50,7 @@ export class ExchangeLetters {
   /** The letters that a rule stops. They wait apart, because later ones may have other targets. */
   readonly #denied = new Set<number>();
   /** The targets that have confirmed a letter before it was denied. */
-  readonly #reached = new Map<number, ExchangeLetter["reached"]>();
+  readonly #reached = new LazyMap<number, ExchangeLetter["reached"]>();
   #deniedTimer: Timer | undefined;
   #hasFailed = false;
   #timer: Timer | undefined;
