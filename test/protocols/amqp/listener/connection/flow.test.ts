@@ -174,3 +174,25 @@ test("a method of the connection does not wait in a paused channel with its tabl
   );
   handled.open();
 });
+
+test("a publisher that has used up the broker's slice is not read until the next turn", async () => {
+  const scene = await ListenerScene.start();
+  const client = await scene.connect();
+  await scene.settle();
+  const { clock } = scene.fixture;
+  const { soon } = clock;
+  const turns: (() => void)[] = [];
+  clock.soon = (run) => void turns.push(run);
+  scene.onEvent = () => void clock.advance(1);
+  for (let count = 0; count < 200; count++) client.publish(1, Buffer.alloc(20 * KIB, count));
+  await scene.settle();
+  assert.ok(scene.messages.length < 20, `${scene.messages.length} messages in one turn`);
+  assert.ok(client.socket.writableLength > 2 * MIB, "the broker has stopped reading");
+  clock.soon = soon;
+  for (const run of turns) run();
+  await scene.settle();
+  assert.deepEqual(
+    scene.messages.map(({ body }) => body[0]),
+    [...Array(200).keys()],
+  );
+});

@@ -3,6 +3,7 @@ import { NEWEST_FEATURE_LEVEL } from "../../../../../src/base/feature-level.js";
 import { type JobOptions, NO_JOB_OPTIONS } from "../../../../../src/base/queues/job-options.js";
 import { defaultQueueSettings } from "../../../../../src/base/queues/queue-settings.js";
 import { plainHeader } from "../../../../../src/base/records/record-batch.js";
+import type { DataPlaneOptions } from "../../../../../src/core/broker/data-plane.js";
 import { answerRequest } from "../../../../../src/core/broker/queues/partition-requests.js";
 import type {
   LeaseDelivery,
@@ -59,10 +60,11 @@ function bodiesOf({ records, offsets }: LeaseDelivery): string[] {
 /**
  * The group of an AMQP queue on a leader that commits at once, with a consumer that takes only what the test allows.
  */
-export async function amqpGroup(rules: Partial<QueueRules>) {
+export async function amqpGroup(rules: Partial<QueueRules>, options: Partial<DataPlaneOptions> = {}) {
   let queues = new Queues();
   const { letters, target, routeDeadLetters } = fakeExchange();
   const { dataPlane, view, replica, clock } = fixture({
+    ...options,
     queues: () => queues,
     queuePolicies: { served: amqpQueuePolicy },
     queueCluster: () => ({ served: { routeDeadLetters } }) as QueueCluster,
@@ -138,6 +140,9 @@ export async function amqpGroup(rules: Partial<QueueRules>) {
   };
   return {
     ...{ letters, target, replica, clock, pass, configure, offer, publish, giveRoom, dispatcher },
+    dataPlane,
+    queue: () => dataPlane.queues.queue(GROUP),
+    consumer,
     delivered: (): string[] => leases.flatMap(bodiesOf),
     /** Returns the bodies that the consumer gets with this much room. */
     async take(room: number): Promise<string[]> {

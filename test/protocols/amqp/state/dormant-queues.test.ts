@@ -1,0 +1,83 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { Scheduler } from "../../../../src/base/scheduler/scheduler.js";
+import { systemRandom } from "../../../../src/base/system-ports.js";
+import { takeJobs } from "../../../../src/core/broker/queues/take-jobs.js";
+import type { QueueRules } from "../../../../src/protocols/amqp/model/topology.js";
+import { immediateLane } from "../../../support/immediate-lane.js";
+import { amqpGroup } from "./message-limits/amqp-group.js";
+
+/** A queue whose consumer has left long ago. */
+async function leftQueue(rules: Partial<QueueRules> = {}) {
+  const group = await amqpGroup(rules);
+  group.queue().detach(group.consumer, true);
+  for (let second = 0; second < 8; second++) await group.pass(1_000);
+  return group;
+}
+
+test("a message for a queue without workers costs no round and no tick, also after a failover", async (context) => {
+  const group = await leftQueue();
+  const rounds = context.mock.method(Object.getPrototypeOf(group.dispatcher()), "advance");
+  const ticks = context.mock.method(Object.getPrototypeOf(group.dispatcher()), "tick");
+  await group.publish(["a"]);
+  await group.pass(1_000);
+  assert.equal(ticks.mock.callCount(), 0);
+  await group.failOver();
+  await group.publish(["b"]);
+  await group.pass(1_000);
+  assert.equal(rounds.mock.callCount(), 0);
+});
+
+test("a consumer and a count find the messages that have arrived in a dormant queue", async () => {
+  const group = await leftQueue();
+  await group.publish(["a"]);
+  assert.equal(await group.ready(), 1);
+  await group.publish(["b", "c"]);
+  group.queue().attach(group.consumer);
+  assert.deepEqual(await group.take(5), ["a", "b", "c"]);
+});
+
+test("a worker without a stream gets the messages of a dormant queue", async () => {
+  const group = await leftQueue();
+  await group.publish(["a"]);
+  const taking = takeJobs(group.queue(), { countMax: 5, leaseMs: 1_000 }, systemRandom);
+  await group.pass(200);
+  assert.deepEqual(
+    (await taking).map(({ offsets }) => offsets),
+    [[0]],
+  );
+});
+
+test("limits and expiry apply to a queue without workers", async () => {
+  const cases = [
+    [{ lengthMax: 0 }, undefined, "a maxlen"],
+    [{ messageTtlMs: 100 }, undefined, "a expired"],
+    [{}, { ttlMs: 100 }, "a expired"],
+  ] as const;
+  for (const [rules, options, letter] of cases) {
+    const group = await leftQueue({ ...rules, deadLetterExchange: "dead" });
+    await group.publish(["a"], options);
+    for (let step = 0; step < 3; step++) await group.pass(200);
+    assert.deepEqual(group.letters, [letter]);
+  }
+});
+
+test("a limit that a dormant queue gets applies to the messages that it has", async () => {
+  const group = await leftQueue();
+  await group.publish(["a", "b"]);
+  await group.configure({ lengthMax: 1, deadLetterExchange: "dead" });
+  for (let step = 0; step < 3; step++) await group.pass(200);
+  assert.deepEqual(group.letters, ["a maxlen"]);
+});
+
+test("a new leader leaves a queue to its background work, unless a client uses it", async () => {
+  let isBusy = false;
+  const background = { ...immediateLane, run: (step: () => void) => void (isBusy || step()) };
+  const scheduler = { replication: immediateLane, background: () => background, of: () => immediateLane };
+  const group = await amqpGroup({}, { scheduler: scheduler as unknown as Scheduler });
+  await group.publish(["a"]);
+  isBusy = true;
+  await group.failOver();
+  assert.equal(group.dataPlane.queues.all[0]?.dispatchers.size, 0);
+  assert.deepEqual(await group.take(1), ["a"]);
+});
