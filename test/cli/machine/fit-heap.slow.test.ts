@@ -1,11 +1,12 @@
 import assert from "node:assert/strict";
-import { spawn } from "node:child_process";
+import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { type TestContext, test } from "node:test";
+import { fileURLToPath } from "node:url";
 import { QUIRE } from "../../support/run-quire.js";
 
 const canRestart = "execve" in process && process.platform !== "win32";
@@ -39,4 +40,10 @@ test("a plain broker sizes its heap in the process that was started, keeps the u
   assert.equal(line["memoryMib"], 256);
   if (canRestart) assert.deepEqual([line["heapMibMax"], line["threads"]], [200 + 3 * 4, 16]);
   else assert.deepEqual([line["nodeFlags"], line["threads"]], ["--max-old-space-size=200", 4]);
+});
+
+test("the sizes of a broker's heap do not replace the limit of a thread, such as the console's", () => {
+  const program = fileURLToPath(new URL("fit-heap-program.js", import.meta.url));
+  const flags = ["--max-semi-space-size=32", "--max-old-space-size=900"];
+  assert.equal(execFileSync(process.execPath, [...flags, program], { encoding: "utf8" }), "106\n");
 });
