@@ -65,7 +65,7 @@ function createParts(
   const hasRoomAt = (broker: NodeId): boolean =>
     (broker === self.nodeId ? disk.space.room : network.diskRoomOf(broker)) === "enough";
 
-  const metadata = createMetadata(membership.founding);
+  const metadata = createMetadata(membership.founding, context.scheduler);
   const view = new LocalView({ self: self.nodeId, incarnation: self.incarnation, machine: metadata, clock });
   const network = createPeerNetwork(context, {
     view,

@@ -73,6 +73,7 @@ export function createControlPlane(
     reportMoves,
     hasRoom: hasRoomAt,
     clock,
+    scheduler: context.scheduler,
     logger: logger.child({ part: "controller" }),
   };
   const controller = createController({

@@ -1,4 +1,5 @@
 import type { ReplicaSetId } from "../base/ids.js";
+import type { Scheduler } from "../base/scheduler/scheduler.js";
 import { PartitionState } from "../core/broker/partition/partition-state.js";
 import type { FoundingRecord } from "../core/cluster/formation/cluster-membership.js";
 import { MetadataMachine } from "../core/cluster/metadata/metadata-machine.js";
@@ -8,8 +9,8 @@ import { installedModules, installedSections } from "../installed/state.js";
 
 type MachineFor = ReplicaManagerOptions["machineFor"];
 
-export const createMetadata = (founding: FoundingRecord): MetadataMachine =>
-  new MetadataMachine(founding, installedSections);
+export const createMetadata = (founding: FoundingRecord, scheduler?: Scheduler): MetadataMachine =>
+  new MetadataMachine(founding, installedSections, scheduler);
 
 export const createPartitionState = (historyOf?: PartitionState["historyOf"]): PartitionState =>
   new PartitionState(installedModules, historyOf);

@@ -38,3 +38,8 @@ export function* filterSliced<Item>(items: Iterable<Item>, isKept: (item: Item) 
   yield* scan(items, (item) => isKept(item) && kept.push(item));
   return kept;
 }
+
+/** Runs a computation in one go, for a caller that serves nobody else. */
+export function finish<T>(sliced: Sliced<T>): T {
+  for (let step = sliced.next(); ; step = sliced.next()) if (step.done === true) return step.value;
+}

@@ -44,7 +44,7 @@ export interface MovesAdmin {
   /** Returns all moves that are not complete, sorted by topic and partition. */
   listMoves(): Promise<{ readonly moves: readonly MoveProgress[]; readonly bytesPerSecond: number }>;
   /** Returns why a replica of a leaving broker gets no move, with the remedy. Undefined if nothing prevents that. */
-  evacuationObstacle(leaving: NodeId): string | undefined;
+  evacuationObstacle(leaving: NodeId): Promise<string | undefined>;
   /**
    * Limits the bytes per second with which each broker fills new replicas, besides the records that producers write
    * meanwhile. 0 means no throttle.

@@ -150,7 +150,7 @@ export class AppliedState implements Offloading {
       );
     }
     this.#applier.pause();
-    return this.#snapshots.install(meta, payload);
+    return this.#snapshots.install(meta, payload, () => this.#options.machine.prepareRestore?.(payload.state));
   }
 
   /** Restores the state from the installed snapshot, and continues to apply entries. */
@@ -214,7 +214,9 @@ export class AppliedState implements Offloading {
     const { log, machine } = this.#options;
     const { appliedIndex: index, configuration, nextOffset } = this.#applier;
     const term = log.termAt(index);
-    if (term !== undefined) this.#snapshots.save({ index, term, configuration, nextOffset, state: machine.snapshot() });
+    if (term === undefined) return;
+    const state = machine.snapshotLater?.() ?? machine.snapshot();
+    this.#snapshots.save({ index, term, configuration, nextOffset, state });
   }
 }
 

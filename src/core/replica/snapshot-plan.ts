@@ -14,6 +14,11 @@ const CHECKPOINT_BYTES = 16 * MIB;
  */
 const BYTES_PER_SNAPSHOT_BYTE = 8;
 /**
+ * With the policy `state`, the end of a segment gets a snapshot only if the snapshot is at most this many times as
+ * large as the entries since the last one. Otherwise each entry would cost more, the larger the state is.
+ */
+const SNAPSHOT_BYTES_PER_CUT_BYTE = 4;
+/**
  * The maximum number of snapshots at the ends of segments. A log with more segments can be cut only at some of their
  * ends.
  */
@@ -52,6 +57,7 @@ export class SnapshotPlan {
   #storedAt = 0;
   #marked: readonly LogIndex[] | undefined;
   #bytesSince = 0;
+  #snapshotBytes = 0;
   #bytesDue = CHECKPOINT_BYTES;
 
   constructor(log: PlannedLog, kept: readonly LogIndex[]) {
@@ -64,10 +70,13 @@ export class SnapshotPlan {
    * Counts `bytes`, the size of the entries applied since the last call. Returns whether a snapshot is due after the
    * entry at `index`.
    */
-  isDue(index: LogIndex, bytes: number): boolean {
+  isDue(index: LogIndex, bytes: number, policy: CutPolicy = "records"): boolean {
     this.#bytesSince += bytes;
     if (!this.isNews(index)) return false;
-    return this.#endsSegment(index) || (this.#bytesSince >= this.#bytesDue && index <= this.#log.syncedIndex);
+    const isWorthCut = policy === "records" || this.#bytesSince * SNAPSHOT_BYTES_PER_CUT_BYTE >= this.#snapshotBytes;
+    return (
+      (isWorthCut && this.#endsSegment(index)) || (this.#bytesSince >= this.#bytesDue && index <= this.#log.syncedIndex)
+    );
   }
 
   /** Whether a snapshot at `index` would be newer than all snapshots that were taken. */
@@ -83,8 +92,14 @@ export class SnapshotPlan {
   /** Notes that a snapshot at `index` was taken. The snapshot may not be saved yet. */
   taken(index: LogIndex, bytes = 0): void {
     this.#newest = index;
-    this.#bytesDue = Math.max(CHECKPOINT_BYTES, bytes * BYTES_PER_SNAPSHOT_BYTE);
     this.#bytesSince = 0;
+    this.noteSize(bytes);
+  }
+
+  /** Notes the size of a snapshot that was encoded after it was taken. */
+  noteSize(bytes: number): void {
+    this.#snapshotBytes = bytes;
+    this.#bytesDue = Math.max(CHECKPOINT_BYTES, bytes * BYTES_PER_SNAPSHOT_BYTE);
   }
 
   /**

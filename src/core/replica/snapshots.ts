@@ -43,23 +43,26 @@ export class Snapshots {
   }
 
   isDue(index: LogIndex, bytes: number): boolean {
-    return this.#plan.isDue(index, bytes);
+    return this.#plan.isDue(index, bytes, this.#options.cutPolicy);
   }
 
   isNews(index: LogIndex): boolean {
     return this.#plan.isNews(index);
   }
 
-  save(snapshot: Snapshot): void {
+  /** If `state` is a function, it is called only for a snapshot that is not skipped. */
+  save({ state, ...snapshot }: Omit<Snapshot, "state"> & { readonly state: Buffer | (() => Promise<Buffer>) }): void {
     const { store, replicaSetId, cutPolicy, failed } = this.#options;
-    this.#plan.taken(snapshot.index, snapshot.state.length);
+    this.#plan.taken(snapshot.index, typeof state === "function" ? undefined : state.length);
     this.#enqueue(async () => {
       // With `state`, this snapshot is skipped if a newer one is waiting to be saved, so a slow disk has fewer
       // snapshots to write.
       if (cutPolicy === "state" && this.#plan.isOutdated(snapshot.index)) return;
+      const bytes = typeof state === "function" ? await state() : state;
+      if (typeof state === "function") this.#plan.noteSize(bytes.length);
       const kept = this.#plan.keptBeside(snapshot.index);
       if (kept === undefined) return;
-      await store.saveSnapshot(replicaSetId, snapshot, kept);
+      await store.saveSnapshot(replicaSetId, { ...snapshot, state: bytes }, kept);
       this.#plan.saved(snapshot.index, kept);
     }).catch(failed);
   }
@@ -134,12 +137,19 @@ export class Snapshots {
    * Replaces all snapshots and the log with a snapshot from the leader. After the snapshot is saved and before the log
    * is emptied, the two do not match. A mark in the store (`installingKey`) lets the next start detect this and finish
    * the installation.
+   *
+   * @param prepare runs before the first write
    */
-  install(meta: SnapshotMeta, { nextOffset, state }: SnapshotPayload): Promise<void> {
+  install(
+    meta: SnapshotMeta,
+    { nextOffset, state }: SnapshotPayload,
+    prepare?: () => Promise<void> | undefined,
+  ): Promise<void> {
     const { store, replicaSetId, log } = this.#options;
     const mark = installingKey(replicaSetId);
     const start: LogPosition = { index: meta.index, term: meta.term };
     return this.#enqueue(async () => {
+      await prepare?.();
       await store.put(mark, Buffer.from(JSON.stringify({ ...start, nextOffset })));
       await store.saveSnapshot(replicaSetId, { ...meta, nextOffset, state }, []);
       await log.reset(start, nextOffset);

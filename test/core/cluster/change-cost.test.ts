@@ -2,7 +2,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { NEWEST_FEATURE_LEVEL } from "../../../src/base/feature-level.js";
+import type { Sliced } from "../../../src/base/scheduler/sliced.js";
 import { everyReplica, finalBrokers } from "../../../src/core/cluster/metadata/partition-move.js";
+import { currentPlan } from "../../../src/core/cluster/moves/current-plan.js";
 import { broker, founding, id, node } from "./examples.js";
 import { clusterOfThree } from "./fake-cluster.js";
 
@@ -87,4 +89,21 @@ test("the counts of each broker equal a recount after creations, moves, deletion
   await one.controller.deleteTopic("b");
   check();
   assert.equal(one.view.topicWithId(topicId), undefined);
+});
+
+test("a long plan of moves yields, and skips the partitions that were deleted or moved meanwhile", async () => {
+  const { cluster, one } = await withTopics("deleted", "moved", "recreated", "unchanged");
+  const target = (one.view.topic("moved")?.assignments.flatMap(finalBrokers) ?? []).toReversed();
+  const planned = one.view.topics().map(({ name }) => ({ topic: name, partition: 0, target }));
+  function* plan(): Sliced<typeof planned> {
+    for (let step = 0; step < 20_000; step++) yield;
+    return planned;
+  }
+  const moves = currentPlan({ ...one, hasRoom: () => true }, plan());
+  await one.controller.deleteTopic("deleted");
+  await one.controller.deleteTopic("recreated");
+  await one.controller.createTopic({ name: "recreated" });
+  await one.controller.startMoves([{ topic: "moved", partition: 0, target }]);
+  await cluster.clock.settle();
+  assert.deepEqual(await moves, planned.slice(-1));
 });

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
 import type { NodeId } from "../../../src/base/ids.js";
+import { finish } from "../../../src/base/scheduler/sliced.js";
 import type { BalanceInput, PlannedMove } from "../../../src/core/cluster/balance/balance-types.js";
 import { planBalance } from "../../../src/core/cluster/balance/plan-balance.js";
 import { candidatesFor, defaultReplicas, place } from "../../../src/core/cluster/controller/placement.js";
@@ -70,8 +71,7 @@ function placed(
 }
 
 function rebalanced(input: BalanceInput): PlannedMove[] {
-  const running = planBalance(input, { kind: "rebalance" });
-  for (let step = running.next(); ; step = running.next()) if (step.done === true) return step.value;
+  return finish(planBalance(input, { kind: "rebalance" }));
 }
 
 const leaving = (brokers: readonly BrokerInfo[], nodeId: number, successor?: NodeId): BrokerInfo[] =>
@@ -188,7 +188,7 @@ test("the removal or replacement of a broker keeps each partition on as many mac
         leaving(all, gone, second === null ? undefined : staying[second % staying.length]),
         placed(all, { ...shape, replicas }),
       );
-      const { moves, stranded } = planEvacuation(view, () => true);
+      const { moves, stranded } = finish(planEvacuation(view, () => true));
       assert.equal(stranded, 0);
       for (const { target } of moves) assert.equal(machinesOf(target), Math.min(replicas, machinesOf(staying)));
     }),
@@ -198,10 +198,7 @@ test("the removal or replacement of a broker keeps each partition on as many mac
 
 test("a removal waits for a broker that is down rather than put two replicas on one machine", () => {
   const { view } = viewOf(leaving(brokersOn([2, 2, 2]), 3), [[1, 2, 3]], [1003]);
-  assert.deepEqual(
-    planEvacuation(view, () => true),
-    { moves: [], stranded: 1 },
-  );
+  assert.deepEqual(finish(planEvacuation(view, () => true)), { moves: [], stranded: 1 });
 });
 
 test("another number of replicas uses as many machines as possible", () => {
@@ -210,7 +207,7 @@ test("another number of replicas uses as many machines as possible", () => {
       const all = brokersOn(sizes, racks);
       const rows = placed(all, { ...shape, replicas: Math.min(wanted, all.length) });
       const { view, topic } = viewOf(all, rows);
-      const chooser = new BrokerChooser(view, () => true);
+      const chooser = finish(BrokerChooser.of(view, () => true));
       const count = Math.min(next, all.length);
       for (const row of rows)
         assert.equal(machinesOf(chooser.choose(topic, row, count) ?? []), Math.min(count, sizes.length));
@@ -248,9 +245,9 @@ test("a new partition gets a broker that is not drained, if one is connected", (
 
 test("neither a removal nor fewer replicas leave the only replica on a drained broker", () => {
   const brokers = drained(brokersOn([1, 1, 1]), 2);
-  assert.deepEqual(planEvacuation(viewOf(leaving(brokers, 1), [[1]]).view, () => true).moves[0]?.target, [3]);
+  assert.deepEqual(finish(planEvacuation(viewOf(leaving(brokers, 1), [[1]]).view, () => true)).moves[0]?.target, [3]);
   const { view, topic } = viewOf(brokers, [[1, 2]]);
-  assert.deepEqual(new BrokerChooser(view, () => true).choose(topic, [1, 2].map(node), 1), [1]);
+  assert.deepEqual(finish(BrokerChooser.of(view, () => true)).choose(topic, [1, 2].map(node), 1), [1]);
 });
 
 test("a drained machine gets its replicas of new partitions on all its brokers", () => {

@@ -176,6 +176,7 @@ export class FakeBroker {
       reportMoves,
       hasRoom: (id: NodeId) => !cluster.full.has(id),
       clock,
+      scheduler: this.scheduler,
       logger: silentLogger,
     };
     this.controller = createController({ ...options, topicDefaults: settings, random: seededRandom(self) });

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { finish } from "../../../src/base/scheduler/sliced.js";
 import type { ChooserView } from "../../../src/core/cluster/moves/choose-brokers.js";
 import {
   countDomainLosses,
@@ -41,7 +42,7 @@ const leaving = (info: BrokerInfo, successor?: number): BrokerInfo => ({
   ...(successor && { successor: node(successor) }),
 });
 const targets = (view: ChooserView, hasRoom = (_: number) => true) =>
-  planEvacuation(view, hasRoom).moves.map(({ target }) => target);
+  finish(planEvacuation(view, hasRoom)).moves.map(({ target }) => target);
 
 test("the replicas and the leaders of a leaving broker are spread over the others", () => {
   const view = viewOf([leaving(broker(1)), ...[2, 3, 4, 5].map((nodeId) => broker(nodeId))], Array(4).fill([1, 2, 3]));
@@ -90,10 +91,7 @@ test("a successor takes the place of the leaving broker, unless it has a replica
 
 test("a partition waits while every other broker is down or full", () => {
   const view = viewOf([leaving(broker(1)), ...[2, 3, 4, 5].map((nodeId) => broker(nodeId))], [[1, 2, 3]], [4]);
-  assert.deepEqual(
-    planEvacuation(view, (nodeId) => nodeId !== 5),
-    { moves: [], stranded: 1 },
-  );
+  assert.deepEqual(finish(planEvacuation(view, (nodeId) => nodeId !== 5)), { moves: [], stranded: 1 });
 });
 
 test("a removal waits for the only other broker of a rack, unless that broker leaves too or a successor is named", () => {
@@ -102,7 +100,7 @@ test("a removal waits for the only other broker of a rack, unless that broker le
   const viewWith = (...rackA: BrokerInfo[]) => viewOf([...rackA, ...others], [[2, 3, 1]], [5]);
   assert.deepEqual(targets(viewWith(leaving(one), five)), []);
   assert.match(
-    evacuationObstacle(viewWith(leaving(one), five), () => true, node(1)) ?? "",
+    finish(evacuationObstacle(viewWith(leaving(one), five), () => true, node(1))) ?? "",
     /needs broker 5, which is not connected/,
   );
   assert.deepEqual(targets(viewWith(leaving(one), leaving(five))), [[2, 3, 4]]);
@@ -118,9 +116,9 @@ test("partitions lose a rack with its last broker, or with a successor in anothe
     broker(5, "5", "a"),
   ];
   const view = viewOf(brokers, [[1, 2, 3]], [5]);
-  assert.equal(countDomainLosses(view, { nodeId: node(1), successor: undefined }).racks, 0);
-  assert.equal(countDomainLosses(view, { nodeId: node(1), successor: node(4) }).racks, 1);
-  assert.equal(countDomainLosses(view, { nodeId: node(3), successor: undefined }).racks, 1);
+  assert.equal(finish(countDomainLosses(view, { nodeId: node(1), successor: undefined })).racks, 0);
+  assert.equal(finish(countDomainLosses(view, { nodeId: node(1), successor: node(4) })).racks, 1);
+  assert.equal(finish(countDomainLosses(view, { nodeId: node(3), successor: undefined })).racks, 1);
 });
 
 test("a disk receives only the replicas that fit together, unless no other disk has room", () => {
@@ -128,7 +126,7 @@ test("a disk receives only the replicas that fit together, unless no other disk 
   const partitions = [0, 1, 2, 3].map((partition) => ({ topic: "orders", partition, bytes: 10 }));
   const receivers = (...rooms: number[]) => {
     const brokers = rooms.map((roomBytes, at) => ({ nodeId: node(4 + at), roomBytes }));
-    return planEvacuation(view, () => true, { brokers, partitions }).moves.map(({ target }) => target[2]);
+    return finish(planEvacuation(view, () => true, { brokers, partitions })).moves.map(({ target }) => target[2]);
   };
   assert.deepEqual(receivers(15, 100), [4, 5, 5, 5]);
   assert.deepEqual(receivers(0, 0), [4, 5, 4, 5]);
@@ -138,6 +136,6 @@ test("another successor frees a move from a full broker, even if that successor 
   const view = viewOf([leaving(broker(1), 3), ...[2, 3, 4, 5].map((nodeId) => broker(nodeId))], [[2, 3, 1]]);
   Object.assign(view.topics()[0]?.assignments[0] ?? {}, { move: { target: [2, 3, 4], joining: [], leaving: [] } });
   const replanned = (full: number) =>
-    planSuccession(view, (nodeId) => nodeId !== full, node(1)).map(({ target }) => target);
+    finish(planSuccession(view, (nodeId) => nodeId !== full, node(1))).map(({ target }) => target);
   assert.deepEqual([replanned(5), replanned(4)], [[], [[2, 3, 5]]]);
 });

@@ -57,5 +57,5 @@ test("the voters of the metadata need their machines too", async () => {
 test("a cluster that may have brokers of an earlier release refuses no such removal", async () => {
   const controller = await controllerWith([beside(1)], { featureLevel: DOMAIN_CHECK_LEVEL - 1 });
   await controller.setBrokerState(node(3), "leaving");
-  assert.match(controller.evacuationObstacle(node(3)) ?? "", /needs broker 1001/);
+  assert.match((await controller.evacuationObstacle(node(3))) ?? "", /needs broker 1001/);
 });

@@ -141,3 +141,26 @@ test("`settled` waits for an installation", async () => {
   assert.equal(await settled, 50);
   await installed;
 });
+
+test("a state that is encoded later is on disk before its cut, and a skipped one is never encoded", async () => {
+  const { store, log, snapshots } = await fixture("state");
+  let encoded: (state: Buffer) => void = () => assert.fail();
+  snapshots.save({ ...snapshotAt(5), state: () => assert.fail("it is skipped") });
+  snapshots.save({ ...snapshotAt(10), state: () => new Promise((resolve) => (encoded = resolve)) });
+  snapshots.cutBefore(offset(10), logIndex(30));
+  await store.letThrough();
+  assert.equal(log.logStart.index, 0);
+  encoded(Buffer.from("late"));
+  await store.letThrough();
+  assert.deepEqual([log.logStart.index, `${(await store.snapshots(SET))[0]?.state}`], [10, "late"]);
+});
+
+test("with `state`, a large snapshot is not repeated at the end of every segment", async () => {
+  const { store, snapshots } = await fixture("state");
+  snapshots.save({ ...snapshotAt(5), state: async () => Buffer.alloc(10_000) });
+  await store.letThrough();
+  assert.deepEqual(
+    [10, 15, 20].map((index) => snapshots.isDue(logIndex(index), 1_000)),
+    [false, false, true],
+  );
+});

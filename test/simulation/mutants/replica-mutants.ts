@@ -38,8 +38,8 @@ export const replicaMutants: readonly Mutant[] = [
   ]),
   mutant("a snapshot contains a blank state", [
     "core/replica/applied-state.js",
-    "state: machine.snapshot()",
-    "state: machine.blank()",
+    "?? machine.snapshot()",
+    "?? machine.blank()",
   ]),
   mutant("a log drops untrimmed records", ["core/replica/snapshots.js", "segment.endOffset <= start && ", ""]),
   mutant("the snapshot at the start of the log is deleted", [

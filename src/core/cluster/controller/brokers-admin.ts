@@ -16,16 +16,18 @@ import {
 import type { NodeId } from "../../../base/ids.js";
 import { limits } from "../../../base/limits.js";
 import { operationsNotEnabled } from "../../../base/refusals.js";
+import type { Sliced } from "../../../base/scheduler/sliced.js";
 import type { BrokerState, BrokersAdmin, RemovalOptions } from "../broker-info.js";
 import { checkDomainsStay, checkEnoughStay, checkSuccessor, unfitSuccessor } from "../metadata/check-leaving.js";
 import type { MoveRequest } from "../move-info.js";
-import { planEvacuation, planResumption, planSuccession, type Sizes } from "../moves/plan-evacuation.js";
+import { currentEvacuation, currentPlan } from "../moves/current-plan.js";
+import { planResumption, planSuccession, type Sizes } from "../moves/plan-evacuation.js";
 import type { BrokerInfo, BrokerRegistration, ClusterAdmin, ClusterView } from "../view.js";
 import type { ControllerOptions } from "./controller.js";
 import type { MetadataLeader } from "./metadata-leader.js";
 import { movesAdmin } from "./moves-admin.js";
 
-type Options = Pick<ControllerOptions, "view" | "machine" | "logger" | "reportMoves" | "hasRoom">;
+type Options = Pick<ControllerOptions, "view" | "machine" | "logger" | "reportMoves" | "hasRoom" | "scheduler">;
 
 /**
  * The maximum number of brokers that an error message names. Messages are cut to about a kilobyte when they are sent.
@@ -41,7 +43,7 @@ export function brokersAdmin(
   leader: MetadataLeader,
   options: Options,
 ): BrokersAdmin & EvacuationAdmin & Pick<ClusterAdmin, "registerBroker" | "raiseFeatureLevel"> {
-  // Evacuations and resumptions take turns. Otherwise a move off a broker could be stored after the resumption has
+  // Evacuations, successions and resumptions take turns. Otherwise a move off a broker could be stored after the resumption has
   // ended the others, and outlive the removal.
   const turn = new Slots(1);
   const inTurn = async (task: () => Promise<void>): Promise<void> => {
@@ -57,14 +59,13 @@ export function brokersAdmin(
     setBrokerState(nodeId, state, { successor, allowFewerDomains } = {}) {
       const set = (): Promise<void> =>
         leader.confirmRefusals(() => setState(leader, options, { nodeId, state, successor, allowFewerDomains }));
-      return state === "active" ? inTurn(set) : set();
+      return state === "active" || successor !== undefined ? inTurn(set) : set();
     },
     checkRemoval(nodeId, removal) {
       leader.check();
       checkRemoval(options, nodeId, removal);
     },
-    evacuate: (sizes) =>
-      inTurn(() => startMoves(leader, options, planEvacuation(options.view, options.hasRoom, sizes).moves)),
+    evacuate: (sizes) => inTurn(async () => await startMoves(leader, options, await currentEvacuation(options, sizes))),
   };
 }
 
@@ -103,7 +104,8 @@ async function setState(leader: MetadataLeader, options: Options, request: State
       throw unfitSuccessor(nodeId, successor, "it is not connected; start it first, or choose another broker");
   }
   const isResumed = state === "active" && view.broker(nodeId)?.state === "leaving";
-  const start = (moves: readonly MoveRequest[]): Promise<void> => startMoves(leader, options, moves);
+  const start = async (plan: Sliced<MoveRequest[]>): Promise<void> =>
+    await startMoves(leader, options, await currentPlan(options, plan));
   // The moves end first, because a retry after a failure of the controller cannot tell that an active broker was
   // leaving.
   if (isResumed) await start(planResumption(view, hasRoom, nodeId));

@@ -1,5 +1,6 @@
 import type { NodeId } from "../../../base/ids.js";
 import type { Clock, Logger, Random } from "../../../base/ports.js";
+import type { Scheduler } from "../../../base/scheduler/scheduler.js";
 import type { ReplicaManager } from "../../replica/replica-ports.js";
 import type { AccessAdmin } from "../access-info.js";
 import type { BalanceAdmin } from "../balance-info.js";
@@ -40,6 +41,7 @@ export interface ControllerOptions {
   /** Whether a broker's disk has room for records. */
   readonly hasRoom: (broker: NodeId) => boolean;
   readonly clock: Clock;
+  readonly scheduler: Pick<Scheduler, "background">;
   readonly random: Random;
   readonly logger: Logger;
 }

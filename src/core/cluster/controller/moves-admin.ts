@@ -3,6 +3,7 @@ import { OPERATIONS_LEVEL } from "../../../base/feature-level.js";
 import type { ReplicaSetId } from "../../../base/ids.js";
 import { KIB } from "../../../base/limits.js";
 import { operationsNotEnabled, partitionNotFound } from "../../../base/refusals.js";
+import { runSliced } from "../../../base/scheduler/sliced.js";
 import type { MoveTarget } from "../metadata/moves.js";
 import type { MoveRequest, MovesAdmin } from "../move-info.js";
 import { describeMove } from "../moves/describe-move.js";
@@ -13,7 +14,7 @@ import type { ControllerOptions } from "./controller.js";
 import type { MetadataLeader } from "./metadata-leader.js";
 import { topicOf } from "./topics-admin.js";
 
-type Options = Pick<ControllerOptions, "view" | "machine" | "logger" | "reportMoves" | "hasRoom">;
+type Options = Pick<ControllerOptions, "view" | "machine" | "logger" | "reportMoves" | "hasRoom" | "scheduler">;
 
 /** The maximum number of partitions in one command, which keeps the entries of the metadata small. */
 export const MOVES_PER_COMMAND = 2_000;
@@ -47,7 +48,11 @@ export function movesAdmin(leader: MetadataLeader, options: Options): MovesAdmin
         return cancelled;
       }),
     listMoves: () => list(leader, options),
-    evacuationObstacle: (leaving) => evacuationObstacle(view, options.hasRoom, leaving),
+    async evacuationObstacle(leaving) {
+      if (!machine.state.sections.topics.counts.isTarget(leaving)) return undefined;
+      const lane = options.scheduler.background("housekeeping");
+      return await runSliced(lane, evacuationObstacle(view, options.hasRoom, leaving));
+    },
     throttleMoves: (bytesPerSecond) =>
       change(async () => {
         checkThrottle(bytesPerSecond);

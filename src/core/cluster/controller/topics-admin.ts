@@ -5,6 +5,7 @@ import { limits } from "../../../base/limits.js";
 import { checkTopicName, checkTopicNameAtLevel } from "../../../base/names.js";
 import { checkOwnedTopicChange, partInUse } from "../../../base/queues/served-queue-guards.js";
 import { metadataNotRead, operationsNotEnabled, topicNotFound } from "../../../base/refusals.js";
+import { runSliced, type Sliced, visitEach } from "../../../base/scheduler/sliced.js";
 import { isInternalTopic } from "../../../base/topics/coordinator-topic.js";
 import { checkQuorum, majority } from "../../../base/topics/quorum-settings.js";
 import { checkSchemasChange } from "../../../base/topics/schemas-topic.js";
@@ -20,7 +21,16 @@ import { candidatesFor, defaultReplicas, place } from "./placement.js";
 
 type Options = Pick<
   ControllerOptions,
-  "view" | "machine" | "topicDefaults" | "hasStore" | "localRetentionMs" | "hasRoom" | "clock" | "random" | "logger"
+  | "view"
+  | "machine"
+  | "topicDefaults"
+  | "hasStore"
+  | "localRetentionMs"
+  | "hasRoom"
+  | "clock"
+  | "random"
+  | "logger"
+  | "scheduler"
 >;
 
 export const topicsAdmin = (
@@ -89,6 +99,8 @@ async function update(leader: MetadataLeader, options: Options, name: string, ch
   const owner = options.view.queuesOfTopic(name).find(({ ownsTopic }) => ownsTopic);
   checkOwnedTopicChange(owner, topic, change);
   checkSchemasChange(topic, settings);
+  const lane = options.scheduler.background("housekeeping");
+  const targets = isResized && (await runSliced(lane, resizedPlacements(options, topic, replicas, change.targets)));
   const updated = await leader.propose({
     kind: "update-topic",
     name,
@@ -99,7 +111,7 @@ async function update(leader: MetadataLeader, options: Options, name: string, ch
       partitions === topic.partitions
         ? []
         : placePartitions(options, partitions - topic.partitions, replicas, change.placements),
-    ...(isResized && { resize: { replicas, targets: resizedPlacements(options, topic, replicas, change.targets) } }),
+    ...(targets && { resize: { replicas, targets } }),
     ...(writeQuorum !== undefined && { writeQuorum }),
     ...(readQuorum !== undefined && { readQuorum }),
     ...(settings !== undefined && {
@@ -119,22 +131,23 @@ async function update(leader: MetadataLeader, options: Options, name: string, ch
  *
  * @throws QuireError FEATURE_LEVEL_UNSUPPORTED, NOT_ENOUGH_BROKERS
  */
-function resizedPlacements(
+function* resizedPlacements(
   { view, hasRoom }: Options,
   topic: TopicInfo,
   replicas: number,
   chosen: TopicChange["targets"],
-): readonly (readonly NodeId[])[] {
+): Sliced<readonly (readonly NodeId[])[]> {
   if (view.featureLevel < OPERATIONS_LEVEL) throw operationsNotEnabled(view.featureLevel);
   if (chosen !== undefined) {
     checkChosenPlacements(chosen, { partitions: topic.partitions, replicas }, view);
     return chosen;
   }
-  const chooser = new BrokerChooser(view, hasRoom);
-  return topic.assignments.map((partition) => {
+  const chooser = yield* BrokerChooser.of(view, hasRoom);
+  const targets: (readonly NodeId[])[] = [];
+  yield* visitEach(topic.assignments, (partition) => {
     const present = partition.replicas.map(({ nodeId }) => nodeId);
     const target = chooser.choose(topic, finalBrokers(partition), replicas, present);
-    if (target !== undefined) return target;
+    if (target !== undefined) return void targets.push(target);
     const brokers = view
       .brokers()
       .filter(({ nodeId, state }) => state !== "leaving" && view.isAlive(nodeId) && hasRoom(nodeId)).length;
@@ -146,6 +159,7 @@ function resizedPlacements(
           "start its brokers, or free space there";
     throw new QuireError("NOT_ENOUGH_BROKERS", lack, { details: { replicas, brokers } });
   });
+  return targets;
 }
 
 function specOf(

@@ -1,5 +1,7 @@
 import { QuireError } from "../../../base/errors.js";
 import type { LogIndex } from "../../../base/ids.js";
+import type { Scheduler } from "../../../base/scheduler/scheduler.js";
+import { runSliced } from "../../../base/scheduler/sliced.js";
 import { EntryKind, type Frame, type ReadDetail, type StateMachine } from "../../replica/replica-ports.js";
 import type { FoundingRecord } from "../formation/cluster-membership.js";
 import type { MetadataChange } from "./metadata-change.js";
@@ -8,6 +10,8 @@ import { NO_CHANGE } from "./metadata-section.js";
 import { MetadataState } from "./metadata-state.js";
 import type { ProtocolSection } from "./protocol-sections.js";
 import type { SectionKey } from "./section-key.js";
+
+type Lanes = Pick<Scheduler, "background" | "replication">;
 
 /** A command that this broker has proposed. `outcome` is set when the entry at `index` is applied. */
 export interface Expectation {
@@ -24,8 +28,13 @@ export class MetadataMachine implements StateMachine {
   readonly state: MetadataState;
   readonly #watchers = new Set<(change: MetadataChange) => void>();
   readonly #expected = new Map<LogIndex, Expectation>();
+  readonly #scheduler: Lanes | undefined;
+  /** The result of `prepareRestore`. */
+  #prepared: { readonly bytes: Buffer; readonly adopt: () => void } | undefined;
 
-  constructor(founding: FoundingRecord, protocols?: readonly SectionKey<ProtocolSection>[]) {
+  /** @param scheduler without it, snapshots are written and read in one go */
+  constructor(founding: FoundingRecord, protocols?: readonly SectionKey<ProtocolSection>[], scheduler?: Lanes) {
+    this.#scheduler = scheduler;
     this.state = new MetadataState(founding, protocols);
   }
 
@@ -67,9 +76,29 @@ export class MetadataMachine implements StateMachine {
     return this.state.snapshot();
   }
 
+  snapshotLater(): () => Promise<Buffer> {
+    const lane = this.#scheduler?.background("checkpoints");
+    if (lane !== undefined) {
+      const slices = this.state.snapshotInSlices();
+      return () => runSliced(lane, slices);
+    }
+    const bytes = this.snapshot();
+    return async () => bytes;
+  }
+
+  async prepareRestore(bytes: Buffer): Promise<void> {
+    const lane = this.#scheduler?.replication;
+    // After a failure, `restore` reads the snapshot again, and throws.
+    const adopt = lane && (await runSliced(lane, this.state.restoreInSlices(bytes)).catch(() => undefined));
+    this.#prepared = adopt && { bytes, adopt };
+  }
+
   restore(bytes: Buffer): void {
     const before = [...this.state.sections.groups.all.keys()];
-    this.state.restore(bytes);
+    const prepared = this.#prepared;
+    this.#prepared = undefined;
+    if (prepared?.bytes === bytes) prepared.adopt();
+    else this.state.restore(bytes);
     const groups = new Set([...before, ...this.state.sections.groups.all.keys()]);
     this.#notify({ all: true, brokers: true, replicaSets: [], topics: [], groups: [...groups] });
   }

@@ -1,3 +1,4 @@
+import type { Sliced } from "../../../base/scheduler/sliced.js";
 import type { MetadataChange } from "./metadata-change.js";
 import type { MetadataSections } from "./metadata-sections.js";
 
@@ -36,9 +37,23 @@ export interface MetadataSection {
   readonly commands: Readonly<Record<string, (command: never, context: ApplyContext) => Applied>>;
   /**
    * Returns the section's fields of a snapshot. At feature level 1, these are the fields of release 0.1.0, in the same
-   * order.
+   * order. A list that can have many thousands of rows should be `SavedRows`.
    */
   save(): object;
   /** Restores the state from the section's fields of a snapshot. Called at most once, on a new section. */
   restore(snapshot: never): void;
+  /** Like `restore`, for a section that can have many thousands of rows. */
+  restoreInSlices?(snapshot: never): Sliced<void>;
+}
+
+/** The cast is safe, because each section reads only the fields that it has saved. */
+export function* restoreSections(
+  sections: Iterable<Pick<MetadataSection, "restore" | "restoreInSlices">>,
+  snapshot: object,
+): Sliced<void> {
+  for (const section of sections) {
+    if (section.restoreInSlices === undefined) section.restore(snapshot as never);
+    else yield* section.restoreInSlices(snapshot as never);
+    yield;
+  }
 }

@@ -1,19 +1,27 @@
+import { parseJsonInSlices } from "../../../base/algorithms/parse-json-in-slices.js";
 import { QuireError } from "../../../base/errors.js";
 import { OLDEST_FEATURE_LEVEL } from "../../../base/feature-level.js";
 import { METADATA_REPLICA_SET, type ReplicaId, type ReplicaSetId } from "../../../base/ids.js";
+import { finish, type Sliced } from "../../../base/scheduler/sliced.js";
 import { majority } from "../../../base/topics/quorum-settings.js";
 import type { Configuration, Member } from "../../replica/replica-ports.js";
 import type { FoundingRecord } from "../formation/cluster-membership.js";
 import { unknownCommand } from "./metadata-command.js";
-import type { Applied, MetadataSection } from "./metadata-section.js";
+import { type Applied, type MetadataSection, restoreSections } from "./metadata-section.js";
 import { createSections, type MetadataCommand, type MetadataSections } from "./metadata-sections.js";
 import { everyReplica, quorumsOf } from "./partition-move.js";
 import type { ProtocolSection } from "./protocol-sections.js";
+import { jsonInSlices } from "./saved-rows.js";
 import type { SectionKey } from "./section-key.js";
 
 /** The version of snapshots at feature level 1. Release 0.1.0 can read only this version. */
 const VERSION_AT_LEVEL_1 = 1;
 const VERSION = 2;
+
+interface SnapshotHead {
+  readonly version: number;
+  readonly clusterId: string;
+}
 
 /**
  * The configuration that a replica set should have according to the cluster metadata. Its `basis`, if any, is a
@@ -59,9 +67,18 @@ export class MetadataState<Own extends { readonly kind: string } = never> {
   }
 
   snapshot(): Buffer {
+    return Buffer.from(JSON.stringify(this.#saved()));
+  }
+
+  /** Returns a computation of the snapshot of the present state. Commands may be applied while it runs. */
+  snapshotInSlices(): Sliced<Buffer> {
+    return jsonInSlices(this.#saved());
+  }
+
+  #saved(): object {
     const version = this.#sections.featureLevel.level === OLDEST_FEATURE_LEVEL ? VERSION_AT_LEVEL_1 : VERSION;
     const saved = Object.values<MetadataSection>(this.#sections).map((section) => section.save());
-    return Buffer.from(JSON.stringify(Object.assign({ version, clusterId: this.founding.clusterId }, ...saved)));
+    return Object.assign({ version, clusterId: this.founding.clusterId }, ...saved);
   }
 
   /**
@@ -69,7 +86,18 @@ export class MetadataState<Own extends { readonly kind: string } = never> {
    *   snapshot of another cluster. The state is then unchanged
    */
   restore(bytes: Buffer): void {
-    const snapshot = JSON.parse(bytes.toString());
+    this.#sections = finish(this.#sectionsOf(JSON.parse(bytes.toString())));
+  }
+
+  /** Like `restore`, but the state stays unchanged until the returned function is called. */
+  *restoreInSlices(bytes: Buffer): Sliced<() => void> {
+    const sections = yield* this.#sectionsOf((yield* parseJsonInSlices(bytes)) as SnapshotHead);
+    return () => {
+      this.#sections = sections;
+    };
+  }
+
+  *#sectionsOf(snapshot: SnapshotHead): Sliced<MetadataSections> {
     const { version, clusterId } = snapshot;
     if (version !== VERSION && version !== VERSION_AT_LEVEL_1) {
       throw new QuireError(
@@ -84,8 +112,8 @@ export class MetadataState<Own extends { readonly kind: string } = never> {
         `the snapshot of the metadata is of cluster ${clusterId}, not of ${this.founding.clusterId}`,
       );
     const sections = createSections(this.founding, this.#protocols);
-    for (const section of Object.values(sections)) section.restore(snapshot);
-    this.#sections = sections;
+    yield* restoreSections(Object.values<MetadataSection>(sections), snapshot);
+    return sections;
   }
 
   /** Whether the replica set was deleted. Returns false for an unknown set that newer metadata may have created. */

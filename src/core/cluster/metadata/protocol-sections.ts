@@ -1,10 +1,13 @@
 /** The sections of the cluster metadata that belong to protocols. `installed/state.ts` lists them. */
+
 import { assert } from "../../../base/assert.js";
 import { QuireError } from "../../../base/errors.js";
+import { finish, type Sliced } from "../../../base/scheduler/sliced.js";
 import type { QueueGroupInfo } from "../queue-info.js";
 import type { TopicInfo } from "../view.js";
 import type { MetadataChange } from "./metadata-change.js";
 import type { MetadataSection } from "./metadata-section.js";
+import { restoreSections } from "./metadata-section.js";
 import { SECTION_FIELDS, type SectionField, type SectionKey, type TopicQueue } from "./section-key.js";
 
 /**
@@ -80,6 +83,10 @@ export class ProtocolSections implements MetadataSection {
    *   lack it
    */
   restore(snapshot: Partial<Record<SectionField, unknown>>): void {
+    finish(this.restoreInSlices(snapshot));
+  }
+
+  *restoreInSlices(snapshot: Partial<Record<SectionField, unknown>>): Sliced<void> {
     const missing = SECTION_FIELDS.find((field) => snapshot[field] !== undefined && !this.#byField.has(field));
     if (missing !== undefined) {
       const protocol = missing.toUpperCase();
@@ -88,7 +95,6 @@ export class ProtocolSections implements MetadataSection {
         `the cluster metadata has state of ${protocol}, which this build lacks; run a build with ${protocol}`,
       );
     }
-    // The cast is safe, because each section reads only the field that it has saved.
-    for (const section of this.#all) section.restore(snapshot as never);
+    yield* restoreSections(this.#all, snapshot);
   }
 }

@@ -15,6 +15,7 @@ import type { ServedQueue } from "../../../base/queues/served-queue.js";
 import { servedQueueCommand } from "../../../base/queues/served-queue-guards.js";
 import { SHARE_DEFAULTS, type ShareSettings } from "../../../base/queues/share-settings.js";
 import { queueNotFound, topicNotFound } from "../../../base/refusals.js";
+import { finish, type Sliced, visitEach } from "../../../base/scheduler/sliced.js";
 import type {
   ConfigureQueue,
   ConfigureShareGroup,
@@ -27,8 +28,10 @@ import type {
   ScheduleInfo,
   SetSchedule,
 } from "../queue-info.js";
+import { ByTopic } from "./by-topic.js";
 import { type Applied, type ApplyContext, type MetadataSection, NO_CHANGE } from "./metadata-section.js";
 import type { MetadataSections } from "./metadata-sections.js";
+import { SavedRows, type Saving } from "./saved-rows.js";
 
 interface SavedQueues {
   readonly shareSettings?: [string, Partial<ShareSettings>][];
@@ -42,36 +45,6 @@ interface SavedQueues {
 
 /** The number of recent changes that `changedSince` knows at least. */
 const RECENT_CHANGES = 1_000;
-
-/** Groups or schedules, by id and by topic. */
-class ByTopic<Item extends { readonly id: number; readonly topic: string; readonly name: string }> {
-  readonly byId = new Map<number, Item>();
-  readonly #byTopic = new Map<string, readonly Item[]>();
-
-  of(topic: string): readonly Item[] {
-    return this.#byTopic.get(topic) ?? [];
-  }
-
-  find(topic: string, name: string): Item | undefined {
-    return this.of(topic).find((item) => item.name === name);
-  }
-
-  set(item: Item): void {
-    const others = this.of(item.topic);
-    this.#byTopic.set(
-      item.topic,
-      this.byId.has(item.id) ? others.map((other) => (other.id === item.id ? item : other)) : [...others, item],
-    );
-    this.byId.set(item.id, item);
-  }
-
-  delete({ id, topic }: Item): void {
-    const others = this.of(topic).filter((other) => other.id !== id);
-    this.byId.delete(id);
-    if (others.length === 0) this.#byTopic.delete(topic);
-    else this.#byTopic.set(topic, others);
-  }
-}
 
 /** Queue groups and schedules. Each belongs to one topic, and is deleted with it. */
 export class Queues implements MetadataSection, QueuesView {
@@ -332,25 +305,29 @@ export class Queues implements MetadataSection, QueuesView {
   }
 
   /** Leaves the field out until the first change, so that snapshots stay the same below feature level 3. */
-  save(): SavedQueues {
+  save(): Omit<SavedQueues, "queues"> & { readonly queues?: Saving<Required<SavedQueues>["queues"]> } {
     if (this.#version === 0) return {};
     return {
       queues: {
         nextId: this.#nextId,
         version: this.#version,
-        groups: [...this.#groups.byId.values()],
-        schedules: [...this.#schedules.byId.values()],
+        groups: SavedRows.of(this.#groups.byId.values(), (group) => group),
+        schedules: SavedRows.of(this.#schedules.byId.values(), (schedule) => schedule),
       },
       ...(this.#shareSettings.size > 0 && { shareSettings: [...this.#shareSettings] }),
     };
   }
 
-  restore({ queues, shareSettings = [] }: SavedQueues): void {
+  restore(saved: SavedQueues): void {
+    finish(this.restoreInSlices(saved));
+  }
+
+  *restoreInSlices({ queues, shareSettings = [] }: SavedQueues): Sliced<void> {
     if (queues === undefined) return;
     this.#nextId = queues.nextId;
     this.#version = queues.version;
     this.#recent.since = queues.version;
-    for (const group of queues.groups) this.#groups.set(group);
+    yield* visitEach(queues.groups, (group) => this.#groups.set(group));
     for (const { id, amqp } of queues.groups) if (amqp !== undefined) this.#ofAmqp.add(id);
     for (const [name, settings] of shareSettings) this.#shareSettings.set(name, settings);
     for (const schedule of queues.schedules) this.#schedules.set(schedule);

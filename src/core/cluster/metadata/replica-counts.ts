@@ -14,6 +14,8 @@ interface Counts {
   preferredLeaders: number;
   /** How often any partition names the broker, for a replica or as a target. */
   mentions: number;
+  /** Like `replicas`, but with the internal topics. */
+  targets: number;
 }
 
 export const NO_LOAD: BrokerLoad = { replicas: 0, preferredLeaders: 0 };
@@ -30,6 +32,11 @@ export class ReplicaCounts {
   /** Whether a partition has a replica on the broker, or will get one. */
   hasPartitionsOn(nodeId: NodeId): boolean {
     return (this.#counts.get(nodeId)?.mentions ?? 0) > 0;
+  }
+
+  /** Whether a broker has a replica when all moves are complete. */
+  isTarget(nodeId: NodeId): boolean {
+    return (this.#counts.get(nodeId)?.targets ?? 0) > 0;
   }
 
   /** Notes that a topic was created, changed or deleted. */
@@ -50,13 +57,14 @@ export class ReplicaCounts {
     for (const [place, nodeId] of finalBrokers(partition).entries()) {
       const counts = this.#of(nodeId);
       counts.mentions += sign;
+      counts.targets += sign;
       if (isLoad) counts.replicas += sign;
       if (isLoad && place === 0) counts.preferredLeaders += sign;
     }
   }
 
   #of(nodeId: NodeId): Counts {
-    const counts = this.#counts.get(nodeId) ?? { replicas: 0, preferredLeaders: 0, mentions: 0 };
+    const counts = this.#counts.get(nodeId) ?? { replicas: 0, preferredLeaders: 0, mentions: 0, targets: 0 };
     this.#counts.set(nodeId, counts);
     return counts;
   }

@@ -4,6 +4,7 @@ import { ROCKETMQ_LEVEL } from "../../../base/feature-level.js";
 import type { NodeId, ReplicaSetId } from "../../../base/ids.js";
 import { limits } from "../../../base/limits.js";
 import { topicNotFound } from "../../../base/refusals.js";
+import { finish, type Sliced } from "../../../base/scheduler/sliced.js";
 import { kafkaConfigsAfter } from "../../../base/topics/kafka-configs.js";
 import { checkQuorum } from "../../../base/topics/quorum-settings.js";
 import type { TopicInfo, TopicSettings, TopicSpec } from "../view.js";
@@ -21,6 +22,7 @@ import {
 } from "./partitions.js";
 import { ReplicaCounts } from "./replica-counts.js";
 import type { ReplicaIds } from "./replica-ids.js";
+import { SavedRows } from "./saved-rows.js";
 import type { StagedSeeds } from "./store-section.js";
 
 export interface StoredTopic extends TopicInfo {
@@ -81,6 +83,10 @@ interface TopicRow extends Omit<StoredTopic, "assignments" | "partitions"> {
   readonly moves?: Readonly<Record<number, StoredMove>>;
 }
 
+interface SavedTopics {
+  readonly topics: readonly TopicRow[];
+}
+
 export class Topics implements MetadataSection {
   readonly #topics = new Map<string, StoredTopic>();
   readonly #namesById = new Map<string, string>();
@@ -106,7 +112,7 @@ export class Topics implements MetadataSection {
     return this.#moving;
   }
 
-  get counts(): Pick<ReplicaCounts, "loadOf" | "hasPartitionsOn"> {
+  get counts(): Omit<ReplicaCounts, "replace"> {
     return this.#counts;
   }
 
@@ -164,17 +170,22 @@ export class Topics implements MetadataSection {
     return { ...NO_CHANGE, replicaSets: changed.map(({ replicaSetId }) => replicaSetId), topics: [...lists.keys()] };
   }
 
-  save(): { readonly topics: readonly TopicRow[] } {
-    return { topics: [...this.#topics.values()].map(topicRowOf) };
+  save(): { readonly topics: SavedRows<TopicRow> } {
+    return { topics: SavedRows.of(this.#topics.values(), topicRowOf) };
   }
 
-  restore({ topics }: ReturnType<Topics["save"]>): void {
+  restore(saved: SavedTopics): void {
+    finish(this.restoreInSlices(saved));
+  }
+
+  *restoreInSlices({ topics }: SavedTopics): Sliced<void> {
     for (const { rows, moves, ...topic } of topics) {
       const assignments = rows.map((row, partition) => ({
         ...partitionOf(row, partition, topic),
         ...(moves?.[partition] && { move: moves[partition] }),
       }));
       this.#set({ ...topic, partitions: assignments.length, assignments });
+      yield;
     }
   }
 

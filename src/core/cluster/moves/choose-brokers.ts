@@ -1,4 +1,5 @@
 import type { NodeId } from "../../../base/ids.js";
+import { type Sliced, visitEach } from "../../../base/scheduler/sliced.js";
 import { allTopics } from "../all-topics.js";
 import { countRacks, machineOf } from "../failure-domains.js";
 import { isLost } from "../lost-broker.js";
@@ -12,8 +13,9 @@ class Load {
   readonly #replicas = new Map<NodeId, number>();
   readonly #leaders = new Map<NodeId, number>();
 
-  constructor(topics: readonly TopicInfo[]) {
-    for (const { assignments } of topics) for (const partition of assignments) this.count(finalBrokers(partition), 1);
+  add({ assignments }: TopicInfo): this {
+    for (const partition of assignments) this.count(finalBrokers(partition), 1);
+    return this;
   }
 
   replicas(nodeId: NodeId): number {
@@ -38,13 +40,18 @@ class Load {
 export class BrokerChooser {
   readonly #view: ChooserView;
   readonly #hasRoom: (broker: NodeId) => boolean;
-  readonly #cluster: Load;
+  readonly #cluster = new Load();
   #topic: { readonly info: TopicInfo; readonly load: Load } | undefined;
 
-  constructor(view: ChooserView, hasRoom: (broker: NodeId) => boolean) {
+  private constructor(view: ChooserView, hasRoom: (broker: NodeId) => boolean) {
     this.#view = view;
     this.#hasRoom = hasRoom;
-    this.#cluster = new Load(allTopics(view));
+  }
+
+  static *of(view: ChooserView, hasRoom: (broker: NodeId) => boolean): Sliced<BrokerChooser> {
+    const chooser = new BrokerChooser(view, hasRoom);
+    yield* visitEach(allTopics(view), (topic) => chooser.#cluster.add(topic));
+    return chooser;
   }
 
   /**
@@ -65,7 +72,7 @@ export class BrokerChooser {
     present = before,
     fits = (_: NodeId) => true,
   ): readonly NodeId[] | undefined {
-    if (this.#topic?.info !== topic) this.#topic = { info: topic, load: new Load([topic]) };
+    if (this.#topic?.info !== topic) this.#topic = { info: topic, load: new Load().add(topic) };
     const { load } = this.#topic;
     const chosen = this.#kept(before);
     const loadOf = (nodeId: NodeId): readonly number[] => [load.replicas(nodeId), this.#cluster.replicas(nodeId)];

@@ -7,12 +7,16 @@ import type { Controller, ControllerOptions } from "../controller/controller.js"
 import { MetadataLeader } from "../controller/metadata-leader.js";
 import { MOVES_PER_COMMAND } from "../controller/moves-admin.js";
 import { countMachines } from "../failure-domains.js";
+import { currentEvacuation } from "./current-plan.js";
 import { collectReports } from "./move-report.js";
-import { planEvacuation, type Sizes } from "./plan-evacuation.js";
+import type { Sizes } from "./plan-evacuation.js";
 import { type MovingPartition, needsReport, planSteps } from "./plan-steps.js";
 
 export interface MoveJobOptions
-  extends Pick<ControllerOptions, "view" | "machine" | "host" | "clock" | "logger" | "reportMoves" | "hasRoom"> {
+  extends Pick<
+    ControllerOptions,
+    "view" | "machine" | "host" | "clock" | "logger" | "reportMoves" | "hasRoom" | "scheduler"
+  > {
   readonly admin: Pick<Controller, "evacuate" | "updateTopic">;
   /** Returns the sizes of the partitions, and the room of the brokers that have reported it. */
   readonly measure?: () => Promise<Sizes>;
@@ -102,9 +106,9 @@ export class MoveJob {
   }
 
   async #evacuate(): Promise<void> {
-    const { view, admin, hasRoom, measure } = this.#options;
+    const { admin, measure } = this.#options;
     // A measurement asks all brokers, and most rounds have no move to start.
-    if (planEvacuation(view, hasRoom).moves.length === 0) return;
+    if ((await currentEvacuation(this.#options)).length === 0) return;
     const sizes = await measure?.();
     if (!this.#isStopped) await admin.evacuate(sizes);
   }

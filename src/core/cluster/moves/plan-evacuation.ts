@@ -1,11 +1,12 @@
 import type { NodeId } from "../../../base/ids.js";
+import { type Sliced, visitEach } from "../../../base/scheduler/sliced.js";
 import { allTopics } from "../all-topics.js";
 import { countMachines, machineOf } from "../failure-domains.js";
 import { isLost } from "../lost-broker.js";
 import { lackOfBrokers } from "../metadata/check-leaving.js";
 import { everyReplica, finalBrokers } from "../metadata/partition-move.js";
 import type { MoveRequest } from "../move-info.js";
-import type { BrokerInfo, TopicPartition } from "../view.js";
+import type { BrokerInfo, PartitionInfo, TopicInfo, TopicPartition } from "../view.js";
 import { BrokerChooser, type ChooserView, racksOf } from "./choose-brokers.js";
 import { hasStalledMove } from "./stalled-move.js";
 
@@ -25,21 +26,25 @@ export interface Evacuation {
  * Plans moves for the partitions that would otherwise keep a replica on a leaving broker. A disk that is missing in
  * `sizes` has no limit.
  */
-export function planEvacuation(view: ChooserView, hasRoom: (broker: NodeId) => boolean, sizes?: Sizes): Evacuation {
+export function* planEvacuation(
+  view: ChooserView,
+  hasRoom: (broker: NodeId) => boolean,
+  sizes?: Sizes,
+): Sliced<Evacuation> {
   const room = new Map(sizes?.brokers.map(({ nodeId, roomBytes }) => [nodeId, roomBytes]));
   const roomOf = (nodeId: NodeId): number => room.get(nodeId) ?? Number.POSITIVE_INFINITY;
-  const partitionBytes = new Map(
-    sizes?.partitions.map(({ topic, partition, bytes }) => [`${topic}/${partition}`, bytes]),
-  );
+  const partitionBytes = new Map<string, number>();
+  yield* visitEach(sizes?.partitions ?? [], (at) => partitionBytes.set(`${at.topic}/${at.partition}`, at.bytes));
   const leaving = new Set(view.brokers().flatMap(({ nodeId, state }) => (state === "leaving" ? nodeId : [])));
   const moves: MoveRequest[] = [];
   let stranded = 0;
   let chooser: BrokerChooser | undefined;
   for (const topic of leaving.size === 0 ? [] : allTopics(view)) {
     for (const partition of topic.assignments) {
+      yield;
       const before = finalBrokers(partition);
       if (!before.some((nodeId) => leaving.has(nodeId))) continue;
-      chooser ??= new BrokerChooser(view, hasRoom);
+      chooser ??= yield* BrokerChooser.of(view, hasRoom);
       const present = partition.replicas.map(({ nodeId }) => nodeId);
       const bytes = partitionBytes.get(`${topic.name}/${partition.partition}`) ?? 0;
       const target = chooser.choose(topic, before, topic.replicas, present, (nodeId) => bytes <= roomOf(nodeId));
@@ -53,16 +58,17 @@ export function planEvacuation(view: ChooserView, hasRoom: (broker: NodeId) => b
 }
 
 /** Returns why a replica of a leaving broker gets no move, with the remedy. */
-export function evacuationObstacle(
+export function* evacuationObstacle(
   view: ChooserView,
   hasRoom: (broker: NodeId) => boolean,
   leaving: NodeId,
-): string | undefined {
+): Sliced<string | undefined> {
   if (view.broker(leaving)?.state !== "leaving") return undefined;
   const staying = view.brokers().filter(({ state }) => state !== "leaving").length;
-  const chooser = new BrokerChooser(view, hasRoom);
+  const chooser = yield* BrokerChooser.of(view, hasRoom);
   for (const topic of allTopics(view)) {
     for (const partition of topic.assignments) {
+      yield;
       const before = finalBrokers(partition);
       if (!before.includes(leaving) || chooser.choose(topic, before, topic.replicas) !== undefined) continue;
       // A topic that was placed just before the removal was stored, and created just after it, has escaped the checks
@@ -81,56 +87,52 @@ export function evacuationObstacle(
  * Plans the moves off a leaving broker again that were chosen before it got its successor: those that leave the
  * successor out, or wait for a broker that is down or full.
  */
-export function planSuccession(
+export function* planSuccession(
   view: ChooserView,
   hasRoom: (broker: NodeId) => boolean,
   leaving: NodeId,
-): MoveRequest[] {
+): Sliced<MoveRequest[]> {
   const successor = view.broker(leaving)?.successor;
   if (successor === undefined) return [];
-  const chooser = new BrokerChooser(view, hasRoom);
-  return allTopics(view).flatMap((topic) =>
-    topic.assignments.flatMap((info) => {
-      const { partition, replicas, move } = info;
-      const present = replicas.map(({ nodeId }) => nodeId);
-      if (move === undefined || !present.includes(leaving)) return [];
-      const isStalled = hasStalledMove(info, (nodeId) => view.isAlive(nodeId) && hasRoom(nodeId));
-      if (!isStalled && move.target.includes(successor)) return [];
-      const target = chooser.choose(topic, present, topic.replicas);
-      return target !== undefined && (isStalled || target.includes(successor))
-        ? { topic: topic.name, partition, target }
-        : [];
-    }),
-  );
+  const chooser = yield* BrokerChooser.of(view, hasRoom);
+  return yield* planEach(view, (topic, info) => {
+    const { partition, replicas, move } = info;
+    const present = replicas.map(({ nodeId }) => nodeId);
+    if (move === undefined || !present.includes(leaving)) return undefined;
+    const isStalled = hasStalledMove(info, (nodeId) => view.isAlive(nodeId) && hasRoom(nodeId));
+    if (!isStalled && move.target.includes(successor)) return undefined;
+    const target = chooser.choose(topic, present, topic.replicas);
+    return target !== undefined && (isStalled || target.includes(successor))
+      ? { topic: topic.name, partition, target }
+      : undefined;
+  });
 }
 
 /**
  * Gives the moves off a broker targets that keep its replicas, as if it were active already. They still empty other
  * leaving brokers.
  */
-export function planResumption(
+export function* planResumption(
   view: ChooserView,
   hasRoom: (broker: NodeId) => boolean,
   resumed: NodeId,
-): MoveRequest[] {
+): Sliced<MoveRequest[]> {
   const brokers = view.brokers().map((broker): BrokerInfo => {
     const { state: _state, successor: _successor, ...active } = broker;
     return broker.nodeId === resumed ? active : broker;
   });
   const assumed = withBrokers(view, brokers);
-  const chooser = new BrokerChooser(assumed, hasRoom);
-  return allTopics(view).flatMap((topic) =>
-    topic.assignments.flatMap((info) => {
-      const present = info.replicas.map(({ nodeId }) => nodeId);
-      if (!present.includes(resumed) || finalBrokers(info).includes(resumed)) return [];
-      const emptiesOther = present.some((nodeId) => assumed.broker(nodeId)?.state === "leaving");
-      // A change of the number of replicas continues as it was planned.
-      if (!emptiesOther && present.length !== topic.replicas) return [];
-      const withCopies = everyReplica(info).map(({ nodeId }) => nodeId);
-      const target = chooser.choose(topic, present, topic.replicas, withCopies);
-      return target === undefined ? [] : { topic: topic.name, partition: info.partition, target };
-    }),
-  );
+  const chooser = yield* BrokerChooser.of(assumed, hasRoom);
+  return yield* planEach(view, (topic, info) => {
+    const present = info.replicas.map(({ nodeId }) => nodeId);
+    if (!present.includes(resumed) || finalBrokers(info).includes(resumed)) return undefined;
+    const emptiesOther = present.some((nodeId) => assumed.broker(nodeId)?.state === "leaving");
+    // A change of the number of replicas continues as it was planned.
+    if (!emptiesOther && present.length !== topic.replicas) return undefined;
+    const withCopies = everyReplica(info).map(({ nodeId }) => nodeId);
+    const target = chooser.choose(topic, present, topic.replicas, withCopies);
+    return target && { topic: topic.name, partition: info.partition, target };
+  });
 }
 
 /**
@@ -138,10 +140,10 @@ export function planResumption(
  * or full count as usable, because the removal waits for them. The partitions of other leaving brokers of the same
  * machine count too, because they may have waited for this broker.
  */
-export function countDomainLosses(
+export function* countDomainLosses(
   view: ChooserView,
   { nodeId, successor }: { readonly nodeId: NodeId; readonly successor: NodeId | undefined },
-): { readonly machines: number; readonly racks: number } {
+): Sliced<{ readonly machines: number; readonly racks: number }> {
   const losses = { machines: 0, racks: 0 };
   const hasRacks = view.brokers().some(({ rack }) => rack !== "");
   if (!hasRacks && countMachines(view.brokers()) === view.brokers().length) return losses;
@@ -158,11 +160,15 @@ export function countDomainLosses(
     brokers.flatMap((broker) => (broker.state === "leaving" && machineOf(broker) === machine ? broker.nodeId : [])),
   );
   const lost = new Set(brokers.filter(isLost).map((broker) => broker.nodeId));
-  const chooser = new BrokerChooser({ ...withBrokers(view, brokers), isAlive: (id) => !lost.has(id) }, () => true);
+  const chooser = yield* BrokerChooser.of(
+    { ...withBrokers(view, brokers), isAlive: (id) => !lost.has(id) },
+    () => true,
+  );
   const machinesOf = (nodeIds: readonly NodeId[]): number =>
     countMachines(nodeIds.flatMap((id) => view.broker(id) ?? []));
   for (const topic of allTopics(view)) {
     for (const before of topic.assignments.map(finalBrokers)) {
+      yield;
       if (!before.some((id) => leaving.has(id))) continue;
       const after = chooser.choose(topic, before, topic.replicas) ?? before;
       if (machinesOf(after) < machinesOf(before)) losses.machines += 1;
@@ -170,6 +176,21 @@ export function countDomainLosses(
     }
   }
   return losses;
+}
+
+function* planEach(
+  view: ChooserView,
+  plan: (topic: TopicInfo, partition: PartitionInfo) => MoveRequest | undefined,
+): Sliced<MoveRequest[]> {
+  const moves: MoveRequest[] = [];
+  for (const topic of allTopics(view)) {
+    for (const partition of topic.assignments) {
+      const move = plan(topic, partition);
+      if (move !== undefined) moves.push(move);
+      yield;
+    }
+  }
+  return moves;
 }
 
 function withBrokers(view: ChooserView, brokers: readonly BrokerInfo[]): ChooserView {

@@ -1,8 +1,10 @@
 import { authorsIn } from "../../../base/access/authors.js";
 import { ADOPTED_TOPICS_LEVEL, AMQP_RULES_LEVEL } from "../../../base/feature-level.js";
+import { finish, type Sliced, visitEach } from "../../../base/scheduler/sliced.js";
 import type { MetadataChange } from "../../../core/cluster/metadata/metadata-change.js";
 import { type Applied, type ApplyContext, NO_CHANGE } from "../../../core/cluster/metadata/metadata-section.js";
 import type { ProtocolSection } from "../../../core/cluster/metadata/protocol-sections.js";
+import { SavedRows, type Saving } from "../../../core/cluster/metadata/saved-rows.js";
 import type { QueueGroupInfo } from "../../../core/cluster/queue-info.js";
 import { amqpLimits } from "../model/amqp-limits.js";
 import { amqpQueueNotFound, describeObject, exchangeNotFound, preconditionFailed } from "../model/amqp-refusals.js";
@@ -75,6 +77,15 @@ function backlogTtls(
 ): readonly FormerTtl[] {
   if ("topicId" in topic || topic.group === undefined || sections.featureLevel.level < AMQP_RULES_LEVEL) return [];
   return topic.ttls ?? ttlPeriodsOf(queueRulesOf(table), acceptedTimeMs);
+}
+
+/** Copies the authors now, because they are the only field that changes in place. */
+function packedRows<Spec extends ExchangeInfo | StoredQueueInfo | StoredBinding>(
+  lists: readonly Spec[][],
+): SavedRows<Packed<Spec>> {
+  const objects = ([] as Spec[]).concat(...lists);
+  const authors = objects.map((object) => object.authors);
+  return SavedRows.of(objects, (object, at) => Object.assign(pack(object), { authors: authors[at] }));
 }
 
 /**
@@ -174,7 +185,7 @@ export class AmqpObjects implements ProtocolSection {
   }
 
   /** Leaves the field out until the first change, so that snapshots stay the same below feature level 9. */
-  save(): SavedAmqp {
+  save(): { readonly amqp?: Saving<Required<SavedAmqp>["amqp"]> } {
     if (this.#version === 0) return {};
     const all = [...this.vhosts.values()];
     const defaultQueueTypes = [...this.vhosts].flatMap(([name, { defaultQueueType: type }]) =>
@@ -186,22 +197,26 @@ export class AmqpObjects implements ProtocolSection {
         nextId: this.#nextId,
         vhosts: [...this.vhosts.keys()],
         ...(defaultQueueTypes.length > 0 && { defaultQueueTypes }),
-        exchanges: all.flatMap(({ exchanges }) => [...exchanges.values()].map(pack)),
-        queues: all.flatMap(({ queues }) => [...queues.values()].map(pack)),
-        bindings: all.flatMap(({ bindings }) => bindings.all.map(pack)),
+        exchanges: packedRows(all.map(({ exchanges }) => [...exchanges.values()])),
+        queues: packedRows(all.map(({ queues }) => [...queues.values()])),
+        bindings: packedRows(all.map(({ bindings }) => bindings.all)),
         policies: all.flatMap(({ policies }) => policies.all),
       },
     };
   }
 
-  restore({ amqp }: SavedAmqp): void {
+  restore(saved: SavedAmqp): void {
+    finish(this.restoreInSlices(saved));
+  }
+
+  *restoreInSlices({ amqp }: SavedAmqp): Sliced<void> {
     if (amqp === undefined) return;
     const store = new AmqpStore();
     for (const vhost of amqp.vhosts) store.addVhost(vhost);
     for (const [vhost, type] of amqp.defaultQueueTypes ?? []) store.setDefaultQueueType(vhost, type);
-    for (const exchange of amqp.exchanges) store.addExchange(unpack(exchange));
-    for (const queue of amqp.queues) store.setQueue(unpack(queue));
-    for (const binding of amqp.bindings) store.addBinding(unpack(binding));
+    yield* visitEach(amqp.exchanges, (exchange) => store.addExchange(unpack(exchange)));
+    yield* visitEach(amqp.queues, (queue) => store.setQueue(unpack(queue)));
+    yield* visitEach(amqp.bindings, (binding) => store.addBinding(unpack(binding)));
     for (const policy of amqp.policies) store.setPolicy(policy);
     store.takeChanges();
     this.#store = store;

@@ -69,7 +69,7 @@ function brokerCalls(routing: Routing) {
       ...operation,
       ...describes,
       answer: async ({ nodeId }: { readonly nodeId: NodeId }) =>
-        brokerProgress(view, nodeId, (await admin.listMoves()).moves, admin.evacuationObstacle(nodeId)),
+        brokerProgress(view, nodeId, (await admin.listMoves()).moves, await admin.evacuationObstacle(nodeId)),
     }),
   };
 }

@@ -46,7 +46,7 @@ export async function previewMoves(options: MeasureOptions, goal: PreviewGoal): 
     case "rebalance":
       return await previewRebalance(options, cluster);
     case "removal":
-      return previewRemoval(options, cluster, goal);
+      return await previewRemoval(options, cluster, goal);
     case "move":
       return previewMove(options, cluster, goal.move);
     case "replica-count":
@@ -101,11 +101,11 @@ async function previewRebalance({ view, lane }: MeasureOptions, cluster: Measure
   return { ...workOf(moves), moves, partial: all.length > moves.length, brokers: [...loads.values()], notes };
 }
 
-function previewRemoval(
-  { view }: MeasureOptions,
+async function previewRemoval(
+  { view, lane }: MeasureOptions,
   cluster: MeasuredCluster,
   { nodeId, successor }: PreviewGoal & { kind: "removal" },
-): Preview {
+): Promise<Preview> {
   const has = (replicas: readonly { readonly nodeId: NodeId }[] = []): boolean =>
     replicas.some((replica) => replica.nodeId === nodeId);
   const affected = cluster.partitions.filter(
@@ -124,7 +124,7 @@ function previewRemoval(
     sumOf(affected, (partition) => partition.bytes),
   );
   if (!view.isAlive(nodeId)) notes.push(...aboutLeaderless(view, affected));
-  const losses = countDomainLosses(view, { nodeId, successor });
+  const losses = await runSliced(lane, countDomainLosses(view, { nodeId, successor }));
   if (losses.machines > 0) {
     notes.push(
       `${plural(losses.machines, "partition")} will have several replicas on one machine, which fail together. ` +

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { AMQP_LEVEL, NEWEST_FEATURE_LEVEL } from "../../../../src/base/feature-level.js";
 import { MIB, queueLimits } from "../../../../src/base/limits.js";
+import { finish } from "../../../../src/base/scheduler/sliced.js";
 import { MetadataState } from "../../../../src/core/cluster/metadata/metadata-state.js";
 import type { CommandOf } from "../../../../src/core/cluster/metadata/section-key.js";
 import { amqpLimits } from "../../../../src/protocols/amqp/model/amqp-limits.js";
@@ -221,4 +222,13 @@ test("AMQP queues leave the limit of queue groups to others, and recent changes 
     [version + 2, version, 0].map((since) => queues.changedSince(since)?.map(({ topic }) => topic)),
     [[], ["q0", "q1"], undefined],
   );
+});
+
+test("a snapshot that is written later lacks the authors that have joined meanwhile", () => {
+  const { state, declare } = metadata();
+  const { id } = declare({ ...queueSpec("q"), authors: [{ user: "ann" }] });
+  const [expected, slices] = [state.snapshot(), state.snapshotInSlices()];
+  state.apply({ kind: "join-authors", object: { vhost: "/", name: "q", id }, authors: [{ user: "bob" }] });
+  assert.match(state.snapshot().toString(), /bob/);
+  assert.equal(finish(slices).toString(), expected.toString());
 });
