@@ -121,7 +121,7 @@ export function createStatistics(
   const cluster = new Statistics({
     view,
     groups: view,
-    queuesOf: (topic) => dataPlane.queues.view.groupsOf(topic),
+    queues: () => dataPlane.queues.view,
     protocolProblems: () => protocols().flatMap(({ problems }) => problems ?? []),
     ask: async (broker) => (broker === view.self ? inTime(own.report(), clock) : askOther(broker)),
     askPartitions: async (broker, query) =>

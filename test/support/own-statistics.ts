@@ -60,7 +60,7 @@ export function createOwnStatistics({ view, groups, replicas, dataPlane }: OwnSt
     lane: immediateLane,
     view,
     groups,
-    queuesOf: (topic) => dataPlane.queues.view.groupsOf(topic),
+    queues: () => dataPlane.queues.view,
     ask: async (broker) => (broker === view.self ? own.report() : silent()),
     askPartitions: async (broker, query) => (broker === view.self ? own.partitions(query) : silent()),
     clock,

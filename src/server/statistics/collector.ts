@@ -4,16 +4,18 @@ import type { Clock } from "../../base/ports.js";
 import type { Lane } from "../../base/scheduler/scheduler.js";
 import { runSliced, type Sliced, scan } from "../../base/scheduler/sliced.js";
 import type { GroupsView } from "../../core/cluster/group-info.js";
-import type { QueueGroupInfo } from "../../core/cluster/queue-info.js";
+import type { QueueGroupInfo, QueuesView } from "../../core/cluster/queue-info.js";
 import type { ClusterView } from "../../core/cluster/view.js";
 import type { BrokerReport } from "../../core/links/broker-report.js";
 import { Placements } from "./placements.js";
+import { QueueStates } from "./queue-states.js";
 import { combine, type Snapshot } from "./snapshot.js";
+import { TopicStates } from "./topic-states.js";
 
 export interface CollectorOptions {
   readonly view: ClusterView;
   readonly groups: GroupsView;
-  readonly queuesOf: (topic: string) => readonly QueueGroupInfo[];
+  readonly queues: () => Pick<QueuesView, "version" | "groupsOf">;
   /**
    * Requests the report of a connected broker, which may be this one. Fails after about a second if the broker does not
    * answer.
@@ -50,6 +52,8 @@ export class Collector {
   readonly #options: CollectorOptions;
   readonly #placements: Placements;
   readonly #asked = new Map<NodeId, Asked>();
+  readonly #states = { topics: new TopicStates(), queues: new QueueStates() };
+  #queues: { readonly placements: object; readonly version: number; readonly all: QueueGroupInfo[] } | undefined;
   #snapshot: Promise<Snapshot> | undefined;
   #beganMs = 0;
   #freshMs = FRESH_MS;
@@ -78,7 +82,7 @@ export class Collector {
     await Promise.all(view.brokers().map(({ nodeId }) => (view.isAlive(nodeId) ? this.#ask(nodeId) : undefined)));
     const measuredMs = clock.wallMs();
     const placements = await runSliced(lane, this.#placements.all());
-    const queues = await runSliced(lane, this.#queuesIn(placements.keys()));
+    const queues = await runSliced(lane, this.#queuesIn(placements));
     this.#freshMs = Math.max(FRESH_MS, placements.size * FRESH_MS_PER_TOPIC);
     const brokers = view.brokers().map((info) => {
       const isAlive = view.isAlive(info.nodeId);
@@ -88,17 +92,21 @@ export class Collector {
     const { self, controller } = view;
     return await runSliced(
       lane,
-      combine({ measuredMs, self, controller, brokers, placements, groups: groups.groups(), queues }),
+      combine({ measuredMs, self, controller, brokers, placements, groups: groups.groups(), queues }, this.#states),
     );
   }
 
-  /** Returns the queue groups of sorted topics, sorted by topic and name. */
-  *#queuesIn(topics: Iterable<string>): Sliced<QueueGroupInfo[]> {
+  /** Returns the queue groups sorted by topic and name. The list stays the same object until they change. */
+  *#queuesIn(placements: ReadonlyMap<string, unknown>): Sliced<QueueGroupInfo[]> {
+    const queues = this.#options.queues();
+    const { version } = queues;
+    if (this.#queues?.placements === placements && this.#queues.version === version) return this.#queues.all;
     const all: QueueGroupInfo[] = [];
-    yield* scan(topics, (topic) => {
-      const groups = this.#options.queuesOf(topic);
+    yield* scan(placements.keys(), (topic) => {
+      const groups = queues.groupsOf(topic);
       all.push(...(groups.length > 1 ? groups.toSorted((a, b) => (a.name < b.name ? -1 : 1)) : groups));
     });
+    this.#queues = { placements, version, all };
     return all;
   }
 

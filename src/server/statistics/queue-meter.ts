@@ -6,7 +6,7 @@ import type { QueueReport } from "../../core/broker/queues/queues-port.js";
 import type { Totals } from "../../core/broker/queues/state/group-state.js";
 import type { QueueGroupInfo } from "../../core/cluster/queue-info.js";
 import type { QueueGroupReport } from "../../core/links/broker-report.js";
-import { agedQueue } from "./aged-queue.js";
+import { AgingReport } from "./aging-report.js";
 import { type Leadership, QueueCounters } from "./queue-counters.js";
 import { Rotation } from "./rotation.js";
 import type { RowFeed } from "./row-feed.js";
@@ -63,7 +63,7 @@ interface Entry {
   /** The last time at which `jobs` was known to be right. */
   validMs: number;
   /** The last measurement and its time, while only its ages can change without a change of the stamp. */
-  resting: { readonly measured: MeasuredQueue; readonly atMs: number } | undefined;
+  resting: { measured: MeasuredQueue; readonly aging: AgingReport; readonly atMs: number } | undefined;
 }
 
 /** Measures the queue groups in the partitions that this broker leads. An idle group keeps its last numbers. */
@@ -133,9 +133,10 @@ export class QueueMeter<Queue extends MeteredQueue = LocalQueue> {
   #present(queue: Queue, entry: Entry): MeasuredQueue {
     const nowMs = this.#options.clock.monotonicMs();
     if (entry.resting !== undefined) {
-      const { measured, atMs } = entry.resting;
-      const report = agedQueue(measured.report, nowMs - atMs);
-      return report === measured.report ? measured : { ...measured, report };
+      const { resting } = entry;
+      const report = resting.aging.at(nowMs);
+      if (report !== resting.measured.report) resting.measured = { ...resting.measured, report };
+      return resting.measured;
     }
     const last = entry.jobs;
     const isValid =
@@ -145,7 +146,7 @@ export class QueueMeter<Queue extends MeteredQueue = LocalQueue> {
     const measured = this.#measureOne(queue, entry.counters, isValid ? last : undefined);
     this.#options.rows.set(measured.report);
     if (isValid && last.stamp === stampOf(queue) && isStill(queue, last.report, measured.report))
-      entry.resting = { measured, atMs: nowMs };
+      entry.resting = { measured, aging: new AgingReport(measured.report, nowMs), atMs: nowMs };
     return measured;
   }
 

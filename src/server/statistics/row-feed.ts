@@ -1,6 +1,6 @@
 import type { Clock, Random } from "../../base/ports.js";
 import type { QueueGroupReport, RowsCursor, RowsPage, TopicReport } from "../../core/links/broker-report.js";
-import { agedQueue } from "./aged-queue.js";
+import { agedReport } from "./aging-report.js";
 
 /** A page of this size is encoded and decoded in a few milliseconds. */
 const PAGE_ROWS_MAX = 500;
@@ -59,7 +59,7 @@ export class RowFeed {
       if (serial <= after || count++ >= PAGE_ROWS_MAX) return;
       last = serial;
       if (row !== undefined && "topic" in row) topics.push(row);
-      else if (row !== undefined) queues.push(agedQueue(row, nowMs - atMs));
+      else if (row !== undefined) queues.push(agedReport(row, nowMs - atMs));
       else if (typeof key === "string") deletedTopics.push(key);
       else deletedQueues.push(key);
     });

@@ -9,7 +9,7 @@ import type {
   RowsPage,
   TopicReport,
 } from "../../core/links/broker-report.js";
-import { agedQueue } from "./aged-queue.js";
+import { AgingReport } from "./aging-report.js";
 
 /** Enough for several times the largest cluster. It ends the reading of a feed that grows faster than it is read. */
 const PAGES_MAX = 1_000;
@@ -26,7 +26,7 @@ export class RowMirror {
   readonly #clock: Pick<Clock, "monotonicMs">;
   readonly #lane: Lane;
   readonly #topics = new Map<string, TopicReport>();
-  readonly #queues = new Map<number, { readonly row: QueueGroupReport; readonly atMs: number }>();
+  readonly #queues = new Map<number, AgingReport>();
   #reading: Promise<BrokerReport> | undefined;
   #cursor: RowsCursor = { epoch: "", serial: 0 };
 
@@ -63,7 +63,7 @@ export class RowMirror {
     this.#cursor = { epoch, serial };
     const atMs = this.#clock.monotonicMs();
     for (const row of topics) this.#topics.set(row.topic, row);
-    for (const row of queues) this.#queues.set(row.id, { row, atMs });
+    for (const row of queues) this.#queues.set(row.id, new AgingReport(row, atMs));
     for (const topic of deletedTopics) this.#topics.delete(topic);
     for (const id of deletedQueues) this.#queues.delete(id);
     return hasMore;
@@ -72,7 +72,7 @@ export class RowMirror {
   *#list(): Sliced<Pick<BrokerReport, "topics" | "queues">> {
     const nowMs = this.#clock.monotonicMs();
     const queues: QueueGroupReport[] = [];
-    yield* scan(this.#queues.values(), ({ row, atMs }) => queues.push(agedQueue(row, nowMs - atMs)));
+    yield* scan(this.#queues.values(), (aging) => queues.push(aging.at(nowMs)));
     return { topics: [...this.#topics.values()], queues };
   }
 }

@@ -1,27 +1,17 @@
 import type { NodeId } from "../../base/ids.js";
-import { type Sliced, scan } from "../../base/scheduler/sliced.js";
-import {
-  COORDINATOR_TOPIC,
-  isInternalTopic,
-  KAFKA_GROUPS_TOPIC,
-  MQTT_TOPIC,
-} from "../../base/topics/coordinator-topic.js";
-import { sumTiers, type TierSizes } from "../../base/topics/tier-sums.js";
+import type { Sliced } from "../../base/scheduler/sliced.js";
+import { COORDINATOR_TOPIC, KAFKA_GROUPS_TOPIC, MQTT_TOPIC } from "../../base/topics/coordinator-topic.js";
+import type { TierSizes } from "../../base/topics/tier-sums.js";
 import type { GroupInfo } from "../../core/cluster/group-info.js";
 import type { QueueGroupInfo } from "../../core/cluster/queue-info.js";
 import type { BrokerInfo } from "../../core/cluster/view.js";
-import type {
-  BrokerReport,
-  GroupReport,
-  QueueGroupReport,
-  TopicReport,
-  Traffic,
-} from "../../core/links/broker-report.js";
+import type { BrokerReport, GroupReport, Traffic } from "../../core/links/broker-report.js";
 import { type GroupFacts, groupKeyOf, kafkaGroupFacts } from "./group-facts.js";
 import { progressOf } from "./group-progress.js";
 import type { Placement } from "./placements.js";
-import { type QueueProgress, queueProgressOf } from "./queue-progress.js";
-import { NO_TRAFFIC, TrafficSum } from "./traffic.js";
+import type { QueueProgress } from "./queue-progress.js";
+import { QueueStates } from "./queue-states.js";
+import { TopicStates } from "./topic-states.js";
 
 /** A broker and its report. */
 export interface BrokerState {
@@ -98,35 +88,17 @@ export interface SnapshotParts {
   readonly queues: readonly QueueGroupInfo[];
 }
 
-/** Combines the reports of the brokers. */
-export function* combine({
-  measuredMs,
-  self,
-  controller,
-  brokers,
-  placements,
-  groups,
-  queues,
-}: SnapshotParts): Sliced<Snapshot> {
-  const states: BrokerState[] = [];
-  const reports = new Map<string, TopicReport[]>();
-  for (const broker of brokers) {
-    const traffic = broker.report && new TrafficSum();
-    yield* scan(broker.report?.topics ?? [], (topic) => {
-      traffic?.add(topic);
-      addTo(reports, topic.topic, topic);
-    });
-    states.push({ ...broker, traffic });
-  }
-  const reported = new Set(states.flatMap(({ info, report }) => (report === undefined ? [] : info.nodeId)));
-  const topics = new Map<string, TopicState>();
-  const leaders = new Set<NodeId>();
-  yield* scan(placements.values(), (placement) => {
-    const { name } = placement.topic;
-    if (isInternalTopic(name)) return;
-    for (const leader of placement.leaders) leaders.add(leader);
-    topics.set(name, topicState(placement, reports.get(name) ?? [], reported));
-  });
+/**
+ * Combines the reports of the brokers.
+ *
+ * @param earlier the parts that have made the previous snapshot, if its unchanged rows are to be used again
+ */
+export function* combine(
+  parts: SnapshotParts,
+  earlier = { topics: new TopicStates(), queues: new QueueStates() },
+): Sliced<Snapshot> {
+  const { measuredMs, self, controller, placements, groups } = parts;
+  const { brokers: states, topics, traffic } = yield* earlier.topics.combine(parts);
   const progress = new Map<string, GroupReport[]>();
   for (const { report } of states) {
     for (const group of report?.groups ?? []) {
@@ -153,8 +125,8 @@ export function* combine({
     kafkaCoordinators: placements.get(KAFKA_GROUPS_TOPIC),
     mqttCoordinators: placements.get(MQTT_TOPIC),
     groups: groupStates,
-    queues: yield* combineQueues(queues, states, placements),
-    traffic: hasAll(reported, leaders) ? sum(states.flatMap(({ traffic }) => traffic ?? [])) : undefined,
+    queues: yield* earlier.queues.combine(parts),
+    traffic,
   };
 }
 
@@ -169,69 +141,6 @@ function withKafkaGroups(
     (report): GroupState => ({ info: kafkaGroupFacts(report, placements), reports: report.topics }),
   );
   return [...own, ...others].sort((a, b) => (groupKeyOf(a.info) < groupKeyOf(b.info) ? -1 : 1));
-}
-
-function* combineQueues(
-  queues: readonly QueueGroupInfo[],
-  brokers: readonly BrokerState[],
-  placements: SnapshotParts["placements"],
-): Sliced<QueueProgress[]> {
-  const reports = new Map<number, QueueGroupReport[]>();
-  for (const { report } of brokers) yield* scan(report?.queues ?? [], (queue) => addTo(reports, queue.id, queue));
-  const all: QueueProgress[] = [];
-  yield* scan(queues, (info) => {
-    const placement = placements.get(info.topic);
-    if (placement !== undefined)
-      all.push(queueProgressOf(info, placement.topic.partitions, reports.get(info.id) ?? []));
-  });
-  return all;
-}
-
-function topicState(placement: Placement, reports: readonly TopicReport[], reported: ReadonlySet<NodeId>): TopicState {
-  const { topic, leaderless, degraded, leaders, holders } = placement;
-  let [led, ledBytes, logBytes, incomplete, rates] = [0, 0, 0, 0, 0];
-  for (const report of reports) {
-    led += report.leaders;
-    ledBytes += report.ledBytes;
-    logBytes += report.logBytes;
-    incomplete += report.incomplete;
-    rates += report.recordsIn + report.recordsOut + report.bytesIn + report.bytesOut;
-  }
-  // While a leadership moves, neither the former nor the new leader may have reported the partition.
-  const isTrafficKnown = led + leaderless >= topic.partitions && hasAll(reported, leaders);
-  const traffic = rates === 0 ? NO_TRAFFIC : sum(reports);
-  // The fields are listed one by one, because a literal that begins with a spread costs a hidden class for each topic.
-  return {
-    topic,
-    leaders,
-    holders,
-    leaderless,
-    degraded,
-    blocked: placement.blocked,
-    unexplained: placement.unexplained,
-    moving: placement.moving,
-    crowded: placement.crowded,
-    losses: placement.losses,
-    traffic: isTrafficKnown ? traffic : undefined,
-    ledBytes: isTrafficKnown && leaderless === 0 ? ledBytes : undefined,
-    tier: topic.settings.tiered === undefined ? undefined : sumTiers(reports),
-    reportedBytes: logBytes,
-    isSizeKnown: hasAll(reported, holders),
-    underReplicated: Math.min(topic.partitions, degraded + incomplete),
-    incomplete,
-    isReported: isTrafficKnown && leaderless === 0,
-  };
-}
-
-function hasAll(all: ReadonlySet<NodeId>, some: ReadonlySet<NodeId>): boolean {
-  for (const nodeId of some) if (!all.has(nodeId)) return false;
-  return true;
-}
-
-function sum(parts: readonly Traffic[]): Traffic {
-  const total = new TrafficSum();
-  for (const part of parts) total.add(part);
-  return total;
 }
 
 function addTo<Key, Item>(lists: Map<Key, Item[]>, key: Key, item: Item): void {

@@ -5,14 +5,8 @@ import type { Problem } from "./problem.js";
 
 /** Finds partitions that lose several replicas if one machine fails. */
 export function* sharedMachines({ now, seen }: Findings): Iterable<Problem> {
-  const affected = [
-    ...now.topics.values(),
-    now.coordinators ?? [],
-    now.kafkaCoordinators ?? [],
-    now.mqttCoordinators ?? [],
-  ]
-    .flat()
-    .filter(({ crowded }) => crowded > 0);
+  const internal = [now.coordinators ?? [], now.kafkaCoordinators ?? [], now.mqttCoordinators ?? []].flat();
+  const affected = [...now.topics.values(), ...internal].filter(({ crowded }) => crowded > 0);
   const machines = countMachines(now.brokers.map(({ info }) => info).filter(({ state }) => state !== "leaving"));
   // The topics that a rebalance can mend come first.
   const mendable = affected.find(({ topic }) => topic.replicas <= machines);

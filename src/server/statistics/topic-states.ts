@@ -1,0 +1,108 @@
+import type { NodeId } from "../../base/ids.js";
+import { filterSliced, type Sliced, scan } from "../../base/scheduler/sliced.js";
+import { isInternalTopic } from "../../base/topics/coordinator-topic.js";
+import { sumTiers } from "../../base/topics/tier-sums.js";
+import type { TopicReport, Traffic } from "../../core/links/broker-report.js";
+import type { Placement } from "./placements.js";
+import { RowJoin } from "./row-join.js";
+import type { BrokerState, Snapshot, SnapshotParts, TopicState } from "./snapshot.js";
+import { NO_TRAFFIC, TrafficSum } from "./traffic.js";
+
+const hasTraffic = ({ recordsIn, recordsOut, bytesIn, bytesOut }: Traffic): boolean =>
+  recordsIn + recordsOut + bytesIn + bytesOut > 0;
+
+/** Combines the rows on topics. While the placements stay, a topic whose rows are unchanged keeps its state. */
+export class TopicStates {
+  readonly #join = new RowJoin(({ topic }: TopicReport) => topic);
+  #placements: SnapshotParts["placements"] | undefined;
+  #reporters = "";
+  #topics = new Map<string, TopicState>();
+  #leaders = new Set<NodeId>();
+  /** The rows with traffic of each broker. */
+  #busy: Set<TopicReport>[] = [];
+
+  *combine({ brokers, placements }: SnapshotParts): Sliced<Pick<Snapshot, "brokers" | "topics" | "traffic">> {
+    const reported = new Set(brokers.flatMap(({ info, report }) => (report === undefined ? [] : info.nodeId)));
+    const reporters = [...reported].join();
+    const lists = brokers.map(({ report }) => report?.topics ?? []);
+    const replaced = yield* this.#join.update(lists);
+    // Earlier snapshots still use the former map.
+    const topics = new Map<string, TopicState>();
+    const stateOf = (placement: Placement): TopicState =>
+      topicState(placement, this.#join.rowsOf(placement.topic.name), reported);
+    if (replaced === undefined || placements !== this.#placements || reporters !== this.#reporters) {
+      this.#leaders = new Set();
+      yield* scan(placements, ([name, placement]) => {
+        if (isInternalTopic(name)) return;
+        for (const leader of placement.leaders) this.#leaders.add(leader);
+        topics.set(name, stateOf(placement));
+      });
+      this.#busy = [];
+      for (const rows of lists) this.#busy.push(new Set(yield* filterSliced(rows, hasTraffic)));
+    } else {
+      yield* scan(this.#topics, ([name, state]) => topics.set(name, state));
+      yield* scan(replaced, ({ list, before, row }) => {
+        this.#busy[list]?.delete(before);
+        if (hasTraffic(row)) this.#busy[list]?.add(row);
+        const placement = placements.get(row.topic);
+        if (placement !== undefined && topics.has(row.topic)) topics.set(row.topic, stateOf(placement));
+      });
+    }
+    [this.#topics, this.#placements, this.#reporters] = [topics, placements, reporters];
+    const states = brokers.map(
+      (broker, list): BrokerState => ({ ...broker, traffic: broker.report && sum(this.#busy[list] ?? []) }),
+    );
+    const isKnown = hasAll(reported, this.#leaders);
+    return {
+      brokers: states,
+      topics,
+      traffic: isKnown ? sum(states.flatMap(({ traffic }) => traffic ?? [])) : undefined,
+    };
+  }
+}
+
+function topicState(placement: Placement, reports: readonly TopicReport[], reported: ReadonlySet<NodeId>): TopicState {
+  const { topic, leaderless, degraded, leaders, holders } = placement;
+  let [led, ledBytes, logBytes, incomplete] = [0, 0, 0, 0];
+  for (const report of reports) {
+    led += report.leaders;
+    ledBytes += report.ledBytes;
+    logBytes += report.logBytes;
+    incomplete += report.incomplete;
+  }
+  // While a leadership moves, neither the former nor the new leader may have reported the partition.
+  const isTrafficKnown = led + leaderless >= topic.partitions && hasAll(reported, leaders);
+  const traffic = reports.some(hasTraffic) ? sum(reports) : NO_TRAFFIC;
+  // The fields are listed one by one, because a literal that begins with a spread costs a hidden class for each topic.
+  return {
+    topic,
+    leaders,
+    holders,
+    leaderless,
+    degraded,
+    blocked: placement.blocked,
+    unexplained: placement.unexplained,
+    moving: placement.moving,
+    crowded: placement.crowded,
+    losses: placement.losses,
+    traffic: isTrafficKnown ? traffic : undefined,
+    ledBytes: isTrafficKnown && leaderless === 0 ? ledBytes : undefined,
+    tier: topic.settings.tiered === undefined ? undefined : sumTiers(reports),
+    reportedBytes: logBytes,
+    isSizeKnown: hasAll(reported, holders),
+    underReplicated: Math.min(topic.partitions, degraded + incomplete),
+    incomplete,
+    isReported: isTrafficKnown && leaderless === 0,
+  };
+}
+
+function hasAll(all: ReadonlySet<NodeId>, some: ReadonlySet<NodeId>): boolean {
+  for (const nodeId of some) if (!all.has(nodeId)) return false;
+  return true;
+}
+
+function sum(parts: Iterable<Traffic>): Traffic {
+  const total = new TrafficSum();
+  for (const part of parts) total.add(part);
+  return total;
+}
