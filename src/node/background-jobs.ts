@@ -14,6 +14,7 @@ import { LeadershipDrain } from "../core/cluster/leadership-drain.js";
 import type { LocalView } from "../core/cluster/local-view.js";
 import type { MetadataMachine } from "../core/cluster/metadata/metadata-machine.js";
 import { ProducerNameExpiry } from "../core/cluster/producer-name-expiry.js";
+import { StartingBrokers } from "../core/cluster/starting-brokers.js";
 import { reportProducerUse } from "../core/links/report-producer-use.js";
 import type { LocalReplicaManager } from "../core/replica/replica-manager.js";
 import { installedModules } from "../installed/state.js";
@@ -128,10 +129,13 @@ function createBrokerStateJobs(
 /** Creates the job that moves leaderships back to the preferred brokers of their partitions. */
 function createLeaderBalancer(
   { ports, logger }: BrokerContext,
-  { view, routing, statistics, hasRoomAt }: BackgroundJobsParts,
+  { view, routing, statistics, controlPlane, hasRoomAt }: BackgroundJobsParts,
 ): LeaderBalancer {
+  const countOpen = (broker: NodeId): Promise<number> => controlPlane.completeness.countOpen(broker);
+  const starting = new StartingBrokers({ view, clock: ports.clock, countOpen });
   return new LeaderBalancer({
     view,
+    isStarting: (broker) => starting.isStarting(broker),
     hasShortLog: (topic, brokers) =>
       view.topic(topic)?.settings.tiered !== undefined &&
       hasShortLog(statistics.cluster.latest()?.snapshot, topic, brokers),

@@ -45,6 +45,12 @@ export class CompletenessReports {
     return reportCompleteness({ host, targetOf: (id) => machine.state.targetOf(id) }, ids);
   }
 
+  /** Returns the number of open replicas of a broker, which may be this one. */
+  async countOpen(broker: NodeId): Promise<number> {
+    const { view, host } = this.#options;
+    return broker === view.self ? [...host.all()].length : (await this.#ask(broker, [])).own.length;
+  }
+
   async #ask(from: NodeId, ids: readonly ReplicaSetId[]): Promise<CompletenessReport> {
     const { view, peerClient } = this.#options;
     const address = view.broker(from)?.peerAddress;

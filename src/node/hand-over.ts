@@ -1,8 +1,10 @@
-import type { NodeId, ReplicaSetId } from "../base/ids.js";
+import { METADATA_REPLICA_SET, type NodeId, type ReplicaSetId } from "../base/ids.js";
 import type { Clock } from "../base/ports.js";
 import { machineOf } from "../core/cluster/failure-domains.js";
 import type { ClusterView } from "../core/cluster/view.js";
-import type { Member, Replica, ReplicaManager } from "../core/replica/replica-ports.js";
+import type { LocalReplica } from "../core/replica/replica.js";
+import type { LocalReplicaManager } from "../core/replica/replica-manager.js";
+import type { Member, Replica } from "../core/replica/replica-ports.js";
 import { awaitView } from "../server/routing/await-view.js";
 import type { BrokerContext } from "./broker-context.js";
 
@@ -18,10 +20,14 @@ const ELECTED_MS_MAX = 1_000;
  */
 export async function handOverAll(
   { self, ports, logger }: BrokerContext,
-  parts: { readonly view: ClusterView; readonly replicas: ReplicaManager },
+  parts: { readonly view: ClusterView; readonly replicas: LocalReplicaManager },
 ): Promise<void> {
   const { clock } = ports;
   const led = [...parts.replicas.all()].filter((replica) => replica.role === "leader" && replica.failure === undefined);
+  // The time may not suffice for all. The workers take the last ones first, which should be those in use.
+  const rank = ({ replicaSetId, writtenMs }: LocalReplica): number =>
+    replicaSetId === METADATA_REPLICA_SET ? Number.MAX_VALUE : Math.max(0, writtenMs);
+  led.sort((a, b) => rank(a) - rank(b));
   const total = led.length;
   if (total === 0) return;
   const giveUpMs = clock.monotonicMs() + TIMEOUT_MS;

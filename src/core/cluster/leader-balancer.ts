@@ -26,6 +26,9 @@ export const BALANCER_DEFAULTS: BalancerSettings = {
   retryMsMax: 300_000,
 };
 
+/** The pause after a check that has reached `transfersMax`. Thousands of leaderships thus return within minutes. */
+const FULL_PAUSE_MS = 500;
+
 /** After this time, a new replica has the records that most consumers read, and an even load matters more. */
 const SHORT_LOG_MS = 600_000;
 
@@ -40,7 +43,7 @@ export interface Misplaced {
   readonly preferredAliveForMs: number | undefined;
   /**
    * The rest of the pause after a failed transfer, or for a short log; 0 or less if the pause is over. Infinity while
-   * the preferred broker's disk has no room for records.
+   * the preferred broker's disk has no room for records, or that broker is starting.
    */
   readonly holdMs: number;
 }
@@ -63,6 +66,7 @@ export function planTransfers(
     const stable = candidate.preferredAliveForMs >= stableMs && candidate.ledForMs >= stableMs && candidate.holdMs <= 0;
     if (stable && transfers.length < transfersMax) transfers.push(candidate);
     else checkAgain = true;
+    if (checkAgain && transfers.length === transfersMax) break;
   }
   return { transfers, checkAgain };
 }
@@ -78,6 +82,8 @@ export interface LeaderBalancerOptions {
    * recent records from the store.
    */
   readonly hasShortLog?: (topic: string, brokers: Pick<Misplaced, "leader" | "preferred">) => boolean;
+  /** Whether a broker still opens its replicas, and accepts no clients yet. Must not reject. */
+  readonly isStarting?: (broker: NodeId) => Promise<boolean>;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly settings?: BalancerSettings;
@@ -95,6 +101,8 @@ export class LeaderBalancer {
   readonly #unwatch: () => void;
   #timer: Timer | undefined;
   #busy = false;
+  /** The last check has moved as many leaderships as it may. */
+  #wasFull = false;
   #stopped = false;
 
   constructor(options: LeaderBalancerOptions) {
@@ -120,7 +128,7 @@ export class LeaderBalancer {
       view.misplaced().size === 0
     )
       return;
-    this.#timer = clock.after(this.#settings.periodMs, () => {
+    this.#timer = clock.after(Math.min(this.#settings.periodMs, this.#wasFull ? FULL_PAUSE_MS : Infinity), () => {
       this.#timer = undefined;
       this.#busy = true;
       void this.#check().then((again) => {
@@ -135,13 +143,15 @@ export class LeaderBalancer {
     for (const notes of [this.#failures, this.#shortSinceMs])
       for (const id of notes.keys()) if (!view.misplaced().has(id)) notes.delete(id);
     if (view.controller !== view.self) return false;
-    const { transfers, checkAgain } = planTransfers(this.#misplaced(), this.#settings);
+    const { transfers, checkAgain } = await this.#plan();
+    this.#wasFull = transfers.length === this.#settings.transfersMax;
     for (const { at, leader, preferred, replicaSetId } of transfers) {
       if (this.#stopped || view.controller !== view.self) return false;
       try {
         await transfer(leader, at, preferred);
         logger.debug({ ...at, to: preferred }, "leadership moved to the preferred broker");
       } catch (error) {
+        this.#wasFull = false;
         const delayMs = Math.min(
           (this.#failures.get(replicaSetId)?.delayMs ?? this.#settings.retryMsMin / 2) * 2,
           this.#settings.retryMsMax,
@@ -156,6 +166,18 @@ export class LeaderBalancer {
     return checkAgain || transfers.length > 0;
   }
 
+  /** Plans again without the brokers that turn out to be starting. */
+  async #plan(): Promise<TransferPlan> {
+    const starting = new Set<NodeId>();
+    for (;;) {
+      const plan = planTransfers(this.#misplaced(starting), this.#settings);
+      const before = starting.size;
+      for (const broker of new Set(plan.transfers.map(({ preferred }) => preferred)))
+        if (await this.#options.isStarting?.(broker)) starting.add(broker);
+      if (starting.size === before) return plan;
+    }
+  }
+
   #shortUntilMs(id: ReplicaSetId, topic: string, brokers: Pick<Misplaced, "leader" | "preferred">): number {
     const { clock, hasRoom, hasShortLog } = this.#options;
     if (hasShortLog?.(topic, brokers) !== true || !hasRoom(brokers.leader)) return 0;
@@ -164,7 +186,7 @@ export class LeaderBalancer {
     return sinceMs + SHORT_LOG_MS;
   }
 
-  *#misplaced(): Iterable<Misplaced> {
+  *#misplaced(starting: ReadonlySet<NodeId>): Iterable<Misplaced> {
     const { view, clock, hasRoom } = this.#options;
     const nowMs = clock.monotonicMs();
     for (const replicaSetId of view.misplaced()) {
@@ -184,7 +206,7 @@ export class LeaderBalancer {
         preferred,
         ledForMs: view.ledForMs(replicaSetId),
         preferredAliveForMs: view.aliveForMs(preferred),
-        holdMs: hasRoom(preferred) ? untilMs - nowMs : Number.POSITIVE_INFINITY,
+        holdMs: hasRoom(preferred) && !starting.has(preferred) ? untilMs - nowMs : Number.POSITIVE_INFINITY,
       };
     }
   }

@@ -45,8 +45,9 @@ export function onLeaderDown<P>(state: State<P>): void {
  * suspicion.
  */
 export function onLeaderUp<P>(state: State<P>, nodeId: NodeId, term: Term): void {
-  const { leader, following } = state;
-  if (leader?.nodeId !== nodeId || term !== termOf(state) || !following.isSuspect || !following.wasAsleep) return;
+  const { leader, leadership, following } = state;
+  if (leadership !== undefined || leader?.nodeId !== nodeId || term !== termOf(state)) return;
+  if (!following.isSuspect || !following.wasAsleep) return;
   onLeaderContact(state);
   setTicking(state, false);
 }

@@ -285,6 +285,11 @@ export class PeerLink {
     for (const kind of KINDS) this.#dialers[kind].restartTimeout(nowMs);
   }
 
+  /** Takes a delay of this process out of the peer's silence, because its messages may wait unread in a socket. */
+  excuse(lateMs: number, nowMs: number): void {
+    this.#receivedMs = Math.min(nowMs, this.#receivedMs + lateMs);
+  }
+
   /** Closes all open streams in both directions. Both brokers then dial again. */
   #closeStreams(error: QuireError): void {
     for (const kind of KINDS) {

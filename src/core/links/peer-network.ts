@@ -300,9 +300,11 @@ export class PeerNetwork implements Peers, IncomingStreamOwner {
   #tick(): void {
     const nowMs = this.#options.clock.monotonicMs();
     const pausedMs = nowMs - this.#tickedMs;
+    const lateMs = pausedMs - this.#timing.heartbeatMs;
     this.#tickedMs = nowMs;
     for (const link of this.#links.values()) {
       if (pausedMs > this.#timing.silentMs / 2) link.restartTimeouts(nowMs);
+      else if (lateMs > this.#timing.heartbeatMs / 2) link.excuse(lateMs, nowMs);
       link.tick(nowMs);
       const provisional = this.#provisional.get(link.nodeId);
       if (provisional === undefined) continue;

@@ -67,7 +67,8 @@ export class CoreRunner implements AppliedStateListener {
   readonly #options: CoreRunnerOptions;
   readonly #requests: RunnerRequests;
   readonly #listener: CoreRunnerListener;
-  readonly #replicator: Replicator;
+  /** Created on first use, because most replicas never lead. */
+  #replicator: Replicator | undefined;
   /** Events that arise while the effects of another event are carried out. They are handled afterwards, in order. */
   readonly #events = new Fifo<Event<Payload>>();
   #isStepping = false;
@@ -76,12 +77,15 @@ export class CoreRunner implements AppliedStateListener {
   #lastBaseOffset = offset(0);
 
   constructor(options: CoreRunnerOptions, requests: RunnerRequests, listener: CoreRunnerListener) {
-    const { log, budget, delays, core, peers } = options;
     this.#options = options;
     this.#requests = requests;
     this.#listener = listener;
     this.state = new AppliedState(options, this);
-    this.#replicator = new Replicator({
+  }
+
+  #createReplicator(): Replicator {
+    const { log, budget, delays, core, peers } = this.#options;
+    return new Replicator({
       log,
       budget,
       inflightBytes: (to) => (this.#isStopped ? 0 : core.inflightBytes(to)),
@@ -117,7 +121,7 @@ export class CoreRunner implements AppliedStateListener {
       this.#isStepping = false;
       this.#events.clear();
     }
-    this.#replicator.updateBudget();
+    this.#replicator?.updateBudget();
     this.#listener.onStep();
   }
 
@@ -125,7 +129,7 @@ export class CoreRunner implements AppliedStateListener {
   stop(): void {
     this.#isStopped = true;
     this.state.stop();
-    this.#replicator.updateBudget();
+    this.#replicator?.updateBudget();
   }
 
   /**
@@ -175,9 +179,11 @@ export class CoreRunner implements AppliedStateListener {
         this.#send(effect.to, effect.message);
         return;
       case "replicate":
+        this.#replicator ??= this.#createReplicator();
         this.#replicator.replicate(effect);
         return;
       case "send-snapshot":
+        this.#replicator ??= this.#createReplicator();
         this.#replicator.sendSnapshot(effect.to, effect.term);
         return;
       case "install-snapshot":

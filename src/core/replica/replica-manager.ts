@@ -241,8 +241,7 @@ export class LocalReplicaManager implements ReplicaManager, WatchedReplicas {
     // If the disk has no room for the records, the message is dropped as if it were lost. This broker reports the full
     // disk to its peers separately, and the leader sends the entries again when there is room.
     if (bytes > 0 && !this.#options.takesRecords(bytes)) return;
-    if (message.kind === "append" && (message.entries.at(-1)?.kind ?? EntryKind.noOp) !== EntryKind.noOp)
-      replica.writtenMs = this.#options.clock.monotonicMs();
+    if (showsWrite(replica, envelope)) replica.writtenMs = this.#options.clock.monotonicMs();
     replica.step({ kind: "message", from: { replicaId: envelope.from, nodeId: from }, message });
     // The last messages of a broker can arrive after its link has broken, and the core takes them as a sign of life.
     // After a late heartbeat, a follower would sleep although its leader is gone.
@@ -414,6 +413,12 @@ export class LocalReplicaManager implements ReplicaManager, WatchedReplicas {
     this.#ticker.setTicking(replica, isNeeded);
     if (isNeeded) this.#links.reportReturns(replica);
   }
+}
+
+/** Whether a message brings or acknowledges new entries, other than the no-op with which a term begins. */
+function showsWrite({ serving, commitIndex }: LocalReplica, { message }: ReplicaEnvelope): boolean {
+  if (message.kind === "append-reply") return serving && message.match > commitIndex;
+  return message.kind === "append" && (message.entries.at(-1)?.kind ?? EntryKind.noOp) !== EntryKind.noOp;
 }
 
 /** Returns the size, in bytes, of the record batches in an append message that are new to the replica's log. */

@@ -56,7 +56,7 @@ export class LocalReplica implements Replica, CoreRunnerListener {
   readonly replicaId: ReplicaId;
   readonly log: Log;
   readonly machine: StateMachine;
-  /** The monotonic time at which a leader last sent entries of clients. Kept by the manager, to rank elections. */
+  /** The monotonic time at which entries of clients were last replicated. Kept by the manager, to rank elections. */
   writtenMs = Number.NEGATIVE_INFINITY;
   /** The monotonic time at which a client last asked for the leader in vain. Kept by the manager too. */
   soughtMs = Number.NEGATIVE_INFINITY;

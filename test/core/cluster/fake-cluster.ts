@@ -30,6 +30,8 @@ export interface Disk {
 }
 
 export class FakeCluster {
+  /** The replica sets for which other brokers wait while a broker starts. */
+  readonly awaited: ReplicaSetId[] = [];
   readonly clock = new ManualClock();
   readonly founding: FoundingRecord;
   readonly sets = new Map<ReplicaSetId, FakeSet>();
@@ -160,6 +162,7 @@ export class FakeBroker {
       host,
       stored: async () =>
         [...disk.replicas].map(([replicaSetId, replicaId]): ReplicaRecord => ({ replicaSetId, replicaId })),
+      takeAwaited: () => cluster.awaited.shift(),
       logSettings: settings,
       clock,
       scheduler: this.scheduler,

@@ -5,6 +5,7 @@ import { silentLogger } from "../../../src/base/ports.js";
 import { LeaderBalancer, type Misplaced, planTransfers } from "../../../src/core/cluster/leader-balancer.js";
 import { LocalView } from "../../../src/core/cluster/local-view.js";
 import { MetadataMachine } from "../../../src/core/cluster/metadata/metadata-machine.js";
+import { StartingBrokers } from "../../../src/core/cluster/starting-brokers.js";
 import { founding, id, node, spec, term } from "./examples.js";
 import { ManualClock } from "./manual-clock.js";
 
@@ -33,7 +34,7 @@ test("only stable leaderships move, up to the limit, and never to a broker that 
   assert.deepEqual(moved([misplaced(0), misplaced(1), misplaced(2)]), { partitions: [0, 1], checkAgain: true });
 });
 
-function setUp(answer: (to: number) => Promise<void>, hasShortLog = () => false) {
+function setUp(answer: (to: number) => Promise<void>, hasShortLog = () => false, countOpen = async () => 2) {
   const clock = new ManualClock();
   const machine = new MetadataMachine(founding(1, 2, 3));
   const view = new LocalView({ self: node(1), incarnation: "disk-1", machine, clock });
@@ -46,7 +47,9 @@ function setUp(answer: (to: number) => Promise<void>, hasShortLog = () => false)
   });
   const transfers: string[] = [];
   const full = new Set<number>();
+  const starting = new StartingBrokers({ view, clock, countOpen });
   const balancer = new LeaderBalancer({
+    isStarting: (broker) => starting.isStarting(broker),
     view,
     clock,
     logger: silentLogger,
@@ -81,6 +84,28 @@ test("the controller returns a leadership to the preferred broker, and then has 
   assert.deepEqual(transfers, ["3: orders/0 to 2"]);
   assert.equal(clock.timers, 0);
 });
+
+for (const [what, counts] of [
+  ["it has opened all its replicas", [0, 1, 2]],
+  ["it opens no more replicas", [0, 1, 1]],
+] as const) {
+  test(`a starting broker gets a leadership back only when ${what}`, async () => {
+    let asked = 0;
+    const { clock, view, transfers, leads, control } = setUp(
+      async () => leads(2, 1, 2),
+      undefined,
+      async () => {
+        assert.deepEqual(transfers, []);
+        return counts[asked++] ?? 0;
+      },
+    );
+    control();
+    for (const id of [2, 3]) view.onPeerUp(node(id), `disk-${id}`, NEWEST_FEATURE_LEVEL);
+    leads(3, 1, 1);
+    await clock.advance(60_000);
+    assert.deepEqual([transfers, asked], [["3: orders/0 to 2"], 3]);
+  });
+}
 
 test("a broker that is not the controller moves nothing and sets no timer", async () => {
   const { clock, view, transfers, leads } = setUp(async () => undefined);

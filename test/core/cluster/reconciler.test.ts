@@ -176,6 +176,19 @@ test("a restarted broker opens the replicas on its disk without metadata, and cr
   assert.equal(stored.replicas.size, 3);
 });
 
+test("a restarted broker first opens the replicas for which other brokers wait, and each only once", async () => {
+  const { cluster } = await withTopic(4);
+  const disk = await cluster.stop(node(3));
+  const alone = new FakeCluster(founding(1, 2, 3));
+  alone.awaited.push(id(2), id(99), id(1), id(2));
+  const three = await alone.boot(broker(3), 3 as ReplicaId, {
+    incarnation: "disk-3",
+    replicas: new Map(disk.replicas),
+  });
+  const opened = three.host.calls.map((call) => Number(call.match(/\d+/)?.[0])).filter((set) => set !== 0);
+  assert.deepEqual([opened.slice(0, 2), opened.length], [[2, 1], 4]);
+});
+
 test("a broker with a new disk never starts a replica of its former disk", async () => {
   const { cluster, one } = await withTopic(3);
   await cluster.stop(node(2));

@@ -132,6 +132,8 @@ export class ModelCluster {
       assert((this.#votes.get(key) ?? to) === to, () => `node ${node.id} voted twice in term ${message.term}`);
       this.#votes.set(key, to);
     }
+    if (message.kind === "heartbeat" && message.quiesce)
+      assert(node.core?.matchOf(to) === node.last.index, "only a follower that has the whole log is told to sleep");
     if (message.kind === "vote")
       assert(
         hardState.term === message.term && hardState.votedFor === node.self,
@@ -273,6 +275,10 @@ export class ModelCluster {
       "term and vote on disk never go back",
     );
     this.#hardStates.set(node.id, { term, votedFor });
+    assert(
+      core.ticking || core.leader === null || core.commitIndex === core.lastIndex,
+      "a replica that sleeps under a leader has committed its whole log",
+    );
     assert(core.term >= term, "the term in force is not below the one on disk");
     assert(
       core.lastIndex === (node.installing ? core.lastIndex : node.last.index),

@@ -23,7 +23,8 @@ const LIKELY_SEEDS: Readonly<Record<string, number>> = {
   "rule 4: entries that matched in one term count as matching in the next": 110,
   "rule 4: a follower commits entries that were not compared": 147,
   "rule 9: reads need no confirmation": 77,
-  "lost entries are never sent again": 54,
+  "lost entries are never sent again": 57,
+  "a report that its leader still leads puts a follower to sleep that was awake": 63,
 };
 
 const built = fileURLToPath(new URL("../../..", import.meta.url));

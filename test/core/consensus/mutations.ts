@@ -190,6 +190,20 @@ export const MUTATIONS: readonly Mutation[] = [
     "if (",
   ),
   mutation(
+    "faults",
+    "a replica set sleeps early, before every follower has the log",
+    "quiescence.js",
+    "!member.isCaughtUp(log.lastIndex) || ",
+    "",
+  ),
+  mutation(
+    "faults",
+    "a report that its leader still leads puts a follower to sleep that was awake",
+    "leader-failure.js",
+    " || !following.wasAsleep",
+    "",
+  ),
+  mutation(
     "damage",
     "lost entries are never sent again",
     "follower-progress.js",

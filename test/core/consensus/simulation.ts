@@ -58,7 +58,7 @@ export class Simulation {
       electionTicks: 6,
       suspicionTicks: 2,
       quiesceTicks: 8,
-      quiesceTicksMin: options.seed % 2 === 0 ? 1 : 8,
+      quiesceTicksMin: this.#sleepsEarly ? 1 : 8,
       inflightMessagesMax: 1 + random.below(4),
       inflightBytesMax: 1_000,
       announcesCommits: options.seed % 4 === 0,
@@ -92,6 +92,11 @@ export class Simulation {
       changes: done(this.#changes),
       transfers: [...answers.transfers.values()].filter(Boolean).length,
     };
+  }
+
+  /** The other runs keep their replica sets awake, which gives them more elections. */
+  get #sleepsEarly(): boolean {
+    return this.#options.seed % 5 === 3;
   }
 
   #anyConfiguration(): Configuration {
@@ -146,15 +151,16 @@ export class Simulation {
       node.compact(logIndex(node.start.index + 1 + this.random.below(Math.max(1, node.applied - node.start.index))));
   }
 
-  /** Reports that a link broke or came back, true or not. After a broken link, a leader reports that it still leads. */
+  /** Reports that a link broke or came back, true or not. A leader may then report that it still leads. */
   #hint(): void {
     const node = this.#anyNode();
     if (!node.isUp) return;
     const kind = this.random.oneIn(2) ? "peer-down" : "peer-up";
     const { id, core } = this.#anyNode();
     node.step({ kind, nodeId: member(id).nodeId });
-    if (kind === "peer-up" && core?.serving === true)
-      node.step({ kind: "leader-up", nodeId: member(id).nodeId, term: core.term });
+    if (!this.#sleepsEarly || core?.serving !== true) return;
+    node.step({ kind: "peer-up", nodeId: member(id).nodeId });
+    node.step({ kind: "leader-up", nodeId: member(id).nodeId, term: core.term });
   }
 
   /** An old message arrives once more. */

@@ -243,3 +243,12 @@ test("a removed broker learns of its removal from any broker of the cluster, eve
   await until(() => removed.links.includes("removed"), "the broker learns it");
   assert.deepEqual([[...member.network.peers], member.warnings, removed.warnings], [[], [], []]);
 });
+
+test("many short delays of this process do not count as silence of the peer either", async () => {
+  const [a, b] = [await startBroker(1, { timing: quickTiming }), await startBroker(2, { timing: quickTiming })];
+  await connect(a, b);
+  a.network.send(b.node, heartbeatEnvelope(1));
+  await until(() => b.received.length === 1, "a message arrives");
+  for (let delays = 0; delays < 3; delays++) b.clock.stall(quickTiming.silentMs / 2 - quickTiming.heartbeatMs);
+  assert.equal(b.links.length, 1);
+});

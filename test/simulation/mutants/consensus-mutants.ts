@@ -1,6 +1,7 @@
 import { leftTo, type Mutant, mutantsOf } from "./mutant.js";
 
 const mutant = mutantsOf("consensus");
+const SLEEP = "test/core/consensus/reads-and-sleep.test.ts";
 const SCENARIOS = "test/core/consensus/election.test.ts";
 
 /**
@@ -9,6 +10,14 @@ const SCENARIOS = "test/core/consensus/election.test.ts";
  * every run of the tests.
  */
 export const consensusMutants: readonly Mutant[] = [
+  leftTo(
+    SLEEP,
+    mutant("a sleeping leader that loses its quorum sleeps on", [
+      "core/consensus/leader.js",
+      "!leadership.isAsleep || !hasLinksToQuorum(state, leadership)",
+      "!leadership.isAsleep",
+    ]),
+  ),
   leftTo(
     "test/core/consensus/reads-and-sleep.test.ts",
     mutant("rule 9: a candidate remembers the read confirmations of its former leader", [

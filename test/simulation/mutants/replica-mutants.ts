@@ -2,7 +2,34 @@ import { leftTo, type Mutant, mutantsOf } from "./mutant.js";
 
 const mutant = mutantsOf("replica");
 
+const MANY_SETS = "test/core/replica/many-sets.slow.test.ts";
+
 export const replicaMutants: readonly Mutant[] = [
+  mutant("a replica that waits for its campaign never gets its turn", [
+    "core/replica/pace.js",
+    "this.#running.delete(item);",
+    ";",
+  ]),
+  leftTo(
+    MANY_SETS,
+    mutant("the election of a written partition waits behind idle ones", [
+      "core/replica/election-pace.js",
+      "isSought || isWritten ||",
+      "isSought ||",
+    ]),
+  ),
+  leftTo(
+    MANY_SETS,
+    mutant("a leader that a request wakes does not learn of a returned broker", [
+      "core/replica/replica-manager.js",
+      "if (isNeeded)",
+      "if (false)",
+    ]),
+  ),
+  leftTo(
+    "test/core/replica/inbox.test.ts",
+    mutant("a message passes an earlier one of its replica set", ["core/replica/inbox.js", "count === 0 && ", ""]),
+  ),
   mutant("rule 2: the core continues before the hard state is saved", [
     "core/replica/core-runner.js",
     "this.#savingHardState = store.saveHardState(replicaSetId, hardState).then(() => this.step(",
