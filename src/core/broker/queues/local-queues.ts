@@ -1,6 +1,6 @@
 import { QuireError } from "../../../base/errors.js";
 import { QUEUES_LEVEL } from "../../../base/feature-level.js";
-import { METADATA_REPLICA_SET, type Offset, offset, type ReplicaSetId } from "../../../base/ids.js";
+import { METADATA_REPLICA_SET, type NodeId, type Offset, offset, type ReplicaSetId } from "../../../base/ids.js";
 import { MIB } from "../../../base/limits.js";
 import { periodically } from "../../../base/periodically.js";
 import type { Timer } from "../../../base/ports.js";
@@ -69,6 +69,7 @@ export class LocalQueues implements QueuePartitionOwner {
   /** The served partitions that wait for `reconcile`. After a failover there are thousands. */
   readonly #unreconciled = new Set<ReplicaSetId>();
   #ticksLeft = 0;
+  #aliveBrokers: readonly NodeId[] = [];
   readonly #unwatch: () => void;
   #timer: Timer | undefined;
   #version = -1;
@@ -312,6 +313,7 @@ export class LocalQueues implements QueuePartitionOwner {
     const { view, replicaOf } = this.#options;
     if (this.#tenantAllocators.size > 0 && replicaOf(METADATA_REPLICA_SET)?.serving !== true)
       this.#tenantAllocators.clear();
+    this.#noteBrokers();
     // A broker that has just started may know groups and schedules that were deleted long ago.
     if (!view.ready || view.featureLevel < QUEUES_LEVEL) {
       this.#version = -1;
@@ -332,6 +334,15 @@ export class LocalQueues implements QueuePartitionOwner {
       this.#unreconciled.add(id);
       this.#background.run(() => this.#reconcile(id));
     }
+  }
+
+  /** The consumers of a lost broker may still seem connected. A tick finds them. */
+  #noteBrokers(): void {
+    const { view } = this.#options;
+    const hasLost = this.#aliveBrokers.some((nodeId) => !view.isAlive(nodeId));
+    this.#aliveBrokers = view.brokers().flatMap(({ nodeId }) => (view.isAlive(nodeId) ? nodeId : []));
+    if (!hasLost) return;
+    for (const partition of this.#led.values()) if (partition.hasConsumers) this.setTicking(partition, true);
   }
 
   /** A topic that a client uses does not wait for the idle ones. */

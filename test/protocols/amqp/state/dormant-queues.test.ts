@@ -1,9 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import type { NodeId } from "../../../../src/base/ids.js";
 import type { Scheduler } from "../../../../src/base/scheduler/scheduler.js";
 import { systemRandom } from "../../../../src/base/system-ports.js";
 import { takeJobs } from "../../../../src/core/broker/queues/take-jobs.js";
+import { amqpLimits } from "../../../../src/protocols/amqp/model/amqp-limits.js";
 import type { QueueRules } from "../../../../src/protocols/amqp/model/topology.js";
+import { amqpWorkerId } from "../../../../src/protocols/amqp/model/worker-id.js";
+import type { Consumers } from "../../../../src/protocols/amqp/state/consumers/consumers.js";
 import { immediateLane } from "../../../support/immediate-lane.js";
 import { amqpGroup } from "./message-limits/amqp-group.js";
 
@@ -80,4 +84,29 @@ test("a new leader leaves a queue to its background work, unless a client uses i
   await group.failOver();
   assert.equal(group.dataPlane.queues.all[0]?.dispatchers.size, 0);
   assert.deepEqual(await group.take(1), ["a"]);
+});
+
+test("a queue with an idle consumer gets no ticks until the consumer's stream or broker is lost", async (context) => {
+  for (const lost of ["stream", "broker"]) {
+    const group = await amqpGroup({});
+    const consumer = { ...group.consumer, workerId: amqpWorkerId(2 as NodeId, systemRandom) };
+    let isAlive = true;
+    Object.assign(group.view, { brokers: () => [{ nodeId: 2 }], isAlive: () => isAlive });
+    group.view.changed();
+    group.queue().attach(consumer);
+    const consumers = group.dispatcher().consumers as Consumers;
+    await consumers.join(consumer.workerId, { priority: 0, isExclusive: false });
+    for (let second = 0; second < 8; second++) await group.pass(1_000);
+    const ticks = context.mock.method(consumers, "tick");
+    await group.pass(1_000);
+    assert.equal(ticks.mock.callCount(), 0);
+
+    if (lost === "stream") group.queue().detach(consumer, false);
+    else {
+      isAlive = false;
+      group.view.changed();
+    }
+    for (let tick = 0; tick <= amqpLimits.unreachableTicks; tick++) await group.pass(1_000);
+    assert.equal(consumers.has(consumer.workerId), false, lost);
+  }
 });

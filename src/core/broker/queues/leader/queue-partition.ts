@@ -99,6 +99,11 @@ export class QueuePartition implements LedQueuePartition {
     return this.#intake;
   }
 
+  get hasConsumers(): boolean {
+    for (const { served } of this.state.groups.values()) if ((served?.consumers.size ?? 0) > 0) return true;
+    return false;
+  }
+
   get hasSchedules(): boolean {
     return this.#schedules.size > 0;
   }
@@ -151,12 +156,12 @@ export class QueuePartition implements LedQueuePartition {
   /** Does the work that is not urgent. Called every second. */
   tick(): void {
     if (!this.isLed) return;
-    let hasConsumers = false;
+    let needsTicks = false;
     for (const { consumers } of this.dispatchers.values()) {
       consumers?.tick();
-      hasConsumers ||= consumers?.needsTicks === true;
+      needsTicks ||= consumers?.needsTicks === true;
     }
-    if (++this.#quietTicks > QUIET_TICKS && this.#mayRest) return this.#owner.setTicking(this, hasConsumers);
+    if (++this.#quietTicks > QUIET_TICKS && this.#mayRest) return this.#owner.setTicking(this, needsTicks);
     this.#runFlows()?.tick();
     this.#sweeper.tick();
     for (const dispatcher of this.dispatchers.values()) {

@@ -76,9 +76,9 @@ export class Consumers implements ConsumerRules {
     );
   }
 
-  /** Whether `tick` has anything to watch. */
+  /** Whether the last `tick` has left anything to watch. A lost stream or broker starts the ticks again. */
   get needsTicks(): boolean {
-    return this.#state.consumers.size > 0 || this.#dispatcher.leases.running > 0;
+    return this.#absences !== undefined || this.#dispatcher.leases.running > 0;
   }
 
   get isIdle(): boolean {
@@ -160,6 +160,7 @@ export class Consumers implements ConsumerRules {
 
   detached(taker: Taker): void {
     this.turns.remove(taker);
+    this.#dispatcher.partition.rouse();
     if (brokerOfWorker(taker.workerId) === undefined) this.expiry.touch();
   }
 

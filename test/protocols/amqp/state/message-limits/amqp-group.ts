@@ -141,6 +141,7 @@ export async function amqpGroup(rules: Partial<QueueRules>, options: Partial<Dat
   return {
     ...{ letters, target, replica, clock, pass, configure, offer, publish, giveRoom, dispatcher },
     dataPlane,
+    view,
     queue: () => dataPlane.queues.queue(GROUP),
     consumer,
     delivered: (): string[] => leases.flatMap(bodiesOf),
