@@ -125,6 +125,21 @@ test("a new leader gets the batch although its predecessor stays silent, whose l
   assert.deepEqual(stored(), ["a", "b", "c"]);
 });
 
+test("a batch is repeated without a pause if its leader has announced itself while the refusal was on its way", async (context) => {
+  const { send, next, advance, attempts, deliver, view } = writeFixture(context);
+  const result = send("a");
+  const early = await next();
+  view.setLeader(FIRST, 2, 3);
+  await advance(0);
+  early.answer(new QuireError("NOT_READY", "just elected"));
+  await advance(0);
+  (attempts.shift() ?? assert.fail("no pause")).answer(new QuireError("NOT_READY", "still not"));
+  await advance(0);
+  assert.equal(attempts.length, 0, "a refusal without news is followed by a pause");
+  await deliver();
+  assert.equal(await result, 0);
+});
+
 for (const arrives of ["before", "after"] as const) {
   test(`after an unknown outcome, the next write is stored, and an old batch that arrives ${arrives} it does not follow it`, async (context) => {
     const { send, next, arrive, advance, deliver, stored } = writeFixture(context);

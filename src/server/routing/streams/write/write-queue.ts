@@ -61,6 +61,8 @@ interface Batch {
 
 interface Attempt {
   readonly leader: PartitionLeader;
+  /** The view has changed since the attempt began, so its refusal may be out of date. */
+  isOvertaken: boolean;
   cancel(): void;
 }
 
@@ -153,6 +155,7 @@ export class WriteQueue {
       this.#batch.isInDoubt = true;
       this.#endAttempt();
     }
+    if (this.#attempt !== undefined) this.#attempt.isOvertaken = true;
     this.#pause?.cancel();
     this.#pause = undefined;
     if (!this.isEmpty) this.#services.schedule(this);
@@ -254,7 +257,7 @@ export class WriteQueue {
 
   #begin(batch: Batch, leader: PartitionLeader, remote: BrokerInfo | undefined): void {
     const { relay, dataPlane } = this.#services;
-    const attempt: Attempt = { leader, cancel() {} };
+    const attempt: Attempt = { leader, isOvertaken: false, cancel() {} };
     this.#attempt = attempt;
     const done = (outcome: WrittenRecords | Error): void => {
       if (this.#attempt !== attempt) return;
@@ -262,6 +265,7 @@ export class WriteQueue {
       this.#place.leave(!(outcome instanceof Error));
       if (outcome instanceof Error) this.#failed(batch, toQuireError(outcome), remote === undefined);
       else this.#written(batch, outcome);
+      if (attempt.isOvertaken && outcome instanceof QuireError && outcome.reason === "NOT_READY") this.wake();
     };
     try {
       if (remote === undefined) dataPlane.produce(batch.request, done);
