@@ -2,6 +2,7 @@ import { sumOf } from "../../../base/algorithms/sum-of.js";
 import { QuireError } from "../../../base/errors.js";
 import type { ReplicaSetId } from "../../../base/ids.js";
 import type { Timer } from "../../../base/ports.js";
+import { runSliced, type Sliced, scan } from "../../../base/scheduler/sliced.js";
 import { copiedPartition } from "../../../core/broker/copies/copied-partition.js";
 import type { CopyTarget } from "../../../core/broker/copies/copies-port.js";
 import { CopyState } from "../../../core/broker/copies/state/copy-state.js";
@@ -37,6 +38,7 @@ export class LocalHalfMessages implements LeaderPart {
   #timer: Timer | undefined;
   /** The size in all replicas at the last tick, plus the messages that were admitted since. */
   #bytes = 0;
+  #isMeasuring = false;
   readonly #wake = (): void => this.#tick();
 
   constructor(options: LeaderServices) {
@@ -138,7 +140,8 @@ export class LocalHalfMessages implements LeaderPart {
 
   #start(): void {
     if (this.#timer !== undefined) return;
-    this.#measure();
+    // The caller checks the limit next, and the size may be hours old.
+    if (!this.#isMeasuring) Array.from(this.#measure());
     this.#timer = this.#options.clock.every(TICK_MS, this.#wake);
   }
 
@@ -175,22 +178,32 @@ export class LocalHalfMessages implements LeaderPart {
     calendar.wakeAt(nextMs, this.#wake);
   }
 
-  #measure(): void {
+  /** A message that is admitted meanwhile may count twice until the next tick. */
+  *#measure(): Sliced<void> {
     const { view, replicaOf } = this.#options;
-    this.#bytes = sumOf([...this.#leaders.values()], ({ storing }) => storing.bytes);
-    for (const { assignments } of view.topics()) {
+    const before = this.#bytes;
+    let bytes = sumOf([...this.#leaders.values()], ({ storing }) => storing.bytes);
+    yield* scan(view.topics(), ({ assignments }) => {
       for (const { replicaSetId } of assignments) {
         const replica = replicaOf(replicaSetId);
-        this.#bytes += (replica && findState(replica, HalfState)?.bytes) ?? 0;
+        bytes += (replica && findState(replica, HalfState)?.bytes) ?? 0;
       }
-    }
+    });
+    this.#bytes += bytes - before;
+    this.#isMeasuring = false;
+  }
+
+  #beginMeasuring(): void {
+    if (this.#isMeasuring) return;
+    this.#isMeasuring = true;
+    void runSliced(this.#options.scheduler.background("housekeeping"), this.#measure());
   }
 
   #tick(): void {
     for (const [replica, { isLed }] of this.#leaders) if (!isLed) this.#leaders.delete(replica);
     const busy = [...this.#leaders.values()].filter(({ state, storing }) => state.bytes + storing.bytes > 0);
     if (busy.length === 0) return this.close();
-    this.#measure();
+    this.#beginMeasuring();
     const { ask } = this;
     if (ask !== undefined)
       for (const leader of busy) void leader.tend(ask, 2 * this.#bytes >= halfLimits.bytesPerBroker);

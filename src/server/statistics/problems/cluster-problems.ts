@@ -126,12 +126,15 @@ export function* coordinatorsLeaderless({ now, seen }: Findings): Iterable<Probl
 }
 
 /** Finds partitions without a leader that no dead broker explains. */
-export function* partitionsLeaderless({ now, seen }: Findings): Iterable<Problem> {
+export function* partitionsLeaderless({ now, seen }: Findings): Iterable<Problem | undefined> {
   const topics: string[] = [];
   let partitions = 0;
   let firstMs = now.measuredMs;
-  for (const [name, { unexplained }] of now.topics) {
-    const sinceMs = unexplained > 0 ? seen.ongoingSince(`topic ${name} has no leader`, ELECTION_MS) : undefined;
+  const leaderless = [...now.topics.values()].filter(({ unexplained }) => unexplained > 0);
+  for (const { topic: info, unexplained } of leaderless) {
+    yield undefined;
+    const { name } = info;
+    const sinceMs = seen.ongoingSince(`topic ${name} has no leader`, ELECTION_MS);
     if (sinceMs === undefined) continue;
     topics.push(name);
     partitions += unexplained;

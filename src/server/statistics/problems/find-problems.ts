@@ -43,7 +43,7 @@ export function* findProblems(
   for (const find of [() => replicasIncomplete(findings, explained), ...FINDERS, ...ofProtocols]) {
     yield;
     for (const problem of find(findings)) {
-      all.push(problem);
+      if (problem !== undefined) all.push(problem);
       yield;
     }
   }

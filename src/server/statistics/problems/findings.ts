@@ -11,7 +11,8 @@ export interface Findings {
   readonly seen: Sightings;
 }
 
-export type FindProblems = (findings: Findings) => Iterable<Problem>;
+/** A long search yields undefined between its steps, so that other work can run. */
+export type FindProblems = (findings: Findings) => Iterable<Problem | undefined>;
 
 /**
  * Whether a broker has started within this time. A start in the future means that a clock was set back, or that the

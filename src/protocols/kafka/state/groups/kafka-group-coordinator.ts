@@ -240,21 +240,23 @@ export class KafkaGroupCoordinator {
 
   /** Removes expired offsets, the offsets of deleted topics, and groups that have neither members nor offsets. */
   async expire(): Promise<void> {
-    const { view, time, settings, isDeleted } = this.#services;
+    const { view, time, scheduler, settings, isDeleted } = this.#services;
     const topicOf = (id: ReplicaSetId): string | undefined => view.partitionOf(id)?.topic.name;
-    const facts = {
-      nowMs: time.now().earliestMs,
-      retentionMs: settings.offsetsRetentionMs,
-      appliedIndex: this.replica.appliedIndex,
-      topicOf,
-      isDeleted,
-    };
-    const steps = [...this.stored.groups].flatMap(([id, group]) =>
-      expirySteps(id, group, this.#memberships.get(id), facts),
-    );
-    for (const step of steps) if (step.kind === "delete") this.#forget(step.group);
+    const facts = { retentionMs: settings.offsetsRetentionMs, topicOf, isDeleted };
+    const failures: unknown[] = [];
+    const writes: Promise<unknown>[] = [];
+    // The steps of a group are written in the turn in which they are decided, so that no member joins in between.
+    await scheduler.background("housekeeping").each(this.stored.groups, ([id, group]) => {
+      if (!this.isLed) return;
+      const now = { nowMs: time.now().earliestMs, appliedIndex: this.replica.appliedIndex };
+      for (const step of expirySteps(id, group, this.#memberships.get(id), { ...facts, ...now })) {
+        if (step.kind === "delete") this.#forget(step.group);
+        writes.push(this.#write(step).catch((thrown: unknown) => failures.push(thrown)));
+      }
+    });
     for (const [id, { isIdle }] of this.#memberships) if (isIdle && !this.stored.groups.has(id)) this.#forget(id);
-    await Promise.all(steps.map((step) => this.#write(step)));
+    await Promise.all(writes);
+    if (failures.length > 0) throw failures[0];
   }
 
   close(): void {
