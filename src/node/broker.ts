@@ -108,7 +108,7 @@ export async function startBroker(config: Config, options: StartOptions = {}): P
     const addresses = await resolveAddresses(config, ports.freeAddress, heldPorts);
     const { audit, close: closeAudit } = await openAudit(config, clock, logger);
     undo.push(closeAudit);
-    const disk = await openDisk({ config, ports, logger, metrics });
+    const disk = await openDisk({ config, ports, logger, metrics, scheduler });
     undo.push(() => disk.close());
     await refusePendingRecovery(disk.folder.store, config.dataFolder);
     const self = brokerInfoOf(config, disk.folder.identity.incarnation, addresses);

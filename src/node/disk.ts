@@ -1,10 +1,11 @@
 import { nodeId } from "../base/ids.js";
 import type { Logger, Metrics } from "../base/ports.js";
+import { Scheduler } from "../base/scheduler/scheduler.js";
 import { ClusterClock } from "../core/cluster/cluster-clock.js";
 import type { ClusterMembershipStore } from "../core/cluster/formation/cluster-membership.js";
 import { type DataFolder, openDataFolder } from "../core/storage/data-folder.js";
 import { DiskSpace } from "../core/storage/disk-space.js";
-import { mismatch } from "../core/storage/identity.js";
+import { mismatch, SMALL_LOGS_FORMAT } from "../core/storage/identity.js";
 import { SegmentedLogs } from "../core/storage/segmented-logs.js";
 import { TimeFile } from "../core/storage/time-file.js";
 import type { Config } from "../server/config/settings.js";
@@ -17,6 +18,8 @@ interface DiskOptions {
   readonly ports: BrokerPorts;
   readonly logger: Logger;
   readonly metrics: Metrics;
+  /** Absent in tools, which have no other work. */
+  readonly scheduler?: Scheduler;
 }
 
 /** The parts of a broker that use its disk. */
@@ -36,7 +39,8 @@ const MEMBERSHIP_KEY = "membership";
  * @throws QuireError INVALID_SETTING if the operating system refuses the data folder; DATA_FOLDER_IN_USE,
  *   DATA_FOLDER_MISMATCH, DISK_FULL, LOG_CORRUPT
  */
-export async function openDisk({ config, ports, logger, metrics }: DiskOptions): Promise<Disk> {
+export async function openDisk(options: DiskOptions): Promise<Disk> {
+  const { config, ports, logger, metrics, scheduler = new Scheduler(ports.clock) } = options;
   const { files, openStore, clock, random, pid } = ports;
   const folder = await openDataFolder({
     files,
@@ -79,6 +83,11 @@ export async function openDisk({ config, ports, logger, metrics }: DiskOptions):
     metrics,
     folder: folder.logs,
     journal: { folder: folder.journal, appendBytesMax: config.journal.appendBytesMax },
+    small: {
+      logBytesMax: config.disk.smallLogBytesMax,
+      isAllowed: () => folder.identity.formatVersion >= SMALL_LOGS_FORMAT,
+    },
+    scheduler,
     store,
     cacheBytes: config.cache.bytesMax,
     raiseDataFormat: () => folder.raiseFormat(2),

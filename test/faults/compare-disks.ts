@@ -5,10 +5,14 @@ import { noOpMetrics } from "../../src/base/ports.js";
 import { EntryKind } from "../../src/base/records/entry-kind.js";
 import { systemClock } from "../../src/base/system-ports.js";
 import { TailCache } from "../../src/core/storage/cache/tail-cache.js";
+import { openLevelStore } from "../../src/core/storage/database/level-store.js";
 import { nodeFiles } from "../../src/core/storage/disk/node-files.js";
 import type { Frame, Log } from "../../src/core/storage/log.js";
+import { logKeyOf } from "../../src/core/storage/replica-store.js";
 import { openSegmentedLog } from "../../src/core/storage/segments/open-segmented-log.js";
 import { OpenSegments } from "../../src/core/storage/segments/open-segments.js";
+import { SharedFolder } from "../../src/core/storage/shared-folder.js";
+import { SmallLogs } from "../../src/core/storage/small/small-logs.js";
 import { wallTime } from "../support/wall-time.js";
 
 const READ_BYTES = 4 * 1024 * 1024;
@@ -30,6 +34,7 @@ export async function compareDisks(dataFolders: ReadonlyMap<number, string>): Pr
   const copies = new Map<string, { readonly nodeId: number; readonly folder: string }[]>();
   for (const [nodeId, dataFolder] of dataFolders) {
     const logs = join(dataFolder, "logs");
+    await moveSmallLogs(join(dataFolder, "db"), logs);
     for (const name of readdirSync(logs)) {
       const set = LOG_FOLDER.exec(name)?.[1];
       if (set !== undefined) copies.set(set, [...(copies.get(set) ?? []), { nodeId, folder: join(logs, name) }]);
@@ -45,6 +50,15 @@ export async function compareDisks(dataFolders: ReadonlyMap<number, string>): Pr
     await Promise.all(logs.map(({ log }) => log.close()));
   }
   return { replicaSets: copies.size, entries, differences };
+}
+
+/** Gives every log its own files. */
+async function moveSmallLogs(database: string, folder: string): Promise<void> {
+  const store = await openLevelStore(database);
+  const logsFolder = new SharedFolder(nodeFiles, folder);
+  const small = new SmallLogs({ files: nodeFiles, folder, logsFolder, store, logBytesMax: 0 });
+  await Promise.all((await store.replicas()).map(async (record) => (await small.find(logKeyOf(record)))?.moveOut()));
+  await store.close();
 }
 
 interface Copy {

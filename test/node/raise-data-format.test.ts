@@ -25,3 +25,16 @@ test("the data folder gets format 2 when the cluster reaches feature level 2, an
   }
   assert.deepEqual(raised, [2, 2]);
 });
+
+test("the data folder gets format 3 at feature level 10, and not before", () => {
+  const metadata = new MetadataMachine(founding(1, 2, 3));
+  const raised: number[] = [];
+  raiseDataFormat({ raiseFormat: async (version) => void raised.push(version) }, metadata, silentLogger);
+  const reach = (featureLevel: number): void =>
+    metadata.restore(new MetadataMachine({ ...founding(1, 2, 3), featureLevel }).snapshot());
+  reach(9);
+  assert.deepEqual(raised, [2]);
+  reach(10);
+  reach(10);
+  assert.deepEqual(raised, [2, 3]);
+});

@@ -1,6 +1,6 @@
 import type { LogIndex, ReplicaSetId } from "../../src/base/ids.js";
 import type { HardState } from "../../src/core/consensus/types.js";
-import type { ReplicaRecord, ReplicaStore, Snapshot } from "../../src/core/storage/replica-store.js";
+import type { PageChange, ReplicaRecord, ReplicaStore, Snapshot } from "../../src/core/storage/replica-store.js";
 import type { MemoryStore } from "./memory-store.js";
 
 /**
@@ -55,6 +55,14 @@ export class FaultyStore implements ReplicaStore {
 
   saveSnapshot(id: ReplicaSetId, snapshot: Snapshot, keep: readonly LogIndex[]): Promise<void> {
     return this.#write(() => this.disk.saveSnapshot(id, snapshot, keep));
+  }
+
+  logPages(): Promise<ReadonlyMap<string, readonly Buffer[]>> {
+    return this.#read(() => this.disk.logPages());
+  }
+
+  saveLogPages(logKey: string, changes: readonly PageChange[]): Promise<void> {
+    return this.#write(() => this.disk.saveLogPages(logKey, changes));
   }
 
   get(key: string): Promise<Buffer | undefined> {

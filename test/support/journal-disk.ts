@@ -1,7 +1,9 @@
 import assert from "node:assert/strict";
+import { basename } from "node:path";
 import { logIndex, replicaId, replicaSetId } from "../../src/base/ids.js";
 import { type Clock, noOpMetrics } from "../../src/base/ports.js";
 import type { Frame } from "../../src/base/records/frame.js";
+import { Scheduler } from "../../src/base/scheduler/scheduler.js";
 import { RetryingFiles } from "../../src/core/storage/disk/retrying-files.js";
 import {
   JOURNAL_LIMITS,
@@ -13,6 +15,8 @@ import type { Log } from "../../src/core/storage/log.js";
 import { NOTE_DELAY_MS } from "../../src/core/storage/note-file.js";
 import type { ReplicaRecord } from "../../src/core/storage/replica-store.js";
 import { type EndNote, LogEnds } from "../../src/core/storage/segments/log-ends.js";
+import { SharedFolder } from "../../src/core/storage/shared-folder.js";
+import { SmallLogs } from "../../src/core/storage/small/small-logs.js";
 import type { Below } from "../../src/testing/disk/inode.js";
 import { FakeClock } from "./fake-clock.js";
 import { FaultyFiles } from "./faulty-files.js";
@@ -37,6 +41,8 @@ interface JournalDiskOptions {
   readonly log?: Pick<TestLogOptions, "settings" | "cacheBytes">;
   /** False: there is no journal. */
   readonly hasJournal?: boolean;
+  /** The size up to which `open` keeps logs in the database. Default: 0. */
+  readonly smallLogBytesMax?: number;
 }
 
 /** One process of a broker. */
@@ -63,6 +69,19 @@ export class JournalDisk {
     this.store.replicas = async () => this.records;
   }
 
+  /** Returns the database for the present process. Its writes of pages are calls at which the process can die. */
+  storeOfProcess(): MemoryStore {
+    const { files, store } = this;
+    const saveLogPages: MemoryStore["saveLogPages"] = async (logKey, changes) => {
+      await files.space("/data");
+      if (files.calls <= files.diesAfter) await store.saveLogPages(logKey, changes);
+      await files.space("/data");
+    };
+    return new Proxy(store, {
+      get: (_, name: keyof MemoryStore) => (name === "saveLogPages" ? saveLogPages : store[name].bind(store)),
+    });
+  }
+
   /** @param limits for this process only */
   async openJournal(limits: Partial<JournalLimits> = {}): Promise<Journal> {
     const { files, store, clock } = this;
@@ -74,13 +93,14 @@ export class JournalDisk {
       clock,
       metrics: noOpMetrics,
       limits: all,
+      lane: new Scheduler(clock).background("write-behind"),
     });
   }
 
   openLog(
     record: ReplicaRecord,
     journal: Journal | undefined,
-    log = this.#options.log,
+    log: Partial<TestLogOptions> | undefined = this.#options.log,
     endNote?: EndNote,
   ): Promise<TestLog> {
     const { files, clock } = this;
@@ -101,8 +121,17 @@ export class JournalDisk {
     await this.files.makeFolder(ENDS_FOLDER);
     const ends = await LogEnds.open(this.files, this.clock, `${ENDS_FOLDER}/ends`);
     const journal = this.#options.hasJournal === false ? undefined : await this.openJournal();
+    const { smallLogBytesMax: logBytesMax = 0, log } = this.#options;
+    const logsFolder = new SharedFolder(this.files, "/data");
+    const store = this.storeOfProcess();
+    const files = new SmallLogs({ files: this.files, folder: "/data", logsFolder, store, logBytesMax });
     const logs = await Promise.all(
-      this.records.map((record) => this.openLog(record, journal, undefined, ends.noteOf(record))),
+      this.records.map(async (record) => {
+        if (logBytesMax === 0) return this.openLog(record, journal, log, ends.noteOf(record));
+        const key = basename(logFolderOf(record.replicaSetId));
+        const small = (await files.find(key)) ?? (await files.create(key));
+        return this.openLog(record, journal, { ...log, files, small }, ends.noteOf(record));
+      }),
     );
     const close = async (): Promise<void> => {
       await Promise.all(logs.map(({ log }) => log.close()));

@@ -1,13 +1,14 @@
 import type { LogIndex, ReplicaId, ReplicaSetId } from "../../src/base/ids.js";
 import { term } from "../../src/base/ids.js";
 import type { HardState } from "../../src/core/consensus/types.js";
-import type { ReplicaRecord, ReplicaStore, Snapshot } from "../../src/core/storage/replica-store.js";
+import type { PageChange, ReplicaRecord, ReplicaStore, Snapshot } from "../../src/core/storage/replica-store.js";
 
 /** The replica store in memory. It outlives the replicas of a test, as a disk does. */
 export class MemoryStore implements ReplicaStore {
   readonly #records = new Map<ReplicaSetId, ReplicaId>();
   readonly #hardStates = new Map<ReplicaSetId, HardState>();
   readonly #snapshots = new Map<ReplicaSetId, Snapshot[]>();
+  readonly #pages = new Map<string, Buffer[]>();
   readonly #values = new Map<string, Buffer>();
 
   async replicas(): Promise<readonly ReplicaRecord[]> {
@@ -42,6 +43,18 @@ export class MemoryStore implements ReplicaStore {
       (old) => keep.includes(old.index) && old.index !== snapshot.index,
     );
     this.#snapshots.set(id, [...kept, snapshot]);
+  }
+
+  async logPages(): Promise<ReadonlyMap<string, readonly Buffer[]>> {
+    return new Map(this.#pages);
+  }
+
+  async saveLogPages(logKey: string, changes: readonly PageChange[]): Promise<void> {
+    const pages: (Buffer | undefined)[] = [...(this.#pages.get(logKey) ?? [])];
+    for (const { page, bytes } of changes) pages[page] = bytes && Buffer.from(bytes);
+    const kept = pages.filter((page) => page !== undefined);
+    if (kept.length === 0) this.#pages.delete(logKey);
+    else this.#pages.set(logKey, kept);
   }
 
   async get(key: string): Promise<Buffer | undefined> {

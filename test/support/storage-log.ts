@@ -20,6 +20,7 @@ export interface TestLogOptions {
   readonly bootId?: string;
   readonly journal?: SegmentedLogOptions["journal"];
   readonly endNote?: SegmentedLogOptions["endNote"];
+  readonly small?: SegmentedLogOptions["small"];
   readonly raiseDataFormat?: () => Promise<void>;
 }
 
@@ -43,6 +44,7 @@ export async function openTestLog({
   bootId = "boot",
   journal,
   endNote,
+  small,
   raiseDataFormat = async () => undefined,
 }: TestLogOptions): Promise<TestLog> {
   const synced: LogPosition[] = [];
@@ -75,6 +77,7 @@ export async function openTestLog({
     openSegments: new OpenSegments(files, 3),
     isNew,
     bootId,
+    small,
     raiseDataFormat,
     ...(journal && { journal }),
     ...(endNote && { endNote }),

@@ -60,7 +60,7 @@ test("a released cluster is upgraded one broker at a time under load, and loses 
   await moreRecords("after the restart");
   await load.stop();
   await load.check();
-  await assert.rejects(cluster.run(3, "released"), /format 2/);
+  await assert.rejects(cluster.run(3, "released"), /format 3/);
 });
 
 test("a program built with the released client works with a new cluster", { skip }, async () => {

@@ -178,7 +178,7 @@ export class DataFolder {
    * Raises the format of the folder to at least `formatVersion`. Resolves when the new format is on disk. Releases that
    * do not know the format refuse the folder from then on. Idempotent.
    */
-  raiseFormat(formatVersion: 1 | 2): Promise<void> {
+  raiseFormat(formatVersion: 1 | 2 | 3): Promise<void> {
     return this.#change((identity) => withFormat(identity, formatVersion));
   }
 

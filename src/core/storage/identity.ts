@@ -9,7 +9,9 @@ import type { ReplicaStore } from "./replica-store.js";
  * writes anything to it that release 0.1.0 would treat as damage, such as a frame of version 2.
  */
 export const OLDEST_DATA_FORMAT = 1;
-export const NEWEST_DATA_FORMAT = 2;
+/** The database may contain small logs, which releases up to 0.3.0 would take for lost. */
+export const SMALL_LOGS_FORMAT = 3;
+export const NEWEST_DATA_FORMAT = 3;
 
 /** Identifies the broker to which a data folder belongs. */
 export interface Identity {

@@ -24,6 +24,9 @@ export class NoteFile {
   #isChanged = false;
   #timer: Timer | undefined;
   #writing: Promise<void> | undefined;
+  /** The sync that has not begun yet. Calls share it. */
+  #nextSync: Promise<void> | undefined;
+  #lastSync: Promise<void> = Promise.resolve();
 
   /** @param takeChanged returns the notes that have changed since its last call */
   constructor(file: OpenFile, clock: Clock, takeChanged: () => readonly Note[]) {
@@ -39,7 +42,16 @@ export class NoteFile {
   }
 
   /** Writes the changed notes at once and syncs them. For a change after which the older note would be false. */
-  async sync(): Promise<void> {
+  sync(): Promise<void> {
+    this.#nextSync ??= this.#lastSync.then(() => {
+      this.#nextSync = undefined;
+      this.#lastSync = this.#sync();
+      return this.#lastSync;
+    });
+    return this.#nextSync;
+  }
+
+  async #sync(): Promise<void> {
     await this.#writing;
     // A write that another call has begun in the meantime contains the change too.
     if (this.#writing === undefined) this.#begin();

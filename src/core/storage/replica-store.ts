@@ -19,6 +19,12 @@ export interface ReplicaRecord {
 
 export const logKeyOf = ({ replicaSetId, replicaId }: ReplicaRecord): string => `${replicaSetId}-${replicaId}`;
 
+/** A change to one page of a small log (`small/README.md`). Without `bytes`, the page is removed. */
+export interface PageChange {
+  readonly page: number;
+  readonly bytes: Buffer | undefined;
+}
+
 export interface ReplicaStore {
   replicas(): Promise<readonly ReplicaRecord[]>;
   /** Atomically saves the ids of a replica and its initial snapshot. Resolves when they are on disk. */
@@ -41,6 +47,11 @@ export interface ReplicaStore {
    * disk.
    */
   saveSnapshot(replicaSetId: ReplicaSetId, snapshot: Snapshot, keep: readonly LogIndex[]): Promise<void>;
+
+  /** Returns the pages of all small logs in ascending order, by log key. */
+  logPages(): Promise<ReadonlyMap<string, readonly Buffer[]>>;
+  /** Atomically changes pages of a small log. Resolves when they are on disk. */
+  saveLogPages(logKey: string, changes: readonly PageChange[]): Promise<void>;
 
   /**
    * Returns a value that was saved with `put`, such as the broker's cluster membership; undefined if the key has no

@@ -1,14 +1,17 @@
 import type { Clock, ClusterTime, Histogram, Metrics } from "../../base/ports.js";
+import { type BackgroundLane, Scheduler } from "../../base/scheduler/scheduler.js";
 import { TailCache } from "./cache/tail-cache.js";
 import { RetryingFiles } from "./disk/retrying-files.js";
 import { type Files, makeLastingFolder } from "./files.js";
 import { JOURNAL_LIMITS, type Journal, openJournal } from "./journal/journal.js";
 import type { Log, LogCallbacks, LogSettings } from "./log.js";
-import type { ReplicaRecord, ReplicaStore } from "./replica-store.js";
-import { LogEnds } from "./segments/log-ends.js";
+import { logKeyOf, type ReplicaRecord, type ReplicaStore } from "./replica-store.js";
+import { type EndNote, LogEnds } from "./segments/log-ends.js";
 import { openSegmentedLog } from "./segments/open-segmented-log.js";
 import { OpenSegments } from "./segments/open-segments.js";
 import { SharedFolder } from "./shared-folder.js";
+import type { SmallFolder } from "./small/small-folder.js";
+import { SmallLogs } from "./small/small-logs.js";
 
 interface SegmentedLogsOptions {
   readonly files: Files;
@@ -18,8 +21,15 @@ interface SegmentedLogsOptions {
   readonly metrics: Metrics;
   /** The folder that contains a folder for each log. */
   readonly folder: string;
-  /** `hardState` distinguishes a new replica from one that has lost its log. The other methods are for the journal. */
-  readonly store: Pick<ReplicaStore, "hardState" | "get" | "put" | "replicas">;
+  /** `hardState` distinguishes a new replica from one that has lost its log. */
+  readonly store: Pick<ReplicaStore, "hardState" | "get" | "put" | "replicas" | "logPages" | "saveLogPages">;
+  /** Default: a scheduler without other work. */
+  readonly scheduler?: Scheduler;
+  /**
+   * The size up to which a log stays in the database, and whether the format of the data folder allows that. Without
+   * this option, new logs have their own files.
+   */
+  readonly small?: { readonly logBytesMax: number; readonly isAllowed: () => boolean };
   /** The journal that all logs share for small appends. Without a journal, every append is synced in its own log. */
   readonly journal?: { readonly folder: string; readonly appendBytesMax: number };
   /**
@@ -39,12 +49,16 @@ const OPEN_SEGMENTS_MAX = 128;
 /** The file with the end of each log; see `LogEnds`. */
 const ENDS = "ends";
 const BOOT_ID = "/proc/sys/kernel/random/boot_id";
+/** The name of a small log's folder is saved with its files. */
+const IN_DATABASE: Pick<SharedFolder, "change"> = { change: (changeNames) => changeNames() };
 
-/** The logs of one broker. Each log has its own folder. The logs share memory, open files and the journal. */
+/** The logs of one broker. Each log has a folder, on the disk or in the database. The logs share memory, open files and the journal. */
 export class SegmentedLogs {
   readonly #options: SegmentedLogsOptions;
   readonly #files: Files;
   readonly #logsFolder: SharedFolder;
+  readonly #smallLogs: SmallLogs;
+  readonly #writeBehind: BackgroundLane;
   readonly #tailCache: TailCache;
   readonly #openSegments: OpenSegments;
   readonly #syncSeconds: Histogram;
@@ -56,8 +70,12 @@ export class SegmentedLogs {
   constructor(options: SegmentedLogsOptions) {
     this.#options = options;
     this.#tailCache = new TailCache(options.cacheBytes, options.clock);
-    this.#files = new RetryingFiles(options.files, options.clock);
-    this.#logsFolder = new SharedFolder(options.files, options.folder);
+    const { files, folder, store, small, clock } = options;
+    this.#writeBehind = (options.scheduler ?? new Scheduler(clock)).background("write-behind");
+    const logsFolder = new SharedFolder(files, folder);
+    this.#logsFolder = logsFolder;
+    this.#smallLogs = new SmallLogs({ files, folder, logsFolder, store, logBytesMax: small?.logBytesMax ?? 0 });
+    this.#files = new RetryingFiles(this.#smallLogs, clock);
     this.#openSegments = new OpenSegments(this.#files, OPEN_SEGMENTS_MAX);
     this.#syncSeconds = options.metrics.histogram("quire_log_sync_duration_seconds", {});
   }
@@ -85,7 +103,9 @@ export class SegmentedLogs {
       await this.#bootId,
     ];
     const journal = await this.#openJournal();
-    const endNote = (await this.#ends)?.noteOf(record);
+    const note = (await this.#ends)?.noteOf(record);
+    const small = await this.#smallFolderOf(record, settings);
+    const endNote = note && small ? onceOnDisk(note, small) : note;
     const shared = {
       files,
       clock,
@@ -98,7 +118,8 @@ export class SegmentedLogs {
     };
     const options = {
       ...shared,
-      logsFolder: this.#logsFolder,
+      logsFolder: small === undefined ? this.#logsFolder : IN_DATABASE,
+      small,
       folder,
       settings,
       callbacks,
@@ -122,22 +143,37 @@ export class SegmentedLogs {
   async setAside(record: ReplicaRecord): Promise<string> {
     const { files } = this.#options;
     const aside = this.#asideOf(record);
+    await this.moveToFiles(record);
     await files.removeFolder(aside);
     await this.#logsFolder.change(() => files.rename(this.#folderOf(record), aside));
     await this.#forget(record);
     return aside;
   }
 
+  /** Gives a closed log its own files, if it is small. */
+  async moveToFiles(record: ReplicaRecord): Promise<void> {
+    await (await this.#smallLogs.find(logKeyOf(record)))?.moveOut();
+  }
+
   /** Removes the files of a closed log, and those that `setAside` has moved. */
   async delete(record: ReplicaRecord): Promise<void> {
-    const { files, folder } = this.#options;
-    if ((await files.list(folder)) !== undefined) {
-      await this.#logsFolder.change(async () => {
-        await files.removeFolder(this.#asideOf(record));
-        await files.removeFolder(this.#folderOf(record));
-      });
-    }
+    const { files } = this.#options;
+    const small = await this.#smallLogs.find(logKeyOf(record));
+    await this.#makeFolder();
+    // An interrupted move may have left files of a small log. They go first, because they would count without the pages.
+    await this.#logsFolder.change(async () => {
+      await files.removeFolder(this.#asideOf(record));
+      await files.removeFolder(this.#folderOf(record));
+    });
+    await small?.end();
     await this.#forget(record);
+  }
+
+  /** Returns the folder of a small log. A log that exists nowhere is created as a small one, if it can stay so. */
+  async #smallFolderOf(record: ReplicaRecord, { flush }: LogSettings): Promise<SmallFolder | undefined> {
+    const found = await this.#smallLogs.find(logKeyOf(record));
+    if (found !== undefined || flush === "interval" || this.#options.small?.isAllowed() !== true) return found;
+    return this.#smallLogs.create(logKeyOf(record));
   }
 
   async #forget(record: ReplicaRecord): Promise<void> {
@@ -185,7 +221,8 @@ export class SegmentedLogs {
     const { journal, store, clock, metrics } = this.#options;
     if (journal === undefined) return undefined;
     const limits = { ...JOURNAL_LIMITS, partBytesMax: journal.appendBytesMax };
-    this.#journal ??= openJournal({ files: this.#files, folder: journal.folder, store, clock, metrics, limits });
+    const lane = this.#writeBehind;
+    this.#journal ??= openJournal({ files: this.#files, folder: journal.folder, store, clock, metrics, limits, lane });
     try {
       return await this.#journal;
     } catch (error) {
@@ -203,6 +240,12 @@ export class SegmentedLogs {
     return `${this.#options.folder}/${replicaSetId}-${replicaId}`;
   }
 }
+
+/** The end of a small log needs no note, because the database detects its own losses. */
+const onceOnDisk = ({ last, write }: EndNote, small: SmallFolder): EndNote => ({
+  last,
+  write: (end) => (small.isSmall ? undefined : write(end)),
+});
 
 /** Returns the id of the machine's current boot, or an empty string if the id is unknown. */
 async function readBootId(files: Files): Promise<string> {

@@ -371,6 +371,14 @@ const settingsAfterProtocols = {
     max: 1024 * GIB,
     doc: "Free disk space below which the broker refuses records from producers.",
   }),
+  "disk.smallLogBytesMax": bytes({
+    default: 32 * KIB,
+    min: 0,
+    max: 64 * KIB,
+    doc:
+      "Partitions up to this size share the broker's database, and have no files of their own. " +
+      "0: each partition has its own files.",
+  }),
   "balance.newBrokers": yesOrNo({
     default: true,
     doc: "Whether new brokers automatically receive their share of the existing partitions.",

@@ -103,8 +103,8 @@ test("a folder of another broker or of a newer format is refused and not changed
   const before = await readFile(file);
   await assert.rejects(open(path, 2), { reason: "DATA_FOLDER_MISMATCH", message: /broker 1.*broker 2.*nodeId/ });
   assert.deepEqual(await readFile(file), before);
-  await writeFile(file, encodeCheckedJson({ ...data.identity, formatVersion: 3 }));
-  await assert.rejects(open(path), { reason: "DATA_FOLDER_MISMATCH", message: /format 3/ });
+  await writeFile(file, encodeCheckedJson({ ...data.identity, formatVersion: 4 }));
+  await assert.rejects(open(path), { reason: "DATA_FOLDER_MISMATCH", message: /format 4/ });
   await writeFile(file, before);
   await (await open(path)).close();
 });

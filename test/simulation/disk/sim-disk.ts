@@ -97,6 +97,12 @@ export class SimDisk {
     return bytes;
   }
 
+  /** The values of the keys with this prefix in one copy of a database, sorted by key. */
+  databaseValues(folder: string, prefix: string): Buffer[] {
+    const database = this.#databases.get(folder);
+    return database?.isReadable ? database.entries(prefix).map(([, value]) => value) : [];
+  }
+
   get freeBytes(): number {
     return this.#image.freeBytes;
   }

@@ -1,6 +1,8 @@
 import { leftTo, type Mutant, mutantsOf } from "./mutant.js";
 
 const mutant = mutantsOf("storage");
+const SMALL = "core/storage/small/small-folder.js";
+const SMALL_TESTS = "test/core/storage/small/small-logs.test.ts";
 const SYNC = "this.#file.sync((error) => {";
 
 export const storageMutants: readonly Mutant[] = [
@@ -71,6 +73,53 @@ export const storageMutants: readonly Mutant[] = [
     "if (failure !== null)\n                    return this.#groupDone(group, failure);",
     "",
   ]),
+  mutant("rule 2: a small log counts as synced before the database has it", [
+    "core/storage/small/open-small-file.js",
+    "if (this.file.isSaved)",
+    "if (false)",
+  ]),
+  mutant("rule 2: a small log moves to files that are not synced", [SMALL, "{ sync: true }", "{ sync: false }"]),
+  mutant("a log that has moved to files stays in the database", [SMALL, "await this.#saveImage(NO_BYTES);", ""]),
+  leftTo(
+    SMALL_TESTS,
+    mutant("rule 2: a small log leaves the database before the names of its files are on disk", [
+      SMALL,
+      "await files.syncFolder(this.path);",
+      "",
+    ]),
+  ),
+  leftTo(
+    SMALL_TESTS,
+    mutant(
+      "rule 11: a move is repeated after a failed write of the database",
+      [SMALL, "await this.#saved;", ""],
+      [SMALL, "return this.#move ?? this.#saved;", ";"],
+    ),
+  ),
+  leftTo(
+    SMALL_TESTS,
+    mutant("a deleted small log leaves the database before the files of an interrupted move are gone", [
+      "core/storage/segmented-logs.js",
+      "const small = await this.#smallLogs.find(logKeyOf(record));",
+      "const small = await this.#smallLogs.find(logKeyOf(record));\n        await small?.end();",
+    ]),
+  ),
+  leftTo(
+    SMALL_TESTS,
+    mutant("a small log reports entries that are only in memory", [
+      "core/storage/segments/segmented-log.js",
+      "await this.#options.small?.moveOut();",
+      ";",
+    ]),
+  ),
+  leftTo(
+    SMALL_TESTS,
+    mutant("a small log is created before the data folder has format 3", [
+      "core/storage/segmented-logs.js",
+      "this.#options.small?.isAllowed() !== true",
+      "this.#options.small === undefined",
+    ]),
+  ),
   mutant("the tail cache returns overwritten batches", [
     "core/storage/cache/tail-ring.js",
     "return position >= this.#head - this.bytes;",

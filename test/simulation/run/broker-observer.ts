@@ -12,7 +12,8 @@ import type { ReplicaRecord, ReplicaStore } from "../../../src/core/storage/repl
 import type { ReplicaManagerObserver } from "../../../src/node/create-replica-manager.js";
 import type { SimProcess } from "../../../src/testing/kernel/sim-process.js";
 import { DurableEntries } from "../checkers/durable-entries.js";
-import { type DurableDisk, DurableJournal } from "../checkers/durable-journal.js";
+import { DurableJournal } from "../checkers/durable-journal.js";
+import { type DurableDatabases, withSmallLogs } from "../checkers/durable-small-logs.js";
 import type { ReplicaSetChecker } from "../checkers/replica-set-checker.js";
 import { watchLog } from "../checkers/watch-log.js";
 import type { ClusterObserver } from "./cluster-observer.js";
@@ -22,7 +23,7 @@ const LOW_PACE_LIMITS: PaceLimits = { directMax: 1, urgentCampaignsMax: 2, idleC
 export interface BrokerObserverOptions {
   readonly cluster: ClusterObserver;
   readonly process: SimProcess;
-  readonly disk: DurableDisk;
+  readonly disk: DurableDatabases;
   readonly onCreated: (observer: BrokerObserver, replicas: LocalReplicaManager) => void;
 }
 
@@ -189,7 +190,7 @@ export class BrokerObserver implements ReplicaManagerObserver {
     durable = new DurableEntries({
       log,
       folder: `/data/logs/${replicaSetId}-${replicaId}`,
-      disk,
+      disk: withSmallLogs(disk),
       journal: { journal, record },
     });
     const hardState = await store.hardState(replicaSetId);
@@ -249,6 +250,8 @@ export class BrokerObserver implements ReplicaManagerObserver {
         await store.saveSnapshot(id, snapshot, keep);
         report(id, (checker, replica) => checker.snapshotsSaved(replica, [snapshot.index, ...keep]));
       },
+      logPages: () => store.logPages(),
+      saveLogPages: (logKey, changes) => store.saveLogPages(logKey, changes),
       get: (key) => store.get(key),
       put: (key, value) => store.put(key, value),
       close: () => store.close(),

@@ -5,7 +5,7 @@ import type { ReplicaRecord } from "../../../src/core/storage/replica-store.js";
 import type { Actor } from "../../../src/testing/kernel/event-queue.js";
 import type { Machine } from "../../../src/testing/kernel/machine.js";
 import type { SimProcess } from "../../../src/testing/kernel/sim-process.js";
-import type { DurableDisk } from "../checkers/durable-journal.js";
+import type { DurableDatabases } from "../checkers/durable-small-logs.js";
 import { whyUnsettled } from "../checkers/final-agreement.js";
 import { finalReplica } from "../checkers/final-replica.js";
 import type { FinalReplica } from "../checkers/observations.js";
@@ -72,7 +72,11 @@ export class ClusterObserver {
   }
 
   /** Observes a process of a broker until its death. `onCreated` gets its replica manager. */
-  observe(process: SimProcess, disk: DurableDisk, onCreated: (replicas: LocalReplicaManager) => void): BrokerObserver {
+  observe(
+    process: SimProcess,
+    disk: DurableDatabases,
+    onCreated: (replicas: LocalReplicaManager) => void,
+  ): BrokerObserver {
     return new BrokerObserver({
       cluster: this,
       process,

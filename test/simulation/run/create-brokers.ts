@@ -22,6 +22,7 @@ export function createBrokers(
         racks,
         pace,
         journalBytesMax,
+        smallLogBytesMax: plan.smallLogBytesMax,
         inflightBytesMax,
         // A group that expired would process its records again.
         keepsGroups: plan.transactions !== undefined || plan.compaction !== undefined,

@@ -105,6 +105,7 @@ export interface Plan {
   readonly faultsMs: number;
   /** The largest write that goes to the journal; 0 disables the journal. */
   readonly journalBytesMax: number;
+  readonly smallLogBytesMax: number;
   /** The limit for unacknowledged bytes on the way to one follower. */
   readonly inflightBytesMax: number;
 }
@@ -169,6 +170,7 @@ export function drawPlan(random: RandomStream, { mode, minutes, ...fixed }: Plan
     journalBytesMax: random.pick([0, 2 * KIB, 32 * KIB, 32 * KIB]) ?? 0,
     inflightBytesMax: random.pick([64 * KIB, 4 * MIB]) ?? 0,
     wrongClock: random.oneIn(3) ? { broker: random.below(brokers), seconds: random.between(2, 10) * pace } : undefined,
+    smallLogBytesMax: random.pick([0, 2 * KIB, 16 * KIB, 64 * KIB]) ?? 0,
   };
 }
 

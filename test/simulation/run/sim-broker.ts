@@ -48,6 +48,8 @@ export interface SimBrokerOptions {
   readonly racks: number;
   readonly pace: number;
   readonly journalBytesMax: number;
+  /** Default: 0, so that every log has files. */
+  readonly smallLogBytesMax?: number;
   readonly inflightBytesMax: number;
   /** Whether consumer groups without members are kept for the whole run. */
   readonly keepsGroups?: boolean;
@@ -211,6 +213,7 @@ function configOf(options: SimBrokerOptions, { isFounder }: { readonly isFounder
       "groups-expire-ms": `${keepsGroups === true ? 3_600_000 : 15_000 * pace}`,
       "disk-reserve-bytes": "1MiB",
       "journal-append-bytes-max": `${journalBytesMax}B`,
+      "disk-small-log-bytes-max": `${options.smallLogBytesMax ?? 0}B`,
       "replication-inflight-bytes-max": `${inflightBytesMax}B`,
       ...(compactionMemoryBytes !== undefined && { "compaction-memory-bytes": `${compactionMemoryBytes}B` }),
       ...options.flags,

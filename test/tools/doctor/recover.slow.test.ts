@@ -182,3 +182,18 @@ for (const { what, lostFrom, name, kept, rows } of [
     });
   });
 }
+
+test("a recovery finds the small logs, which have no files", async () => {
+  const folder = copyOfFolder();
+  const small = { "disk-small-log-bytes-max": "32KiB" };
+  const fill = async (quire: Quire): Promise<void> => {
+    await quire.topic("small").create({ partitions: 1 });
+    await quire.topic("small").send("only");
+  };
+  await withBroker(folder, fill, small);
+  assert.ok(!fs.existsSync(join(folder, "logs", "3-4")));
+  fs.truncateSync(segmentOf(folder, LOGS.metadata), earlyMetadataBytes);
+  const { report } = await recoverIn(folder);
+  assert.equal((await recoverIn(folder, report?.code)).state, "recovered");
+  assert.deepEqual(await withBroker(folder, (quire) => valuesOf(quire, "recovered-3"), small), ["only"]);
+});

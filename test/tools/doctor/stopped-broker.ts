@@ -15,7 +15,9 @@ const [port, peerPort] = await freePorts(2);
 
 export function configOf(folder: string, flags: Readonly<Record<string, unknown>> = {}): Config {
   const addresses = { listen: `127.0.0.1:${port}`, "peer-listen": `127.0.0.1:${peerPort}`, "http-listen": "off" };
-  return resolve({ flags: { "data-folder": folder, "disk-reserve-bytes": 0, ...addresses, ...flags } }).config;
+  // Every log has files, so that tests can damage them.
+  const disk = { "data-folder": folder, "disk-reserve-bytes": 0, "disk-small-log-bytes-max": 0 };
+  return resolve({ flags: { ...disk, ...addresses, ...flags } }).config;
 }
 
 export async function withBroker<T>(

@@ -1,7 +1,7 @@
 import { QuireError } from "../../../base/errors.js";
 import { type LogIndex, type ReplicaSetId, term } from "../../../base/ids.js";
 import type { HardState } from "../../consensus/types.js";
-import type { ReplicaRecord, ReplicaStore, Snapshot } from "../replica-store.js";
+import type { PageChange, ReplicaRecord, ReplicaStore, Snapshot } from "../replica-store.js";
 import type { Change, Databases } from "./database.js";
 import { levelDatabases } from "./level-database.js";
 import type { MirroredDatabase } from "./mirrored-database.js";
@@ -15,13 +15,14 @@ const digits = (value: number): string => String(value).padStart(16, "0");
 
 /**
  * The keys of the database. The value of a snapshot consists of the length of a JSON header, the header and the state.
- * The values of `value/` keys are the bytes that `put` received. All other values are JSON.
+ * The values of `value/` and `log/` keys are the bytes that the store received. All other values are JSON.
  */
 const keys = {
   replica: (id: ReplicaSetId) => `replica/${digits(id)}`,
   hardState: (id: ReplicaSetId) => `hard-state/${digits(id)}`,
   snapshots: (id: ReplicaSetId) => `snapshot/${digits(id)}/`,
   snapshot: (id: ReplicaSetId, index: LogIndex) => `snapshot/${digits(id)}/${digits(index)}`,
+  logPage: (logKey: string, page: number) => `log/${logKey}.${String(page).padStart(4, "0")}`,
   value: (key: string) => `value/${key}`,
 };
 
@@ -93,6 +94,25 @@ export class LevelStore implements ReplicaStore {
     const kept = new Set([...keep, snapshot.index].map((index) => keys.snapshot(id, index)));
     const removed = (await this.#snapshotKeys(id)).filter((key) => !kept.has(key));
     await this.#write([...removed.map(del), put(keys.snapshot(id, snapshot.index), encodeSnapshot(snapshot))]);
+  }
+
+  async logPages(): Promise<ReadonlyMap<string, readonly Buffer[]>> {
+    const logs = new Map<string, Buffer[]>();
+    for (const [key, page] of await this.#database.entries("log/")) {
+      const logKey = key.slice("log/".length, key.lastIndexOf("."));
+      const pages = logs.get(logKey);
+      if (pages === undefined) logs.set(logKey, [page]);
+      else pages.push(page);
+    }
+    return logs;
+  }
+
+  saveLogPages(logKey: string, changes: readonly PageChange[]): Promise<void> {
+    return this.#write(
+      changes.map(({ page, bytes }) =>
+        bytes ? put(keys.logPage(logKey, page), bytes) : del(keys.logPage(logKey, page)),
+      ),
+    );
   }
 
   get(key: string): Promise<Buffer | undefined> {

@@ -66,6 +66,7 @@ export class MirroredDatabase {
 
   /** @throws QuireError LOG_CORRUPT, or the error of a failed read, if both copies are damaged at this key */
   async get(key: string): Promise<Buffer | undefined> {
+    if (this.#content.checksumOf(key) === undefined) return undefined;
     const read = async (copy: Database): Promise<Entry[] | undefined> => {
       const value = await copy.get(key);
       return this.#checked(

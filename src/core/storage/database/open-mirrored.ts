@@ -187,8 +187,10 @@ async function copyEntries(source: Copy, target: Database, present: DatabaseCont
     .filter((key) => source.content.checksumOf(key) === undefined)
     .map((key) => ({ type: "del", key }));
   let bytes = 0;
-  for await (const [key, value] of opened(source).entries("")) {
-    if (key === NOTE_KEY || source.content.checksumOf(key) === present.checksumOf(key)) continue;
+  const differs = (key: string): boolean => source.content.checksumOf(key) !== present.checksumOf(key);
+  const entries = [...source.content.keys()].some(differs) ? opened(source).entries("") : [];
+  for await (const [key, value] of entries) {
+    if (key === NOTE_KEY || !differs(key)) continue;
     changes.push({ type: "put", key, value });
     bytes += value.length;
     if (bytes < BATCH_BYTES) continue;

@@ -2,6 +2,7 @@ import { QuireError } from "../../../base/errors.js";
 import { limits as bounds, MIB } from "../../../base/limits.js";
 import type { Clock, Histogram, Metrics } from "../../../base/ports.js";
 import type { Frame } from "../../../base/records/frame.js";
+import type { BackgroundLane } from "../../../base/scheduler/scheduler.js";
 import { type Files, makeLastingFolder, writeFully } from "../files.js";
 import { logKeyOf, type ReplicaRecord, type ReplicaStore } from "../replica-store.js";
 import { encodeGroup, GROUP_HEADER_BYTES, type JournalPart, partBytes } from "./journal-codec.js";
@@ -80,6 +81,8 @@ interface JournalOptions {
   readonly clock: Clock;
   readonly metrics: Metrics;
   readonly limits: JournalLimits;
+  /** The lane of the write-behind. */
+  readonly lane: BackgroundLane;
 }
 
 /** The state of the journal when it is opened. */
@@ -166,7 +169,7 @@ export class Journal {
     });
     this.#ends = ends;
     this.#recovered = recovered;
-    this.#writeBehind = new WriteBehind(options.clock, options.limits);
+    this.#writeBehind = new WriteBehind(options.clock, options.lane, options.limits);
     this.#syncSeconds = options.metrics.histogram("quire_journal_sync_duration_seconds", {});
     this.#group = recovered.group + (recovered.isDamaged ? GROUPS_SKIPPED_AFTER_DAMAGE : GROUPS_SKIPPED);
   }

@@ -4,6 +4,8 @@ import type { Frame } from "../../../base/records/frame.js";
 import { frameBytes } from "../../../base/records/frame-codec.js";
 import type { TailWindow } from "../cache/tail-window.js";
 import { logKeyOf, type ReplicaRecord } from "../replica-store.js";
+import { SEGMENT_HEADER_BYTES } from "../segments/segment.js";
+import type { SmallFolder } from "../small/small-folder.js";
 import type { Journal, JournaledLog, JournalOutcome } from "./journal.js";
 
 /** A log with this many bytes of unwritten entries writes them to its segments as soon as possible. */
@@ -19,6 +21,7 @@ interface LogInJournalOptions {
   readonly voidThrough: number;
   /** Called when the journal asks the log to write its unwritten entries to its segments. */
   readonly due: () => void;
+  readonly small: Pick<SmallFolder, "holds"> | undefined;
 }
 
 /**
@@ -32,6 +35,7 @@ export class LogInJournal implements JournaledLog {
   readonly #journal: Journal;
   readonly #window: TailWindow;
   readonly #due: () => void;
+  readonly #small: LogInJournalOptions["small"];
   #index: LogIndex;
   /**
    * The log index of the last entry that this process may have written to the journal and that is neither truncated nor
@@ -49,7 +53,7 @@ export class LogInJournal implements JournaledLog {
   #isAsked = false;
   #isEnded = false;
 
-  constructor({ journal, record, window, index, voidThrough, due }: LogInJournalOptions) {
+  constructor({ journal, record, window, index, voidThrough, due, small }: LogInJournalOptions) {
     this.#journal = journal;
     this.record = record;
     this.key = logKeyOf(record);
@@ -57,6 +61,7 @@ export class LogInJournal implements JournaledLog {
     this.#index = index;
     this.#voidThrough = voidThrough;
     this.#due = due;
+    this.#small = small;
   }
 
   /**
@@ -77,6 +82,10 @@ export class LogInJournal implements JournaledLog {
 
   get isEnded(): boolean {
     return this.#isEnded;
+  }
+
+  get staysSmall(): boolean {
+    return this.#small?.holds(this.#bytes + SEGMENT_HEADER_BYTES) === true;
   }
 
   /** Whether the unwritten entries have to be written to the segments now. */

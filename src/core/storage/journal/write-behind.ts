@@ -1,18 +1,27 @@
+import { KIB } from "../../../base/limits.js";
 import type { Clock, Timer } from "../../../base/ports.js";
+import type { BackgroundLane } from "../../../base/scheduler/scheduler.js";
 
 /** A log with unwritten entries, which are synced in the journal but not yet in the log's own segments. */
 export interface UnwrittenLog {
   readonly key: string;
+  /** Whether the log writes its unwritten entries to the database, in one write with other logs. */
+  readonly staysSmall: boolean;
   /** Asks the log to write its unwritten entries to its segments. */
   writeBehind(): void;
 }
 
 const CHECK_MS = 100;
+/** The number of logs that write to their own files concurrently, within the scheduler's window. */
+const FILES_MAX = 2;
 /**
- * The maximum number of logs that are asked to write their unwritten entries concurrently. These writes and syncs slow
- * down appends that wait for an acknowledgement.
+ * The same at the highest debt. The further logs do not wait for the window, because slow uploads or a slow disk must
+ * not let the unwritten entries fill the memory.
  */
-const ASKED_MAX = 8;
+const FILES_IN_DEBT_MAX = 8;
+/** The limits for small logs that write concurrently. A vote may wait for their shared write of the database. */
+const SMALL_LOGS_MAX = 64;
+const SMALL_BYTES_MAX = 256 * KIB;
 
 export interface WriteBehindLimits {
   /**
@@ -29,6 +38,8 @@ interface Unwritten {
   /** The number of the oldest journal file with an unwritten entry of the log. */
   readonly file: number;
   readonly sinceMs: number;
+  /** Set when the log is asked. `smallBytes` is undefined if the log writes to its own files. */
+  asked: { readonly smallBytes: number | undefined; leaveWindow?: () => void } | undefined;
 }
 
 /**
@@ -41,10 +52,13 @@ interface Unwritten {
  */
 export class WriteBehind {
   readonly #clock: Clock;
+  readonly #lane: BackgroundLane;
   readonly #limits: WriteBehindLimits;
   /** By log key. The log that has waited longest is the first. */
   readonly #unwritten = new Map<string, Unwritten>();
-  readonly #asked = new Set<string>();
+  #askedFiles = 0;
+  #askedSmallLogs = 0;
+  #askedSmallBytes = 0;
   #bytes = 0;
   #askedBytes = 0;
   /** The number of logs that may still write early, before a limit requires it. Set by each check. */
@@ -56,7 +70,8 @@ export class WriteBehind {
   #firstFile = 0;
   #timer: Timer | undefined;
 
-  constructor(clock: Clock, limits: WriteBehindLimits) {
+  constructor(clock: Clock, lane: BackgroundLane, limits: WriteBehindLimits) {
+    this.#lane = lane;
     this.#clock = clock;
     this.#limits = limits;
   }
@@ -68,10 +83,11 @@ export class WriteBehind {
   add(log: UnwrittenLog, file: number, bytes: number): void {
     const unwritten = this.#unwritten.get(log.key);
     this.#bytes += bytes;
-    if (unwritten === undefined) this.#unwritten.set(log.key, { log, bytes, file, sinceMs: this.#clock.monotonicMs() });
+    if (unwritten === undefined)
+      this.#unwritten.set(log.key, { log, bytes, file, sinceMs: this.#clock.monotonicMs(), asked: undefined });
     else {
       unwritten.bytes += bytes;
-      if (this.#asked.has(log.key)) this.#askedBytes += bytes;
+      if (unwritten.asked !== undefined) this.#askedBytes += bytes;
     }
     this.#timer ??= this.#clock.after(CHECK_MS, () => this.#check());
     if (this.#bytes - this.#askedBytes > this.#limits.bytesMax) this.#ask();
@@ -83,7 +99,8 @@ export class WriteBehind {
     if (unwritten === undefined) return;
     this.#unwritten.delete(key);
     this.#bytes -= unwritten.bytes;
-    if (this.#asked.delete(key)) this.#askedBytes -= unwritten.bytes;
+    this.#count(unwritten, -1);
+    unwritten.asked?.leaveWindow?.();
     this.#ask();
   }
 
@@ -103,22 +120,61 @@ export class WriteBehind {
   #check(): void {
     this.#timer = this.#unwritten.size > 0 ? this.#clock.after(CHECK_MS, () => this.#check()) : undefined;
     this.#earlyLeft = Math.ceil((this.#unwritten.size * CHECK_MS) / (this.#limits.ageMsMax / 2));
+    this.#lane.owe(this.#debt());
     this.#ask();
+  }
+
+  /** Rises from 0 at the limit of size or age to 1 at twice the limit. */
+  #debt(): number {
+    const { bytesMax, ageMsMax } = this.#limits;
+    const [oldest] = this.#unwritten.values();
+    const ageMs = oldest === undefined ? 0 : this.#clock.monotonicMs() - oldest.sinceMs;
+    return Math.min(1, Math.max(1, this.#bytes / bytesMax, ageMs / ageMsMax) - 1);
   }
 
   #ask(): void {
     const { bytesMax, ageMsMax } = this.#limits;
     const nowMs = this.#clock.monotonicMs();
-    for (const [key, unwritten] of this.#unwritten) {
-      if (this.#asked.size >= ASKED_MAX) return;
-      if (this.#asked.has(key)) continue;
+    for (const unwritten of this.#unwritten.values()) {
+      if (unwritten.asked !== undefined) continue;
       const ageMs = nowMs - unwritten.sinceMs;
       const isDue = this.#bytes - this.#askedBytes > bytesMax || unwritten.file < this.#firstFile || ageMs >= ageMsMax;
       if (!isDue && (this.#earlyLeft === 0 || ageMs < ageMsMax / 2)) return;
+      const { staysSmall } = unwritten.log;
+      if (!this.#hasRoom(staysSmall)) return;
       if (!isDue) this.#earlyLeft -= 1;
-      this.#asked.add(key);
-      this.#askedBytes += unwritten.bytes;
-      unwritten.log.writeBehind();
+      this.#begin(unwritten, staysSmall);
+    }
+  }
+
+  #hasRoom(isSmall: boolean): boolean {
+    if (isSmall) return this.#askedSmallLogs < SMALL_LOGS_MAX && this.#askedSmallBytes < SMALL_BYTES_MAX;
+    return this.#askedFiles < FILES_MAX || (this.#askedFiles < FILES_IN_DEBT_MAX && this.#debt() === 1);
+  }
+
+  #begin(unwritten: Unwritten, isSmall: boolean): void {
+    const { log } = unwritten;
+    const asked: Unwritten["asked"] = { smallBytes: isSmall ? unwritten.bytes : undefined };
+    unwritten.asked = asked;
+    this.#count(unwritten, 1);
+    const isWaiting = (): boolean => this.#unwritten.get(log.key) === unwritten;
+    if (isSmall || this.#askedFiles > FILES_MAX) return this.#lane.run(() => void (isWaiting() && log.writeBehind()));
+    const write = (leaveWindow: () => void): void => {
+      if (!isWaiting()) return leaveWindow();
+      asked.leaveWindow = leaveWindow;
+      log.writeBehind();
+    };
+    void this.#lane.admit(1, () => new Promise<void>(write));
+  }
+
+  /** Adds an asked log to the totals, or subtracts it. */
+  #count({ asked, bytes }: Unwritten, sign: 1 | -1): void {
+    if (asked === undefined) return;
+    this.#askedBytes += sign * bytes;
+    if (asked.smallBytes === undefined) this.#askedFiles += sign;
+    else {
+      this.#askedSmallLogs += sign;
+      this.#askedSmallBytes += sign * asked.smallBytes;
     }
   }
 }

@@ -38,7 +38,7 @@ export interface RecoverLogOptions {
   readonly files: Files;
   readonly folder: string;
   /** See `SegmentedLogOptions.logsFolder`. */
-  readonly logsFolder?: SharedFolder;
+  readonly logsFolder?: Pick<SharedFolder, "change">;
   /** See `SegmentedLogOptions.isNew`. */
   readonly isNew: boolean;
   /** The id of the machine's current boot; empty if unknown. */

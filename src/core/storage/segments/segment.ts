@@ -96,10 +96,12 @@ const INDEX_NAME = /^\d{20}\.index$/;
 export const segmentName = (first: LogIndex): string => `${String(first).padStart(DIGITS, "0")}.log`;
 export const indexName = (first: LogIndex): string => `${String(first).padStart(DIGITS, "0")}.index`;
 
+export const isSegmentName = (name: string): boolean => NAME.test(name);
+
 /** Returns the first log index of each segment among these file names, ascending. */
 export const firstIndexesOf = (names: readonly string[]): LogIndex[] =>
   names
-    .filter((name) => NAME.test(name))
+    .filter(isSegmentName)
     .map((name) => logIndex(Number(name.slice(0, DIGITS))))
     .sort((a, b) => a - b);
 

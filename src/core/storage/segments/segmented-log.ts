@@ -14,6 +14,7 @@ import type { Replay } from "../journal/replay.js";
 import type { Log, LogCallbacks, LogSettings, ReadDetail, SegmentInfo } from "../log.js";
 import type { ReplicaRecord } from "../replica-store.js";
 import type { SharedFolder } from "../shared-folder.js";
+import type { SmallFolder } from "../small/small-folder.js";
 import { CHECKPOINT_FORMAT, type Checkpoint, CheckpointFile, encodeCheckpoint, FAILED_NAME } from "./checkpoint.js";
 import { cutPlaceOf } from "./cut-place.js";
 import type { EndNote } from "./log-ends.js";
@@ -34,7 +35,9 @@ export interface SegmentedLogOptions {
   /** The folder for the files of this log only. Created if it does not exist. */
   readonly folder: string;
   /** The parent of `folder`, if other logs use it too. */
-  readonly logsFolder?: SharedFolder;
+  readonly logsFolder?: Pick<SharedFolder, "change">;
+  /** The folder, if it is in the database when the log is opened. `files` must then show it. */
+  readonly small?: Pick<SmallFolder, "holds" | "moveOut"> | undefined;
   readonly clock: Clock;
   readonly time: ClusterTime;
   readonly settings: LogSettings;
@@ -93,6 +96,7 @@ export class SegmentedLog implements Log {
     this.#doubt = doubt;
     this.#isChanged = !isCheckpointed;
     this.#syncedIndex = durable.index;
+    const { small } = options;
     const window = options.tailCache.window();
     this.#window = window;
     this.#checkpoint = new CheckpointFile(files, folder, () => this.#image());
@@ -109,7 +113,7 @@ export class SegmentedLog implements Log {
       checkpoint: this.#checkpoint,
       durable,
       openJournal:
-        journal && ((due) => new LogInJournal({ ...journal, window, index: durable.index, voidThrough, due })),
+        journal && ((due) => new LogInJournal({ ...journal, window, index: durable.index, voidThrough, due, small })),
       endNote,
       markDeferred: (isDeferred) => this.#markDeferred(isDeferred),
       raiseDataFormat,
@@ -364,6 +368,8 @@ export class SegmentedLog implements Log {
   }
 
   async #markDeferred(isDeferred: boolean): Promise<void> {
+    // A small log would lose its unsynced entries with the process.
+    if (isDeferred) await this.#options.small?.moveOut();
     this.#deferredIn = isDeferred ? this.#options.bootId : undefined;
     await this.#checkpoint.write();
   }

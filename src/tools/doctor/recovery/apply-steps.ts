@@ -66,6 +66,7 @@ async function moveAway(disk: Disk, files: Files, record: ReplicaRecord): Promis
   const { logs, store } = disk.folder;
   const aside = `${dirname(logs)}/${UNUSED_LOGS}`;
   const [from, to] = [`${logs}/${logKeyOf(record)}`, `${aside}/${logKeyOf(record)}`];
+  await disk.logs.moveToFiles(record);
   if ((await files.list(from)) !== undefined && (await files.list(to)) === undefined) {
     // Opening the log writes its entries from the journal to its own files.
     await withLog(disk, record, async () => undefined).catch((thrown: unknown) => {

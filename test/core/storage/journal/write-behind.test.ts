@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { Scheduler } from "../../../../src/base/scheduler/scheduler.js";
 import { type UnwrittenLog, WriteBehind } from "../../../../src/core/storage/journal/write-behind.js";
 import { FakeClock } from "../../../support/fake-clock.js";
 
@@ -9,11 +10,15 @@ const FILE = 1;
 /** Records which logs were asked, in order. */
 class Asked {
   readonly clock = new FakeClock();
-  readonly writeBehind = new WriteBehind(this.clock, limits);
+  readonly scheduler = new Scheduler(this.clock);
+  /** Steps run at once, because the tests move the clock without turns of the event loop. */
+  readonly lane = Object.assign(this.scheduler.background("write-behind"), { run: (step: () => void) => step() });
+  readonly writeBehind = new WriteBehind(this.clock, this.lane, limits);
+  areSmall = true;
   readonly keys: string[] = [];
 
   log(key: string): UnwrittenLog {
-    return { key, writeBehind: () => this.keys.push(key) };
+    return { key, staysSmall: this.areSmall, writeBehind: () => this.keys.push(key) };
   }
 
   add(key: string, bytes: number, file = FILE): void {
@@ -26,6 +31,7 @@ class Asked {
   }
 }
 
+const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 const letters = (count: number): string[] => Array.from({ length: count }, (_, i) => String.fromCharCode(97 + i));
 
 test("no log is asked while the unwritten entries are few and new", () => {
@@ -127,21 +133,60 @@ test("only the logs with entries in an old file are asked to clear it", () => {
   assert.deepEqual(asked.take(), ["a", "b"]);
 });
 
-test("at most eight logs are asked at a time, and the next one when one of them is done", () => {
+test("two logs write to their files at a time, and the next one when one of them is done", async () => {
   const asked = new Asked();
-  const keys = letters(12);
-  for (const key of keys) asked.add(key, 1, 1);
+  asked.areSmall = false;
+  for (const key of letters(12)) asked.add(key, 1, 1);
   asked.writeBehind.clear(2);
-  assert.deepEqual(asked.take(), keys.slice(0, 8));
-  asked.clock.advance(60_000);
-  assert.deepEqual(asked.take(), []);
-  asked.writeBehind.done("c");
-  assert.deepEqual(asked.take(), ["i"]);
+  assert.deepEqual(asked.take(), ["a", "b"]);
+  asked.writeBehind.done("b");
+  await turn();
+  assert.deepEqual(asked.take(), ["c"]);
   asked.writeBehind.done("l");
+  await turn();
   assert.deepEqual(asked.take(), [], "this log was not asked");
-  for (const key of ["a", "b"]) asked.writeBehind.done(key);
-  assert.deepEqual(asked.take(), ["j", "k"]);
+  for (const key of ["a", "c"]) asked.writeBehind.done(key);
+  await turn();
+  assert.deepEqual(asked.take(), ["d", "e"]);
 });
+
+test("logs with files wait for other background work, unless the unwritten entries take twice their limit", () => {
+  const asked = new Asked();
+  asked.areSmall = false;
+  void asked.scheduler.background("uploads").admit(2, () => new Promise(() => undefined));
+  const keys = letters(12);
+  for (const key of keys) asked.add(key, 160, 1);
+  asked.writeBehind.clear(2);
+  assert.deepEqual(asked.take(), []);
+  asked.add("l", 80);
+  assert.deepEqual(asked.take(), keys.slice(2, 8));
+});
+
+test("a log that is done while it waits for the scheduler is not asked", async () => {
+  const asked = new Asked();
+  asked.areSmall = false;
+  const upload = asked.scheduler.background("uploads").admit(2, turn);
+  for (const key of letters(4)) asked.add(key, 1, 1);
+  asked.writeBehind.clear(2);
+  asked.writeBehind.done("a");
+  await upload;
+  await turn();
+  assert.deepEqual(asked.take(), ["b", "c"]);
+});
+
+for (const { bytes, count } of [
+  { bytes: 1, count: 64 },
+  { bytes: 32 * 1_024, count: 8 },
+]) {
+  test(`${count} small logs with ${bytes} unwritten bytes each share a write`, () => {
+    const asked = new Asked();
+    for (let log = 0; log < 100; log++) asked.add(`log ${log}`, bytes, 1);
+    asked.writeBehind.clear(2);
+    assert.equal(asked.take().length, count);
+    asked.writeBehind.done("log 0");
+    assert.deepEqual(asked.take(), [`log ${count}`]);
+  });
+}
 
 test("a log may be reported as done twice, or without ever having been added", () => {
   const asked = new Asked();

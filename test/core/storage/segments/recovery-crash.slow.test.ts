@@ -130,11 +130,12 @@ function assertIsPrefixOfSome(found: readonly Frame[], ledger: Ledger): void {
  * Returns a disk with two logs of one broker. The files and limits of the journal are small, so that it is always being
  * cleared.
  */
-const diskOf = (hasJournal: boolean): JournalDisk =>
+const diskOf = (hasJournal: boolean, smallLogBytesMax: number): JournalDisk =>
   new JournalDisk({
     limits: { partBytesMax: 1_500, fileBytes: 3_000, bytesMax: 6_000, ageMsMax: 5 },
     log: { cacheBytes: 2_000 },
     hasJournal,
+    smallLogBytesMax,
   });
 
 /** Changes the log while its writes are under way. */
@@ -238,8 +239,12 @@ async function liveUntilDeath(disk: JournalDisk, ledger: Ledger, steps: readonly
   if (error !== undefined) throw error;
 }
 
-for (const hasJournal of [false, true]) {
-  test(`after a crash at any call, synced entries are read back, no others appear, and the doubt of a torn end lasts${hasJournal ? ", with a journal too" : ""}`, async () => {
+for (const [where, hasJournal, smallLogBytesMax] of [
+  ["", false, 0],
+  [", with a journal too", true, 0],
+  [", in a small log and while it moves to files", true, 8_000],
+] as const) {
+  test(`after a crash at any call, synced entries are read back, no others appear, and the doubt of a torn end lasts${where}`, async () => {
     await fc.assert(
       fc.asyncProperty(
         fc.array(life, { minLength: 1, maxLength: 4, size: "max" }),
@@ -247,7 +252,7 @@ for (const hasJournal of [false, true]) {
         async (lives, chance) => {
           const below = (bound: number): number => (chance.next().value as number) % bound;
           const ledger = new Ledger();
-          const disk = diskOf(hasJournal);
+          const disk = diskOf(hasJournal, smallLogBytesMax);
           for (const { steps, diesAfter, isPowerCut } of lives) {
             disk.files.diesAfter = diesAfter;
             await liveUntilDeath(disk, ledger, steps);

@@ -3,6 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after } from "node:test";
 import { noOpMetrics } from "../../../../src/base/ports.js";
+import { Scheduler } from "../../../../src/base/scheduler/scheduler.js";
 import { systemClock } from "../../../../src/base/system-ports.js";
 import { TailCache } from "../../../../src/core/storage/cache/tail-cache.js";
 import { nodeFiles } from "../../../../src/core/storage/disk/node-files.js";
@@ -10,6 +11,8 @@ import { JOURNAL_LIMITS, openJournal } from "../../../../src/core/storage/journa
 import { openSegmentedLog } from "../../../../src/core/storage/segments/open-segmented-log.js";
 import { OpenSegments } from "../../../../src/core/storage/segments/open-segments.js";
 import type { SegmentedLog } from "../../../../src/core/storage/segments/segmented-log.js";
+import { SharedFolder } from "../../../../src/core/storage/shared-folder.js";
+import { SmallLogs } from "../../../../src/core/storage/small/small-logs.js";
 import { FakeClock } from "../../../support/fake-clock.js";
 import { recordOf } from "../../../support/journal-disk.js";
 import { MemoryStore } from "../../../support/memory-store.js";
@@ -33,6 +36,7 @@ const journal = await openJournal({
   clock: journalClock,
   metrics: noOpMetrics,
   limits: JOURNAL_LIMITS,
+  lane: new Scheduler(journalClock).background("write-behind"),
 });
 
 /** Waits until all entries in the journal are in segments too. */
@@ -43,15 +47,19 @@ async function rest(): Promise<void> {
   }
 }
 
-for (const [name, cacheBytes, hasJournal] of [
-  ["segmented log", 1_000_000, false],
-  ["segmented log without a cache", 0, false],
-  ["segmented log over a journal", 0, true],
+for (const [name, cacheBytes, hasJournal, logBytesMax] of [
+  ["segmented log", 1_000_000, false, 0],
+  ["segmented log without a cache", 0, false, 0],
+  ["segmented log over a journal", 0, true, 0],
+  ["small log", 0, false, 64_000],
+  ["small log that moves to files, over a journal", 0, true, 3_000],
 ] as const) {
+  const logsFolder = new SharedFolder(nodeFiles, folder);
+  const files = new SmallLogs({ files: nodeFiles, folder, logsFolder, store: new MemoryStore(), logBytesMax });
   const shared = {
-    files: nodeFiles,
+    files,
     tailCache: new TailCache(cacheBytes, journalClock),
-    openSegments: new OpenSegments(nodeFiles, 4),
+    openSegments: new OpenSegments(files, 4),
     isNew: true,
     bootId: "",
     raiseDataFormat: async () => undefined,
@@ -60,6 +68,7 @@ for (const [name, cacheBytes, hasJournal] of [
     let nowMs = 1_000_000;
     const log = await openSegmentedLog({
       ...shared,
+      small: await files.create(String(logs.length)),
       folder: join(folder, String(logs.length)),
       syncSeconds: noOpMetrics.histogram("quire_log_sync_duration_seconds", {}),
       clock: systemClock,

@@ -1,0 +1,20 @@
+import { MIB } from "../../../base/limits.js";
+
+/** The size of all small logs together. They stay in memory, and a start reads them from the database. */
+const SMALL_LOGS_BYTES_MAX = 64 * MIB;
+/** A log may take this share of the free room. The largest logs therefore move out first when the room gets full. */
+const FREE_SHARE = 1 / 1_024;
+
+/** Decides which logs are small. */
+export class SmallRoom {
+  readonly #logBytesMax: number;
+  usedBytes = 0;
+
+  constructor(logBytesMax: number) {
+    this.#logBytesMax = logBytesMax;
+  }
+
+  holds(logBytes: number): boolean {
+    return logBytes <= Math.min(this.#logBytesMax, (SMALL_LOGS_BYTES_MAX - this.usedBytes) * FREE_SHARE);
+  }
+}
