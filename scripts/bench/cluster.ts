@@ -58,6 +58,7 @@ export async function startCluster(
     brokers: local.addresses,
     connectTimeoutMs: TIMEOUT_MS,
     adminTimeoutMs: TIMEOUT_MS,
+    allowPlaintext: true,
     ...(tls && { tls }),
   });
   const cluster: Cluster = {

@@ -14,7 +14,7 @@ const mayWrite = (principal: string, name: string) =>
 
 async function sendAs({ quire, local }: Cluster, user: string, topic: string) {
   const { secret } = await quire.security.createToken({ user });
-  const client = await connect({ brokers: local.addresses, token: secret });
+  const client = await connect({ brokers: local.addresses, token: secret, allowPlaintext: true });
   try {
     await client.topic(topic).send(user);
   } finally {

@@ -1,3 +1,4 @@
+import { randomInt } from "node:crypto";
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { connect, type Quire } from "quiremq";
@@ -31,7 +32,6 @@ export class SoakCluster implements FlowContext {
   readonly #options: SoakClusterOptions;
   readonly #local: LocalCluster;
   readonly #probes: Probes;
-  readonly #turns = new Map<string, number>();
   /** The CPU time of each broker process at its last sample. */
   readonly #cpuSeconds = new Map<number, number>();
 
@@ -71,9 +71,8 @@ export class SoakCluster implements FlowContext {
 
   readonly addresses: FlowContext["addresses"] = (protocol) => {
     const all = protocol === "grpc" ? this.#local.addresses : this.#local.listenerAddresses(protocol);
-    const turn = ((this.#turns.get(protocol) ?? 0) + 1) % all.length;
-    this.#turns.set(protocol, turn);
-    return [...all.slice(turn), ...all.slice(0, turn)];
+    const first = randomInt(all.length);
+    return [...all.slice(first), ...all.slice(0, first)];
   };
 
   /** Restarts a broker, and waits until it has caught up. */

@@ -41,7 +41,7 @@ export interface Flow {
 
 export interface FlowContext {
   readonly admin: Quire;
-  /** Returns the addresses for a protocol. Each call begins with the next broker. */
+  /** Returns the addresses for a protocol. Each call begins with a random broker. */
   addresses(protocol: "grpc" | "kafka" | "amqp" | "mqtt" | "rocketmq"): string[];
 }
 

@@ -1,8 +1,21 @@
+import { setTimeout as sleep } from "node:timers/promises";
 import { Producer, SimpleConsumer } from "rocketmq-client-nodejs";
 import { type Flow, type FlowContext, openOrClose } from "./flow.js";
 import { createTopic, removeQueue } from "./topics.js";
 
 const INVISIBLE_MS = 15_000;
+const SHUTDOWN_ATTEMPTS = 60;
+const SHUTDOWN_PAUSE_MS = 3_000;
+
+/**
+ * A client whose broker is down fails to shut down, and would later hold a connection for ever. The attempts therefore
+ * continue in the background.
+ */
+async function shutDown(client: Producer | SimpleConsumer, attemptsLeft = SHUTDOWN_ATTEMPTS): Promise<void> {
+  await client.shutdown().catch(() => {
+    if (attemptsLeft > 0) void sleep(SHUTDOWN_PAUSE_MS).then(() => shutDown(client, attemptsLeft - 1));
+  });
+}
 
 /** A producer that repeats no send, so that a message has one position, and a simple consumer. */
 export function rocketmqFlow({ admin, addresses }: FlowContext): Flow {
@@ -19,7 +32,7 @@ export function rocketmqFlow({ admin, addresses }: FlowContext): Flow {
     create: (route) => createTopic(admin, route),
     async openSender({ topic }) {
       const producer = new Producer({ ...options(), topic, maxAttempts: 1 });
-      const close = () => producer.shutdown();
+      const close = () => shutDown(producer);
       await openOrClose(close, () => producer.startup());
       return { send: (key, body) => producer.send({ topic, keys: [key], body: Buffer.from(body) }), close };
     },
@@ -27,7 +40,7 @@ export function rocketmqFlow({ admin, addresses }: FlowContext): Flow {
       const subscriptions = new Map([[topic, "*"]]);
       const consumer = new SimpleConsumer({ ...options(), consumerGroup: group, subscriptions, awaitDuration: 1_000 });
       await openOrClose(
-        () => consumer.shutdown(),
+        () => shutDown(consumer),
         () => consumer.startup(),
       );
       let isOpen = true;
@@ -43,7 +56,7 @@ export function rocketmqFlow({ admin, addresses }: FlowContext): Flow {
       const close = async (): Promise<void> => {
         isOpen = false;
         await Promise.allSettled([ended]);
-        await consumer.shutdown();
+        await shutDown(consumer);
       };
       return { ended, close };
     },
