@@ -2,7 +2,7 @@ import type { Clock } from "../ports.js";
 import { type Admission, type AdmissionSource, type WindowSize, WorkWindow } from "./work-window.js";
 
 /** A broker with at most this many busy partitions never waits. An append among so few is quiet. */
-const APPENDS_MIN = 32;
+const APPENDS_MIN = 16;
 const APPENDS_MAX = 8_192;
 /** The window grows while an append takes less than this multiple of a quiet one, plus `QUEUE_MS`. */
 const QUIET_TIMES = 2;
