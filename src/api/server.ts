@@ -188,8 +188,8 @@ export class PublicServer {
     const limitUnary: CallStep = (call) => (call.isStream ? undefined : this.#limitCalls(call));
     const calls = new CallPipeline(this.#edge, [
       this.#forwardedRequests.step,
-      limitUnary,
       acceptForwarded,
+      limitUnary,
       forwardedLanes(this.#edge.scheduler),
       ...(this.#options.forwardedSteps ?? []),
     ]);

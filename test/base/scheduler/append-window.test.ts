@@ -70,14 +70,14 @@ test("a stuck partition holds one place, and many of them only for a moment", ()
   const lane = scheduler.client("ann", "1");
   const stuck = new AppendPlace(() => {});
   for (let left = 100; left > 0; left--) stuck.ask(lane);
-  const others = load(lane, 31);
+  const others = load(lane, 15);
   clock.advance(10);
-  assert.equal(others.length, 31);
-  for (let left = 64; left > 0; left--) new AppendPlace(() => {}).ask(lane);
+  assert.equal(others.length, 15);
+  for (let left = 32; left > 0; left--) new AppendPlace(() => {}).ask(lane);
   clock.advance(700);
   others.length = 0;
   clock.advance(10);
-  assert.equal(others.length, 31);
+  assert.equal(others.length, 15);
 });
 
 test("a client must wait when 1,024 of its partitions do, or one whose append has begun", async () => {
@@ -87,7 +87,7 @@ test("a client must wait when 1,024 of its partitions do, or one whose append ha
   const append = (lane: ClientLane, count: number, hasBegun: boolean): void => {
     for (let left = count; left > 0; left--) lane.append((end) => ends.push(end), hasBegun);
   };
-  append(many, 32 + 1_023, false);
+  append(many, 16 + 1_023, false);
   append(large, 4, true);
   assert.deepEqual([many.appendBacklog(), large.appendBacklog()], [undefined, undefined]);
   append(many, 1, false);

@@ -109,7 +109,10 @@ export class GrpcListener implements Listener {
     await bindServer(this.#server, port.listen, `${port.name}.listen`);
     const ping = this.#server.ping?.bind(this.#server);
     this.#pings =
-      ping && routing.clock.every(PING_INTERVAL_MS, () => this.live.pingAll(ping, () => this.#countClosed("idle")));
+      ping &&
+      routing.clock.every(PING_INTERVAL_MS, () =>
+        this.live.pingAll(routing.scheduler.background("connections"), ping, () => this.#countClosed("idle")),
+      );
   }
 
   stop(graceMs: number): Promise<void> {

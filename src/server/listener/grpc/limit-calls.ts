@@ -7,12 +7,18 @@ export interface CallLimits {
   readonly streamsMax: number;
 }
 
+/** The last tenth of the limit on calls is for connections with fewer calls than this, so that a flood refuses only itself. */
+const LIGHT_CALLS = 16;
+const RESERVED_SHARE = 0.1;
+
 /**
  * Limits the unary calls in progress, and the open streams of each method. `streams` receives the number of open
  * streams by method.
  */
 export function limitCalls({ unaryCallsMax, streamsMax }: CallLimits, streams: Map<string, number>): CallStep {
   let unaryCalls = 0;
+  const byAddress = new Map<string, number>();
+  const heavyCallsMax = unaryCallsMax - Math.floor(unaryCallsMax * RESERVED_SHARE);
   return (call) => {
     const { method } = call;
     if (call.isStream) {
@@ -21,10 +27,17 @@ export function limitCalls({ unaryCallsMax, streamsMax }: CallLimits, streams: M
       streams.set(method, open + 1);
       call.onEnd(() => streams.set(method, (streams.get(method) ?? 0) - 1));
     } else {
-      if (unaryCalls >= unaryCallsMax) throw tooManyCalls(unaryCallsMax);
+      const { address } = call.context.caller;
+      const own = byAddress.get(address) ?? 0;
+      const limit = own < LIGHT_CALLS ? unaryCallsMax : heavyCallsMax;
+      if (unaryCalls >= limit) throw tooManyCalls(limit);
       unaryCalls += 1;
+      byAddress.set(address, own + 1);
       call.onEnd(() => {
         unaryCalls -= 1;
+        const left = (byAddress.get(address) ?? 0) - 1;
+        if (left > 0) byAddress.set(address, left);
+        else byAddress.delete(address);
       });
     }
   };

@@ -1,3 +1,4 @@
+import type { Lane } from "../../../base/scheduler/scheduler.js";
 import type { ServerConnection } from "../../../wire/transport.js";
 
 /**
@@ -37,8 +38,8 @@ export class LiveConnections {
   };
 
   /** Call it every `PING_INTERVAL_MS`. Any byte counts as an answer. */
-  pingAll(ping: (address: string) => unknown, onSilent: () => void): void {
-    for (const [address, live] of this.#byAddress) {
+  pingAll(lane: Pick<Lane, "each">, ping: (address: string) => unknown, onSilent: () => void): void {
+    void lane.each(this.#byAddress, ([address, live]) => {
       const { bytesRead } = live.connection.traffic;
       live.silentRounds = bytesRead === live.bytesRead ? live.silentRounds + 1 : 0;
       live.bytesRead = bytesRead;
@@ -47,6 +48,6 @@ export class LiveConnections {
         onSilent();
         live.connection.destroy();
       }
-    }
+    });
   }
 }

@@ -49,6 +49,8 @@ export async function take(
   const endMs = clock.monotonicMs() + Math.min(Math.max(waitMsMin, request.waitMs), context.remainingMs() * 0.9);
   const look = { group: group.id, waitMs: 0, attempt: receipts?.attempt } as const;
   for (;;) {
+    // One job wakes all polls of its group.
+    await context.lane?.pace();
     // Throws if the group was deleted meanwhile.
     const { filterVersion = 0 } = routing.queues.queue(group.id).info;
     if (receipts !== undefined && filterVersion > receipts.filterVersion) return [];

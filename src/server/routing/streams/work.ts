@@ -5,6 +5,7 @@ import { relayedWorkLimits } from "../../../base/limits.js";
 import { onAbort } from "../../../base/on-abort.js";
 import type { Timer } from "../../../base/ports.js";
 import { partitionNotFound, queueNotFound } from "../../../base/refusals.js";
+import type { Lane } from "../../../base/scheduler/scheduler.js";
 import type {
   LeaseDelivery,
   LeasedOffsets,
@@ -106,6 +107,7 @@ class RelayedWork implements Work {
   readonly #group: QueueGroupInfo;
   readonly #taker: WorkTaker;
   readonly #outflow: CallOutflow;
+  readonly #lane: Lane;
   readonly #links: WorkLinks;
   readonly #held: HeldJobs<WorkLink>;
   readonly #settlements: Settlements;
@@ -127,6 +129,7 @@ class RelayedWork implements Work {
     this.#routing = routing;
     this.#group = group;
     this.#taker = taker;
+    this.#lane = routing.scheduler.of(call);
     this.#renewedMs = routing.clock.monotonicMs();
     this.#outflow = call.outflow(() => this.offer());
     const worker = {
@@ -155,10 +158,12 @@ class RelayedWork implements Work {
   offer(): void {
     if (this.#isFlushScheduled) return;
     this.#isFlushScheduled = true;
-    this.#routing.clock.soon(() => {
-      this.#isFlushScheduled = false;
-      this.#flush();
-    });
+    this.#routing.clock.soon(() =>
+      this.#lane.run(() => {
+        this.#isFlushScheduled = false;
+        this.#flush();
+      }),
+    );
   }
 
   renew(): void {

@@ -29,7 +29,7 @@ interface SceneOptions {
 
 /** The listener on a real port, with the test's handlers and a clock that the test moves. */
 export async function listenerScene(handlers: RocketmqHandlers, options: SceneOptions = {}) {
-  const { fixture, guards } = guardsFixture(options.guards ?? { logins: undefined });
+  const { fixture, guards, scheduler } = guardsFixture(options.guards ?? { logins: undefined });
   const { clock, metrics } = fixture;
   clock.wallMs = Date.now;
   const logger = recordingLogger([]);
@@ -46,7 +46,7 @@ export async function listenerScene(handlers: RocketmqHandlers, options: SceneOp
   };
   const parts = {
     port,
-    routing: { clock, view } as never,
+    routing: { clock, view, scheduler } as never,
     guards,
     logger,
     metrics,

@@ -3,6 +3,7 @@ import { test } from "node:test";
 import { QuireError } from "../../../../src/base/errors.js";
 import { RELAY_LEVEL } from "../../../../src/base/feature-level.js";
 import { relayedWorkLimits } from "../../../../src/base/limits.js";
+import { Scheduler } from "../../../../src/base/scheduler/scheduler.js";
 import { systemRandom } from "../../../../src/base/system-ports.js";
 import type { LocalQueues } from "../../../../src/core/broker/queues/local-queues.js";
 import type {
@@ -142,7 +143,12 @@ async function start(
     leaders.set(nodeId, new FakeLeader(events));
     return at(nodeId);
   };
-  const worker = work({ view, queues, clock, random: systemRandom, openWorkChannel }, GROUP, taker, session.call);
+  const worker = work(
+    { view, queues, clock, random: systemRandom, scheduler: new Scheduler(clock), openWorkChannel },
+    GROUP,
+    taker,
+    session.call,
+  );
   /** Lets time pass, without renewals. */
   const pass = async (ms = 0): Promise<void> => {
     await settle();

@@ -139,11 +139,19 @@ export class Renewer {
     }
     const isDue = ({ renewMs, connection: { closedMs } }: Held): boolean =>
       Number.isFinite(renewMs) && nowMs >= (closedMs === undefined ? renewMs : closedMs + RECONNECT_MS);
-    const due = [...this.#held.values()].filter(isDue);
-    for (const held of due) held.renewMs = Number.POSITIVE_INFINITY;
+    // Not in the background, because a late renewal loses the lease.
+    const lane = routing.scheduler.of({});
+    const due: Held[] = [];
+    await lane.each(this.#held.values(), (held) => {
+      if (!isDue(held)) return;
+      held.renewMs = Number.POSITIVE_INFINITY;
+      due.push(held);
+    });
     const workers = due.map(({ worker }) => worker);
     const live = await liveAmong(routing, workers);
-    await Promise.all(due.map((held) => this.#renew(held, live.has(held.worker), nowMs)));
+    const renewals: Promise<void>[] = [];
+    await lane.each(due, (held) => void renewals.push(this.#renew(held, live.has(held.worker), nowMs)));
+    await Promise.all(renewals);
   }
 
   async #renew(held: Held, isLive: boolean, nowMs: number): Promise<void> {

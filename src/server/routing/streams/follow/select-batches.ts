@@ -4,6 +4,7 @@ import { logIndex, offset, type ReplicaSetId, term } from "../../../../base/ids.
 import { EntryKind } from "../../../../base/records/entry-kind.js";
 import { BodyFormat, type Frame } from "../../../../base/records/frame.js";
 import type { RecordBatchHeader } from "../../../../base/records/record-batch.js";
+import type { ClientLane } from "../../../../base/scheduler/scheduler.js";
 import type { DataPlane } from "../../../../core/broker/data-plane-port.js";
 import { type FetchedBatch, fetchedBatch } from "../../fetched-batch.js";
 import type { FollowedBatches } from "./feed-reader.js";
@@ -15,6 +16,7 @@ export interface BatchSelection {
   readonly bytesMax: number;
   /** See `servedBytesMaxOf`. */
   readonly recordBytesMax: number;
+  readonly lane?: ClientLane | undefined;
 }
 
 /**

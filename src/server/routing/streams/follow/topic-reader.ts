@@ -54,6 +54,7 @@ export class TopicReader {
   readonly #readers = new Map<number, FeedReader>();
   readonly #turns: ReaderTurns;
   readonly #outflow: CallOutflow;
+  readonly #lane: SessionCall["lane"];
   readonly #ended = new AbortController();
   readonly #unwatch: readonly ((() => void) | undefined)[];
   #wake = (): void => {};
@@ -62,6 +63,7 @@ export class TopicReader {
     this.topicId = topic.topicId;
     this.#routing = routing;
     this.#selection = selection;
+    this.#lane = call.lane;
     this.#turns = new ReaderTurns(routing.clock, () => this.#wake());
     this.#outflow = call.outflow(() => this.#wake());
     this.#unwatch = [
@@ -134,7 +136,14 @@ export class TopicReader {
     const { dataPlane, view } = this.#routing;
     const { replicaSetId } = reader.at;
     const recordBytesMax = servedBytesMaxOf(view.partitionOf(replicaSetId)?.topic.settings);
-    const selected = await selectBatches(dataPlane.selector, { read, replicaSetId, matcher, bytesMax, recordBytesMax });
+    const selected = await selectBatches(dataPlane.selector, {
+      read,
+      replicaSetId,
+      matcher,
+      bytesMax,
+      recordBytesMax,
+      lane: this.#lane,
+    });
     this.signal.throwIfAborted();
     reader.position = selected.nextOffset;
     return selected;

@@ -12,7 +12,7 @@ import { LocalChannel } from "./local-channel.js";
 import type { WorkChannel, WorkChannelEvents, WorkerIdentity, WorkReport } from "./work-channel.js";
 import { WorkLink } from "./work-link.js";
 
-export type WorkRouting = Pick<Routing, "view" | "queues" | "clock" | "random" | "openWorkChannel">;
+export type WorkRouting = Pick<Routing, "view" | "queues" | "clock" | "random" | "scheduler" | "openWorkChannel">;
 
 export interface WorkLinksEvents {
   receive(link: WorkLink, report: WorkReport): void;
