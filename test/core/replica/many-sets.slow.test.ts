@@ -59,13 +59,15 @@ test("one record to a sleeping replica set costs six messages until it sleeps ag
 test("after a failure, written and sought replica sets elect first, and idle ones follow at a bounded pace", async () => {
   const fixture = await Fixture.with(600);
   const { cluster, sets } = fixture;
-  const [written, sought] = [replicaSetId(590), replicaSetId(595)];
-  await proposeTo(cluster.replica(1, written), batchOf("a"));
+  const written = sets.slice(200, 450);
+  await Promise.all(written.map((set) => proposeTo(cluster.replica(1, set), batchOf("a"))));
   await fixture.untilAsleep();
   cluster.kill(1);
   await cluster.untilQuiet();
   for (let tick = 0; tick <= timing.suspicionTicks; tick++) await fixture.tick();
-  assert.deepEqual([written, sought].map(fixture.isLedElsewhere), [true, false]);
+  assert.ok(written.every(fixture.isLedElsewhere));
+  const sought = sets.findLast((set) => !fixture.isLedElsewhere(set));
+  assert.ok(sought !== undefined, "idle ones still wait");
   cluster.manager(3).seekLeader(sought);
   await cluster.untilQuiet();
   assert.ok(fixture.isLedElsewhere(sought), "it does not even wait for a tick");

@@ -5,11 +5,14 @@ const mutant = mutantsOf("replica");
 const MANY_SETS = "test/core/replica/many-sets.slow.test.ts";
 
 export const replicaMutants: readonly Mutant[] = [
-  mutant("a replica that waits for its campaign never gets its turn", [
-    "core/replica/pace.js",
-    "this.#running.delete(item);",
-    ";",
-  ]),
+  leftTo(
+    "test/simulation/scenarios/many-partitions.slow.test.ts",
+    mutant("a replica that waits for its campaign never gets its turn", [
+      "core/replica/pace.js",
+      "this.#running.delete(item);",
+      ";",
+    ]),
+  ),
   leftTo(
     MANY_SETS,
     mutant("the election of a written partition waits behind idle ones", [
