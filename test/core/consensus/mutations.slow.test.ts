@@ -18,11 +18,11 @@ const SEEDS = 4_000;
  */
 const LIKELY_SEEDS: Readonly<Record<string, number>> = {
   "rule 1: R - 1 votes elect a leader": 21,
-  "rule 3: entries of older terms commit when enough replicas have them": 1_382,
+  "rule 3: entries of older terms commit when enough replicas have them": 1_143,
   "rule 4: logs are compared by length alone": 21,
-  "rule 4: entries that matched in one term count as matching in the next": 110,
+  "rule 4: entries that matched in one term count as matching in the next": 184,
   "rule 4: a follower commits entries that were not compared": 147,
-  "rule 9: reads need no confirmation": 77,
+  "rule 9: reads need no confirmation": 148,
   "lost entries are never sent again": 57,
   "a report that its leader still leads puts a follower to sleep that was awake": 63,
 };
