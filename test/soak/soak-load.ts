@@ -10,7 +10,7 @@ import { timing } from "./timing.js";
 
 const FLOWS = [recordFlow, jobFlow, kafkaFlow, amqpFlow, mqttFlow, rocketmqFlow];
 /** Large enough to fill the brokers' caches during the warm-up. */
-const STEADY_BODY_BYTES = 8_192;
+const STEADY_BODY_BYTES = 20_000;
 const VISIT = { bodyBytes: 100, pauseMs: 0, continues: (acknowledged: number) => acknowledged < 6 };
 
 type Reporters = Pick<ConversationOptions, "onError" | "onProblem">;

@@ -11,9 +11,9 @@ export const timing = {
   retentionMs: 4 * MINUTE_MS,
   segmentAgeMs: MINUTE_MS,
   /** The pause between two messages of a steady client, and the period of the visits of each flow. */
-  sendMs: 200,
-  visitMs: 10_000,
-  sampleMs: 20_000,
+  sendMs: 600,
+  visitMs: 15_000,
+  sampleMs: 30_000,
   lineMs: MINUTE_MS,
   restartMs: 5 * MINUTE_MS,
 } as const;
