@@ -101,8 +101,9 @@ export class FakeView implements ClusterView {
   }
 
   removeTopic(name: string): void {
+    const leaders = this.#topics.get(name)?.assignments.map(({ replicaSetId }) => replicaSetId) ?? [];
     this.#topics.delete(name);
-    this.changed({ topics: [name] });
+    this.changed({ topics: [name], leaders });
   }
 
   setLeader(at: TopicPartition, node: number, inTerm: number): void {

@@ -1,5 +1,5 @@
 import type { ReplicaSetId } from "../../../base/ids.js";
-import type { ClusterView } from "../../cluster/view.js";
+import type { ClusterView, ViewChange } from "../../cluster/view.js";
 import type { Replica } from "../../replica/replica-ports.js";
 
 interface Watched {
@@ -20,7 +20,7 @@ export class PartitionWatch {
 
   constructor(view: ClusterView, replicaOf: (id: ReplicaSetId) => Replica | undefined) {
     this.#replicaOf = replicaOf;
-    this.#unwatchView = view.watch(() => this.#callReplaced());
+    this.#unwatchView = view.watch((change) => this.#callReplaced(change));
   }
 
   /** Calls `changed` whenever the partition may have changed, until the returned function is called. */
@@ -52,8 +52,12 @@ export class PartitionWatch {
     return watched;
   }
 
-  #callReplaced(): void {
-    for (const [id, watched] of [...this.#watched]) if (this.#replicaOf(id) !== watched.replica) callAll(watched);
+  /** `leaders` also has the replica sets that were deleted or moved. */
+  #callReplaced({ all, leaders }: ViewChange): void {
+    for (const id of all ? [...this.#watched.keys()] : leaders) {
+      const watched = this.#watched.get(id);
+      if (watched !== undefined && this.#replicaOf(id) !== watched.replica) callAll(watched);
+    }
   }
 }
 
