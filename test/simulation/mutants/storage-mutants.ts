@@ -78,7 +78,10 @@ export const storageMutants: readonly Mutant[] = [
     "if (this.file.isSaved)",
     "if (false)",
   ]),
-  mutant("rule 2: a small log moves to files that are not synced", [SMALL, "{ sync: true }", "{ sync: false }"]),
+  leftTo(
+    SMALL_TESTS,
+    mutant("rule 2: a small log moves to files that are not synced", [SMALL, "{ sync: true }", "{ sync: false }"]),
+  ),
   mutant("a log that has moved to files stays in the database", [SMALL, "await this.#saveImage(NO_BYTES);", ""]),
   leftTo(
     SMALL_TESTS,
