@@ -104,7 +104,7 @@ test("a data folder of another node or another format is refused and not changed
   const changed = contents(folder);
   assert.match(
     await refusal(flags),
-    /it has format 7, and this release knows formats up to 2; run the release that wrote it/,
+    /it has format 7, and this release knows formats up to 3; run the release that wrote it/,
   );
   assert.deepEqual(contents(folder), changed);
   fs.writeFileSync(identity, own);

@@ -149,3 +149,17 @@ test("after a failed write nothing is written again", async () => {
   assert.equal(await store.get("c"), undefined);
   await store.close();
 });
+
+test("the pages of small logs survive a restart, in order and apart from those of other logs", async () => {
+  const path = fresh();
+  const store = await openLevelStore(path);
+  const pages = Array.from({ length: 13 }, (_, page) => ({ page, bytes: Buffer.from([page]) }));
+  await Promise.all(["1-1", "1-11"].map((key) => store.saveLogPages(key, pages)));
+  assert.equal(store.syncs, 1);
+  await store.saveLogPages("1-1", [{ page: 12, bytes: undefined }]);
+  await store.close();
+  const again = await openLevelStore(path);
+  const all = pages.map(({ bytes }) => bytes);
+  assert.deepEqual(Object.fromEntries(await again.logPages()), { "1-1": all.slice(0, 12), "1-11": all });
+  await again.close();
+});
