@@ -1,19 +1,23 @@
 /** Prints the CPU time of each step, and the longest turn of the event loop in it. */
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { parseArgs } from "node:util";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
+import yargs from "yargs";
+import { hideBin } from "yargs/helpers";
 import { ScaledBroker } from "./scaled-broker.js";
 import { type Step, stepsOf } from "./steps.js";
 
-const { values } = parseArgs({
-  options: { brokers: { type: "string", default: "50" }, partitions: { type: "string", default: "100000" } },
-});
-const [brokers, partitions] = [Number(values.brokers), Number(values.partitions)];
-if (!Number.isInteger(brokers) || brokers < 5 || !(partitions > 0) || partitions % 20 !== 0) {
-  console.error("--brokers must be at least 5, and --partitions a multiple of 20");
-  process.exit(2);
-}
+const { brokers, partitions } = yargs(hideBin(process.argv))
+  .usage("npm run scale -- [options]\n\nMeasures the control plane of a large cluster.")
+  .options({
+    brokers: { type: "number", default: 50, describe: "At least 5" },
+    partitions: { type: "number", default: 100_000, describe: "A multiple of 20" },
+  })
+  .check((given) => (Number.isInteger(given.brokers) && given.brokers >= 5) || "--brokers must be at least 5")
+  .check((given) => (given.partitions > 0 && given.partitions % 20 === 0) || "--partitions must be a multiple of 20")
+  .version(false)
+  .strict()
+  .parseSync();
 
 setFlagsFromString("--expose-gc");
 const collectGarbage = runInNewContext("gc") as () => void;
