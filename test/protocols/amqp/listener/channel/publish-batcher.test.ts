@@ -190,14 +190,16 @@ test("a publisher pauses when it has routed the copies of one step", () => {
 });
 
 test("a batch that waits for its turn does not overtake a message that has met a full disk", async () => {
-  const { publish, nextTurn, nextAttempt, queue } = setUp();
-  const others = fakeQueues(40);
+  const { publish, nextAttempt, queue } = setUp();
+  const other = fakeQueue();
+  let release = (): void => {};
+  other.backlog = () => new Promise((resolve) => (release = resolve));
   publish([queue], 1);
-  publish([...others, queue], 2);
+  publish([other, queue], 2);
   await queue.batch(0).answer(DISK_FULL);
   publish([queue], 3);
-  await nextTurn();
-  await Promise.all(others.map(({ batch }) => batch(0).answer()));
+  release();
+  await other.batch(0).answer();
   await nextAttempt();
   assert.deepEqual(
     queue.batches.map(({ tags }) => tags),
