@@ -21,6 +21,9 @@ interface FolderOfFile {
   closed(opened: OpenSmallFile): void;
 }
 
+/** Not `queueMicrotask`, which the fake timers of Jest replace, also for a test cluster. */
+const later = (run: () => void): void => void Promise.resolve().then(run);
+
 /** An open file of a small log. Its calls wait while the log moves to the disk, and then go to the file there. */
 export class OpenSmallFile implements OpenFile {
   readonly file: SmallFile;
@@ -59,7 +62,7 @@ export class OpenSmallFile implements OpenFile {
     let at = position;
     for (const chunk of chunks) at += chunk.copy(bytes, at);
     this.#folder.setBytes(file, bytes);
-    queueMicrotask(() => done(null, count));
+    later(() => done(null, count));
   }
 
   sync(done: (error: Error | null) => void): void {
@@ -77,7 +80,7 @@ export class OpenSmallFile implements OpenFile {
   ): void {
     if (this.#onDisk !== undefined) return this.#onDisk.read(into, position, done, isReadOnce);
     const count = this.file.bytes.subarray(position).copy(into);
-    queueMicrotask(() => done(null, count));
+    later(() => done(null, count));
   }
 
   truncate(bytes: number): Promise<void> {

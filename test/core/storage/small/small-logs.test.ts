@@ -176,3 +176,10 @@ test("a small log that is set aside becomes files, and the next log is in doubt"
   const { lastIndex, doubt } = await open(logsOn(disk));
   assert.deepEqual([lastIndex, doubt?.kind], [0, "damaged"]);
 });
+
+test("a small log writes and reads while a test runner has replaced queueMicrotask", async (t) => {
+  t.mock.method(globalThis, "queueMicrotask", () => undefined);
+  const { disk } = await begin();
+  disk.kill();
+  assert.deepEqual(await entriesOf(await open(logsOn(disk))), frames(1, 3));
+});
