@@ -103,7 +103,8 @@ export class QueueMeter<Queue extends MeteredQueue = LocalQueue> {
       const entry = this.#entryOf(queue);
       const { resting, jobs, counters } = entry;
       if (resting !== undefined) {
-        if (!rotated.has(queue) && resting.measured.info === queue.info && jobs?.stamp === stampOf(queue)) return;
+        const isSame = jobs?.stamp === stampOf(queue) && hasPartitionsOf(queue, jobs.report);
+        if (isSame && !rotated.has(queue) && resting.measured.info === queue.info) return;
         if (resting.atMs + RESTED_MS < this.#measuredMs) counters.restedUntil(this.#measuredMs);
         entry.validMs = this.#measuredMs;
         entry.resting = undefined;
@@ -139,10 +140,7 @@ export class QueueMeter<Queue extends MeteredQueue = LocalQueue> {
       return resting.measured;
     }
     const last = entry.jobs;
-    const isValid =
-      last !== undefined &&
-      nowMs - entry.validMs < AGE_MS_MAX &&
-      last.report.partitions.every((partition) => queue.dispatchers.has(partition));
+    const isValid = last !== undefined && nowMs - entry.validMs < AGE_MS_MAX && hasPartitionsOf(queue, last.report);
     const measured = this.#measureOne(queue, entry.counters, isValid ? last : undefined);
     this.#options.rows.set(measured.report);
     if (isValid && last.stamp === stampOf(queue) && isStill(queue, last.report, measured.report))
@@ -229,6 +227,10 @@ function stampOf({ dispatchers, takers, hasDemand }: MeteredQueue): number {
     if (partition.isLed) stamp += partition.replica.appliedIndex * STAMP_PER_ENTRY + (consumers?.count ?? 0);
   return stamp;
 }
+
+/** The stamp does not show this: a partition may be replaced by one with as many entries. */
+const hasPartitionsOf = ({ dispatchers }: MeteredQueue, { partitions }: QueueReport): boolean =>
+  partitions.every((partition) => dispatchers.has(partition));
 
 /** Whether time alone changes nothing but the ages. */
 function isStill({ dispatchers }: MeteredQueue, jobs: QueueReport, report: QueueGroupReport): boolean {

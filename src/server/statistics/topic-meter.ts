@@ -83,12 +83,14 @@ export class TopicMeter {
 
   *measure(tiers: TierMeter): Sliced<MeasuredTopics> {
     const { view, rows, clock } = this.#options;
+    // A report that waits for its turns must not count as the second measurement of the changes that it has found.
+    const beganMs = clock.monotonicMs();
     yield* this.#findDue();
     for (const [name, untilMs] of this.#due) {
       const topic = view.topic(name);
       const measured = topic && (yield* this.#measureTopic(topic, tiers));
       // The topic may have changed while its partitions were measured.
-      const isSettled = clock.monotonicMs() >= untilMs && view.topic(name) === topic;
+      const isSettled = beganMs >= untilMs && view.topic(name) === topic;
       if (isSettled && measured?.isRestless !== true) this.#due.delete(name);
       if (measured === undefined || measured.replicas === 0) {
         this.#measured.delete(name);

@@ -121,3 +121,25 @@ test("an idle group is not counted again until an entry is applied or a worker c
   last.hasDemand = true;
   assert.deepEqual([(await measure(0)).workers, counted.size], [1, 1]);
 });
+
+test("an idle group is counted again when its broker leads another partition with a log of the same length", async () => {
+  const { clock, queue } = given();
+  const queues = Array.from({ length: 2_000 }, (_, id) => ({
+    ...queue,
+    info: { ...queue.info, id },
+    dispatchers: new Map([[0, leadership(0)]]),
+  }));
+  const meter = new QueueMeter({
+    queues: () => queues,
+    count: async ({ dispatchers }) => {
+      const partitions = [...dispatchers.keys()];
+      return { ...sumReports(1, []), partitions, dead: dispatchers.has(1) ? 3 : 0 };
+    },
+    ...{ rows: { set() {}, delete() {} }, lane: immediateLane, clock },
+  });
+  await meter.measure();
+  const { dispatchers } = queues[1_999] as (typeof queues)[number];
+  dispatchers.delete(0);
+  dispatchers.set(1, leadership(0));
+  assert.equal((await meter.measure()).at(-1)?.report.dead, 3);
+});

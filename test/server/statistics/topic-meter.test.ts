@@ -34,7 +34,7 @@ function given() {
   };
   measure();
   measure(5_000);
-  return { view, counters, replicas, last: all.at(-1) as unknown as Replica, visited, measure };
+  return { clock, meter, view, counters, replicas, last: all.at(-1) as unknown as Replica, visited, measure };
 }
 
 test("a report visits the changed partitions and a few others, and still has all topics", () => {
@@ -65,4 +65,13 @@ test("a broker that goes down counts at once in all partitions, and a silent cha
   assert.equal(measure().sums.logBytes, COUNT + 10);
   view.setAlive(3, false);
   assert.deepEqual([...measure().lacking], [[3, COUNT]]);
+});
+
+test("a changed partition is measured again, even if its first report has waited for seconds", () => {
+  const { clock, meter, replicas, last, visited, measure } = given();
+  replicas.change(last);
+  visited.clear();
+  for (const _ of meter.measure(new TierMeter(undefined))) if (visited.size === 0) clock.advance(6_000);
+  measure();
+  assert.ok(visited.has(last), "only a second measurement finds a follower that lacks the change");
 });
