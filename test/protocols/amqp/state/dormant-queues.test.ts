@@ -28,8 +28,11 @@ test("a message for a queue without workers costs no round and no tick, also aft
   assert.equal(ticks.mock.callCount(), 0);
   await group.failOver();
   await group.publish(["b"]);
+  for (let second = 0; second < 8; second++) await group.pass(1_000);
+  ticks.mock.resetCalls();
+  await group.publish(["c"]);
   await group.pass(1_000);
-  assert.equal(rounds.mock.callCount(), 0);
+  assert.deepEqual([rounds.mock.callCount(), ticks.mock.callCount()], [0, 0]);
 });
 
 test("a consumer and a count find the messages that have arrived in a dormant queue", async () => {

@@ -188,6 +188,7 @@ export class Dispatcher implements GroupObserver {
    * thousands.
    */
   get mayRest(): boolean {
+    if (this.isDormant) return true;
     if (this.consumers === undefined || this.state.tried.dying > 0 || this.group.info.settings.filter !== undefined)
       return false;
     const hasTimes = (this.#queue?.lanes.nextDueMs ?? 0) < Number.POSITIVE_INFINITY;
