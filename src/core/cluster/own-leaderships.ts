@@ -11,6 +11,11 @@ export class OwnLeaderships {
   readonly #clock: Clock;
   readonly #announce: (changes: readonly Leadership[]) => void;
   readonly #led = new Map<ReplicaSetId, Term>();
+  /**
+   * The leaders that do not serve yet. Their end is announced too: followers may fall asleep while a leader still
+   * applies its log, and would never replace it.
+   */
+  readonly #elected = new Map<ReplicaSetId, Term>();
   readonly #changes = new Map<ReplicaSetId, Leadership>();
 
   constructor(clock: Clock, announce: (changes: readonly Leadership[]) => void) {
@@ -30,18 +35,22 @@ export class OwnLeaderships {
     term,
     failure,
   }: Pick<Replica, "replicaSetId" | "role" | "serving" | "term" | "failure">): void {
-    const leads = role === "leader" && serving && failure === undefined;
+    const isElected = role === "leader" && failure === undefined;
+    const leads = isElected && serving;
     const before = this.#led.get(replicaSetId);
-    if (!leads && before !== undefined) this.removed(replicaSetId);
+    if (!isElected || (!serving && before !== undefined)) this.removed(replicaSetId);
+    if (isElected && !serving) this.#elected.set(replicaSetId, term);
     if (!leads || before === term) return;
+    this.#elected.delete(replicaSetId);
     this.#led.set(replicaSetId, term);
     this.#announceSoon({ replicaSetId, term, leads: true });
   }
 
   /** Removes a replica set that this broker no longer leads, for example because its replica was stopped. */
   removed(replicaSetId: ReplicaSetId): void {
-    const term = this.#led.get(replicaSetId);
+    const term = this.#led.get(replicaSetId) ?? this.#elected.get(replicaSetId);
     if (term === undefined) return;
+    this.#elected.delete(replicaSetId);
     this.#led.delete(replicaSetId);
     this.#announceSoon({ replicaSetId, term, leads: false });
   }

@@ -33,7 +33,8 @@ export class PeerSendQueue {
   #queuedBytes = 0;
   #pushedBytes = 0;
   #inFlightBytes = 0;
-  readonly #leaderships: LeadershipsMessage[] = [];
+  /** Each waits until `dequeuedBytes` has reached its `afterBytes`. */
+  readonly #leaderships: { readonly message: LeadershipsMessage; readonly afterBytes: number }[] = [];
   #status: Status | undefined;
   readonly #notes: string[] = [];
   #notesBytes = 0;
@@ -76,9 +77,13 @@ export class PeerSendQueue {
   /**
    * Queues leaderships, even if the queue is full, because they would not be sent again. They cannot accumulate for
    * long, because a stream whose peer does not answer is closed.
+   *
+   * The receiver handles the leaderships of a message before its envelopes. A resignation therefore travels in a later
+   * message than the queued envelopes. Otherwise the leader's last heartbeat could put a follower to sleep for good.
    */
-  pushLeaderships(leaderships: LeadershipsMessage): void {
-    this.#leaderships.push(leaderships);
+  pushLeaderships(message: LeadershipsMessage): void {
+    const resigns = message.leaderships.some(({ leads }) => !leads);
+    this.#leaderships.push({ message, afterBytes: resigns ? this.#pushedBytes : 0 });
   }
 
   /** Queues a note for the next `flush`. Returns false if too many wait. */
@@ -105,7 +110,8 @@ export class PeerSendQueue {
       this.#inFlightBytes < IN_FLIGHT_BYTES_MAX &&
       (this.#envelopes.length + this.#leaderships.length + this.#notes.length > 0 || this.#status !== undefined)
     ) {
-      const leaderships = this.#leaderships.shift();
+      const isDue = (this.#leaderships[0]?.afterBytes ?? 0) <= this.dequeuedBytes;
+      const leaderships = isDue ? this.#leaderships.shift()?.message : undefined;
       const status = this.#status;
       this.#status = undefined;
       const notes = this.#notes.length === 0 ? undefined : this.#notes.splice(0);

@@ -32,3 +32,20 @@ test("leaderships are announced once in a turn, and ended when they are over", a
   await clock.settle();
   assert.deepEqual(announced, ["2:4", "1:1, 3:1", "2:4 not, 3:1 not"]);
 });
+
+test("a leader that ends before it serves announces that, because its followers may sleep already", async () => {
+  const clock = new ManualClock();
+  const announced: unknown[] = [];
+  const own = new OwnLeaderships(clock, (changes) => announced.push(...changes));
+  const elected = { role: "leader", serving: false, term: term(2), failure: undefined } as const;
+  for (const set of [1, 2, 3]) own.changed({ ...elected, replicaSetId: id(set) });
+  await clock.settle();
+  assert.deepEqual([announced.length, own.all()], [0, []]);
+  own.changed({ ...elected, replicaSetId: id(1), failure: new Error("an entry cannot be read") });
+  own.removed(id(2));
+  await clock.settle();
+  assert.deepEqual(
+    announced,
+    [1, 2].map((set) => ({ replicaSetId: set, term: 2, leads: false })),
+  );
+});

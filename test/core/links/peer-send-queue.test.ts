@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
+import { replicaSetId, term } from "../../../src/base/ids.js";
 import { limits, MIB } from "../../../src/base/limits.js";
 import { decodePeerMessage } from "../../../src/core/links/peer-message-codec.js";
 import { PeerSendQueue } from "../../../src/core/links/peer-send-queue.js";
@@ -27,6 +28,19 @@ test("thousands of small envelopes are divided into several messages", () => {
   assert.deepEqual(
     written.map(({ message }) => decodePeerMessage(message).envelopes.length),
     [1_024, 1_024, 452],
+  );
+});
+
+test("a resignation follows the earlier envelopes, so that no heartbeat puts a follower to sleep after it", () => {
+  const { box, written } = sendQueue();
+  for (let round = 0; round < 1_500; round++) box.push(heartbeatEnvelope(round));
+  box.pushLeaderships({ full: false, leaderships: [{ replicaSetId: replicaSetId(1), term: term(1), leads: false }] });
+  box.flush();
+  assert.deepEqual(
+    written
+      .map(({ message }) => decodePeerMessage(message))
+      .map(({ envelopes, leaderships }) => (leaderships === undefined ? envelopes.length : "resignation")),
+    [1_024, 476, "resignation"],
   );
 });
 
