@@ -81,6 +81,8 @@ export class Reconciler {
   #scans = 0;
   readonly #catchUp = new LearnerCatchUp();
   readonly #stored = new Map<ReplicaSetId, ReplicaId>();
+  /** Whether `start` has filled `#stored`. It would overwrite the id of a replica that was started earlier. */
+  #knowsDisk = false;
   /** The log settings with which each replica was started or last updated. */
   readonly #settings = new Map<ReplicaSetId, LogSettings>();
   /**
@@ -134,6 +136,7 @@ export class Reconciler {
     for (const { replicaSetId, replicaId } of await this.#options.stored()) {
       if (replicaSetId !== METADATA_REPLICA_SET) this.#stored.set(replicaSetId, replicaId);
     }
+    this.#knowsDisk = true;
     this.#unwatch = this.#options.machine.watch((change) => this.#metadataChanged(change));
     const ids = this.#busyFirst([...this.#stored.keys()]);
     await Promise.all(Array.from({ length: RESUMES_MAX }, () => this.#resume(ids)));
@@ -296,7 +299,7 @@ export class Reconciler {
   #noteFreshness(metadata: Pick<Replica, "current">): void {
     if (!metadata.current || metadata === this.#freshMetadata) return;
     this.#freshMetadata = metadata;
-    this.#scan(this.#all());
+    if (this.#knowsDisk) this.#scan(this.#all());
   }
 
   async #start(id: ReplicaSetId, replicaId: ReplicaId): Promise<void> {

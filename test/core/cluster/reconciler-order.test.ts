@@ -2,8 +2,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { QuireError } from "../../../src/base/errors.js";
-import { founding, id, node } from "./examples.js";
-import { clusterOfThree } from "./fake-cluster.js";
+import { metadataInitial } from "../../../src/core/cluster/formation/cluster-membership.js";
+import { founding, id, node, settings } from "./examples.js";
+import { clusterOfThree, FakeBroker } from "./fake-cluster.js";
 
 async function withTopic(partitions: number) {
   const cluster = await clusterOfThree(founding(1, 2, 3));
@@ -83,4 +84,17 @@ test("changes of configurations that do not end delay no start", async () => {
   await one.controller.createTopic({ name: "new" });
   await clock.settle();
   assert.ok(one.host.get(id(101)));
+});
+
+test("metadata that catches up early starts no replica before the reconciler knows the disk", async () => {
+  const { cluster, clock } = await withTopic(2);
+  const two = cluster.brokers.get(node(2)) ?? assert.fail();
+  const restarted = new FakeBroker(cluster, two.info, two.metadataReplicaId, await cluster.stop(node(2)));
+  const initial = { ...metadataInitial(cluster.founding), learners: [] };
+  await restarted.host.start({ replicaSetId: id(0), replicaId: two.metadataReplicaId, initial, logSettings: settings });
+  restarted.leadershipChanged(id(0));
+  await clock.settle();
+  assert.equal([...restarted.host.all()].length, 1);
+  await restarted.reconciler.start();
+  assert.equal([...restarted.host.all()].length, 3);
 });
