@@ -1,3 +1,4 @@
+import { OLDEST_FEATURE_LEVEL } from "../../base/feature-level.js";
 import type { NodeId } from "../../base/ids.js";
 import type { Clock } from "../../base/ports.js";
 import { allTopics } from "./all-topics.js";
@@ -28,6 +29,8 @@ export class StartingBrokers {
    */
   async isStarting(broker: NodeId): Promise<boolean> {
     const { view, clock, countOpen } = this.#options;
+    // Release 0.1.0 cannot answer.
+    if (view.featureLevelOf(broker) === OLDEST_FEATURE_LEVEL) return false;
     const atMs = clock.monotonicMs();
     const known = this.#answers.get(broker);
     const last = known !== undefined && atMs - known.atMs <= (view.aliveForMs(broker) ?? -1) ? known : undefined;
