@@ -50,8 +50,8 @@ function parseProduceBatch(message: ProduceBatch, { forwarded, lane }: CallConte
 /**
  * A Produce stream. The client sends batches, and receives the outcomes of each partition in the order of its batches.
  * The broker stops reading batches from the stream while the batches in progress on the broker reach
- * `produce.inflightBytesMax`, while its lane is behind, or while too many outcomes wait for the client. Outcomes of the same turn of the event
- * loop are sent together.
+ * `produce.inflightBytesMax`, while its lane is behind, or while too many outcomes wait for the client. Outcomes of the
+ * same turn of the event loop are sent together.
  */
 export class ProduceStream implements BidiHandler<ProduceRequest> {
   readonly #edge: Edge;

@@ -1,7 +1,9 @@
 /** A message as a receiver got it. */
 export interface Delivery {
   readonly body: string;
-  /** The position in the log, if the protocol shows it. A message may be delivered again, but only from its position. */
+  /**
+   * The position in the log, if the protocol shows it. A message may be delivered again, but only from its position.
+   */
   readonly position?: string;
   /** Whether the broker has marked the message as one that it may have delivered before. */
   readonly isRedelivery?: boolean;

@@ -34,7 +34,9 @@ export class Pace<Item> {
     return this.#running.has(item);
   }
 
-  /** Returns true if the item may run now. Otherwise it waits for `start`, and keeps its place if its rank is the same. */
+  /**
+   * Returns true if the item may run now. Otherwise it waits for `start`, and keeps its place if its rank is the same.
+   */
   enter(item: Item, rank = 0): boolean {
     if (this.#isStopped) return false;
     if (this.#running.has(item)) return true;

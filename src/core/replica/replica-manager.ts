@@ -353,7 +353,9 @@ export class LocalReplicaManager implements ReplicaManager, WatchedReplicas {
     return replica;
   }
 
-  /** Gives the preferred leader of a new replica set its first tick early. The creation of replicas is paced already. */
+  /**
+   * Gives the preferred leader of a new replica set its first tick early. The creation of replicas is paced already.
+   */
   #campaignFirst(replica: LocalReplica): void {
     const { isCampaignDue, campaignAttempts } = replica.consensus;
     if (!isCampaignDue || campaignAttempts > 0 || this.#isStopped) return;
@@ -374,8 +376,8 @@ export class LocalReplicaManager implements ReplicaManager, WatchedReplicas {
 
   /**
    * A new leader assumes that all members are up, and every leader assumes this of a new member. It would never sleep
-   * while the broker of one is down, and would accept a transfer to that member. `LinkEvents.down` does not suffice here, because
-   * it lacks the brokers that have never connected to this process.
+   * while the broker of one is down, and would accept a transfer to that member. `LinkEvents.down` does not suffice
+   * here, because it lacks the brokers that have never connected to this process.
    */
   #reportDownMembers(replica: Replica): void {
     const { self, peers } = this.#options;

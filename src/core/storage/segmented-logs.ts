@@ -52,7 +52,10 @@ const BOOT_ID = "/proc/sys/kernel/random/boot_id";
 /** The name of a small log's folder is saved with its files. */
 const IN_DATABASE: Pick<SharedFolder, "change"> = { change: (changeNames) => changeNames() };
 
-/** The logs of one broker. Each log has a folder, on the disk or in the database. The logs share memory, open files and the journal. */
+/**
+ * The logs of one broker. Each log has a folder, on the disk or in the database. The logs share memory, open files and
+ * the journal.
+ */
 export class SegmentedLogs {
   readonly #options: SegmentedLogsOptions;
   readonly #files: Files;
@@ -160,7 +163,8 @@ export class SegmentedLogs {
     const { files } = this.#options;
     const small = await this.#smallLogs.find(logKeyOf(record));
     await this.#makeFolder();
-    // An interrupted move may have left files of a small log. They go first, because they would count without the pages.
+    // An interrupted move may have left files of a small log. They go first, because they would count without the
+    // pages.
     await this.#logsFolder.change(async () => {
       await files.removeFolder(this.#asideOf(record));
       await files.removeFolder(this.#folderOf(record));

@@ -43,8 +43,8 @@ export function brokersAdmin(
   leader: MetadataLeader,
   options: Options,
 ): BrokersAdmin & EvacuationAdmin & Pick<ClusterAdmin, "registerBroker" | "raiseFeatureLevel"> {
-  // Evacuations, successions and resumptions take turns. Otherwise a move off a broker could be stored after the resumption has
-  // ended the others, and outlive the removal.
+  // Evacuations, successions and resumptions take turns. Otherwise a move off a broker could be stored after the
+  // resumption has ended the others, and outlive the removal.
   const turn = new Slots(1);
   const inTurn = async (task: () => Promise<void>): Promise<void> => {
     await turn.acquire();

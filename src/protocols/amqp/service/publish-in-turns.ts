@@ -20,8 +20,8 @@ function workOf(copies: readonly Published[]): number {
 }
 
 /**
- * Calls `publish` for each batch, in steps of the lane, and pauses while the caller's writes have a backlog. A few small
- * batches are published within the call, which then returns undefined. Batches may be added to a map meanwhile.
+ * Calls `publish` for each batch, in steps of the lane, and pauses while the caller's writes have a backlog. A few
+ * small batches are published within the call, which then returns undefined. Batches may be added to a map meanwhile.
  */
 export function publishInTurns<Copies extends readonly Published[]>(
   batches: Iterable<readonly [AmqpQueue, Copies]>,

@@ -7,7 +7,10 @@ export interface CallLimits {
   readonly streamsMax: number;
 }
 
-/** The last tenth of the limit on calls is for connections with fewer calls than this, so that a flood refuses only itself. */
+/**
+ * The last tenth of the limit on calls is for connections with fewer calls than this, so that a flood refuses only
+ * itself.
+ */
 const LIGHT_CALLS = 16;
 const RESERVED_SHARE = 0.1;
 

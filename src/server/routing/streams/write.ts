@@ -92,9 +92,9 @@ export function write(
 }
 
 /**
- * Returns undefined if the caller may write more. Otherwise its writes wait for a quota, a check, a full queue or the window of appends, and
- * the promise resolves when they no longer do. Read no further writes of the client until then, because nothing else
- * bounds their memory.
+ * Returns undefined if the caller may write more. Otherwise its writes wait for a quota, a check, a full queue or the
+ * window of appends, and the promise resolves when they no longer do. Read no further writes of the client until then,
+ * because nothing else bounds their memory.
  */
 export const writeBacklog = ({ writer }: Routing, { signal, lane }: SessionCall): Promise<void> | undefined =>
   writer.lines.endOf(signal) ?? lane?.appendBacklog();

@@ -1,5 +1,5 @@
-import type { Scheduler } from "../../../../base/scheduler/scheduler.js";
 import type { Clock, Random } from "../../../../base/ports.js";
+import type { Scheduler } from "../../../../base/scheduler/scheduler.js";
 import type { QueuesAdmin } from "../../../../core/cluster/queue-info.js";
 import type { ClusterView } from "../../../../core/cluster/view.js";
 import type { AmqpQueue } from "../amqp-queue.js";

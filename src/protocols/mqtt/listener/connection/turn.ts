@@ -7,7 +7,10 @@ export interface TurnTaker {
   takeTurn(): void;
 }
 
-/** The work that the connections of a listener put off until the event loop has handled the IO that is ready. It then runs in their lanes. */
+/**
+ * The work that the connections of a listener put off until the event loop has handled the IO that is ready. It then
+ * runs in their lanes.
+ */
 export class Turn {
   /** They last for one turn, so they need no other bound. */
   readonly encodings = new SharedEncodings();
