@@ -330,9 +330,13 @@ export class LocalQueues implements QueuePartitionOwner {
       ...leaders,
     ]);
     for (const id of ids) {
-      if (id === METADATA_REPLICA_SET || this.#unreconciled.has(id) || replicaOf(id)?.serving !== true) continue;
+      const replica = id === METADATA_REPLICA_SET ? undefined : replicaOf(id);
+      if (replica?.serving !== true) continue;
+      const isWaiting = this.#unreconciled.has(id);
       this.#unreconciled.add(id);
-      this.#background.run(() => this.#reconcile(id));
+      // A schedule that was deleted or changed would go on appending while it waits.
+      if (this.#led.get(replica)?.hasSchedules === true) this.#reconcile(id);
+      else if (!isWaiting) this.#background.run(() => this.#reconcile(id));
     }
   }
 

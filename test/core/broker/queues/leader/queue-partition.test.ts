@@ -2,12 +2,14 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { QUEUES_LEVEL } from "../../../../../src/base/feature-level.js";
 import { nodeId, replicaId } from "../../../../../src/base/ids.js";
+import type { Scheduler } from "../../../../../src/base/scheduler/scheduler.js";
 import { systemRandom } from "../../../../../src/base/system-ports.js";
 import { takeJobs } from "../../../../../src/core/broker/queues/take-jobs.js";
 import { Queues } from "../../../../../src/core/cluster/metadata/queues.js";
 import type { PartitionInfo } from "../../../../../src/core/cluster/view.js";
 import { settle } from "../../../../support/fake-clock.js";
 import { FakeReplica } from "../../../../support/fake-replica.js";
+import { immediateLane } from "../../../../support/immediate-lane.js";
 import { AT, fixture } from "../../fixture.js";
 import { withGroup } from "../with-group.js";
 
@@ -71,3 +73,29 @@ for (const [disks, option] of [
     assert.equal(replica.highWatermark, 1);
   });
 }
+
+test("a deleted schedule appends nothing more while background work waits", async () => {
+  let queues = new Queues();
+  let isBusy = false;
+  const background = { ...immediateLane, run: (step: () => void) => void (isBusy || step()) };
+  const scheduler = { replication: immediateLane, background: () => background, of: () => immediateLane };
+  const { view, replica, clock } = fixture({ queues: () => queues, scheduler: scheduler as unknown as Scheduler });
+  const recurrence = { cron: "", timeZone: "", everyMs: 5_000, sinceMs: clock.wallMs() };
+  const schedule = { ...AT, ...recurrence, id: 1, name: "ping", record: { headers: [] }, priority: 0, tenant: "" };
+  queues.restore({ queues: { nextId: 2, version: 1, groups: [], schedules: [schedule] } });
+  view.featureLevel = QUEUES_LEVEL;
+  view.changed();
+  await settle();
+  clock.advance(6_000);
+  await settle();
+  assert.equal(replica.highWatermark, 1);
+
+  isBusy = true;
+  queues = new Queues();
+  queues.restore({ queues: { nextId: 2, version: 2, groups: [], schedules: [] } });
+  view.changed();
+  await settle();
+  clock.advance(6_000);
+  await settle();
+  assert.equal(replica.highWatermark, 1);
+});
