@@ -1,8 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { NodeId } from "../../../../src/base/ids.js";
+import { EntryKind } from "../../../../src/base/records/entry-kind.js";
+import { plainHeader } from "../../../../src/base/records/record-batch.js";
 import type { Scheduler } from "../../../../src/base/scheduler/scheduler.js";
 import { systemRandom } from "../../../../src/base/system-ports.js";
+import { UNDELAYED_MARKS_MAX } from "../../../../src/core/broker/queues/state/note-jobs.js";
 import { takeJobs } from "../../../../src/core/broker/queues/take-jobs.js";
 import { amqpLimits } from "../../../../src/protocols/amqp/model/amqp-limits.js";
 import type { QueueRules } from "../../../../src/protocols/amqp/model/topology.js";
@@ -33,6 +36,23 @@ test("a message for a queue without workers costs no round and no tick, also aft
   await group.publish(["c"]);
   await group.pass(1_000);
   assert.deepEqual([rounds.mock.callCount(), ticks.mock.callCount()], [0, 0]);
+});
+
+test("a new leader finds an expiry that got no mark because the queue had too many", async () => {
+  const group = await leftQueue({ deadLetterExchange: "dead" });
+  const { marks } = group.dispatcher().partition.state;
+  // These records are purged unread, so they need no bytes.
+  const body = Buffer.alloc(0);
+  const batch = plainHeader(body, { recordCount: UNDELAYED_MARKS_MAX, baseTimestampMs: 0, maxTimestampMs: 0 });
+  group.replica.propose({ kind: EntryKind.records, batch, body }, () => {});
+  await group.dispatcher().leases.drain();
+  marks.offsets.add(0, UNDELAYED_MARKS_MAX);
+  await group.offer(["a"], { ttlMs: 100 });
+  marks.offsets.delete(0, UNDELAYED_MARKS_MAX);
+  assert.equal(marks.offsets.size, 0);
+  await group.failOver();
+  for (let step = 0; step < 3; step++) await group.pass(200);
+  assert.deepEqual(group.letters, ["a expired"]);
 });
 
 test("a consumer and a count find the messages that have arrived in a dormant queue", async () => {

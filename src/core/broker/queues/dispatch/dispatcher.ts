@@ -10,6 +10,7 @@ import type { GroupObserver } from "../state/group-observer.js";
 import type { Finish, GroupState } from "../state/group-state.js";
 import type { Lease } from "../state/lease.js";
 import type { Mark } from "../state/marks.js";
+import { UNDELAYED_MARKS_MAX } from "../state/note-jobs.js";
 import type { TriedJob } from "../state/tried-jobs.js";
 import { LedTenants } from "../tenants/led-tenants.js";
 import { DeadLetterWriter } from "./dead-letter-writer.js";
@@ -199,6 +200,8 @@ export class Dispatcher implements GroupObserver {
   get isDormant(): boolean {
     const { group, state, partition } = this;
     if (!group.isUnattended || this.consumers?.isIdle !== true || partition.state.marks.offsets.size > 0) return false;
+    // In a long log, an expiry may lack its mark. Only a search finds it.
+    if (this.#queue === undefined && partition.replica.highWatermark > UNDELAYED_MARKS_MAX) return false;
     return state.isUnworked && state.tried.dying === 0 && isPlain(group.info.settings);
   }
 
