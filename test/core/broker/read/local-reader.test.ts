@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { offset } from "../../../../src/base/ids.js";
+import { KIB } from "../../../../src/base/limits.js";
 import type { PartitionReader } from "../../../../src/core/broker/data-plane-port.js";
 import { batchOf } from "../../../support/batches.js";
 import { settle } from "../../../support/fake-clock.js";
@@ -10,6 +11,9 @@ import { AT, fixture } from "../fixture.js";
 
 const next = async (reader: PartitionReader): Promise<number[] | undefined> =>
   (await reader.next(1_000_000))?.frames.map(({ baseOffset }) => baseOffset);
+
+/** Larger than the allowance that the pace of reads saves during a pause. */
+const LARGE = "a".repeat(32 * KIB);
 
 test("a reader continues at its position, and reports when there are more records", async () => {
   const { dataPlane, replica } = fixture();
@@ -53,7 +57,7 @@ test("reads from disk wait for their turn while others write, and reads from mem
   const { dataPlane, replica, clock } = fixture();
   const request = { ...AT, acks: "quorum", timeoutMs: 1_000 } as const;
   for (let turn = 0; turn < 3; turn++) {
-    dataPlane.produce({ ...request, batch: batchOf(["a"]) }, () => {});
+    dataPlane.produce({ ...request, batch: batchOf([LARGE]) }, () => {});
     await settle();
     clock.advance(150);
   }
@@ -75,7 +79,7 @@ test("reads from disk wait for their turn while others write, and reads from mem
 
 test("a reader that waited for its turn checks the leadership and its position again", async () => {
   const { dataPlane, replica, clock } = fixture();
-  dataPlane.produce({ ...AT, acks: "quorum", timeoutMs: 1_000, batch: batchOf(["a"]) }, () => {});
+  dataPlane.produce({ ...AT, acks: "quorum", timeoutMs: 1_000, batch: batchOf([LARGE]) }, () => {});
   await settle();
   clock.advance(150);
   replica.isCached = false;
