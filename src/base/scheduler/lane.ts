@@ -15,7 +15,7 @@ export interface Lane {
    * Do at least one iteration after that turn.
    */
   pace(): Promise<void> | undefined;
-  /** Visits the items in steps. The first ones are visited at once if the broker has time. */
+  /** Visits the items in steps. The first ones are visited at once if the broker has time and no step waits. */
   each<Item>(items: Iterable<Item>, visit: (item: Item) => void): Promise<void>;
   /**
    * Calls `start` as a step when the window has room, and holds `cost` of the window until the result settles. The
@@ -100,7 +100,8 @@ export class ScheduledLane implements Lane, StepSource, AdmissionSource {
           reject(thrown);
         }
       };
-      const isFree = this.mayRunNow;
+      // The steps of other lanes must not run within the caller, which may be in the middle of a change.
+      const isFree = this.mayRunNow && !this.turns.root.hasItems;
       this.#enqueue(step, false);
       if (isFree) this.turns.serve();
     });

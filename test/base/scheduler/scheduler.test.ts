@@ -143,6 +143,19 @@ test("a long loop yields, keeps its order, and rejects with the error of a visit
   assert.deepEqual(visited, items.slice(0, 90));
 });
 
+test("a loop runs no step of another lane within its caller", async () => {
+  const { clock, scheduler, ran, work } = scene();
+  // The step waits behind this turn, although both slices have time left.
+  const earlier = scheduler.client("ann", "1");
+  earlier.run(work("earlier"));
+  void earlier.turn();
+  scheduler.background("retention").run(work("other"));
+  void scheduler.client("bob", "2").each([1], work("visit"));
+  assert.equal(ran.includes("other"), false);
+  await clock.turn(3);
+  assert.deepEqual(ran.sort(), ["earlier", "other", "visit"]);
+});
+
 test("background work has short slices until it falls behind", async () => {
   const { clock, scheduler, ran, flood } = scene();
   flood(scheduler.background("retention"), "background");
