@@ -156,7 +156,11 @@ export class LocalReplicaManager implements ReplicaManager, WatchedReplicas {
 
   update(id: ReplicaSetId, logSettings: LogSettings): void {
     this.#logSettings.set(id, logSettings);
-    this.#replicas.get(id)?.log.configure(logSettings);
+    const replica = this.#replicas.get(id);
+    if (replica === undefined) return;
+    replica.log.configure(logSettings);
+    // Retention may have visited the replica since its topic changed, and seen the former segment age.
+    this.#changed(replica);
   }
 
   halt(id: ReplicaSetId): void {

@@ -153,7 +153,10 @@ test("the log that replaces a damaged one has the newest settings, also those th
     );
   };
 
+  const changed: unknown[] = [];
+  manager.watchAll({ changed: (replica) => void changed.push(replica), removed() {} });
   manager.update(SET, { ...LOG, segmentBytes: 2_000 });
+  assert.equal(changed.length, 1, "retention learns of the new settings");
   await replace();
   assert.equal(used?.segmentBytes, 2_000);
   whileOpening = () => manager.update(SET, { ...LOG, segmentBytes: 3_000 });
