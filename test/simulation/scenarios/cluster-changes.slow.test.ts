@@ -99,6 +99,8 @@ test("the plan for a replacement warns of a full successor, or says that its roo
     await scenario.sleep(SECOND_MS);
     successor.process?.pause();
     assert.match(await notes(), /was not checked.*broker 4/);
+    await scenario.until(async () => !(await admin.broker(4)).alive);
+    assert.match(await notes(), /was not checked.*broker 4/);
   }));
 
 test("a cancellation that cancels nothing leaves a new broker its share", () =>

@@ -114,12 +114,10 @@ async function previewRemoval(
   const copies = affected.map(({ replicas, bytes, copyBytes = bytes }) => ({ replicas, bytes: copyBytes }));
   const bytes = sumOf(copies, (copy) => copy.bytes);
   const receivers = cluster.brokers.filter((broker) =>
-    successor === undefined
-      ? broker.nodeId !== nodeId && broker.isAvailable
-      : broker.nodeId === successor && view.isAlive(successor),
+    successor === undefined ? broker.nodeId !== nodeId && broker.isAvailable : broker.nodeId === successor,
   );
   const notes = aboutRoom(
-    cluster,
+    (receiver) => cluster.silent.includes(receiver) || !view.isAlive(receiver),
     receivers,
     sumOf(affected, (partition) => partition.bytes),
   );
@@ -148,10 +146,14 @@ async function previewRemoval(
   };
 }
 
-function aboutRoom({ silent }: MeasuredCluster, receivers: MeasuredCluster["brokers"], bytes: number): string[] {
+function aboutRoom(
+  isUnknown: (nodeId: NodeId) => boolean,
+  receivers: MeasuredCluster["brokers"],
+  bytes: number,
+): string[] {
   if (receivers.length === 0 || bytes <= receivers.reduce((sum, { roomBytes }) => sum + Math.max(0, roomBytes), 0))
     return [];
-  const unknown = receivers.map(({ nodeId }) => nodeId).filter((nodeId) => silent.includes(nodeId));
+  const unknown = receivers.map(({ nodeId }) => nodeId).filter(isUnknown);
   if (unknown.length > 0)
     return about(unknown, "The room for the replicas was not checked, because no report has come from");
   return [

@@ -229,6 +229,8 @@ test("a cluster keeps its own mappings, sessions and retained messages, and gets
     const again = (): Promise<string> => restore(quire, saved.first.timeMs, { topics: ["sensors"] });
     await quire.mqtt().map("own/#", "jobs");
     await leaveSubscribed(mqtt, "resident", "sensors/#");
+    // Ends its search for retained messages, which would otherwise find the restored ones.
+    assert.deepEqual(await owedTo(mqtt, "resident"), []);
     await (await mqtt.raw()).publish("sensors/changed", "own", RETAIN);
     assert.match(await again(), /0 sessions.*keeps its own MQTT mappings.*"sensors\/#" to sensors/);
     await quire.mqtt().map("sensors/#", "sensors");

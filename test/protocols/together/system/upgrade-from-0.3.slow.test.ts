@@ -154,7 +154,7 @@ step("everything is whole, and 0.3.0 refuses the data folder", async () => {
   await forEachKind((kind) => kind.check(site(old, 3), numbers(rounds)));
   // A folder that seems to have moved would stop all deletions in the store.
   assert.doesNotMatch(readdirSync(join(cluster.folder, "store/claims")).join(), /moved|_copy_/);
-  await assert.rejects(cluster.run(3, "released"), new RegExp(`feature level ${NEWEST_FEATURE_LEVEL}`));
+  await assert.rejects(cluster.run(3, "released"), /it has format 3, and this release knows formats up to 2/);
 });
 
 step("today's program restores the backup of 0.3.0 whole", async () => {
