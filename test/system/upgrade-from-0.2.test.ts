@@ -168,7 +168,7 @@ test("a cluster of 0.2.0 keeps its jobs, schedules and groups through an upgrade
     0,
   );
   await checkState(quire);
-  await assert.rejects(cluster.run(3, "released"), new RegExp(`feature level ${NEWEST_FEATURE_LEVEL}`));
+  await assert.rejects(cluster.run(3, "released"), /it has format 3, and this release knows formats up to 2/);
 
   await using target = await InProcessCluster.start({ brokers: 1 });
   await target.untilComplete(1);

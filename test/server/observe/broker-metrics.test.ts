@@ -49,7 +49,7 @@ test("other work gets a turn while many metrics are collected", async () => {
   }
   setImmediate(() => events.push("other work"));
   await metrics.collect();
-  assert.deepEqual(events, ["quire_partitions_led", "quire_replicas", "other work", "quire_brokers"]);
+  assert.deepEqual(events, ["quire_partitions_led", "other work", "quire_replicas", "quire_brokers"]);
 });
 
 test("other work gets a turn within a metric that has many series", async () => {

@@ -11,7 +11,11 @@ test("a producer that keeps writing is fenced by its successor, and one whose na
     const idle = await scenario.connect({ producer: "idle" });
     await Promise.all([busy.topic.send(0), idle.topic.send(0)]);
     // The uses must travel from the partition's leader to a controller on another broker.
-    while (scenario.leader === scenario.controller) await scenario.failOver();
+    const preferred = scenario.leader;
+    while (scenario.controller === preferred) {
+      await scenario.failOver();
+      await scenario.until(() => scenario.leader === preferred && scenario.controller);
+    }
 
     for (let minute = 0; minute < 13; minute++) {
       await scenario.sleep(MINUTE_MS);

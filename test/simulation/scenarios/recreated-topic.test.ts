@@ -9,7 +9,10 @@ test("a reader that was cut off does not continue in a new topic of the same nam
     await topic.send(0);
     await records.next();
     const { name } = distant.process.machine;
-    const links = [...scenario.network.links()].filter(({ from, to }) => from === name || to === name);
+    const links = scenario.brokers.flatMap(({ machine }) => [
+      scenario.network.link(name, machine.name),
+      scenario.network.link(machine.name, name),
+    ]);
 
     for (const link of links) link.block("all");
     await scenario.sleep(MINUTE_MS);
