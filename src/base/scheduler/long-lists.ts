@@ -18,8 +18,11 @@ export async function mapInTurns<Item, Result>(
   return results;
 }
 
-export const filterInTurns = <Item>(lane: Visitor, items: Iterable<Item>, isKept: (item: Item) => boolean): Promise<Item[]> =>
-  runSliced(lane, filterSliced(items, isKept));
+export const filterInTurns = <Item>(
+  lane: Visitor,
+  items: Iterable<Item>,
+  isKept: (item: Item) => boolean,
+): Promise<Item[]> => runSliced(lane, filterSliced(items, isKept));
 
 /** Returns a sorted copy. Equal items keep their order. */
 export const sortInTurns = <Item>(
