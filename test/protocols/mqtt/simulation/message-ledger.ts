@@ -131,7 +131,11 @@ export class MessageLedger {
       [...this.#byName].flatMap(([name, messages]) => {
         const { owner, live, retained, isShared } = subscription;
         const lacking = messages.filter((message) => isOwed(subscription, message));
-        const value = messages.findLast((message) => message.retain && message.acknowledgedAt !== NEVER);
+        const newest = messages.findLast(
+          ({ retain, qos, acknowledgedAt }) => retain && (qos === 0 || acknowledgedAt !== NEVER),
+        );
+        // A message with QoS 0 may have replaced the value, and may itself be lost with a connection.
+        const value = newest?.qos === 0 ? undefined : newest;
         const hasValue =
           isShared || retained.has(name) || messages.some((message) => message.retain && live.has(message));
         return [...lacking, ...(value === undefined || hasValue ? [] : [value])].map(

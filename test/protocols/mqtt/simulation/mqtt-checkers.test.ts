@@ -68,3 +68,14 @@ test("the inbox finds each wrong packet", () => {
   assert.throws(() => publish(resumed(), "a", 1, false), /with DUP/);
   assert.throws(() => resumed().release(2), /follows PUBREC/);
 });
+
+test("a retained value is owed until a retained message with QoS 0 may have replaced it", () => {
+  const ledger = new MessageLedger(() => assert.fail());
+  const common = { name: "n", connection: 1, isWill: false };
+  ledger.publish({ ...common, payload: "a", qos: 1, retain: true }).acknowledgedAt = ledger.now();
+  ledger.subscribe("s", 2).grantedAt = ledger.now();
+  ledger.publish({ ...common, payload: "b", qos: 0, retain: false });
+  assert.deepEqual(ledger.missing(), ["s lacks a"]);
+  ledger.publish({ ...common, payload: "c", qos: 0, retain: true });
+  assert.deepEqual(ledger.missing(), []);
+});
