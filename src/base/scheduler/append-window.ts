@@ -12,6 +12,11 @@ const MEAN_SHARE = 1 / 16;
 const HOLD_MS_MIN = 250;
 /** After this time without a quiet append, the window drains once, because their mean may be out of date. */
 const MEASURE_MS = 10_000;
+/**
+ * After this time with few appends, the window begins small again, like that of TCP (RFC 5681, section 4.1). A size
+ * that suited busy partitions would admit hundreds of sleeping ones at once, and each of those costs more.
+ */
+const RESTART_MS = 5_000;
 
 /** Call it once. Only an append that has been written counts as a measurement. */
 export type EndAppend = (isWritten: boolean) => void;
@@ -38,6 +43,8 @@ export class AppendWindow implements WindowSize {
   /** The number of quiet appends that must end before the window has its size again. */
   #toMeasure = 0;
   #flight: Flight = { isQuiet: true };
+  /** When an append last began among more than `APPENDS_MIN`. */
+  #crowdedMs = 0;
 
   constructor(clock: Pick<Clock, "monotonicMs" | "after">) {
     this.#clock = clock;
@@ -62,6 +69,8 @@ export class AppendWindow implements WindowSize {
 
   /** Calls `start` when the window has room. */
   enter(source: AdmissionSource, start: (end: EndAppend) => void): void {
+    const isLarge = this.#size > APPENDS_MIN && this.#window.held < APPENDS_MIN;
+    if (isLarge && this.#clock.monotonicMs() - this.#crowdedMs > RESTART_MS) this.#size = APPENDS_MIN;
     const begin = (): void => {
       const beganMs = this.#clock.monotonicMs();
       const flight = this.#began(beganMs);
@@ -78,6 +87,7 @@ export class AppendWindow implements WindowSize {
 
   #began(nowMs: number): Flight {
     if (this.#window.held > APPENDS_MIN) {
+      this.#crowdedMs = nowMs;
       this.#flight.isQuiet = false;
       if (nowMs - this.#measuredMs > MEASURE_MS) this.#toMeasure = APPENDS_MIN;
     }

@@ -96,3 +96,26 @@ test("a client must wait when 1,024 of its partitions do, or one whose append ha
   for (const end of ends.splice(0)) end(false);
   await Promise.all(backlogs);
 });
+
+test("a window that has grown keeps its size through a short pause, and begins small after a long one", () => {
+  const clock = new FakeClock(0);
+  const lane = new Scheduler(clock).client("ann", "1");
+  /** Writes to 500 partitions over a slow link. Returns the number of appends that began at once. */
+  const burst = (): number => {
+    let begun = 0;
+    for (let left = 500; left > 0; left--) {
+      lane.append((end) => {
+        begun += 1;
+        clock.after(100, () => end(true));
+      }, false);
+    }
+    const atOnce = begun;
+    clock.advance(2_000);
+    assert.equal(begun, 500);
+    return atOnce;
+  };
+  assert.equal(burst(), 16);
+  assert.ok(burst() > 100);
+  clock.advance(5_000);
+  assert.equal(burst(), 16);
+});
