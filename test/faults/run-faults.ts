@@ -161,11 +161,12 @@ function killGroup(pid: number | undefined): void {
   }
 }
 
-/** Removes the folders of killed runs. Their mounts and networks disappeared with their processes. */
+/** Removes the folders of killed runs, but keeps their reports. Their mounts and networks ended with them. */
 function removeLeftovers(): void {
   for (const name of readdirSync(tmpdir())) {
     const pid = name.startsWith(PREFIX) ? /^(\d+)-/.exec(name.slice(PREFIX.length))?.[1] : undefined;
-    if (pid !== undefined && !existsSync(`/proc/${pid}`))
-      rmSync(join(tmpdir(), name), { recursive: true, force: true });
+    if (pid === undefined || existsSync(`/proc/${pid}`)) continue;
+    console.error(`report and logs of an earlier run: ${keepReport(join(tmpdir(), name))}`);
+    rmSync(join(tmpdir(), name), { recursive: true, force: true });
   }
 }

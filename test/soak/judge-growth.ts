@@ -35,6 +35,10 @@ export interface Sample extends Readonly<Record<Quantity, number | null>> {
   readonly nodeId: number;
   readonly pid: number;
   readonly metadataLogBytes: number;
+  /** These have no rule, and help to find a leak. The last two are parts of `diskBytes`. */
+  readonly residentBytes?: number;
+  readonly databaseBytes?: number;
+  readonly journalBytes?: number;
 }
 
 export interface Trend {

@@ -7,7 +7,7 @@ import { hideBin } from "yargs/helpers";
 import { interruption } from "../../src/cli/command-line/signals.js";
 import { plural } from "../../src/cli/output/print.js";
 import { SoakReport } from "./soak-report.js";
-import { JUDGED_MINUTES_MIN, runSoak } from "./soak-run.js";
+import { JUDGED_MINUTES_MIN, judgeAgain, runSoak } from "./soak-run.js";
 
 const args = await yargs(hideBin(process.argv))
   .locale("en")
@@ -20,16 +20,26 @@ const args = await yargs(hideBin(process.argv))
       describe: `The length of the run. Below ${JUDGED_MINUTES_MIN}, only the ledgers are checked`,
     },
     "heap-snapshots": { type: "boolean", default: false, describe: "Save the heap of broker 1 twice, to find a leak" },
+    judge: { type: "string", requiresArg: true, describe: "Only judge the samples in the folder of an earlier run" },
   })
   .check(({ minutes }) => minutes > 0 || "--minutes must be a number above 0")
   .strict()
   .parseAsync();
 
-const folder = mkdtempSync(join(tmpdir(), "quire-soak-"));
+const folder = args.judge ?? mkdtempSync(join(tmpdir(), "quire-soak-"));
 const report = new SoakReport(folder);
+if (args.judge !== undefined) {
+  judgeAgain({ folder, minutes: args.minutes, report });
+  process.exit(report.problems > 0 ? 1 : 0);
+}
+
 const signal = interruption();
+// The report continues in its file if the terminal is gone.
+process.stdout.on("error", () => {});
 // The outside clients leave some rejections unhandled when their broker stops. The ledgers notice any harm.
 process.on("unhandledRejection", (reason) => report.onError(`unhandled rejection: ${reason}`));
+// An exception in one client fails the run, but the remaining samples and ledgers are still worth having.
+process.on("uncaughtException", (error) => report.onProblem(`uncaught exception: ${error.stack}`));
 
 report.event(`soak of ${args.minutes} minutes; report and logs: ${folder}`);
 await runSoak({ folder, minutes: args.minutes, savesHeaps: args.heapSnapshots, report, signal }).catch((thrown) =>

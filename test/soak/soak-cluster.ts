@@ -1,5 +1,5 @@
 import { randomInt } from "node:crypto";
-import { readdirSync } from "node:fs";
+import { readdir } from "node:fs/promises";
 import { join } from "node:path";
 import { connect, type Quire } from "quiremq";
 import { folderSize, HOLDINGS_ARGUMENTS, readHoldings } from "../../scripts/bench/holdings.js";
@@ -99,18 +99,12 @@ export class SoakCluster implements FlowContext {
       const held = holdings.get(pid);
       if (held === undefined) continue;
       this.#cpuSeconds.set(pid, held.cpuSeconds);
-      const folder = join(this.#options.folder, "data", `broker-${nodeId}`);
-      const logs = join(folder, "logs");
-      const name = readdirSync(logs).find((each) => each.startsWith(`${METADATA_REPLICA_SET}-`));
-      const metadataLogBytes = name === undefined ? 0 : (await folderSize(join(logs, name))).bytes;
-      const disk = await folderSize(folder);
       samples.push({
-        ...{ atMs: Math.round(atMs), nodeId, pid, metadataLogBytes },
+        ...{ atMs: Math.round(atMs), nodeId, pid, residentBytes: held.residentBytes },
+        ...(await measureDisk(join(this.#options.folder, "data", `broker-${nodeId}`))),
         heapBytes: held.liveHeapBytes,
         bufferBytes: held.liveBufferBytes,
         openFiles: held.openFiles,
-        diskBytes: disk.bytes - metadataLogBytes,
-        diskFiles: disk.files,
         metadataBytes: held.metadataBytes ?? null,
       });
     }
@@ -126,4 +120,19 @@ export class SoakCluster implements FlowContext {
   #untilComplete(): Promise<unknown> {
     return untilComplete(this.admin, { brokers: NODE_IDS.length, timeoutMs: timing.stallMs });
   }
+}
+
+/** Measures a whole data folder. Both copies of the database count, because they contain the small logs. */
+async function measureDisk(folder: string) {
+  const bytesOf = async (...path: string[]): Promise<number> => (await folderSize(join(folder, ...path))).bytes;
+  const name = (await readdir(join(folder, "logs"))).find((each) => each.startsWith(`${METADATA_REPLICA_SET}-`));
+  const metadataLogBytes = name === undefined ? 0 : await bytesOf("logs", name);
+  const { bytes, files } = await folderSize(folder);
+  return {
+    diskBytes: bytes - metadataLogBytes,
+    diskFiles: files,
+    metadataLogBytes,
+    databaseBytes: (await bytesOf("db")) + (await bytesOf("db-copy")),
+    journalBytes: await bytesOf("journal"),
+  };
 }

@@ -1,3 +1,5 @@
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { judgeGrowth, type Sample } from "./judge-growth.js";
 import { NODE_IDS, SoakCluster } from "./soak-cluster.js";
@@ -9,6 +11,7 @@ import { timing } from "./timing.js";
 export const JUDGED_MINUTES_MIN = 30;
 /** This broker restarts only during the warm-up and after the last sample, so that its leaks add up. */
 const WITNESS = 1;
+const SAMPLES_FILE = "samples.jsonl";
 
 export interface SoakOptions {
   readonly folder: string;
@@ -40,11 +43,18 @@ export async function runSoak({ folder, minutes, savesHeaps, report, signal }: S
   };
 
   const samples: Sample[] = [];
+  const sample = async (): Promise<Sample[]> => {
+    const taken = await cluster.sample(passedMs()).catch((thrown) => {
+      onProblem(`a sample: ${thrown}`);
+      return [];
+    });
+    samples.push(...taken);
+    for (const each of taken) report.append(SAMPLES_FILE, JSON.stringify(each));
+    return taken;
+  };
   const takeSamples = async (): Promise<void> => {
     for (let atMs = timing.sampleMs; await reaches(atMs); atMs += timing.sampleMs) {
-      const taken = await cluster.sample(passedMs());
-      samples.push(...taken);
-      for (const sample of taken) report.append("samples.jsonl", JSON.stringify(sample));
+      const taken = await sample();
       if (atMs % timing.lineMs === 0)
         report.event(`minute ${atMs / 60_000}: ${lineOf([...load.tallies.values()], taken)}`);
     }
@@ -59,20 +69,31 @@ export async function runSoak({ folder, minutes, savesHeaps, report, signal }: S
   };
   await Promise.all([takeSamples(), restartInTurn(), saveHeaps()]);
 
-  const lastSamples = await cluster.sample(passedMs());
+  const lastSamples = await sample();
   const { user, system } = process.cpuUsage();
   const cores = (seconds: number): string => ((1_000 * seconds) / passedMs()).toFixed(2);
   report.event(`end: ${lineOf([...load.tallies.values()], lastSamples)}`);
   report.event(`cores in use: ${cores(cluster.cpuSeconds)} by brokers, ${cores((user + system) / 1e6)} by clients`);
   const isJudged = minutes >= JUDGED_MINUTES_MIN && !signal.aborted;
-  if (isJudged) await restart(NODE_IDS);
+  if (isJudged) {
+    reportGrowth(report, samples, durationMs);
+    await restart(NODE_IDS);
+  } else report.print(`Growth is judged only after a whole run of ${JUDGED_MINUTES_MIN} minutes or more.`);
   await load.stop();
   await cluster.stop();
 
   report.print(`\n${tableOfTallies(load.tallies)}\n`);
-  if (!isJudged)
-    return report.print(`Growth is judged only after a whole run of ${JUDGED_MINUTES_MIN} minutes or more.`);
+}
+
+/** Judges the samples in the folder of an earlier run, which lasted `minutes`. */
+export function judgeAgain({ folder, minutes, report }: Pick<SoakOptions, "folder" | "minutes" | "report">): void {
+  const lines = readFileSync(join(folder, SAMPLES_FILE), "utf8").split("\n").filter(Boolean);
+  const samples = lines.map((line) => JSON.parse(line) as Sample);
+  reportGrowth(report, samples, minutes * 60_000);
+}
+
+function reportGrowth(report: SoakReport, samples: readonly Sample[], durationMs: number): void {
   const { trends, problems } = judgeGrowth(samples, durationMs);
-  report.print(`${tableOfTrends(trends)}\n`);
-  for (const problem of problems) onProblem(problem);
+  report.print(`\n${tableOfTrends(trends)}\n`);
+  for (const problem of problems) report.onProblem(problem);
 }

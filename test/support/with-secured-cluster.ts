@@ -41,6 +41,7 @@ export async function withSecuredCluster<Result>(
   protection: Protection,
   run: (secured: SecuredCluster) => Promise<Result>,
   furtherFlagsOf: (nodeId: number) => readonly string[] = () => [],
+  onLine?: (nodeId: number, line: string) => void,
 ): Promise<Result> {
   const folder = mkdtempSync(join(tmpdir(), "quire-test-"));
   const certificateFolder = join(folder, "certificates");
@@ -52,7 +53,7 @@ export async function withSecuredCluster<Result>(
       ...securityFlags(protection, certificateFolder, nodeId),
       ...furtherFlagsOf(nodeId),
     ];
-    cluster = await LocalCluster.start({ folder, brokers: NODE_IDS.length, flagsOf });
+    cluster = await LocalCluster.start({ folder, brokers: NODE_IDS.length, flagsOf, ...(onLine && { onLine }) });
     const { caFile, certFile, keyFile } = holderFiles(certificateFolder, { kind: "user", name: "admin" });
     admin = await connect({
       brokers: cluster.addresses,

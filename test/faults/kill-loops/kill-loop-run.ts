@@ -2,6 +2,8 @@
  * The program of the kill loops. `run-faults.ts` starts it in a process group of its own, and kills that group at the
  * end.
  */
+import { appendFileSync } from "node:fs";
+import { join } from "node:path";
 import { withSecuredCluster } from "../../support/with-secured-cluster.js";
 import { KILL_LOOPS, type RunOptions } from "../run-options.js";
 import { killConsumers } from "./consumers.js";
@@ -20,7 +22,7 @@ const LOOPS: Readonly<Record<(typeof KILL_LOOPS)[number], KillLoop>> = {
 const FLAGS = ["--retention-check-ms", "1000"];
 const PROBLEMS_SHOWN_MAX = 20;
 
-const { only, minutes = 0, stopAtFailure } = JSON.parse(process.argv[2] ?? "{}") as RunOptions;
+const { folder, only, minutes = 0, stopAtFailure } = JSON.parse(process.argv[2] ?? "{}") as RunOptions;
 const printFigure: PrintFigure = (what, figure) => console.log(`  ${what}: ${figure}`);
 const stop = (): void => void process.kill(-process.pid, "SIGKILL");
 process.once("message", stop).once("disconnect", stop);
@@ -32,6 +34,7 @@ for (const name of KILL_LOOPS.filter((each) => each.includes(only))) {
     "none",
     ({ cluster, admin }) => LOOPS[name]({ cluster, quire: admin, durationMs: minutes * 60_000, printFigure }),
     () => FLAGS,
+    (nodeId, line) => appendFileSync(join(folder, `broker-${nodeId}.log`), `${line}\n`),
   );
   const problems = await run.catch((error: unknown) => [
     error instanceof Error ? (error.stack ?? error.message) : String(error),
