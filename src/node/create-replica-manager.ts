@@ -1,5 +1,4 @@
 import { METADATA_REPLICA_SET } from "../base/ids.js";
-import { timing } from "../base/limits.js";
 import type { LocalTiers } from "../core/broker/tiers/local-tiers.js";
 import { historyWithoutStore } from "../core/broker/tiers/read/without-store.js";
 import type { LocalView } from "../core/cluster/local-view.js";
@@ -13,6 +12,7 @@ import type { Replica } from "../core/replica/replica-ports.js";
 import type { RunningProtocol } from "../protocols/protocol.js";
 import type { Routing } from "../server/routing/routing.js";
 import type { BrokerContext } from "./broker-context.js";
+import { coreTimingOf } from "./core-timing.js";
 import { stateMachines } from "./state-machines.js";
 
 /** Gives the simulation access to the replica manager of a broker before any replica is opened. */
@@ -40,10 +40,7 @@ const INFLIGHT_MESSAGES_MAX = 64;
 export function createReplicaManager(context: BrokerContext, parts: ReplicaManagerParts): LocalReplicaManager {
   const { self, disk, logger, metrics, config, ports } = context;
   const { metadata, network, observer } = parts;
-  // Every interval must be a whole number of ticks. The longest possible tick is best, because each tick costs time for
-  // every replica that is awake.
-  const tickMs = Object.values(config.timing).reduce(greatestCommonDivisor);
-  const ticks = (ms: number): number => ms / tickMs;
+  const { tickMs, ticks } = coreTimingOf(config.timing);
   const options: ReplicaManagerOptions = {
     self: self.nodeId,
     store: disk.folder.store,
@@ -64,11 +61,7 @@ export function createReplicaManager(context: BrokerContext, parts: ReplicaManag
     time: disk.time,
     tickMs,
     core: {
-      heartbeatTicks: ticks(config.timing.heartbeatMs),
-      electionTicks: ticks(config.timing.electionTimeoutMs),
-      suspicionTicks: ticks(config.timing.suspicionMs),
-      quiesceTicks: ticks(config.timing.quiesceMs),
-      quiesceTicksMin: timing.quiesceTicksMin,
+      ...ticks,
       inflightMessagesMax: INFLIGHT_MESSAGES_MAX,
       inflightBytesMax: config.replication.inflightBytesMax,
     },
@@ -103,5 +96,3 @@ function leadershipListener(
     reconciler().leadershipChanged(replica);
   };
 }
-
-const greatestCommonDivisor = (a: number, b: number): number => (b === 0 ? a : greatestCommonDivisor(b, a % b));

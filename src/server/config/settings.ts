@@ -11,26 +11,22 @@ import {
   bytes,
   choice,
   duration,
-  fleetFiles,
   founders,
   hostNames,
   integer,
   retention,
-  type Setting,
   text,
-  userNames,
   yesOrNo,
 } from "../../base/settings/kinds.js";
 import type { HasProtocols, ProtocolSettings, SettingsByName, ValueOf } from "../../base/settings/protocol-settings.js";
 import { topicBounds } from "../../base/topics/number-bounds.js";
 import { listenerSettings } from "./listener-settings.js";
+import { securitySettings } from "./security-settings.js";
 import { tieringSettings } from "./tiering-settings.js";
 
 const SECOND_MS = 1000;
 const DAY_MS = 86_400_000;
 const GIB = 1024 * MIB;
-
-const file = (doc: string): Setting<string> => text({ default: "", lengthMax: 4_096, doc });
 
 const settingsBeforeProtocols = {
   nodeId: {
@@ -132,104 +128,7 @@ const settingsBeforeProtocols = {
 } as const;
 
 const settingsAfterProtocols = {
-  "tls.certFile": file(
-    "PEM file with this broker's certificate. With it, all ports use TLS. The files are reloaded when they change.",
-  ),
-  "tls.keyFile": file("PEM file with the private key of `tls.certFile`."),
-  "tls.caFile": file("PEM file with the authorities that issue the certificates of brokers."),
-  "tls.clientCaFile": file(
-    "PEM file with the authorities that issue the certificates of users. " +
-      "Without it, no user can log in with a certificate.",
-  ),
-  "tls.deviceCaFiles": fleetFiles({
-    doc:
-      "PEM files with the authorities of fleets. " +
-      "Their certificates log in as `device:FLEET:NAME` with the role `device:FLEET`, and need no stored user.",
-  }),
-  "tls.mode": choice({
-    default: "require",
-    of: ["allow", "prefer", "require"],
-    doc:
-      "For migrating to TLS. allow: accept connections with and without TLS, and connect to brokers without it. " +
-      "prefer: accept both, and connect with TLS. require: accept only TLS.",
-  }),
-
-  "auth.mode": choice({
-    default: "off",
-    of: ["off", "optional", "required"],
-    doc:
-      "off: everybody may do everything. optional: rules apply to callers with credentials, " +
-      "and all others may do everything. required: every caller must log in.",
-  }),
-  "auth.administrators": userNames({
-    doc:
-      "Users who may do everything, regardless of rules. " +
-      "They can log in with a certificate before any user is stored.",
-  }),
-  "auth.allowPlaintext": yesOrNo({
-    default: false,
-    doc: "Whether passwords and tokens are accepted on connections without TLS.",
-  }),
-  "auth.strictRules": yesOrNo({
-    default: true,
-    doc:
-      "Whether a missing rule that release 0.3.0 did not need refuses a call or stops a route. " +
-      "false: it causes a warning. Denials always hold.",
-  }),
-  "jwt.issuer": text({
-    default: "",
-    lengthMax: 2_048,
-    doc: "URL of the OpenID Connect provider whose JWTs are accepted.",
-  }),
-  "jwt.audience": text({ default: "", lengthMax: 2_048, doc: "Audience that a JWT must name." }),
-  "jwt.keysUrl": text({
-    default: "",
-    lengthMax: 2_048,
-    doc: "URL of the provider's keys (JWKS), if it is not the one in the provider's discovery document.",
-  }),
-  "jwt.userClaim": text({
-    default: "sub",
-    lengthMin: 1,
-    lengthMax: 255,
-    doc: "Claim with the user's name. Rules name this user as `user:oidc:NAME`.",
-  }),
-  "jwt.rolesClaim": text({
-    default: "groups",
-    lengthMax: 255,
-    doc: "Claim with the user's roles. Rules name such a role as `role:oidc:NAME`.",
-  }),
-  "jwt.missingRoles": choice({
-    default: "unknown",
-    of: ["unknown", "none"],
-    doc:
-      "What a JWT without `jwt.rolesClaim` means. unknown: the user may have any role, " +
-      "so the denials of all roles apply. none: the user has no role; " +
-      "use it only if the provider always sends the roles that a user has.",
-  }),
-  "jwt.clientId": text({
-    default: "",
-    lengthMax: 2_048,
-    doc: "Client id of the console at the provider. With it, the console offers a login by redirect.",
-  }),
-  "jwt.clientSecretFile": file("File with the secret of `jwt.clientId`, if the provider requires one."),
-  "jwt.scopes": text({
-    default: "profile email",
-    lengthMax: 2_048,
-    doc: "Scopes that the console requests besides `openid`, separated by spaces.",
-  }),
-  "jwt.loginParameters": text({
-    default: "",
-    lengthMax: 2_048,
-    doc: "Further parameters for the provider's login page, such as `access_type=offline&prompt=consent`.",
-  }),
-  "audit.file": file(
-    "File to which the audit log is appended. " +
-      "Without it, the lines are part of the broker's log while `auth.mode` is not off.",
-  ),
-  "security.required": yesOrNo({
-    default: false,
-    doc: "Whether the broker refuses to start without required TLS and required logins.",
-  }),
+  ...securitySettings,
 
   "log.level": choice({ default: "info", of: ["debug", "info", "warn", "error"], doc: "Lowest level that is logged." }),
   "log.format": choice({
@@ -433,10 +332,13 @@ const settingsAfterProtocols = {
     doc: "Maximum delay before an election after the connection to the leader was lost.",
   }),
   "timing.quiesceMs": duration({
-    default: timing.quiesceTicks * timing.tickMs,
+    default: 0,
     min: timing.tickMs,
     max: 3600 * SECOND_MS,
-    doc: "A replica set stops its heartbeats after at most this idle time, and earlier after few requests.",
+    zero: true,
+    doc:
+      "A replica set that is idle for this long stops its heartbeats. " +
+      "0: after 1 s, or sooner if it has had only a few requests.",
   }),
 } as const;
 

@@ -1,6 +1,7 @@
 import { KIB } from "../../../src/base/limits.js";
 import type { ProcessUsage } from "../../../src/base/ports.js";
 import type { TierStore } from "../../../src/core/broker/tiers/tiers-port.js";
+import type { ReplicaManagerOptions } from "../../../src/core/replica/replica-manager.js";
 import { type RunningBroker, startBroker } from "../../../src/node/broker.js";
 import type { ReplicaManagerObserver } from "../../../src/node/create-replica-manager.js";
 import { resolve } from "../../../src/node/settings.js";
@@ -138,11 +139,15 @@ export class SimBroker {
       const observed = observer.observe(process, this.disk, (replicas) => {
         if (this.process === process) this.replicas = replicas;
       });
+      const decorate = observed.decorate.bind(observed);
       const running = await startBroker(this.#config, {
         ports: { ...ports, openTierStore: openTierStore && (() => openTierStore(process)) },
         logger: traceLogger(process.world, process.name),
         signal: stopping.signal,
-        observer: Object.assign(observed, { routed }),
+        observer: Object.assign(observed, {
+          routed,
+          decorate: (options: ReplicaManagerOptions) => decorate(sleepingEarly(options)),
+        }),
       });
       if (this.process !== process) return;
       this.#running = running;
@@ -221,3 +226,9 @@ function configOf(options: SimBrokerOptions, { isFounder }: { readonly isFounder
   });
   return { ...config, cache: { ...config.cache, bytesMax: CACHE_BYTES } };
 }
+
+/** The flags set `timing.quiesceMs` to follow the pace of a run, but replica sets must sleep early as by default. */
+const sleepingEarly = (options: ReplicaManagerOptions): ReplicaManagerOptions => ({
+  ...options,
+  core: { ...options.core, quiesceTicksMin: 1 },
+});
