@@ -54,9 +54,9 @@ import type { TransactionOptions } from "./transactions/transaction-services.js"
 import { AppendTimes } from "./write/append-times.js";
 import { checkRoom } from "./write/check-room.js";
 import { InflightBytes } from "./write/inflight-bytes.js";
-import type { ProduceOptions } from "./write/produce.js";
 import type { ProduceAdmission } from "./write/produce-admission.js";
 import { produceInTransaction } from "./write/produce-in-transaction.js";
+import type { ProduceOptions } from "./write/produce-options.js";
 
 export interface DataPlaneOptions extends ModuleServices, QueueOptions, TransactionOptions {
   readonly scheduler: Scheduler;

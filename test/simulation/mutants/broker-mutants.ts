@@ -4,7 +4,7 @@ const mutant = mutantsOf("broker");
 
 export const brokerMutants: readonly Mutant[] = [
   mutant("a batch is acknowledged when only the leader has it on disk", [
-    "core/broker/write/produce.js",
+    "core/broker/write/pending-produce.js",
     'if (acks === "leader")',
     "if (true)",
   ]),
@@ -28,7 +28,7 @@ export const brokerMutants: readonly Mutant[] = [
   leftTo(
     "test/core/broker/write/produce.test.ts",
     mutant("a run continues in another term", [
-      "core/broker/write/produce.js",
+      "core/broker/write/admit-batch.js",
       "request.ifTerm !== undefined && request.ifTerm !== replica.term",
       "false",
     ]),
@@ -71,7 +71,7 @@ export const brokerMutants: readonly Mutant[] = [
     "if (false)",
   ]),
   mutant("a leader checks sequences before it has applied the entries of former leaders", [
-    "core/broker/write/produce.js",
+    "core/broker/write/admit-batch.js",
     "request.batch.producerId === 0",
     "true",
   ]),

@@ -18,7 +18,7 @@ import { earliestOffset, readableOffset } from "../readable-range.js";
 import { trim } from "../retention/trim.js";
 import { TierState } from "../tiers/state/tier-state.js";
 import { checkRoom } from "../write/check-room.js";
-import type { ProduceOptions } from "../write/produce.js";
+import type { ProduceOptions } from "../write/produce-options.js";
 import { copiedPartition } from "./copied-partition.js";
 import type { CopyWrite, CopyWriteResult } from "./copies-port.js";
 import { copyEntries } from "./copy-entries.js";

@@ -9,7 +9,10 @@ import type { Replica } from "../../replica/replica-ports.js";
 import type { FetchRequest, FetchResult, OfferedBatch, PreparedRequest, ProduceRequest } from "../data-plane-port.js";
 import type { RecordCodec } from "../formats/record-codec.js";
 import type { AdmittedTransaction } from "../transactions/transactions-port.js";
-import { checkForTopic, type Done, noteRefusal, type ProduceOptions, produce } from "./produce.js";
+import { checkForTopic, noteRefusal } from "./admit-batch.js";
+import type { Done } from "./pending-produce.js";
+import { produce } from "./produce.js";
+import type { ProduceOptions } from "./produce-options.js";
 
 /** The number of batches that are unpacked at a time, and of those that are read for retries. */
 const AT_ONCE_MAX = 2;

@@ -2,8 +2,9 @@ import { InvariantError } from "../../../base/assert.js";
 import { QuireError } from "../../../base/errors.js";
 import type { ProduceRequest, ProduceResult } from "../data-plane-port.js";
 import type { Participant } from "../transactions/participant/participant.js";
+import { noteRefusal } from "./admit-batch.js";
 import type { AppendTimes } from "./append-times.js";
-import { noteRefusal, type ProduceOptions } from "./produce.js";
+import type { ProduceOptions } from "./produce-options.js";
 
 /**
  * Like `produce`, for a batch of a Kafka producer's transaction. The batch does not name its transaction, so it may
