@@ -97,6 +97,33 @@ test("a limit that a dormant queue gets applies to the messages that it has", as
   assert.deepEqual(group.letters, ["a maxlen"]);
 });
 
+test("a queue with abandonAfterMs counts the time in which messages wait, and rests again without them", async (context) => {
+  const group = await leftQueue();
+  const passMinutes = async (minutes: number): Promise<void> => {
+    for (let second = 0; second < 60 * minutes; second++) await group.pass(1_000, 2);
+  };
+  await group.configure({}, false, { abandonAfterMs: 3_600_000 });
+  await passMinutes(0.2);
+  await group.publish(["a"]);
+  await passMinutes(1.2);
+  assert.notEqual(group.dispatcher().state.unusedSinceMs, 0);
+  await group.dispatcher().leases.drain();
+  await passMinutes(1.2);
+  assert.equal(group.dispatcher().state.unusedSinceMs, 0);
+  const ticks = context.mock.method(Object.getPrototypeOf(group.dispatcher()), "tick");
+  await passMinutes(0.1);
+  assert.equal(ticks.mock.callCount(), 0);
+});
+
+test("a queue that keeps finished jobs goes on ticking, because ticks delete them", async (context) => {
+  const group = await leftQueue();
+  await group.configure({}, false, { keepFinishedMs: 60_000 });
+  for (let second = 0; second < 8; second++) await group.pass(1_000);
+  const ticks = context.mock.method(Object.getPrototypeOf(group.dispatcher()), "tick");
+  await group.pass(1_000);
+  assert.equal(ticks.mock.callCount(), 1);
+});
+
 test("a new leader leaves a queue to its background work, unless a client uses it", async () => {
   let isBusy = false;
   const background = { ...immediateLane, run: (step: () => void) => void (isBusy || step()) };

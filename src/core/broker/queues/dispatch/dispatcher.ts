@@ -1,6 +1,5 @@
 import { queueLimits } from "../../../../base/limits.js";
 import { type PrioritySet, PriorityShare, STRICT_PRIORITIES } from "../../../../base/queues/priority-share.js";
-import { hasTenantLimits, isLimited, type QueueSettings } from "../../../../base/queues/queue-settings.js";
 import { readableOffset } from "../../readable-range.js";
 import type { LedQueuePartition } from "../leader/led-partition.js";
 import type { ConsumerRules, MessageRules, QueuePolicy } from "../queue-policy.js";
@@ -10,7 +9,6 @@ import type { GroupObserver } from "../state/group-observer.js";
 import type { Finish, GroupState } from "../state/group-state.js";
 import type { Lease } from "../state/lease.js";
 import type { Mark } from "../state/marks.js";
-import { UNDELAYED_MARKS_MAX } from "../state/note-jobs.js";
 import type { TriedJob } from "../state/tried-jobs.js";
 import { LedTenants } from "../tenants/led-tenants.js";
 import { DeadLetterWriter } from "./dead-letter-writer.js";
@@ -28,6 +26,7 @@ import { JobLoader } from "./job-loader.js";
 import { EMPTY } from "./job-slots.js";
 import { KeyReader } from "./key-reader.js";
 import type { LeaseDraft } from "./lease-draft.js";
+import { isDormant, mayRest } from "./rest-rules.js";
 import { addTried, restoreLanes } from "./restore-lanes.js";
 import { UnfitJobs } from "./unfit-jobs.js";
 
@@ -50,12 +49,6 @@ export interface DispatcherOwner extends DispatcherGroup {
 const FIRST_LOOK_MS = 100;
 /** The maximum number of finished jobs that one call to `pick` passes over. */
 const DROPPED_MAX = 10_000;
-
-const isPlain = (settings: QueueSettings): boolean =>
-  settings.filter === undefined &&
-  settings.keepFinishedMs === undefined &&
-  !isLimited(settings) &&
-  !hasTenantLimits(settings);
 
 /**
  * Hands out the jobs of one group in one partition that this broker leads. Everything in it is derived from the
@@ -184,25 +177,14 @@ export class Dispatcher implements GroupObserver {
     return this.#hasFoundAll && !this.hasSkipped && !this.#isWoken && this.backlog === 0 && !this.leases.isReturning;
   }
 
-  /**
-   * Whether `tick` has nothing to do until the partition changes. Only served queues rest, because they come in
-   * thousands.
-   */
+  /** Whether `tick` has nothing to do until the partition changes. */
   get mayRest(): boolean {
-    if (this.isDormant) return true;
-    if (this.consumers === undefined || this.state.tried.dying > 0 || this.group.info.settings.filter !== undefined)
-      return false;
-    const hasTimes = (this.#queue?.lanes.nextDueMs ?? 0) < Number.POSITIVE_INFINITY;
-    return !hasTimes || this.state.nextUnfinished(0) >= this.partition.replica.highWatermark;
+    return mayRest(this, this.#queue?.lanes);
   }
 
   /** Whether nothing depends on the jobs until a worker comes, so that an append needs no round and no tick. */
   get isDormant(): boolean {
-    const { group, state, partition } = this;
-    if (!group.isUnattended || this.consumers?.isIdle !== true || partition.state.marks.offsets.size > 0) return false;
-    // In a long log, an expiry may lack its mark. Only a search finds it.
-    if (this.#queue === undefined && partition.replica.highWatermark > UNDELAYED_MARKS_MAX) return false;
-    return state.isUnworked && state.tried.dying === 0 && isPlain(group.info.settings);
+    return isDormant(this, this.#queue?.lanes);
   }
 
   /** The number of jobs that can be handed out now. */

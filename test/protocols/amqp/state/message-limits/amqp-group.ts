@@ -1,7 +1,7 @@
 import type { QuireError } from "../../../../../src/base/errors.js";
 import { NEWEST_FEATURE_LEVEL } from "../../../../../src/base/feature-level.js";
 import { type JobOptions, NO_JOB_OPTIONS } from "../../../../../src/base/queues/job-options.js";
-import { defaultQueueSettings } from "../../../../../src/base/queues/queue-settings.js";
+import { defaultQueueSettings, type QueueSettings } from "../../../../../src/base/queues/queue-settings.js";
 import { plainHeader } from "../../../../../src/base/records/record-batch.js";
 import type { DataPlaneOptions } from "../../../../../src/core/broker/data-plane.js";
 import { answerRequest } from "../../../../../src/core/broker/queues/partition-requests.js";
@@ -79,7 +79,11 @@ export async function amqpGroup(rules: Partial<QueueRules>, options: Partial<Dat
     for (let turn = 0; turn < turns; turn++) await settle();
   };
   /** Without rules, the metadata shows an ordinary group. */
-  const configure = (changed: Partial<QueueRules> | undefined, paused = false): Promise<void> => {
+  const configure = (
+    changed: Partial<QueueRules> | undefined,
+    paused = false,
+    others: Partial<QueueSettings> = {},
+  ): Promise<void> => {
     const own = {
       type: "classic",
       overflow: "drop-head",
@@ -87,7 +91,7 @@ export async function amqpGroup(rules: Partial<QueueRules>, options: Partial<Dat
       singleActiveConsumer: false,
       ...changed,
     } as const;
-    const settings = { ...defaultQueueSettings(AT.topic, "amqp"), paused };
+    const settings = { ...defaultQueueSettings(AT.topic, "amqp"), paused, ...others };
     const group = {
       id: GROUP,
       topic: AT.topic,

@@ -1,0 +1,46 @@
+/**
+ * Decides when a dispatcher needs no ticks. Only served queues rest, because they come in thousands. `lanes` is
+ * undefined while the dispatcher has not looked for jobs.
+ */
+import { hasTenantLimits, isLimited, type QueueSettings } from "../../../../base/queues/queue-settings.js";
+import type { LedQueuePartition } from "../leader/led-partition.js";
+import type { ConsumerRules } from "../queue-policy.js";
+import type { GroupState } from "../state/group-state.js";
+import { UNDELAYED_MARKS_MAX } from "../state/note-jobs.js";
+import type { DispatcherGroup } from "./dispatcher-group.js";
+import type { JobLanes } from "./job-lanes.js";
+
+interface Resting {
+  readonly partition: LedQueuePartition;
+  readonly group: DispatcherGroup & { readonly isUnattended: boolean };
+  readonly state: GroupState;
+  readonly consumers: ConsumerRules | undefined;
+}
+
+/** Ticks advance a filter, and delete old results and idle tenants, even if no job waits. */
+const needsTicks = (settings: QueueSettings): boolean =>
+  settings.filter !== undefined || settings.keepFinishedMs !== undefined || hasTenantLimits(settings);
+
+/** Ticks count the time in which jobs wait without a worker. */
+const isAbandonable = ({ abandonAfterMs = 0 }: QueueSettings): boolean => abandonAfterMs > 0;
+
+/** See `Dispatcher.mayRest`. */
+export function mayRest(dispatcher: Resting, lanes: JobLanes | undefined): boolean {
+  if (isDormant(dispatcher, lanes)) return true;
+  const { group, state, partition, consumers } = dispatcher;
+  const { settings } = group.info;
+  if (consumers === undefined || state.tried.dying > 0 || state.unusedSinceMs !== 0 || needsTicks(settings))
+    return false;
+  const hasTimes = isAbandonable(settings) || (lanes?.nextDueMs ?? 0) < Number.POSITIVE_INFINITY;
+  return !hasTimes || state.nextUnfinished(0) >= partition.replica.highWatermark;
+}
+
+/** See `Dispatcher.isDormant`. */
+export function isDormant({ group, state, partition, consumers }: Resting, lanes: JobLanes | undefined): boolean {
+  if (!group.isUnattended || consumers?.isIdle !== true || partition.state.marks.offsets.size > 0) return false;
+  // In a long log, an expiry may lack its mark. Only a search finds it.
+  if (lanes === undefined && partition.replica.highWatermark > UNDELAYED_MARKS_MAX) return false;
+  if (!state.isUnworked || state.tried.dying > 0 || state.unusedSinceMs !== 0) return false;
+  const { settings } = group.info;
+  return !needsTicks(settings) && !isLimited(settings) && !isAbandonable(settings);
+}
