@@ -25,6 +25,8 @@ export interface Clock {
   every(periodMs: number, run: () => void): Timer;
   /** Calls `run` after the event loop has handled the IO that is ready, like Node's `setImmediate`. */
   soon(run: () => void): void;
+  /** Returns the milliseconds that the event loop has waited for events. Absent if no time passes while code runs. */
+  idleMs?(): number;
   /** Only in a test cluster, whose timers run faster than `wallMs` while it works. See `src/testing/README.md`. */
   readonly calendar?: Calendar;
 }

@@ -10,6 +10,7 @@ export { constants as performanceConstants, monitorEventLoopDelay, PerformanceOb
 export const systemClock: Clock = {
   wallMs: () => Date.now(),
   monotonicMs: () => performance.now(),
+  idleMs: () => performance.nodeTiming.idleTime,
   after(delayMs, run): Timer {
     const handle = setTimeout(run, delayMs);
     handle.unref();

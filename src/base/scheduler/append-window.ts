@@ -6,7 +6,9 @@ const APPENDS_MIN = 16;
 const APPENDS_MAX = 8_192;
 /** The window grows while an append takes less than this multiple of a quiet one, plus `QUEUE_MS`. */
 const QUIET_TIMES = 2;
-const QUEUE_MS = 15;
+const QUEUE_MS = 40;
+/** A quiet append raises the mean only if the event loop was idle for this share of it. */
+const IDLE_SHARE_MIN = 0.5;
 /** The share of a new measurement in the mean. */
 const MEAN_SHARE = 1 / 16;
 const HOLD_MS_MIN = 250;
@@ -21,6 +23,8 @@ const RESTART_MS = 5_000;
 /** Call it once. Only an append that has been written counts as a measurement. */
 export type EndAppend = (isWritten: boolean) => void;
 
+type WindowClock = Pick<Clock, "monotonicMs" | "idleMs" | "after">;
+
 /** The appends that begin before the next one ends. They share their syncs and messages, and so take equally long. */
 interface Flight {
   isQuiet: boolean;
@@ -33,7 +37,7 @@ interface Flight {
  */
 export class AppendWindow implements WindowSize {
   readonly lightCostMax = 4;
-  readonly #clock: Pick<Clock, "monotonicMs">;
+  readonly #clock: WindowClock;
   readonly #window: WorkWindow;
   #size = APPENDS_MIN;
   /** The mean duration of quiet appends. */
@@ -46,7 +50,7 @@ export class AppendWindow implements WindowSize {
   /** When an append last began among more than `APPENDS_MIN`. */
   #crowdedMs = 0;
 
-  constructor(clock: Pick<Clock, "monotonicMs" | "after">) {
+  constructor(clock: WindowClock) {
     this.#clock = clock;
     this.#window = new WorkWindow(clock, this);
   }
@@ -74,10 +78,15 @@ export class AppendWindow implements WindowSize {
     const begin = (): void => {
       const beganMs = this.#clock.monotonicMs();
       const flight = this.#began(beganMs);
+      const idleMs = this.#idleMs();
       // An append that waits for an election says nothing about the links.
       const countedMsMax = this.holdMsMax;
       start((isWritten) => {
-        if (isWritten) this.#written(Math.min(countedMsMax, this.#clock.monotonicMs() - beganMs), flight);
+        if (isWritten) {
+          const tookMs = Math.min(countedMsMax, this.#clock.monotonicMs() - beganMs);
+          if (flight.isQuiet) this.#measured(tookMs, this.#idleMs() - idleMs);
+          this.#written(tookMs);
+        }
         this.#window.leave(admission, isWritten);
       });
     };
@@ -94,16 +103,21 @@ export class AppendWindow implements WindowSize {
     return this.#flight;
   }
 
-  #measured(tookMs: number): void {
-    this.#quietMs += (tookMs - this.#quietMs) * MEAN_SHARE;
+  #idleMs(): number {
+    return this.#clock.idleMs?.() ?? this.#clock.monotonicMs();
+  }
+
+  /** A busy CPU must not pass for a slow link, because more appends at a time would only make all of them wait. */
+  #measured(tookMs: number, idleMs: number): void {
+    if (tookMs < this.#quietMs || idleMs >= IDLE_SHARE_MIN * tookMs)
+      this.#quietMs += (tookMs - this.#quietMs) * MEAN_SHARE;
     this.#measuredMs = this.#clock.monotonicMs();
     this.#toMeasure = Math.max(0, this.#toMeasure - 1);
   }
 
   /** The size at most doubles or halves in the time of one append, and changes less near the target. */
-  #written(tookMs: number, { isQuiet }: Flight): void {
+  #written(tookMs: number): void {
     this.#flight = { isQuiet: true };
-    if (isQuiet) this.#measured(tookMs);
     const change = Math.min(1, Math.max(-0.5, this.#targetMs / tookMs - 1));
     const isInUse = this.root.hasItems && this.#toMeasure === 0;
     if (change < 0 || isInUse) this.#size = Math.min(APPENDS_MAX, Math.max(APPENDS_MIN, this.#size + change));

@@ -34,7 +34,7 @@ export const ANONYMOUS = "";
 /** The user of the work that brokers do for many clients together, such as relayed batches. */
 export const BROKERS = "(brokers)";
 
-type SchedulerClock = Pick<Clock, "monotonicMs" | "after" | "soon">;
+type SchedulerClock = Pick<Clock, "monotonicMs" | "idleMs" | "after" | "soon">;
 /** The shares and the account above several lanes. */
 type Group = Pick<LaneParts, "window" | "steps" | "admissions" | "account">;
 

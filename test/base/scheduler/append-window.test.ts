@@ -5,8 +5,8 @@ import { type ClientLane, Scheduler } from "../../../src/base/scheduler/schedule
 import { FakeClock } from "../../support/fake-clock.js";
 
 /** Appends pass one server that needs `costMs` for each, and then a link. */
-function scene(path: { costMs: number; linkMs: number }) {
-  const clock = new FakeClock(0);
+function scene(path: { costMs: number; linkMs: number }, idleShare = 1) {
+  const clock = Object.assign(new FakeClock(0), { idleMs: (): number => idleShare * clock.monotonicMs() });
   let freeMs = 0;
   /** Keeps `partitions` appends waiting or in progress. Returns the durations of those that have ended. */
   const load = (lane: ClientLane, partitions: number): number[] => {
@@ -34,7 +34,7 @@ test("a busy CPU stays fully used, and a bystander waits for a small part of a h
   const bystander = load(scheduler.client("ann", "2"), 1);
   clock.advance(1_000);
   assert.ok(heavy.length > 3_800, `${heavy.length} of 4,000 possible appends`);
-  assert.ok(Math.max(...bystander) < 60, `${Math.max(...bystander)} ms instead of 500`);
+  assert.ok(Math.max(...bystander) < 75, `${Math.max(...bystander)} ms instead of 500`);
 });
 
 test("on a slow link, the window grows until all partitions overlap", () => {
@@ -44,6 +44,18 @@ test("on a slow link, the window grows until all partitions overlap", () => {
   heavy.length = 0;
   clock.advance(1_000);
   assert.ok(heavy.length > 4_750, `${heavy.length} of 5,000 possible appends`);
+});
+
+test("appends that are slow because this broker's CPU is busy do not pass for a slow link", () => {
+  const longestWaitMs = (idleShare: number): number => {
+    const { clock, scheduler, load } = scene({ costMs: 8, linkMs: 2 }, idleShare);
+    load(scheduler.client("ann", "1"), 2_000);
+    const bystander = load(scheduler.client("bob", "2"), 1);
+    clock.advance(30_000);
+    return Math.max(...bystander);
+  };
+  assert.equal(longestWaitMs(0.1), 17 * 8 + 2, "only the smallest window is ahead of the bystander");
+  assert.ok(longestWaitMs(1) > 250);
 });
 
 test("the window shrinks again when a slow start is over, although the load never pauses", () => {
