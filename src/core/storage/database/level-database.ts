@@ -18,6 +18,11 @@ const END = "\uffff";
  * (`VersionSet::Recover`, with `reuse_logs` off).
  */
 const MANIFEST = /^MANIFEST-(\d+)$/;
+/**
+ * `abstract-level` copies the options of a batch for each operation, and adds these fields to the copy. That takes a
+ * third of the time if they exist already.
+ */
+const OPERATION_FIELDS = { type: "put", key: "", value: undefined, keyEncoding: "utf8", valueEncoding: "buffer" };
 const TABLE_OR_LOG = /^\d+\.(ldb|sst|log)$/;
 
 export const levelDatabases: Databases = {
@@ -64,8 +69,8 @@ class LevelDatabase implements Database {
     return this.#level.get(key);
   }
 
-  batch(changes: Change[], options: { readonly sync: true }): Promise<void> {
-    return this.#level.batch(changes, options);
+  batch(changes: Change[], { sync }: { readonly sync: true }): Promise<void> {
+    return this.#level.batch(changes, { ...OPERATION_FIELDS, sync });
   }
 
   entries(prefix: string): AsyncIterable<[string, Buffer]> {
