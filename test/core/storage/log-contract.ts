@@ -164,6 +164,24 @@ function dividing({ name, openLog, frame, frames }: Contract): void {
     );
   });
 
+  test(`${name}: the age of a log without records counts from its first one`, async () => {
+    const { log, advance } = await open(openLog, { segmentAgeMs: 500 });
+    const entry = (index: number, baseOffset: number, offsetSpan: number) =>
+      frames(index, index).map((frame) => ({ ...frame, baseOffset: offset(baseOffset), offsetSpan }));
+    const ends = () => log.segments().map((segment) => segment.last.index);
+    log.append(entry(1, 0, 0));
+    advance(500);
+    log.append(entry(2, 0, 1));
+    advance(499);
+    log.append(entry(3, 1, 1));
+    assert.deepEqual(ends(), []);
+    advance(1);
+    log.append(entry(4, 2, 0));
+    advance(500);
+    log.append(entry(5, 2, 1));
+    assert.deepEqual(ends(), [3, 4], "a later date would delay the expiry of the segment before it");
+  });
+
   test(`${name}: a segment ended when the next one began, whatever the timestamps of its records, and a wrong clock is corrected`, async () => {
     const { log, advance } = await open(openLog, { segmentBytes: 100 });
     const ended = (): number[] => log.segments().map((segment) => segment.endedMs);

@@ -156,6 +156,9 @@ export class LogState {
    */
   append(entry: EntryExtent & Pick<Frame, "kind">, bytes: number, settings: LogSettings, now: Moment): void {
     const { head } = this;
+    // The age counts from the first record of the log, or a quiet queue would begin a segment for nearly each one.
+    const isFirstRecord = this.#segments.length === 1 && head?.endOffset === head?.baseOffset && entry.offsetSpan > 0;
+    if (head !== undefined && isFirstRecord && this.isHeadOld(settings, now)) head.createdMs = now.latestMs;
     const isFull = head !== undefined && head.last >= head.first && head.bytes + bytes > settings.segmentBytes;
     // Only whole segments are dropped, so the records that a pass replaces must not share one with its chunks.
     const isReplaced = head !== undefined && head.last >= head.first && entry.kind === EntryKind.compactionBegin;
