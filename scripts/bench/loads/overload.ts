@@ -58,14 +58,24 @@ async function electionsOf({ local }: Cluster): Promise<number> {
   return sumOf(pages.map((page) => Number(/^quire_elections_won_total\S* (\S+)/m.exec(page)?.[1] ?? 0)));
 }
 
-/** Returns the time until all messages have their outcome, and the bystander's median is below twice the quiet one. */
-async function recoveryMs(publishers: readonly Publisher[], bystander: Bystander, quietMs: number): Promise<number> {
+/**
+ * Returns the time until all messages have their outcome, and until the bystander's median is also below twice the
+ * quiet one. Most of these messages wait in the kernel's socket buffers, which take about a megabyte for each publisher.
+ */
+async function recovery(
+  publishers: readonly Publisher[],
+  bystander: Bystander,
+  quietMs: number,
+): Promise<{ drainedMs: number; normalMs: number }> {
+  let drainedMs: number | undefined;
   for (const startMs = performance.now(); performance.now() - startMs < RECOVERY_MS_MAX; ) {
-    const [passedMs, isDrained] = [performance.now() - startMs, publishers.every(({ inFlight }) => inFlight === 0)];
+    const passedMs = performance.now() - startMs;
+    if (publishers.every(({ inFlight }) => inFlight === 0)) drainedMs ??= passedMs;
     await sleep(RECOVERY_STEP_MS);
-    if (quantile(await bystander.takeWaits(), 0.5) < 2 * quietMs && isDrained) return passedMs;
+    if (quantile(await bystander.takeWaits(), 0.5) < 2 * quietMs && drainedMs !== undefined)
+      return { drainedMs, normalMs: passedMs };
   }
-  return Number.NaN;
+  return { drainedMs: drainedMs ?? Number.NaN, normalMs: Number.NaN };
 }
 
 export const overload: Load = async (setup) => async () => {
@@ -94,11 +104,12 @@ export const overload: Load = async (setup) => async () => {
     offeredEach += due;
     for (const publisher of publishers) publisher.offer(due);
   });
-  const [waits, backMs] = await Promise.all([bystander.takeWaits(), recoveryMs(publishers, bystander, quietMs)]);
+  const [waits, back] = await Promise.all([bystander.takeWaits(), recovery(publishers, bystander, quietMs)]);
   return {
     "peak, messages/s": peak,
     "served under overload, share of the peak": served / peak,
-    "back to normal after, s": backMs / 1_000,
+    "the sockets are drained after, s": back.drainedMs / 1_000,
+    "back to normal after, s": back.normalMs / 1_000,
     elections: (await electionsOf(cluster)) - electionsBefore,
     "refused messages": sumOf(publishers.map(({ counts }) => counts.refused)),
     "bystander's longest wait, ms": quantile(waits, 1),
