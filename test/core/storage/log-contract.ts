@@ -166,8 +166,7 @@ function dividing({ name, openLog, frame, frames }: Contract): void {
 
   test(`${name}: the age of a log without records counts from its first one`, async () => {
     const { log, advance } = await open(openLog, { segmentAgeMs: 500 });
-    const entry = (index: number, baseOffset: number, offsetSpan: number) =>
-      frames(index, index).map((frame) => ({ ...frame, baseOffset: offset(baseOffset), offsetSpan }));
+    const entry = (index: number, baseOffset: number, records: number) => [frame({ index, baseOffset, records })];
     const ends = () => log.segments().map((segment) => segment.last.index);
     log.append(entry(1, 0, 0));
     advance(500);
