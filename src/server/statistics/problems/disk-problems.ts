@@ -1,5 +1,6 @@
+import { type Sliced, scan } from "../../../base/scheduler/sliced.js";
 import { formatBytes, formatDuration } from "../../../base/text/format.js";
-import type { BrokerReport, TopicReport } from "../../../core/links/broker-report.js";
+import type { BrokerReport } from "../../../core/links/broker-report.js";
 import type { BrokerState, Snapshot } from "../snapshot.js";
 import type { Findings } from "./findings.js";
 import type { Problem } from "./problem.js";
@@ -30,7 +31,8 @@ interface Disk {
 }
 
 /** Finds disks that are full, or will be within a day. */
-export function* diskProblems({ now, earlier, seen }: Findings): Iterable<Problem> {
+export function* diskProblems({ now, earlier, seen }: Findings): Sliced<Problem[]> {
+  const problems: Problem[] = [];
   for (const disk of disksOf(now)) {
     const { brokers, reports, name } = disk;
     const [first] = brokers;
@@ -38,22 +40,23 @@ export function* diskProblems({ now, earlier, seen }: Findings): Iterable<Proble
     const { nodeId } = first.info;
     const condition = `the disk of broker ${nodeId} is full`;
     if (reports.some(({ refusesRecords }) => refusesRecords)) {
-      yield { kind: "DISK_FULL", ...fullDisk(disk, now), sinceMs: seen.since(condition), nodeId };
+      problems.push({ kind: "DISK_FULL", ...(yield* fullDisk(disk, now)), sinceMs: seen.since(condition), nodeId });
       continue;
     }
     const fullInMs = Math.min(...reports.map((report) => report.diskFullInMs ?? Number.POSITIVE_INFINITY));
     if (fullInMs > SOON_MS) continue;
     const sinceMs = seen.ongoingSince(`${condition} soon`, Math.min(FORECAST_MS_MAX, fullInMs * FORECAST_PART));
     if (sinceMs === undefined) continue;
-    const { cause, ...advice } = growthOf(disk, { now, earlier });
-    yield {
+    const { cause, ...advice } = yield* growthOf(disk, { now, earlier });
+    problems.push({
       kind: "DISK_FULL_SOON",
       summary: `${name} will be full in ${formatDuration(fullInMs)} at the present rate${cause}`,
       ...advice,
       sinceMs,
       nodeId,
-    };
+    });
   }
+  return problems;
 }
 
 function disksOf({ brokers }: Snapshot): Disk[] {
@@ -85,14 +88,13 @@ function shareDisk(a: BrokerState, b: BrokerState): boolean {
 
 const hostOf = ({ info }: BrokerState): string => info.address.slice(0, info.address.lastIndexOf(":"));
 
-function fullDisk({ reports, name }: Disk, now: Snapshot): Pick<Problem, "summary" | "remedy" | "topic"> {
-  const sizes = bytesByTopic(reports);
-  const largest = mostOf(sizes);
+function* fullDisk({ reports, name }: Disk, now: Snapshot): Sliced<Pick<Problem, "summary" | "remedy" | "topic">> {
+  const { most: largest, totalBytes } = yield* summaryOf(yield* bytesByTopic(reports));
   const { diskBytes = 0, diskFreeBytes = 0 } = reports[0] ?? {};
   const summary = `${name} is full, so ${reports.length === 1 ? "it accepts" : "they accept"} no records`;
-  if (largest === undefined || totalOf(sizes) < TOPICS_PART * (diskBytes - diskFreeBytes))
+  if (largest === undefined || totalBytes < TOPICS_PART * (diskBytes - diskFreeBytes))
     return {
-      summary: `${summary}; topics use only ${formatBytes(totalOf(sizes))} of it`,
+      summary: `${summary}; topics use only ${formatBytes(totalBytes)} of it`,
       remedy: "Find what else fills this disk, or enlarge it",
     };
   const [topic, bytes] = largest;
@@ -104,21 +106,19 @@ function fullDisk({ reports, name }: Disk, now: Snapshot): Pick<Problem, "summar
 }
 
 /** Says what fills a disk, and what to do. */
-function growthOf(
+function* growthOf(
   { brokers, reports }: Disk,
   { now, earlier }: Pick<Findings, "now" | "earlier">,
-): Pick<Problem, "remedy" | "topic"> & { readonly cause: string } {
+): Sliced<Pick<Problem, "remedy" | "topic"> & { readonly cause: string }> {
   const elapsedMs = now.measuredMs - earlier.measuredMs;
   const former = brokers.flatMap(
     ({ info }) => earlier.brokers.find((broker) => broker.info.nodeId === info.nodeId)?.report ?? [],
   );
   const other = { cause: "", remedy: "Find what fills this disk, or enlarge it" };
   if (elapsedMs < GROWTH_MS_MIN || former.length < brokers.length) return other;
-  const sizes = bytesByTopic(former);
-  const growth = new Map([...bytesByTopic(reports)].map(([topic, bytes]) => [topic, bytes - (sizes.get(topic) ?? 0)]));
-  const fastest = mostOf(growth);
+  const { most: fastest, totalBytes } = yield* summaryOf(yield* bytesByTopic(reports), yield* bytesByTopic(former));
   const usedBytes = (former[0]?.diskFreeBytes ?? 0) - (reports[0]?.diskFreeBytes ?? 0);
-  if (fastest === undefined || totalOf(growth) < TOPICS_PART * usedBytes)
+  if (fastest === undefined || totalBytes < TOPICS_PART * usedBytes)
     return { ...other, cause: ", but topics cause only a small part of the growth" };
   const [topic, bytes] = fastest;
   return {
@@ -128,19 +128,26 @@ function growthOf(
   };
 }
 
-function bytesByTopic(reports: readonly BrokerReport[]): Map<string, number> {
+function* bytesByTopic(reports: readonly BrokerReport[]): Sliced<Map<string, number>> {
   const sizes = new Map<string, number>();
-  const add = ({ topic, logBytes }: TopicReport): unknown => sizes.set(topic, (sizes.get(topic) ?? 0) + logBytes);
-  for (const { topics } of reports) topics.forEach(add);
+  for (const { topics } of reports)
+    yield* scan(topics, ({ topic, logBytes }) => sizes.set(topic, (sizes.get(topic) ?? 0) + logBytes));
   return sizes;
 }
 
-const totalOf = (sizes: ReadonlyMap<string, number>): number =>
-  [...sizes.values()].reduce((sum, bytes) => sum + bytes, 0);
+interface SizeSummary {
+  /** The topic with the most bytes. Undefined if no topic has any. */
+  most: readonly [topic: string, bytes: number] | undefined;
+  totalBytes: number;
+}
 
-/** Returns the topic with the most bytes. Undefined if no topic has any. */
-function mostOf(sizes: ReadonlyMap<string, number>): readonly [topic: string, bytes: number] | undefined {
-  let most: readonly [string, number] | undefined;
-  for (const [topic, bytes] of sizes) if (bytes > (most?.[1] ?? 0)) most = [topic, bytes];
-  return most;
+/** Subtracts the `former` size from that of each topic. */
+function* summaryOf(sizes: ReadonlyMap<string, number>, former?: ReadonlyMap<string, number>): Sliced<SizeSummary> {
+  const summary: SizeSummary = { most: undefined, totalBytes: 0 };
+  yield* scan(sizes, ([topic, size]) => {
+    const bytes = size - (former?.get(topic) ?? 0);
+    summary.totalBytes += bytes;
+    if (bytes > (summary.most?.[1] ?? 0)) summary.most = [topic, bytes];
+  });
+  return summary;
 }

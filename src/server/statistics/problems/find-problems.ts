@@ -37,7 +37,7 @@ export function* findProblems(
   findings: Findings,
   ofProtocols: readonly FindProblems[] = [],
 ): Sliced<readonly Problem[]> {
-  const ofBrokers = [...brokersDown(findings), ...slowBrokers(findings), ...diskProblems(findings)];
+  const ofBrokers = [...brokersDown(findings), ...slowBrokers(findings), ...(yield* diskProblems(findings))];
   const explained = new Set(ofBrokers.flatMap(({ nodeId }) => nodeId ?? []));
   const all = [...ofBrokers];
   for (const find of [() => replicasIncomplete(findings, explained), ...FINDERS, ...ofProtocols]) {
