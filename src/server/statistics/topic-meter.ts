@@ -37,8 +37,11 @@ export interface MeasuredTopics {
 
 type Row = TrafficSum & { -readonly [Key in keyof TopicReport]: TopicReport[Key] };
 
+const isSameRow = (a: Row, b: Row): boolean =>
+  a.tier === b.tier && (Object.keys(a) as (keyof Row)[]).every((key) => a[key] === b[key]);
+
 interface MeasuredTopic {
-  readonly row: Row;
+  row: Row;
   replicas: number;
   lacking: Map<NodeId, number> | undefined;
   /** Whether the row can change without an event. */
@@ -96,8 +99,11 @@ export class TopicMeter {
         this.#measured.delete(name);
         rows.delete(name);
       } else {
+        const former = this.#measured.get(name)?.row;
+        // A row that stays the same object neither travels nor changes a snapshot.
+        if (former !== undefined && isSameRow(former, measured.row)) measured.row = former;
+        else if (!isInternalTopic(name)) rows.set(measured.row);
         this.#measured.set(name, measured);
-        if (!isInternalTopic(name)) rows.set(measured.row);
       }
       yield;
     }

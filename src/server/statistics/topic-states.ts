@@ -26,11 +26,12 @@ export class TopicStates {
     const reporters = [...reported].join();
     const lists = brokers.map(({ report }) => report?.topics ?? []);
     const replaced = yield* this.#join.update(lists);
+    const isSameShape = replaced !== undefined && placements === this.#placements && reporters === this.#reporters;
     // Earlier snapshots still use the former map.
-    const topics = new Map<string, TopicState>();
+    const topics = isSameShape && replaced.length === 0 ? this.#topics : new Map<string, TopicState>();
     const stateOf = (placement: Placement): TopicState =>
       topicState(placement, this.#join.rowsOf(placement.topic.name), reported);
-    if (replaced === undefined || placements !== this.#placements || reporters !== this.#reporters) {
+    if (!isSameShape) {
       this.#leaders = new Set();
       yield* scan(placements, ([name, placement]) => {
         if (isInternalTopic(name)) return;
@@ -39,7 +40,7 @@ export class TopicStates {
       });
       this.#busy = [];
       for (const rows of lists) this.#busy.push(new Set(yield* filterSliced(rows, hasTraffic)));
-    } else {
+    } else if (replaced.length > 0) {
       yield* scan(this.#topics, ([name, state]) => topics.set(name, state));
       yield* scan(replaced, ({ list, before, row }) => {
         this.#busy[list]?.delete(before);

@@ -75,3 +75,13 @@ test("a changed partition is measured again, even if its first report has waited
   measure();
   assert.ok(visited.has(last), "only a second measurement finds a follower that lacks the change");
 });
+
+test("a topic that is measured again keeps its row, unless a value has changed", () => {
+  const { replicas, last, visited, measure } = given();
+  const row = measure().topics.at(-1);
+  replicas.change(last);
+  assert.equal(measure().topics.at(-1), row);
+  assert.ok(visited.has(last));
+  Object.assign(last.log, { bytes: 11 });
+  assert.deepEqual([measure().topics.at(-1)?.logBytes, row?.logBytes], [11, 1]);
+});
