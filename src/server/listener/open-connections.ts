@@ -105,7 +105,8 @@ export class OpenConnections {
   *#age(strangers: Map<ProtocolConnection, Stranger>): Sliced<void> {
     const limits = this.#limits;
     for (const [connection, stranger] of strangers) {
-      stranger.ageMs += INSPECT_MS;
+      // Its login may be what waits in the lane.
+      if (!stranger.session.lane.isBehind) stranger.ageMs += INSPECT_MS;
       if (!stranger.session.login.isStranger) strangers.delete(connection);
       else if (stranger.ageMs > limits.loginMs)
         connection.close(new ConnectionRefusal("login", `the client did not log in within ${limits.loginMs} ms`));

@@ -94,7 +94,8 @@ export class Connection implements ProtocolConnection {
     const { socket } = this.#accepted;
     if (socket.destroyed) return;
     const isReading = !socket.isPaused() && !this.#hasInputEnded;
-    const refusal = this.#liveness.inspect(elapsedMs, limits, { state: this.#state, isReading, hasTooMuchUnsent });
+    const observed = { state: this.#state, isReading, isSlowed: this.#isSlowed, hasTooMuchUnsent };
+    const refusal = this.#liveness.inspect(elapsedMs, limits, observed);
     if (refusal !== undefined) this.close(this.#state === "closed" ? undefined : refusal);
     else if (this.#state === "open") this.#vhost?.inspect(elapsedMs);
   }
@@ -117,6 +118,12 @@ export class Connection implements ProtocolConnection {
 
   get #isClosing(): boolean {
     return this.#state === "closing" || this.#state === "closed";
+  }
+
+  get #isSlowed(): boolean {
+    const { session, socket } = this.#accepted;
+    if (this.#isAwaitingTurn) return true;
+    return socket.isPaused() && (session.lane.isBehind || session.lane.appendBacklog() !== undefined);
   }
 
   /** Node reads up to 2 MiB from a socket in one turn, so each chunk waits for the lane, and the socket with it. */

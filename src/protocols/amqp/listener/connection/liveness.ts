@@ -7,6 +7,8 @@ export interface Observed {
   /** `closed`: the broker has sent its last method. */
   readonly state: "opening" | "open" | "closing" | "closed";
   readonly isReading: boolean;
+  /** Whether the client's input waits for the scheduler. A client with one thread does not read then either. */
+  readonly isSlowed: boolean;
   readonly hasTooMuchUnsent: boolean;
 }
 
@@ -32,15 +34,16 @@ export class Liveness {
   /** Returns the reason if the connection must be closed. */
   inspect(elapsedMs: number, limits: ListenerLimits, observed: Observed): ConnectionRefusal | undefined {
     const [output, memory] = [this.#output, this.#memory];
-    const { state, isReading } = observed;
-    if (state === "opening") this.#openingMs += elapsedMs;
-    if (state === "closed") this.#closedMs += elapsedMs;
-    this.silentMs = isReading ? this.silentMs + elapsedMs : 0;
-    memory.neededMs = memory.isInTheWay ? memory.neededMs + elapsedMs : 0;
-    output.stalledMs = output.unsentBytes > 0 ? output.stalledMs + elapsedMs : 0;
+    const { state, isReading, isSlowed } = observed;
+    const blamedMs = isSlowed ? 0 : elapsedMs;
+    if (state === "opening") this.#openingMs += blamedMs;
+    if (state === "closed") this.#closedMs += blamedMs;
+    this.silentMs = isReading ? this.silentMs + blamedMs : 0;
+    memory.neededMs = memory.isInTheWay ? memory.neededMs + blamedMs : 0;
+    output.stalledMs = output.unsentBytes > 0 ? output.stalledMs + blamedMs : 0;
     output.quietMs += elapsedMs;
     if (this.heartbeatMs > 0 && output.quietMs >= this.heartbeatMs / 2 && output.stalledMs === 0) output.heartbeat();
-    const problem = this.#problem(limits, observed);
+    const problem = isSlowed ? undefined : this.#problem(limits, observed);
     return problem === undefined ? undefined : new ConnectionRefusal("too_slow", problem);
   }
 

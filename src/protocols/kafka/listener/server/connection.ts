@@ -1,6 +1,7 @@
 import { Fifo } from "../../../../base/algorithms/fifo.js";
 import { QuireError } from "../../../../base/errors.js";
 import { KIB } from "../../../../base/limits.js";
+import type { Clock } from "../../../../base/ports.js";
 import type { Lane } from "../../../../base/scheduler/scheduler.js";
 import { ConnectionRefusal } from "../../../../server/listener/connection-refusal.js";
 import type { AcceptedSocket, ProtocolConnection } from "../../../../server/listener/listener.js";
@@ -30,7 +31,7 @@ export interface Accepted {
 /** Gives meaning to the requests of one connection. Each error closes the connection. */
 export interface RequestHandler {
   /** Each request starts as a step of this lane. */
-  readonly lane: Pick<Lane, "run">;
+  readonly lane: Pick<Lane, "run" | "isBehind">;
   checkLength(length: number, apiKey: number): void;
   /**
    * Returns how many requests of its kind may be in progress together. Requests of other kinds run alone, and return 1.
@@ -47,6 +48,7 @@ export interface RequestHandler {
 export interface ConnectionOptions extends Omit<AcceptedSocket, "session"> {
   readonly handler: RequestHandler;
   readonly budget: RequestBudget;
+  readonly clock: Pick<Clock, "soon">;
 }
 
 interface Pending {
@@ -78,8 +80,12 @@ export class Connection implements ProtocolConnection {
   #hasReportedQueued = false;
   /** Whether `#next` waits in the lane, or is in its turn. */
   #turn: "awaited" | "come" | undefined;
+  /** See `#afterLane`. */
+  readonly #postponed: (() => void)[] = [];
   #lingering: Lingering | undefined;
   #hasInputEnded = false;
+  /** Whether further bytes are ignored. */
+  #isDraining = false;
   /** Whether no further request starts. */
   #isClosing = false;
   /** Whether a response is missing. A client would take a later one for it. */
@@ -104,7 +110,7 @@ export class Connection implements ProtocolConnection {
       resume: () => queueMicrotask(() => this.#advance()),
     });
     socket.on("data", (chunk: Buffer) => {
-      if (this.#isClosing) return;
+      if (this.#isClosing || this.#isDraining) return;
       this.#silentMs = 0;
       this.#reader.add(chunk);
       this.#advance();
@@ -123,6 +129,8 @@ export class Connection implements ProtocolConnection {
   }
 
   inspect(elapsedMs: number, { idleMs, requestMs, stalledMs }: ListenerLimits, hasTooMuchUnsent: boolean): void {
+    // The client is not to blame for the time that it waits for the scheduler.
+    if (this.#options.handler.lane.isBehind) return;
     const { isIncomplete, isWaitingForMemory } = this.#reader;
     const isStalled = this.#socket.writableLength > 0;
     this.#stalledMs = isStalled ? this.#stalledMs + elapsedMs : 0;
@@ -152,9 +160,12 @@ export class Connection implements ProtocolConnection {
   }
 
   drain(why: QuireError): void {
-    this.#stopReading();
-    this.#options.handler.cancel(why);
-    this.#advance();
+    this.#isDraining = true;
+    this.#afterLane(() => {
+      this.#stopReading();
+      this.#options.handler.cancel(why);
+      this.#advance();
+    });
   }
 
   close(error?: Error): void {
@@ -165,9 +176,16 @@ export class Connection implements ProtocolConnection {
   }
 
   #inputEnded(): void {
-    if (!this.#hasInputEnded) this.#options.handler.cancel(new QuireError("CANCELLED", "the connection is closed"));
+    if (!this.#hasInputEnded)
+      this.#afterLane(() => this.#options.handler.cancel(new QuireError("CANCELLED", "the connection is closed")));
     this.#hasInputEnded = true;
     this.#advance();
+  }
+
+  /** Lets the requests that wait only for the lane start first, as they would have on an idle broker. */
+  #afterLane(run: () => void): void {
+    if (this.#turn === "awaited" && !this.#isClosing) this.#postponed.push(run);
+    else run();
   }
 
   #advance(): void {
@@ -223,6 +241,7 @@ export class Connection implements ProtocolConnection {
       this.#turn = "come";
       this.#advance();
       if (this.#turn === "come") this.#turn = undefined;
+      if (this.#turn === undefined) for (const run of this.#postponed.splice(0)) this.#options.clock.soon(run);
     });
     hasReturned = true;
     return this.#turn === undefined;

@@ -58,6 +58,7 @@ export class KafkaListener implements Listener {
         new Connection({
           socket,
           budget,
+          clock: routing.clock,
           handler: new Session(table, session, stopped),
           failed: (error) => failed(refusalOf(error)),
           ended,

@@ -153,7 +153,9 @@ export class Connection implements ProtocolConnection, SessionClient, PacketHand
 
   inspect(elapsedMs: number, limits: ListenerLimits, hasTooMuchUnsent: boolean): void {
     const phase = this.#phase;
-    if (phase !== "open") this.#phaseMs += elapsedMs;
+    // Both input and output wait in the lane, and the client is not to blame for that.
+    const blamedMs = this.lane.isBehind ? 0 : elapsedMs;
+    if (phase !== "open") this.#phaseMs += phase === "closing" ? elapsedMs : blamedMs;
     if (phase === "closed") {
       if (this.#phaseMs > limits.stalledMs) this.close();
     } else if (phase === "closing") {
@@ -163,8 +165,8 @@ export class Connection implements ProtocolConnection, SessionClient, PacketHand
     } else {
       const refusal =
         this.#silence(elapsedMs) ??
-        this.#input.inspect(elapsedMs, limits) ??
-        this.#stall(elapsedMs, hasTooMuchUnsent ? limits.stalledMs : limits.idleMs);
+        this.#input.inspect(blamedMs, limits) ??
+        this.#stall(blamedMs, hasTooMuchUnsent ? limits.stalledMs : limits.idleMs);
       if (refusal !== undefined) this.close(refusal);
     }
   }
@@ -175,7 +177,8 @@ export class Connection implements ProtocolConnection, SessionClient, PacketHand
     // A pause of the broker is no silence of the client, unless the client causes it by not reading.
     const isListening =
       !input.isStopped &&
-      (this.#output.isBackedUp || (this.takesPackets && !this.#transport.isPaused && !input.isWaitingInLane));
+      !input.isWaitingInLane &&
+      (this.#output.isBackedUp ? !this.lane.isBehind : this.takesPackets && !this.#transport.isPaused);
     input.silentMs = isListening ? input.silentMs + elapsedMs : 0;
     // The last packet may have come at the very end of the first period.
     if (seconds === 0 || input.silentMs - elapsedMs < KEEP_ALIVE_TOLERANCE * seconds * 1_000) return undefined;

@@ -3,6 +3,7 @@ import { test } from "node:test";
 import { KIB, MIB } from "../../../../../src/base/limits.js";
 import { FrameType } from "../../../../../src/protocols/amqp/listener/codec/frames.js";
 import type { FieldTable } from "../../../../../src/protocols/amqp/model/field-table.js";
+import { keepBusy } from "../../../../support/busy-broker.js";
 import { encoded, frameOf, methodOf, type RawClient } from "../../support/raw-client.js";
 import { gate, kindsOf, ListenerScene } from "./listener-scene.js";
 
@@ -195,4 +196,27 @@ test("a publisher that has used up the broker's slice is not read until the next
     scene.messages.map(({ body }) => body[0]),
     [...Array(200).keys()],
   );
+});
+
+test("a client that waits for its turn is not closed, although it holds memory, does not read, or has not opened", async () => {
+  const limits = { unfinishedBytes: MIB, unsentBytes: MIB, stalledMs: 2_000, loginMs: 2_000 };
+  const scene = await ListenerScene.start({ limits });
+  const [large, other, reader] = [await scene.connect(), await scene.connect(), await scene.connect({ heartbeat: 1 })];
+  const frames = publishFrames(1, Buffer.alloc(3 * MIB));
+  large.write(frames.subarray(0, 2 * MIB));
+  await scene.settle();
+  other.publish(1, Buffer.alloc(MIB));
+  reader.socket.pause();
+  scene.port.sendContent(methodOf("basic.deliver"), { properties: {}, body: Buffer.alloc(2 * MIB) });
+  await scene.settle();
+  const free = keepBusy(scene.fixture.clock, scene.port.connection.lane);
+  large.write(frames.subarray(2 * MIB));
+  reader.write(HEARTBEAT);
+  const opened = scene.dial().open();
+  await scene.tick(6);
+  assert.deepEqual([scene.messages.length, scene.connections], [0, 4]);
+  free();
+  await scene.net.until(opened);
+  await scene.settle();
+  assert.equal(scene.messages.length, 2);
 });

@@ -10,7 +10,7 @@ import { QuireError } from "../../../../../src/base/errors.js";
 import { KAFKA_LEVEL } from "../../../../../src/base/feature-level.js";
 import { KIB, MIB } from "../../../../../src/base/limits.js";
 import { noOpMetrics } from "../../../../../src/base/ports.js";
-import { Scheduler } from "../../../../../src/base/scheduler/scheduler.js";
+import { type Lane, Scheduler } from "../../../../../src/base/scheduler/scheduler.js";
 import { systemRandom } from "../../../../../src/base/system-ports.js";
 import { type KafkaCall, serve } from "../../../../../src/protocols/kafka/listener/server/api.js";
 import { KafkaListener } from "../../../../../src/protocols/kafka/listener/server/listener.js";
@@ -29,6 +29,7 @@ import { Authorizer } from "../../../../../src/server/security/authorizer.js";
 import type { LoginPolicy } from "../../../../../src/server/security/logins/login-policy.js";
 import { Quotas } from "../../../../../src/server/security/quotas/quotas.js";
 import { freePorts } from "../../../../../src/tools/local-cluster/free-ports.js";
+import { keepBusy } from "../../../../support/busy-broker.js";
 import { FakeClock, settle } from "../../../../support/fake-clock.js";
 import { immediateLane } from "../../../../support/immediate-lane.js";
 import { recordingLogger } from "../../../../support/recording-logger.js";
@@ -66,7 +67,11 @@ async function listen(t: TestContext, { featureLevel = KAFKA_LEVEL, quota, limit
   const [port = 0] = await freePorts(1);
   const [clock, warnings, address] = [new FakeClock(), [] as string[], `127.0.0.1:${port}`];
   const shared = { logger: recordingLogger(warnings), metrics: noOpMetrics };
-  const started: { readonly call: KafkaCall; answer(answer: Answer | undefined): void }[] = [];
+  const started: {
+    readonly call: KafkaCall;
+    readonly wasAborted: boolean;
+    answer(answer: Answer | undefined): void;
+  }[] = [];
   const rates = {
     bytesInPerSecond: 0,
     bytesOutPerSecond: 0,
@@ -87,9 +92,10 @@ async function listen(t: TestContext, { featureLevel = KAFKA_LEVEL, quota, limit
     audit,
   });
   const quotas = new Quotas({ ...shared, access, clock, waitingCallsMax: 10 });
+  const scheduler = new Scheduler(clock);
   const connections = new ConnectionRegistry({
     lane: immediateLane,
-    scheduler: new Scheduler(clock),
+    scheduler,
     nodeId: 1,
     clock,
     random: systemRandom,
@@ -123,7 +129,13 @@ async function listen(t: TestContext, { featureLevel = KAFKA_LEVEL, quota, limit
     logBytesOf: () => undefined,
     apis: () =>
       [PRODUCE, FETCH, HEARTBEAT].map((api) =>
-        serve(api, (_request, call) => new Promise<Answer | undefined>((answer) => started.push({ call, answer }))),
+        serve(
+          api,
+          (_request, call) =>
+            new Promise<Answer | undefined>((answer) =>
+              started.push({ call, answer, wasAborted: call.signal.aborted }),
+            ),
+        ),
       ),
   });
   await listener.start();
@@ -136,6 +148,10 @@ async function listen(t: TestContext, { featureLevel = KAFKA_LEVEL, quota, limit
   });
   return {
     ...{ listener, clock, warnings, started },
+    keepBusy: () => keepBusy(clock, scheduler.of({})),
+    /** Resolves when a connection waits in its lane. */
+    untilWaiting: () =>
+      until(() => [...scheduler.loads().connections].some((lane) => (lane as unknown as Lane).isBehind)),
     /** Waits for the request with this number, from 0. */
     async request(at: number) {
       await until(() => started.length > at);
@@ -379,4 +395,35 @@ test("below its feature level the listener refuses connections, and the log name
   const scene = await listen(t, { featureLevel: KAFKA_LEVEL - 1 });
   await (await scene.client()).closed;
   assert.match(scene.warnings.join(), /need feature level 7, and the cluster has level 6.*quire cluster upgrade/);
+});
+
+test("a request that waits for its turn outlasts the idle time, and starts before the end of its input cancels it", async (t) => {
+  const scene = await listen(t, { limits: { idleMs: 2_000 } });
+  const socket = await scene.raw();
+  const free = scene.keepBusy();
+  socket.end(requestOf(HEARTBEAT));
+  await Promise.all([once(socket, "finish"), scene.untilWaiting()]);
+  await settle();
+  scene.clock.advance(5_000);
+  free();
+  const { call, wasAborted, answer } = await scene.request(0);
+  assert.equal(wasAborted, false);
+  await until(() => call.signal.aborted);
+  answer({});
+});
+
+test("a broker that stops answers the requests that wait for their turn", async (t) => {
+  const scene = await listen(t);
+  const client = await scene.client();
+  const free = scene.keepBusy();
+  const answered = client.send(HEARTBEAT, 3, SOME);
+  await scene.untilWaiting();
+  const stopped = scene.listener.stop(60_000);
+  await settle();
+  free();
+  const { call, answer } = await scene.request(0);
+  await until(() => call.signal.aborted);
+  answer({ bytes: SOME });
+  assert.deepEqual((await answered).bytes, SOME);
+  await stopped;
 });

@@ -3,6 +3,8 @@ import { test } from "node:test";
 import type { Packet } from "mqtt-packet";
 import { QuireError } from "../../../../../src/base/errors.js";
 import { KIB, MIB } from "../../../../../src/base/limits.js";
+import type { Lane } from "../../../../../src/base/scheduler/scheduler.js";
+import { keepBusy } from "../../../../support/busy-broker.js";
 import { publishPacket } from "../../support/raw-client.js";
 import { deliveryOf, ListenerScene } from "./listener-scene.js";
 
@@ -173,4 +175,18 @@ test("large packets wait for memory, small ones do not, and half a packet loses 
     [await scene.exchange(large), scene.closes("too_slow"), scene.sockets.budget.bytes],
     [["puback 1"], 1, MIB / 2],
   );
+});
+
+test("a client is not closed while its CONNECT, its ping or its deliveries wait for their turn", async () => {
+  const scene = await ListenerScene.start({ limits: { unsentBytes: KIB, stalledMs: 2_000, loginMs: 2_000 } });
+  const [pinging, reader] = [await scene.connect({ keepalive: 1 }), await scene.connect()];
+  await scene.settle();
+  const free = keepBusy(scene.fixture.clock, (scene.last.client as unknown as { lane: Lane }).lane);
+  pinging.send({ cmd: "pingreq" });
+  scene.last.client.deliver(deliveryOf({ payload: Buffer.alloc(2 * KIB) }));
+  const connected = scene.dial().connect();
+  await scene.tick(6);
+  assert.deepEqual([reader.received, scene.listener.connections, scene.closes("too_slow")], [[], 3, 0]);
+  free();
+  await scene.net.until(Promise.all([connected, pinging.next("pingresp"), reader.next("publish")]));
 });
