@@ -49,7 +49,7 @@ export async function restoreRetained(
     to: offsetField(request.replay.to, "replay.to"),
   };
   if (request.onlyOffsets) checkExactCopies(edge.view, "the offsets of restored retained messages");
-  const skipped = request.records.length > 0 ? await retained.restoreRetained(edge, at, request.records) : 0;
+  const skipped = request.records.length > 0 ? await retained.restoreRetained(edge, at, request.records, context) : 0;
   return {
     skipped,
     nextOffset: range

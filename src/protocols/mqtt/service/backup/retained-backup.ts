@@ -4,6 +4,8 @@ import { QuireError } from "../../../../base/errors.js";
 import { offset as toOffset } from "../../../../base/ids.js";
 import { KIB, limits } from "../../../../base/limits.js";
 import type { Range } from "../../../../base/records/copied-batch.js";
+import { filterInTurns } from "../../../../base/scheduler/long-lists.js";
+import { runSliced, type Sliced } from "../../../../base/scheduler/sliced.js";
 import { bytesBesideValue } from "../../../../core/broker/formats/record-codec.js";
 import type { TopicPartition } from "../../../../core/cluster/view.js";
 import { fetch } from "../../../../server/routing/fetch.js";
@@ -40,7 +42,18 @@ export async function exportRetained(routing: MqttRouting, at: TopicPartition, a
  *
  * @throws QuireError CORRUPT_BATCH, INVALID_FIELD
  */
-export async function restoreRetained(routing: MqttRouting, at: TopicPartition, records: Buffer): Promise<number> {
+export async function restoreRetained(
+  routing: MqttRouting,
+  at: TopicPartition,
+  records: Buffer,
+  context: CallContext,
+): Promise<number> {
+  const messages = await runSliced(routing.scheduler.of(context), decodeMessages(records));
+  await routing.mqtt.mappings.catchUp();
+  return await putOwn(routing, at, messages, context);
+}
+
+function* decodeMessages(records: Buffer): Sliced<StoredMessage[]> {
   const messages: StoredMessage[] = [];
   let decodedBytes = 0;
   for (const cursor = new RecordsCursor(records); cursor.nextWithin(limits.largeBatchBytes); ) {
@@ -53,9 +66,9 @@ export async function restoreRetained(routing: MqttRouting, at: TopicPartition, 
     );
     if (message === undefined) refuse(`record ${messages.length} has no MQTT topic as its key`);
     if (messages.push(message) > RESTORED_MESSAGES_MAX) refuse(`there are more than ${RESTORED_MESSAGES_MAX} records`);
+    yield;
   }
-  await routing.mqtt.mappings.catchUp();
-  return await putOwn(routing, at, messages);
+  return messages;
 }
 
 interface Replay extends Range {
@@ -96,17 +109,19 @@ export async function replayRetained(
       if (message?.retain && message.offset >= offset && message.offset < to) found.push(message);
     bytes += decoded.bytes;
   }
-  await (onlyOffsets ? routing.mqtt.retained.locate(source, found) : putOwn(routing, at, found));
+  await (onlyOffsets ? routing.mqtt.retained.locate(source, found) : putOwn(routing, at, found, context));
   return Math.min(to, next);
 }
 
 /** A writer of one topic must not set the names of another. Returns the number of such names. */
 async function putOwn(
-  { mqtt }: MqttRouting,
+  { mqtt, scheduler }: MqttRouting,
   { topic }: TopicPartition,
   messages: readonly StoredMessage[],
+  context: CallContext,
 ): Promise<number> {
-  const own = messages.filter(({ name }) => mqtt.mappings.homeOf(name, Buffer.from(name))?.topic === topic);
+  const isOwn = ({ name }: StoredMessage): boolean => mqtt.mappings.homeOf(name, Buffer.from(name))?.topic === topic;
+  const own = await filterInTurns(scheduler.of(context), messages, isOwn);
   if (own.length > 0) await mqtt.retained.put(own, RESTORED_MS);
   return messages.length - own.length;
 }

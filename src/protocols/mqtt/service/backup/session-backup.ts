@@ -3,6 +3,7 @@ import { EXACT_COPIES_LEVEL } from "../../../../base/feature-level.js";
 import type { ReplicaSetId } from "../../../../base/ids.js";
 import type { Timer } from "../../../../base/ports.js";
 import { topicNotFound } from "../../../../base/refusals.js";
+import { runSliced, type Sliced } from "../../../../base/scheduler/sliced.js";
 import { MQTT_TOPIC } from "../../../../base/topics/coordinator-topic.js";
 import { abortable } from "../../../../base/waiting.js";
 import { mapSome } from "../../../../server/routing/map-some.js";
@@ -166,19 +167,18 @@ export class SessionBackup {
    * next.
    */
   async #capture(id: ReplicaSetId): Promise<Image> {
-    const { mqtt, random, view } = this.#routing;
+    const { mqtt, random, view, scheduler } = this.#routing;
     await mqtt.mappings.catchUp();
     const { tables, writer, matcher, outboxRelay, signal } = mqtt.coordinators.at(id);
     matcher.writePositions();
-    await writer.commit({ kind: "confirm" });
-    const sources = this.#sourcesOf(tables);
-    const topicIds = [...new Set(sources.map(([, , topicId]) => topicId))];
-    const image = {
-      id: random.uuid(),
-      pages: exportRows(tables, sources, mqttOf(view).version),
-      sessions: persistentSessionsIn(tables),
-      topicIds,
-    };
+    const image = await writer.whileUnchanged(async () => {
+      const sources = this.#sourcesOf(tables);
+      const topicIds = [...new Set(sources.map(([, , topicId]) => topicId))];
+      const rows = exportRows(tables, sources, mqttOf(view).version);
+      // Not in the background, because the clients of this coordinator wait.
+      const pages = await runSliced(scheduler.of({}), whileActive(rows, signal));
+      return { id: random.uuid(), pages, sessions: persistentSessionsIn(tables), topicIds };
+    });
     await abortable(new Promise<void>((resolve) => outboxRelay.after(tables.outbox.entries.keys(), resolve)), signal);
     return image;
   }
@@ -203,6 +203,16 @@ export class SessionBackup {
   #forget(id: ReplicaSetId): void {
     this.#images.get(id)?.timer.cancel();
     this.#images.delete(id);
+  }
+}
+
+/** The steps of a successor could break the export. */
+function* whileActive<Result>(sliced: Sliced<Result>, signal: AbortSignal): Sliced<Result> {
+  for (;;) {
+    signal.throwIfAborted();
+    const step = sliced.next();
+    if (step.done === true) return step.value;
+    yield;
   }
 }
 

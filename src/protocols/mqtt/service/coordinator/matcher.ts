@@ -1,5 +1,6 @@
 import type { ReplicaSetId } from "../../../../base/ids.js";
 import { KIB } from "../../../../base/limits.js";
+import { runSliced, type Sliced, scan } from "../../../../base/scheduler/sliced.js";
 import { FilterTree } from "../../model/filter-tree.js";
 import type { StoredMessage } from "../../model/message.js";
 import { isShared, withoutShare } from "../../model/names.js";
@@ -25,18 +26,13 @@ export class Matcher implements FeedReceiver {
   /** The matches of the present turn. */
   #found = new Map<string, number[]>();
   #feed: MessageFeed | undefined;
+  /** Resolves when the stored filters are in the trees. */
+  readonly #loaded: Promise<void>;
+  #isLoaded = false;
 
   constructor(leadership: Leadership) {
     this.#leadership = leadership;
-    const { lists, positions } = leadership.tables.backlogs;
-    for (const filter of lists.keys()) this.#add(filter);
-    if (lists.size > 0)
-      this.#feed = new MessageFeed(
-        leadership.routing,
-        this,
-        positions,
-        leadership.tables.restores.state.done?.firstOffsets,
-      );
+    this.#loaded = runSliced(leadership.routing.scheduler.of({}), this.#load());
   }
 
   /**
@@ -51,6 +47,8 @@ export class Matcher implements FeedReceiver {
       this.#add(filter);
     }
     try {
+      if (!this.#isLoaded) await this.#loaded;
+      this.#leadership.signal.throwIfAborted();
       const feed = this.#feed ?? this.#startFeed();
       await feed.reach(cut);
       // A successor must not match the earlier records for the new subscription.
@@ -128,6 +126,16 @@ export class Matcher implements FeedReceiver {
     this.#feed?.close();
     this.#feed = undefined;
     this.#unwritten.clear();
+  }
+
+  /** No list can appear meanwhile, because `subscribe` waits. */
+  *#load(): Sliced<void> {
+    const { routing, tables, signal } = this.#leadership;
+    const { lists, positions } = tables.backlogs;
+    yield* scan(lists.keys(), (filter) => this.#add(filter));
+    this.#isLoaded = true;
+    if (lists.size > 0 && !signal.aborted)
+      this.#feed = new MessageFeed(routing, this, positions, tables.restores.state.done?.firstOffsets);
   }
 
   /** The stored positions date from earlier subscriptions, and are replaced. */

@@ -41,6 +41,8 @@ export class StepWriter {
   #isUrgent = false;
   #isWriting = false;
   #isSealed = false;
+  /** The calls of `whileUnchanged` that hold the next entry back. */
+  #holds = 0;
   #lingering: Timer | undefined;
 
   constructor(routing: MqttRouting, log: StepLog) {
@@ -79,9 +81,28 @@ export class StepWriter {
     return outcome.finally(this.#log.failed);
   }
 
+  /**
+   * Calls `read` when the steps so far are applied, and holds back further entries until it has ended.
+   *
+   * @throws QuireError the reason of the signal. A successor may have changed the state during the read then
+   */
+  async whileUnchanged<Result>(read: () => Promise<Result>): Promise<Result> {
+    const { signal, failed } = this.#log;
+    await abortable(new Promise((resolve) => this.write({ kind: "confirm" }, () => resolve(++this.#holds))), signal);
+    try {
+      const result = await read();
+      if (!this.isLed) failed();
+      signal.throwIfAborted();
+      return result;
+    } finally {
+      this.#holds -= 1;
+      if (this.#isUrgent) this.#hurry();
+    }
+  }
+
   #hurry(): void {
     this.#isUrgent = true;
-    if (this.#isWriting) return;
+    if (this.#isWriting || this.#holds > 0) return;
     this.#isWriting = true;
     this.#routing.clock.soon(() => this.#propose());
   }

@@ -13,8 +13,11 @@ import { expected, retrying } from "../retrying.js";
 import type { DecodedBatch } from "./message-cache.js";
 
 export interface FeedReceiver {
-  /** Returns the number of matches, by which the feed limits its work in one turn of the event loop. */
-  visit(source: ReplicaSetId, message: StoredMessage): number;
+  /**
+   * Returns the number of matches, by which the feed limits its work in one turn of the event loop. A promise means
+   * that the message was not taken, and must be visited again afterwards.
+   */
+  visit(source: ReplicaSetId, message: StoredMessage): number | Promise<void>;
   /** Follows the visits of a turn. The source waits for a returned promise. */
   advanced?(source: ReplicaSetId, position: number): Promise<void> | undefined;
 }
@@ -23,7 +26,7 @@ export interface FeedReceiver {
 export const AT_END = -1;
 const PORTION_BYTES = 256 * KIB;
 /** About a millisecond. */
-const WORK_PER_STEP = 5_000;
+export const WORK_PER_STEP = 5_000;
 const WORK_PER_MESSAGE = 10;
 const CLOSED = new QuireError("CANCELLED", "the feed is closed");
 
@@ -170,7 +173,13 @@ export class MessageFeed {
       signal.throwIfAborted();
       for (const message of batch.admitted ?? []) {
         if (message.offset < fromOffset) continue;
-        work += WORK_PER_MESSAGE + this.#receiver.visit(source.id, message);
+        let visited = this.#receiver.visit(source.id, message);
+        while (typeof visited !== "number") {
+          await Promise.all([this.#advance(source.id, message.offset), visited]);
+          signal.throwIfAborted();
+          visited = this.#receiver.visit(source.id, message);
+        }
+        work += WORK_PER_MESSAGE + visited;
         if (work < WORK_PER_STEP) continue;
         work = 0;
         await (this.#advance(source.id, message.offset + 1) ?? this.#pause());

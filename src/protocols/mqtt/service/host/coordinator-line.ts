@@ -145,12 +145,17 @@ export class CoordinatorLine {
 
   #beginOutage(): void {
     const [{ heartbeatMs }, { graceMs }] = [lineLimits, mqttLimits];
-    let ticks = 0;
+    let [ticks, isEnding] = [0, false];
     this.#outage ??= this.#routing.clock.every(heartbeatMs, () => {
-      if (++ticks * heartbeatMs < graceMs) return;
-      const why = evictionError("abandoned");
-      for (const holder of this.#byConnection.values()) holder.end(why);
+      if (++ticks * heartbeatMs < graceMs || isEnding) return;
+      isEnding = true;
+      void this.#abandon([...this.#byConnection.keys()]).then(() => (isEnding = false));
     });
+  }
+
+  #abandon(connectionIds: readonly number[]): Promise<void> {
+    const why = evictionError("abandoned");
+    return this.#routing.scheduler.of({}).each(connectionIds, (id) => this.#byConnection.get(id)?.end(why));
   }
 
   #endOutage(): void {
@@ -184,11 +189,13 @@ export class CoordinatorLine {
       pending.wasSent = true;
       this.#line?.send(pending.note);
     }
+    const unknown: number[] = [];
     for (const [connectionId, holder] of this.#byConnection) {
       const given = byConnection.get(connectionId);
-      if (given === undefined) holder.end(evictionError("abandoned"));
+      if (given === undefined) unknown.push(connectionId);
       else holder.given(given);
     }
+    if (unknown.length > 0) void this.#abandon(unknown);
   }
 }
 

@@ -1,19 +1,14 @@
 import { sumOf } from "../../../../base/algorithms/sum-of.js";
 import type { ReplicaSetId } from "../../../../base/ids.js";
 import type { Timer } from "../../../../base/ports.js";
+import { runSliced, type Sliced } from "../../../../base/scheduler/sliced.js";
 import { FilterTree } from "../../model/filter-tree.js";
 import type { StoredMessage } from "../../model/message.js";
 import type { Grant } from "../../model/subscription.js";
 import type { Cut } from "../../state/sessions/steps.js";
-import { type FeedReceiver, MessageFeed } from "../feed/message-feed.js";
+import { type FeedReceiver, MessageFeed, WORK_PER_STEP } from "../feed/message-feed.js";
 import type { MqttRouting } from "../mqtt-routing.js";
-
-export interface LiveSubscriber {
-  /** Called once for each message, with the grants of all matching subscriptions. */
-  offer(source: ReplicaSetId, message: StoredMessage, grants: readonly Grant[]): void;
-}
-
-type Subscribers = Map<LiveSubscriber, readonly Grant[]>;
+import { Broadcast, type LiveSubscriber, type Subscribers } from "./broadcast.js";
 
 /**
  * Matches each message once against the subscriptions of all connections of this broker. Without subscriptions, it
@@ -24,6 +19,9 @@ export class FanOut implements FeedReceiver {
   readonly #tree = new FilterTree<Subscribers>();
   #feed: MessageFeed | undefined;
   #cutting = 0;
+  /** At most one, which bounds the memory. Messages with few subscribers do not wait for it. */
+  #broadcast: Broadcast | undefined;
+  #broadcastEnd: Promise<void> = Promise.resolve();
 
   constructor(routing: MqttRouting) {
     this.#routing = routing;
@@ -56,6 +54,12 @@ export class FanOut implements FeedReceiver {
     }
   }
 
+  /** Offers a subscriber the message that it is still owed. This may end its connection. */
+  catchUp(subscriber: LiveSubscriber): void {
+    this.#broadcast?.serve(subscriber);
+  }
+
+  /** Call `catchUp` first. */
   add(filter: string, subscriber: LiveSubscriber, grant: Grant): void {
     this.#tree.set(filter, (this.#tree.get(filter) ?? new Map()).set(subscriber, [grant]));
   }
@@ -66,16 +70,31 @@ export class FanOut implements FeedReceiver {
     this.#closeIfUnused();
   }
 
-  visit(source: ReplicaSetId, message: StoredMessage): number {
+  visit(source: ReplicaSetId, message: StoredMessage): number | Promise<void> {
     const matches = this.#tree.match(message.name);
-    const subscribers = matches.length > 1 ? merged(matches) : matches[0];
-    subscribers?.forEach((grants, subscriber) => subscriber.offer(source, message, grants));
-    return sumOf(matches, ({ size }) => size);
+    const work = sumOf(matches, ({ size }) => size);
+    if (work < WORK_PER_STEP) {
+      (matches.length > 1 ? merged(matches) : matches[0])?.forEach((grants, subscriber) => {
+        this.catchUp(subscriber);
+        subscriber.offer(source, message, grants);
+      });
+      return work;
+    }
+    if (this.#broadcast !== undefined) return this.#broadcastEnd;
+    this.#broadcast = new Broadcast(source, message, matches);
+    this.#broadcastEnd = runSliced(this.#routing.scheduler.of({}), this.#finish(this.#broadcast));
+    // This makes the source pause, so the next broadcast belongs to a source that has waited.
+    return work;
   }
 
   close(): void {
     this.#feed?.close();
     this.#feed = undefined;
+  }
+
+  *#finish(broadcast: Broadcast): Sliced<void> {
+    yield* broadcast.serveAll();
+    this.#broadcast = undefined;
   }
 
   async #reachEnds(feed: MessageFeed, filters: readonly string[]): Promise<Cut> {

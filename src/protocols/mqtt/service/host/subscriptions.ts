@@ -130,6 +130,7 @@ export class Subscriptions {
     const { fanOut } = this.#session.host;
     const plain = filters.filter((filter) => !isShared(filter));
     return fanOut.atCut(plain, waitMsMax, (cut) => {
+      fanOut.catchUp(this.#sender);
       if (this.#session.hasEnded) throw new QuireError("CANCELLED", "the connection has ended");
       for (const filter of plain) fanOut.add(filter, this.#sender, this.#grants.get(filter) as Grant);
       begun(cut);

@@ -1,7 +1,7 @@
-import { groupBy } from "../../../../base/algorithms/group-by.js";
 import { sumOf } from "../../../../base/algorithms/sum-of.js";
 import { QuireError } from "../../../../base/errors.js";
 import { limits } from "../../../../base/limits.js";
+import { filterInTurns } from "../../../../base/scheduler/long-lists.js";
 import { shown } from "../../../../base/shown.js";
 import type { TopicPartition } from "../../../../core/cluster/view.js";
 import { mapSome } from "../../../../server/routing/map-some.js";
@@ -145,14 +145,22 @@ export class Retained implements RetainedMessages {
    * @throws QuireError INVALID_NAME, RECORD_TOO_LARGE, DISK_FULL; CONFLICT if the mappings change meanwhile
    */
   async put(messages: readonly Omit<StoredMessage, "offset">[], acceptedMs?: number): Promise<number> {
-    const copies = new Map(
-      messages.map((message) => [message.name, this.#copyOf({ ...message, retain: true, offset: -1 }, acceptedMs)]),
+    const lane = this.#routing.scheduler.of({});
+    const copies = new Map<string, Copy>();
+    await lane.each(messages, (message) =>
+      copies.set(message.name, this.#copyOf({ ...message, retain: true, offset: -1 }, acceptedMs)),
     );
     const homeOf = ({ key }: Copy): Source | undefined => homeOfKey(this.#mappings, key);
     await this.#mappings.catchUp();
-    if (![...copies.values()].every(homeOf)) await this.#mappings.prepare();
+    const homeless = await filterInTurns(lane, copies.values(), (copy) => homeOf(copy) === undefined);
+    if (homeless.length > 0) await this.#mappings.prepare();
+    const byHome = new Map<Source | undefined, Copy[]>();
+    await lane.each(copies.values(), (copy) => {
+      const home = homeOf(copy);
+      if (byHome.get(home)?.push(copy) === undefined) byHome.set(home, [copy]);
+    });
     let stored = 0;
-    await mapSome([...groupBy(copies.values(), homeOf)], SOURCES_AT_A_TIME, async ([home, all]) => {
+    await mapSome([...byHome], SOURCES_AT_A_TIME, async ([home, all]) => {
       for (const some of inSteps(all, ({ key, value }) => key.length + value.length)) {
         const outcome = home && (await this.#calls.adopt(home.id, { copies: some.map(toSent), isRestore: true }));
         if (typeof outcome !== "number") throw mappingsChanged();

@@ -1,3 +1,4 @@
+import type { Sliced } from "../../../../../base/scheduler/sliced.js";
 import type { Subscription, Track } from "../match-list.js";
 import type { SharedGroup } from "../shared-groups.js";
 import type { Scan } from "../steps.js";
@@ -14,9 +15,13 @@ const RUNS_PER_ROW = 2_000;
 
 /**
  * Returns the state that would remain if all connections ended, without wills and the outbox. Empty if nothing would
- * remain.
+ * remain. The tables must not change meanwhile.
  */
-export function exportRows(tables: Tables, sources: readonly RowOf<"source">[], mappingsVersion = 0): string[] {
+export function* exportRows(
+  tables: Tables,
+  sources: readonly RowOf<"source">[],
+  mappingsVersion = 0,
+): Sliced<string[]> {
   if (persistentIn(tables) === 0) return [];
   const pages: string[] = [];
   let [rows, bytes]: [string[], number] = [[], 0];
@@ -28,6 +33,7 @@ export function exportRows(tables: Tables, sources: readonly RowOf<"source">[], 
     const json = JSON.stringify(row);
     rows.push(json);
     bytes += Buffer.byteLength(json) + 1;
+    yield;
   }
   return [...pages, `[${rows.join()}]`];
 }

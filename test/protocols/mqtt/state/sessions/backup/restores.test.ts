@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
 import { replicaSetId } from "../../../../../../src/base/ids.js";
+import { finish as inOneGo } from "../../../../../../src/base/scheduler/sliced.js";
 import { exportRows } from "../../../../../../src/protocols/mqtt/state/sessions/backup/export-rows.js";
 import {
   checkPage,
@@ -43,7 +44,7 @@ test("every kind of row returns unchanged, also through snapshots and repeated s
     assert.equal(step(tables), undefined);
     tables = decodeTables(encodeTables(tables));
   }
-  assert.deepEqual(exportRows(tables, [SAVED_ROWS[0] as RowOf<"source">]), [PAGE]);
+  assert.deepEqual(inOneGo(exportRows(tables, [SAVED_ROWS[0] as RowOf<"source">])), [PAGE]);
   assert.deepEqual([tables.backlogs.positions.get(SOURCE), tables.sessions.byClientId.get("a")?.endMs], [20, 65_000]);
   assert.equal(tables.apply({ ...CONNECT, user: "bob" }), "other user");
 });
