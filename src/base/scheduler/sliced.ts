@@ -13,6 +13,12 @@ export async function runSliced<T>(lane: Pick<Lane, "each">, sliced: Sliced<T>):
   return result as T;
 }
 
+/** Runs a computation up to its first yield at once, and returns a promise only if it has yielded. */
+export function startSliced<T>(lane: Pick<Lane, "each">, sliced: Sliced<T>): T | Promise<T> {
+  const first = sliced.next();
+  return first.done === true ? first.value : runSliced(lane, sliced);
+}
+
 /** Visits items as a part of a computation. */
 export function* visitEach<Item>(items: Iterable<Item>, visit: (item: Item) => void): Sliced<void> {
   for (const item of items) {
@@ -37,6 +43,12 @@ export function* filterSliced<Item>(items: Iterable<Item>, isKept: (item: Item) 
   const kept: Item[] = [];
   yield* scan(items, (item) => isKept(item) && kept.push(item));
   return kept;
+}
+
+export function* mapSliced<Item, Result>(items: Iterable<Item>, map: (item: Item) => Result): Sliced<Result[]> {
+  const results: Result[] = [];
+  yield* scan(items, (item) => results.push(map(item)));
+  return results;
 }
 
 /** Runs a computation in one go, for a caller that serves nobody else. */

@@ -1,5 +1,7 @@
 /** The envelope of a message: four bytes of length, a header, and the body that a codec reads or writes. */
+
 import { assert } from "../../../base/assert.js";
+import { finish, type Sliced } from "../../../base/scheduler/sliced.js";
 import type { ApiCodec, ApiFacts, ClientCodec } from "./api-codec.js";
 import type { KafkaReader } from "./reader.js";
 import { KafkaWriter } from "./writer.js";
@@ -41,20 +43,29 @@ export function readRequestBody<Request>(
   return api.readRequest(reader, version);
 }
 
-/** Returns a whole response: length, header and body. */
-export function encodeResponse<Response>(
+/** About two milliseconds. */
+const ITEMS_AT_ONCE = 8_192;
+
+/** Returns a whole response: length, header and body. Yields only for one with thousands of items. */
+export function* encodeInSlices<Response>(
   api: ApiFacts & Pick<ApiCodec<unknown, Response>, "writeResponse">,
   { apiVersion, correlationId }: Pick<RequestHeader, "apiVersion" | "correlationId">,
   response: Response,
-): Buffer[] {
-  return withLength((writer) => {
-    writer.int32(correlationId);
-    writer.isFlexible = responseHeaderHasTags(api, apiVersion);
-    writer.noTags();
-    writer.isFlexible = apiVersion >= api.flexibleFrom;
-    api.writeResponse(writer, response, apiVersion);
-  });
+): Sliced<Buffer[]> {
+  const writer = beginMessage();
+  writer.int32(correlationId);
+  writer.isFlexible = responseHeaderHasTags(api, apiVersion);
+  writer.noTags();
+  writer.isFlexible = apiVersion >= api.flexibleFrom;
+  writer.itemsLeft = ITEMS_AT_ONCE;
+  api.writeResponse(writer, response, apiVersion);
+  yield* writer.writePostponed();
+  return endMessage(writer);
 }
+
+/** Like `encodeInSlices`, for a short response. */
+export const encodeResponse = <Response>(...given: Parameters<typeof encodeInSlices<Response>>): Buffer[] =>
+  finish(encodeInSlices(...given));
 
 /** Returns a whole request: length, header and body. */
 export function encodeRequest<Request>(
@@ -62,15 +73,15 @@ export function encodeRequest<Request>(
   header: Omit<RequestHeader, "apiKey">,
   request: Request,
 ): Buffer[] {
-  return withLength((writer) => {
-    writer.int16(api.key);
-    writer.int16(header.apiVersion);
-    writer.int32(header.correlationId);
-    writer.nullableString(header.clientId);
-    writer.isFlexible = header.apiVersion >= api.flexibleFrom;
-    writer.noTags();
-    api.writeRequest(writer, request, header.apiVersion);
-  });
+  const writer = beginMessage();
+  writer.int16(api.key);
+  writer.int16(header.apiVersion);
+  writer.int32(header.correlationId);
+  writer.nullableString(header.clientId);
+  writer.isFlexible = header.apiVersion >= api.flexibleFrom;
+  writer.noTags();
+  api.writeRequest(writer, request, header.apiVersion);
+  return endMessage(writer);
 }
 
 /** Reads a response from the byte after its correlation id. */
@@ -88,10 +99,13 @@ export function readResponseBody<Response>(
 const responseHeaderHasTags = (api: ApiFacts, version: number): boolean =>
   version >= api.flexibleFrom && api.key !== API_VERSIONS_KEY;
 
-function withLength(write: (writer: KafkaWriter) => void): Buffer[] {
+function beginMessage(): KafkaWriter {
   const writer = new KafkaWriter();
   writer.int32(0);
-  write(writer);
+  return writer;
+}
+
+function endMessage(writer: KafkaWriter): Buffer[] {
   const parts = writer.finish();
   assert(parts[0] !== undefined, "a message starts with its length");
   parts[0].writeInt32BE(writer.length - LENGTH_BYTES, 0);

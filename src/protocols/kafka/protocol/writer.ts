@@ -1,3 +1,4 @@
+import type { Sliced } from "../../../base/scheduler/sliced.js";
 import { NO_BYTES } from "./empty-values.js";
 import { STRING_BYTES_MAX } from "./reader.js";
 
@@ -11,6 +12,13 @@ export interface TaggedField {
   write(writer: KafkaWriter): void;
 }
 
+/** An array whose items belong before the part with the index `at`. */
+interface Postponed {
+  readonly at: number;
+  readonly items: readonly unknown[];
+  writeItem(item: unknown): void;
+}
+
 /**
  * Writes the primitive types of Kafka's protocol into a list of buffers. A value that its type cannot express throws a
  * `RangeError`.
@@ -18,6 +26,9 @@ export interface TaggedField {
 export class KafkaWriter {
   /** Whether lengths are compact and structures end with tagged fields. A codec sets it from the version. */
   isFlexible = false;
+  /** The items of arrays that may still be written at once. `writePostponed` writes the others. */
+  itemsLeft = Number.POSITIVE_INFINITY;
+  #postponed: Postponed[] | undefined;
   readonly #parts: Buffer[] = [];
   #partsBytes = 0;
   /** The bytes of `#chunk` from `#start` to `#at` are written, and not yet in `#parts`. */
@@ -34,6 +45,24 @@ export class KafkaWriter {
   finish(): Buffer[] {
     this.#closePart();
     return this.#parts;
+  }
+
+  /** Call it after the last field, and before `finish`. Yields only if `itemsLeft` was exceeded. */
+  *writePostponed(): Sliced<void> {
+    if (this.#postponed === undefined) return;
+    const written = this.finish().splice(0);
+    this.itemsLeft = Number.POSITIVE_INFINITY;
+    let next = 0;
+    for (const { at, items, writeItem } of this.#postponed) {
+      while (next < at) this.#parts.push(written[next++] as Buffer);
+      for (const item of items) {
+        yield;
+        writeItem(item);
+      }
+      this.#closePart();
+    }
+    while (next < written.length) this.#parts.push(written[next++] as Buffer);
+    this.#postponed = undefined;
   }
 
   /** Like `finish`, copied into one buffer. */
@@ -136,7 +165,14 @@ export class KafkaWriter {
 
   array<Item>(items: readonly Item[], writeItem: (item: Item) => void): void {
     this.arrayLength(items.length);
-    for (const item of items) writeItem(item);
+    if (items.length <= this.itemsLeft) {
+      this.itemsLeft -= items.length;
+      for (const item of items) writeItem(item);
+      return;
+    }
+    this.#closePart();
+    this.#postponed ??= [];
+    this.#postponed.push({ at: this.#parts.length, items: items.slice(), writeItem });
   }
 
   nullableArray<Item>(items: readonly Item[] | null, writeItem: (item: Item) => void): void {

@@ -1,6 +1,8 @@
 /** The steps that all administrative requests share: bounds, permissions and the audit log. */
+
 import type { Operation, Resource } from "../../../../base/access/access.js";
 import { QuireError } from "../../../../base/errors.js";
+import { finish, runSliced, visitEach } from "../../../../base/scheduler/sliced.js";
 import { mapSome } from "../../../../server/routing/map-some.js";
 import type { KafkaCall } from "../server/api.js";
 import { refuse, shown } from "./refusal.js";
@@ -29,6 +31,20 @@ export const answerEach = <Item, Answer>(
   items: readonly Item[],
   answer: (item: Item) => Promise<Answer>,
 ): Promise<Answer[]> => mapSome(items, ITEMS_AT_A_TIME, answer, lane);
+
+/** Like `flatMap`, in the turns of the caller, for all topics, rules or users of the cluster. */
+export async function flatMapAll<Item, Row>(
+  { lane }: Pick<KafkaCall, "lane">,
+  items: Iterable<Item>,
+  rowsOf: (item: Item) => readonly Row[],
+): Promise<Row[]> {
+  const rows: Row[] = [];
+  const collecting = visitEach(items, (item) => {
+    for (const row of rowsOf(item)) rows.push(row);
+  });
+  await (lane === undefined ? finish(collecting) : runSliced(lane, collecting));
+  return rows;
+}
 
 /** Returns the first item with each key, and whether the request repeats that key. */
 export function distinct<Item>(

@@ -2,6 +2,7 @@ import { maySee } from "../../../../base/call-context.js";
 import { ErrorCode } from "../../protocol/error-codes.js";
 import type { DescribeLogDirsRequest, DescribeLogDirsResponse } from "../../protocol/generated/describe-log-dirs.js";
 import type { KafkaCall, KafkaEdge } from "../server/api.js";
+import { flatMapAll } from "./admin-steps.js";
 
 /** A broker has one log directory, its data folder. */
 export async function describeLogDirs(
@@ -15,13 +16,13 @@ export async function describeLogDirs(
     ({ info }) => info.nodeId === view.self,
   )?.report;
   const asked = request.topics && new Map(request.topics.map(({ topic, partitions }) => [topic, new Set(partitions)]));
-  const topics = view.topics().flatMap(({ name, assignments }) => {
+  const topics = await flatMapAll(call, view.topics(), ({ name, assignments }) => {
     if (asked?.has(name) === false || !maySee(call, "topic", name)) return [];
     const partitions = assignments.flatMap(({ partition, replicaSetId }) => {
       const partitionSize = asked?.get(name)?.has(partition) === false ? undefined : edge.logBytesOf(replicaSetId);
       return partitionSize === undefined ? [] : { partitionIndex: partition, partitionSize };
     });
-    return partitions.length === 0 ? [] : { name, partitions };
+    return partitions.length === 0 ? [] : [{ name, partitions }];
   });
   return {
     results: [

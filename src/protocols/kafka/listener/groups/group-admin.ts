@@ -1,6 +1,8 @@
 /** DescribeGroups, ListGroups and DeleteGroups. */
+
 import { maySee } from "../../../../base/call-context.js";
 import { QuireError } from "../../../../base/errors.js";
+import { filterInTurns } from "../../../../base/scheduler/long-lists.js";
 import { mapSome } from "../../../../server/routing/map-some.js";
 import { ErrorCode } from "../../protocol/error-codes.js";
 import type { DeleteGroupsRequest, DeleteGroupsResponse } from "../../protocol/generated/delete-groups.js";
@@ -97,7 +99,9 @@ export async function listGroups(
   const ofQuire = (await native.summarize(shown, call)).map((group) =>
     asShare ? { ...group, type: "share", protocolType: "share" } : group,
   );
-  const groups = [...ofKafka, ...ofQuire].filter(
+  const groups = await filterInTurns(
+    routing.scheduler.of(call),
+    [...ofKafka, ...ofQuire],
     ({ groupId, state, type }) => hasState(state) && hasType(type) && maySee(call, "group", groupId),
   );
   return {

@@ -2,6 +2,7 @@ import { groupBy } from "../../../../base/algorithms/group-by.js";
 import { type CallContext, countdown, maySee } from "../../../../base/call-context.js";
 import { QuireError } from "../../../../base/errors.js";
 import { QUEUE_POSITIONS_LEVEL } from "../../../../base/feature-level.js";
+import { filterInTurns } from "../../../../base/scheduler/long-lists.js";
 import type { QueueGroupInfo } from "../../../../core/cluster/queue-info.js";
 import type { TopicPartition } from "../../../../core/cluster/view.js";
 import { awaitView } from "../../../../server/routing/await-view.js";
@@ -44,9 +45,13 @@ export class NativeGroups {
    * @throws QuireError if the coordinators cannot be created
    */
   async namesHere(call: CallContext): Promise<string[]> {
-    const { view, groups } = this.#routing;
+    const { view, groups, scheduler } = this.#routing;
     const all = new Set([...groups.groups().map(({ name }) => name), ...this.#queuesByName.keys()]);
-    const names = [...all].filter((name) => maySee(call, "group", name) && this.has(name, call));
+    const names = await filterInTurns(
+      scheduler.of(call),
+      all,
+      (name) => maySee(call, "group", name) && this.has(name, call),
+    );
     if (names.length === 0) return [];
     await this.#routing.kafkaCalls.ensureCoordinators(call);
     const coordinatorOf = (name: string): number | undefined => {

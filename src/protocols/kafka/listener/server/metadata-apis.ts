@@ -48,11 +48,6 @@ async function metadata(edge: KafkaEdge, request: MetadataRequest, call: KafkaCa
       topicAuthorizedOperations: authorizedOperations(call, "topic", topic.name),
     }),
   });
-  const visible =
-    asked === null || ids.size > 0
-      ? view.topics().filter(({ name, topicId }) => (asked === null || ids.has(topicId)) && maySee(call, "topic", name))
-      : [];
-  for (const { topicId } of visible) ids.delete(topicId);
   const noName = call.version >= FIRST_VERSION_WITH_NULL_NAMES ? null : "";
   const controllerId = controllerOf(edge);
   const lane = edge.routing.scheduler.of(call);
@@ -60,7 +55,11 @@ async function metadata(edge: KafkaEdge, request: MetadataRequest, call: KafkaCa
   await lane.each(named, ([name, found]) => {
     topics.push(typeof found === "number" ? { name, errorCode: found } : describe(found));
   });
-  await lane.each(visible, (topic) => void topics.push(describe(topic)));
+  await lane.each(asked === null || ids.size > 0 ? view.topics() : [], (topic) => {
+    if ((asked !== null && !ids.has(topic.topicId)) || !maySee(call, "topic", topic.name)) return;
+    ids.delete(topic.topicId);
+    topics.push(describe(topic));
+  });
   for (const topicId of ids) topics.push({ name: noName, topicId, errorCode: ErrorCode.UNKNOWN_TOPIC_ID });
   return {
     brokers,

@@ -1,12 +1,13 @@
 import { QuireError } from "../../../../base/errors.js";
 import { MIB } from "../../../../base/limits.js";
+import { startSliced } from "../../../../base/scheduler/sliced.js";
 import { formatCount } from "../../../../base/text/format.js";
 import type { ClientSession } from "../../../../server/listener/client-session.js";
 import { ConnectionRefusal } from "../../../../server/listener/connection-refusal.js";
 import { SMALL_REQUEST_BYTES } from "../../../../server/listener/listener-limits.js";
 import type { SessionQuota } from "../../../../server/listener/session-quota.js";
 import { ApiVersions } from "../../protocol/generated/api-versions.js";
-import { encodeResponse, type RequestHeader, readRequestBody, readRequestHeader } from "../../protocol/headers.js";
+import { encodeInSlices, type RequestHeader, readRequestBody, readRequestHeader } from "../../protocol/headers.js";
 import { KafkaReader } from "../../protocol/reader.js";
 import type { KafkaCall, ServedApi } from "./api.js";
 import { type ApiTable, PRODUCE_KEY } from "./api-table.js";
@@ -144,9 +145,9 @@ export class Session implements RequestHandler {
     if (response === undefined) return NO_REPLY;
     const debts = debtsOf(header.apiKey);
     const throttleTimeMs = debts === undefined ? 0 : Math.min(quota.announcePause(debts), INT32_MAX);
-    return {
-      parts: encodeResponse(api.codec, header, throttleTimeMs === 0 ? response : { ...response, throttleTimeMs }),
-    };
+    const whole = throttleTimeMs === 0 ? response : { ...response, throttleTimeMs };
+    const parts = startSliced(this.#client.lane, encodeInSlices(api.codec, header, whole));
+    return { parts: parts instanceof Promise ? await parts : parts };
   }
 
   #callOf({ codec }: ServedApi, header: RequestHeader): KafkaCall {

@@ -5,6 +5,7 @@ import { type AccessRule, allows, type Permission } from "../../../../../src/bas
 import { ownCall } from "../../../../../src/base/call-context.js";
 import { QuireError } from "../../../../../src/base/errors.js";
 import { silentLogger } from "../../../../../src/base/ports.js";
+import { Scheduler } from "../../../../../src/base/scheduler/scheduler.js";
 import { KAFKA_GROUPS_PARTITIONS, KAFKA_GROUPS_TOPIC } from "../../../../../src/base/topics/coordinator-topic.js";
 import { groupApis } from "../../../../../src/protocols/kafka/listener/groups/group-apis.js";
 import type { KafkaCall, KafkaEdge } from "../../../../../src/protocols/kafka/listener/server/api.js";
@@ -75,6 +76,7 @@ function broker() {
   const routing = {
     view,
     clock,
+    scheduler: new Scheduler(clock),
     dataPlane,
     groups,
     kafkaCalls,

@@ -10,7 +10,7 @@ import type { CreateAclsRequest, CreateAclsResponse } from "../../../protocol/ge
 import type { DeleteAclsRequest, DeleteAclsResponse } from "../../../protocol/generated/delete-acls.js";
 import type { DescribeAclsRequest, DescribeAclsResponse } from "../../../protocol/generated/describe-acls.js";
 import type { KafkaCall, KafkaEdge } from "../../server/api.js";
-import { checkCount, need } from "../admin-steps.js";
+import { checkCount, flatMapAll, need } from "../admin-steps.js";
 import { type Outcome, outcomeOf, SUCCESS } from "../refusal.js";
 import { type Acl, aclsOf, matches, PermissionType } from "./acl.js";
 import { creationsOf, deletionsOf, distinctRules } from "./acl-changes.js";
@@ -23,11 +23,12 @@ export async function describeAcls(
   try {
     await need(call, "describe", "cluster");
     const resources = new Map<string, Acl & { acls: Acl[] }>();
-    for (const acl of [...(await newestAccess(routing)).rules()].flatMap(aclsOf)) {
-      if (!matches(filter, acl)) continue;
+    const all = await flatMapAll(call, [...(await newestAccess(routing)).rules()], aclsOf);
+    await routing.scheduler.of(call).each(all, (acl) => {
+      if (!matches(filter, acl)) return;
       const key = `${acl.resourceType} ${acl.patternType} ${acl.resourceName}`;
       if (resources.get(key)?.acls.push(acl) === undefined) resources.set(key, { ...acl, acls: [acl] });
-    }
+    });
     return { ...SUCCESS, resources: [...resources.values()] };
   } catch (thrown) {
     return outcomeOf(thrown);
@@ -75,9 +76,9 @@ export async function deleteAcls(
     await need(call, "alter", "cluster");
     // A large deletion takes several changes. Rules that deny go last, so that no step allows more than the start or
     // the end.
-    const deletions = deletionsOf(filters, (await newestAccess(edge.routing)).rules()).sort(
-      (a, b) => Number(a.rule.deny) - Number(b.rule.deny),
-    );
+    const rules = [...(await newestAccess(edge.routing)).rules()];
+    const deletions = await flatMapAll(call, rules, (rule) => deletionsOf(filters, [rule]));
+    deletions.sort((a, b) => Number(a.rule.deny) - Number(b.rule.deny));
     const filterResults = filters.map(() => ({ ...SUCCESS, matchingAcls: [] as (Acl & Outcome)[] }));
     let outcome = SUCCESS;
     while (deletions.length > 0) {

@@ -6,7 +6,7 @@ import type {
   DescribeClientQuotasResponse,
 } from "../../../protocol/generated/describe-client-quotas.js";
 import type { KafkaCall, KafkaEdge } from "../../server/api.js";
-import { need } from "../admin-steps.js";
+import { flatMapAll, need } from "../admin-steps.js";
 import { outcomeOf, refuse, SUCCESS } from "../refusal.js";
 
 /** The numbers of the protocol. The third one selects the default entity, whose name is null. */
@@ -21,16 +21,21 @@ export async function describeQuotas(
 ): Promise<DescribeClientQuotasResponse> {
   try {
     await need(call, "describe", "cluster");
-    return { ...SUCCESS, entries: quotaEntries(filter, [...(await newestAccess(routing)).quotas()]) };
+    checkComponents(filter);
+    const quotas = [...(await newestAccess(routing)).quotas()];
+    return { ...SUCCESS, entries: await flatMapAll(call, quotas, (quota) => quotaEntries(filter, [quota])) };
   } catch (thrown) {
     return { ...outcomeOf(thrown), entries: null };
   }
 }
 
-/** Only the limits of bytes have names in Kafka. */
-export function quotaEntries({ components, strict }: DescribeClientQuotasRequest, quotas: readonly Quota[]) {
+function checkComponents({ components }: DescribeClientQuotasRequest): void {
   if (components.length > COMPONENTS_MAX)
     refuse("INVALID_REQUEST", `the filter has ${components.length} components; use at most ${COMPONENTS_MAX}`);
+}
+
+/** Only the limits of bytes have names in Kafka. */
+export function quotaEntries({ components, strict }: DescribeClientQuotasRequest, quotas: readonly Quota[]) {
   return quotas.flatMap(({ user, clientId, bytesInPerSecond, bytesOutPerSecond }) => {
     const entity = Object.entries({ user, "client-id": clientId }).flatMap(([entityType, name]) =>
       name === "" ? [] : { entityType, entityName: name === "*" ? null : name },

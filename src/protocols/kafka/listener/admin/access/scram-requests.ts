@@ -1,5 +1,6 @@
 /** DescribeUserScramCredentials and AlterUserScramCredentials. */
 
+import { mapInTurns } from "../../../../../base/scheduler/long-lists.js";
 import type { SetUser, StoredPassword } from "../../../../../core/cluster/access-info.js";
 import { changeAccess, newestAccess } from "../../../../../server/routing/access.js";
 import { audited } from "../../../../../server/routing/audited.js";
@@ -33,7 +34,8 @@ export async function describeScramCredentials(
       asked.length > 0
         ? asked
         : [...access.users()].flatMap(({ name, password }) => (password === undefined ? [] : name));
-    const results = distinct(names, (name) => name).map(({ item: user, isRepeated }) => {
+    const named = distinct(names, (name) => name);
+    const results = await mapInTurns(routing.scheduler.of(call), named, ({ item: user, isRepeated }) => {
       const password = access.user(user)?.password;
       if (isRepeated)
         return {

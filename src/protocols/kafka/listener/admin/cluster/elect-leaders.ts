@@ -7,7 +7,7 @@ import { transferLeader } from "../../../../../server/routing/topics.js";
 import { ErrorCode } from "../../../protocol/error-codes.js";
 import type { ElectLeadersRequest, ElectLeadersResponse } from "../../../protocol/generated/elect-leaders.js";
 import type { KafkaCall, KafkaEdge } from "../../server/api.js";
-import { answerEach, need } from "../admin-steps.js";
+import { answerEach, flatMapAll, need } from "../admin-steps.js";
 import { byTopic, namedPartitions, userPartition } from "../named-partitions.js";
 import { type Outcome, outcomeOf, refuse, SUCCESS } from "../refusal.js";
 
@@ -40,19 +40,17 @@ export async function electLeaders(
     const outcome = outcomeOf(thrown);
     return { errorCode: outcome.errorCode, ...responseOf((named ?? []).map((at) => ({ ...at, ...outcome }))) };
   }
-  const results = await answerEach(call, named ?? visiblePartitions(routing, call), async (at) => ({
+  const results = await answerEach(call, named ?? (await visiblePartitions(routing, call)), async (at) => ({
     ...at,
     ...(await elect(routing, at, electionType, call).catch(outcomeOf)),
   }));
   return responseOf(results.filter(({ errorCode }) => named !== null || errorCode !== ErrorCode.ELECTION_NOT_NEEDED));
 }
 
-const visiblePartitions = ({ view }: Routing, call: KafkaCall): TopicPartition[] =>
-  view
-    .topics()
-    .flatMap(({ name, assignments }) =>
-      maySee(call, "topic", name) ? assignments.map(({ partition }) => ({ topic: name, partition })) : [],
-    );
+const visiblePartitions = ({ view }: Routing, call: KafkaCall): Promise<TopicPartition[]> =>
+  flatMapAll(call, view.topics(), ({ name, assignments }) =>
+    maySee(call, "topic", name) ? assignments.map(({ partition }) => ({ topic: name, partition })) : [],
+  );
 
 const responseOf = (results: readonly (TopicPartition & Outcome)[]): ElectLeadersResponse => ({
   replicaElectionResults: byTopic(results).map(({ name, partitions }) => ({

@@ -5,6 +5,7 @@ import type {
   ListConfigResourcesResponse,
 } from "../../../protocol/generated/list-config-resources.js";
 import type { KafkaCall, KafkaEdge } from "../../server/api.js";
+import { flatMapAll } from "../admin-steps.js";
 
 const ResourceType = { topic: 2, broker: 4, clientMetrics: 16, group: 32 } as const;
 
@@ -17,11 +18,9 @@ export async function listConfigResources(
   if (!(await call.may("describe", "cluster", ""))) return { errorCode: ErrorCode.CLUSTER_AUTHORIZATION_FAILED };
   const types = new Set(call.version === 0 ? [ResourceType.clientMetrics] : request.resourceTypes);
   const all = [
-    ...view
-      .topics()
-      .flatMap(({ name }) =>
-        maySee(call, "topic", name) ? { resourceType: ResourceType.topic, resourceName: name } : [],
-      ),
+    ...(await flatMapAll(call, view.topics(), ({ name }) =>
+      maySee(call, "topic", name) ? [{ resourceType: ResourceType.topic, resourceName: name }] : [],
+    )),
     ...view.brokers().map(({ nodeId }) => ({ resourceType: ResourceType.broker, resourceName: String(nodeId) })),
     ...queues.view
       .configuredShareGroups()
