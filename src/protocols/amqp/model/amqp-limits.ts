@@ -27,6 +27,12 @@ export const amqpLimits = {
    */
   leaseMs: 30_000,
   /**
+   * The further consumers of a broker that has this many get a longer lease. Their price is that they notice a silently
+   * broken stream later while they are idle.
+   */
+  shortLeaseConsumers: 500,
+  longLeaseMs: 300_000,
+  /**
    * A leader takes back a consumer's messages after this many of its ticks of a second without the consumer's stream
    * and the link to its broker, or without one of them.
    */
@@ -77,6 +83,8 @@ export const amqpLimits = {
   /** The copies that a channel routes, and the work that it passes to queues, in one step. See `workOf`. */
   routedCopiesPerStep: 4_096,
   publishWorkPerStep: 512,
+  /** The bindings that the messages of a channel examine in one step. */
+  examinedBindingsPerStep: 16_384,
   /** The cost of creating or deleting a queue in the scheduler's window. Other declarations cost 1. */
   queueChangeCost: 4,
   /** The decoded headers of one message, times the number of its queues. Each copy is encoded separately. */

@@ -22,6 +22,10 @@ export interface ListedConsumer {
 export class ListedConsumers {
   readonly #vhosts = new Map<() => ListedConsumer, string>();
 
+  get size(): number {
+    return this.#vhosts.size;
+  }
+
   /** Lists a consumer until the returned function is called. */
   add(vhost: string, describe: () => ListedConsumer): () => void {
     this.#vhosts.set(describe, vhost);

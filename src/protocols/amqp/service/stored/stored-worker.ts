@@ -18,6 +18,8 @@ const OUTCOMES = { ack: "done", requeue: "retry", reject: "deadLetter", release:
   Outcome
 >;
 
+const RENEWAL_MS = amqpLimits.leaseMs / 3;
+
 const areTransacted = ({ transacted }: HeldLease, offsets: readonly number[]): boolean =>
   offsets.every((offset) => transacted?.has(offset) === true);
 
@@ -46,7 +48,7 @@ export interface WorkerUser {
  */
 export class StoredWorker implements WorkTaker, Omit<DeliverySource, "close"> {
   readonly workerId: string;
-  readonly leaseMs = amqpLimits.leaseMs;
+  readonly leaseMs: number;
   readonly countsUnreceived = true;
   readonly work: Work;
   readonly #queue: QueueLeaders;
@@ -60,6 +62,9 @@ export class StoredWorker implements WorkTaker, Omit<DeliverySource, "close"> {
     { readonly offsets: Map<HeldLease, number[]>; readonly sent: Promise<void> }
   >();
   #newestTerm = 0;
+  /** The time since the last periodic renewal, and whether the worker has had a result since. */
+  #unrenewedMs = 0;
+  #hasSettled = false;
 
   /** @throws QuireError QUEUE_NOT_FOUND, NOT_READY */
   constructor(queue: QueueLeaders, user: WorkerUser, call: SessionCall) {
@@ -67,12 +72,11 @@ export class StoredWorker implements WorkTaker, Omit<DeliverySource, "close"> {
     this.#queue = queue;
     this.#user = user;
     this.workerId = amqpWorkerId(routing.view.self, routing.random);
+    const isOneOfMany = routing.amqp.temporary.consumers.size >= amqpLimits.shortLeaseConsumers;
+    this.leaseMs = isOneOfMany && !user.asksForEach ? amqpLimits.longLeaseMs : amqpLimits.leaseMs;
     // The work outlives the call, because the unsettled deliveries must be requeued then.
     this.work = work(routing, queue.group, this, { ...topicCall(call, queue.info), signal: this.signal });
-    this.#renewals = routing.clock.every(this.leaseMs / 3, () => {
-      this.work.renew();
-      if (this.#held.isEmpty) user.holdsNothing("renewal");
-    });
+    this.#renewals = routing.clock.every(RENEWAL_MS, () => this.#renew());
   }
 
   /** Aborted when the worker has stopped. */
@@ -179,6 +183,17 @@ export class StoredWorker implements WorkTaker, Omit<DeliverySource, "close"> {
     this.#halt();
   }
 
+  /** A renewal also tests the link, so only an idle worker uses the whole of a long lease. */
+  #renew(): void {
+    this.#unrenewedMs += RENEWAL_MS;
+    if (this.#hasSettled || !this.#held.isEmpty || this.#unrenewedMs >= this.leaseMs / 3) {
+      this.#unrenewedMs = 0;
+      this.#hasSettled = false;
+      this.work.renew();
+    }
+    if (this.#held.isEmpty) this.#user.holdsNothing("renewal");
+  }
+
   #halt(): void {
     this.#renewals.cancel();
     for (const lease of this.#held.all) this.#held.remove(lease, [...lease.offsets]);
@@ -196,6 +211,7 @@ export class StoredWorker implements WorkTaker, Omit<DeliverySource, "close"> {
 
   async #send(lease: HeldLease, offsets: readonly number[], outcome: Outcome): Promise<void> {
     if (offsets.length === 0) return;
+    this.#hasSettled = true;
     // A message that is back in the queue needs no requeue.
     const mustCount = outcome === "done" || outcome === "deadLetter";
     try {
