@@ -2,6 +2,7 @@ import { authorshipIn, type WithAuthorship } from "../../../base/access/authors.
 import { QuireError } from "../../../base/errors.js";
 import { AMQP_RULES_LEVEL } from "../../../base/feature-level.js";
 import { limits } from "../../../base/limits.js";
+import { finish } from "../../../base/scheduler/sliced.js";
 import type { StatisticsPage } from "../../../client/admin/statistics-description.js";
 import { type CallLimits, type Calls, LIMIT_NAMES } from "../../../client/connection/calls.js";
 import type { ClientOptions } from "../../../client/options/connect-options.js";
@@ -202,7 +203,7 @@ export class AmqpAdmin {
     options: CallLimits & { readonly vhost?: string | undefined } = {},
   ): Promise<Record<string, unknown>> {
     checkNames("exportDefinitions", options, ["vhost", ...LIMIT_NAMES]);
-    return definitionsJson(await this.storedObjects(options), options.vhost);
+    return finish(definitionsJson(await this.storedObjects(options), options.vhost));
   }
 
   /** Returns the objects that outlast their clients, with the exact types of their arguments. @internal */
@@ -211,7 +212,7 @@ export class AmqpAdmin {
     const binding = await this.#all("binding", options);
     const queue = await this.#all("queue", { ...options, withoutStatus: true });
     const [exchange, policy] = await Promise.all([this.#all("exchange", options), this.#all("policy", options)]);
-    return lastingObjects({ binding, queue, exchange, policy, vhost: await this.#all("vhost", options) });
+    return finish(lastingObjects({ binding, queue, exchange, policy, vhost: await this.#all("vhost", options) }));
   }
 
   /** @internal */

@@ -5,6 +5,7 @@
 
 import { QuireError } from "../../../base/errors.js";
 import { isJsonObject } from "../../../base/is-json-object.js";
+import { finish, type Sliced } from "../../../base/scheduler/sliced.js";
 import { shown } from "../../../base/shown.js";
 import { sortedJson } from "../../../base/sorted-json.js";
 import { tableOfJson } from "./table-json.js";
@@ -135,18 +136,26 @@ function refuse(message: string): never {
  * @param vhost takes the entries that name no virtual host, and leaves out those of other virtual hosts
  * @throws QuireError INVALID_FIELD
  */
-export function readDefinitions(json: unknown, vhost?: string): DefinitionsFile {
+export const readDefinitions = (json: unknown, vhost?: string): DefinitionsFile => finish(readInSlices(json, vhost));
+
+/** See `readDefinitions`. */
+export function* readInSlices(json: unknown, vhost?: string): Sliced<DefinitionsFile> {
   if (!isJsonObject(json) || LIST_NAMES.every((list) => json[list] === undefined)) {
     refuse(`the definitions are not an object with lists such as "queues", "exchanges" or "users"; ${EXPORT}`);
   }
   const home = vhost ?? text.read(json["original_vhost_name"]);
-  const lists = LIST_NAMES.map((list) => [list, readList(list, json[list] ?? [], home)]);
+  const lists: [ListName, unknown][] = [];
+  for (const list of LIST_NAMES) lists.push([list, yield* readList(list, json[list] ?? [], home)]);
   const file = Object.fromEntries(lists) as DefinitionsFile;
   const isOfOneVhost = home !== undefined && json["vhosts"] === undefined;
   const whole = isOfOneVhost
     ? {
         ...file,
-        vhosts: readList("vhosts", [{ name: home, metadata: json["metadata"] }], home) as FileEntry<"vhosts">[],
+        vhosts: (yield* readList(
+          "vhosts",
+          [{ name: home, metadata: json["metadata"] }],
+          home,
+        )) as FileEntry<"vhosts">[],
       }
     : file;
   if (vhost === undefined) return whole;
@@ -157,7 +166,7 @@ export function readDefinitions(json: unknown, vhost?: string): DefinitionsFile 
 
 export const countOf = (file: DefinitionsFile): number => LIST_NAMES.reduce((sum, list) => sum + file[list].length, 0);
 
-function readList(list: ListName, given: unknown, vhost: string | undefined): Json[] {
+function* readList(list: ListName, given: unknown, vhost: string | undefined): Sliced<Json[]> {
   if (!Array.isArray(given)) refuse(`${list} is not a list; ${EXPORT}`);
   const entries = new Map<string, Json>();
   for (const [at, item] of given.entries()) {
@@ -167,6 +176,7 @@ function readList(list: ListName, given: unknown, vhost: string | undefined): Js
     if (earlier === undefined) entries.set(identity, entry);
     else if (sortedJson(earlier) !== sortedJson(entry))
       refuse(`${list}[${at}] defines ${shown(JSON.parse(identity))} again, with other values; remove one`);
+    yield;
   }
   return [...entries.values()];
 }

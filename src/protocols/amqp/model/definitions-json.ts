@@ -1,5 +1,6 @@
 /** Writes objects in the JSON of RabbitMQ's definitions. Its management API has the same fields. */
 
+import { filterSliced, mapSliced, type Sliced, scan } from "../../../base/scheduler/sliced.js";
 import { type AmqpKind, type AmqpQueuePlace, type AmqpSpecs, isBuiltIn, keyOfName } from "./descriptions.js";
 import { queueTypeOf } from "./queue-rules.js";
 import { jsonOfTable } from "./table-json.js";
@@ -48,12 +49,14 @@ export type ObjectLists<Queue = AmqpQueueSpec> = {
 };
 
 /** Leaves out the built-in exchanges, and the temporary queues with their bindings. */
-export function lastingObjects<Queue extends AmqpQueueSpec & Pick<AmqpQueuePlace, "kind">>(
+export function* lastingObjects<Queue extends AmqpQueueSpec & Pick<AmqpQueuePlace, "kind">>(
   lists: ObjectLists<Queue>,
-): ObjectLists<Queue> {
+): Sliced<ObjectLists<Queue>> {
   const queue = lists.queue.filter(({ kind }) => kind !== "temporary");
-  const names = new Set(queue.map(keyOfName));
-  const binding = lists.binding.filter(
+  const names = new Set<string>();
+  yield* scan(queue, (each) => names.add(keyOfName(each)));
+  const binding = yield* filterSliced(
+    lists.binding,
     ({ vhost, destination: name, destinationType }) =>
       destinationType === "exchange" || names.has(keyOfName({ vhost, name })),
   );
@@ -61,27 +64,27 @@ export function lastingObjects<Queue extends AmqpQueueSpec & Pick<AmqpQueuePlace
 }
 
 /** The objects in the definitions of one virtual host do not name it, so that they can be imported into another one. */
-export function definitionsJson(lists: ObjectLists, vhost: string | undefined): Record<string, unknown> {
+export function* definitionsJson(lists: ObjectLists, vhost: string | undefined): Sliced<Record<string, unknown>> {
   const typed = new Set(
     lists.vhost.flatMap(({ name, defaultQueueType }) => (defaultQueueType === undefined ? [] : name)),
   );
-  const placed = (entries: readonly { readonly vhost: string }[]): readonly object[] =>
-    vhost === undefined ? entries : entries.map(({ vhost: _, ...entry }) => entry);
+  const placed = <Spec>(specs: readonly Spec[], jsonOf: (spec: Spec) => { readonly vhost: string }) =>
+    mapSliced(specs, (spec) => (vhost === undefined ? jsonOf(spec) : withoutVhost(jsonOf(spec))));
   return {
     product_name: "Quire",
     ...(vhost === undefined
       ? { rabbitmq_definition_format: "cluster", vhosts: lists.vhost.map(vhostJson), users: [], permissions: [] }
       : { rabbitmq_definition_format: "single_virtual_host", original_vhost_name: vhost }),
     parameters: [],
-    policies: placed(lists.policy.map(policyJson)),
+    policies: yield* placed(lists.policy, policyJson),
     // An import would give the default type to a queue that is older than the default.
-    queues: placed(
-      lists.queue.map((queue) => ({
-        ...queueJson(queue),
-        ...(typed.has(queue.vhost) && { type: queueTypeOf(queue.arguments) }),
-      })),
-    ),
-    exchanges: placed(lists.exchange.map(exchangeJson)),
-    bindings: placed(lists.binding.map(bindingJson)),
+    queues: yield* placed(lists.queue, (queue) => ({
+      ...queueJson(queue),
+      ...(typed.has(queue.vhost) && { type: queueTypeOf(queue.arguments) }),
+    })),
+    exchanges: yield* placed(lists.exchange, exchangeJson),
+    bindings: yield* placed(lists.binding, bindingJson),
   };
 }
+
+const withoutVhost = ({ vhost: _, ...entry }: { readonly vhost: string }): object => entry;

@@ -1,4 +1,3 @@
-import { sumOf } from "../../../base/algorithms/sum-of.js";
 import { metricsOf } from "../../../base/metrics/metrics-of.js";
 import { reportLargestFirst } from "../../../base/metrics/report-largest-first.js";
 import type { Metrics } from "../../../base/ports.js";
@@ -6,7 +5,6 @@ import { scan } from "../../../base/scheduler/sliced.js";
 import type { QueueGroupReport } from "../../../core/links/broker-report.js";
 import type { MeasuredQueue } from "../../../server/statistics/queue-meter.js";
 import { amqpMetrics } from "../model/amqp-metrics.js";
-import { isBuiltIn } from "../model/descriptions.js";
 import { amqpOf } from "../state/local-amqp.js";
 import type { AmqpRouting } from "./amqp-routing.js";
 
@@ -26,30 +24,22 @@ export function addAmqpMetrics(
   measured: () => readonly MeasuredQueue[],
 ): void {
   const metrics = metricsOf(brokerMetrics, amqpMetrics);
-  metrics.gauge("quire_amqp_objects", (each) => {
-    if (amqpOf(view).version === 0 && amqp.temporary.list("/").length === 0) return;
-    const vhosts = amqpOf(view).vhosts();
-    const total = (list: (vhost: string) => readonly unknown[]): number => sumOf(vhosts, (vhost) => list(vhost).length);
+  metrics.gauge("quire_amqp_objects", function* (each) {
+    const temporary = {
+      queues: (yield* amqp.temporary.list()).length,
+      bindings: (yield* amqp.temporary.bindings()).length,
+    };
+    const stored = amqpOf(view);
+    if (stored.version === 0 && temporary.queues === 0) return;
+    const { policies, exchanges, builtInExchanges, storedBindings, storedQueues, streams } = stored.totals;
     const counts = {
-      vhost: vhosts.length,
-      policy: total((vhost) => amqpOf(view).policies(vhost)),
-      exchange: total((vhost) =>
-        amqpOf(view)
-          .exchanges(vhost)
-          .filter((exchange) => !isBuiltIn(exchange)),
-      ),
-      binding: total((vhost) => amqpOf(view).bindings(vhost)) + total((vhost) => amqp.temporary.bindings(vhost)),
-      stored_queue: total((vhost) =>
-        amqpOf(view)
-          .queues(vhost)
-          .filter(({ group }) => group !== undefined),
-      ),
-      stream: total((vhost) =>
-        amqpOf(view)
-          .queues(vhost)
-          .filter(({ group }) => group === undefined),
-      ),
-      temporary_queue: total((vhost) => amqp.temporary.list(vhost)),
+      vhost: stored.vhosts().length,
+      policy: policies,
+      exchange: exchanges - builtInExchanges,
+      binding: storedBindings + temporary.bindings,
+      stored_queue: storedQueues - streams,
+      stream: streams,
+      temporary_queue: temporary.queues,
     };
     for (const [kind, count] of Object.entries(counts)) each(count, { kind });
   });

@@ -22,13 +22,14 @@ import type { CallContext } from "../../../base/call-context.js";
 import { AMQP_RULES_LEVEL } from "../../../base/feature-level.js";
 import { limits } from "../../../base/limits.js";
 import { filterInTurns, mapInTurns, sortInTurns } from "../../../base/scheduler/long-lists.js";
+import { runSliced } from "../../../base/scheduler/sliced.js";
 import { shown } from "../../../base/shown.js";
 import { checkReady } from "../../../server/routing/topics.js";
 import type { SessionCall } from "../../../server/security/session-call.js";
 import type * as messages from "../../../wire/generated/messages.js";
 import type { Empty, Init } from "../../../wire/messages/messages.js";
 import { amqpLimits } from "../model/amqp-limits.js";
-import { countOf, readDefinitions } from "../model/definitions-file.js";
+import { countOf, readInSlices } from "../model/definitions-file.js";
 import { AMQP_KINDS, type AmqpKind, type AmqpObject, isBuiltIn } from "../model/descriptions.js";
 import { objectFrom, objectMessage, queueMessage } from "../model/object-messages.js";
 import { ttlPeriod, ttlPeriodsOf } from "../model/queue-ttl.js";
@@ -264,7 +265,7 @@ export async function importDefinitions(
   { json, vhost, dryRun }: messages.ImportDefinitionsRequest,
   call: SessionCall,
 ): Promise<Init<messages.ImportDefinitionsResponse>> {
-  const file = readDefinitions(parseJson(json), vhost || undefined);
+  const file = await runSliced(edge.scheduler.of(call), readInSlices(parseJson(json), vhost || undefined));
   if (countOf(file) > amqpLimits.importEntries)
     refuseField("json", `has ${countOf(file)} entries`, `divide it into parts of at most ${amqpLimits.importEntries}`);
   return { entries: await importFile(edge, file, { dryRun }, call) };

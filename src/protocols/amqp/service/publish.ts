@@ -1,7 +1,10 @@
 /** Checks the messages of a publisher, and finds their queues. */
 
+import { hasDenials } from "../../../base/access/check-permissions.js";
 import { QuireError } from "../../../base/errors.js";
 import { queueLimits } from "../../../base/limits.js";
+import type { Lane } from "../../../base/scheduler/scheduler.js";
+import { runSliced, type Sliced } from "../../../base/scheduler/sliced.js";
 import type { Usage } from "../../../server/security/quotas/meter.js";
 import type { SessionCall } from "../../../server/security/session-call.js";
 import { amqpLimits } from "../model/amqp-limits.js";
@@ -24,6 +27,8 @@ export interface RoutedMessage extends Route {
   readonly message: AmqpMessage;
   /** Present if a rule stops the message on its way. It has no queues then. */
   readonly refusal?: QuireError;
+  /** Set if the routing took several turns, and this broker may have missed a change at the first one. */
+  readonly wasBehind?: boolean;
 }
 
 export interface Publisher {
@@ -31,12 +36,17 @@ export interface Publisher {
   /** The only value that the property `user-id` may have. */
   readonly user: string;
   readonly call: SessionCall;
+  readonly lane: Pick<Lane, "each">;
 }
+
+const QUEUES_PER_YIELD = 128;
 
 /**
  * Routes the messages that arrive together. It checks the permission for each exchange once, so it must not be kept.
  */
 export class MessageRouter {
+  /** The bindings that all messages so far have examined. */
+  work = 0;
   readonly #topology: TopologyView;
   readonly #publisher: Publisher;
   readonly #allowed = new Set<string>();
@@ -47,7 +57,7 @@ export class MessageRouter {
   }
 
   /**
-   * Returns a promise only if this broker must catch up first.
+   * Returns a promise only if this broker must catch up first, or the route is too wide for one step.
    *
    * @param isConfirmed whether the publisher gets a confirm or commits. Its message must then miss no binding; the
    *   default exchange has none
@@ -75,28 +85,44 @@ export class MessageRouter {
   }
 
   #routeOrCatchUp(message: AmqpMessage, isConfirmed: boolean): RoutedMessage | Promise<RoutedMessage> {
-    const routed = this.#route(message, isConfirmed);
-    if (routed !== undefined && routed.queues.length > 0) return routed;
-    const behind = this.#topology.catchUp(this.#publisher.call, isConfirmed);
-    return behind === undefined
-      ? (routed ?? this.#refuse(message))
-      : behind.then(() => this.#route(message, isConfirmed) ?? this.#refuse(message));
+    const routed = this.#routeInTurns(message, isConfirmed);
+    if (!(routed instanceof Promise) && routed !== undefined && routed.queues.length > 0) return routed;
+    const catchUp = () => this.#topology.catchUp(this.#publisher.call, isConfirmed);
+    const again = async () => (await this.#routeInTurns(message, isConfirmed)) ?? this.#refuse(message);
+    if (!(routed instanceof Promise)) return catchUp()?.then(again) ?? routed ?? this.#refuse(message);
+    // That this broker is current at the end of a long walk says nothing about its beginning.
+    return routed.then((late) => (late?.queues.length ? late : (catchUp()?.then(again) ?? again())));
   }
 
-  #route(message: AmqpMessage, isConfirmed: boolean): RoutedMessage | undefined {
-    const exchange = this.#topology.exchange({ vhost: this.#publisher.vhost, name: message.exchange });
+  #routeInTurns(
+    message: AmqpMessage,
+    isConfirmed: boolean,
+  ): RoutedMessage | undefined | Promise<RoutedMessage | undefined> {
+    const routing = this.#route(message, isConfirmed);
+    const first = routing.next();
+    if (first.done === true) return first.value;
+    const wasBehind = !this.#topology.isCurrent;
+    return runSliced(this.#publisher.lane, routing).then((routed) => routed && { ...routed, wasBehind });
+  }
+
+  *#route(message: AmqpMessage, isConfirmed: boolean): Sliced<RoutedMessage | undefined> {
+    const { vhost, user, call } = this.#publisher;
+    const exchange = this.#topology.exchange({ vhost, name: message.exchange });
     if (exchange === undefined) return undefined;
     if (exchange.internal)
       throw new QuireError("PERMISSION_DENIED", `cannot publish to internal ${describeObject("exchange", exchange)}`);
-    checkProperties(message, this.#publisher.user);
-    const route = this.#topology.route(exchange, message);
-    const { queues, delayed } = route;
-    const refusal =
-      heldRefusal(message, route, isConfirmed) ??
-      publisherRefusal(this.#topology, message, route, this.#publisher.call.permissions);
+    checkProperties(message, user);
+    const route = yield* this.#topology.route(exchange, message);
+    const { queues, delayed, work = 0 } = route;
+    this.work += work;
+    let refusal = heldRefusal(message, route, isConfirmed);
+    if (hasDenials(call.permissions))
+      yield* inParts(queues, (part) => {
+        refusal ??= publisherRefusal(this.#topology, message, { ...route, queues: part }, call.permissions);
+      });
     if (refusal !== undefined) return { queues: [], delayed, message, refusal };
     const routed = { queues, delayed, message: withHiddenBlindCopies(message) };
-    if (delayed.size > 0 || message.properties.priority) checkOptions(routed);
+    if (delayed.size > 0 || message.properties.priority) yield* inParts(queues, (part) => checkOptions(routed, part));
     if (queues.length > 1) checkCopies(routed);
     return routed;
   }
@@ -129,15 +155,16 @@ export function copyFor({ message, delayed }: Pick<RoutedMessage, "message" | "d
 export async function publishMessage(
   { amqp: { topology }, scheduler }: AmqpRouting,
   message: AmqpMessage,
-  publisher: Publisher,
+  publisher: Omit<Publisher, "lane">,
 ): Promise<boolean> {
   const { call } = publisher;
+  const lane = scheduler.of(call);
   await call.turn(usageOf(message));
-  const routed = await new MessageRouter(topology, publisher).route(message, true);
+  const routed = await new MessageRouter(topology, { ...publisher, lane }).route(message, true);
   if (routed.refusal !== undefined) throw routed.refusal;
   const answers = await publishAll(
     routed.queues.map((queue) => [queue, [copyFor(routed, queue)]] as const),
-    { call, lane: scheduler.of(call) },
+    { call, lane },
   );
   for (const refusals of answers) for (const refusal of refusals.values()) throw refusal;
   return routed.queues.length > 0;
@@ -149,6 +176,15 @@ export const usageOf = (message: AmqpMessage): Usage => ({
   recordsInPerSecond: 1,
   bytesInPerSecond: messageBytes(message),
 });
+
+/** Calls `check` at least once, and yields only between the parts of a long list. */
+function* inParts(queues: readonly AmqpQueue[], check: (part: readonly AmqpQueue[]) => void): Sliced<void> {
+  if (queues.length <= amqpLimits.routedCopiesPerStep) return check(queues);
+  for (let at = 0; at < queues.length; at += QUEUES_PER_YIELD) {
+    check(queues.slice(at, at + QUEUES_PER_YIELD));
+    yield;
+  }
+}
 
 function checkProperties({ properties: { expiration, userId, headers } }: AmqpMessage, user: string): void {
   if (expiration !== undefined && !(/^\+?\d+$/.test(expiration) && Number(expiration) <= queueLimits.ttlMs)) {
@@ -166,8 +202,8 @@ function checkProperties({ properties: { expiration, userId, headers } }: AmqpMe
 }
 
 /** Refuses the message before any queue has it, and with a reason, which a nack cannot carry. */
-function checkOptions(routed: RoutedMessage): void {
-  for (const queue of routed.queues) {
+function checkOptions(routed: RoutedMessage, queues: readonly AmqpQueue[]): void {
+  for (const queue of queues) {
     const refusal = queue.refusalOf?.(copyFor(routed, queue));
     if (refusal !== undefined) throw preconditionFailed(refusal.message);
   }

@@ -1,6 +1,7 @@
 import type { Authors } from "../../../base/access/authors.js";
 import type { CallContext } from "../../../base/call-context.js";
 import type { QuireError } from "../../../base/errors.js";
+import type { Sliced } from "../../../base/scheduler/sliced.js";
 import type { Closure } from "../../../core/broker/queues/state/served-group-state.js";
 import type { SessionCall } from "../../../server/security/session-call.js";
 import type { AmqpMessage } from "../model/message.js";
@@ -21,6 +22,8 @@ import type { AmqpQueue, QueueCounts } from "./amqp-queue.js";
  * permissions of a caller.
  */
 export interface TopologyView {
+  /** Whether this broker is known to have every confirmed change of the stored objects. */
+  readonly isCurrent: boolean;
   vhosts(): readonly string[];
   hasVhost(vhost: string): boolean;
   defaultQueueType(vhost: string): QueueType | undefined;
@@ -28,16 +31,18 @@ export interface TopologyView {
   exchange(at: AmqpName): ExchangeInfo | undefined;
   queue(at: AmqpName): AmqpQueue | undefined;
   exchanges(vhost: string): readonly ExchangeInfo[];
-  queues(vhost: string): readonly AmqpQueue[];
+  /** Without a virtual host, these two cover all. They lack the stored objects that are newer than the call. */
+  queues(vhost?: string): Sliced<AmqpQueue[]>;
   /** Without the implicit bindings of the default exchange. */
-  bindings(vhost: string): readonly BindingSpec[];
+  bindings(vhost?: string): Sliced<BindingSpec[]>;
   policies(vhost: string): readonly PolicySpec[];
   /**
-   * Follows the bindings with the routing key, `CC` and `BCC`, and the alternate exchanges.
+   * Follows the bindings with the routing key, `CC` and `BCC`, and the alternate exchanges. Only a route over
+   * thousands of bindings yields. Each exchange then counts with the bindings that it has when the message reaches it.
    *
    * @param origin the queue that a dead letter has left
    */
-  route(exchange: ExchangeInfo, message: AmqpMessage, origin?: AmqpName): Route;
+  route(exchange: ExchangeInfo, message: AmqpMessage, origin?: AmqpName): Sliced<Route>;
   /**
    * Undefined if this broker has every change that was confirmed to a client, as it usually does. Otherwise the caller
    * must wait for the promise before it routes, or reports an object as missing.
@@ -67,6 +72,8 @@ export interface Route {
   readonly queues: readonly AmqpQueue[];
   /** The queues that were reached only through a delaying exchange. They are among `queues`. */
   readonly delayed: ReadonlySet<AmqpQueue>;
+  /** The number of bindings that were examined. */
+  readonly work?: number;
   /** The exchanges that the message has passed. Absent for the default exchange. */
   readonly exchanges?: Iterable<ExchangeInfo>;
   /**
@@ -137,7 +144,4 @@ export interface TopologyAdmin {
   useQueue(at: AmqpName, use: "read" | "describe", by: TopologyCall): Promise<AmqpQueue>;
 }
 
-export interface Topology extends TopologyView, TopologyAdmin {
-  /** Whether this broker is known to have every confirmed change of the stored objects. */
-  readonly isCurrent: boolean;
-}
+export interface Topology extends TopologyView, TopologyAdmin {}

@@ -34,6 +34,11 @@ export type AmqpChange =
   | { readonly kind: "queue"; readonly queue: StoredQueueInfo; readonly isDeleted: boolean; readonly wasEmpty?: true }
   | { readonly kind: "binding"; readonly binding: StoredBinding; readonly isDeleted: boolean };
 
+/** The objects of all virtual hosts. `streams` are among `storedQueues`, and `builtInExchanges` among `exchanges`. */
+export type StoredTotals = Readonly<
+  Record<"exchanges" | "builtInExchanges" | "storedQueues" | "streams" | "storedBindings" | "policies", number>
+>;
+
 export interface AmqpMetadataChange extends MetadataChange {
   /** Absent means none. */
   readonly amqp?: readonly AmqpChange[];
@@ -46,12 +51,19 @@ export interface AmqpMetadataChange extends MetadataChange {
 export interface AmqpView {
   /** Rises with every change. */
   readonly version: number;
+  /** Later queues and exchanges have this id or a higher one. */
+  readonly nextId: number;
+  readonly totals: StoredTotals;
   vhosts(): readonly string[];
   hasVhost(vhost: string): boolean;
   defaultQueueType(vhost: string): QueueType | undefined;
   exchange(at: AmqpName): ExchangeInfo | undefined;
   queue(at: AmqpName): StoredQueueInfo | undefined;
   binding(like: BindingSpec): StoredBinding | undefined;
+  /** The result may or may not show later changes. Empty for an exchange that was deleted. */
+  bindingsFrom(exchange: ExchangeInfo): ReadonlySet<StoredBinding>;
+  /** The bindings with the same destination. */
+  bindingsTo(like: BindingSpec): ReadonlySet<StoredBinding>;
   exchanges(vhost: string): readonly ExchangeInfo[];
   queues(vhost: string): readonly StoredQueueInfo[];
   bindings(vhost: string): readonly StoredBinding[];

@@ -14,12 +14,14 @@ import { type Packed, pack, unpack } from "../model/packed.js";
 import type { PolicyTarget } from "../model/policy-definition.js";
 import { checkSameQueue, queueRulesOf, queueTypeOf } from "../model/queue-rules.js";
 import { ttlPeriodsOf, withFormerTtls } from "../model/queue-ttl.js";
+import { encodeTable } from "../model/table-codec.js";
 import type {
   BindingSpec,
   ExchangeInfo,
   ExchangeSpec,
   FormerTtl,
   PolicySpec,
+  QueueRules,
   QueueType,
   StoredQueueInfo,
 } from "../model/topology.js";
@@ -31,6 +33,7 @@ import type {
   DeclareAmqpQueue,
   ExistingTopic,
   StoredBinding,
+  StoredTotals,
 } from "./amqp-info.js";
 import { AmqpStore, exceeded, type Vhost } from "./amqp-store.js";
 import { revised } from "./policy-table.js";
@@ -145,6 +148,14 @@ export class AmqpObjects implements ProtocolSection {
 
   get version(): number {
     return this.#version;
+  }
+
+  get nextId(): number {
+    return this.#nextId;
+  }
+
+  get totals(): StoredTotals {
+    return this.#store.counts;
   }
 
   get vhosts(): ReadonlyMap<string, Vhost> {
@@ -392,10 +403,14 @@ export class AmqpObjects implements ProtocolSection {
     const affected = [...queues.values()].filter(
       ({ policy, rules, name }) => policy === changed.name || matches(rules.type, name),
     );
+    // Most queues have the same arguments, and deriving their rules is the largest cost.
+    const derived = new Map<string, QueueRules>();
     return affected.flatMap((before) => {
       const policy = policies.policyFor(before.rules.type, before.name);
       if (policy?.name === before.policy && before.policy !== changed.name) return [];
-      const after = queueRulesOf(before.arguments, policy);
+      const key = JSON.stringify(policy?.name ?? null) + encodeTable(before.arguments).toString("latin1");
+      const after = derived.get(key) ?? queueRulesOf(before.arguments, policy);
+      derived.set(key, after);
       const rules =
         context.sections.featureLevel.level < AMQP_RULES_LEVEL
           ? after

@@ -3,6 +3,7 @@ import { SetsByKey } from "../../../base/algorithms/sets-by-key.js";
 import { QuireError } from "../../../base/errors.js";
 import { amqpLimits } from "../model/amqp-limits.js";
 import { vhostNotFound } from "../model/amqp-refusals.js";
+import { isBuiltIn } from "../model/descriptions.js";
 import { byteLengthOf } from "../model/short-text.js";
 import { tableBytes } from "../model/table-codec.js";
 import type {
@@ -53,7 +54,7 @@ export class AmqpStore {
   readonly vhosts = new Map<string, Vhost>();
   readonly exchangeIds = new Set<number>();
   readonly #queuesByTopic = new SetsByKey<string, StoredQueueInfo>();
-  readonly #counts: Record<Counted, number> = { exchanges: 0, storedQueues: 0, storedBindings: 0, policies: 0 };
+  readonly counts = { exchanges: 0, builtInExchanges: 0, storedQueues: 0, streams: 0, storedBindings: 0, policies: 0 };
   #bytes = 0;
   #changes: AmqpChange[] = [];
 
@@ -78,8 +79,8 @@ export class AmqpStore {
 
   /** @throws QuireError QUOTA_EXCEEDED */
   checkRoom(kind: Counted, object: Sized, replaced?: Sized): void {
-    if (replaced === undefined && this.#counts[kind] >= amqpLimits[kind])
-      throw exceeded(this.#counts[kind], COUNTED[kind], amqpLimits[kind]);
+    if (replaced === undefined && this.counts[kind] >= amqpLimits[kind])
+      throw exceeded(this.counts[kind], COUNTED[kind], amqpLimits[kind]);
     const added = bytesOf(object) - (replaced === undefined ? 0 : bytesOf(replaced));
     if (added > 0 && this.#bytes + added > amqpLimits.storedBytes)
       throw exceeded(this.#bytes, "bytes in the names and arguments of AMQP objects", amqpLimits.storedBytes);
@@ -188,7 +189,9 @@ export class AmqpStore {
   }
 
   #count(kind: Counted, object: Sized, sign: 1 | -1): void {
-    this.#counts[kind] += sign;
+    this.counts[kind] += sign;
+    if (kind === "exchanges" && isBuiltIn(object as ExchangeInfo)) this.counts.builtInExchanges += sign;
+    if (kind === "storedQueues" && (object as StoredQueueInfo).group === undefined) this.counts.streams += sign;
     this.#bytes += sign * bytesOf(object);
   }
 }

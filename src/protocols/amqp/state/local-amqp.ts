@@ -1,11 +1,13 @@
 import type { ClusterView } from "../../../core/cluster/view.js";
 import type { PolicyTarget } from "../model/policy-definition.js";
 import type { AmqpName, BindingSpec, ExchangeInfo, PolicySpec, QueueType, StoredQueueInfo } from "../model/topology.js";
-import type { AmqpChange, AmqpMetadataChange, AmqpView, StoredBinding } from "./amqp-info.js";
+import type { AmqpChange, AmqpMetadataChange, AmqpView, StoredBinding, StoredTotals } from "./amqp-info.js";
 import { AmqpObjects } from "./amqp-objects.js";
 import type { Vhost } from "./amqp-store.js";
 
 type AmqpSource = Pick<ClusterView, "section" | "watchMetadata">;
+
+const NO_BINDINGS: ReadonlySet<StoredBinding> = new Set();
 
 /**
  * Returns this broker's view of the stored AMQP objects. Unlike the section of the metadata, it stays valid when a
@@ -32,6 +34,14 @@ class LocalAmqp implements AmqpView {
     return this.#section.version;
   }
 
+  get nextId(): number {
+    return this.#section.nextId;
+  }
+
+  get totals(): StoredTotals {
+    return this.#section.totals;
+  }
+
   vhosts(): readonly string[] {
     return [...this.#section.vhosts.keys()];
   }
@@ -54,6 +64,15 @@ class LocalAmqp implements AmqpView {
 
   binding(like: BindingSpec): StoredBinding | undefined {
     return this.#vhost(like.vhost)?.bindings.find(like);
+  }
+
+  bindingsFrom({ vhost, name, id }: ExchangeInfo): ReadonlySet<StoredBinding> {
+    const objects = this.#vhost(vhost);
+    return objects?.exchanges.get(name)?.id === id ? objects.bindings.from(name) : NO_BINDINGS;
+  }
+
+  bindingsTo({ vhost, destinationType, destination }: BindingSpec): ReadonlySet<StoredBinding> {
+    return this.#vhost(vhost)?.bindings.to(destinationType, destination) ?? NO_BINDINGS;
   }
 
   exchanges(vhost: string): readonly ExchangeInfo[] {

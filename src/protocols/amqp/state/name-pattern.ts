@@ -12,6 +12,18 @@ const re2 = (): typeof Re2 => createRequire(import.meta.url)("re2js");
  */
 const EXCLUSION = /^\^\(\?!((?:\\.|[^\\()[])*)\)(?![*+?{])([^|]*)$/;
 
+/** Plain text with anchors, such as `^orders\.` or `.*`. Most policies have such a pattern. */
+const LITERAL = /^(\^?)((?:[\w:/-]|\\\.)*)(\$|\.\*)?$/;
+
+/** RE2 takes microseconds for each name, and a policy is compared with all queues within one command. */
+function literalTest(pattern: string): NamePattern["matches"] | undefined {
+  const [, start, escaped, end] = LITERAL.exec(pattern) ?? [];
+  if (escaped === undefined) return undefined;
+  const text = escaped.replaceAll("\\", "");
+  if (end === "$") return start === "" ? (name) => name.endsWith(text) : (name) => name === text;
+  return start === "" ? (name) => name.includes(text) : (name) => name.startsWith(text);
+}
+
 export interface NamePattern {
   /** Matching takes at most this many steps for each character. */
   readonly instructions: number;
@@ -28,7 +40,9 @@ export function namePattern(pattern: string, { ignoresCase = false } = {}): Name
   const excluded = exclusion === undefined ? undefined : RE2JS.compile(`^(?:${exclusion})`, flags);
   return {
     instructions: wanted.programSize() + (excluded?.programSize() ?? 0),
-    matches: (name) => wanted.matcher(name).find() && excluded?.matcher(name).find() !== true,
+    matches:
+      (ignoresCase ? undefined : literalTest(pattern)) ??
+      ((name) => wanted.matcher(name).find() && excluded?.matcher(name).find() !== true),
   };
 }
 

@@ -101,6 +101,7 @@ export function adoptStorage(
 export function updateStorage(queue: StoredQueueInfo, before: QueueRules, context: ApplyContext): MetadataChange {
   const { topics, queues } = context.sections;
   if (queue.group !== undefined) queues.setAmqp(queue.group, servedOf(queue, queue.ownsTopic));
+  if (queue.rules.type !== "stream") return NO_CHANGE;
   const settings = changedTopicSettings(before, queue.rules);
   const topic = topics.all.get(queue.topic);
   if (topic === undefined || !queue.ownsTopic || Object.keys(settings).length === 0) return NO_CHANGE;

@@ -1,7 +1,9 @@
 /** The end of a stored queue, and changes of its rules, lose no message that is still owed. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { QuireError } from "../../../../src/base/errors.js";
+import { finish } from "../../../../src/base/scheduler/sliced.js";
 import { amqpLimits } from "../../../../src/protocols/amqp/model/amqp-limits.js";
 import type { StoredQueue } from "../../../../src/protocols/amqp/service/stored/stored-queue.js";
 import { amqpOf } from "../../../../src/protocols/amqp/state/local-amqp.js";
@@ -209,9 +211,7 @@ test("durable auto-delete and server-named queues survive a restart with their b
       assert.equal((await after.call(1, "queue.declare", { queue, passive: true })).messageCount, 2);
     await scenario.sleep(amqpLimits.reconnectMs + 5 * SECOND_MS);
     assert.deepEqual(
-      topologyOf(brokers[2])
-        .queues("/")
-        .map(({ spec }) => spec.name),
+      finish(topologyOf(brokers[2]).queues("/")).map(({ spec }) => spec.name),
       names.slice(1),
     );
   }));

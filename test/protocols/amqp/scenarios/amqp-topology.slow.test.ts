@@ -1,7 +1,9 @@
 /** Declarations through different brokers, while brokers lag, stall and fail. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Permission } from "../../../../src/base/access/access.js";
+import { finish } from "../../../../src/base/scheduler/sliced.js";
 import type { Topology, TopologyCall } from "../../../../src/protocols/amqp/service/topology-port.js";
 import { ownSessionCall } from "../../../../src/server/routing/streams/own-session-call.js";
 import type { SimBroker } from "../../../simulation/run/sim-broker.js";
@@ -21,9 +23,9 @@ function rolesOf({ controller, brokers }: Scenario) {
 }
 
 const routed = (topology: Topology, exchange: string): string[] =>
-  topology
-    .route(topology.exchange(at(exchange)) ?? assert.fail(), messageTo(exchange))
-    .queues.map(({ spec }) => spec.name);
+  finish(topology.route(topology.exchange(at(exchange)) ?? assert.fail(), messageTo(exchange))).queues.map(
+    ({ spec }) => spec.name,
+  );
 
 test("a broker that lags knows each confirmed change, also if a second client has made the same one", () =>
   Scenario.run(async (scenario) => {
@@ -88,7 +90,7 @@ test("of two different declarations at the same time one is refused, and declara
     await scenario.sleep(2);
     controller.process?.die();
     await Promise.all(declared);
-    assert.equal(two.queues("/").length, 9);
+    assert.equal(finish(two.queues("/")).length, 9);
   }));
 
 test("without a controller, messages are routed, but none is called unroutable", () =>

@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { finish } from "../../../../src/base/scheduler/sliced.js";
 import { tableOfJson } from "../../../../src/protocols/amqp/model/table-json.js";
 import type { AmqpQueueSpec } from "../../../../src/protocols/amqp/model/topology.js";
 import type { AmqpQueue } from "../../../../src/protocols/amqp/service/amqp-queue.js";
@@ -68,9 +69,11 @@ export class ScenarioConnection {
       properties: {},
       body: typeof value === "number" ? Buffer.from(String(value)) : value,
     };
-    const { queues } = topology.route(
-      topology.exchange({ vhost: VHOST, name: exchange }) ?? assert.fail("the exchange exists"),
-      message,
+    const { queues } = finish(
+      topology.route(
+        topology.exchange({ vhost: VHOST, name: exchange }) ?? assert.fail("the exchange exists"),
+        message,
+      ),
     );
     return Promise.all(
       queues.map(async (queue) => (await queue.publish([{ message, delayMs: 0 }], call)).get(0)?.reason ?? "accepted"),

@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { QuireError } from "../../../../src/base/errors.js";
 import { MIB } from "../../../../src/base/limits.js";
+import { finish } from "../../../../src/base/scheduler/sliced.js";
 import type { SimBroker } from "../../../simulation/run/sim-broker.js";
 import { cutOff } from "../../../simulation/scenarios/cut-off.js";
 import { assertBetween, numbers, Scenario, SECOND_MS } from "../../../simulation/scenarios/scenario.js";
@@ -109,7 +110,10 @@ test("a failover of the controller ends nothing, and its successor gives no held
     await assert.rejects(third.declare("a", { durable: true }), { reason: "QUEUE_LOCKED" });
     await third.declare("c");
     await scenario.sleep(10 * SECOND_MS);
-    assert.deepEqual([second.isEvicted, third.isEvicted, second.amqp.temporary.list(VHOST).length], [false, false, 3]);
+    assert.deepEqual(
+      [second.isEvicted, third.isEvicted, finish(second.amqp.temporary.list(VHOST)).length],
+      [false, false, 3],
+    );
   }));
 
 for (const role of ["the controller", "another broker"]) {
@@ -125,7 +129,10 @@ for (const role of ["the controller", "another broker"]) {
       await scenario.sleep(3 * SECOND_MS);
       assert.ok(!owner.isEvicted);
       await third.declare("lock");
-      assert.deepEqual([owner.isEvicted, bystander.isEvicted, owner.amqp.temporary.list(VHOST)], [true, false, [made]]);
+      assert.deepEqual(
+        [owner.isEvicted, bystander.isEvicted, finish(owner.amqp.temporary.list(VHOST))],
+        [true, false, [made]],
+      );
     }));
 }
 
@@ -254,4 +261,19 @@ test("a lock never has two holders while brokers are killed and cut off", () =>
       await run(3 * SECOND_MS);
     }
     assert.ok(grants > 3);
+  }));
+
+test("a broker that first asks for a large directory gets it whole, although it changes on the way", () =>
+  Scenario.run(async (scenario) => {
+    const [, owner, guest] = connectToAll(scenario);
+    const queues = await Promise.all(numbers(6_000).map(() => owner.declare("", SHARED)));
+    const last = queues.at(-1) ?? assert.fail();
+    await owner.bind(last.spec.name, "amq.fanout");
+    let hasEnded = false;
+    const published = guest.publish("amq.fanout", "", 1).finally(() => (hasEnded = true));
+    let added = 0;
+    for (; !hasEnded; added++) await Promise.all([owner.declare("", SHARED), scenario.sleep(1)]);
+    assert.deepEqual(await published, ["accepted"]);
+    await scenario.sleep(100);
+    assert.equal(finish(guest.amqp.temporary.list(VHOST)).length, queues.length + added);
   }));

@@ -1,20 +1,28 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import type { Sliced } from "../../../../src/base/scheduler/sliced.js";
 import { MessageRouter } from "../../../../src/protocols/amqp/service/publish.js";
 import type { TopologyView } from "../../../../src/protocols/amqp/service/topology-port.js";
 import { ownSessionCall } from "../../../../src/server/routing/streams/own-session-call.js";
+import { immediateLane } from "../../../support/immediate-lane.js";
 import { exchangeSpec, messageTo } from "../support/specs.js";
+
+function* sliced<Result>(yields: number, result: Result): Sliced<Result> {
+  for (let count = 0; count < yields; count++) yield;
+  return result;
+}
 
 function route(queues: number, values: number): unknown {
   const topology = {
     exchange: () => exchangeSpec("x"),
     catchUpIfPossible() {},
-    route: () => ({ queues: Array(queues).fill({}), delayed: new Set() }),
+    route: () => sliced(0, { queues: Array(queues).fill({}), delayed: new Set() }),
   };
   const router = new MessageRouter(topology as unknown as TopologyView, {
     vhost: "/",
     user: "guest",
     call: ownSessionCall(),
+    lane: immediateLane,
   });
   return router.route(messageTo("x", "", { list: Array(values).fill(null) }));
 }
@@ -23,4 +31,23 @@ test("huge headers and a wide fan-out are each accepted, but not together", () =
   route(10, 10_000);
   route(50_000, 20);
   assert.throws(() => route(1_000, 10_000), { reason: "PRECONDITION_FAILED" });
+});
+
+test("a route of several turns is not trusted more because the broker has caught up meanwhile", async () => {
+  const results = [[{}], [], [{}]];
+  const topology = {
+    isCurrent: false,
+    exchange: () => exchangeSpec("x"),
+    catchUpIfPossible() {},
+    catchUp() {},
+    *route() {
+      const route = yield* sliced(1, { queues: results.shift(), delayed: new Set() });
+      this.isCurrent = true;
+      return route;
+    },
+  };
+  const publisher = { vhost: "/", user: "guest", call: ownSessionCall(), lane: immediateLane };
+  const router = new MessageRouter(topology as unknown as TopologyView, publisher);
+  assert.equal((await router.route(messageTo("x"))).wasBehind, true);
+  assert.equal((await router.route(messageTo("x"))).queues.length, 1, "an empty route is walked again");
 });

@@ -1,3 +1,4 @@
+import { finish } from "../../../../src/base/scheduler/sliced.js";
 import type { QueueCounts } from "../../../../src/protocols/amqp/service/amqp-queue.js";
 import type { AmqpParts } from "../../../../src/protocols/amqp/service/amqp-routing.js";
 import { ownSessionCall } from "../../../../src/server/routing/streams/own-session-call.js";
@@ -46,10 +47,11 @@ export class Leftovers {
 
 function heldBy({ topology, temporary, transactions }: AmqpParts): string[] {
   const held = {
-    "temporary queues": temporary.list(VHOST).length,
-    "stored auto-delete queues": topology.queues(VHOST).filter(({ kind, spec }) => kind === "stored" && spec.autoDelete)
-      .length,
-    "temporary bindings": temporary.bindings(VHOST).length,
+    "temporary queues": finish(temporary.list(VHOST)).length,
+    "stored auto-delete queues": finish(topology.queues(VHOST)).filter(
+      ({ kind, spec }) => kind === "stored" && spec.autoDelete,
+    ).length,
+    "temporary bindings": finish(temporary.bindings(VHOST)).length,
     consumers: temporary.consumers.of(VHOST).length,
     "bytes in temporary queues": temporary.usedBytes,
     "bytes in transactions": transactions.usedBytes,

@@ -232,3 +232,20 @@ test("a snapshot that is written later lacks the authors that have joined meanwh
   assert.match(state.snapshot().toString(), /bob/);
   assert.equal(finish(slices).toString(), expected.toString());
 });
+
+test("the totals follow declarations, deletions and snapshots", () => {
+  const [first, second] = [metadata(), metadata()];
+  const totalsOf = ({ state }: typeof first) => ({ ...state.sections.protocols.get(AmqpObjects).totals });
+  const empty = totalsOf(first);
+  first.state.apply({ kind: "declare-exchange", exchange: pack(exchangeSpec("x")) });
+  first.declare(queueSpec("q"));
+  first.declare(queueSpec("s", { "x-queue-type": "stream" }));
+  first.state.apply({ kind: "bind", binding: pack(toQueue("x", "s")) });
+  first.state.apply({ kind: "set-policy", policy: policySpec("p", ".*", { "max-length-bytes": 10 * MIB }) });
+  second.state.restore(first.state.snapshot());
+  const full = { exchanges: 7, builtInExchanges: 6, storedQueues: 2, streams: 1, storedBindings: 1, policies: 1 };
+  assert.deepEqual([totalsOf(first), totalsOf(second)], [full, full]);
+  first.state.apply({ kind: "delete-vhost", vhost: "/" });
+  first.state.apply({ kind: "create-vhost", vhost: "/" });
+  assert.deepEqual(totalsOf(first), empty);
+});

@@ -15,3 +15,14 @@ test("a lookahead that does not apply to the whole pattern is refused", () => {
   for (const pattern of ["^(?!a)b|c", "^(?!a)?b", "^(?!a)(?!b)", "(?!a)b"])
     assert.match(patternProblem(pattern) ?? "", /only lookahead/, pattern);
 });
+
+test("a pattern of plain text matches the same names as in RE2", () => {
+  const names = ["", "a", "a.", "a.b", "axb", "xa.b", "a.bx", "a.b\n", "\na.b", "A.B", "ä"];
+  for (const start of ["", "^"])
+    for (const text of ["", "a", "a\\.", "a\\.b", "a.b"])
+      for (const end of ["", "$", ".*", ".*$", "*"].filter((each) => each !== "*" || text !== "")) {
+        const pattern = start + text + end;
+        const [plain, grouped] = [namePattern(pattern), namePattern(`(?:${pattern})`)];
+        assert.deepEqual(names.filter(plain.matches), names.filter(grouped.matches), pattern);
+      }
+});

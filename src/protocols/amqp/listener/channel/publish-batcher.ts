@@ -86,7 +86,7 @@ export class PublishBatcher {
     const sequence = this.#sequence++;
     const isShared = queues.length > 1 && queues.some(({ kind }) => kind !== "temporary");
     const record = isShared ? recordOfMessage(message) : undefined;
-    const wasBehind = !this.#port.routing.amqp.topology.isCurrent;
+    const wasBehind = routed.wasBehind === true || !this.#port.routing.amqp.topology.isCurrent;
     const common: Copy = { message, delayMs: 0, record, pending, sequence, wasBehind };
     for (const queue of queues) {
       const copy = delayed.has(queue) ? { ...common, ...copyFor(routed, queue), record: undefined } : common;

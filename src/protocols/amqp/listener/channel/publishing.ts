@@ -5,6 +5,7 @@ import { QuireError } from "../../../../base/errors.js";
 import { metricsOf } from "../../../../base/metrics/metrics-of.js";
 import type { Counter } from "../../../../base/ports.js";
 import type { SessionCall } from "../../../../server/security/session-call.js";
+import { amqpLimits } from "../../model/amqp-limits.js";
 import { amqpMetrics } from "../../model/amqp-metrics.js";
 import { preconditionFailed } from "../../model/amqp-refusals.js";
 import type { AmqpMessage } from "../../model/message.js";
@@ -52,6 +53,8 @@ export class Publishing implements PublishingPart {
   #route(message: AmqpMessage, mandatory: boolean): Handled {
     const { call, router } = this.#begin();
     const routed = router.route(message, (this.#confirms ?? this.#transaction) !== undefined);
+    // The batcher counts only the copies, and a message can examine many bindings for few of them.
+    if (router.work >= amqpLimits.examinedBindingsPerStep) this.#port.hold(this.#port.connection.lane.turn());
     if (!(routed instanceof Promise)) return this.#accept(routed, mandatory);
     return routed.then(
       (late) => {
@@ -119,7 +122,10 @@ export class Publishing implements PublishingPart {
     if (this.#batch !== undefined) return this.#batch;
     const { routing, vhost, connection } = this.#port;
     const call = this.#port.publishCall();
-    this.#batch = { call, router: new MessageRouter(routing.amqp.topology, { vhost, user: connection.user, call }) };
+    this.#batch = {
+      call,
+      router: new MessageRouter(routing.amqp.topology, { vhost, user: connection.user, call, lane: connection.lane }),
+    };
     return this.#batch;
   }
 

@@ -27,7 +27,7 @@ export class Transaction {
     const { message, queues } = routed;
     if (queues.length === 0 && !isMandatory) return;
     this.#reserve(message, Math.max(1, queues.length));
-    this.#wasBehind ||= !this.#port.routing.amqp.topology.isCurrent;
+    this.#wasBehind ||= routed.wasBehind === true || !this.#port.routing.amqp.topology.isCurrent;
     if (queues.length === 0) this.#returns.push(message);
     for (const queue of queues) {
       const copies = this.#copies.get(queue) ?? [];

@@ -1,8 +1,10 @@
 import { countdown, ownCall } from "../../../../base/call-context.js";
 import type { QuireError } from "../../../../base/errors.js";
 import { metricsOf } from "../../../../base/metrics/metrics-of.js";
+import { startSliced } from "../../../../base/scheduler/sliced.js";
 import { ownSessionCall } from "../../../../server/routing/streams/own-session-call.js";
 import type { SessionCall } from "../../../../server/security/session-call.js";
+import { amqpLimits } from "../../model/amqp-limits.js";
 import { amqpMetrics } from "../../model/amqp-metrics.js";
 import type { DeathReason } from "../../model/death-reason.js";
 import type { AmqpMessage } from "../../model/message.js";
@@ -54,10 +56,12 @@ export async function sendDeadLetters(
       ? undefined
       : routing.amqp.topology.catchUp(ownCall(countdown(routing.clock, CATCH_UP_MS)));
   if (behind !== undefined) await behind;
-  const { copies, routed, refusals } = routeLetters(routing, queue, rules, letters, rights);
   const call = ownSessionCall();
+  const lane = routing.scheduler.of(call);
+  const routes = startSliced(lane, routeLetters(routing, queue, rules, letters, rights));
+  const { copies, routed, refusals } = routes instanceof Promise ? await routes : routes;
   const answers: Promise<void>[] = [];
-  const sent = publishInTurns(copies, { call, lane: routing.scheduler.of(call) }, (target, own) =>
+  const sent = publishInTurns(copies, { call, lane }, (target, own) =>
     answers.push(publishCopies(target, own, call, refusals)),
   );
   if (sent !== undefined) await sent;
@@ -70,7 +74,7 @@ export async function sendDeadLetters(
   return refusals;
 }
 
-function routeLetters(
+function* routeLetters(
   { amqp, time }: AmqpRouting,
   { vhost, name }: AmqpName,
   rules: QueueRules,
@@ -94,10 +98,13 @@ function routeLetters(
     exchange: exchange.name,
     routingKey: rules.deadLetterRoutingKey,
   };
+  let work = 0;
   for (const [position, letter] of letters.entries()) {
+    if (work > amqpLimits.routedCopiesPerStep) yield;
     const message = deadLetterOf(letter.message, { ...death, reason: letter.reason });
     const cycle = queuesOfCycle(message);
-    const route = amqp.topology.route(exchange, message, { vhost, name });
+    const route = yield* amqp.topology.route(exchange, message, { vhost, name });
+    work += route.work ?? 0;
     const { delayed } = route;
     const queues = route.queues.filter((target) => !cycle.has(target.spec.name));
     const refusal = queues.length === 0 ? route.suspended : (route.held ?? rights.refusal({ ...route, queues }));
@@ -107,7 +114,8 @@ function routeLetters(
     }
     // The headers of a letter are costly to convert. A delayed copy has other headers.
     const record = queues.length > 1 && delayed.size === 0 ? recordOfMessage(message) : undefined;
-    for (const target of queues) {
+    for (const [at, target] of queues.entries()) {
+      if (at > amqpLimits.routedCopiesPerStep) yield;
       routed.add(position);
       if (letter.reached?.has(target) === true) continue;
       const own = copies.get(target) ?? [];

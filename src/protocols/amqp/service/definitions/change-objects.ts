@@ -2,9 +2,12 @@
  * An operator's changes of single objects. Unlike an AMQP client, an operator learns that the object to delete is
  * missing, because the name may be misspelt.
  */
+
 import type { Authors } from "../../../../base/access/authors.js";
 import { unreachable } from "../../../../base/assert.js";
 import { QuireError } from "../../../../base/errors.js";
+import { filterInTurns } from "../../../../base/scheduler/long-lists.js";
+import { runSliced } from "../../../../base/scheduler/sliced.js";
 import { shown } from "../../../../base/shown.js";
 import type { SessionCall } from "../../../../server/security/session-call.js";
 import {
@@ -145,9 +148,13 @@ export async function deleteObject(
         amqpQueueNotFound(spec),
       );
     case "binding": {
-      const found = topology
-        .bindings(spec.vhost)
-        .filter((each) => each.destination === spec.destination && bindingName(each) === bindingName(spec));
+      const [lane, name] = [routing.scheduler.of(call), bindingName(spec)];
+      const all = await runSliced(lane, topology.bindings(spec.vhost));
+      const found = await filterInTurns(
+        lane,
+        all,
+        (each) => each.destination === spec.destination && bindingName(each) === name,
+      );
       const unbind = async (): Promise<void> => {
         for (const { arguments: table } of found.length > 0 ? found : [spec])
           await topology.unbind({ ...spec, arguments: table }, by);

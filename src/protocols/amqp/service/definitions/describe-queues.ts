@@ -1,6 +1,7 @@
 import { type CallContext, countdown } from "../../../../base/call-context.js";
 import type { NodeId } from "../../../../base/ids.js";
 import { filterInTurns, mapInTurns, sortInTurns } from "../../../../base/scheduler/long-lists.js";
+import { mapSome } from "../../../../server/routing/map-some.js";
 import { type AmqpQueueDescription, type AmqpQueueStatus, compareNames } from "../../model/descriptions.js";
 import { amqpOf } from "../../state/local-amqp.js";
 import type { AmqpQueue, QueueCounts } from "../amqp-queue.js";
@@ -43,6 +44,7 @@ export interface QueueSelection {
 
 /** The wait for new numbers. A slow broker must not hold up the list, because Flower gives up after two seconds. */
 const NUMBERS_WAIT_MS = 1_000;
+const VHOSTS_AT_A_TIME = 8;
 
 /** An autoscaler asks for its queues one by one, so the requests share the index of a snapshot. */
 const indexes = new WeakMap<ClusterNumbers["snapshot"], ReadonlyMap<number, GroupNumbers>>();
@@ -173,14 +175,14 @@ const clusterNumbers = ({ clock }: AmqpRouting, statistics: QueueStatistics): Pr
   });
 
 async function countTemporary(
-  { amqp, clock }: AmqpRouting,
+  { amqp, clock, scheduler }: AmqpRouting,
   queues: readonly AmqpQueue[],
   context: CallContext,
 ): Promise<ReadonlyMap<AmqpQueue, QueueCounts>> {
   const vhosts = new Set(queues.filter(({ kind }) => kind === "temporary").map(({ spec }) => spec.vhost));
   const remainingMs = countdown(clock, Math.min(NUMBERS_WAIT_MS, context.remainingMs()));
-  const counts = await Promise.all(
-    [...vhosts].map((vhost) => amqp.temporary.counts(vhost, { ...context, remainingMs })),
-  );
+  // Each virtual host costs every owner a pass over its queues.
+  const count = (vhost: string) => amqp.temporary.counts(vhost, { ...context, remainingMs });
+  const counts = await mapSome([...vhosts], VHOSTS_AT_A_TIME, count, scheduler.of(context));
   return new Map(counts.flatMap((each) => [...each]));
 }

@@ -1,4 +1,5 @@
 import type { CallContext } from "../../../../base/call-context.js";
+import { runSliced } from "../../../../base/scheduler/sliced.js";
 import { definitionsJson, lastingObjects } from "../../model/definitions-json.js";
 import type { AmqpRouting } from "../amqp-routing.js";
 import { describeQueues } from "./describe-queues.js";
@@ -23,5 +24,7 @@ export async function exportDefinitions(
     listObjects(routing, "binding", vhost, context),
     describeQueues(routing, undefined, { vhost }, context),
   ]);
-  return definitionsJson(lastingObjects({ vhost: vhosts, policy, exchange, binding, queue }), vhost);
+  const lane = routing.scheduler.of(context);
+  const lasting = await runSliced(lane, lastingObjects({ vhost: vhosts, policy, exchange, binding, queue }));
+  return await runSliced(lane, definitionsJson(lasting, vhost));
 }

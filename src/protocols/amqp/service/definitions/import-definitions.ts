@@ -1,11 +1,12 @@
 import { QuireError } from "../../../../base/errors.js";
 import { AMQP_LEVEL } from "../../../../base/feature-level.js";
+import { runSliced } from "../../../../base/scheduler/sliced.js";
 import { newestAccess } from "../../../../server/routing/access.js";
 import { mapSome } from "../../../../server/routing/map-some.js";
 import type { SessionCall } from "../../../../server/security/session-call.js";
 import { amqpLimits } from "../../model/amqp-limits.js";
 import { amqpNotEnabled } from "../../model/amqp-refusals.js";
-import { type DefinitionsFile, readDefinitions } from "../../model/definitions-file.js";
+import { type DefinitionsFile, readInSlices } from "../../model/definitions-file.js";
 import type { ImportEntry } from "../../model/import-entry.js";
 import type { AmqpRouting } from "../amqp-routing.js";
 import { permissionSteps, tagSteps, userSteps } from "./access-steps.js";
@@ -44,7 +45,8 @@ export const importDefinitions = async (
   json: unknown,
   { vhost, dryRun }: ImportOptions,
   call: SessionCall,
-): Promise<ImportEntry[]> => await importFile(routing, readDefinitions(json, vhost), { dryRun }, call);
+): Promise<ImportEntry[]> =>
+  await importFile(routing, await runSliced(routing.scheduler.of(call), readInSlices(json, vhost)), { dryRun }, call);
 
 export async function importFile(
   routing: AmqpRouting,
@@ -70,8 +72,8 @@ export async function importFile(
       });
     });
   for (const stepsOf of STAGES) {
-    for (const entry of await mapSome(stepsOf(importing), amqpLimits.importChangesAtOnce, run))
-      entries.set(keyOf(entry), entry);
+    const done = await mapSome(await stepsOf(importing), amqpLimits.importChangesAtOnce, run);
+    await lane.each(done, (entry) => entries.set(keyOf(entry), entry));
   }
   return [...entries.values()];
 }

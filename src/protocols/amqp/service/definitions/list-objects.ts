@@ -4,6 +4,7 @@ import type { Permission } from "../../../../base/access/access.js";
 import { onQueue } from "../../../../base/access/scoped-rule-names.js";
 import type { CallContext } from "../../../../base/call-context.js";
 import { filterInTurns } from "../../../../base/scheduler/long-lists.js";
+import { type Sliced, startSliced } from "../../../../base/scheduler/sliced.js";
 import { onExchange, onVhost } from "../../model/amqp-permissions.js";
 import { vhostNotFound } from "../../model/amqp-refusals.js";
 import type { AmqpKind, AmqpSpecs } from "../../model/descriptions.js";
@@ -15,16 +16,25 @@ export type Listed = Omit<AmqpSpecs, "queue"> & { readonly queue: AmqpQueue };
 type Viewer = Pick<CallContext, "permissions" | "lane">;
 
 interface List<Item> {
-  all(topology: TopologyView, vhost: string): readonly Item[];
+  /** Without a virtual host, returns the items of all. */
+  all(topology: TopologyView, vhost: string | undefined): Item[] | Sliced<Item[]>;
   /** The permissions that show an item, besides that on its virtual host. */
   needs?(item: Item): readonly Permission[];
 }
 
+const ofEach =
+  <Item>(list: (topology: TopologyView, vhost: string) => readonly Item[]): List<Item>["all"] =>
+  (topology, vhost) =>
+    ([] as Item[]).concat(...(vhost === undefined ? topology.vhosts() : [vhost]).map((each) => list(topology, each)));
+
+const vhostOf = (object: Listed[AmqpKind]): string =>
+  "spec" in object ? object.spec.vhost : "vhost" in object ? object.vhost : object.name;
+
 const LISTS: { readonly [Kind in AmqpKind]: List<Listed[Kind]> } = {
-  vhost: { all: (topology, name) => [{ name, defaultQueueType: topology.defaultQueueType(name) }] },
-  policy: { all: (topology, vhost) => topology.policies(vhost) },
+  vhost: { all: ofEach((topology, name) => [{ name, defaultQueueType: topology.defaultQueueType(name) }]) },
+  policy: { all: ofEach((topology, vhost) => topology.policies(vhost)) },
   exchange: {
-    all: (topology, vhost) => topology.exchanges(vhost),
+    all: ofEach((topology, vhost) => topology.exchanges(vhost)),
     needs: (exchange) => [onExchange("describe", exchange)],
   },
   queue: { all: (topology, vhost) => topology.queues(vhost), needs: ({ spec }) => [onQueue("describe", spec)] },
@@ -53,8 +63,12 @@ export async function listObjects<Kind extends AmqpKind>(
   const isVisible = (name: string): boolean => allows(onVhost("describe", name));
   if (vhost !== undefined && !(topology.hasVhost(vhost) && isVisible(vhost))) throw vhostNotFound(vhost);
   const { all, needs }: List<Listed[Kind]> = LISTS[kind];
-  const vhosts = vhost === undefined ? topology.vhosts().filter(isVisible) : [vhost];
-  const objects = ([] as Listed[Kind][]).concat(...vhosts.map((each) => all(topology, each)));
-  if (needs === undefined || viewer.permissions === undefined) return objects;
-  return await filterInTurns(scheduler.of(viewer), objects, (object) => needs(object).every(allows));
+  const lane = scheduler.of(viewer);
+  const listed = all(topology, vhost);
+  const objects = Array.isArray(listed) ? listed : await startSliced(lane, listed);
+  if (viewer.permissions === undefined) return objects;
+  const visible = new Set(vhost === undefined ? topology.vhosts().filter(isVisible) : [vhost]);
+  const isShown = (object: Listed[Kind]): boolean =>
+    visible.has(vhostOf(object)) && (needs?.(object).every(allows) ?? true);
+  return await filterInTurns(lane, objects, isShown);
 }

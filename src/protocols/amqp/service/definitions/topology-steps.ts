@@ -7,17 +7,20 @@ import type { Permission } from "../../../../base/access/access.js";
 import { onQueue } from "../../../../base/access/scoped-rule-names.js";
 import { QuireError } from "../../../../base/errors.js";
 import { AMQP_RULES_LEVEL } from "../../../../base/feature-level.js";
+import { mapInTurns } from "../../../../base/scheduler/long-lists.js";
+import { runSliced, type Sliced, scan } from "../../../../base/scheduler/sliced.js";
 import { shown } from "../../../../base/shown.js";
 import { sortedJson } from "../../../../base/sorted-json.js";
 import { onExchange, onVhost } from "../../model/amqp-permissions.js";
 import { amqpQueueNotFound, exchangeNotFound, vhostNotFound } from "../../model/amqp-refusals.js";
 import { defaultQueueTypeOf, type FileEntry } from "../../model/definitions-file.js";
-import { bindingName, isBuiltIn } from "../../model/descriptions.js";
+import { bindingName, isBuiltIn, keyOfName } from "../../model/descriptions.js";
 import { checkExchangeSpec, checkSameExchange } from "../../model/exchange-rules.js";
 import { checkPolicyDefinition, POLICY_KEYS } from "../../model/policy-definition.js";
 import { belongsToClient, checkQueueSpec, checkSameQueue, isTemporary } from "../../model/queue-rules.js";
 import { tableOfJson } from "../../model/table-json.js";
 import { type AmqpName, type BindingSpec, EXCHANGE_TYPES, type PolicySpec } from "../../model/topology.js";
+import type { AmqpView } from "../../state/amqp-info.js";
 import { amqpOf } from "../../state/local-amqp.js";
 import { checkPolicyPattern } from "../../state/policy-table.js";
 import { isMadeStoredName } from "../temporary/names/queue-names.js";
@@ -155,37 +158,46 @@ async function decideQueue(
   return await creation(importing, [onQueue("create", spec)], (by) => topology.declareQueue(spec, by));
 }
 
-export function bindingSteps(importing: Importing): Step[] {
-  const { routing, file } = importing;
-  // JSON has lost the types of the arguments, so the comparison with existing bindings must ignore them.
-  const destinations = new Set(file.bindings.map(({ destination }) => destination));
-  const candidates = [...new Set(file.bindings.map(({ vhost }) => vhost))].flatMap((vhost) =>
-    amqpOf(routing.view).bindings(vhost),
-  );
-  const present = new Set(
-    candidates
-      .filter((each) => destinations.has(each.destination))
-      .map((each) => JSON.stringify([each.vhost, bindingName(each)])),
-  );
-  return file.bindings.map(
-    ({ vhost, source, destination, destination_type: type, routing_key: routingKey, arguments: json }) => {
-      const spec = {
-        vhost,
-        source,
-        destination,
-        destinationType: type as BindingSpec["destinationType"],
-        routingKey,
-        arguments: tableOfJson(json),
-      };
-      const name = bindingName(spec);
-      return {
-        kind: "binding",
-        vhost,
-        name,
-        decide: () => (present.has(JSON.stringify([vhost, name])) ? EXISTS : decideBinding(importing, spec)),
-      };
-    },
-  );
+export async function bindingSteps(importing: Importing): Promise<Step[]> {
+  const { routing, file, call } = importing;
+  const lane = routing.scheduler.of(call);
+  const specs = await mapInTurns(lane, file.bindings, bindingOf);
+  const present = await runSliced(lane, presentNames(amqpOf(routing.view), specs));
+  return await mapInTurns(lane, specs, (spec) => {
+    const [vhost, name] = [spec.vhost, bindingName(spec)];
+    return {
+      kind: "binding",
+      vhost,
+      name,
+      decide: () => (present.has(keyOfName({ vhost, name })) ? EXISTS : decideBinding(importing, spec)),
+    };
+  });
+}
+
+const bindingOf = (entry: FileEntry<"bindings">): BindingSpec => ({
+  vhost: entry.vhost,
+  source: entry.source,
+  destination: entry.destination,
+  destinationType: entry.destination_type as BindingSpec["destinationType"],
+  routingKey: entry.routing_key,
+  arguments: tableOfJson(entry.arguments),
+});
+
+/** JSON has lost the types of the arguments, so the comparison with existing bindings must ignore them. */
+function* presentNames(stored: AmqpView, specs: readonly BindingSpec[]): Sliced<Set<string>> {
+  const [routingKeys, siblings, names] = [new Set<string>(), new Set<Iterable<BindingSpec>>(), new Set<string>()];
+  yield* scan(specs, (spec) => {
+    routingKeys.add(spec.routingKey);
+    // `decideBinding` refuses other types.
+    if (spec.destinationType === "queue" || spec.destinationType === "exchange") siblings.add(stored.bindingsTo(spec));
+  });
+  for (const bindings of siblings) {
+    yield* scan(bindings, (each) => {
+      if (routingKeys.has(each.routingKey)) names.add(keyOfName({ vhost: each.vhost, name: bindingName(each) }));
+    });
+    yield;
+  }
+  return names;
 }
 
 async function decideBinding(importing: Importing, spec: BindingSpec): Promise<Decision> {

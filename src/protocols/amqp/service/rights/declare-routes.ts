@@ -1,6 +1,8 @@
 /** Checks and records the authors of routes when they are declared. */
+
 import { implied, type Permission, waivable } from "../../../../base/access/access.js";
 import { type Authors, joinAuthors } from "../../../../base/access/authors.js";
+import { runSliced, type Sliced, visitEach } from "../../../../base/scheduler/sliced.js";
 import { fieldOf, stringOf } from "../../model/field-table.js";
 import { pack } from "../../model/packed.js";
 import { ALTERNATE_EXCHANGE } from "../../model/policy-definition.js";
@@ -75,8 +77,9 @@ export async function joinBindingAuthors(known: KnownTopology, binding: BindingS
  * now. Later objects are checked when their messages move. @throws QuireError PERMISSION_DENIED, PRECONDITION_FAILED
  */
 export async function authoredPolicy(known: KnownTopology, policy: PolicySpec, by: TopologyCall): Promise<PolicySpec> {
+  const lane = known.routing.scheduler.of(by.call);
+  const needed = by.call.permissions === undefined ? [] : await runSliced(lane, toApply(known, policy));
   const present = known.policies(policy.vhost).find(({ name }) => name === policy.name);
-  const needed = by.call.permissions === undefined ? [] : toApply(known, policy);
   const authors = authorsFor(known, by);
   if (present !== undefined && contentOf(present) === contentOf(policy)) {
     return {
@@ -93,12 +96,15 @@ export async function authoredPolicy(known: KnownTopology, policy: PolicySpec, b
 const contentOf = ({ pattern, applyTo, priority, definition }: PolicySpec): string =>
   JSON.stringify([pattern, applyTo, priority, Object.entries(definition).sort()]);
 
-export function toApply({ routing: { view } }: Pick<KnownTopology, "routing">, given: PolicySpec): Permission[] {
+export function* toApply(
+  { routing: { view } }: Pick<KnownTopology, "routing">,
+  given: PolicySpec,
+): Sliced<Permission[]> {
   checkPolicyPattern(given);
   const amqp = amqpOf(view);
   const policy = revised(given, view.featureLevel);
   const table = new PolicyTable();
-  for (const other of amqp.policies(policy.vhost)) if (other.priority >= policy.priority) table.set(other);
+  yield* visitEach(amqp.policies(policy.vhost), (other) => other.priority >= policy.priority && table.set(other));
   const matches = table.set(policy);
   const governs: typeof matches = (target, name) => matches(target, name) && table.policyFor(target, name) === policy;
   const toGovern = (queue: StoredQueueInfo): Permission[] => {
@@ -107,16 +113,16 @@ export function toApply({ routing: { view } }: Pick<KnownTopology, "routing">, g
       return toDeadLetter(amqp, queue, deadLetterExchange);
     return REMOVING_KEYS.some((key) => key in policy.definition) ? toUseQueue(amqp, "read", queue).map(implied) : [];
   };
-  const ofQueues = amqp
-    .queues(policy.vhost)
-    .flatMap((queue) => (governs(queue.rules.type, queue.name) ? toGovern(queue) : []));
+  const needed: Permission[] = [];
+  yield* visitEach(amqp.queues(policy.vhost), (queue) => {
+    if (governs(queue.rules.type, queue.name)) needed.push(...toGovern(queue));
+  });
   const alternate = policy.definition[ALTERNATE_EXCHANGE];
-  if (typeof alternate !== "string") return ofQueues;
-  const exchanges = amqp
-    .exchanges(policy.vhost)
-    .filter(({ name, arguments: own }) => name !== "" && fieldOf(own, ALTERNATE_EXCHANGE) === undefined);
-  return [
-    ...ofQueues,
-    ...exchanges.flatMap((exchange) => (governs("exchange", exchange.name) ? toAlternate(exchange, alternate) : [])),
-  ];
+  if (typeof alternate !== "string") return needed;
+  yield* visitEach(amqp.exchanges(policy.vhost), (exchange) => {
+    const { name, arguments: own } = exchange;
+    if (name !== "" && fieldOf(own, ALTERNATE_EXCHANGE) === undefined && governs("exchange", name))
+      needed.push(...toAlternate(exchange, alternate));
+  });
+  return needed;
 }

@@ -1,5 +1,4 @@
 import type { Permissions } from "../../../../base/access/access.js";
-import { hasDenials } from "../../../../base/access/check-permissions.js";
 import { QuireError } from "../../../../base/errors.js";
 import type { AmqpMessage } from "../../model/message.js";
 import { routingKeysOf } from "../../model/routing-keys.js";
@@ -31,7 +30,6 @@ export function publisherRefusal(
   permissions: Permissions | undefined,
 ): QuireError | undefined {
   const { queues, exchanges = [] } = route;
-  if (!hasDenials(permissions)) return undefined;
   // Without a dead-letter routing key, the publisher also chooses the queues that the default exchange passes the
   // message on to.
   const relay = queues.find(({ rules }) => rules.deadLetterExchange === "" && rules.deadLetterRoutingKey === undefined);

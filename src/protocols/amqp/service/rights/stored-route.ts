@@ -1,5 +1,6 @@
 import type { Permission } from "../../../../base/access/access.js";
 import type { Authored } from "../../../../base/access/authors.js";
+import { finish } from "../../../../base/scheduler/sliced.js";
 import type { AmqpObject } from "../../model/descriptions.js";
 import { fieldOf, stringOf } from "../../model/field-table.js";
 import { ALTERNATE_EXCHANGE } from "../../model/policy-definition.js";
@@ -19,7 +20,7 @@ export function storedRoute(
   switch (kind) {
     case "policy":
       return ROUTE_KEYS.some((key) => key in spec.definition)
-        ? { authors: spec.authors, needs: () => toApply({ routing }, spec) }
+        ? { authors: spec.authors, needs: () => finish(toApply({ routing }, spec)) }
         : undefined;
     case "exchange":
       return {

@@ -138,7 +138,9 @@ export class OwnQueues {
   }
 
   exchangeDeleted(exchangeId: number): void {
-    for (const [binding, own] of this.#bindingsByExchange.get(exchangeId) ?? []) void this.#unbind(own, binding);
+    const bindings = this.#bindingsByExchange.get(exchangeId);
+    // They route nothing any more, so nobody needs to wait for this.
+    if (bindings !== undefined) void this.#lane.each(bindings, ([binding, own]) => void this.#unbind(own, binding));
   }
 
   /** Follows any change of the cluster metadata. */
@@ -154,15 +156,18 @@ export class OwnQueues {
       if (stored.isExchangeDeleted(exchangeId)) this.exchangeDeleted(exchangeId);
   }
 
-  /** Sends the whole directory, and from then on each change. */
-  addFollower(link: OwnerLink): void {
+  /**
+   * Sends the whole directory, and from now on each change. The follower ignores a change of a queue that it does not
+   * know yet, and gets that queue in its later state.
+   */
+  async addFollower(link: OwnerLink): Promise<void> {
     link.tell({ kind: "begin", start: this.#parts.start });
-    for (const own of this.#queues.values()) {
+    this.followers.add(link);
+    await this.#lane.each(this.#queues.values(), (own) => {
       link.tell(queueNote(own));
       for (const binding of own.bindings.all()) link.tell(bindingNote(own, binding, true));
-    }
+    });
     link.tell({ kind: "complete", newestId: this.#newestId });
-    this.followers.add(link);
   }
 
   async deleteAll(): Promise<void> {

@@ -6,6 +6,7 @@ import type { Authored } from "../../../../base/access/authors.js";
 import type { OpenBytePipe } from "../../../../base/byte-pipe.js";
 import type { CallContext } from "../../../../base/call-context.js";
 import type { QuireError } from "../../../../base/errors.js";
+import type { Sliced } from "../../../../base/scheduler/sliced.js";
 import type { BrokerInfo } from "../../../../core/cluster/view.js";
 import type { FieldTable } from "../../model/field-table.js";
 import type { AmqpMessage } from "../../model/message.js";
@@ -31,7 +32,8 @@ export interface TemporaryQueues {
    * @throws QuireError NOT_READY
    */
   lookUp(at: AmqpName, context: CallContext): Promise<AmqpQueue | undefined>;
-  list(vhost: string): readonly AmqpQueue[];
+  /** Without a virtual host, `list` and `bindings` cover all. Either takes one pass over all queues. */
+  list(vhost?: string): Sliced<AmqpQueue[]>;
   /** Asks each owner once. The queues of an owner that does not answer are missing. */
   counts(vhost: string, context: CallContext): Promise<ReadonlyMap<AmqpQueue, QueueCounts>>;
   /**
@@ -54,7 +56,7 @@ export interface TemporaryQueues {
    */
   bind(queue: AmqpQueue, binding: ExchangeBinding, context: CallContext): Promise<void>;
   unbind(queue: AmqpQueue, binding: ExchangeBinding, context: CallContext): Promise<void>;
-  bindings(vhost: string): readonly TemporaryBinding[];
+  bindings(vhost?: string): Sliced<TemporaryBinding[]>;
   /**
    * Reports the present bindings at once, and then each change as it happens, until the returned function is called.
    */

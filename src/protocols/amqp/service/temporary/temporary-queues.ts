@@ -1,6 +1,7 @@
 import type { OpenBytePipe } from "../../../../base/byte-pipe.js";
 import type { CallContext } from "../../../../base/call-context.js";
 import { QuireError } from "../../../../base/errors.js";
+import { type Sliced, scan } from "../../../../base/scheduler/sliced.js";
 import { temporaryLimits } from "../../model/amqp-limits.js";
 import { describeObject } from "../../model/amqp-refusals.js";
 import type { AmqpMessage } from "../../model/message.js";
@@ -16,6 +17,7 @@ import { keyOf, nameOfKey, newStart } from "./names/queue-names.js";
 import { OwnQueues } from "./own-queues.js";
 import { MemoryBudget } from "./queue/memory-budget.js";
 import { MemoryQueue } from "./queue/memory-queue.js";
+import type { QueueBindings } from "./queue-bindings.js";
 import { Guests } from "./relay/guests.js";
 import type { DeleteOptions, QueueAddress } from "./relay/notes.js";
 import { RemoteOwners } from "./relay/remote-owners.js";
@@ -109,9 +111,13 @@ class BrokerTemporaryQueues implements TemporaryQueues {
     return this.#findHere({ key }) ?? (await this.#remote.lookUp(at, context)) ?? this.#findHere({ key });
   }
 
-  list(vhost: string): readonly AmqpQueue[] {
-    const remote = [...this.#remote.queues()].filter((queue) => this.find(queue.spec) === queue);
-    return [...[...this.#own.all()].map(({ queue }) => queue), ...remote].filter(({ spec }) => spec.vhost === vhost);
+  *list(vhost?: string): Sliced<AmqpQueue[]> {
+    const queues: AmqpQueue[] = [];
+    yield* scan(this.#all(), ({ queue }) => {
+      if (queue.spec.vhost !== (vhost ?? queue.spec.vhost)) return;
+      if (queue instanceof MemoryQueue || this.find(queue.spec) === queue) queues.push(queue);
+    });
+    return queues;
   }
 
   async counts(vhost: string, context: CallContext): Promise<ReadonlyMap<AmqpQueue, QueueCounts>> {
@@ -153,14 +159,18 @@ class BrokerTemporaryQueues implements TemporaryQueues {
       : this.#own.setBinding(queue, binding, false);
   }
 
-  bindings(vhost: string): readonly TemporaryBinding[] {
-    return this.#allBindings().filter(
-      (binding) => binding.vhost === vhost && !this.#parts.stored.isExchangeDeleted(binding.exchangeId),
-    );
+  *bindings(vhost?: string): Sliced<TemporaryBinding[]> {
+    const found: TemporaryBinding[] = [];
+    yield* scan(this.#all(), ({ queue, bindings }) => {
+      if (queue.spec.vhost !== (vhost ?? queue.spec.vhost)) return;
+      for (const binding of bindings.all())
+        if (!this.#parts.stored.isExchangeDeleted(binding.exchangeId)) found.push(binding);
+    });
+    return found;
   }
 
   watchBindings(watcher: BindingWatcher): () => void {
-    for (const binding of this.#allBindings()) watcher.added(binding);
+    for (const { bindings } of this.#all()) for (const binding of bindings.all()) watcher.added(binding);
     this.#watchers.add(watcher);
     return () => void this.#watchers.delete(watcher);
   }
@@ -229,8 +239,9 @@ class BrokerTemporaryQueues implements TemporaryQueues {
     }
   }
 
-  #allBindings(): TemporaryBinding[] {
-    return [...this.#own.all(), ...this.#remote.queues()].flatMap(({ bindings }) => [...bindings.all()]);
+  *#all(): Generator<{ readonly queue: AmqpQueue; readonly bindings: QueueBindings }> {
+    yield* this.#own.all();
+    for (const queue of this.#remote.queues()) yield { queue, bindings: queue.bindings };
   }
 }
 

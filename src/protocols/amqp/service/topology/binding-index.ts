@@ -12,11 +12,17 @@ export interface Binding extends StoredBinding {
   readonly queue?: AmqpQueue;
 }
 
+type BindingTest = (binding: Binding) => boolean;
+
 export interface BindingIndex {
+  /** Both are idempotent. */
   add(binding: Binding): void;
   delete(binding: Binding): void;
-  /** Adds the matching bindings to `found`, each once. */
-  match(keys: readonly string[], headers: FieldTable | undefined, found: Binding[]): void;
+  /**
+   * Adds the bindings that may match to `found`, each once. If it returns a test, only those that pass it do. The
+   * caller can run the test in slices.
+   */
+  match(keys: readonly string[], headers: FieldTable | undefined, found: Binding[]): BindingTest | undefined;
 }
 
 function directIndex(): BindingIndex {
@@ -26,6 +32,7 @@ function directIndex(): BindingIndex {
     delete: (binding) => byKey.delete(binding.routingKey, binding),
     match(keys, _headers, found) {
       for (const key of keys) for (const binding of byKey.get(key)) found.push(binding);
+      return undefined;
     },
   };
 }
@@ -37,6 +44,7 @@ function fanoutIndex(): BindingIndex {
     delete: (binding) => all.delete(binding),
     match(_keys, _headers, found) {
       for (const binding of all) found.push(binding);
+      return undefined;
     },
   };
 }
@@ -50,6 +58,7 @@ function topicIndex(): BindingIndex {
       // Thousands of keys in `CC` could each match thousands of bindings.
       const matched = keys.length > 1 ? new Set<object>() : undefined;
       for (const key of keys) trie.match(key, found, matched);
+      return undefined;
     },
   };
 }
@@ -65,7 +74,9 @@ function headersIndex(): BindingIndex {
     match(_keys, headers = [], found) {
       const values = new Map(headers.toReversed().map(([name, field]) => [name, comparableOf(field)]));
       const value: HeaderValue = (name) => values.get(name);
-      for (const [binding, test] of tests) if (test(value)) found.push(binding);
+      for (const binding of tests.keys()) found.push(binding);
+      // A binding that is deleted during the walk still counts, because its successor is not in `found`.
+      return (binding) => (tests.get(binding) ?? headersTest(binding.arguments))(value);
     },
   };
 }

@@ -1,5 +1,6 @@
 import type { CallContext } from "../../../../base/call-context.js";
 import { toRefusal } from "../../../../base/errors.js";
+import { filterSliced, type Sliced, scan } from "../../../../base/scheduler/sliced.js";
 import type { AmqpMessage } from "../../model/message.js";
 import type {
   AmqpName,
@@ -43,14 +44,13 @@ export class KnownTopology implements TopologyView {
     this.temporary = temporary;
     this.#stored = amqpOf(routing.view);
     this.#lease = new MetadataLease(routing);
-    this.router = new Router(this.#stored, (at) => this.queue(at), new RouteRights(routing));
+    this.router = new Router(this.#stored, this, new RouteRights(routing));
     this.changes = new StoredChanges(routing);
     this.autoDelete = new AutoDelete(routing, {
       router: this.router,
       changes: this.changes,
       catchUp: (context) => this.catchUp(context),
     });
-    this.#reload();
     this.#stored.watch((changes) => {
       for (const change of changes) this.#apply(change);
     });
@@ -88,31 +88,34 @@ export class KnownTopology implements TopologyView {
     return this.storedQueue(at) ?? this.temporary.find(at);
   }
 
-  storedQueue(at: AmqpName): AmqpQueue | undefined {
+  storedQueue(at: AmqpName, idLimit = Number.POSITIVE_INFINITY): AmqpQueue | undefined {
     const info = this.#stored.queue(at);
-    return info && this.#queueOf(info);
+    return info !== undefined && info.id < idLimit ? this.#queueOf(info) : undefined;
   }
 
   exchanges(vhost: string): readonly ExchangeInfo[] {
     return this.#stored.exchanges(vhost);
   }
 
-  queues(vhost: string): readonly AmqpQueue[] {
-    return [...this.#stored.queues(vhost).map((info) => this.#queueOf(info)), ...this.temporary.list(vhost)];
+  queues(vhost?: string): Sliced<AmqpQueue[]> {
+    return this.#withTemporaryQueues(
+      this.#ofVhosts(vhost, (each) => this.#stored.queues(each)),
+      vhost,
+    );
   }
 
-  bindings(vhost: string): readonly BindingSpec[] {
-    const temporary = this.temporary
-      .bindings(vhost)
-      .filter(({ source, exchangeId }) => this.exchange({ vhost, name: source })?.id === exchangeId);
-    return [...this.#stored.bindings(vhost), ...temporary];
+  bindings(vhost?: string): Sliced<BindingSpec[]> {
+    return this.#withTemporaryBindings(
+      this.#ofVhosts(vhost, (each) => this.#stored.bindings(each)),
+      vhost,
+    );
   }
 
   policies(vhost: string): readonly PolicySpec[] {
     return this.#stored.policies(vhost);
   }
 
-  route(exchange: ExchangeInfo, message: AmqpMessage, origin?: AmqpName): Route {
+  route(exchange: ExchangeInfo, message: AmqpMessage, origin?: AmqpName): Sliced<Route> {
     return this.router.route(exchange, message, origin);
   }
 
@@ -136,6 +139,27 @@ export class KnownTopology implements TopologyView {
         ? this.temporary.catchUpWithAll(context)
         : this.temporary.catchUp(context)?.catch(toRefusal);
     return both(this.#lease.catchUpToConfirm(context), temporary);
+  }
+
+  #ofVhosts<Item>(vhost: string | undefined, list: (vhost: string) => readonly Item[]): Item[] {
+    return ([] as Item[]).concat(...(vhost === undefined ? this.vhosts() : [vhost]).map(list));
+  }
+
+  *#withTemporaryQueues(stored: readonly StoredQueueInfo[], vhost: string | undefined): Sliced<AmqpQueue[]> {
+    const queues: AmqpQueue[] = [];
+    yield* scan(stored, (info) => {
+      const queue = this.storedQueue(info, info.id + 1);
+      if (queue !== undefined) queues.push(queue);
+    });
+    return queues.concat(yield* this.temporary.list(vhost));
+  }
+
+  *#withTemporaryBindings(stored: readonly BindingSpec[], only: string | undefined): Sliced<BindingSpec[]> {
+    const temporary = yield* filterSliced(
+      yield* this.temporary.bindings(only),
+      ({ vhost, source, exchangeId }) => this.exchange({ vhost, name: source })?.id === exchangeId,
+    );
+    return stored.concat(temporary);
   }
 
   #queueOf({ id, vhost, name, group }: StoredQueueInfo): AmqpQueue {
@@ -170,11 +194,9 @@ export class KnownTopology implements TopologyView {
   }
 
   #reload(): void {
-    for (const binding of this.router.storedBindings()) this.router.delete(binding);
-    for (const vhost of this.vhosts()) for (const binding of this.#stored.bindings(vhost)) this.router.add(binding);
+    this.router.replaced();
     // A snapshot does not say how a queue has ended, and a needless nack is the safe error.
     for (const [id, { current }] of this.#queues) if (current() === undefined) this.#forgetQueue(id, true);
-    this.router.policiesChanged();
   }
 }
 

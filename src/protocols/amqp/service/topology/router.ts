@@ -1,5 +1,8 @@
 import type { Authored } from "../../../../base/access/authors.js";
+import { SetsByKey } from "../../../../base/algorithms/sets-by-key.js";
 import type { QuireError } from "../../../../base/errors.js";
+import type { Sliced } from "../../../../base/scheduler/sliced.js";
+import { amqpLimits } from "../../model/amqp-limits.js";
 import { bindingKey } from "../../model/binding-key.js";
 import { routingTypeOf } from "../../model/exchange-rules.js";
 import { fieldOf, stringOf } from "../../model/field-table.js";
@@ -12,13 +15,18 @@ import type { AmqpQueue } from "../amqp-queue.js";
 import type { Route } from "../topology-port.js";
 import { type Binding, type BindingIndex, CREATE_INDEX } from "./binding-index.js";
 
-interface Source {
-  readonly bindings: Set<Binding>;
-  /**
-   * Built for the first message. A binding of a temporary queue can arrive before its exchange, whose type decides the
-   * index.
-   */
-  index: BindingIndex | undefined;
+interface Indexed {
+  readonly index: BindingIndex;
+  /** The bindings that the index still lacks. Each message that finds some helps to add them. */
+  missing: Iterator<Binding> | undefined;
+}
+
+type RouterView = Pick<AmqpView, "exchange" | "policyFor" | "bindingsFrom" | "nextId">;
+
+interface Queues {
+  queue(at: AmqpName): AmqpQueue | undefined;
+  /** Finds only a queue with an id below `idLimit`. */
+  storedQueue(at: AmqpName, idLimit: number): AmqpQueue | undefined;
 }
 
 /** The alternate exchange of an exchange, from its arguments or its policy. */
@@ -45,77 +53,76 @@ interface Walk {
   /** The exchanges that were reached, in the order of their visits. */
   readonly exchanges: Set<ExchangeInfo>;
   readonly origin: AmqpName | undefined;
+  work: number;
   suspended: QuireError | undefined;
   /** The targets of the links that hold the message back. */
   owed: Map<AmqpQueue | ExchangeInfo, QuireError> | undefined;
 }
 
 const NONE_DELAYED: ReadonlySet<AmqpQueue> = new Set();
+const WORK_PER_YIELD = 64;
 
-function routeOf({ queues, exchanges, suspended, owed }: Walk, delayed: ReadonlySet<AmqpQueue>): Route {
+/** Counts one binding. */
+const mustYield = (walk: Walk): boolean =>
+  ++walk.work > amqpLimits.routedCopiesPerStep && walk.work % WORK_PER_YIELD === 0;
+
+function routeOf({ queues, exchanges, work, suspended, owed }: Walk, delayed: ReadonlySet<AmqpQueue>): Route {
   // A target misses nothing if another link has reached it.
   const held =
     owed && [...owed].find(([target]) => !("spec" in target ? queues.has(target) : exchanges.has(target)))?.[1];
-  return { queues: [...queues], delayed, exchanges, suspended, held };
+  return { queues: [...queues], delayed, exchanges, work, suspended, held };
 }
 
-/**
- * Finds the queues of a message. Holds the bindings of stored and temporary queues alike, by the id of their exchange.
- */
+/** Finds the queues of a message, through stored bindings and those of temporary queues alike. */
 export class Router {
-  readonly #view: Pick<AmqpView, "exchange" | "policyFor">;
-  readonly #queueNamed: (at: AmqpName) => AmqpQueue | undefined;
-  readonly #sources = new Map<number, Source>();
+  readonly #view: RouterView;
+  readonly #queues: Queues;
   readonly #guard: RouteGuard;
+  /** By the id of their exchange, which may arrive after them. */
+  readonly #temporary = new SetsByKey<number, Binding>();
+  /** An index is built for the first message of its exchange. */
+  #indexes = new WeakMap<ExchangeInfo, Indexed>();
   #alternates = new WeakMap<ExchangeInfo, Alternate>();
 
-  constructor(
-    view: Pick<AmqpView, "exchange" | "policyFor">,
-    queueNamed: (at: AmqpName) => AmqpQueue | undefined,
-    guard: RouteGuard,
-  ) {
+  constructor(view: RouterView, queues: Queues, guard: RouteGuard) {
     this.#guard = guard;
     this.#view = view;
-    this.#queueNamed = queueNamed;
+    this.#queues = queues;
   }
 
   add(binding: Binding): void {
-    const source = this.#sources.get(binding.exchangeId) ?? { bindings: new Set(), index: undefined };
-    this.#sources.set(binding.exchangeId, source);
-    source.bindings.add(binding);
-    source.index?.add(binding);
+    if (binding.queue !== undefined) this.#temporary.add(binding.exchangeId, binding);
+    this.#indexWith(binding)?.add(binding);
   }
 
   delete(binding: Binding): void {
-    const source = this.#sources.get(binding.exchangeId);
-    if (source?.bindings.delete(binding) !== true) return;
-    source.index?.delete(binding);
-    if (source.bindings.size === 0) this.#sources.delete(binding.exchangeId);
+    this.#temporary.delete(binding.exchangeId, binding);
+    this.#indexWith(binding)?.delete(binding);
   }
 
-  storedBindings(): Binding[] {
-    return [...this.#sources.values()].flatMap(({ bindings }) =>
-      [...bindings].filter(({ queue }) => queue === undefined),
-    );
-  }
-
-  hasBindings({ id }: ExchangeInfo): boolean {
-    return this.#sources.has(id);
+  hasBindings(exchange: ExchangeInfo): boolean {
+    return this.#view.bindingsFrom(exchange).size + this.#temporary.get(exchange.id).size > 0;
   }
 
   /** Scans the bindings of the exchange. */
-  hasBinding({ id }: ExchangeInfo, spec: BindingSpec): boolean {
+  hasBinding(exchange: ExchangeInfo, spec: BindingSpec): boolean {
     const key = bindingKey(spec);
-    for (const each of this.#sources.get(id)?.bindings ?? [])
+    for (const each of this.#bindingsOf(exchange))
       if (each.destination === spec.destination && bindingKey(each) === key) return true;
     return false;
+  }
+
+  /** A snapshot has replaced the stored objects. */
+  replaced(): void {
+    this.#indexes = new WeakMap();
+    this.policiesChanged();
   }
 
   policiesChanged(): void {
     this.#alternates = new WeakMap();
   }
 
-  route(start: ExchangeInfo, message: AmqpMessage, origin?: AmqpName): Route {
+  *route(start: ExchangeInfo, message: AmqpMessage, origin?: AmqpName): Sliced<Route> {
     const keys = routingKeysOf(message);
     if (start.name === "") return { queues: this.#named(start.vhost, keys), delayed: NONE_DELAYED };
     const walk: Walk = {
@@ -124,6 +131,7 @@ export class Router {
       queues: new Set(),
       exchanges: new Set<ExchangeInfo>().add(start),
       origin,
+      work: 0,
       suspended: undefined,
       owed: undefined,
     };
@@ -131,42 +139,54 @@ export class Router {
     // A loop over a set also visits the elements that are added meanwhile, each once.
     for (const exchange of walk.exchanges) {
       if (exchange.type === "x-delayed-message") isDelayed = true;
-      else this.#visit(exchange, walk);
+      else yield* this.#visit(exchange, walk);
     }
     if (!isDelayed) return routeOf(walk, NONE_DELAYED);
     // Delaying exchanges come last, so that a queue which is also reached without them gets the message at once.
     const immediate = walk.queues.size;
-    for (const exchange of walk.exchanges) this.#visit(exchange, walk);
+    for (const exchange of walk.exchanges) yield* this.#visit(exchange, walk);
     return routeOf(walk, new Set([...walk.queues].slice(immediate)));
   }
 
   #named(vhost: string, names: readonly string[]): AmqpQueue[] {
     const queues: AmqpQueue[] = [];
     for (const name of names) {
-      const queue = this.#queueNamed({ vhost, name });
+      const queue = this.#queues.queue({ vhost, name });
       if (queue !== undefined) queues.push(queue);
     }
     return queues;
   }
 
-  #visit(exchange: ExchangeInfo, walk: Walk): void {
-    const { vhost } = exchange;
+  *#visit(reached: ExchangeInfo, walk: Walk): Sliced<void> {
+    const { vhost } = reached;
+    let indexed = this.#indexOf(reached);
+    for (; indexed?.missing !== undefined; indexed = this.#indexOf(reached)) {
+      const next = indexed.missing.next();
+      if (next.done === true) indexed.missing = undefined;
+      else indexed.index.add(next.value);
+      if (mustYield(walk)) yield;
+    }
     const found: Binding[] = [];
-    this.#indexOf(exchange)?.match(walk.keys, walk.message.properties.headers, found);
+    const test = indexed?.index.match(walk.keys, walk.message.properties.headers, found);
+    // A destination that is deleted and declared again during the walk has none of these bindings.
+    const { nextId } = this.#view;
     let isBound = false;
     for (const binding of found) {
+      if (mustYield(walk)) yield;
+      if (test?.(binding) === false) continue;
       const { destinationType, destination: name, queue: temporary } = binding;
       const refusal = binding.authors && this.#guard.refusal(binding, walk.origin);
       // A temporary queue promises nothing, so its publishers need not keep the message.
       if (refusal !== undefined && temporary === undefined) this.#leaveOut(binding, refusal, walk);
       if (refusal !== undefined) continue;
       isBound = true;
-      const queue = destinationType === "queue" ? (temporary ?? this.#queueNamed({ vhost, name })) : undefined;
+      const queue =
+        destinationType === "queue" ? (temporary ?? this.#queues.storedQueue({ vhost, name }, nextId)) : undefined;
       if (queue !== undefined) walk.queues.add(queue);
-      if (destinationType === "exchange") this.#follow({ vhost, name }, walk);
+      if (destinationType === "exchange") this.#follow({ vhost, name }, walk, nextId);
     }
     if (isBound) return;
-    const alternate = this.#alternateOf(exchange);
+    const alternate = this.#alternateOf(reached);
     const refusal = alternate.authors && this.#guard.refusal(alternate, walk.origin);
     if (refusal === undefined) this.#follow({ vhost, name: alternate.name }, walk);
     else this.#leaveOut(alternate, refusal, walk);
@@ -178,21 +198,34 @@ export class Router {
     const at =
       "source" in link ? { vhost: link.vhost, name: link.destination } : { vhost: link.of.vhost, name: link.name };
     const target =
-      "source" in link && link.destinationType === "queue" ? this.#queueNamed(at) : this.#view.exchange(at);
+      "source" in link && link.destinationType === "queue" ? this.#queues.queue(at) : this.#view.exchange(at);
     if (target !== undefined) walk.owed = (walk.owed ?? new Map()).set(target, refusal);
   }
 
-  #follow(at: AmqpName, walk: Walk): void {
+  #follow(at: AmqpName, walk: Walk, idLimit = Number.POSITIVE_INFINITY): void {
     const exchange = at.name === "" ? undefined : this.#view.exchange(at);
-    if (exchange !== undefined) walk.exchanges.add(exchange);
+    if (exchange !== undefined && exchange.id < idLimit) walk.exchanges.add(exchange);
   }
 
-  #indexOf(exchange: ExchangeInfo): BindingIndex | undefined {
-    const source = this.#sources.get(exchange.id);
-    if (source === undefined || source.index !== undefined) return source?.index;
-    source.index = CREATE_INDEX[routingTypeOf(exchange)]();
-    for (const binding of source.bindings) source.index.add(binding);
-    return source.index;
+  /** A snapshot may have replaced the object of the exchange during a walk, and only the present one follows changes. */
+  #indexOf(reached: ExchangeInfo): Indexed | undefined {
+    const exchange = this.#view.exchange(reached);
+    if (exchange?.id !== reached.id) return undefined;
+    const known = this.#indexes.get(exchange);
+    if (known !== undefined || !this.hasBindings(exchange)) return known;
+    const indexed = { index: CREATE_INDEX[routingTypeOf(exchange)](), missing: this.#bindingsOf(exchange) };
+    this.#indexes.set(exchange, indexed);
+    return indexed;
+  }
+
+  #indexWith({ vhost, source, exchangeId }: Binding): BindingIndex | undefined {
+    const exchange = this.#view.exchange({ vhost, name: source });
+    return exchange?.id === exchangeId ? this.#indexes.get(exchange)?.index : undefined;
+  }
+
+  *#bindingsOf(exchange: ExchangeInfo): Generator<Binding> {
+    yield* this.#view.bindingsFrom(exchange);
+    yield* this.#temporary.get(exchange.id);
   }
 
   #alternateOf(exchange: ExchangeInfo): Alternate {

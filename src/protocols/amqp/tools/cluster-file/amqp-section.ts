@@ -3,6 +3,7 @@
 import { onQueue } from "../../../../base/access/scoped-rule-names.js";
 import { AMQP_LEVEL, AMQP_RULES_LEVEL } from "../../../../base/feature-level.js";
 import { ifGiven } from "../../../../base/if-given.js";
+import { finish } from "../../../../base/scheduler/sliced.js";
 import { inlineYaml } from "../../../../tools/cluster-file/format/inline-yaml.js";
 import {
   anyJson,
@@ -91,7 +92,7 @@ function refuseChange({ differences: [first] }: Comparison<unknown, unknown>): v
 /** Leaves out the auto-delete and server-named queues with their bindings, which a file must neither list nor prune. */
 async function declaredObjects({ once }: Cluster) {
   const objects = await once(amqpObjects);
-  return lastingObjects({ ...objects, queue: objects.queue.filter((queue) => !belongsToClient(queue)) });
+  return finish(lastingObjects({ ...objects, queue: objects.queue.filter((queue) => !belongsToClient(queue)) }));
 }
 
 const vhostShape = record(

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { NEWEST_FEATURE_LEVEL } from "../../../../../src/base/feature-level.js";
+import { finish } from "../../../../../src/base/scheduler/sliced.js";
 import { LocalView } from "../../../../../src/core/cluster/local-view.js";
 import { MetadataMachine } from "../../../../../src/core/cluster/metadata/metadata-machine.js";
 import { MetadataState } from "../../../../../src/core/cluster/metadata/metadata-state.js";
@@ -33,9 +34,9 @@ test("a snapshot of the metadata replaces the bindings, the queues and the polic
     state.apply({ kind: "bind", binding: pack(toQueue(exchange, name)) });
   };
   const routed = (exchange: string): string[] =>
-    topology
-      .route(topology.exchange(at(exchange)) ?? assert.fail(), messageTo(exchange))
-      .queues.map((queue) => queue.spec.name);
+    finish(topology.route(topology.exchange(at(exchange)) ?? assert.fail(), messageTo(exchange))).queues.map(
+      (queue) => queue.spec.name,
+    );
   for (const name of ["kept", "replaced"]) declare(name, "amq.fanout");
   lagging.restore(state.snapshot());
   assert.deepEqual([routed("amq.fanout"), routed("amq.topic")], [["kept", "replaced"], []]);

@@ -1,7 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { SetsByKey } from "../../../../../src/base/algorithms/sets-by-key.js";
+import { finish } from "../../../../../src/base/scheduler/sliced.js";
+import { amqpLimits } from "../../../../../src/protocols/amqp/model/amqp-limits.js";
 import type { AmqpMessage } from "../../../../../src/protocols/amqp/model/message.js";
 import type {
+  AmqpName,
   BindingSpec,
   ExchangeInfo,
   ExchangeSpec,
@@ -17,25 +21,39 @@ function routerOf(specs: readonly ExchangeSpec[], bindings: readonly BindingSpec
   const exchanges = new Map(specs.map((spec, id): [string, ExchangeInfo] => [spec.name, { ...spec, id }]));
   const exchange = (name: string): ExchangeInfo => exchanges.get(name) ?? assert.fail(name);
   const policies: PolicySpec[] = [];
-  const router = new Router(
-    { exchange: ({ name }) => exchanges.get(name), policyFor: () => policies[0] },
-    ({ name }) => name as unknown as AmqpQueue,
-    {
-      refusal: () => undefined,
-      holdsBack: () => false,
-    },
-  );
+  const stored = new SetsByKey<number, Binding>();
+  const view = {
+    nextId: exchanges.size,
+    exchange: ({ name }: AmqpName) => exchanges.get(name),
+    policyFor: () => policies[0],
+    bindingsFrom: ({ id }: ExchangeInfo) => stored.get(id),
+  };
+  /** The ids of the queues that were declared later. */
+  const ids = new Map<string, number>();
+  const storedQueue = ({ name }: AmqpName, idLimit = Number.POSITIVE_INFINITY) =>
+    (ids.get(name) ?? -1) < idLimit ? (name as unknown as AmqpQueue) : undefined;
+  const guard = { refusal: () => undefined, holdsBack: () => false };
+  const router = new Router(view, { queue: storedQueue, storedQueue }, guard);
   const add = (spec: BindingSpec) => {
     const binding = { ...spec, exchangeId: exchange(spec.source).id };
+    stored.add(binding.exchangeId, binding);
     router.add(binding);
     return binding;
   };
+  const remove = (binding: Binding) => {
+    stored.delete(binding.exchangeId, binding);
+    router.delete(binding);
+  };
   for (const binding of bindings) add(binding);
-  const route = (message: AmqpMessage) => router.route(exchange(message.exchange), message);
+  const walk = (message: AmqpMessage) => router.route(exchange(message.exchange), message);
+  const route = (message: AmqpMessage) => finish(walk(message));
   return {
     router,
     policies,
     add,
+    remove,
+    declareAgain: (name: string) => ids.set(name, view.nextId++),
+    walk,
     route,
     queuesOf: (...message: Parameters<typeof messageTo>) =>
       route(messageTo(...message))
@@ -46,7 +64,7 @@ function routerOf(specs: readonly ExchangeSpec[], bindings: readonly BindingSpec
 
 test("the routing key, CC and BCC reach each queue once, and later bindings count", () => {
   const exchanges = [exchangeSpec("", "direct"), exchangeSpec("x", "direct")];
-  const { router, add, queuesOf } = routerOf(exchanges, [
+  const { remove, add, queuesOf } = routerOf(exchanges, [
     toQueue("x", "a", "1"),
     toQueue("x", "a", "2"),
     toQueue("x", "b", "3"),
@@ -55,7 +73,7 @@ test("the routing key, CC and BCC reach each queue once, and later bindings coun
   assert.equal(queuesOf("", "a", { CC: ["a", "b"] }), "a b");
   const later = add(toQueue("x", "c", "1"));
   assert.equal(queuesOf("x", "1"), "a c");
-  router.delete(later);
+  remove(later);
   assert.equal(queuesOf("x", "1"), "a");
 });
 
@@ -125,4 +143,35 @@ test("a binding that matches many keys of a message is found once", () => {
     found.map(({ routingKey }) => routingKey),
     ["#", "b"],
   );
+});
+
+const MANY = amqpLimits.routedCopiesPerStep + 1_000;
+const manyTo = (exchange: string) => Array.from({ length: MANY }, (_, at) => toQueue(exchange, `q${at}`, `${at}`));
+
+test("a large index is built in slices, by all messages that need it, and follows the changes meanwhile", () => {
+  const { add, remove, walk, queuesOf } = routerOf([exchangeSpec("x", "topic")], []);
+  const [early, last] = [add(toQueue("x", "early", "0")), manyTo("x").map(add).at(-1) as Binding];
+  const first = walk(messageTo("x", "0"));
+  assert.equal(first.next().done, false);
+  remove(early);
+  remove(last);
+  add(toQueue("x", "new", "0"));
+  assert.deepEqual([queuesOf("x", `${MANY - 2}`), queuesOf("x", `${MANY - 1}`)], [`q${MANY - 2}`, ""]);
+  assert.deepEqual(finish(first).queues, ["q0", "new"]);
+  assert.equal(walk(messageTo("x", "0")).next().done, true, "a narrow route does not yield");
+});
+
+test("a wide route yields, and has the bindings of its beginning, but no queue that was declared again", () => {
+  for (const type of ["fanout", "headers"] as const) {
+    const { add, remove, declareAgain, walk, route } = routerOf([exchangeSpec("x", type)], manyTo("x"));
+    const [moved, replaced] = [add(toQueue("x", "moved", "old")), add(toQueue("x", "replaced"))];
+    assert.equal(route(messageTo("x")).queues.length, MANY + 2);
+    const walking = walk(messageTo("x"));
+    assert.equal(walking.next().done, false);
+    add(toQueue("x", "moved", "new"));
+    remove(moved);
+    remove(replaced);
+    declareAgain("replaced");
+    assert.deepEqual(finish(walking).queues.slice(MANY - 1), [`q${MANY - 1}`, "moved"]);
+  }
 });

@@ -34,6 +34,7 @@ export class GuestSession {
   hello: Note<GuestNotes, "hello"> | undefined;
   readonly #options: GuestSessionOptions;
   readonly #sources: GuestSources;
+  #directorySent = Promise.resolve();
 
   constructor(options: GuestSessionOptions, pipe: OpenBytePipe) {
     this.#options = options;
@@ -55,9 +56,11 @@ export class GuestSession {
       case "hello":
         this.hello = note;
         this.#options.greeted(this);
-        return note.lane === "queues" ? own.addFollower(this.link) : undefined;
+        if (note.lane === "queues") this.#directorySent = own.addFollower(this.link);
+        return undefined;
       case "ping":
-        return own.followers.pinged(this.link);
+        // The answer tells the follower that its copy is complete.
+        return this.#directorySent.then(() => own.followers.pinged(this.link));
       case "publish":
         return publish(find(note.queue), note, messages);
       case "consume":
