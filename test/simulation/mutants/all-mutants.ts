@@ -17,7 +17,7 @@ import { queueMutants } from "./queue-mutants.js";
 import { replicaMutants } from "./replica-mutants.js";
 import { resultMutants } from "./result-mutants.js";
 import { scheduleMutants } from "./schedule-mutants.js";
-
+import { smallLogMutants } from "./small-log-mutants.js";
 import { storageMutants } from "./storage-mutants.js";
 import { tenantMutants } from "./tenant-mutants.js";
 import { tierMutants } from "./tier-mutants.js";
@@ -31,6 +31,7 @@ import { writeMutants } from "./write-mutants.js";
  */
 export const ALL_MUTANTS: readonly Mutant[] = [
   ...storageMutants,
+  ...smallLogMutants,
   ...replicaMutants,
   ...clusterMutants,
   ...brokerMutants,

@@ -40,4 +40,52 @@ export const clusterMutants: readonly Mutant[] = [
     "if (self.nodeId !== lowest)",
     "if (false)",
   ]),
+  leftTo(
+    "test/core/cluster/own-leaderships.test.ts",
+    mutant("a leader that ends before it serves tells nobody", [
+      "core/cluster/own-leaderships.js",
+      " ?? this.#elected.get(replicaSetId)",
+      "",
+    ]),
+  ),
+  leftTo(
+    "test/core/cluster/reconciler-order.test.ts",
+    mutant("replicas start before the reconciler knows the disk", [
+      "core/cluster/reconciler.js",
+      "if (this.#knowsDisk)",
+      "if (true)",
+    ]),
+  ),
+  leftTo(
+    "test/core/cluster/reconciler.test.ts",
+    mutant("a restarted broker ignores which replicas the others wait for", [
+      "core/cluster/reconciler.js",
+      "this.#options.takeAwaited?.() ?? ",
+      "",
+    ]),
+  ),
+  leftTo(
+    "test/core/cluster/leader-balancer.test.ts",
+    mutant("leaderships return to a broker that still opens its replicas", [
+      "core/cluster/leader-balancer.js",
+      " && !starting.has(preferred)",
+      "",
+    ]),
+  ),
+  leftTo(
+    "test/core/cluster/local-view.test.ts",
+    mutant("a leader counts as serving when a follower names it", [
+      "core/cluster/local-view.js",
+      "this.#leaders.hint(",
+      "this.#leaders.claim(",
+    ]),
+  ),
+  leftTo(
+    "test/core/cluster/metadata/sliced-snapshots.test.ts",
+    mutant("a snapshot of the metadata shows commands after its index", [
+      "core/cluster/metadata/metadata-machine.js",
+      "runSliced(lane, slices)",
+      "runSliced(lane, this.state.snapshotInSlices())",
+    ]),
+  ),
 ];

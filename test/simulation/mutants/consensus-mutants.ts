@@ -66,4 +66,28 @@ export const consensusMutants: readonly Mutant[] = [
       "[own.configuration].every(",
     ]),
   ),
+  leftTo(
+    SLEEP,
+    mutant("a report from another term puts a follower to sleep", [
+      "core/consensus/leader-failure.js",
+      " || term !== termOf(state)",
+      "",
+    ]),
+  ),
+  leftTo(
+    SLEEP,
+    mutant("a busy replica set sleeps as early as an idle one", [
+      "core/consensus/quiescence.js",
+      "leadership.idleTicksMax + 1",
+      "quiesceTicksMin",
+    ]),
+  ),
+  leftTo(
+    "test/core/consensus/replication.test.ts",
+    mutant("a commit is announced to a member that lacks the entry", [
+      "core/consensus/replication.js",
+      "match < commit ? match : commit",
+      "commit",
+    ]),
+  ),
 ];

@@ -98,4 +98,76 @@ export const replicaMutants: readonly Mutant[] = [
     "baseOffset: this.#lastBaseOffset",
     "baseOffset: this.#options.log.endOffset",
   ]),
+  leftTo(
+    MANY_SETS,
+    mutant("idle replica sets all campaign at once", [
+      "core/replica/election-pace.js",
+      "limits.idleCampaignsMax",
+      "Infinity",
+    ]),
+  ),
+  leftTo(
+    MANY_SETS,
+    mutant("the election for which a client waits stays behind idle ones", [
+      "core/replica/election-pace.js",
+      "isSought || isWritten ||",
+      "isWritten ||",
+    ]),
+  ),
+  leftTo(
+    MANY_SETS,
+    mutant("all sleeping leaders probe a returning broker at once", [
+      "core/replica/link-events.js",
+      "options.limits.probesMax",
+      "Infinity",
+    ]),
+  ),
+  leftTo(
+    MANY_SETS,
+    mutant("many awake leaders send too few heartbeats for their followers", [
+      "core/replica/replica-ticker.js",
+      "stride *= 2;",
+      "stride *= 16;",
+    ]),
+  ),
+  leftTo(
+    "test/core/replica/first-leader.test.ts",
+    mutant("a first pre-vote is dropped if its replica is not open yet", [
+      "core/replica/early-messages.js",
+      "this.#preVotes.set(replicaSetId, { from, envelope });",
+      "",
+    ]),
+  ),
+  leftTo(
+    "test/core/replica/replica-manager.test.ts",
+    mutant("a halted replica stays open after the broker's stop", [
+      "core/replica/replica-manager.js",
+      ", ...this.#halted.values()",
+      "",
+    ]),
+  ),
+  leftTo(
+    "test/core/replica/snapshots.test.ts",
+    mutant("a log is cut before its snapshot is encoded and saved", [
+      "core/replica/snapshots.js",
+      'const bytes = typeof state === "function" ? await state() : state;',
+      'const bytes = typeof state === "function" ? (void state(), Buffer.alloc(0)) : state;',
+    ]),
+  ),
+  leftTo(
+    "test/core/links/peer-send-queue.test.ts",
+    mutant("a resignation passes the heartbeat that puts a follower to sleep", [
+      "core/links/peer-send-queue.js",
+      "resigns ? this.#pushedBytes : 0",
+      "0",
+    ]),
+  ),
+  leftTo(
+    "test/core/links/peer-network.test.ts",
+    mutant("a broker takes its own short delays for the silence of a peer", [
+      "core/links/peer-network.js",
+      "link.excuse(lateMs, nowMs);",
+      ";",
+    ]),
+  ),
 ];

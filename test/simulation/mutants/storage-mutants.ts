@@ -1,8 +1,6 @@
 import { leftTo, type Mutant, mutantsOf } from "./mutant.js";
 
 const mutant = mutantsOf("storage");
-const SMALL = "core/storage/small/small-folder.js";
-const SMALL_TESTS = "test/core/storage/small/small-logs.test.ts";
 const SYNC = "this.#file.sync((error) => {";
 
 export const storageMutants: readonly Mutant[] = [
@@ -73,54 +71,28 @@ export const storageMutants: readonly Mutant[] = [
     "if (failure !== null)\n                    return this.#groupDone(group, failure);",
     "",
   ]),
-  mutant("rule 2: a small log counts as synced before the database has it", [
-    "core/storage/small/open-small-file.js",
-    "if (this.file.isSaved)",
-    "if (false)",
-  ]),
   leftTo(
-    SMALL_TESTS,
-    mutant("rule 2: a small log moves to files that are not synced", [SMALL, "{ sync: true }", "{ sync: false }"]),
-  ),
-  mutant("a log that has moved to files stays in the database", [SMALL, "await this.#saveImage(NO_BYTES);", ""]),
-  leftTo(
-    SMALL_TESTS,
-    mutant("rule 2: a small log leaves the database before the names of its files are on disk", [
-      SMALL,
-      "await files.syncFolder(this.path);",
-      "",
+    "test/core/storage/note-file.test.ts",
+    mutant("a removed note shares a sync that began before its removal", [
+      "core/storage/note-file.js",
+      "this.#nextSync = undefined; this.#lastSync = this.#sync();",
+      "this.#lastSync = this.#sync().then(() => { this.#nextSync = undefined; });",
     ]),
   ),
   leftTo(
-    SMALL_TESTS,
-    mutant(
-      "rule 11: a move is repeated after a failed write of the database",
-      [SMALL, "await this.#saved;", ""],
-      [SMALL, "return this.#move ?? this.#saved;", ";"],
-    ),
-  ),
-  leftTo(
-    SMALL_TESTS,
-    mutant("a deleted small log leaves the database before the files of an interrupted move are gone", [
-      "core/storage/segmented-logs.js",
-      "const small = await this.#smallLogs.find(logKeyOf(record));",
-      "const small = await this.#smallLogs.find(logKeyOf(record));\n        await small?.end();",
+    "test/core/storage/database/open-mirrored.test.ts",
+    mutant("a copy of the database is restored only if all its entries differ", [
+      "core/storage/database/open-mirrored.js",
+      ".some(differs)",
+      ".every(differs)",
     ]),
   ),
   leftTo(
-    SMALL_TESTS,
-    mutant("a small log reports entries that are only in memory", [
-      "core/storage/segments/segmented-log.js",
-      "await this.#options.small?.moveOut();",
-      ";",
-    ]),
-  ),
-  leftTo(
-    SMALL_TESTS,
-    mutant("a small log is created before the data folder has format 3", [
-      "core/storage/segmented-logs.js",
-      "this.#options.small?.isAllowed() !== true",
-      "this.#options.small === undefined",
+    "test/core/storage/journal/write-behind.test.ts",
+    mutant("the write-behind waits for other background work at any debt", [
+      "core/storage/journal/write-behind.js",
+      "this.#debt() === 1",
+      "false",
     ]),
   ),
   mutant("the tail cache returns overwritten batches", [

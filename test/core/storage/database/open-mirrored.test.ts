@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from "node:fs/promises";
+import { cp, mkdir, mkdtemp, readdir, readFile, rename, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
@@ -103,6 +103,20 @@ test("a copy that has lost an entry, although its database reports no damage, is
   await saveTerms(path, 3);
   await (await openWithLostEntry(path)).close();
   assert.deepEqual(await readTerms(path), [3, 3, 3]);
+});
+
+test("a copy that has missed the last batch gets it at the next start", async () => {
+  const path = fresh();
+  await saveTerms(path, 3);
+  const store = await openLevelStore(path);
+  await cp(`${path}-copy`, `${path}-earlier`, { recursive: true });
+  await store.saveHardState(replicaSetId(2), { term: term(4), votedFor: null });
+  await store.close();
+  await rm(`${path}-copy`, { recursive: true });
+  await rename(`${path}-earlier`, `${path}-copy`);
+  const damage: string[] = [];
+  for (let start = 0; start < 2; start++) assert.deepEqual(await readTerms(path, damage), [3, 4, 3]);
+  assert.deepEqual(damage, []);
 });
 
 test("two damaged copies are refused at every start", async () => {

@@ -152,6 +152,18 @@ test("a move is not repeated after a failed write of the database, which may hav
   assert.deepEqual(await entriesOf(await open(logsOn(disk))), frames(1, 3));
 });
 
+test("a log that has moved to files notices a cut between two entries", async () => {
+  const { disk, log } = await begin();
+  await append(log, 4, MANY);
+  const segment = filesOf(disk)[0] ?? assert.fail();
+  const size = await disk.files.size(segment);
+  await append(log, MANY + 1, MANY + 1);
+  await disk.writeNotes();
+  disk.kill();
+  disk.files.damage(segment, (bytes) => bytes.subarray(0, size));
+  assert.deepEqual((await open(logsOn(disk))).doubt, { kind: "damaged", from: MANY + 1 });
+});
+
 test("with flush: interval, a small log moves to files, so that reported entries outlive the process", async () => {
   const { disk, log } = await begin();
   log.configure({ ...SETTINGS, flush: "interval" });
