@@ -4,7 +4,7 @@ import { BUG_SEEDS } from "../../test/simulation/run/bug-seeds.js";
 import { ClusterSimulation } from "../../test/simulation/run/cluster-simulation.js";
 import { simulatedProtocols } from "../../test/support/installed/simulation.js";
 import { runSeeds, seedsFrom } from "./run-seeds.js";
-import { CLIENTS, type Mode, reportOf, summaryOf, workloadsOf } from "./seed-report.js";
+import { CLIENTS, type Mode, reportOf, summaryOf, WORKLOADS, workloadsOf } from "./seed-report.js";
 
 const HELP = `Runs whole clusters with their clients in simulated time. A seed determines everything that happens in a run.
 
@@ -75,6 +75,11 @@ const options = await yargs(hideBin(process.argv))
       describe: "Clients use flows, results, job ids, limits for tenants and a schedule. The pace is then 1",
     },
     ...protocolOptions,
+    separately: {
+      type: "boolean",
+      conflicts: "seed",
+      describe: "Run the seeds once for each given workload, instead of combining the workloads",
+    },
     processes: { type: "number", requiresArg: true, default: 2, describe: "Number of processes" },
     lines: {
       type: "number",
@@ -87,6 +92,7 @@ const options = await yargs(hideBin(process.argv))
   .example("$0 --seeds 1..500 --minutes 5 --processes 2", "run many seeds")
   .check(
     (given) =>
+      given.separately === true ||
       CLIENTS.filter((name) => given[name]).length <= 1 ||
       `use only one of ${CLIENTS.map((name) => `--${name}`).join(", ")}`,
   )
@@ -95,13 +101,17 @@ const options = await yargs(hideBin(process.argv))
   .parseAsync();
 
 const { minutes, pace, brokers, processes } = options;
-const plan = { minutes, pace, brokers, ...workloadsOf((name) => options[name] === true) };
+const workloads = WORKLOADS.filter((name) => options[name] === true);
+const combinations = options.separately && workloads.length > 0 ? workloads.map((name) => [name]) : [workloads];
+const variants = combinations.map((names) => workloadsOf((name) => names.includes(name)));
+const cluster = { minutes, pace, brokers };
 
 if (options.seed !== undefined) await repeatRun(options.seed);
 else await runMany([...new Set(options.seeds.split(",").flatMap(seedsOf))]);
 
 async function repeatRun(seed: number): Promise<void> {
   const mode = modeOf(seed);
+  const plan = { ...cluster, ...variants[0] };
   const outcome = await new ClusterSimulation({ ...plan, seed, mode, linesMax: Math.max(0, options.lines) }).run();
   for (const line of outcome.lines) console.log(line);
   console.log(`seed ${seed}, ${mode} the promise, trace hash ${outcome.hash}`);
@@ -112,7 +122,7 @@ async function repeatRun(seed: number): Promise<void> {
 }
 
 async function runMany(seeds: readonly number[]): Promise<void> {
-  const total = await runSeeds({ ...plan, seeds, processes, mode: modeOf }, (failure) =>
+  const total = await runSeeds({ ...cluster, variants, seeds, processes, mode: modeOf }, (failure) =>
     console.error(`${reportOf(failure)}\n`),
   );
   console.log(summaryOf(total));

@@ -11,6 +11,8 @@ const WORKER = fileURLToPath(new URL("./worker.js", import.meta.url));
 export interface SeedsOptions extends Omit<PlanOptions, "mode"> {
   /** They start in this order. */
   readonly seeds: readonly number[];
+  /** Each seed runs once with each of these changes of the options. Default: once, without a change. */
+  readonly variants?: readonly Partial<PlanOptions>[];
   readonly processes: number;
   readonly mode: (seed: number) => Mode;
   /** Whether to start no more seeds after a violation. */
@@ -24,11 +26,14 @@ export const seedsFrom = (first: number, count: number): number[] =>
 
 /** Runs seeds in `processes` processes. Calls `onFailure` for each violation. */
 export async function runSeeds(options: SeedsOptions, onFailure: (failure: Failure) => void): Promise<Total> {
-  const { seeds, processes, mode, stopAtFirst = false, worker = WORKER, ...plan } = options;
+  const { seeds, variants = [{}], processes, mode, stopAtFirst = false, worker = WORKER, ...plan } = options;
   const startMs = performance.now();
   const tally = emptyTally();
   const progress = showProgressBar("seeds");
-  const unstarted = seeds.values();
+  const tasks = variants.flatMap((variant) =>
+    seeds.map((seed): Task => ({ ...plan, ...variant, seed, mode: mode(seed) })),
+  );
+  const unstarted = tasks.values();
   let [done, violations] = [0, 0];
   const work = async (): Promise<void> => {
     const child = new WorkerProcess<SeedCalls>({
@@ -37,9 +42,8 @@ export async function runSeeds(options: SeedsOptions, onFailure: (failure: Failu
       nodeArguments: ["--max-semi-space-size=32"],
     });
     try {
-      for (const seed of unstarted) {
+      for (const task of unstarted) {
         if (stopAtFirst && violations > 0) return;
-        const task: Task = { ...plan, seed, mode: mode(seed) };
         const answer = await child.call("run", task);
         done += 1;
         addTally(tally, answer.tally);
@@ -47,14 +51,14 @@ export async function runSeeds(options: SeedsOptions, onFailure: (failure: Failu
           violations += 1;
           onFailure({ ...task, report: answer.report });
         }
-        progress.update(done / seeds.length, () => `${done} of ${seeds.length}, ${violations} violations`);
+        progress.update(done / tasks.length, () => `${done} of ${tasks.length}, ${violations} violations`);
       }
     } finally {
       child.kill();
     }
   };
   try {
-    await Promise.all(Array.from({ length: Math.min(processes, seeds.length) }, work));
+    await Promise.all(Array.from({ length: Math.min(processes, tasks.length) }, work));
   } finally {
     progress.stop();
   }

@@ -58,6 +58,9 @@ const SWITCHES = [...GRPC_CLIENTS, "operations", "tiers"] as const;
 /** The options of `npm run sim` that select the clients. They exclude each other. */
 export const CLIENTS: readonly string[] = [...GRPC_CLIENTS, ...PROTOCOLS];
 
+/** The options of `npm run sim` that select a workload. */
+export const WORKLOADS: readonly string[] = [...SWITCHES, ...PROTOCOLS];
+
 /** Returns the options of a run for those options of `npm run sim` that are given. */
 export const workloadsOf = (isGiven: (option: string) => boolean): Partial<PlanOptions> => ({
   ...Object.fromEntries(SWITCHES.filter(isGiven).map((name) => [name, true])),

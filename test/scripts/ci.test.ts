@@ -7,9 +7,11 @@ const skip = spawnSync("bash", ["-c", "true"]).status !== 0 && "needs bash";
 
 /**
  * Runs .ci/run with functions that print the commands instead of running them. A command that contains `failing` fails.
+ * `beforeCommand` runs before each command, and reaches the standard error of the whole run as descriptor 3.
  */
-function run(args: string[] = [], failing = "nothing") {
-  const stubs = `npm() { echo "npm $* \${QUIRE_THOROUGH-}"; [[ "$*" != *"${failing}"* ]]; }; node() { :; }
+function run(args: string[] = [], failing = "nothing", beforeCommand = ":") {
+  const stubs = `exec 3>&2
+    npm() { ${beforeCommand}; echo "npm $* \${QUIRE_THOROUGH-}"; [[ "$*" != *"${failing}"* ]]; }; node() { :; }
     for name in $(compgen -A function install_); do eval "$name() { :; }"; done`;
   const script = readFileSync(".ci/run", "utf8").replace("source .ci/install.sh", (line) => `${line}\n${stubs}`);
   const env = { ...process.env, QUIRE_THOROUGH: undefined };
@@ -17,7 +19,7 @@ function run(args: string[] = [], failing = "nothing") {
 }
 
 const simulationsIn = (output: string) =>
-  new Set(output.match(/^npm run sim .*/gm)?.flatMap((line) => line.match(/--[a-z]+/g) ?? []));
+  new Set(output.match(/^npm run sim .*/gm)?.flatMap((line) => line.match(/--(?!separately)[a-z]+/g) ?? []));
 
 test("every run has the checks, all tests, a slice of each simulation and a client of each protocol", { skip }, () => {
   const { status, stdout } = run();
@@ -39,10 +41,33 @@ test("a release runs every suite of package.json, with more random cases", { ski
 });
 
 test("a step that fails ends the run with its time", { skip }, () => {
-  const { status, stdout } = run([], "--mqtt");
+  const { status, stdout } = run([], "--seeds 1..4");
   assert.equal(status, 1);
   assert.match(stdout, /\d s {2}checks\n +\d+ s {2}simulation_slices: FAILED\n/);
   assert.doesNotMatch(stdout, /--rocketmq|npm test/);
+});
+
+test("a failure of the real clients in the background ends the run before the tests, with their output", {
+  skip,
+}, () => {
+  const { status, stdout } = run([], "test:amqp");
+  assert.equal(status, 1);
+  assert.match(stdout, /== real_clients\nnpm run test:kafka .*\nnpm run test:amqp .*\n\n== times/);
+  assert.match(stdout, /\d s {2}real_clients: FAILED\n/);
+});
+
+test("a failed check ends the real clients, which have started beside it", { skip }, () => {
+  const { status, stdout, stderr } = run(
+    [],
+    "run check",
+    `case "$2" in
+      test:kafka) sh -c 'echo started; sleep 60; echo survived >&3' ;;
+      check) until [ -s "$background_output" ]; do sleep 0.05; done ;;
+    esac`,
+  );
+  assert.equal(status, 1);
+  assert.match(stdout, /\d s {2}checks: FAILED\n/);
+  assert.doesNotMatch(stderr, /survived/);
 });
 
 test("a named suite runs alone, and an unknown name runs nothing", { skip }, () => {
