@@ -10,6 +10,7 @@ import { type EndNote, LogEnds } from "./segments/log-ends.js";
 import { openSegmentedLog } from "./segments/open-segmented-log.js";
 import { OpenSegments } from "./segments/open-segments.js";
 import { SharedFolder } from "./shared-folder.js";
+import { FailureMarks } from "./small/failure-marks.js";
 import type { SmallFolder } from "./small/small-folder.js";
 import { SmallLogs } from "./small/small-logs.js";
 
@@ -61,6 +62,7 @@ export class SegmentedLogs {
   readonly #files: Files;
   readonly #logsFolder: SharedFolder;
   readonly #smallLogs: SmallLogs;
+  readonly #failureMarks: FailureMarks;
   readonly #writeBehind: BackgroundLane;
   readonly #tailCache: TailCache;
   readonly #openSegments: OpenSegments;
@@ -78,6 +80,7 @@ export class SegmentedLogs {
     const logsFolder = new SharedFolder(files, folder);
     this.#logsFolder = logsFolder;
     this.#smallLogs = new SmallLogs({ files, folder, logsFolder, store, logBytesMax: small?.logBytesMax ?? 0 });
+    this.#failureMarks = new FailureMarks(files, folder);
     this.#files = new RetryingFiles(this.#smallLogs, clock);
     this.#openSegments = new OpenSegments(this.#files, OPEN_SEGMENTS_MAX);
     this.#syncSeconds = options.metrics.histogram("quire_log_sync_duration_seconds", {});
@@ -109,6 +112,10 @@ export class SegmentedLogs {
     const note = (await this.#ends)?.noteOf(record);
     const small = await this.#smallFolderOf(record, settings);
     const endNote = note && small ? onceOnDisk(note, small) : note;
+    const key = logKeyOf(record);
+    const markFailure = (): void => {
+      if (this.#smallLogs.has(key)) this.#failureMarks.add(key);
+    };
     const shared = {
       files,
       clock,
@@ -125,11 +132,14 @@ export class SegmentedLogs {
       small,
       folder,
       settings,
-      callbacks,
+      callbacks: small === undefined ? callbacks : beforeFailure(callbacks, markFailure),
       isNew: term === 0,
       ...(endNote && { endNote }),
     };
-    return openSegmentedLog(journal === undefined ? options : { ...options, journal: { journal, record } });
+    this.#failureMarks.remove(key);
+    const opening = openSegmentedLog(journal === undefined ? options : { ...options, journal: { journal, record } });
+    void opening.catch(markFailure);
+    return opening;
   }
 
   /** Closes the files that the logs share. All logs must be closed first. */
@@ -137,6 +147,7 @@ export class SegmentedLogs {
     const journal = await this.#journal?.catch(() => undefined);
     await journal?.close();
     await (await this.#ends)?.close();
+    await this.#failureMarks.settled;
   }
 
   /**
@@ -181,6 +192,7 @@ export class SegmentedLogs {
   }
 
   async #forget(record: ReplicaRecord): Promise<void> {
+    this.#failureMarks.remove(logKeyOf(record));
     (await this.#journal?.catch(() => undefined))?.release(record);
     await (await this.#ends)?.forget(record);
   }
@@ -192,9 +204,11 @@ export class SegmentedLogs {
   #makeFolder(): Promise<void> {
     const { folder } = this.#options;
     const make = async (): Promise<void> => {
+      const names = (await this.#files.list(folder)) ?? [];
+      this.#failureMarks.found(names);
       // Nothing is put into the folder before its name is on disk. An empty one may be from a process that ended before
       // the sync.
-      if (((await this.#files.list(folder)) ?? []).length === 0) await makeLastingFolder(this.#files, folder);
+      if (names.length === 0) await makeLastingFolder(this.#files, folder);
     };
     this.#folderMade ??= make().catch((error: unknown) => {
       this.#folderMade = undefined;
@@ -244,6 +258,14 @@ export class SegmentedLogs {
     return `${this.#options.folder}/${replicaSetId}-${replicaId}`;
   }
 }
+
+const beforeFailure = (callbacks: LogCallbacks, run: () => void): LogCallbacks => ({
+  ...callbacks,
+  onFailed(error) {
+    run();
+    callbacks.onFailed(error);
+  },
+});
 
 /** The end of a small log needs no note, because the database detects its own losses. */
 const onceOnDisk = ({ last, write }: EndNote, small: SmallFolder): EndNote => ({

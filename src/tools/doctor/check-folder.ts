@@ -2,6 +2,7 @@
  * The checks of a data folder that are possible while its broker runs: identity, owner and modes, and the remains of
  * earlier failures.
  */
+
 import { type Dirent, lstatSync, readdirSync, statSync } from "node:fs";
 import { access, constants, readdir, stat } from "node:fs/promises";
 import { dirname, join, resolve } from "node:path";
@@ -12,6 +13,7 @@ import { shellWord } from "../../base/text/shell-word.js";
 import { nodeFiles } from "../../core/storage/disk/node-files.js";
 import { type Identity, readIdentity } from "../../core/storage/identity.js";
 import { FAILED_NAME, UNSURE_NAME } from "../../core/storage/segments/checkpoint.js";
+import { FAILURE_MARK_SUFFIX } from "../../core/storage/small/failure-marks.js";
 import { isBrokerFolder } from "../../server/config/machine-brokers.js";
 import type { Config } from "../../server/config/settings.js";
 import { type Finding, listed, ok, problem, refusal, warning } from "./finding.js";
@@ -187,10 +189,11 @@ function checkOwner(folder: string, [top, ...inside]: readonly Entry[]): Finding
 
 function checkRemains(folder: string, entries: readonly Entry[], isRunning: boolean): Finding[] {
   const findings: Finding[] = [];
-  const marked = entries
-    .filter(({ path }) => [FAILED_NAME, UNSURE_NAME].some((name) => path.endsWith(`/${name}`)))
-    .map(({ path }) => dirname(path));
-  const failed = marked.filter((log) => /\/logs\/\d+-\d+$/.test(log));
+  const endings = [`/${FAILED_NAME}`, `/${UNSURE_NAME}`, FAILURE_MARK_SUFFIX];
+  const marked = entries.flatMap(({ path }) =>
+    endings.filter((ending) => path.endsWith(ending)).map((ending) => path.slice(0, -ending.length)),
+  );
+  const failed = [...new Set(marked)].filter((log) => /\/logs\/\d+-\d+$/.test(log));
   if (failed.length > 0) {
     findings.push(
       problem("logs", `a write, a sync or the opening has failed in ${listed(failed)}`, {

@@ -87,6 +87,11 @@ const CASES: readonly (readonly [string, (folder: string) => void, RegExp])[] = 
     /^problem logs: a write, a sync or the opening .*\/1-2 /,
   ],
   [
+    "a small log that has failed",
+    (folder) => fs.writeFileSync(join(folder, "logs", "7-8.failed"), ""),
+    /^problem logs: a write, a sync or the opening .*\/7-8 /,
+  ],
+  [
     "a log that was set aside",
     (folder) => fs.mkdirSync(join(folder, "logs", "1-2.damaged")),
     /^warning logs: 1 damaged log set aside.* \$ rm -r /,

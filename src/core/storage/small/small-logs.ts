@@ -47,6 +47,11 @@ export class SmallLogs implements Files {
     return this.#folders.get(`${this.#path}/${key}`);
   }
 
+  /** Whether the files of a log, for which `find` was called, are still in memory. */
+  has(key: string): boolean {
+    return this.#folders.has(`${this.#path}/${key}`);
+  }
+
   /** Creates an empty folder for a log that `find` has not found, unless the disk has one or there is no room. */
   async create(key: string): Promise<SmallFolder | undefined> {
     if (!this.#parts.room.holds(NEW_LOG_BYTES)) return undefined;

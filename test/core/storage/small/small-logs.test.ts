@@ -4,6 +4,7 @@ import { logIndex, term } from "../../../../src/base/ids.js";
 import { KIB, MIB } from "../../../../src/base/limits.js";
 import { noOpMetrics } from "../../../../src/base/ports.js";
 import type { Log, LogSettings } from "../../../../src/core/storage/log.js";
+import { logKeyOf } from "../../../../src/core/storage/replica-store.js";
 import { SegmentedLogs } from "../../../../src/core/storage/segmented-logs.js";
 import type { FakeClock } from "../../../support/fake-clock.js";
 import { frames } from "../../../support/frames.js";
@@ -136,6 +137,34 @@ test("a log whose move fails is still small, and moves after it is opened again"
     disk.cutPower();
     assert.deepEqual(await entriesOf(await open(logsOn(disk))), frames(1, MANY));
   }
+});
+
+test("a small log that fails leaves a mark on the disk, until it is opened again or deleted", async () => {
+  for (const end of [open, (logs: SegmentedLogs) => logs.delete(RECORD)]) {
+    const { disk, logs, log, failure } = await begin();
+    const save = disk.store.saveLogPages.bind(disk.store);
+    disk.store.saveLogPages = () => Promise.reject(new Error("no space left"));
+    log.append(frames(4, 4));
+    await turnsUntil(() => failure.hasHappened);
+    await log.close();
+    await logs.close();
+    assert.deepEqual(filesOf(disk), [`/data/logs/${logKeyOf(RECORD)}.failed`]);
+    disk.store.saveLogPages = save;
+    disk.kill();
+    const next = logsOn(disk);
+    await end(next);
+    await next.close();
+    assert.deepEqual(filesOf(disk), []);
+  }
+});
+
+test("a small log that cannot be created leaves a mark on the disk", async () => {
+  const disk = new JournalDisk();
+  disk.store.saveLogPages = () => Promise.reject(new Error("no space left"));
+  const logs = logsOn(disk);
+  await assert.rejects(open(logs));
+  await logs.close();
+  assert.deepEqual(filesOf(disk), [`/data/logs/${logKeyOf(RECORD)}.failed`]);
 });
 
 test("a move is not repeated after a failed write of the database, which may have removed the pages", async () => {
