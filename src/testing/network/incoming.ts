@@ -97,6 +97,14 @@ export class Incoming {
     });
   }
 
+  /** Emits the next message that was read ahead, even while paused, and reads no further. */
+  emitReadAhead(): void {
+    const next = this.#readAhead > 0 ? this.#queue.shift() : undefined;
+    if (next === undefined) return;
+    this.#readAhead -= 1;
+    this.#options.emit(next.bytes);
+  }
+
   #flow(): void {
     while (this.#flowing === true && !this.#gone) {
       const next = this.#queue.shift();

@@ -308,6 +308,11 @@ export class StreamServerCall extends ServerCall {
     return this;
   }
 
+  /** Unlike in Node, the message is only emitted, and not returned. */
+  read(): void {
+    this.#incoming.emitReadAhead();
+  }
+
   isPaused(): boolean {
     return this.#incoming.isPaused;
   }
@@ -326,8 +331,8 @@ export class StreamServerCall extends ServerCall {
   }
 
   protected override gone(): void {
-    this.#incoming.drop();
     super.gone();
+    this.#incoming.drop();
     this.#closeSoon();
   }
 

@@ -168,6 +168,9 @@ export class ServerStream<Response> {
     if (this.writable) this.#handler?.writable();
   }
 
+  /** Called when the client is lost, before the stream ends. */
+  protected beforeLoss(): void {}
+
   #notify(): void {
     // Every field of a response may be left out.
     if (this.writable) this.write({} as Response, NOTICE_BYTES);
@@ -175,6 +178,7 @@ export class ServerStream<Response> {
 
   /** Ends the stream after the client has cancelled it or the connection is lost. No status can be sent then. */
   #lost(): void {
+    if (!this.#hasEnded) this.beforeLoss();
     this.#hasEnded = true;
     this.#active.cancel();
   }
@@ -198,6 +202,8 @@ export class BidiStream<Request, Response> extends ServerStream<Response> {
   readonly #active: ActiveCall;
   /** The message that waits for `ActiveCall.beforeMessage`, for the client's quota or for its lane. */
   #held: Request | undefined;
+  /** Handles the held message, if that waits only for its lane. */
+  #inLane: (() => void) | undefined;
   #isWanted = true;
   #isHalfClosed = false;
 
@@ -212,7 +218,12 @@ export class BidiStream<Request, Response> extends ServerStream<Response> {
     readOneAhead(this.#call);
     const { quota, listedConnection } = this.#active;
     const pass = (): void => this.#release(handler);
-    const release = (): void => (this.context.lane === undefined ? pass() : this.context.lane.run(pass));
+    const leaveLane = (): void => this.#leaveLane();
+    const release = (): void => {
+      if (this.context.lane === undefined) return pass();
+      this.#inLane = pass;
+      this.context.lane.run(leaveLane);
+    };
     this.#call.on("data", (message: Request) => {
       if (this.hasEnded) return;
       listedConnection?.countRequest();
@@ -236,6 +247,23 @@ export class BidiStream<Request, Response> extends ServerStream<Response> {
     if (this.#held !== undefined || isWanted === !this.#call.isPaused()) return;
     if (isWanted) this.#call.resume();
     else this.#call.pause();
+  }
+
+  /**
+   * Handles the message that waits in the lane, and the one that was read ahead. A client may cancel right after a
+   * settlement that wants no answer, and an idle broker would have applied it.
+   */
+  protected override beforeLoss(): void {
+    while (this.#inLane !== undefined) {
+      this.#leaveLane();
+      if (this.#isWanted && !this.hasEnded) this.#call.read();
+    }
+  }
+
+  #leaveLane(): void {
+    const pass = this.#inLane;
+    this.#inLane = undefined;
+    pass?.();
   }
 
   #pass(handler: BidiHandler<Request>, message: Request): void {
