@@ -2,6 +2,7 @@ import { settingNames, show } from "../../node/settings.js";
 import { settingValue } from "../../server/config/resolve.js";
 import { variableOf } from "../../server/config/settings.js";
 import { command } from "../command-line/command.js";
+import { missingNodeOptions } from "../machine/fit-heap.js";
 import { brokerSettingOptions, resolveBrokerSettings, settingsFileOption } from "../options/broker-settings.js";
 import { jsonOption } from "../options/shared-options.js";
 import { print, printJson, printMessage, table } from "../output/print.js";
@@ -9,7 +10,15 @@ import { print, printJson, printMessage, table } from "../output/print.js";
 export const configCommand = command({
   usage: "config",
   summary: "Show every setting of a broker and its source, and check them",
-  options: { ...settingsFileOption, ...jsonOption, ...brokerSettingOptions },
+  options: {
+    ...settingsFileOption,
+    ...jsonOption,
+    "node-options": {
+      type: "boolean",
+      describe: "Print only what NODE_OPTIONS needs for the broker's heap; nothing if the broker sizes it itself",
+    },
+    ...brokerSettingOptions,
+  },
   examples: [
     ["$0 config", "the settings that quire server would use here"],
     ["$0 config --config quire.yaml", "check a file"],
@@ -17,6 +26,7 @@ export const configCommand = command({
   ],
   async run(args) {
     const { config, origins, warnings } = await resolveBrokerSettings(args, process.env);
+    if (args["node-options"]) return print(missingNodeOptions(config).join(" "));
     for (const warning of warnings) printMessage(`quire: warning: ${warning}`);
     if (args.json) {
       printJson(

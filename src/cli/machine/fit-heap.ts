@@ -3,8 +3,9 @@
  *
  * V8 reads the sizes of the heap only at its start, in every version of Node. A parent that starts a broker passes them
  * as flags. Any other broker replaces its process with `execve`, which keeps the process id, the signals and the exit
- * code; a child process or a worker thread would not. Without `execve` (Windows, and Node before 22.15), Node's own
- * sizes remain, which also follow the machine or container. The growth of the heap can be set at any time.
+ * code; a child process or a worker thread would not. Without `execve` (Windows, and Node before 22.15), a start script
+ * such as the systemd unit asks for `missingNodeOptions` first. Otherwise Node's own sizes remain, which also follow the
+ * machine or container. The growth of the heap can be set at any time.
  */
 import { statSync } from "node:fs";
 import v8 from "node:v8";
@@ -42,10 +43,26 @@ const planOf = ({ processes, memoryBytes, cache, produce, tiering }: Config): He
 /** Returns how Node must be started for a broker with these settings. */
 export const brokerStart = (config: Config): NodeStart => plannedStart(planOf(config), ownStart());
 
+const ownExecve = (): Execve | undefined => {
+  const { execve, permission } = process as { execve?: Execve; permission?: unknown };
+  return process.platform === "win32" || permission !== undefined ? undefined : execve;
+};
+
+/**
+ * Returns the flags to add to `NODE_OPTIONS` if `quire server` cannot size its heap with this Node. `NODE_OPTIONS` takes
+ * only the maximum sizes.
+ */
+export const missingNodeOptions = (config: Config): string[] =>
+  ownExecve() !== undefined || config.processes > 1
+    ? []
+    : plannedStart(planOf(config), { flags: [], environment: process.env }).flags.filter((flag) =>
+        /^--max-/.test(flag),
+      );
+
 /** Starts this command again in the same process, if it lacks flags and nothing is lost by that. Otherwise returns. */
 export function restartWithHeapFlags(config: Config, settingsFile: string | undefined): void {
-  const { execve, permission } = process as { execve?: Execve; permission?: unknown };
-  if (execve === undefined || process.platform === "win32" || permission !== undefined) return;
+  const execve = ownExecve();
+  if (execve === undefined) return;
   // The channel to a parent and other inherited descriptors would be closed, and a pipe can be read only once.
   if (process.send !== undefined || DESCRIPTOR_PATH.test(JSON.stringify([config, settingsFile]))) return;
   if (settingsFile !== undefined && !statSync(settingsFile).isFile()) return;

@@ -9,6 +9,7 @@ import { heapPlan } from "../../base/heap/heap-plan.js";
 import { machineMemory, plannedStart } from "../../base/heap/node-start.js";
 import { packageFile } from "../../base/package-file.js";
 import { systemClock } from "../../base/system-ports.js";
+import { lenient } from "../../base/text/parse-units.js";
 
 const MAIN = packageFile("dist/package/main.js");
 /** If a broker does not start, the error message shows this many lines from the end of its output. */
@@ -39,6 +40,12 @@ export interface BrokerProcessOptions {
   readonly onLine?: (line: string) => void;
   /** Called when the process ends unexpectedly. `how` is the exit code, the signal or an error message. */
   readonly onDeath?: (how: string) => void;
+}
+
+/** Returns the setting `memoryBytes` in the flags or the environment, or 0. The broker refuses an invalid value. */
+function memoryBytesOf(flags: readonly string[]): number {
+  const at = flags.lastIndexOf("--memory-bytes");
+  return lenient.bytes((at < 0 ? process.env["QUIRE_MEMORY_BYTES"] : flags[at + 1]) ?? "0") ?? 0;
 }
 
 /** Starts and stops a broker as a child process, and saves its output. */
@@ -86,7 +93,11 @@ export class BrokerProcess {
     this.#expectedToEnd = false;
     this.#lastLines = [];
     const { launcher = [], node = process.execPath, nodeArguments = [], program: main = MAIN, flags } = this.#options;
-    const plan = heapPlan({ ...machineMemory(), brokers: this.#options.brokersOnMachine ?? 1 });
+    const plan = heapPlan({
+      ...machineMemory(),
+      brokers: this.#options.brokersOnMachine ?? 1,
+      settingBytes: memoryBytesOf(flags),
+    });
     const start = plannedStart(plan, { flags: nodeArguments, environment: process.env });
     const [program = node, ...args] = [...launcher, node, ...start.flags, main, "server", ...flags, ...once];
     const child = spawn(program, args, { stdio: ["ignore", "pipe", "pipe", "ipc"], env: start.environment });

@@ -42,6 +42,15 @@ test("a plain broker sizes its heap in the process that was started, keeps the u
   else assert.deepEqual([line["nodeFlags"], line["threads"]], ["--max-old-space-size=200", 4]);
 });
 
+test("with the options that quire config prints, a broker has its planned heap in every version of Node", async (context) => {
+  const flags = ["--memory-bytes", "1GiB"];
+  const nodeOptions = execFileSync(process.execPath, [QUIRE, "config", "--node-options", ...flags], {
+    encoding: "utf8",
+    env: { ...process.env, NODE_OPTIONS: "" },
+  });
+  assert.equal((await heapLine(context, nodeOptions.trim(), flags))["heapMibMax"], 696 + 3 * 16);
+});
+
 test("the sizes of a broker's heap do not replace the limit of a thread, such as the console's", () => {
   const program = fileURLToPath(new URL("fit-heap-program.js", import.meta.url));
   const flags = ["--max-semi-space-size=32", "--max-old-space-size=900"];
