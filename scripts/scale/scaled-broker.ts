@@ -36,7 +36,13 @@ const infoOf = (id: number): BrokerInfo => ({
 export class ScaledBroker {
   readonly scheduler = new Scheduler(clock);
   readonly machine = createMetadata(makeFoundingRecord("scale", "", [1, 2, 3].map(infoOf)), this.scheduler);
-  readonly view = new LocalView({ self: nodeId(1), incarnation: "disk-1", machine: this.machine, clock });
+  readonly view = new LocalView({
+    self: nodeId(1),
+    incarnation: "disk-1",
+    machine: this.machine,
+    clock,
+    lane: this.scheduler.replication,
+  });
   readonly replicas = new Map<ReplicaSetId, Replica>([[METADATA_REPLICA_SET, this.#metadataReplica()]]);
   readonly #host: ReplicaManager = {
     get: (id) => this.replicas.get(id),

@@ -1,4 +1,5 @@
 import { type CallContext, maySee } from "../base/call-context.js";
+import { runSliced } from "../base/scheduler/sliced.js";
 import type { ServerStream } from "../server/listener/grpc/server-stream.js";
 import { checkReady } from "../server/routing/topics.js";
 import type {
@@ -72,7 +73,8 @@ export async function getClusterDescription(
   context: CallContext,
 ): Promise<Init<DescribeClusterResponse>> {
   checkReady(edge.view);
-  const description = describeCluster(edge.view, await edge.completeness.ofCluster());
+  const completeness = await edge.completeness.ofCluster();
+  const description = await runSliced(edge.scheduler.of(context), describeCluster(edge.view, completeness));
   const incomplete = description.incomplete?.filter(({ topic }) => !topic || maySee(context, "topic", topic));
   return { ...description, incomplete };
 }

@@ -2,9 +2,11 @@
 
 import { brokerStateNumber } from "../base/cluster/broker-state.js";
 import { encodeListeners } from "../base/cluster/listener-addresses.js";
-import { conditionNumber } from "../base/cluster/replica-condition.js";
-import { METADATA_REPLICA_SET, type NodeId } from "../base/ids.js";
-import { allTopics } from "../core/cluster/all-topics.js";
+import { conditionNumber, type ReplicaCondition } from "../base/cluster/replica-condition.js";
+import { METADATA_REPLICA_SET, type NodeId, type ReplicaSetId } from "../base/ids.js";
+import { type Sliced, scan } from "../base/scheduler/sliced.js";
+import { isInternalTopic } from "../base/topics/coordinator-topic.js";
+import { scanPartitions } from "../core/cluster/all-topics.js";
 import type { Amount, IncompleteReplica } from "../core/cluster/completeness.js";
 import type { Completeness } from "../core/cluster/completeness-survey.js";
 import { machineOf } from "../core/cluster/failure-domains.js";
@@ -22,22 +24,33 @@ import { partitionMetadata } from "./metadata-messages.js";
 /** The maximum number of incomplete replicas that a description lists. The others are only counted. */
 const NAMED_MAX = 100;
 
-export function describeCluster(
+export function* describeCluster(
   view: ClusterView,
   { incomplete, remainingMs }: Completeness,
-): Init<DescribeClusterResponse> {
-  const partitions = allTopics(view).flatMap(({ assignments }) => assignments);
+): Sliced<Init<DescribeClusterResponse>> {
+  const topics = view.topics().length;
   const replicas = new Map<NodeId, number>();
   const leaders = new Map<NodeId, number>();
-  let leaderless = 0;
-  for (const partition of partitions) {
+  let [partitions, leaderless, moving] = [0, 0, 0];
+  yield* scanPartitions(view, (partition, { name }) => {
+    if (!isInternalTopic(name)) partitions += 1;
+    if (partition.move !== undefined) moving += 1;
     for (const { nodeId } of partition.replicas) replicas.set(nodeId, (replicas.get(nodeId) ?? 0) + 1);
     const leader = view.leader(partition.replicaSetId);
     if (leader === undefined) leaderless += 1;
     else leaders.set(leader.nodeId, (leaders.get(leader.nodeId) ?? 0) + 1);
-  }
-  const incompleteOn = new Map<NodeId, IncompleteReplica[]>(view.brokers().map(({ nodeId }) => [nodeId, []]));
-  for (const replica of incomplete) incompleteOn.get(replica.nodeId)?.push(replica);
+  });
+  const missingOn = new Map<NodeId, Missing>();
+  const underReplicated = new Set<ReplicaSetId>();
+  yield* scan(incomplete, (replica) => {
+    const missing = missingOn.get(replica.nodeId) ?? new Missing();
+    missingOn.set(replica.nodeId, missing);
+    missing.add(replica);
+    // Replicas whose condition is unknown do not count, because tools of release 0.1.0 wait until this number is 0.
+    // During a rolling upgrade, the condition of a complete replica is unknown if its own broker or the leader of its
+    // partition runs release 0.1.0.
+    if (replica.condition !== "unknown") underReplicated.add(replica.replicaSetId);
+  });
   const hasMachines = view.brokers().some(({ machine }) => machine !== undefined);
   return {
     clusterId: view.clusterId,
@@ -66,43 +79,46 @@ export function describeCluster(
         state: brokerStateNumber(state ?? "active"),
         replicas: replicas.get(nodeId) ?? 0,
         leaders: leaders.get(nodeId) ?? 0,
-        ...missingOf(incompleteOn.get(nodeId) ?? []),
+        ...(missingOn.get(nodeId) ?? new Missing()).fields,
         remainingMs: remainingMs.get(nodeId),
         featureLevel: view.featureLevelOf(nodeId) ?? 0,
       }),
     ),
-    topics: view.topics().length,
-    partitions: view.topics().reduce((sum, topic) => sum + topic.assignments.length, 0),
+    topics,
+    partitions,
     leaderlessPartitions: leaderless,
-    // Replicas whose condition is unknown do not count, because tools of release 0.1.0 wait until this number is 0.
-    // During a rolling upgrade, the condition of a complete replica is unknown if its own broker or the leader of its
-    // partition runs release 0.1.0.
-    underReplicatedPartitions: new Set(
-      incomplete.filter(({ condition }) => condition !== "unknown").map(({ replicaSetId }) => replicaSetId),
-    ).size,
+    underReplicatedPartitions: underReplicated.size,
     incompleteReplicas: incomplete.length,
     incomplete: incomplete.slice(0, NAMED_MAX).map((replica) => named(view, replica)),
     featureLevel: view.featureLevel,
-    movingPartitions: partitions.filter(({ move }) => move !== undefined).length,
+    movingPartitions: moving,
   };
 }
 
-/**
- * Summarizes the incomplete replicas of one broker. Leaves out the numbers of missing records and bytes if they are
- * unknown for any of these replicas.
- */
-function missingOf(
-  incomplete: readonly IncompleteReplica[],
-): Pick<BrokerDescriptionMessage, "incompleteReplicas" | "missingRecords" | "missingBytes" | "conditions"> {
-  const amounts = incomplete.flatMap(({ missing }) => missing ?? []);
-  const sum = (part: keyof Amount): number => amounts.reduce((total, amount) => total + amount[part], 0);
-  const isKnown = amounts.length === incomplete.length;
-  const conditions = [...new Set(incomplete.map(({ condition }) => conditionNumber(condition)))];
-  return {
-    incompleteReplicas: incomplete.length,
-    conditions,
-    ...(isKnown && { missingRecords: sum("records"), missingBytes: sum("bytes") }),
-  };
+/** Sums up the incomplete replicas of one broker. */
+class Missing {
+  #replicas = 0;
+  /** Undefined if it is unknown for any of the replicas. */
+  #amount: Amount | undefined = { records: 0, bytes: 0 };
+  readonly #conditions = new Set<ReplicaCondition>();
+
+  add({ condition, missing }: IncompleteReplica): void {
+    const sum = this.#amount;
+    this.#replicas += 1;
+    this.#amount = sum && missing && { records: sum.records + missing.records, bytes: sum.bytes + missing.bytes };
+    this.#conditions.add(condition);
+  }
+
+  get fields(): Pick<
+    BrokerDescriptionMessage,
+    "incompleteReplicas" | "missingRecords" | "missingBytes" | "conditions"
+  > {
+    return {
+      incompleteReplicas: this.#replicas,
+      conditions: Array.from(this.#conditions, (condition) => conditionNumber(condition)),
+      ...(this.#amount && { missingRecords: this.#amount.records, missingBytes: this.#amount.bytes }),
+    };
+  }
 }
 
 function named(view: ClusterView, replica: IncompleteReplica): IncompleteReplicaMessage {

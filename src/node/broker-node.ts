@@ -66,7 +66,8 @@ function createParts(
     (broker === self.nodeId ? disk.space.room : network.diskRoomOf(broker)) === "enough";
 
   const metadata = createMetadata(membership.founding, context.scheduler);
-  const view = new LocalView({ self: self.nodeId, incarnation: self.incarnation, machine: metadata, clock });
+  const lane = context.scheduler.replication;
+  const view = new LocalView({ self: self.nodeId, incarnation: self.incarnation, machine: metadata, clock, lane });
   const network = createPeerNetwork(context, {
     view,
     metadata,

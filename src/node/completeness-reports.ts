@@ -1,6 +1,8 @@
 import { QuireError } from "../base/errors.js";
 import { METADATA_REPLICA_SET, type NodeId, type ReplicaSetId } from "../base/ids.js";
 import type { Clock } from "../base/ports.js";
+import type { Lane, Scheduler } from "../base/scheduler/scheduler.js";
+import { runSliced } from "../base/scheduler/sliced.js";
 import { type CompletenessReport, reportCompleteness } from "../core/cluster/completeness.js";
 import { CompletenessSurvey } from "../core/cluster/completeness-survey.js";
 import type { LocalView } from "../core/cluster/local-view.js";
@@ -15,6 +17,7 @@ export interface CompletenessReportsOptions {
   readonly host: ReplicaManager;
   readonly peerClient: PeerClient;
   readonly clock: Clock;
+  readonly scheduler: Pick<Scheduler, "of">;
 }
 
 /**
@@ -27,6 +30,8 @@ const REPORT_MS_MAX = 3_000;
 export class CompletenessReports {
   readonly survey: CompletenessSurvey;
   readonly #options: CompletenessReportsOptions;
+  /** Not background work, because a late report makes replicas `unknown`, and holds up a rolling restart. */
+  readonly #lane: Pick<Lane, "each"> = { each: (items, visit) => this.#options.scheduler.of({}).each(items, visit) };
 
   constructor(options: CompletenessReportsOptions) {
     const { view, machine, clock } = options;
@@ -34,15 +39,16 @@ export class CompletenessReports {
     this.survey = new CompletenessSurvey({
       view,
       clock,
+      lane: this.#lane,
       metadataVoters: () => machine.state.targetOf(METADATA_REPLICA_SET)?.voters.map(({ nodeId }) => nodeId) ?? [],
       report: async (from, ids) => (from === view.self ? this.report(ids) : this.#ask(from, ids)),
     });
   }
 
   /** Returns this broker's report on the replica sets in `ids`, or on all replica sets if `ids` is empty. */
-  report(ids: readonly ReplicaSetId[]): CompletenessReport {
+  report(ids: readonly ReplicaSetId[]): Promise<CompletenessReport> {
     const { host, machine } = this.#options;
-    return reportCompleteness({ host, targetOf: (id) => machine.state.targetOf(id) }, ids);
+    return runSliced(this.#lane, reportCompleteness({ host, targetOf: (id) => machine.state.targetOf(id) }, ids));
   }
 
   /** Returns the number of open replicas of a broker, which may be this one. */

@@ -88,7 +88,14 @@ export function createControlPlane(
     controller,
     groups: new ControllerGroups({ view, local: controller, peerClient }),
     producerUses: new ProducerUses(() => metadata.state.sections.producers),
-    completeness: new CompletenessReports({ view, machine: metadata, host: replicas, peerClient, clock }),
+    completeness: new CompletenessReports({
+      view,
+      machine: metadata,
+      host: replicas,
+      peerClient,
+      clock,
+      scheduler: context.scheduler,
+    }),
     moveReporter,
     startMoveJob: (statistics) =>
       new MoveJob({

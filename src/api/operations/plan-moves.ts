@@ -3,7 +3,7 @@ import { QuireError } from "../../base/errors.js";
 import { limits } from "../../base/limits.js";
 import { partitionNotFound } from "../../base/refusals.js";
 import { plural } from "../../base/text/format.js";
-import { allTopics } from "../../core/cluster/all-topics.js";
+import { presentTopicIds } from "../../core/cluster/all-topics.js";
 import { estimateDurationMs } from "../../core/cluster/balance/estimate-duration.js";
 import { newestTopic } from "../../server/routing/newest-topic.js";
 import { checkOperationsEnabled } from "../../server/routing/operations/moves.js";
@@ -30,8 +30,8 @@ export async function planMoves(
           .bytesPerSecond
       : throttleField(request.bytesPerSecond, "bytes_per_second");
   // The ids are read first, because a topic may be deleted and created again while the plan is computed.
-  const topicIds = new Map(allTopics(edge.view).map(({ name, topicId }) => [name, topicId]));
-  const idOf = (name: string): string | undefined => topicIds.get(name) ?? edge.view.topic(name)?.topicId;
+  const formerIdOf = presentTopicIds(edge.view);
+  const idOf = (name: string): string | undefined => formerIdOf(name) ?? edge.view.topic(name)?.topicId;
   const { view, statistics, diskLimits, scheduler } = edge;
   const lane = scheduler.background("balancing");
   const { work, moves, ...rest } = await previewMoves({ view, statistics, diskLimits, lane }, goal);

@@ -63,7 +63,7 @@ export async function listSchedules(
   const topics =
     request.topic === "" ? edge.view.topics().map(({ name }) => name) : [topicName(request.topic, "topic")];
   const sorted = topics
-    .filter((topic) => maySee(context, "topic", topic))
+    .filter((topic) => edge.queues.view.schedulesOf(topic).length > 0 && maySee(context, "topic", topic))
     .flatMap((topic) => [...edge.queues.view.schedulesOf(topic)].sort((a, b) => (a.name < b.name ? -1 : 1)));
   const { items, nextPageToken } = page.ofNames(
     sorted,

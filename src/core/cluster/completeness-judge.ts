@@ -2,6 +2,7 @@
 
 import type { ReplicaCondition } from "../../base/cluster/replica-condition.js";
 import type { LogIndex, NodeId, ReplicaSetId, Term } from "../../base/ids.js";
+import { type Sliced, scan } from "../../base/scheduler/sliced.js";
 import type { CompletenessReport, IncompleteReplica, OwnReplica } from "./completeness.js";
 
 export interface ReplicaSetMembers {
@@ -30,10 +31,10 @@ export class Reports {
   readonly #own = new Map<ReplicaSetId, Reported[]>();
   readonly #lagging = new Map<ReplicaSetId, IncompleteReplica[]>();
 
-  add(nodeId: NodeId, { own, lagging }: CompletenessReport): void {
+  *add(nodeId: NodeId, { own, lagging }: CompletenessReport): Sliced<void> {
     this.#from.add(nodeId);
-    for (const replica of own) addTo(this.#own, { nodeId, replica }, replica.replicaSetId);
-    for (const replica of lagging) addTo(this.#lagging, replica, replica.replicaSetId);
+    yield* scan(own, (replica) => addTo(this.#own, { nodeId, replica }, replica.replicaSetId));
+    yield* scan(lagging, (replica) => addTo(this.#lagging, replica, replica.replicaSetId));
   }
 
   has(from: NodeId): boolean {
@@ -67,10 +68,10 @@ export interface Evidence {
  * Returns the replicas of the given replica sets that are not known to be complete. Adds the goals of new terms to
  * `evidence.goals`.
  */
-export function judge(sets: readonly ReplicaSetMembers[], evidence: Evidence): IncompleteReplica[] {
+export function* judge(sets: readonly ReplicaSetMembers[], evidence: Evidence): Sliced<IncompleteReplica[]> {
   const { reports, goals } = evidence;
   const incomplete: IncompleteReplica[] = [];
-  for (const { replicaSetId, nodeIds } of sets) {
+  yield* scan(sets, ({ replicaSetId, nodeIds }) => {
     const replicas = reports.own(replicaSetId);
     const goal = goalOf(replicaSetId, replicas, goals);
     for (const nodeId of nodeIds) {
@@ -83,7 +84,7 @@ export function judge(sets: readonly ReplicaSetMembers[], evidence: Evidence): I
       if (condition !== "complete")
         incomplete.push({ replicaSetId, nodeId, condition, missing: condition === "down" ? undefined : lag?.missing });
     }
-  }
+  });
   return incomplete;
 }
 

@@ -1,10 +1,12 @@
 import { METADATA_REPLICA_SET, type NodeId, type ReplicaSetId } from "../../base/ids.js";
 import type { Clock } from "../../base/ports.js";
+import type { Lane } from "../../base/scheduler/scheduler.js";
+import { filterSliced, runSliced, type Sliced, scan } from "../../base/scheduler/sliced.js";
 import { delay } from "../../base/waiting.js";
-import { allTopics } from "./all-topics.js";
+import { scanPartitions } from "./all-topics.js";
 import type { CompletenessReport, IncompleteReplica } from "./completeness.js";
 import { type Goals, judge, type ReplicaSetMembers, Reports } from "./completeness-judge.js";
-import type { ClusterView, TopicInfo } from "./view.js";
+import type { ClusterView, PartitionInfo, TopicInfo } from "./view.js";
 
 export interface Completeness {
   readonly incomplete: readonly IncompleteReplica[];
@@ -25,6 +27,7 @@ export interface CompletenessSurveyOptions {
   /** Returns the brokers whose replicas of the cluster metadata should be voters. */
   readonly metadataVoters: () => readonly NodeId[];
   readonly clock: Clock;
+  readonly lane: Pick<Lane, "each">;
 }
 
 /**
@@ -35,8 +38,6 @@ const REACH_MS_MAX = 1_000;
 const RATE_MS_MIN = REACH_MS_MAX / 2;
 const PAUSE_MS_MIN = 10;
 const PAUSE_MS_MAX = 250;
-/** The number of replica sets that are judged in one turn of the event loop. A larger number would delay other work. */
-const SETS_PER_TURN = 1_000;
 
 /**
  * Finds incomplete replicas. Collects the reports of all live brokers, and collects them again for up to about a second
@@ -58,17 +59,7 @@ export class CompletenessSurvey {
   ofCluster(): Promise<Completeness> {
     this.#next ??= this.#running.then(() => {
       this.#next = undefined;
-      const { view, metadataVoters } = this.#options;
-      const voters = metadataVoters();
-      // A metadata learner on a broker that is down is not counted as incomplete, because no quorum needs it.
-      const nodeIds = view
-        .brokers()
-        .map(({ nodeId }) => nodeId)
-        .filter((nodeId) => voters.includes(nodeId) || view.isAlive(nodeId));
-      const answer = this.#survey(
-        [{ replicaSetId: METADATA_REPLICA_SET, nodeIds }, ...allTopics(view).flatMap(membersOf)],
-        [],
-      );
+      const answer = runSliced(this.#options.lane, this.#allSets()).then((sets) => this.#survey(sets, []));
       this.#running = answer.catch(() => undefined);
       return answer;
     });
@@ -77,29 +68,46 @@ export class CompletenessSurvey {
 
   ofTopic(topic: TopicInfo): Promise<Completeness> {
     return this.#survey(
-      membersOf(topic),
+      topic.assignments.map(membersOf),
       topic.assignments.map(({ replicaSetId }) => replicaSetId),
     );
   }
 
+  *#allSets(): Sliced<ReplicaSetMembers[]> {
+    const { view, metadataVoters } = this.#options;
+    const voters = metadataVoters();
+    // A metadata learner on a broker that is down is not counted as incomplete, because no quorum needs it.
+    const nodeIds = view
+      .brokers()
+      .map(({ nodeId }) => nodeId)
+      .filter((nodeId) => voters.includes(nodeId) || view.isAlive(nodeId));
+    const sets: ReplicaSetMembers[] = [{ replicaSetId: METADATA_REPLICA_SET, nodeIds }];
+    yield* scanPartitions(view, (partition) => sets.push(membersOf(partition)));
+    return sets;
+  }
+
   /** @param about the ids of the replica sets, which are passed to `report`; empty for a survey of the whole cluster */
   async #survey(sets: readonly ReplicaSetMembers[], about: readonly ReplicaSetId[]): Promise<Completeness> {
-    const { clock } = this.#options;
+    const { clock, lane } = this.#options;
     const beganMs = clock.monotonicMs();
     const goals: Goals = new Map();
     let incomplete = await this.#judgeAll(sets, about, goals);
-    const before = missingBytes(incomplete);
+    const before = await runSliced(lane, missingBytes(incomplete));
     for (
       let pauseMs = PAUSE_MS_MIN;
       incomplete.some(mayReach) && clock.monotonicMs() - beganMs < REACH_MS_MAX;
       pauseMs = Math.min(2 * pauseMs, PAUSE_MS_MAX)
     ) {
       await delay(clock, pauseMs);
-      const open = new Set(incomplete.map(({ replicaSetId }) => replicaSetId));
-      const rest = sets.filter(({ replicaSetId }) => open.has(replicaSetId));
-      incomplete = await this.#judgeAll(rest, [...open], goals);
+      const rest = await runSliced(lane, setsWith(incomplete, sets));
+      incomplete = await this.#judgeAll(
+        rest,
+        rest.map(({ replicaSetId }) => replicaSetId),
+        goals,
+      );
     }
-    return { incomplete, remainingMs: remaining(before, missingBytes(incomplete), clock.monotonicMs() - beganMs) };
+    const elapsedMs = clock.monotonicMs() - beganMs;
+    return { incomplete, remainingMs: remaining(before, await runSliced(lane, missingBytes(incomplete)), elapsedMs) };
   }
 
   async #judgeAll(
@@ -107,19 +115,14 @@ export class CompletenessSurvey {
     about: readonly ReplicaSetId[],
     goals: Goals,
   ): Promise<readonly IncompleteReplica[]> {
-    const { view, report, clock } = this.#options;
+    const { view, report, lane } = this.#options;
     const reports = new Reports();
     const alive = view.brokers().filter(({ nodeId }) => view.isAlive(nodeId));
     // A broker whose report fails is left out of `reports`.
-    await Promise.allSettled(alive.map(async ({ nodeId }) => reports.add(nodeId, await report(nodeId, about))));
-    const incomplete: IncompleteReplica[] = [];
-    for (let at = 0; at < sets.length; at += SETS_PER_TURN) {
-      if (at > 0) await new Promise<void>((resolve) => clock.soon(resolve));
-      incomplete.push(
-        ...judge(sets.slice(at, at + SETS_PER_TURN), { reports, goals, isAlive: (id) => view.isAlive(id) }),
-      );
-    }
-    return incomplete;
+    await Promise.allSettled(
+      alive.map(async ({ nodeId }) => runSliced(lane, reports.add(nodeId, await report(nodeId, about)))),
+    );
+    return await runSliced(lane, judge(sets, { reports, goals, isAlive: (id) => view.isAlive(id) }));
   }
 }
 
@@ -129,16 +132,27 @@ export class CompletenessSurvey {
  */
 const mayReach = ({ condition }: IncompleteReplica): boolean => condition !== "down" && condition !== "unknown";
 
-const membersOf = ({ assignments }: TopicInfo): ReplicaSetMembers[] =>
-  assignments.map(({ replicaSetId, replicas }) => ({ replicaSetId, nodeIds: replicas.map(({ nodeId }) => nodeId) }));
+const membersOf = ({ replicaSetId, replicas }: PartitionInfo): ReplicaSetMembers => ({
+  replicaSetId,
+  nodeIds: replicas.map(({ nodeId }) => nodeId),
+});
+
+function* setsWith(
+  replicas: readonly IncompleteReplica[],
+  sets: readonly ReplicaSetMembers[],
+): Sliced<ReplicaSetMembers[]> {
+  const ids = new Set<ReplicaSetId>();
+  yield* scan(replicas, ({ replicaSetId }) => ids.add(replicaSetId));
+  return yield* filterSliced(sets, ({ replicaSetId }) => ids.has(replicaSetId));
+}
 
 /** Returns the number of bytes that the replicas of each broker lack; undefined if the number is unknown. */
-function missingBytes(incomplete: readonly IncompleteReplica[]): ReadonlyMap<NodeId, number | undefined> {
+function* missingBytes(incomplete: readonly IncompleteReplica[]): Sliced<ReadonlyMap<NodeId, number | undefined>> {
   const bytes = new Map<NodeId, number | undefined>();
-  for (const { nodeId, missing } of incomplete) {
+  yield* scan(incomplete, ({ nodeId, missing }) => {
     const sum = bytes.has(nodeId) ? bytes.get(nodeId) : 0;
     bytes.set(nodeId, missing === undefined || sum === undefined ? undefined : sum + missing.bytes);
-  }
+  });
   return bytes;
 }
 

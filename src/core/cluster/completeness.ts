@@ -21,6 +21,7 @@ import {
   type ReplicaSetId,
   type Term,
 } from "../../base/ids.js";
+import { type Sliced, scan } from "../../base/scheduler/sliced.js";
 import type { Replica, ReplicaManager } from "../replica/replica-ports.js";
 import type { TargetConfiguration } from "./metadata/metadata-state.js";
 
@@ -73,17 +74,19 @@ export interface ReportOptions {
 }
 
 /** Returns this broker's report on the given replica sets, or on all if the list is empty. */
-export function reportCompleteness(
+export function* reportCompleteness(
   { host, targetOf }: ReportOptions,
   ids: readonly ReplicaSetId[],
-): CompletenessReport {
-  const replicas = ids.length === 0 ? [...host.all()] : ids.flatMap((id) => host.get(id) ?? []);
-  return {
-    own: replicas.map(ownReplica),
-    lagging: replicas
-      .filter(({ serving }) => serving)
-      .flatMap((leader) => lagging(leader, targetOf(leader.replicaSetId))),
-  };
+): Sliced<CompletenessReport> {
+  const report = { own: [] as OwnReplica[], lagging: [] as IncompleteReplica[] };
+  yield* scan(ids.length === 0 ? Array.from(host.all(), ({ replicaSetId }) => replicaSetId) : ids, (id) => {
+    // A replica may be removed or replaced between two slices.
+    const replica = host.get(id);
+    if (replica === undefined) return;
+    report.own.push(ownReplica(replica));
+    if (replica.serving) report.lagging.push(...lagging(replica, targetOf(id)));
+  });
+  return report;
 }
 
 function ownReplica(replica: Replica): OwnReplica {

@@ -2,6 +2,7 @@ import { SortedByName } from "../../base/algorithms/sorted-by-name.js";
 import { NEWEST_FEATURE_LEVEL } from "../../base/feature-level.js";
 import { METADATA_REPLICA_SET, type NodeId, type ReplicaSetId } from "../../base/ids.js";
 import type { Clock } from "../../base/ports.js";
+import type { Lane } from "../../base/scheduler/scheduler.js";
 import { isInternalTopic } from "../../base/topics/coordinator-topic.js";
 import type { Replica } from "../replica/replica-ports.js";
 import type { GroupInfo, GroupsView } from "./group-info.js";
@@ -23,7 +24,12 @@ export interface LocalViewOptions {
   readonly incarnation: string;
   readonly machine: MetadataMachine;
   readonly clock: Clock;
+  /** Without it, all leaders are examined in one go after a snapshot. */
+  readonly lane?: Pick<Lane, "each">;
 }
+
+/** The number of replica sets that are examined together with a snapshot. The others follow in slices. */
+const SETS_AT_ONCE = 1_000;
 
 type MetadataReplica = Pick<Replica, "current"> & Partial<Pick<Replica, "failure">>;
 
@@ -45,6 +51,7 @@ export class LocalView implements ClusterView, GroupsView {
   readonly #incarnation: string;
   readonly #machine: MetadataMachine;
   readonly #clock: Clock;
+  readonly #lane: Pick<Lane, "each"> | undefined;
   readonly #leaders = new LeaderTable();
   readonly #links = new Map<NodeId, Link>();
   readonly #misplaced = new Set<ReplicaSetId>();
@@ -67,7 +74,8 @@ export class LocalView implements ClusterView, GroupsView {
     get: (name) => this.group(name),
   });
 
-  constructor({ self, incarnation, machine, clock }: LocalViewOptions) {
+  constructor({ self, incarnation, machine, clock, lane }: LocalViewOptions) {
+    this.#lane = lane;
     this.self = self;
     this.#incarnation = incarnation;
     this.#machine = machine;
@@ -335,7 +343,14 @@ export class LocalView implements ClusterView, GroupsView {
     this.#queuesVersion = queues.version;
     pending.concernsCluster ||= queueChanges === undefined;
     for (const { topic } of queueChanges ?? []) pending.concerned.add(topic);
-    const ids = all ? [...this.#leaders.ids()] : replicaSets;
+    if (!all) return this.#setsChanged(replicaSets);
+    const ids = [...this.#leaders.ids()];
+    const later = this.#lane === undefined ? [] : ids.splice(SETS_AT_ONCE);
+    this.#setsChanged(ids);
+    if (later.length > 0) void this.#lane?.each(later, (id) => this.#setsChanged([id]));
+  }
+
+  #setsChanged(ids: readonly ReplicaSetId[]): void {
     for (const id of ids) if (this.#machine.state.isDeleted(id)) this.#leaders.forget(id);
     this.#leadersChanged(ids);
   }

@@ -58,7 +58,7 @@ export interface PeerHandlersOptions {
   readonly controllerPeerAddress: () => string | undefined;
   /** Whether a broker belongs to this cluster. */
   readonly isMember: (nodeId: number) => boolean;
-  readonly completeness: () => { report(ids: readonly ReplicaSetId[]): CompletenessReport } | undefined;
+  readonly completeness: () => { report(ids: readonly ReplicaSetId[]): Promise<CompletenessReport> } | undefined;
   readonly moves: () => Pick<MoveReporter, "report"> | undefined;
   readonly statistics: () => OwnStatistics | undefined;
   readonly pipeServer?: (rpc: PipeRpc) => PipeServer | undefined;
@@ -105,7 +105,7 @@ export function createPeerHandlers(options: PeerHandlersOptions): Handlers<PeerS
       answer(done, async () => {
         const completeness = options.completeness();
         if (completeness === undefined) throw notInCluster();
-        return completeness.report(call.request);
+        return await completeness.report(call.request);
       }),
     ReportMoves: (call, done) =>
       answer(done, async () => ({ reports: options.moves()?.report(call.request.replicaSetIds) ?? [] })),

@@ -1,4 +1,5 @@
-import type { Clock } from "../../base/ports.js";
+import { reportLargestFirst } from "../../base/metrics/report-largest-first.js";
+import type { Clock, ReadSeries } from "../../base/ports.js";
 import type { MeasuredLags } from "./group-lags.js";
 
 export type Lags = Pick<MeasuredLags, "groups" | "partitions"> & {
@@ -8,42 +9,40 @@ export type Lags = Pick<MeasuredLags, "groups" | "partitions"> & {
 /** Registers the gauge whose name ends in `suffix`. */
 type AddGauge = (
   suffix: "lag_records" | "lag_seconds" | "stalled_seconds",
-  read: (report: (value: number, labels: Readonly<Record<"group" | "topic" | "partition", string>>) => void) => void,
+  read: ReadSeries<Readonly<Record<"group" | "topic" | "partition", string>>>,
 ) => void;
 type Lag = Pick<Lags["partitions"][number], "group" | "topic" | "lagRecords"> & {
   readonly lagMs?: number | undefined;
-  readonly partition: string;
+  readonly partition?: number;
 };
 
 /** If a metric has too many series, the first ones are kept, so the largest values are reported first. */
 export function addLagGauges(addGauge: AddGauge, measured: () => Lags | undefined, clock: Clock): void {
-  const lags = (): readonly Lag[] => lagsOf(measured());
-  addGauge("lag_records", (each) => {
-    const sorted = lags().toSorted((a, b) => b.lagRecords - a.lagRecords);
-    for (const { group, topic, partition, lagRecords } of sorted) each(lagRecords, { group, topic, partition });
+  addGauge("lag_records", function* (each) {
+    yield* reportLargestFirst(
+      lagsOf(measured()),
+      ({ lagRecords }) => lagRecords,
+      (lag) => each(lag.lagRecords, labelsOf(lag)),
+    );
   });
-  addGauge("lag_seconds", (each) => {
-    const sorted = lags().toSorted((a, b) => (b.lagMs ?? 0) - (a.lagMs ?? 0));
-    for (const { group, topic, partition, lagMs } of sorted)
-      if (lagMs !== undefined) each(lagMs / 1_000, { group, topic, partition });
+  addGauge("lag_seconds", function* (each) {
+    yield* reportLargestFirst(
+      lagsOf(measured()),
+      ({ lagMs = 0 }) => lagMs,
+      (lag) => lag.lagMs !== undefined && each(lag.lagMs / 1_000, labelsOf(lag)),
+    );
   });
-  addGauge("stalled_seconds", (each) => {
-    const nowMs = clock.wallMs();
+  addGauge("stalled_seconds", function* (each) {
     const { groups = [], incomplete = [] } = measured() ?? {};
-    const stalled = [...groups, ...incomplete].map(({ group, topic, stalledPartition, stalledSinceMs }) => ({
-      ...{ group, topic },
-      seconds: stalledPartition === undefined ? 0 : Math.max(0, nowMs - stalledSinceMs) / 1_000,
-    }));
-    for (const { group, topic, seconds } of stalled.sort((a, b) => b.seconds - a.seconds))
-      each(seconds, { group, topic, partition: "" });
+    const nowMs = clock.wallMs();
+    const secondsOf = ({ stalledPartition, stalledSinceMs }: Lags["groups"][number]): number =>
+      stalledPartition === undefined ? 0 : Math.max(0, nowMs - stalledSinceMs) / 1_000;
+    yield* reportLargestFirst(groups.concat(incomplete), secondsOf, (lag) => each(secondsOf(lag), labelsOf(lag)));
   });
 }
 
 /** Returns the lag in single partitions, or in topics if there are too many partitions. */
-function lagsOf(lags: Lags | undefined): readonly Lag[] {
-  if (lags === undefined) return [];
-  const { groups, partitions } = lags;
-  return partitions.length > 0
-    ? partitions.map((lag) => ({ ...lag, partition: String(lag.partition) }))
-    : groups.map((lag) => ({ ...lag, partition: "" }));
-}
+const lagsOf = (lags: Lags | undefined): readonly Lag[] =>
+  lags === undefined ? [] : lags.partitions.length > 0 ? lags.partitions : lags.groups;
+
+const labelsOf = ({ group, topic, partition }: Lag) => ({ group, topic, partition: String(partition ?? "") });

@@ -1,12 +1,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { logIndex, METADATA_REPLICA_SET, type NodeId, nodeId, replicaId, term } from "../../../src/base/ids.js";
+import { finish } from "../../../src/base/scheduler/sliced.js";
 import { type CompletenessReport, reportCompleteness } from "../../../src/core/cluster/completeness.js";
 import { type Evidence, type Goals, judge, Reports } from "../../../src/core/cluster/completeness-judge.js";
 import { type Completeness, CompletenessSurvey } from "../../../src/core/cluster/completeness-survey.js";
 import type { LocalReplica } from "../../../src/core/replica/replica.js";
 import type { Member } from "../../../src/core/replica/replica-ports.js";
 import { brokerAt, FakeView } from "../../support/fake-view.js";
+import { immediateLane } from "../../support/immediate-lane.js";
 import { batchOf, proposeTo, ReplicaCluster, SET } from "../replica/replica-cluster.js";
 import { ManualClock } from "./manual-clock.js";
 
@@ -31,13 +33,16 @@ async function survey(cluster: ReplicaCluster, voters?: readonly Member[]): Prom
   view.isAlive = (id) => cluster.managers.has(id);
   let answer: Completeness | undefined;
   const surveyed = new CompletenessSurvey({
+    lane: immediateLane,
     view,
     clock: cluster.clock,
     metadataVoters: () => [],
     report: async (from, ids) => {
       const host = cluster.managers.get(from);
       assert.ok(host !== undefined);
-      return reportCompleteness({ host, targetOf: () => ({ ...configuration, voters: targetOf, learners: [] }) }, ids);
+      return finish(
+        reportCompleteness({ host, targetOf: () => ({ ...configuration, voters: targetOf, learners: [] }) }, ids),
+      );
     },
   })
     .ofTopic(topic)
@@ -123,8 +128,10 @@ function judged(
   { isAlive = () => true, goals = new Map() }: Partial<Evidence> = {},
 ): unknown[] {
   const reports = new Reports();
-  for (const [id, report] of found) reports.add(id, report);
-  const incomplete = judge([{ replicaSetId: SET, nodeIds: [1, 2, 3].map(nodeId) }], { reports, goals, isAlive });
+  for (const [id, report] of found) finish(reports.add(id, report));
+  const incomplete = finish(
+    judge([{ replicaSetId: SET, nodeIds: [1, 2, 3].map(nodeId) }], { reports, goals, isAlive }),
+  );
   return incomplete.map(({ nodeId: broker, condition }) => [broker, condition]);
 }
 
@@ -190,7 +197,13 @@ test("the remaining time is estimated only while replicas make progress", async 
     [1, [[3, "about 5 s"]]],
   ] as const) {
     bytesPerMs = rate;
-    const surveyed = new CompletenessSurvey({ view, clock, report, metadataVoters: () => [] }).ofTopic(topic);
+    const surveyed = new CompletenessSurvey({
+      lane: immediateLane,
+      view,
+      clock,
+      report,
+      metadataVoters: () => [],
+    }).ofTopic(topic);
     await clock.advance(3_000);
     assert.deepEqual(
       [...(await surveyed).remainingMs].map(([id, ms]) => [id, `about ${Math.round(ms / 1_000)} s`]),
@@ -217,6 +230,7 @@ test("a broker that is down makes the metadata incomplete only if it votes there
     return { own: [{ ...own, leading: from === 1 ? leading : undefined }], lagging: [] };
   };
   const survey = new CompletenessSurvey({
+    lane: immediateLane,
     view,
     clock: new ManualClock(),
     report,

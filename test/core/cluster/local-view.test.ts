@@ -1,16 +1,16 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { NEWEST_FEATURE_LEVEL } from "../../../src/base/feature-level.js";
-import { LocalView } from "../../../src/core/cluster/local-view.js";
+import { LocalView, type LocalViewOptions } from "../../../src/core/cluster/local-view.js";
 import { MetadataMachine } from "../../../src/core/cluster/metadata/metadata-machine.js";
 import type { Replica } from "../../../src/core/replica/replica-ports.js";
 import { founding, id, node, spec, term } from "./examples.js";
 import { ManualClock } from "./manual-clock.js";
 
-function setUp(partitions = 1) {
+function setUp(partitions = 1, options: Pick<LocalViewOptions, "lane"> = {}) {
   const clock = new ManualClock();
   const machine = new MetadataMachine(founding(1, 2, 3));
-  const view = new LocalView({ self: node(1), incarnation: "disk-1", machine, clock });
+  const view = new LocalView({ self: node(1), incarnation: "disk-1", machine, clock, ...options });
   view.onPeerUp(node(2), "disk-2", NEWEST_FEATURE_LEVEL);
   view.onPeerUp(node(3), "disk-3", NEWEST_FEATURE_LEVEL);
   const placements = Array.from({ length: partitions }, () => [2, 3, 1].map(node));
@@ -142,6 +142,31 @@ test("the view keeps the set of misplaced leaders up to date", () => {
   assert.deepEqual([...view.misplaced()], []);
   view.onLeaderships(node(3), [leads(2, 9)], false);
   assert.equal(view.leader(id(2)), undefined, "a deleted set has no leader");
+});
+
+test("after a snapshot, the view examines most leaders in its lane, and reports each of them", async () => {
+  let runLane = (): void => assert.fail("nothing waits in the lane");
+  const { view, machine, clock } = setUp(3_000, {
+    lane: {
+      async each(items, visit) {
+        runLane = () => [...items].forEach(visit);
+      },
+    },
+  });
+  view.onLeaderships(
+    node(3),
+    Array.from({ length: 3_000 }, (_, at) => leads(at + 1, 1)),
+    true,
+  );
+  await clock.settle();
+  const reported: number[] = [];
+  view.watch(({ leaders }) => reported.push(leaders.size));
+  machine.state.apply({ kind: "delete-topic", name: "orders" });
+  machine.restore(machine.snapshot());
+  await clock.settle();
+  runLane();
+  await clock.settle();
+  assert.deepEqual([reported, view.misplaced().size, view.ledBy(node(3)).size], [[1_000, 2_000], 0, 0]);
 });
 
 test("the view is ready once the metadata has caught up, and not while its replica is rebuilt", () => {

@@ -9,6 +9,7 @@ import { JOINING_PER_BROKER_MAX } from "../../../src/core/cluster/moves/plan-ste
 import type { TopicRequest } from "../../../src/core/cluster/view.js";
 import { defineControllerCalls } from "../../../src/server/routing/operations/controller-calls.js";
 import type { Routing } from "../../../src/server/routing/routing.js";
+import { immediateLane } from "../../support/immediate-lane.js";
 import { localPeers } from "../../support/local-peers.js";
 import { broker, founding, id, node } from "./examples.js";
 import { clusterOfThree, type FakeBroker, type FakeCluster } from "./fake-cluster.js";
@@ -51,8 +52,9 @@ const settle = async (cluster: FakeCluster, at: FakeBroker): Promise<void> => {
 };
 
 /** The requests about moves and brokers use only these parts of a broker. */
+const scheduler = { of: () => immediateLane } as unknown as Routing["scheduler"];
 const callsOf = ({ view, controller }: { view: Routing["view"]; controller: Routing["operationsAdmin"] }) =>
-  defineControllerCalls({ view, operationsAdmin: controller, peers: localPeers() } as Routing);
+  defineControllerCalls({ view, operationsAdmin: controller, peers: localPeers(), scheduler } as Routing);
 const call = ownCall(() => 1_000);
 
 test("a moved replica votes only after it has caught up, and the former one is deleted only after that", async () => {

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { nodeId, replicaId } from "../../../src/base/ids.js";
 import { KIB } from "../../../src/base/limits.js";
+import { finish } from "../../../src/base/scheduler/sliced.js";
 import { sumStores } from "../../../src/base/topics/tier-sums.js";
 import { reportCompleteness } from "../../../src/core/cluster/completeness.js";
 import { onTierStage } from "./tier-stage.js";
@@ -51,9 +52,9 @@ test("a new replica lacks only the records that are not uploaded", () =>
     await fill(1);
     const { configuration, replicaSetId } = replicaOn() ?? assert.fail();
     const targetOf = () => ({ ...configuration, voters: [{ nodeId: nodeId(4), replicaId: replicaId(99) }] });
-    const { lagging } = reportCompleteness({ host: scenario.leader?.replicas ?? assert.fail(), targetOf }, [
-      replicaSetId,
-    ]);
+    const { lagging } = finish(
+      reportCompleteness({ host: scenario.leader?.replicas ?? assert.fail(), targetOf }, [replicaSetId]),
+    );
     // The estimate spreads the four records evenly over all entries.
     assert.ok([1, 2].includes(lagging[0]?.missing?.records ?? 0));
   }));

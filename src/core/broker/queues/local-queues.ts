@@ -325,13 +325,14 @@ export class LocalQueues implements QueuePartitionOwner {
     this.#version = queues.version;
     this.#updateGroups(changed?.map(({ id }) => id) ?? this.#queues.keys());
     const topics = changed?.flatMap(({ topic }) => view.topic(topic) ?? []) ?? view.topics();
-    const ids = new Set([
-      ...topics.flatMap(({ assignments }) => assignments.map(({ replicaSetId }) => replicaSetId)),
-      ...leaders,
-    ]);
-    for (const id of ids) {
+    const served = new Map<ReplicaSetId, Replica>();
+    const note = (id: ReplicaSetId): void => {
       const replica = id === METADATA_REPLICA_SET ? undefined : replicaOf(id);
-      if (replica?.serving !== true) continue;
+      if (replica?.serving === true) served.set(id, replica);
+    };
+    for (const { assignments } of topics) for (const { replicaSetId } of assignments) note(replicaSetId);
+    for (const id of leaders) note(id);
+    for (const [id, replica] of served) {
       const isWaiting = this.#unreconciled.has(id);
       this.#unreconciled.add(id);
       // A schedule that was deleted or changed would go on appending while it waits.

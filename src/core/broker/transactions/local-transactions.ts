@@ -3,6 +3,7 @@ import { QuireError } from "../../../base/errors.js";
 import { TRANSACTIONS_LEVEL } from "../../../base/feature-level.js";
 import type { ReplicaSetId } from "../../../base/ids.js";
 import { metadataBehind, metadataNotRead, transactionsNotEnabled } from "../../../base/refusals.js";
+import type { Scheduler } from "../../../base/scheduler/scheduler.js";
 import { COORDINATOR_TOPIC, coordinatorOf } from "../../../base/topics/coordinator-topic.js";
 import type { TopicPartition } from "../../cluster/view.js";
 import type { Replica } from "../../replica/replica-ports.js";
@@ -39,7 +40,7 @@ export class LocalTransactions {
   /** Partitions that this broker has begun to lead before its cluster metadata knew them. */
   readonly #unplaced = new Set<ReplicaSetId>();
 
-  constructor(options: Omit<ParticipantServices, "opened" | "heldUp">) {
+  constructor(options: Omit<ParticipantServices, "opened" | "heldUp"> & { readonly scheduler: Scheduler }) {
     const { view, clock, metrics } = options;
     const holdSeconds = metrics.histogram("quire_transaction_hold_duration_seconds", {});
     const heldUp = (ms: number): void => {

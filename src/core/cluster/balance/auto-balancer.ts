@@ -4,7 +4,7 @@ import type { NodeId, ReplicaSetId } from "../../../base/ids.js";
 import { limits } from "../../../base/limits.js";
 import type { Clock, Logger, Timer } from "../../../base/ports.js";
 import { formatBytes } from "../../../base/text/format.js";
-import { allTopics } from "../all-topics.js";
+import { allTopics, presentTopicIds } from "../all-topics.js";
 import type { BalanceAdmin } from "../balance-info.js";
 import { brokersPerMachine } from "../failure-domains.js";
 import type { MovesAdmin } from "../move-info.js";
@@ -186,9 +186,10 @@ export class AutoBalancer {
   }
 
   #moving(): PartitionInfo[] {
-    return allTopics(this.#options.view).flatMap(({ assignments }) =>
-      assignments.filter(({ move }) => move !== undefined),
-    );
+    const moving: PartitionInfo[] = [];
+    for (const { assignments } of allTopics(this.#options.view))
+      for (const partition of assignments) if (partition.move !== undefined) moving.push(partition);
+    return moving;
   }
 
   async #relieve(disks: ReadonlyMap<NodeId, DiskUse>): Promise<void> {
@@ -241,9 +242,9 @@ export class AutoBalancer {
    */
   async #plan(goal: BalanceGoal): Promise<PlannedMove[]> {
     const { view, admin, plan } = this.#options;
-    const topicIds = new Map(allTopics(view).map(({ name, topicId }) => [name, topicId]));
+    const idOf = presentTopicIds(view);
     const moves = await plan(goal, admin.balanceNotes().pinned);
-    return moves.map((move) => ({ ...move, topicId: topicIds.get(move.topic) }));
+    return moves.map((move) => ({ ...move, topicId: idOf(move.topic) }));
   }
 
   /**

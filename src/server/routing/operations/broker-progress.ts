@@ -1,6 +1,7 @@
 import type { BrokerStateName } from "../../../base/cluster/broker-state.js";
 import type { NodeId } from "../../../base/ids.js";
-import { allTopics } from "../../../core/cluster/all-topics.js";
+import { type Sliced, scan } from "../../../base/scheduler/sliced.js";
+import { scanPartitions } from "../../../core/cluster/all-topics.js";
 import type { MoveProgress } from "../../../core/cluster/move-info.js";
 import type { ClusterView, PartitionInfo, TopicPartition } from "../../../core/cluster/view.js";
 import { type MoveTotals, totalsOf } from "./moves.js";
@@ -20,30 +21,29 @@ export interface BrokerProgress {
 
 const KEPT_NAMED_MAX = 100;
 
-export function brokerProgress(
+export function* brokerProgress(
   view: ClusterView,
   nodeId: NodeId,
   moves: readonly MoveProgress[],
   evacuationObstacle: string | undefined,
-): BrokerProgress {
+): Sliced<BrokerProgress> {
+  // The state is read before the counts, so that a removed broker is never shown with the counts of an earlier time.
   const broker = view.broker(nodeId);
   const canLead = (other: NodeId): boolean =>
     other !== nodeId && view.isAlive(other) && view.broker(other)?.state === undefined;
   let [replicas, leaders] = [0, 0];
   const kept: TopicPartition[] = [];
   const movesOff: MoveProgress[] = [];
-  for (const { name: topic, assignments } of allTopics(view)) {
-    for (const info of assignments) {
-      if (hasReplica(info, nodeId)) replicas += 1;
-      if (view.leader(info.replicaSetId)?.nodeId !== nodeId) continue;
-      leaders += 1;
-      if (!info.replicas.some((replica) => canLead(replica.nodeId))) kept.push({ topic, partition: info.partition });
-    }
-  }
-  for (const move of moves) {
+  yield* scanPartitions(view, (info, { name: topic }) => {
+    if (hasReplica(info, nodeId)) replicas += 1;
+    if (view.leader(info.replicaSetId)?.nodeId !== nodeId) return;
+    leaders += 1;
+    if (!info.replicas.some((replica) => canLead(replica.nodeId))) kept.push({ topic, partition: info.partition });
+  });
+  yield* scan(moves, (move) => {
     const info = view.partition(move);
     if (info !== undefined && hasReplica(info, nodeId) && !move.target.includes(nodeId)) movesOff.push(move);
-  }
+  });
   return {
     state: broker === undefined ? "removed" : (broker.state ?? "active"),
     successorNodeId: broker?.successor ?? 0,

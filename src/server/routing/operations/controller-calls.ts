@@ -1,6 +1,7 @@
 /**
  * The requests about moves, brokers, the object store and versions of the metadata, which only the controller answers.
  */
+
 import type { Permission } from "../../../base/access/access.js";
 import {
   ATOMIC_EDITS_LEVEL,
@@ -11,6 +12,7 @@ import {
 } from "../../../base/feature-level.js";
 import type { NodeId } from "../../../base/ids.js";
 import { operationsNotEnabled } from "../../../base/refusals.js";
+import { runSliced } from "../../../base/scheduler/sliced.js";
 import type { AttachRequest } from "../../../base/topics/stored-topics.js";
 import type { BrokerState, RemovalOptions } from "../../../core/cluster/broker-info.js";
 import type { MoveRequest } from "../../../core/cluster/move-info.js";
@@ -68,8 +70,11 @@ function brokerCalls(routing: Routing) {
       kind: "broker-progress",
       ...operation,
       ...describes,
-      answer: async ({ nodeId }: { readonly nodeId: NodeId }) =>
-        brokerProgress(view, nodeId, (await admin.listMoves()).moves, await admin.evacuationObstacle(nodeId)),
+      answer: async ({ nodeId }: { readonly nodeId: NodeId }, call) => {
+        const { moves } = await admin.listMoves();
+        const obstacle = await admin.evacuationObstacle(nodeId);
+        return await runSliced(routing.scheduler.of(call), brokerProgress(view, nodeId, moves, obstacle));
+      },
     }),
   };
 }

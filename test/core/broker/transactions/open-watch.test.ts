@@ -3,8 +3,8 @@ import { test } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { OpenWatch } from "../../../../src/core/broker/transactions/participant/open-watch.js";
 import type { Participant } from "../../../../src/core/broker/transactions/participant/participant.js";
-import type { TransactionServices } from "../../../../src/core/broker/transactions/transaction-services.js";
 import { FakeClock } from "../../../support/fake-clock.js";
+import { immediateLane } from "../../../support/immediate-lane.js";
 
 test("a broker asks about every open transaction, even if it has more of them than it asks about at once", async () => {
   const clock = new FakeClock();
@@ -14,7 +14,7 @@ test("a broker asks about every open transaction, even if it has more of them th
       asked.add(producerId);
       return Promise.resolve("open");
     });
-  const watch = new OpenWatch({ clock, askLeaders } as unknown as TransactionServices);
+  const watch = new OpenWatch({ clock, askLeaders, scheduler: { of: () => immediateLane } } as never);
   const open = new Map(
     Array.from({ length: 12_000 }, (_, at) => [{ producerId: at + 1, epoch: 0 }, clock.monotonicMs()]),
   );

@@ -1,5 +1,8 @@
 import { QuireError } from "../../../../base/errors.js";
 import type { Timer } from "../../../../base/ports.js";
+import type { Scheduler } from "../../../../base/scheduler/scheduler.js";
+import { type Sliced, scan } from "../../../../base/scheduler/sliced.js";
+import { sortSliced } from "../../../../base/scheduler/sort-sliced.js";
 import { coordinatorOf } from "../../../../base/topics/coordinator-topic.js";
 import type { TransactionServices } from "../transaction-services.js";
 import type { OpenTransaction } from "./open-transactions.js";
@@ -12,21 +15,25 @@ import type { Participant } from "./participant.js";
 const ASK_MS = 100;
 /** The maximum number of unanswered questions. */
 const ASKING_MAX = 10_000;
+const QUESTIONS_PER_YIELD = 100;
+
+type Services = TransactionServices & { readonly scheduler: Pick<Scheduler, "of"> };
 
 /**
  * Asks the coordinators about every transaction that stays open in a partition that this broker leads, and writes the
  * marker that they name. Therefore no transaction hangs, whatever was lost or has arrived late.
  */
 export class OpenWatch {
-  readonly #services: TransactionServices;
+  readonly #services: Services;
   readonly #participants = new Set<Participant>();
   readonly #asking = new Set<OpenTransaction>();
   /** The monotonic time of the last question about a transaction. */
   readonly #askedMs = new WeakMap<OpenTransaction, number>();
   #timer: Timer | undefined;
+  #isLooking = false;
   #isClosed = false;
 
-  constructor(services: TransactionServices) {
+  constructor(services: Services) {
     this.#services = services;
   }
 
@@ -47,24 +54,37 @@ export class OpenWatch {
     this.#timer?.cancel();
   }
 
+  /** Not background work, because readers wait behind an open transaction. */
   #tick(): void {
+    if (this.#isLooking) return;
+    this.#isLooking = true;
+    void this.#services.scheduler.of({}).each(this.#look(), () => undefined);
+  }
+
+  *#look(): Sliced<void> {
     const nowMs = this.#services.clock.monotonicMs();
     const due: Question[] = [];
     for (const participant of this.#participants) {
       if (!participant.isLed || participant.open.size === 0) this.#participants.delete(participant);
       else
-        for (const [transaction, sinceMs] of participant.open)
-          due.push({ participant, transaction, openMs: Math.floor(nowMs - sinceMs) });
+        yield* scan(participant.open, ([transaction, sinceMs]) => {
+          const openMs = Math.floor(nowMs - sinceMs);
+          if (openMs >= ASK_MS && !this.#asking.has(transaction))
+            due.push({ participant, transaction, openMs, askedMs: this.#askedMs.get(transaction) ?? 0 });
+        });
+      yield;
     }
     // The transactions take turns. Otherwise the first `ASKING_MAX` could keep the later ones open beyond their
     // timeout.
-    const askedMs = ({ transaction }: Question): number => this.#askedMs.get(transaction) ?? 0;
-    const questions = due
-      .filter(({ transaction, openMs }) => openMs >= ASK_MS && !this.#asking.has(transaction))
-      .sort((a, b) => askedMs(a) - askedMs(b))
-      .slice(0, ASKING_MAX - this.#asking.size);
-    for (const { transaction } of questions) this.#askedMs.set(transaction, nowMs);
-    this.#ask(questions);
+    const sorted = yield* sortSliced(due, (a, b) => a.askedMs - b.askedMs);
+    const questions = sorted.slice(0, ASKING_MAX - this.#asking.size);
+    for (let at = 0; at < questions.length && !this.#isClosed; at += QUESTIONS_PER_YIELD) {
+      const some = questions.slice(at, at + QUESTIONS_PER_YIELD);
+      for (const { transaction } of some) this.#askedMs.set(transaction, nowMs);
+      this.#ask(some);
+      yield;
+    }
+    this.#isLooking = false;
     if (this.#participants.size > 0) return;
     this.#timer?.cancel();
     this.#timer = undefined;
@@ -106,4 +126,5 @@ interface Question {
   readonly participant: Participant;
   readonly transaction: OpenTransaction;
   readonly openMs: number;
+  readonly askedMs: number;
 }
