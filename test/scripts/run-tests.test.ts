@@ -113,21 +113,28 @@ test("a test that never ends fails the run, whether or not it keeps its process 
   }
 });
 
+const filesIn = (folder: string, count: number, ending = "test.ts"): string[] =>
+  Array.from({ length: count }, (_, at) => `test/${folder}/${100 + at}.${ending}`);
+
 test("groups stay within a folder, have even sizes, and follow the slow files", () => {
-  const broker = Array.from({ length: 50 }, (_, at) => `test/core/broker/${100 + at}.test.ts`);
+  const broker = filesIn("core/broker", 100);
   const groups = groupsOf(["test/system/b.test.ts", "test/broker/a.slow.test.ts", ...broker, "test/base/a.test.ts"]);
   assert.deepEqual(
     groups.map(({ length }) => length),
-    [1, 1, 1, 17, 16, 17],
+    [1, 1, 1, 33, 34, 33],
   );
   assert.deepEqual(groups.slice(3).flat(), broker);
-  const [system, fuzz] = [
-    ["test/protocols/x/system/a.slow.test.ts", "test/protocols/x/system/b.slow.test.ts"],
-    ["test/fuzz/a.test.ts", "test/protocols/x/fuzz/a.test.ts"],
-  ];
-  assert.deepEqual(groupsOf([...system, ...fuzz, "test/protocols/x/z.test.ts"]), [
-    ...system.map((file) => [file]),
-    fuzz,
-    ["test/protocols/x/z.test.ts"],
-  ]);
+  const system = filesIn("protocols/x/system", 2, "slow.test.ts");
+  const fuzz = ["test/fuzz/a.test.ts", "test/protocols/x/fuzz/a.test.ts"];
+  const [slow, quick] = ["test/protocols/x/z.slow.test.ts", "test/protocols/x/z.test.ts"];
+  assert.deepEqual(groupsOf([quick, slow, ...system, ...fuzz]), [system, [slow], fuzz, [quick]]);
+});
+
+test("groups of system tests alternate with other slow ones, and none is left out when one kind has more", () => {
+  const order = (systemFiles: number, slowFiles: number): string =>
+    groupsOf([...filesIn("system", systemFiles), ...filesIn("core", slowFiles, "slow.test.ts")])
+      .map((group) => `${group[0]?.split("/")[1]} ${group.length}`)
+      .join(", ");
+  assert.equal(order(12, 24), "system 4, core 24, system 4, system 4");
+  assert.equal(order(8, 72), "system 4, core 24, system 4, core 24, core 24");
 });

@@ -2,12 +2,14 @@ import assert from "node:assert/strict";
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { test } from "node:test";
+import { after, test } from "node:test";
 import { InProcessCluster, STEADY_LEADERS } from "../support/in-process-cluster.js";
 import { until } from "../support/until.js";
 import { bench, commands, named, namesOf, only, result } from "./run-bench.js";
 
 const BROKERS = ["broker 1", "broker 2", "broker 3"];
+
+after(() => commands.close());
 
 test("end-to-end: both sides count the same records, and each process reports its use of the machine", async () => {
   const { mode, conditions, options, phases, totals } = await result(

@@ -4,9 +4,11 @@ import { spawnSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { hostname, tmpdir } from "node:os";
 import { basename, join } from "node:path";
-import { test } from "node:test";
+import { after, test } from "node:test";
 import { runQuire } from "../support/run-quire.js";
-import { namesOf, only, result } from "./run-bench.js";
+import { commands, namesOf, only, result } from "./run-bench.js";
+
+after(() => commands.close());
 
 test("consume: reads all prepared records from disk while producers write", async () => {
   const { phases, totals, figures } = await result(

@@ -6,7 +6,6 @@ import assert from "node:assert/strict";
 import { mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { after } from "node:test";
 import { ReusedQuire } from "../support/reused-quire.js";
 import type { QuireResult } from "../support/run-quire.js";
 
@@ -42,8 +41,8 @@ interface Result {
   readonly figures: Readonly<Record<string, number | readonly number[] | null>>;
 }
 
+/** Each test file closes it, because a hook here would belong only to the first file that imports this module. */
 export const commands = new ReusedQuire();
-after(() => commands.close());
 
 export const bench = (args: string, folder = tmpdir()): Promise<QuireResult> =>
   commands.run(["bench", ...args.split(" ")], { environment: { TMPDIR: folder } });
