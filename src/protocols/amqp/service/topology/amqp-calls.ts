@@ -43,6 +43,7 @@ export function defineAmqpCalls(routing: AmqpRouting): AmqpCalls {
       kind: "amqp-version",
       ...describes,
       featureLevel: AMQP_LEVEL,
+      isFrequent: true,
       answer: ({ holder }) => leaseHolders.grant(holder),
     }),
     leases: peers.define({

@@ -207,7 +207,7 @@ export class Router {
     if (exchange !== undefined && exchange.id < idLimit) walk.exchanges.add(exchange);
   }
 
-  /** A snapshot may have replaced the object of the exchange during a walk, and only the present one follows changes. */
+  /** A snapshot may replace the object of the exchange during a walk, and only the present one follows changes. */
   #indexOf(reached: ExchangeInfo): Indexed | undefined {
     const exchange = this.#view.exchange(reached);
     if (exchange?.id !== reached.id) return undefined;
