@@ -28,7 +28,7 @@ export interface LocalViewOptions {
   readonly lane?: Pick<Lane, "each">;
 }
 
-/** The number of replica sets that are examined together with a snapshot. The others follow in slices. */
+/** The number of replica sets that are examined together with a snapshot or a changed link. The others follow. */
 const SETS_AT_ONCE = 1_000;
 
 type MetadataReplica = Pick<Replica, "current"> & Partial<Pick<Replica, "failure">>;
@@ -362,7 +362,14 @@ export class LocalView implements ClusterView, GroupsView {
 
   #linkChanged(nodeId: NodeId): void {
     this.#watchers.notifySoon().concernsCluster = true;
-    this.#leadersChanged(this.#leaders.ledBy(nodeId));
+    this.#leadersChangedInTurns([...this.#leaders.ledBy(nodeId)]);
+  }
+
+  /** Uses no lane, because clients wait for these changes, and the lane of replication is full of elections then. */
+  #leadersChangedInTurns(ids: ReplicaSetId[]): void {
+    const later = ids.splice(SETS_AT_ONCE);
+    this.#leadersChanged(ids);
+    if (later.length > 0) this.#clock.soon(() => this.#leadersChangedInTurns(later));
   }
 
   #leadersChanged(ids: Iterable<ReplicaSetId>): void {

@@ -137,9 +137,11 @@ class PortListener implements SocketListener {
   async stop(graceMs: number): Promise<void> {
     const why = stopping();
     this.#listening?.close();
+    let count = 0;
     for (const [connection, session] of this.#sessions) {
       connection.drain(why);
       session.cancel(why);
+      if (++count % ENDS_PER_TURN === 0) await this.#options.lane.turn();
     }
     if (this.#sessions.size > 0) {
       await new Promise<void>((resolve) => {
@@ -153,6 +155,7 @@ class PortListener implements SocketListener {
     for (const connection of this.#sessions.keys()) {
       connection.close();
       this.#forget(connection, why);
+      if (++count % ENDS_PER_TURN === 0) await this.#options.lane.turn();
     }
   }
 
@@ -209,6 +212,9 @@ class PortListener implements SocketListener {
     if (this.#sessions.size === 0) this.#onEmpty?.();
   }
 }
+
+/** A stop ends this many connections in one step, so that the replicas of the broker still answer in between. */
+const ENDS_PER_TURN = 256;
 
 const ignore = (): void => {};
 const connectionClosed = new QuireError("CANCELLED", "the connection is closed");

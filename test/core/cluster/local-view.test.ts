@@ -169,6 +169,19 @@ test("after a snapshot, the view examines most leaders in its lane, and reports 
   assert.deepEqual([reported, view.misplaced().size, view.ledBy(node(3)).size], [[1_000, 2_000], 0, 0]);
 });
 
+test("the leaders of a lost broker are unknown at once, and watchers get them in portions", async () => {
+  const { view, clock } = setUp(2_500);
+  const announced = Array.from({ length: 2_500 }, (_, at) => leads(at + 1, 1));
+  view.onLeaderships(node(3), announced, true);
+  await clock.settle();
+  const reported: number[] = [];
+  view.watch(({ leaders }) => reported.push(leaders.size));
+  view.onPeerDown(node(3));
+  assert.equal(view.leader(id(2_500)), undefined);
+  for (let turn = 0; turn < 3; turn++) await clock.settle();
+  assert.deepEqual([reported, view.misplaced().size], [[1_000, 1_000, 500], 0]);
+});
+
 test("the view is ready once the metadata has caught up, and not while its replica is rebuilt", () => {
   const { view } = setUp();
   const metadata = { current: false };

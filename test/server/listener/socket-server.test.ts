@@ -94,6 +94,19 @@ test("a broker that is catching up passes no connection to a protocol", async ()
   assert.deepEqual([accepted, closes("one", "not_ready")], [[], 1]);
 });
 
+test("a listener that stops yields while it ends many connections, and ends them all", async (context) => {
+  const { accepted, fixture, net, one } = await scene();
+  for (let count = 0; count < 300; count++) net.client.ports.connectSocket("server:1").on("error", () => {});
+  await net.pass(100);
+  const turns = context.mock.method(immediateLane, "turn");
+  const stopped = one.stop(500);
+  assert.equal(accepted.filter(({ session }) => session.signal.aborted).length, 256);
+  await net.pass(0);
+  fixture.clock.advance(500);
+  await stopped;
+  assert.deepEqual([turns.mock.callCount(), one.connections], [2, 0]);
+});
+
 test("a listener that stops ends the waits at once and its connections after the grace, and leaves the other protocol alone", async () => {
   const { connect, accepted, fixture, net, one, two } = await scene();
   const clients = [await connect(1), await connect(2)];
