@@ -54,6 +54,8 @@ interface Walk {
   readonly exchanges: Set<ExchangeInfo>;
   readonly origin: AmqpName | undefined;
   work: number;
+  /** Whether the message was passed on to another exchange, even to one that is gone. */
+  isIndirect: boolean;
   suspended: QuireError | undefined;
   /** The targets of the links that hold the message back. */
   owed: Map<AmqpQueue | ExchangeInfo, QuireError> | undefined;
@@ -61,6 +63,8 @@ interface Walk {
 
 const NONE_DELAYED: ReadonlySet<AmqpQueue> = new Set();
 const WORK_PER_YIELD = 64;
+/** Constant changes must not keep a message from its queues. */
+const WALKS_MAX = 3;
 
 /** Counts one binding. */
 const mustYield = (walk: Walk): boolean =>
@@ -83,6 +87,8 @@ export class Router {
   /** An index is built for the first message of its exchange. */
   #indexes = new WeakMap<ExchangeInfo, Indexed>();
   #alternates = new WeakMap<ExchangeInfo, Alternate>();
+  /** Counts the changes that may have ended a way to a stored queue. */
+  #removals = 0;
 
   constructor(view: RouterView, queues: Queues, guard: RouteGuard) {
     this.#guard = guard;
@@ -96,6 +102,7 @@ export class Router {
   }
 
   delete(binding: Binding): void {
+    if (binding.queue === undefined) this.#removals += 1;
     this.#temporary.delete(binding.exchangeId, binding);
     this.#indexWith(binding)?.delete(binding);
   }
@@ -119,33 +126,40 @@ export class Router {
   }
 
   policiesChanged(): void {
+    this.#removals += 1;
     this.#alternates = new WeakMap();
   }
 
   *route(start: ExchangeInfo, message: AmqpMessage, origin?: AmqpName): Sliced<Route> {
     const keys = routingKeysOf(message);
     if (start.name === "") return { queues: this.#named(start.vhost, keys), delayed: NONE_DELAYED };
-    const walk: Walk = {
-      keys,
-      message,
-      queues: new Set(),
-      exchanges: new Set<ExchangeInfo>().add(start),
-      origin,
-      work: 0,
-      suspended: undefined,
-      owed: undefined,
-    };
-    let isDelayed = false;
-    // A loop over a set also visits the elements that are added meanwhile, each once.
-    for (const exchange of walk.exchanges) {
-      if (exchange.type === "x-delayed-message") isDelayed = true;
-      else yield* this.#visit(exchange, walk);
+    for (let walks = 1, work = 0; ; walks++) {
+      const removals = this.#removals;
+      const walk: Walk = {
+        keys,
+        message,
+        queues: new Set(),
+        exchanges: new Set<ExchangeInfo>().add(start),
+        origin,
+        work,
+        isIndirect: false,
+        suspended: undefined,
+        owed: undefined,
+      };
+      let isDelayed = false;
+      // A loop over a set also visits the elements that are added meanwhile, each once.
+      for (const exchange of walk.exchanges) {
+        if (exchange.type === "x-delayed-message") isDelayed = true;
+        else yield* this.#visit(exchange, walk);
+      }
+      // Delaying exchanges come last, so that a queue which is also reached without them gets the message at once.
+      const immediate = walk.queues.size;
+      if (isDelayed) for (const exchange of walk.exchanges) yield* this.#visit(exchange, walk);
+      // A queue may have moved from an exchange that the walk had not reached to one that it had passed.
+      if (!walk.isIndirect || removals === this.#removals || walks === WALKS_MAX)
+        return routeOf(walk, isDelayed ? new Set([...walk.queues].slice(immediate)) : NONE_DELAYED);
+      work = walk.work;
     }
-    if (!isDelayed) return routeOf(walk, NONE_DELAYED);
-    // Delaying exchanges come last, so that a queue which is also reached without them gets the message at once.
-    const immediate = walk.queues.size;
-    for (const exchange of walk.exchanges) yield* this.#visit(exchange, walk);
-    return routeOf(walk, new Set([...walk.queues].slice(immediate)));
   }
 
   #named(vhost: string, names: readonly string[]): AmqpQueue[] {
@@ -185,7 +199,8 @@ export class Router {
       if (queue !== undefined) walk.queues.add(queue);
       if (destinationType === "exchange") this.#follow({ vhost, name }, walk, nextId);
     }
-    if (isBound) return;
+    // The bindings of an exchange that was deleted meanwhile may have matched.
+    if (isBound || this.#view.exchange(reached)?.id !== reached.id) return;
     const alternate = this.#alternateOf(reached);
     const refusal = alternate.authors && this.#guard.refusal(alternate, walk.origin);
     if (refusal === undefined) this.#follow({ vhost, name: alternate.name }, walk);
@@ -203,7 +218,9 @@ export class Router {
   }
 
   #follow(at: AmqpName, walk: Walk, idLimit = Number.POSITIVE_INFINITY): void {
-    const exchange = at.name === "" ? undefined : this.#view.exchange(at);
+    if (at.name === "") return;
+    walk.isIndirect = true;
+    const exchange = this.#view.exchange(at);
     if (exchange !== undefined && exchange.id < idLimit) walk.exchanges.add(exchange);
   }
 

@@ -49,6 +49,7 @@ function routerOf(specs: readonly ExchangeSpec[], bindings: readonly BindingSpec
   const route = (message: AmqpMessage) => finish(walk(message));
   return {
     router,
+    exchanges,
     policies,
     add,
     remove,
@@ -174,4 +175,37 @@ test("a wide route yields, and has the bindings of its beginning, but no queue t
     declareAgain("replaced");
     assert.deepEqual(finish(walking).queues.slice(MANY - 1), [`q${MANY - 1}`, "moved"]);
   }
+});
+
+test("a queue that moves to another exchange during a wide route does not miss the message", () => {
+  const { add, remove, walk, route } = routerOf([exchangeSpec("x", "fanout"), exchangeSpec("y")], manyTo("x"));
+  add(toExchange("x", "y"));
+  const former = add(toQueue("y", "moved"));
+  assert.equal(route(messageTo("x")).queues.length, MANY + 1);
+  const walking = walk(messageTo("x"));
+  assert.equal(walking.next().done, false);
+  add(toQueue("x", "moved"));
+  remove(former);
+  assert.deepEqual(finish(walking).queues.slice(MANY), ["moved"]);
+});
+
+test("a wide route ends although bindings are deleted in each of its slices", () => {
+  const { add, remove, walk } = routerOf([exchangeSpec("x", "fanout"), exchangeSpec("y")], manyTo("x"));
+  add(toExchange("x", "y"));
+  const walking = walk(messageTo("x"));
+  for (let slices = 0; walking.next().done !== true; slices++) {
+    assert.ok(slices < MANY);
+    remove(add(toQueue("y", "brief")));
+  }
+});
+
+test("an exchange that is deleted while its index is built passes nothing to its alternate", () => {
+  const { exchanges, walk } = routerOf(
+    [exchangeSpec("x", "direct", { "alternate-exchange": "y" }), exchangeSpec("y", "fanout")],
+    [...manyTo("x"), toQueue("y", "unroutable")],
+  );
+  const walking = walk(messageTo("x", "0"));
+  assert.equal(walking.next().done, false);
+  exchanges.delete("x");
+  assert.deepEqual(finish(walking).queues, []);
 });
