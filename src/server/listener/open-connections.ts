@@ -7,6 +7,11 @@ import type { ProtocolConnection } from "./listener.js";
 import type { ListenerLimits } from "./listener-limits.js";
 
 const INSPECT_MS = 1_000;
+/**
+ * A period counts this much for a stranger whose lane is behind. Its login may be what waits there, but so may an
+ * endless stream of other requests.
+ */
+const WAITING_MS = INSPECT_MS / 10;
 
 interface Stranger {
   readonly session: ClientSession;
@@ -105,8 +110,7 @@ export class OpenConnections {
   *#age(strangers: Map<ProtocolConnection, Stranger>): Sliced<void> {
     const limits = this.#limits;
     for (const [connection, stranger] of strangers) {
-      // Its login may be what waits in the lane.
-      if (!stranger.session.lane.isBehind) stranger.ageMs += INSPECT_MS;
+      stranger.ageMs += stranger.session.lane.isBehind ? WAITING_MS : INSPECT_MS;
       if (!stranger.session.login.isStranger) strangers.delete(connection);
       else if (stranger.ageMs > limits.loginMs)
         connection.close(new ConnectionRefusal("login", `the client did not log in within ${limits.loginMs} ms`));

@@ -87,6 +87,16 @@ test("the oldest connection without a login gives way to one of any protocol, an
   );
 });
 
+test("a client whose work always waits for its turn has longer to log in, but not for ever", async () => {
+  const { connect, accepted, closes, fixture } = await scene({ loginMs: 2_000 });
+  await connect(1);
+  Object.defineProperty(accepted[0]?.session.lane, "isBehind", { value: true });
+  fixture.clock.advance(20_000);
+  assert.equal(closes("one", "login"), 0);
+  fixture.clock.advance(1_000);
+  assert.equal(closes("one", "login"), 1);
+});
+
 test("a broker that is catching up passes no connection to a protocol", async () => {
   const { connect, accepted, closes, view } = await scene();
   view.ready = false;
