@@ -1,7 +1,7 @@
 import type { Authored } from "../../../../base/access/authors.js";
 import { SetsByKey } from "../../../../base/algorithms/sets-by-key.js";
 import type { QuireError } from "../../../../base/errors.js";
-import type { Sliced } from "../../../../base/scheduler/sliced.js";
+import { finish, type Sliced } from "../../../../base/scheduler/sliced.js";
 import { amqpLimits } from "../../model/amqp-limits.js";
 import { bindingKey } from "../../model/binding-key.js";
 import { routingTypeOf } from "../../model/exchange-rules.js";
@@ -63,7 +63,7 @@ interface Walk {
 
 const NONE_DELAYED: ReadonlySet<AmqpQueue> = new Set();
 const WORK_PER_YIELD = 64;
-/** Constant changes must not keep a message from its queues. */
+/** The last walk does not yield, so that constant changes neither keep a message from its queues nor hide one. */
 const WALKS_MAX = 3;
 
 /** Counts one binding. */
@@ -146,20 +146,25 @@ export class Router {
         suspended: undefined,
         owed: undefined,
       };
-      let isDelayed = false;
-      // A loop over a set also visits the elements that are added meanwhile, each once.
-      for (const exchange of walk.exchanges) {
-        if (exchange.type === "x-delayed-message") isDelayed = true;
-        else yield* this.#visit(exchange, walk);
-      }
-      // Delaying exchanges come last, so that a queue which is also reached without them gets the message at once.
-      const immediate = walk.queues.size;
-      if (isDelayed) for (const exchange of walk.exchanges) yield* this.#visit(exchange, walk);
+      const route = walks === WALKS_MAX ? finish(this.#walk(walk)) : yield* this.#walk(walk);
       // A queue may have moved from an exchange that the walk had not reached to one that it had passed.
-      if (!walk.isIndirect || removals === this.#removals || walks === WALKS_MAX)
-        return routeOf(walk, isDelayed ? new Set([...walk.queues].slice(immediate)) : NONE_DELAYED);
+      if (!walk.isIndirect || removals === this.#removals) return route;
       work = walk.work;
     }
+  }
+
+  *#walk(walk: Walk): Sliced<Route> {
+    let isDelayed = false;
+    // A loop over a set also visits the elements that are added meanwhile, each once.
+    for (const exchange of walk.exchanges) {
+      if (exchange.type === "x-delayed-message") isDelayed = true;
+      else yield* this.#visit(exchange, walk);
+    }
+    if (!isDelayed) return routeOf(walk, NONE_DELAYED);
+    // Delaying exchanges come last, so that a queue which is also reached without them gets the message at once.
+    const immediate = walk.queues.size;
+    for (const exchange of walk.exchanges) yield* this.#visit(exchange, walk);
+    return routeOf(walk, new Set([...walk.queues].slice(immediate)));
   }
 
   #named(vhost: string, names: readonly string[]): AmqpQueue[] {

@@ -189,13 +189,22 @@ test("a queue that moves to another exchange during a wide route does not miss t
   assert.deepEqual(finish(walking).queues.slice(MANY), ["moved"]);
 });
 
-test("a wide route ends although bindings are deleted in each of its slices", () => {
-  const { add, remove, walk } = routerOf([exchangeSpec("x", "fanout"), exchangeSpec("y")], manyTo("x"));
+test("a wide route ends and misses nothing, although a queue moves in each of its slices", () => {
+  const { add, remove, walk } = routerOf([exchangeSpec("x", "fanout"), exchangeSpec("y", "fanout")], manyTo("x"));
   add(toExchange("x", "y"));
-  const walking = walk(messageTo("x"));
-  for (let slices = 0; walking.next().done !== true; slices++) {
-    assert.ok(slices < MANY);
-    remove(add(toQueue("y", "brief")));
+  for (const binding of manyTo("y")) add(binding);
+  for (const sources of ["xy", "yx", "xxy", "xyx", "yxx", "xyy", "yxy", "yyx"]) {
+    let bound = add(toQueue(sources[0] ?? "", "moving"));
+    const walking = walk(messageTo("x"));
+    let step = walking.next();
+    for (let slices = 1; step.done !== true; slices++, step = walking.next()) {
+      assert.ok(slices < MANY);
+      const former = bound;
+      bound = add(toQueue(sources[slices % sources.length] ?? "", "moving"));
+      remove(former);
+    }
+    assert.ok(step.value.queues.includes("moving"));
+    remove(bound);
   }
 });
 
