@@ -9,6 +9,7 @@ import { describeQueue, type ServedQueue } from "../../../base/queues/served-que
 import { tenantLimitsOf } from "../../../base/queues/tenant-limits.js";
 import { metadataNotRead, queuesNotEnabled } from "../../../base/refusals.js";
 import type { Lane } from "../../../base/scheduler/scheduler.js";
+import type { Sliced } from "../../../base/scheduler/sliced.js";
 import type { QueueGroupInfo, QueuesView } from "../../cluster/queue-info.js";
 import type { TopicPartition, ViewChange } from "../../cluster/view.js";
 import type { Replica } from "../../replica/replica-ports.js";
@@ -68,6 +69,10 @@ export class LocalQueues implements QueuePartitionOwner {
   readonly #background: Lane;
   /** The served partitions that wait for `reconcile`. After a failover there are thousands. */
   readonly #unreconciled = new Set<ReplicaSetId>();
+  /** The served partitions whose schedules wait for newer metadata. A change of any topic may bring its version. */
+  readonly #aheadOfMetadata = new Set<ReplicaSetId>();
+  /** Set while all topics are visited. Has the topics that need no further visit. */
+  #visited: Set<string> | undefined;
   #ticksLeft = 0;
   #aliveBrokers: readonly NodeId[] = [];
   readonly #unwatch: () => void;
@@ -298,6 +303,7 @@ export class LocalQueues implements QueuePartitionOwner {
 
   close(error: QuireError): void {
     this.#closed = error;
+    this.#visited = undefined;
     this.#unwatch();
     for (const partition of [...this.#led.values()]) partition.close();
     for (const queue of this.all) queue.close(error);
@@ -317,28 +323,55 @@ export class LocalQueues implements QueuePartitionOwner {
     // A broker that has just started may know groups and schedules that were deleted long ago.
     if (!view.ready || view.featureLevel < QUEUES_LEVEL) {
       this.#version = -1;
+      this.#visited = undefined;
       return;
     }
     const queues = this.#options.queues();
     // Without the list of changes, declaring queues one by one would take quadratic time.
-    const changed = all || leaders.has(METADATA_REPLICA_SET) ? undefined : queues.changedSince(this.#version);
+    const changed = all ? undefined : queues.changedSince(this.#version);
     this.#version = queues.version;
-    this.#updateGroups(changed?.map(({ id }) => id) ?? this.#queues.keys());
-    const topics = changed?.flatMap(({ topic }) => view.topic(topic) ?? []) ?? view.topics();
-    const served = new Map<ReplicaSetId, Replica>();
-    const note = (id: ReplicaSetId): void => {
-      const replica = id === METADATA_REPLICA_SET ? undefined : replicaOf(id);
-      if (replica?.serving === true) served.set(id, replica);
-    };
-    for (const { assignments } of topics) for (const { replicaSetId } of assignments) note(replicaSetId);
-    for (const id of leaders) note(id);
-    for (const [id, replica] of served) {
-      const isWaiting = this.#unreconciled.has(id);
-      this.#unreconciled.add(id);
-      // A schedule that was deleted or changed would go on appending while it waits.
-      if (this.#led.get(replica)?.hasSchedules === true) this.#reconcile(id);
-      else if (!isWaiting) this.#background.run(() => this.#reconcile(id));
+    for (const { id } of changed ?? []) this.#updateGroup(id);
+    const ids = new Set([...leaders, ...this.#aheadOfMetadata]);
+    this.#aheadOfMetadata.clear();
+    for (const { topic } of changed ?? [])
+      for (const { replicaSetId } of view.topic(topic)?.assignments ?? []) ids.add(replicaSetId);
+    if (changed === undefined) {
+      for (const [replica, { hasSchedules }] of this.#led) if (hasSchedules) ids.add(replica.replicaSetId);
+      this.#visited = new Set();
+      void this.#background.each(this.#visitAll(this.#visited), () => undefined);
     }
+    for (const id of ids) this.#reconcileSoon(id);
+  }
+
+  /** For a start or a snapshot, which have no list of changes. A later call ends the earlier one. */
+  *#visitAll(visited: Set<string>): Sliced<void> {
+    const { view } = this.#options;
+    const isWanted = (): boolean => this.#visited === visited && view.ready;
+    for (const id of this.#queues.keys()) {
+      if (!isWanted()) return;
+      this.#updateGroup(id);
+      yield;
+    }
+    for (const { name, assignments } of view.topics()) {
+      for (const { replicaSetId } of assignments) {
+        if (!isWanted()) return;
+        this.#unreconciled.add(replicaSetId);
+        this.#reconcile(replicaSetId);
+        yield;
+      }
+      visited.add(name);
+    }
+    if (this.#visited === visited) this.#visited = undefined;
+  }
+
+  #reconcileSoon(id: ReplicaSetId): void {
+    const replica = id === METADATA_REPLICA_SET ? undefined : this.#options.replicaOf(id);
+    if (replica?.serving !== true) return;
+    const isWaiting = this.#unreconciled.has(id);
+    this.#unreconciled.add(id);
+    // A schedule that was deleted or changed would go on appending while it waits.
+    if (this.#led.get(replica)?.hasSchedules === true) this.#reconcile(id);
+    else if (!isWaiting) this.#background.run(() => this.#reconcile(id));
   }
 
   /** The consumers of a lost broker may still seem connected. A tick finds them. */
@@ -347,19 +380,29 @@ export class LocalQueues implements QueuePartitionOwner {
     const hasLost = this.#aliveBrokers.some((nodeId) => !view.isAlive(nodeId));
     this.#aliveBrokers = view.brokers().flatMap(({ nodeId }) => (view.isAlive(nodeId) ? nodeId : []));
     if (!hasLost) return;
-    for (const partition of this.#led.values()) if (partition.hasConsumers) this.setTicking(partition, true);
+    void this.#background.each(this.#led.values(), (partition) => {
+      if (partition.hasConsumers) this.setTicking(partition, true);
+    });
   }
 
   /** A topic that a client uses does not wait for the idle ones. */
   #reconcileFirst(topic: string): void {
-    if (this.#unreconciled.size === 0) return;
-    for (const { replicaSetId } of this.#options.view.topic(topic)?.assignments ?? []) this.#reconcile(replicaSetId);
+    const isUnvisited = this.#visited?.has(topic) === false;
+    if (this.#unreconciled.size === 0 && !isUnvisited) return;
+    this.#visited?.add(topic);
+    for (const { replicaSetId } of this.#options.view.topic(topic)?.assignments ?? []) {
+      if (isUnvisited) this.#unreconciled.add(replicaSetId);
+      this.#reconcile(replicaSetId);
+    }
   }
 
   #reconcile(id: ReplicaSetId): void {
     const { view, replicaOf } = this.#options;
     const replica = this.#unreconciled.delete(id) && view.ready ? replicaOf(id) : undefined;
-    if (replica !== undefined && this.#uses(replica)) this.#partitionOf(replica).reconcile();
+    if (replica === undefined || !this.#uses(replica)) return;
+    const partition = this.#partitionOf(replica);
+    partition.reconcile();
+    if (this.view.version < partition.state.schedulesVersion) this.#aheadOfMetadata.add(id);
   }
 
   /** A round of ticks ends before the next begins. The tick of a large backlog takes milliseconds. */
@@ -374,23 +417,18 @@ export class LocalQueues implements QueuePartitionOwner {
     }
   }
 
-  #updateGroups(ids: Iterable<number>): void {
-    const queues = this.#options.queues();
-    for (const id of ids) {
-      const queue = this.#queues.get(id);
-      if (queue === undefined) continue;
-      const info = queues.group(id);
-      // Partitions do not report while a group has no limits, so the accounts of its allocator are out of date.
-      if (!isLimited(queue.info.settings)) this.#allocators.byGroup.delete(id);
-      if (info === undefined || !hasTenantLimits(info.settings)) this.#tenantAllocators.delete(id);
-      const policy = this.policyOf(info?.amqp !== undefined);
-      if (info !== undefined && policy !== undefined) queue.update(info, policy);
-      else {
-        this.#queues.delete(id);
-        this.#allocators.byGroup.delete(id);
-        queue.close(info === undefined ? deleted(queue.info.name) : policyMissing(info));
-      }
-    }
+  #updateGroup(id: number): void {
+    const queue = this.#queues.get(id);
+    if (queue === undefined) return;
+    const info = this.view.group(id);
+    // Partitions do not report while a group has no limits, so the accounts of its allocator are out of date.
+    if (!isLimited(queue.info.settings)) this.#allocators.byGroup.delete(id);
+    if (info === undefined || !hasTenantLimits(info.settings)) this.#tenantAllocators.delete(id);
+    const policy = this.policyOf(info?.amqp !== undefined);
+    if (info !== undefined && policy !== undefined) return queue.update(info, policy);
+    this.#queues.delete(id);
+    this.#allocators.byGroup.delete(id);
+    queue.close(info === undefined ? deleted(queue.info.name) : policyMissing(info));
   }
 
   #uses(replica: Replica): boolean {
