@@ -65,7 +65,11 @@ export function createReplicaManager(context: BrokerContext, parts: ReplicaManag
       inflightMessagesMax: INFLIGHT_MESSAGES_MAX,
       inflightBytesMax: config.replication.inflightBytesMax,
     },
-    machineFor: stateMachines(metadata, parts.tiers?.historyOf ?? historyWithoutStore(context.ports.clock)),
+    machineFor: stateMachines(
+      metadata,
+      parts.tiers?.historyOf ?? historyWithoutStore(context.ports.clock),
+      context.scheduler,
+    ),
     leadershipChanged: leadershipListener(context, parts),
   };
   const replicas = new LocalReplicaManager(observer?.decorate(options) ?? options);

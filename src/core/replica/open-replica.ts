@@ -14,7 +14,7 @@ import { LocalReplica, type ReplicaEvents } from "./replica.js";
 import type { Payload, Peers, Replica, ReplicaSpec, StateMachine } from "./replica-ports.js";
 import type { ReplicationBudget } from "./replication-budget.js";
 import type { ReplicationDelays } from "./replication-delays.js";
-import { type CutPolicy, usableSnapshots } from "./snapshot-plan.js";
+import { type CutPolicy, SLICED_SNAPSHOT_BYTES_MIN, usableSnapshots } from "./snapshot-plan.js";
 import { installingKey } from "./snapshots.js";
 
 const LOG_BEGINNING: LogPosition = { index: logIndex(0), term: term(0) };
@@ -153,6 +153,7 @@ async function createReplica(log: Log, options: OpenOptions): Promise<LocalRepli
   await finishInstallation(options, log);
   const snapshots = await startingSnapshots(options, log);
   const [{ index, configuration, nextOffset, state }] = snapshots;
+  if (state.length >= SLICED_SNAPSHOT_BYTES_MIN) await machine.prepareRestore?.(state);
   machine.restore(state);
   const core = createCore<Payload>(
     {

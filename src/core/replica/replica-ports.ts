@@ -68,15 +68,16 @@ export interface StateMachine {
   snapshot(): Buffer;
   /**
    * Like `snapshot`, for a large state. Captures the present state, and returns a function that encodes it without
-   * blocking the event loop. Entries may be applied meanwhile. The function is called at most once.
+   * blocking the event loop. Entries may be applied meanwhile. The function is called at most once. Returns undefined
+   * if the state is small enough for `snapshot`.
    */
-  snapshotLater?(): () => Promise<Buffer>;
+  snapshotLater?(): (() => Promise<Buffer>) | undefined;
   /** Returns a snapshot of the initial state, in which no entry is applied. Does not change the present state. */
   blank(): Buffer;
   /** Replaces the state with that of a snapshot. */
   restore(state: Buffer): void;
   /** Decodes a large snapshot without blocking the event loop, so that its `restore` is quick. Changes no state. */
-  prepareRestore?(state: Buffer): Promise<void>;
+  prepareRestore?(state: Buffer): Promise<void> | undefined;
   /**
    * Returns the first offset that no `trim` entry has removed. Only the state machine of a partition has this method.
    */

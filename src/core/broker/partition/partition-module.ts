@@ -7,6 +7,7 @@ import type { Offset } from "../../../base/ids.js";
 import type { Clock, ClusterTime } from "../../../base/ports.js";
 import type { EntryKindCode } from "../../../base/records/entry-kind.js";
 import type { Frame } from "../../../base/records/frame.js";
+import type { Sliced } from "../../../base/scheduler/sliced.js";
 import type { GroupsView } from "../../cluster/group-info.js";
 import type { ClusterView } from "../../cluster/view.js";
 import type { Replica, StateMachine } from "../../replica/replica-ports.js";
@@ -63,10 +64,17 @@ export interface ModuleState {
   /** Returns the content of the snapshot section. */
   encode(): Buffer;
   /**
+   * Captures the present state, and returns a computation of `encode`'s result. Entries may be applied while it runs.
+   * Returns undefined if the state is small.
+   */
+  encodeInSlices?(): Sliced<Buffer> | undefined;
+  /**
    * Replaces the state with the content of a snapshot section. `version` is the section's version in the snapshot: the
    * present one or an older one.
    */
   decode(content: Buffer, version: number): void;
+  /** Like `decode`, but the state stays unchanged until the returned function is called. */
+  decodeInSlices?(content: Buffer, version: number): Sliced<() => void>;
   clear(): void;
 }
 

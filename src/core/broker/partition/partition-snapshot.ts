@@ -13,11 +13,11 @@ import { QuireError } from "../../../base/errors.js";
 
 export type SnapshotVersion = 1 | 2;
 
-export interface SnapshotSection {
+export interface SnapshotSection<Content = Buffer> {
   readonly tag: number;
   /** The version of the content's encoding. Always 1 in a snapshot of version 1. */
   readonly version: number;
-  readonly content: Buffer;
+  readonly content: Content;
 }
 
 const HEAD_BYTES = { 1: 5, 2: 8 } as const;

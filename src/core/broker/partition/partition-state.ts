@@ -4,7 +4,10 @@ import { QuireError } from "../../../base/errors.js";
 import { type Offset, offset } from "../../../base/ids.js";
 import { endOffsetOf, type Frame } from "../../../base/records/frame.js";
 import { frameBytes } from "../../../base/records/frame-codec.js";
+import type { Scheduler } from "../../../base/scheduler/scheduler.js";
+import { runSliced, type Sliced } from "../../../base/scheduler/sliced.js";
 import { EntryKind, type ReadDetail, type Replica, type StateMachine } from "../../replica/replica-ports.js";
+import { SLICED_SNAPSHOT_BYTES_MIN } from "../../replica/snapshot-plan.js";
 import { decodeTrimEntry } from "../formats/trim-entry.js";
 import type { History } from "../tiers/state/history-of.js";
 import type { ModuleState, ModuleStates, PartitionModule, StateClass } from "./partition-module.js";
@@ -29,6 +32,9 @@ export class PartitionState implements StateMachine, ModuleStates {
   appliedBytes = 0;
   readonly historyOf: ((replica: Replica) => History) | undefined;
   readonly #modules: readonly PartitionModule[];
+  readonly #scheduler: Scheduler | undefined;
+  /** The result of `prepareRestore`: the functions that adopt the decoded sections, by tag. */
+  #prepared: { readonly snapshot: Buffer; readonly adopters: ReadonlyMap<number, () => void> } | undefined;
   #states = NO_STATES;
   #nextOffset = offset(0);
   #logStartOffset = offset(0);
@@ -40,7 +46,9 @@ export class PartitionState implements StateMachine, ModuleStates {
    */
   #snapshotVersion: SnapshotVersion = 1;
 
-  constructor(modules: readonly PartitionModule[], historyOf?: (replica: Replica) => History) {
+  /** @param scheduler without one, large snapshots are written and read in one turn */
+  constructor(modules: readonly PartitionModule[], historyOf?: (replica: Replica) => History, scheduler?: Scheduler) {
+    this.#scheduler = scheduler;
     this.historyOf = historyOf;
     this.#modules = modules;
   }
@@ -127,17 +135,58 @@ export class PartitionState implements StateMachine, ModuleStates {
   }
 
   snapshot(): Buffer {
+    return encodeSnapshot(
+      this.#snapshotVersion,
+      this.#sections((state) => state.encode()),
+    );
+  }
+
+  snapshotLater(): (() => Promise<Buffer>) | undefined {
+    const scheduler = this.#scheduler;
+    if (scheduler === undefined) return undefined;
+    const large = new Map(this.#states.map((state) => [state, state.encodeInSlices?.()]));
+    if ([...large.values()].every((slices) => slices === undefined)) return undefined;
+    const version = this.#snapshotVersion;
+    const captured = this.#sections((state) => large.get(state) ?? state.encode());
+    return async () => {
+      const lane = scheduler.background("checkpoints");
+      const sections: SnapshotSection[] = [];
+      for (const { content, ...head } of captured)
+        sections.push({ ...head, content: Buffer.isBuffer(content) ? content : await runSliced(lane, content) });
+      return encodeSnapshot(version, sections);
+    };
+  }
+
+  #sections<Content>(encode: (state: ModuleState) => Content): SnapshotSection<Content | Buffer>[] {
     const offsets = Buffer.allocUnsafe(16);
     writeInt64(offsets, 0, this.#nextOffset);
     writeInt64(offsets, 8, this.#logStartOffset);
-    const sections: SnapshotSection[] = [{ ...OFFSETS_SECTION, content: offsets }];
+    const sections: SnapshotSection<Content | Buffer>[] = [{ ...OFFSETS_SECTION, content: offsets }];
     for (const { stateClass, section } of this.#modules) {
       const state = this.find(stateClass);
       // Empty sections are left out, so that an older release can read the snapshot of a partition that does not use
       // newer modules.
-      if (state !== undefined && !state.isEmpty) sections.push({ ...section, content: state.encode() });
+      if (state !== undefined && !state.isEmpty) sections.push({ ...section, content: encode(state) });
     }
-    return encodeSnapshot(this.#snapshotVersion, sections);
+    return sections;
+  }
+
+  prepareRestore(snapshot: Buffer): Promise<void> | undefined {
+    if (this.#scheduler === undefined || snapshot.length < SLICED_SNAPSHOT_BYTES_MIN) return undefined;
+    // After a failure, `restore` reads the snapshot again, and throws.
+    return runSliced(this.#scheduler.replication, this.#prepare(snapshot)).catch(() => undefined);
+  }
+
+  *#prepare(snapshot: Buffer): Sliced<void> {
+    const adopters = new Map<number, () => void>();
+    for (const { tag, version, content } of decodeSnapshot(snapshot).sections) {
+      const module = this.#modules.find(({ section }) => section.tag === tag && section.version >= version);
+      // Other modules get no state object yet, because that would be visible before the restore.
+      if (module?.stateClass.prototype.decodeInSlices === undefined) continue;
+      const slices = this.stateOf(module.stateClass).decodeInSlices?.(content, version);
+      if (slices !== undefined) adopters.set(tag, yield* slices);
+    }
+    if (adopters.size > 0) this.#prepared = { snapshot, adopters };
   }
 
   /**
@@ -147,6 +196,8 @@ export class PartitionState implements StateMachine, ModuleStates {
    *   would lose its state
    */
   restore(snapshot: Buffer): void {
+    const adopters = this.#prepared?.snapshot === snapshot ? this.#prepared.adopters : undefined;
+    this.#prepared = undefined;
     this.#nextOffset = offset(0);
     this.#logStartOffset = offset(0);
     this.#snapshotVersion = 1;
@@ -156,7 +207,11 @@ export class PartitionState implements StateMachine, ModuleStates {
     if (snapshot.length === 0) return;
     const { version, sections } = decodeSnapshot(snapshot);
     this.#snapshotVersion = version;
-    for (const section of sections) this.#restoreSection(section);
+    for (const section of sections) {
+      const adopt = adopters?.get(section.tag);
+      if (adopt === undefined) this.#restoreSection(section);
+      else adopt();
+    }
     assert(this.#logStartOffset <= this.#nextOffset, "the log starts at or before the next offset");
   }
 

@@ -1,9 +1,14 @@
+import { KIB } from "../../../../base/limits.js";
 import type { Frame } from "../../../../base/records/frame.js";
+import type { Sliced } from "../../../../base/scheduler/sliced.js";
 import type { ModuleState } from "../../../../core/broker/partition/partition-module.js";
 import { decodeSteps } from "../../../../core/broker/transactions/steps-codec.js";
 import type { Refusal, Step } from "./steps.js";
 import { Tables } from "./tables.js";
-import { decodeTables, encodeTables } from "./tables-snapshot.js";
+import { decodeTables, decodeTablesInSlices, encodeTables, encodeTablesInSlices } from "./tables-snapshot.js";
+
+/** A state below this accounted size is encoded within a few milliseconds. */
+const SLICED_BYTES_MIN = 256 * KIB;
 
 /** The state of one partition of `$mqtt`. */
 export class CoordinatorState implements ModuleState {
@@ -30,8 +35,20 @@ export class CoordinatorState implements ModuleState {
     return encodeTables(this.tables);
   }
 
+  encodeInSlices(): Sliced<Buffer> | undefined {
+    const { bytes, outboxBytes } = this.tables.ledger.counts;
+    return bytes + outboxBytes < SLICED_BYTES_MIN ? undefined : encodeTablesInSlices(this.tables);
+  }
+
   decode(content: Buffer): void {
     this.tables = decodeTables(content);
+  }
+
+  *decodeInSlices(content: Buffer): Sliced<() => void> {
+    const tables = yield* decodeTablesInSlices(content);
+    return () => {
+      this.tables = tables;
+    };
   }
 
   clear(): void {

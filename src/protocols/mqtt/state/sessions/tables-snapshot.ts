@@ -1,7 +1,11 @@
 /** The snapshot of a coordinator, as JSON. It keeps every order on which a later step depends. */
+
+import { parseJsonInSlices } from "../../../../base/algorithms/parse-json-in-slices.js";
 import type { ReplicaSetId } from "../../../../base/ids.js";
-import type { Grant } from "../../model/subscription.js";
+import { finish, mapSliced, type Sliced, scan, visitEach } from "../../../../base/scheduler/sliced.js";
+import { jsonInSlices, SavedRows, type Saving } from "../../../../core/cluster/metadata/saved-rows.js";
 import type { RestoreState } from "./backup/restores.js";
+import { CapturedSubscriptions, type SubscriptionRow } from "./captured-subscriptions.js";
 import type { Ledger } from "./ledger.js";
 import { type MatchList, type Subscription, Track } from "./match-list.js";
 import { OffsetRuns } from "./offset-runs.js";
@@ -10,12 +14,6 @@ import type { Member, SharedGroup } from "./shared-groups.js";
 import type { Cut, InflightMessage, Matches, OutboxBatch, Place, Scan, SharedDelivery, Will } from "./steps.js";
 import { type Connection, packetIdOf, type Share, StoredSession } from "./stored-session.js";
 import { Tables } from "./tables.js";
-
-/**
- * The index of a list, the grant, and the position in each of the list's tracks if it has any. 0 stands for the oldest
- * offset.
- */
-type SubscriptionRow = [list: number, grant: Grant, ...positions: number[]];
 
 interface RareFields {
   readonly connection: Connection | undefined;
@@ -59,91 +57,119 @@ interface Snapshot extends Pick<Ledger, "counts" | "dropped">, Pick<PublishOutbo
   readonly restores: RestoreState;
 }
 
-export function encodeTables({ ledger, backlogs, outbox, sessions, groups, restores }: Tables): Buffer {
+const NO_RARE_FIELDS = {} as RareFields;
+
+export const encodeTables = (tables: Tables): Buffer => finish(encodeTablesInSlices(tables));
+
+/** Copies everything that steps change in place within this call, so steps may be applied during the computation. */
+export function encodeTablesInSlices({ ledger, backlogs, outbox, sessions, groups, restores }: Tables): Sliced<Buffer> {
+  const lists = [...backlogs.lists.values()];
   const indexes = new Map<MatchList, number>();
-  for (const list of backlogs.lists.values()) indexes.set(list, indexes.size);
-  const rowOf = (subscription: Subscription): SubscriptionRow => {
-    const row: SubscriptionRow = [indexes.get(subscription.list) as number, subscription.grant];
-    for (const { positions } of subscription.list.tracks) row.push(positions?.get(subscription) ?? 0);
-    while (row.length > 2 && row.at(-1) === 0) row.pop();
-    return row;
-  };
-  const snapshot: Snapshot = {
+  const indexOf = (list: MatchList): number => indexes.get(list) as number;
+  const subscriptions = new CapturedSubscriptions(indexOf);
+  const tracks = Array.from(
+    backlogs.tracks,
+    ({ list, source, changes, offsets }) => [list, source, changes, ...offsets.row] as const,
+  );
+  const snapshot: Saving<Snapshot> = {
     counts: ledger.counts,
     dropped: ledger.dropped,
-    filters: [...backlogs.lists.keys()],
-    tracks: Array.from(backlogs.tracks, ({ list, source, changes, offsets }) => [
-      indexes.get(list) as number,
-      source,
-      changes,
-      ...offsets.row,
-    ]),
+    filters: SavedRows.of(lists, ({ filter }) => filter),
+    tracks: SavedRows.of(tracks, ([list, ...rest]): Snapshot["tracks"][number] => [indexOf(list), ...rest]),
     positions: [...backlogs.positions],
     staged: backlogs.staged,
-    sessions: Array.from(sessions.byClientId.values(), (session) =>
-      sessionRow(session, session.subscriptions.map(rowOf)),
+    sessions: captureSessions([...sessions.byClientId.values()], subscriptions),
+    groups: SavedRows.of(
+      Array.from(
+        groups.byFilter.values(),
+        (group) => [subscriptions.add([group.subscription]), captureGroup(group)] as const,
+      ),
+      ([at, group]) => ({ subscription: subscriptions.rowsOf(at)[0] as SubscriptionRow, ...group }),
     ),
-    groups: Array.from(groups.byFilter.values(), (group) => groupRow(group, rowOf(group.subscription))),
     producer: outbox.producer,
-    parcels: [...outbox.entries.values()],
+    parcels: SavedRows.of(outbox.entries.values(), (entry) => entry),
     shipments: [...outbox.batches.values()],
     restores: restores.state,
   };
-  return Buffer.from(JSON.stringify(snapshot));
+  const json = jsonInSlices(snapshot);
+  return (function* () {
+    yield* scan(lists, (list) => indexes.set(list, indexes.size));
+    return yield* json;
+  })();
 }
 
-function sessionRow(session: StoredSession, subscriptions: SubscriptionRow[]): SessionRow {
-  const {
-    clientId,
-    serial,
-    user,
-    expiryMs,
-    sinceMs,
-    lost,
-    lastInflightSerial,
-    connection,
+/** Copies columns, because the garbage collector would take longer for a row of each session than the copying does. */
+function captureSessions(sessions: readonly StoredSession[], captured: CapturedSubscriptions): SavedRows<SessionRow> {
+  const column = <Value>(read: (session: StoredSession) => Value): ((at: number) => Value) => {
+    const values = sessions.map(read);
+    return (at) => values[at] as Value;
+  };
+  const user = column((session) => session.user);
+  const expiryMs = column((session) => session.expiryMs);
+  const sinceMs = column((session) => session.sinceMs);
+  const lost = column((session) => session.lost);
+  const lastInflightSerial = column((session) => session.lastInflightSerial);
+  const subscriptions = column((session) => captured.add(session.subscriptions));
+  const rare = column(captureRare);
+  return SavedRows.of(
+    sessions,
+    ({ clientId, serial }, at): SessionRow => [
+      clientId,
+      serial,
+      user(at),
+      expiryMs(at),
+      sinceMs(at),
+      lost(at),
+      lastInflightSerial(at),
+      captured.rowsOf(subscriptions(at)),
+      rare(at),
+    ],
+  );
+}
+
+function captureRare({ connection, will, shares, inflightMessages, received, scans }: StoredSession): RareFields {
+  if ((connection ?? will ?? shares ?? inflightMessages ?? received ?? scans) === undefined) return NO_RARE_FIELDS;
+  return {
+    connection: connection && { ...connection },
     will,
-    shares,
-    inflightMessages,
-    received,
-    scans,
-  } = session;
-  const rare: RareFields = {
-    connection,
-    will,
-    shares: shares && [...shares],
-    flights: inflightMessages && [...inflightMessages.values()],
+    shares: shares && Array.from(shares, ([filter, share]) => [filter, { ...share }]),
+    flights: inflightMessages && Array.from(inflightMessages.values(), (inflight) => ({ ...inflight })),
     received: received && [...received],
     scans: scans && [...scans.values()],
   };
-  return [clientId, serial, user, expiryMs, sinceMs, lost, lastInflightSerial, subscriptions, rare];
 }
 
-const groupRow = ({ members, ready, returned, turn, lost }: SharedGroup, subscription: SubscriptionRow): GroupRow => ({
-  subscription,
+const captureGroup = ({ members, ready, returned, turn, lost }: SharedGroup): Omit<GroupRow, "subscription"> => ({
   members: Array.from(members.values(), ({ group: _group, deliveries, ...member }) => ({
     ...member,
-    loans: [...deliveries.values()],
+    loans: Array.from(deliveries.values(), (delivery) => ({ ...delivery })),
   })),
   ready: Array.from(ready, ({ clientId }) => clientId),
-  returned,
+  returned: [...returned],
   turn,
   lost,
 });
 
-export function decodeTables(content: Buffer): Tables {
-  const snapshot: Snapshot = JSON.parse(content.toString());
+export const decodeTables = (content: Buffer): Tables => finish(tablesOf(JSON.parse(content.toString())));
+
+export function* decodeTablesInSlices(content: Buffer): Sliced<Tables> {
+  return yield* tablesOf((yield* parseJsonInSlices(content)) as Snapshot);
+}
+
+function* tablesOf(snapshot: Snapshot): Sliced<Tables> {
   const tables = new Tables();
   const { ledger, backlogs, outbox } = tables;
-  const lists = snapshot.filters.map((filter) => backlogs.listOf(filter));
-  for (const [list, source, changes, first, ends] of snapshot.tracks) {
+  const lists = yield* mapSliced(snapshot.filters, (filter) => backlogs.listOf(filter));
+  yield* scan(snapshot.tracks, ([list, source, changes, first, ends]) => {
     backlogs.addTrack(new Track(lists[list] as MatchList, source, new OffsetRuns(first, ends))).changes = changes;
-  }
+  });
   for (const [source, offset] of snapshot.positions) backlogs.positions.set(source, offset);
   backlogs.staged = snapshot.staged;
-  for (const row of snapshot.sessions) restoreSession(tables, snapshot.filters, row);
-  for (const row of snapshot.groups) restoreGroup(tables, snapshot.filters[row.subscription[0]] as string, row);
-  for (const pending of snapshot.parcels) outbox.put(pending);
+  yield* visitEach(snapshot.sessions, (row) => restoreSession(tables, snapshot.filters, row));
+  yield* visitEach(snapshot.groups, (row) =>
+    restoreGroup(tables, snapshot.filters[row.subscription[0]] as string, row),
+  );
+  yield* scan(snapshot.parcels, (pending) => outbox.put(pending));
   for (const outboxBatch of snapshot.shipments) outbox.beginBatch(outboxBatch);
   outbox.producer = snapshot.producer;
   ledger.counts = snapshot.counts;
@@ -177,7 +203,7 @@ function restoreSession({ sessions, backlogs }: Tables, filters: readonly string
   session.inflightMessages =
     inflightMessages && new Map(inflightMessages.map((inflight) => [packetIdOf(inflight.serial), inflight]));
   session.received = received && new Map(received);
-  session.scans = scans && new Map(scans.map((scan) => [scan.filter, scan]));
+  session.scans = scans && new Map(scans.map((each) => [each.filter, each]));
   session.subscriptions = subscriptions.map((each) =>
     positioned(backlogs.subscribe(session, filters[each[0]] as string, each[1]), each),
   );

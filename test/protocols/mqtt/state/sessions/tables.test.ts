@@ -2,11 +2,16 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
 import type { ReplicaSetId } from "../../../../../src/base/ids.js";
+import { finish } from "../../../../../src/base/scheduler/sliced.js";
 import type { CoordinatorLimits } from "../../../../../src/protocols/mqtt/state/sessions/ledger.js";
 import type { HostRequest, Step } from "../../../../../src/protocols/mqtt/state/sessions/steps.js";
 import { packetIdOf } from "../../../../../src/protocols/mqtt/state/sessions/stored-session.js";
 import { Tables } from "../../../../../src/protocols/mqtt/state/sessions/tables.js";
-import { decodeTables, encodeTables } from "../../../../../src/protocols/mqtt/state/sessions/tables-snapshot.js";
+import {
+  decodeTables,
+  encodeTables,
+  encodeTablesInSlices,
+} from "../../../../../src/protocols/mqtt/state/sessions/tables-snapshot.js";
 
 const SOURCE = 1 as ReplicaSetId;
 const PENDING_PUBLISH = { name: "n", record: "AAAA" };
@@ -23,9 +28,12 @@ class Replicas {
 
   apply(step: Step) {
     const { limits, time } = this.tables.ledger;
-    const restored = decodeTables(encodeTables(this.tables));
+    const before = encodeTables(this.tables);
+    const captured = encodeTablesInSlices(this.tables);
+    const restored = decodeTables(before);
     Object.assign(restored.ledger, { limits, time });
     const refusal = this.tables.apply(structuredClone(step));
+    assert.equal(finish(captured).toString(), before.toString(), "a step does not change a snapshot in progress");
     assert.equal(restored.apply(step), refusal);
     assert.equal(encodeTables(restored).toString(), encodeTables(this.tables).toString());
     return refusal;
