@@ -13,6 +13,13 @@ export class SetsByKey<Key, Value> {
     if (this.#sets.get(key)?.add(value) === undefined) this.#sets.set(key, new Set([value]));
   }
 
+  /** Deletes the values of a key, and returns them. */
+  take(key: Key): ReadonlySet<Value> {
+    const values = this.get(key);
+    this.#sets.delete(key);
+    return values;
+  }
+
   delete(key: Key, value: Value): void {
     const set = this.#sets.get(key);
     if (set?.delete(value) === true && set.size === 0) this.#sets.delete(key);

@@ -12,6 +12,7 @@ export function bindingKey({
   routingKey,
   arguments: table,
 }: BindingSpec): string {
+  if (table.length === 0) return JSON.stringify([source, destinationType, destination, routingKey, ""]);
   const sorted = [...table].sort(([a], [b]) => (a === b ? 0 : a < b ? -1 : 1));
   return JSON.stringify([source, destinationType, destination, routingKey, encodeTable(sorted).toString("base64")]);
 }

@@ -32,6 +32,7 @@ export type AmqpChange =
   | { readonly kind: "vhost" | "policies" | "authors"; readonly vhost: string }
   | { readonly kind: "exchange"; readonly exchange: ExchangeInfo; readonly isDeleted: boolean }
   | { readonly kind: "queue"; readonly queue: StoredQueueInfo; readonly isDeleted: boolean; readonly wasEmpty?: true }
+  /** Not reported for the bindings that are deleted with their source. */
   | { readonly kind: "binding"; readonly binding: StoredBinding; readonly isDeleted: boolean };
 
 /** The objects of all virtual hosts. `streams` are among `storedQueues`, and `builtInExchanges` among `exchanges`. */

@@ -82,6 +82,28 @@ function backlogTtls(
   return topic.ttls ?? ttlPeriodsOf(queueRulesOf(table), acceptedTimeMs);
 }
 
+/**
+ * Returns a function that derives the rules of a queue whose policy changes in this command. Queues with the same
+ * policy, arguments and TTLs share one result.
+ */
+function rulesAfterPolicy({ sections, acceptedTimeMs = 0 }: ApplyContext) {
+  const derived = new Map<PolicySpec | undefined, Map<string, QueueRules>>();
+  return ({ arguments: table, rules: before }: StoredQueueInfo, policy: PolicySpec | undefined): QueueRules => {
+    if (!derived.has(policy)) derived.set(policy, new Map());
+    const ttls = `${before.messageTtlMs}${before.formerTtls === undefined ? "" : JSON.stringify(before.formerTtls)}`;
+    const key = table.length === 0 ? ttls : `${ttls} ${encodeTable(table).toString("latin1")}`;
+    const known = derived.get(policy)?.get(key);
+    if (known !== undefined) return known;
+    const after = queueRulesOf(table, policy);
+    const rules =
+      sections.featureLevel.level < AMQP_RULES_LEVEL
+        ? after
+        : withFormerTtls(after, ttlPeriodsOf(before, acceptedTimeMs));
+    derived.get(policy)?.set(key, rules);
+    return rules;
+  };
+}
+
 /** Copies the authors now, because they are the only field that changes in place. */
 function packedRows<Spec extends ExchangeInfo | StoredQueueInfo | StoredBinding>(
   lists: readonly Spec[][],
@@ -260,6 +282,7 @@ export class AmqpObjects implements ProtocolSection {
     const vhost = this.vhosts.get(name);
     if (vhost === undefined) return [];
     const changes: MetadataChange[] = [];
+    this.#store.deleteBindingsOfVhost(name);
     if (context.sections.featureLevel.level >= ADOPTED_TOPICS_LEVEL) {
       // These come first, because they would keep the topics of the others.
       for (const queue of vhost.queues.values()) if (!queue.ownsTopic) changes.push(this.#deleteQueue(queue, context));
@@ -400,25 +423,19 @@ export class AmqpObjects implements ProtocolSection {
     context: ApplyContext,
   ): MetadataChange[] {
     const { queues, policies } = this.#store.vhost(changed.vhost);
-    const affected = [...queues.values()].filter(
-      ({ policy, rules, name }) => policy === changed.name || matches(rules.type, name),
-    );
-    // Most queues have the same arguments, and deriving their rules is the largest cost.
-    const derived = new Map<string, QueueRules>();
-    return affected.flatMap((before) => {
+    const rulesOf = rulesAfterPolicy(context);
+    const changes: MetadataChange[] = [];
+    for (const before of [...queues.values()]) {
+      if (before.policy !== changed.name && !matches(before.rules.type, before.name)) continue;
       const policy = policies.policyFor(before.rules.type, before.name);
-      if (policy?.name === before.policy && before.policy !== changed.name) return [];
-      const key = JSON.stringify(policy?.name ?? null) + encodeTable(before.arguments).toString("latin1");
-      const after = derived.get(key) ?? queueRulesOf(before.arguments, policy);
-      derived.set(key, after);
-      const rules =
-        context.sections.featureLevel.level < AMQP_RULES_LEVEL
-          ? after
-          : withFormerTtls(after, ttlPeriodsOf(before.rules, context.acceptedTimeMs ?? 0));
-      const queue = { ...before, policy: policy?.name, rules };
+      if (policy?.name === before.policy && before.policy !== changed.name) continue;
+      // A literal that begins with a spread would cost a hidden class for each queue.
+      const queue = Object.assign({}, before, { policy: policy?.name, rules: rulesOf(before, policy) });
       this.#store.setQueue(queue);
-      return updateStorage(queue, before.rules, context);
-    });
+      const change = updateStorage(queue, before.rules, context);
+      if (change !== NO_CHANGE) changes.push(change);
+    }
+    return changes;
   }
 
   #takeChanges(): { amqp?: AmqpChange[] } {

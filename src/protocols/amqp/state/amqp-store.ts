@@ -22,7 +22,7 @@ import { PolicyTable } from "./policy-table.js";
 export interface Vhost {
   readonly exchanges: Map<string, ExchangeInfo>;
   readonly queues: Map<string, StoredQueueInfo>;
-  readonly bindings: BindingTable;
+  bindings: BindingTable;
   readonly policies: PolicyTable;
   defaultQueueType?: QueueType;
 }
@@ -103,6 +103,13 @@ export class AmqpStore {
     this.#changes.push({ kind: "vhost", vhost: name });
   }
 
+  /** Begins the deletion of a virtual host. Reports no changes, because the exchanges of the bindings end too. */
+  deleteBindingsOfVhost(name: string): void {
+    const vhost = this.vhost(name);
+    for (const binding of vhost.bindings.all) this.#count("storedBindings", binding, -1);
+    vhost.bindings = new BindingTable();
+  }
+
   /** The caller has deleted the queues. */
   deleteVhost(vhost: string): void {
     const { exchanges, policies } = this.vhost(vhost);
@@ -121,22 +128,23 @@ export class AmqpStore {
 
   deleteExchange(exchange: ExchangeInfo): void {
     const { exchanges, bindings } = this.vhost(exchange.vhost);
-    for (const binding of new Set([...bindings.from(exchange.name), ...bindings.to("exchange", exchange.name)]))
-      this.deleteBinding(binding);
+    for (const binding of bindings.deleteFrom(exchange.name)) this.#count("storedBindings", binding, -1);
+    for (const binding of [...bindings.to("exchange", exchange.name)]) this.deleteBinding(binding);
     exchanges.delete(exchange.name);
     this.exchangeIds.delete(exchange.id);
     this.#count("exchanges", exchange, -1);
     this.#changes.push({ kind: "exchange", exchange, isDeleted: true });
   }
 
-  /** Adds a queue, or replaces its rules. */
+  /** Adds a queue, or replaces it with a new object that has other rules. */
   setQueue(queue: StoredQueueInfo): void {
     const { queues } = this.vhost(queue.vhost);
     const replaced = queues.get(queue.name);
+    queues.set(queue.name, queue);
+    // In this order, the topic keeps its set.
+    this.#queuesByTopic.add(queue.topic, queue);
     if (replaced === undefined) this.#count("storedQueues", queue, 1);
     else this.#queuesByTopic.delete(queue.topic, replaced);
-    queues.set(queue.name, queue);
-    this.#queuesByTopic.add(queue.topic, queue);
     this.#changes.push({ kind: "queue", queue, isDeleted: false });
   }
 

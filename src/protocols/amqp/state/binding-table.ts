@@ -3,6 +3,9 @@ import { bindingKey } from "../model/binding-key.js";
 import type { BindingSpec } from "../model/topology.js";
 import type { StoredBinding } from "./amqp-info.js";
 
+/** Computing the key of a binding costs about as much as passing this many bindings. */
+const PASSED_PER_KEY = 32;
+
 /** The stored bindings of one virtual host, by both of their ends. */
 export class BindingTable {
   readonly #byKey = new Map<string, StoredBinding>();
@@ -32,6 +35,18 @@ export class BindingTable {
     this.#byKey.set(bindingKey(binding), binding);
     this.#bySource.add(binding.source, binding);
     this.#byDestination[binding.destinationType].add(binding.destination, binding);
+  }
+
+  /** Deletes the bindings of an exchange, and returns them. */
+  deleteFrom(exchange: string): ReadonlySet<StoredBinding> {
+    const bindings = this.#bySource.take(exchange);
+    if (bindings.size * PASSED_PER_KEY < this.#byKey.size) {
+      for (const binding of bindings) this.#byKey.delete(bindingKey(binding));
+    } else {
+      for (const [key, { source }] of this.#byKey) if (source === exchange) this.#byKey.delete(key);
+    }
+    for (const binding of bindings) this.#byDestination[binding.destinationType].delete(binding.destination, binding);
+    return bindings;
   }
 
   delete(binding: StoredBinding): void {

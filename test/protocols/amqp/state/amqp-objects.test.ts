@@ -249,3 +249,78 @@ test("the totals follow declarations, deletions and snapshots", () => {
   first.state.apply({ kind: "create-vhost", vhost: "/" });
   assert.deepEqual(totalsOf(first), empty);
 });
+
+test("a policy gives each of many queues the rules that the queue would get alone", () => {
+  const specs = [{}, { "x-message-ttl": 7 }, { "x-max-length": 3 }, { "x-queue-type": "stream" }].flatMap((json, at) =>
+    ["a", "b", "c"].map((prefix) => queueSpec(`${prefix}${at}`, json)),
+  );
+  const commands = [
+    { kind: "set-policy", policy: policySpec("of-a", "^a", { "message-ttl": 10 }) },
+    { kind: "set-policy", policy: policySpec("all", ".*", { "message-ttl": 20, "max-length-bytes": 5_000_000 }) },
+    { kind: "set-policy", policy: policySpec("all", ".*", { "message-ttl": 30 }) },
+    { kind: "set-policy", policy: policySpec("of-b", "^b", { "max-length": 1 }) },
+    { kind: "delete-policy", ...at("all") },
+  ] as const;
+  for (const level of [AMQP_LEVEL, NEWEST_FEATURE_LEVEL]) {
+    const historyOf = (declared: readonly AmqpQueueSpec[]) => {
+      const { state, declare, queue } = metadata(level);
+      for (const each of declared) declare(each);
+      const steps = commands.map((command, step) => {
+        state.apply(command, 1_000 * step);
+        return declared.map(({ name }) => {
+          const { policy, rules, topic } = queue(name) ?? assert.fail();
+          const { topics, queues } = state.sections;
+          return { policy, rules, served: queues.groupsOf(topic)[0]?.amqp, settings: topics.all.get(topic)?.settings };
+        });
+      });
+      return declared.map((_, position) => steps.map((step) => step[position]));
+    };
+    assert.deepEqual(
+      historyOf(specs),
+      specs.flatMap((each) => historyOf([each])),
+    );
+  }
+});
+
+test("deleting an exchange or a virtual host leaves the same objects as removing its bindings first", () => {
+  const all = [
+    ...Array.from({ length: 80 }, (_, key) => toQueue("large", "q", `${key}`, key % 2 === 0 ? {} : { key })),
+    ...[toQueue("small", "q"), toQueue("amq.direct", "q"), toExchange("large", "small"), toExchange("small", "large")],
+  ];
+  for (const name of ["large", "small", undefined]) {
+    const outcomes = [false, true].map((unbindsFirst) => {
+      const { state, declare, bindings } = metadata();
+      const objects = state.sections.protocols.get(AmqpObjects);
+      const create = () => {
+        state.apply({ kind: "create-vhost", vhost: "/" });
+        declare(queueSpec("q"));
+        for (const each of ["large", "small"])
+          state.apply({ kind: "declare-exchange", exchange: pack(exchangeSpec(each)) });
+        for (const binding of all) state.apply({ kind: "bind", binding: pack(binding) });
+      };
+      const look = () => {
+        const table = objects.vhosts.get("/")?.bindings;
+        const sizes = [
+          table?.from("large"),
+          table?.from("small"),
+          table?.to("queue", "q"),
+          table?.to("exchange", "small"),
+        ];
+        return [bindings(), { ...objects.totals }, sizes.map((set) => set?.size)];
+      };
+      create();
+      for (const binding of unbindsFirst ? all : [])
+        if (name === undefined || name === binding.source) state.apply({ kind: "unbind", binding: pack(binding) });
+      const id = objects.vhosts.get("/")?.exchanges.get(name ?? "")?.id ?? 0;
+      state.apply(
+        name === undefined
+          ? { kind: "delete-vhost", vhost: "/" }
+          : { kind: "delete-exchange", ...at(name), id, ifUnused: false },
+      );
+      const deleted = look();
+      create();
+      return [deleted, look()];
+    });
+    assert.deepEqual(outcomes[0], outcomes[1]);
+  }
+});

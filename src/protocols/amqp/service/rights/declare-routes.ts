@@ -2,7 +2,7 @@
 
 import { implied, type Permission, waivable } from "../../../../base/access/access.js";
 import { type Authors, joinAuthors } from "../../../../base/access/authors.js";
-import { runSliced, type Sliced, visitEach } from "../../../../base/scheduler/sliced.js";
+import { mapSliced, runSliced, type Sliced, visitEach } from "../../../../base/scheduler/sliced.js";
 import { fieldOf, stringOf } from "../../model/field-table.js";
 import { pack } from "../../model/packed.js";
 import { ALTERNATE_EXCHANGE } from "../../model/policy-definition.js";
@@ -14,6 +14,7 @@ import { checkPolicyPattern, PolicyTable, revised } from "../../state/policy-tab
 import type { KnownTopology } from "../topology/known-topology.js";
 import { change } from "../topology/requests.js";
 import type { TopologyCall } from "../topology-port.js";
+import { allowsInSlices, requireInSlices } from "./many-permissions.js";
 import { directsDeadLetters, toAlternate, toDeadLetter, toUseQueue } from "./route-needs.js";
 
 /** The keys of a policy that take messages out of a queue. */
@@ -82,14 +83,12 @@ export async function authoredPolicy(known: KnownTopology, policy: PolicySpec, b
   const present = known.policies(policy.vhost).find(({ name }) => name === policy.name);
   const authors = authorsFor(known, by);
   if (present !== undefined && contentOf(present) === contentOf(policy)) {
-    return {
-      ...policy,
-      authors: known.routing.authorRights.allows(authors, needed)
-        ? joinAuthors(present.authors, authors)
-        : present.authors,
-    };
+    const isAllowed = await runSliced(lane, allowsInSlices(known.routing.authorRights, authors, needed));
+    return { ...policy, authors: isAllowed ? joinAuthors(present.authors, authors) : present.authors };
   }
-  await by.call.require(needed.map((permission) => ({ ...waivable(permission), via: `policy '${policy.name}'` })));
+  const via = `policy '${policy.name}'`;
+  const named = mapSliced(needed, (permission) => ({ ...waivable(permission), via }));
+  await requireInSlices(by.call, lane, await runSliced(lane, named));
   return { ...policy, authors };
 }
 

@@ -46,6 +46,13 @@ export class QueueBindings {
     return this.#feed.removed(binding, isInCharge);
   }
 
+  removeAll(isInCharge: boolean): void {
+    for (const [identity, binding] of this.#bindings) {
+      this.#bindings.delete(identity);
+      void this.#feed.removed(binding, isInCharge);
+    }
+  }
+
   #complete({ exchangeId, source, routingKey, arguments: table, authors }: ExchangeBinding): TemporaryBinding {
     const queue = this.#queue;
     return {

@@ -100,7 +100,7 @@ export class DirectoryCopy {
     if (queue === undefined) return;
     this.#byId.delete(id);
     if (this.#byKey.get(queue.address.key) === queue) this.#byKey.delete(queue.address.key);
-    for (const binding of queue.bindings.all()) void queue.bindings.remove(binding, isInCharge);
+    queue.bindings.removeAll(isInCharge);
     queue.deleted();
   }
 }
