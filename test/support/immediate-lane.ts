@@ -14,3 +14,10 @@ export const immediateLane: BackgroundLane = {
   owe() {},
   account: { addWork() {}, addWait() {} },
 };
+
+/** Like `immediateLane`, but the steps and loops that begin while the broker is busy never run. */
+export const stalledWhile = (isBusy: () => boolean): BackgroundLane => ({
+  ...immediateLane,
+  run: (step) => void (isBusy() || step()),
+  each: (items, visit) => (isBusy() ? new Promise(() => {}) : immediateLane.each(items, visit)),
+});

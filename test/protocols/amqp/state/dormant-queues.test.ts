@@ -11,7 +11,7 @@ import { amqpLimits } from "../../../../src/protocols/amqp/model/amqp-limits.js"
 import type { QueueRules } from "../../../../src/protocols/amqp/model/topology.js";
 import { amqpWorkerId } from "../../../../src/protocols/amqp/model/worker-id.js";
 import type { Consumers } from "../../../../src/protocols/amqp/state/consumers/consumers.js";
-import { immediateLane } from "../../../support/immediate-lane.js";
+import { immediateLane, stalledWhile } from "../../../support/immediate-lane.js";
 import { amqpGroup } from "./message-limits/amqp-group.js";
 
 /** A queue whose consumer has left long ago. */
@@ -126,7 +126,7 @@ test("a queue that keeps finished jobs goes on ticking, because ticks delete the
 
 test("a new leader leaves a queue to its background work, unless a client uses it", async () => {
   let isBusy = false;
-  const background = { ...immediateLane, run: (step: () => void) => void (isBusy || step()) };
+  const background = stalledWhile(() => isBusy);
   const scheduler = { replication: immediateLane, background: () => background, of: () => immediateLane };
   const group = await amqpGroup({}, { scheduler: scheduler as unknown as Scheduler });
   await group.publish(["a"]);

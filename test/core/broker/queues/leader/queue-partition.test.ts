@@ -9,7 +9,7 @@ import { Queues } from "../../../../../src/core/cluster/metadata/queues.js";
 import type { PartitionInfo } from "../../../../../src/core/cluster/view.js";
 import { settle } from "../../../../support/fake-clock.js";
 import { FakeReplica } from "../../../../support/fake-replica.js";
-import { immediateLane } from "../../../../support/immediate-lane.js";
+import { immediateLane, stalledWhile } from "../../../../support/immediate-lane.js";
 import { AT, fixture } from "../../fixture.js";
 import { withGroup } from "../with-group.js";
 
@@ -77,7 +77,7 @@ for (const [disks, option] of [
 test("a deleted schedule appends nothing more while background work waits", async () => {
   let queues = new Queues();
   let isBusy = false;
-  const background = { ...immediateLane, run: (step: () => void) => void (isBusy || step()) };
+  const background = stalledWhile(() => isBusy);
   const scheduler = { replication: immediateLane, background: () => background, of: () => immediateLane };
   const { view, replica, clock } = fixture({ queues: () => queues, scheduler: scheduler as unknown as Scheduler });
   const recurrence = { cron: "", timeZone: "", everyMs: 5_000, sinceMs: clock.wallMs() };
