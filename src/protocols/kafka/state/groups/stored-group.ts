@@ -52,6 +52,13 @@ export const groupBytes = (id: string, { membership, offsets, held }: StoredGrou
 export const isHeld = ({ held }: StoredGroup, partition: ReplicaSetId): boolean =>
   held.size > 0 && [...held.values()].some((some) => some.has(partition));
 
+/** Copies the maps, which are all that steps change in place. */
+export const copyOf = ({ membership, offsets, held }: StoredGroup): StoredGroup => ({
+  membership: membership && { ...membership, members: new Map(membership.members) },
+  offsets: new Map(offsets),
+  held: new Map(Array.from(held, ([name, some]) => [name, new Map(some)])),
+});
+
 type OffsetRow = [
   replicaSetId: ReplicaSetId,
   offset: number,

@@ -1,7 +1,9 @@
+import { parseJsonInSlices } from "../../../../base/algorithms/parse-json-in-slices.js";
 import { sumOf } from "../../../../base/algorithms/sum-of.js";
 import type { LogIndex, ReplicaSetId } from "../../../../base/ids.js";
-import { kafkaGroupLimits } from "../../../../base/limits.js";
+import { KIB, kafkaGroupLimits } from "../../../../base/limits.js";
 import type { Frame } from "../../../../base/records/frame.js";
+import { finish, type Sliced, visitEach } from "../../../../base/scheduler/sliced.js";
 import { type TransactionId, transactionName } from "../../../../base/transaction-id.js";
 import { corruptEntry, readEntrySteps } from "../../../../core/broker/formats/corrupt-entry.js";
 import { checkVersion } from "../../../../core/broker/formats/job-index.js";
@@ -9,8 +11,10 @@ import {
   CoordinatedOffsets,
   type GroupOffsetList,
 } from "../../../../core/broker/transactions/participant/coordinated-offsets.js";
+import { jsonInSlices, SavedRows, type Saving } from "../../../../core/cluster/metadata/saved-rows.js";
 import type { GroupStep, GroupStepResult } from "./group-steps.js";
 import {
+  copyOf,
   fromRow,
   type GroupRow,
   groupBytes,
@@ -32,7 +36,14 @@ export interface Holder extends TransactionId {
   readonly groups: Set<string>;
 }
 
+interface Snapshot {
+  readonly groups: readonly GroupRow[];
+  readonly holders: readonly (TransactionId & { readonly groups: string[] })[];
+}
+
 const ENTRY_VERSION = 1;
+/** A state below this accounted size is encoded within a few milliseconds. */
+const SLICED_BYTES_MIN = 256 * KIB;
 
 /** The replicated state of a partition of `$groups`: the members and offsets of its groups. */
 export class StoredGroups extends CoordinatedOffsets {
@@ -119,23 +130,44 @@ export class StoredGroups extends CoordinatedOffsets {
   }
 
   encode(): Buffer {
-    const groups = [...this.#groups].map(([id, group]) => toRow(id, group));
+    return Buffer.from(JSON.stringify(this.#saved([...this.#groups])));
+  }
+
+  encodeInSlices(): Sliced<Buffer> | undefined {
+    if (this.#bytes < SLICED_BYTES_MIN) return undefined;
+    return jsonInSlices(this.#saved(Array.from(this.#groups, ([id, group]) => [id, copyOf(group)])));
+  }
+
+  #saved(groups: readonly (readonly [string, StoredGroup])[]): Saving<Snapshot> {
     const holders = [...this.#holders.values()].map((holder) => ({ ...holder, groups: [...holder.groups] }));
-    return Buffer.from(JSON.stringify({ groups, holders }));
+    return { groups: SavedRows.of(groups, ([id, group]) => toRow(id, group)), holders };
   }
 
   decode(content: Buffer): void {
-    this.clear();
-    const { groups, holders } = JSON.parse(content.toString()) as {
-      groups: GroupRow[];
-      holders: (TransactionId & { groups: string[] })[];
+    finish(this.#read(JSON.parse(content.toString())))();
+  }
+
+  *decodeInSlices(content: Buffer): Sliced<() => void> {
+    return yield* this.#read((yield* parseJsonInSlices(content)) as Snapshot);
+  }
+
+  /** Returns the function that replaces the state. */
+  *#read({ groups: rows, holders }: Snapshot): Sliced<() => void> {
+    const read = new StoredGroups();
+    yield* visitEach(rows, (row) => {
+      const group = fromRow(row);
+      read.#groups.set(row.id, group);
+      read.#bytes += groupBytes(row.id, group);
+      for (const some of [group.offsets, ...group.held.values()]) read.#notePartitions(some);
+    });
+    return () => {
+      this.clear();
+      for (const [id, group] of read.#groups) this.#groups.set(id, group);
+      for (const holder of holders)
+        this.#holders.set(transactionName(holder), { ...holder, groups: new Set(holder.groups) });
+      this.#bytes = read.#bytes;
+      this.#newestPartition = read.#newestPartition;
     };
-    for (const row of groups) this.#groups.set(row.id, fromRow(row));
-    for (const holder of holders)
-      this.#holders.set(transactionName(holder), { ...holder, groups: new Set(holder.groups) });
-    for (const { offsets, held } of this.#groups.values())
-      for (const some of [offsets, ...held.values()]) this.#notePartitions(some);
-    this.#bytes = sumOf(this.#groups, ([id, group]) => groupBytes(id, group));
   }
 
   clear(): void {

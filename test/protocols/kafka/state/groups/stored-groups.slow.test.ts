@@ -3,6 +3,7 @@ import { test } from "node:test";
 import fc from "fast-check";
 import { logIndex, replicaSetId } from "../../../../../src/base/ids.js";
 import { kafkaGroupLimits } from "../../../../../src/base/limits.js";
+import { finish } from "../../../../../src/base/scheduler/sliced.js";
 import { encodeSteps } from "../../../../../src/core/broker/transactions/steps-codec.js";
 import type { GroupStep } from "../../../../../src/protocols/kafka/state/groups/group-steps.js";
 import { StoredGroups } from "../../../../../src/protocols/kafka/state/groups/stored-groups.js";
@@ -169,4 +170,33 @@ test("a replica that starts from a snapshot reaches the same state and the same 
     }),
     { seed: 23, numRuns: 200 },
   );
+});
+
+test("a large state is written and read in slices, with the same result as at once", () => {
+  const members = (member: string): GroupStep => ({
+    kind: "members",
+    group: "g",
+    type: "classic",
+    protocolType: "consumer",
+    head: {},
+    put: [[member, {}]],
+    remove: [],
+    nowMs: 1,
+  });
+  const others = Array.from({ length: 100 }, (_, at) => ({ ...commit(at, "x".repeat(4_000)), group: `g${at}` }));
+  const state = after([...others, members("a"), commit(5), hold(1, 9), hold(2, 7)]);
+  const [expected, { bytes }] = [state.encode(), state];
+  const writing = state.encodeInSlices() ?? assert.fail();
+  after(
+    [members("b"), commit(6), hold(1, 10), end(2, true), { kind: "delete", group: "g0", ifUnused: false }],
+    state,
+    200,
+  );
+  assert.equal(finish(writing).toString(), expected.toString());
+
+  const copy = after([{ ...commit(1), group: "former" } as GroupStep]);
+  const adopt = finish(copy.decodeInSlices(expected));
+  assert.deepEqual([...copy.groups.keys()], ["former"]);
+  adopt();
+  assert.deepEqual([copy.encode().toString(), copy.bytes, copy.newestPartition], [expected.toString(), bytes, 1]);
 });
