@@ -9,6 +9,8 @@ import { AT_ONCE, type Trials } from "./trial.js";
 
 const CONFIRMS_EVERY = 1_000;
 const BOUND_QUEUES = 100;
+const CONNECTIONS = 10_000;
+const CONSUMERS_PER_QUEUE = 1_000;
 const UNACKNOWLEDGED_PER_CONSUMER = 50_000;
 
 async function connectTo({ local }: Cluster, nodeId: number, vhost = "") {
@@ -181,6 +183,52 @@ export const AMQP_TRIALS: Trials = {
         await all;
       },
     }),
+  },
+
+  "amqp-connections": {
+    limit: CONNECTIONS,
+    populate: (cluster, count) => ({
+      create: async () => (await openChannel(cluster, 2)).assertQueue("connected", QUORUM),
+      async use(round) {
+        await forEachNumber(count, AT_ONCE, async () =>
+          publishEach(await openChannel(cluster), 1, () => ["", "connected"]),
+        );
+        assert.equal((await (await openChannel(cluster, 2)).checkQueue("connected")).messageCount, count * (round + 1));
+      },
+    }),
+  },
+
+  "amqp-channels": {
+    limit: amqpLimits.channels,
+    populate: (cluster, count) => ({
+      create: async () => (await openChannel(cluster)).assertQueue("channelled", QUORUM),
+      async use(round) {
+        const connection = await connectTo(cluster, 1);
+        await forEachNumber(count, AT_ONCE, async () =>
+          publishEach(await connection.createConfirmChannel(), 1, () => ["", "channelled"]),
+        );
+        assert.equal((await (await openChannel(cluster)).checkQueue("channelled")).messageCount, count * (round + 1));
+      },
+    }),
+  },
+
+  "amqp-connection-consumers": {
+    limit: amqpLimits.consumersPerConnection,
+    populate(cluster, count) {
+      const queues = Math.ceil(count / CONSUMERS_PER_QUEUE);
+      const queueOf = (at: number): string => `subscribed-${at % queues}`;
+      return {
+        create: () => onChannels(cluster, queues, (channel, at) => channel.assertQueue(queueOf(at), QUORUM)),
+        async use(round) {
+          const { all, onMessage } = countDown(count);
+          const channel = await openChannel(cluster);
+          await channel.prefetch(1);
+          await forEachNumber(count, AT_ONCE, (at) => channel.consume(queueOf(at), onMessage));
+          if (round === 0) await publishEach(await openChannel(cluster), count, (at) => ["", queueOf(at)]);
+          await all;
+        },
+      };
+    },
   },
 
   "amqp-unacknowledged": {

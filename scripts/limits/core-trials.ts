@@ -9,6 +9,7 @@ import { AT_ONCE, numbersBelow, samplesOf, type Trials } from "./trial.js";
 
 const DAY_MS = 86_400_000;
 const SENDS_AT_ONCE = 500;
+const SCHEMA_VERSIONS = 1_000;
 
 /** Spreads groups over as few topics as their limit allows. */
 function topicsFor({ quire }: Cluster, prefix: string, count: number, groupsPerTopic: number) {
@@ -192,6 +193,21 @@ export const CORE_TRIALS: Trials = {
         async use() {
           for (const number of samplesOf(count))
             assert.equal((await topic.send(number, optionsOf(number))).duplicateOf, number);
+        },
+      };
+    },
+  },
+
+  "schema-versions": {
+    limit: SCHEMA_VERSIONS,
+    populate({ quire }, count) {
+      const register = (at: number) =>
+        quire.schemas().register("versioned", { format: "json-schema", definition: { type: "number", maximum: at } });
+      return {
+        create: () => forEachNumber(count, 1, register),
+        async use() {
+          assert.equal((await quire.schemas().versions("versioned")).length, count);
+          for (const at of samplesOf(count)) assert.equal((await register(at)).version, at + 1);
         },
       };
     },

@@ -26,6 +26,7 @@ const args = await yargs(hideBin(process.argv))
   .options({
     share: { type: "number", requiresArg: true, default: 0.1, describe: "The share of each limit to try" },
     minutes: { type: "number", requiresArg: true, default: 20, describe: "The time after which one size has failed" },
+    together: { type: "boolean", default: false, describe: "Try all in one cluster, and no smaller size first" },
     smoke: { type: "boolean", default: false, describe: "Try a few objects of each kind in one cluster" },
   })
   .check(({ _, share, minutes }) => {
@@ -80,11 +81,22 @@ function keepLogs(folder: string): string {
   return kept;
 }
 
+const countOf = (name: string, share: number): number =>
+  Math.max(1, Math.round((TRIALS.get(name)?.limit ?? 0) * share));
+
+async function tryTogether(title: string, counts: ReadonlyMap<string, number>): Promise<void> {
+  const figures = await tryOnNewCluster(title, counts);
+  if (figures === undefined) return;
+  if (args.smoke) return print("success");
+  for (const [name, count] of counts) print(`${name}: tried ${formatNumber(count, 9)}`);
+  print(`${formatRounds([{ name: "together", rounds: [figures] }])}\n`);
+}
+
 /** Tries a tenth of the size first, so that a failure still leaves a size that has worked. */
 async function tryLimit(name: string): Promise<void> {
   const limit = TRIALS.get(name)?.limit ?? 0;
   const sides: SideResult[] = [];
-  for (const count of [args.share / 10, args.share].map((share) => Math.max(1, Math.round(limit * share)))) {
+  for (const count of [args.share / 10, args.share].map((share) => countOf(name, share))) {
     const size = formatNumber(count, 9);
     const figures = await tryOnNewCluster(`${name} at ${size}`, new Map([[name, count]]));
     if (figures === undefined) break;
@@ -96,5 +108,7 @@ async function tryLimit(name: string): Promise<void> {
 }
 
 printMessage(describeMachine());
-if (!args.smoke) for (const name of names) await tryLimit(name);
-else if (await tryOnNewCluster("the smoke run", new Map(names.map((name) => [name, SMOKE_COUNT])))) print("success");
+if (args.smoke) await tryTogether("the smoke run", new Map(names.map((name) => [name, SMOKE_COUNT])));
+else if (args.together)
+  await tryTogether("all together", new Map(names.map((name) => [name, countOf(name, args.share)])));
+else for (const name of names) await tryLimit(name);

@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { mappingLimits } from "../../src/protocols/mqtt/model/mapping.js";
 import { mqttLimits } from "../../src/protocols/mqtt/model/mqtt-limits.js";
 import { retainedLimits } from "../../src/protocols/mqtt/state/retained/retained-limits.js";
 import type { Cluster } from "../bench/cluster.js";
@@ -76,6 +77,30 @@ export const MQTT_TRIALS: Trials = {
           await publish(cluster, "reporter", names);
           const device = await open(cluster, "reader", { isLasting: true });
           (await device.until(({ received }) => received >= count)).drop();
+        },
+      };
+    },
+  },
+
+  "mqtt-mappings": {
+    limit: mappingLimits.mappings,
+    populate(cluster, count) {
+      // The first one is the default.
+      const topics = Array.from(numbersBelow(count - 1), (at) => cluster.quire.topic(`mapped-${at}`));
+      return {
+        async create() {
+          for (const topic of topics) {
+            await topic.create({ partitions: 1 });
+            await cluster.quire.mqtt().map(`${topic.name}/#`, topic.name);
+          }
+        },
+        async use(round) {
+          await publish(
+            cluster,
+            "mapper",
+            topics.map(({ name }) => `${name}/x`),
+          );
+          for (const topic of topics) assert.equal((await topic.offsets("latest")).get(0), round + 1);
         },
       };
     },

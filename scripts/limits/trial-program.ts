@@ -44,18 +44,19 @@ async function run(counts: ReadonlyMap<string, number>): Promise<Figures> {
     { build: buildIn(ROOT), fsync: true },
     {
       withHoldings: true,
-      listenerPortBases: { kafka: "free", amqp: "free", mqtt: "free" },
+      listenerPortBases: { kafka: "free", amqp: "free", mqtt: "free", rocketmq: "free" },
       flags: [...new Set(trials.flatMap(([, { flags = [] }]) => flags))],
     },
   );
   const { local, quire } = cluster;
+  let step = "start";
   const populations = trials.map(([name, trial]) => ({ name, ...trial.populate(cluster, counts.get(name) ?? 0) }));
-  const forAll = (act: (population: Population) => Promise<unknown>) =>
-    Promise.all(
-      populations.map(({ name, ...population }) =>
-        act(population).catch((thrown) => Promise.reject(new Error(`${name}: ${thrown}`))),
-      ),
-    );
+  const forAll = async (act: (population: Population) => Promise<unknown>): Promise<void> => {
+    for (const { name, ...population } of populations) {
+      notifyParent(`${step} of ${name}`);
+      await act(population);
+    }
+  };
   const complete = () => untilComplete(quire, { brokers: local.brokers.length });
   let killed = 0;
   const steps = {
@@ -71,7 +72,8 @@ async function run(counts: ReadonlyMap<string, number>): Promise<Figures> {
   const objects = [...counts.values()].reduce((sum, count) => sum + count, 0);
   const empty = await measure(cluster, async () => {});
   const figures: Record<string, number> = {};
-  for (const [step, work] of Object.entries(steps)) {
+  for (const [name, work] of Object.entries(steps)) {
+    step = name;
     notifyParent(step);
     const usage = await measure(cluster, work);
     Object.assign(figures, {
