@@ -20,7 +20,7 @@ async function startProducer({ local }: Cluster, topic: string): Promise<Produce
     maxAttempts: 1,
     requestTimeout: 120_000,
     checker: { check: async () => UNDECIDED },
-    logger: { info() {}, warn() {}, error() {} },
+    logger: { debug() {}, info() {}, warn() {}, error() {} },
   });
   await producer.startup();
   return producer;

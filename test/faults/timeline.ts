@@ -5,7 +5,7 @@ import type { RunEvent } from "./stalls.js";
 const POLL_MS = 200;
 /** A line with a time further from the machine's comes from a broker whose clock is shifted. */
 const CLOCK_SHIFT_MS_MIN = 600_000;
-const LINK_MESSAGES = /^peer |controller/;
+const NOTED_MESSAGES = /^peer |controller|^could not move leadership|^serving$/;
 
 /** Collects the events that may explain a stall. */
 export class Timeline {
@@ -20,14 +20,14 @@ export class Timeline {
     this.events.push({ atMs: Date.now(), text: `TEST: ${text}`, isPhase: true });
   }
 
-  /** Notes the elections, lost links and warnings in a broker's log. */
+  /** Notes the starts, elections, failed transfers, lost links and warnings in a broker's log. */
   readonly noteLogLine = (nodeId: number, line: string): void => {
     if (!/^\{.*\}$/.test(line)) return this.note(`broker ${nodeId}: ${line}`);
     const { time, level, msg, role, term, replicaSetId, peer, why } = JSON.parse(line);
     const atMs = Math.abs(Date.parse(time) - Date.now()) < CLOCK_SHIFT_MS_MIN ? Date.parse(time) : Date.now();
     if (msg === "role changed") {
       if (role === "leader") this.note(`broker ${nodeId} leads replica set ${replicaSetId} in term ${term}`, atMs);
-    } else if (level === "warn" || level === "error" || (level === "info" && LINK_MESSAGES.test(msg))) {
+    } else if (level === "warn" || level === "error" || (level === "info" && NOTED_MESSAGES.test(msg))) {
       const details = [peer && `broker ${peer}`, why].filter(Boolean).join(", ");
       this.note(`broker ${nodeId}: ${msg}${details && ` (${details})`}`, atMs);
     }
