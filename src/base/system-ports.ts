@@ -1,7 +1,7 @@
 /** Implements the ports `Clock`, `Random` and `ProcessUsage` (`ports.ts`) with functions of Node. */
 import { randomBytes, randomInt, randomUUID } from "node:crypto";
 import { hostname } from "node:os";
-import { monitorEventLoopDelay } from "node:perf_hooks";
+import { monitorEventLoopDelay, performance as nodePerformance } from "node:perf_hooks";
 import type { Clock, EventLoopWatch, ProcessUsage, Random, Timer } from "./ports.js";
 
 /** Measures garbage collections and the delay of the event loop. */
@@ -10,7 +10,7 @@ export { constants as performanceConstants, monitorEventLoopDelay, PerformanceOb
 export const systemClock: Clock = {
   wallMs: () => Date.now(),
   monotonicMs: () => performance.now(),
-  idleMs: () => performance.nodeTiming.idleTime,
+  idleMs: () => nodePerformance.nodeTiming.idleTime,
   after(delayMs, run): Timer {
     const handle = setTimeout(run, delayMs);
     handle.unref();

@@ -60,7 +60,8 @@ async function electionsOf({ local }: Cluster): Promise<number> {
 
 /**
  * Returns the time until all messages have their outcome, and until the bystander's median is also below twice the
- * quiet one. Most of these messages wait in the kernel's socket buffers, which take about a megabyte for each publisher.
+ * quiet one. Most of these messages wait in the kernel's socket buffers, which take about a megabyte for each
+ * publisher.
  */
 async function recovery(
   publishers: readonly Publisher[],

@@ -4,8 +4,8 @@
  * V8 reads the sizes of the heap only at its start, in every version of Node. A parent that starts a broker passes them
  * as flags. Any other broker replaces its process with `execve`, which keeps the process id, the signals and the exit
  * code; a child process or a worker thread would not. Without `execve` (Windows, and Node before 22.15), a start script
- * such as the systemd unit asks for `missingNodeOptions` first. Otherwise Node's own sizes remain, which also follow the
- * machine or container. The growth of the heap can be set at any time.
+ * such as the systemd unit asks for `missingNodeOptions` first. Otherwise Node's own sizes remain, which also follow
+ * the machine or container. The growth of the heap can be set at any time.
  */
 import { statSync } from "node:fs";
 import v8 from "node:v8";
@@ -49,8 +49,8 @@ const ownExecve = (): Execve | undefined => {
 };
 
 /**
- * Returns the flags to add to `NODE_OPTIONS` if `quire server` cannot size its heap with this Node. `NODE_OPTIONS` takes
- * only the maximum sizes.
+ * Returns the flags to add to `NODE_OPTIONS` if `quire server` cannot size its heap with this Node. `NODE_OPTIONS`
+ * takes only the maximum sizes.
  */
 export const missingNodeOptions = (config: Config): string[] =>
   ownExecve() !== undefined || config.processes > 1

@@ -26,7 +26,9 @@ export function* scanPartitions(
   }
 }
 
-/** Returns a lookup of the ids that the topics have now. It copies nothing, because a change replaces the view's list. */
+/**
+ * Returns a lookup of the ids that the topics have now. It copies nothing, because a change replaces the view's list.
+ */
 export function presentTopicIds(view: Pick<ClusterView, "topics" | "topic">): (name: string) => string | undefined {
   const sorted = view.topics();
   const internal = INTERNAL_TOPICS.flatMap((name) => view.topic(name) ?? []);

@@ -11,10 +11,17 @@ import type { ReplicaRecord, ReplicaStore, Snapshot } from "../storage/replica-s
 import { decodeConfiguration } from "./configuration-codec.js";
 import type { FrameOptions } from "./frames.js";
 import { LocalReplica, type ReplicaEvents } from "./replica.js";
-import type { Payload, Peers, Replica, ReplicaSpec, StateMachine } from "./replica-ports.js";
+import {
+  type Payload,
+  type Peers,
+  type Replica,
+  type ReplicaSpec,
+  SLICED_SNAPSHOT_BYTES_MIN,
+  type StateMachine,
+} from "./replica-ports.js";
 import type { ReplicationBudget } from "./replication-budget.js";
 import type { ReplicationDelays } from "./replication-delays.js";
-import { type CutPolicy, SLICED_SNAPSHOT_BYTES_MIN, usableSnapshots } from "./snapshot-plan.js";
+import { type CutPolicy, usableSnapshots } from "./snapshot-plan.js";
 import { installingKey } from "./snapshots.js";
 
 const LOG_BEGINNING: LogPosition = { index: logIndex(0), term: term(0) };

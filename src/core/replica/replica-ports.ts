@@ -5,6 +5,7 @@
  */
 
 import type { LogIndex, NodeId, Offset, ReplicaId, ReplicaSetId, Term } from "../../base/ids.js";
+import { KIB } from "../../base/limits.js";
 import type { BodyFormatCode } from "../../base/records/frame.js";
 import type { RecordBatchHeader, RecordIndex } from "../../base/records/record-batch.js";
 import type { Seed } from "../../base/topics/stored-topics.js";
@@ -302,3 +303,6 @@ export type {
   ReplicaRecord,
   SnapshotMeta,
 };
+
+/** A smaller snapshot is restored within a few milliseconds, and needs no `StateMachine.prepareRestore`. */
+export const SLICED_SNAPSHOT_BYTES_MIN = 64 * KIB;

@@ -1,5 +1,5 @@
 import type { LogIndex } from "../../base/ids.js";
-import { KIB, MIB } from "../../base/limits.js";
+import { MIB } from "../../base/limits.js";
 import type { Log } from "../storage/log.js";
 import type { Snapshot } from "../storage/replica-store.js";
 
@@ -25,8 +25,6 @@ const SNAPSHOT_BYTES_PER_CUT_BYTE = 4;
 const SEGMENT_END_SNAPSHOTS_MAX = 64;
 /** This many of the newest ones always stay, because compaction and trims often cut a log close to its end. */
 const NEWEST_END_SNAPSHOTS = 16;
-/** A smaller snapshot is restored within a few milliseconds, and needs no `StateMachine.prepareRestore`. */
-export const SLICED_SNAPSHOT_BYTES_MIN = 64 * KIB;
 
 /**
  * Where a log may be cut. A cut at a log index drops all entries through that index.

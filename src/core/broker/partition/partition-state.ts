@@ -6,8 +6,13 @@ import { endOffsetOf, type Frame } from "../../../base/records/frame.js";
 import { frameBytes } from "../../../base/records/frame-codec.js";
 import type { Scheduler } from "../../../base/scheduler/scheduler.js";
 import { runSliced, type Sliced } from "../../../base/scheduler/sliced.js";
-import { EntryKind, type ReadDetail, type Replica, type StateMachine } from "../../replica/replica-ports.js";
-import { SLICED_SNAPSHOT_BYTES_MIN } from "../../replica/snapshot-plan.js";
+import {
+  EntryKind,
+  type ReadDetail,
+  type Replica,
+  SLICED_SNAPSHOT_BYTES_MIN,
+  type StateMachine,
+} from "../../replica/replica-ports.js";
 import { decodeTrimEntry } from "../formats/trim-entry.js";
 import type { History } from "../tiers/state/history-of.js";
 import type { ModuleState, ModuleStates, PartitionModule, StateClass } from "./partition-module.js";

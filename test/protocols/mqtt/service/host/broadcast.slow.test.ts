@@ -33,9 +33,9 @@ test("a broadcast takes turns, and only another broadcast waits for it, but noth
   const [overlapping, addressed, leaving, changing] = crowd.slice(-4) as [Recorder, Recorder, Recorder, Recorder];
   fanOut.add("+", overlapping, 2 as Grant);
   fanOut.add("one/1", addressed, 2 as Grant);
-  visit("all");
+  void visit("all");
   assert.ok(crowd.filter(({ got }) => got.length > 0).length <= WORK_PER_STEP);
-  visit("one/1");
+  void visit("one/1");
   assert.deepEqual(addressed.got, ["all 1", "one/1 2"]);
   const late = new Recorder();
   for (const each of [late, changing]) {
