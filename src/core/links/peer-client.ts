@@ -1,8 +1,9 @@
 import type { Metadata } from "@grpc/grpc-js";
 import { toQuireError } from "../../base/errors.js";
+import { limits } from "../../base/limits.js";
 import type { Clock, Timer } from "../../base/ports.js";
 import { callUnary } from "../../wire/call.js";
-import { EXPECTED_NODE, peerChannelOptions } from "../../wire/channel-options.js";
+import { EXPECTED_NODE, ON_TLS_HANDSHAKE, peerChannelOptions } from "../../wire/channel-options.js";
 import type { Init } from "../../wire/messages/messages.js";
 import type { UnaryMethod } from "../../wire/method.js";
 import { backupService, copyService, fetchService } from "../../wire/services.js";
@@ -28,7 +29,7 @@ interface Connection {
   calls: number;
   /** When the last call ended. */
   endedMs: number;
-  /** When the last answer arrived. A refusal is an answer too. */
+  /** When the last answer arrived, or a TLS handshake must end. A refusal is an answer too. */
   answeredMs: number;
 }
 
@@ -118,9 +119,17 @@ export class PeerClient {
     const key = `${nodeId ?? ""}@${address}${isForFetches ? " fetches" : ""}`;
     const known = this.#connections.get(key);
     if (known !== undefined) return known;
-    const connection = {
+    // A busy machine may not finish a handshake within the deadline of a call, however often it begins again.
+    const awaitHandshake = (): void => {
+      connection.answeredMs = this.#clock.monotonicMs() + limits.tlsHandshakeMs;
+    };
+    const connection: Connection = {
       key,
-      channel: this.#dial(address, { ...peerChannelOptions, [EXPECTED_NODE]: nodeId }),
+      channel: this.#dial(address, {
+        ...peerChannelOptions,
+        [EXPECTED_NODE]: nodeId,
+        [ON_TLS_HANDSHAKE]: awaitHandshake,
+      }),
       calls: 0,
       endedMs: 0,
       answeredMs: 0,

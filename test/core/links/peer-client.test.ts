@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import type * as grpc from "@grpc/grpc-js";
-import { MIB } from "../../../src/base/limits.js";
+import { limits, MIB } from "../../../src/base/limits.js";
 import { PeerClient } from "../../../src/core/links/peer-client.js";
 import { type ProbeResponse, peerService } from "../../../src/core/links/peer-service.js";
 import { freePorts } from "../../../src/tools/local-cluster/free-ports.js";
 import { dial } from "../../../src/wire/channel/grpc-channel.js";
-import { peerServerOptions } from "../../../src/wire/channel-options.js";
+import { ON_TLS_HANDSHAKE, peerServerOptions } from "../../../src/wire/channel-options.js";
 import { GrpcServer } from "../../../src/wire/server/grpc-server.js";
 import { fetchService, produceService } from "../../../src/wire/services.js";
 import { refusal } from "../../support/refusals.js";
@@ -118,4 +118,25 @@ test("a request without an answer fails at its deadline, and other requests on t
   await refusal("DEADLINE", () => probe(address, 100));
   waiting[0]?.(null, { founders: "late" });
   assert.equal(await patient, "late");
+});
+
+test("a TLS handshake outlasts the deadlines of calls, up to its own limit", async (context) => {
+  const address = await startServer(context, { probe: () => {} });
+  const clock = new TurnClock();
+  clock.speed = 0;
+  const handshakes: (() => void)[] = [];
+  const client = new PeerClient((at, options) => {
+    handshakes.push(options[ON_TLS_HANDSHAKE] ?? assert.fail());
+    return dial(at, options);
+  }, clock);
+  context.after(() => client.close());
+  const dials: number[] = [];
+  for (const silentMs of [1_000, limits.tlsHandshakeMs, 0]) {
+    const unanswered = refusal("DEADLINE", () => client.call(address, peerService.Probe, {}, { timeoutMs: 20 }));
+    if (dials.length === 0) handshakes[0]?.();
+    dials.push(handshakes.length);
+    clock.advance(silentMs);
+    await unanswered;
+  }
+  assert.deepEqual(dials, [1, 1, 2]);
 });
