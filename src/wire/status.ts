@@ -274,7 +274,9 @@ export function fromGrpcError(thrown: unknown): QuireError {
     reset && thrown.code !== GrpcStatus.DEADLINE_EXCEEDED ? "BROKER_UNREACHABLE" : reasonOfCode(thrown.code);
   // grpc-js ends some error messages with the heading "Resolution note:", usually without a note. An empty heading is
   // removed.
-  const message = (thrown.details || thrown.message).replace(/\.? Resolution note: *$/, "");
+  const message = (thrown.details || thrown.message)
+    .replace(/\.? Resolution note: *$/, "")
+    .replace(",Waiting for LB pick", ", before a connection was ready");
   return new QuireError(reason, message, { cause: thrown, details: { grpcStatus: thrown.code } });
 }
 

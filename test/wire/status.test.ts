@@ -118,6 +118,10 @@ test("an error without details becomes a QuireError with a reason", () => {
     "BROKER_UNREACHABLE",
   );
   assert.equal(reasonOf(grpcError(4, "Deadline exceeded after 0.1s")), "DEADLINE");
+  assert.equal(
+    fromGrpcError(grpcError(4, "Deadline exceeded after 0.1s,Waiting for LB pick")).message,
+    "Deadline exceeded after 0.1s, before a connection was ready",
+  );
   assert.equal(reasonOf(grpcError(1, "Cancelled on client")), "CANCELLED");
   assert.equal(reasonOf(grpcError(12, "The server does not implement the method /x/Y")), "UNSUPPORTED");
   assert.equal(reasonOf(new TypeError("x is not a function")), "INTERNAL");

@@ -26,7 +26,10 @@ export const configCommand = command({
   ],
   async run(args) {
     const { config, origins, warnings } = await resolveBrokerSettings(args, process.env);
-    if (args["node-options"]) return print(missingNodeOptions(config).join(" "));
+    if (args["node-options"]) {
+      const options = missingNodeOptions(config);
+      return args.json ? printJson(options) : print(options.join(" "));
+    }
     for (const warning of warnings) printMessage(`quire: warning: ${warning}`);
     if (args.json) {
       printJson(
