@@ -1,6 +1,7 @@
 import { assert } from "../../../../base/assert.js";
 import { QuireError } from "../../../../base/errors.js";
 import { endOffsetOf, type Frame } from "../../../../base/records/frame.js";
+import { ownCopy } from "../../formats/bytes.js";
 import { firstPosition } from "../../formats/first-position.js";
 import { decodeJobIndex, type IndexedJob } from "../../formats/job-index.js";
 import { jobIndexOf } from "../../formats/merged-index.js";
@@ -61,10 +62,11 @@ export class CompressedBatch {
     this.to = endOffsetOf(frame);
     this.bytes = BATCH_BYTES + body.length + (recordIndex?.bytes.length ?? 0);
     // Slices would keep the buffer of the whole read alive.
+    const copy = recordIndex === undefined ? ownCopy(body) : ownCopy(body, recordIndex.bytes);
     this.frame = {
       ...frame,
-      body: Buffer.from(body),
-      recordIndex: recordIndex && { ...recordIndex, bytes: Buffer.from(recordIndex.bytes) },
+      body: copy.subarray(0, body.length),
+      recordIndex: recordIndex && { ...recordIndex, bytes: copy.subarray(body.length) },
     };
   }
 }

@@ -7,6 +7,7 @@ import { type ReplicaSetId, offset as toOffset } from "../../../../base/ids.js";
 import { KIB } from "../../../../base/limits.js";
 import { Compression, type RecordBatchHeader } from "../../../../base/records/record-batch.js";
 import { servedBytesMaxOf } from "../../../../base/topics/size-limits.js";
+import { ownCopy } from "../../../../core/broker/formats/bytes.js";
 import { decodeExpiries } from "../../../../core/broker/formats/job-expiries.js";
 import { fetch } from "../../../../server/routing/fetch.js";
 import type { FetchedBatch } from "../../../../server/routing/fetched-batch.js";
@@ -135,7 +136,7 @@ export class MessageCache {
       // A slice would keep the whole read in memory.
       const plain =
         batch.compression === Compression.none
-          ? Buffer.from(body)
+          ? ownCopy(body)
           : await mqttBroker.records.uncompress({ baseOffset, batch: batch as RecordBatchHeader, body });
       bytes += plain.length;
       for (
