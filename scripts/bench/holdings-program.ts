@@ -2,6 +2,7 @@
 import { subscribe } from "node:diagnostics_channel";
 import fs from "node:fs";
 import { createRequire, syncBuiltinESMExports } from "node:module";
+import { getHeapCodeStatistics } from "node:v8";
 import { isMainThread } from "node:worker_threads";
 import type { MetadataState } from "../../src/core/cluster/metadata/metadata-state.js";
 import { PROBE_CHANNELS } from "../../src/tools/bench/probes/probe-messages.js";
@@ -62,8 +63,10 @@ function addHoldings(figures: unknown): void {
   gc?.();
   gc?.();
   const { heapUsed, arrayBuffers } = process.memoryUsage();
+  const code = getHeapCodeStatistics();
   Object.assign(figures as object, {
     liveHeapBytes: heapUsed,
+    codeBytes: code.code_and_metadata_size + code.bytecode_and_metadata_size,
     liveBufferBytes: arrayBuffers,
     openFiles: fs.readdirSync("/dev/fd").length,
     ...(metadata && { metadataBytes: metadata.snapshot().length }),

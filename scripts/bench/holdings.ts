@@ -9,6 +9,8 @@ export interface Holdings {
   /** The heap, and the buffers outside it, after a collection of all garbage. */
   readonly liveHeapBytes: number;
   readonly liveBufferBytes: number;
+  /** The part of `liveHeapBytes` that is bytecode or compiled code. */
+  readonly codeBytes: number;
   /** Files, sockets and pipes. */
   readonly openFiles: number;
   /** The size of a snapshot of the cluster metadata. It is missing until the broker has applied a command. */

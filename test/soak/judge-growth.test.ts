@@ -6,6 +6,7 @@ const MIB = 2 ** 20;
 const MINUTE_MS = 60_000;
 const LEVEL = {
   heapBytes: 40 * MIB,
+  codeBytes: 20 * MIB,
   bufferBytes: 20 * MIB,
   openFiles: 100,
   diskBytes: 60 * MIB,
@@ -26,6 +27,7 @@ function problemsOf(at: (minute: number) => Partial<Sample>): string[] {
 test("a steady leak of any quantity fails", () => {
   const perMinute = {
     heapBytes: 1e5,
+    codeBytes: 4e5,
     bufferBytes: 3e5,
     openFiles: 1,
     diskBytes: 5e5,

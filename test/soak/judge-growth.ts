@@ -10,7 +10,10 @@ interface Rule {
 }
 
 export const RULES = {
+  /** Without code. */
   heapBytes: { amount: MIB, share: 0.02 },
+  /** V8 compiles rarely used functions for hours. Only code that is generated again and again would exceed this. */
+  codeBytes: { amount: 4 * MIB, share: 0.2 },
   bufferBytes: { amount: 4 * MIB, share: 0.05 },
   openFiles: { amount: 10, share: 0.05 },
   /** Without the log of the metadata. Segments and the journal are freed in steps of up to 16 MiB. */

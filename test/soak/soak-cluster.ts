@@ -102,7 +102,8 @@ export class SoakCluster implements FlowContext {
       samples.push({
         ...{ atMs: Math.round(atMs), nodeId, pid, residentBytes: held.residentBytes },
         ...(await measureDisk(join(this.#options.folder, "data", `broker-${nodeId}`))),
-        heapBytes: held.liveHeapBytes,
+        heapBytes: held.liveHeapBytes - held.codeBytes,
+        codeBytes: held.codeBytes,
         bufferBytes: held.liveBufferBytes,
         openFiles: held.openFiles,
         metadataBytes: held.metadataBytes ?? null,

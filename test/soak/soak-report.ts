@@ -9,6 +9,7 @@ const PROBLEMS_MAX = 100;
 
 const QUANTITIES: Readonly<Record<Quantity, readonly [label: string, divisor: number, digits: number]>> = {
   heapBytes: ["heap MB", 1e6, 1],
+  codeBytes: ["code MB", 1e6, 1],
   bufferBytes: ["buffers MB", 1e6, 1],
   openFiles: ["open files", 1, 0],
   diskBytes: ["disk MB", 1e6, 0],
