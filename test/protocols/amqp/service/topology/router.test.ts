@@ -203,7 +203,7 @@ test("a wide route ends and misses nothing, although a queue moves in each of it
       bound = add(toQueue(sources[slices % sources.length] ?? "", "moving"));
       remove(former);
     }
-    assert.ok(step.value.queues.includes("moving"));
+    assert.ok(step.value.queues.map(String).includes("moving"));
     remove(bound);
   }
 });

@@ -8,7 +8,7 @@ import type { FetchedBatch } from "../../../../../src/server/routing/fetched-bat
 
 test("a small cached message keeps no more memory alive than the cache has counted", async () => {
   const cache = new MessageCache({ view: { partitionOf: () => undefined }, mqttBroker: {} } as unknown as MqttRouting);
-  const batch = encodeRecords([{ key: Buffer.from("room/1"), value: Buffer.from("21.5") }], 1);
+  const batch = encodeRecords([{ key: Buffer.from("room/1"), value: Buffer.from("21.5"), headers: [] }], 1);
   const fetched = { ...batch, baseOffset: 0, compression: 0 } as unknown as FetchedBatch;
   const { messages, bytes } = await cache.decode(replicaSetId(1), fetched);
   const payload = messages[0]?.payload ?? assert.fail();
