@@ -85,6 +85,8 @@ export const amqpLimits = {
   publishWorkPerStep: 512,
   /** The bindings that the messages of a channel examine in one step. */
   examinedBindingsPerStep: 16_384,
+  /** A virtual host is deleted in portions of this many queues, because a command is applied in one turn. */
+  deletedQueuesPerCommand: 1_000,
   /** The cost of creating or deleting a queue in the scheduler's window. Other declarations cost 1. */
   queueChangeCost: 4,
   /** The decoded headers of one message, times the number of its queues. Each copy is encoded separately. */

@@ -108,7 +108,8 @@ export type AuthoredObject = (AmqpName & { readonly id: number }) | Packed<Bindi
 export type AmqpCommand =
   /** `defaultQueueType` also changes a virtual host that exists. It needs feature level 10. */
   | { readonly kind: "create-vhost"; readonly vhost: string; readonly defaultQueueType?: QueueType }
-  | { readonly kind: "delete-vhost"; readonly vhost: string }
+  /** A virtual host with more than `queuesMax` queues loses only that many, and stays. From feature level 10 on. */
+  | { readonly kind: "delete-vhost"; readonly vhost: string; readonly queuesMax?: number }
   | { readonly kind: "declare-exchange"; readonly exchange: Packed<ExchangeSpec> }
   | ({ readonly kind: "delete-exchange"; readonly id: number; readonly ifUnused: boolean } & AmqpName)
   | DeclareAmqpQueue

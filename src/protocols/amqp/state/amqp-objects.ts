@@ -136,8 +136,8 @@ export class AmqpObjects implements ProtocolSection {
       if (defaultQueueType !== undefined) this.#store.setDefaultQueueType(vhost, defaultQueueType);
       return this.#applied([]);
     },
-    "delete-vhost": ({ vhost }: Command<"delete-vhost">, context: ApplyContext): Applied<AmqpOutcome> =>
-      this.#applied(this.#deleteVhost(vhost, context)),
+    "delete-vhost": (command: Command<"delete-vhost">, context: ApplyContext): Applied<AmqpOutcome> =>
+      this.#applied(this.#deleteVhost(command, context)),
     "declare-exchange": ({ exchange }: Command<"declare-exchange">): Applied<AmqpOutcome> =>
       this.#applied(this.#declareExchange(unpack(exchange))),
     "delete-exchange": (command: Command<"delete-exchange">): Applied<AmqpOutcome> =>
@@ -278,9 +278,13 @@ export class AmqpObjects implements ProtocolSection {
     return [];
   }
 
-  #deleteVhost(name: string, context: ApplyContext): MetadataChange[] {
+  #deleteVhost({ vhost: name, queuesMax }: Command<"delete-vhost">, context: ApplyContext): MetadataChange[] {
     const vhost = this.vhosts.get(name);
     if (vhost === undefined) return [];
+    if (queuesMax !== undefined && vhost.queues.size > queuesMax) {
+      const ownersLast = [...vhost.queues.values()].sort((a, b) => Number(a.ownsTopic) - Number(b.ownsTopic));
+      return ownersLast.slice(0, queuesMax).map((queue) => this.#deleteQueue(queue, context));
+    }
     const changes: MetadataChange[] = [];
     this.#store.deleteBindingsOfVhost(name);
     if (context.sections.featureLevel.level >= ADOPTED_TOPICS_LEVEL) {

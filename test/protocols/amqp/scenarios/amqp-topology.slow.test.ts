@@ -4,7 +4,9 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Permission } from "../../../../src/base/access/access.js";
 import { finish } from "../../../../src/base/scheduler/sliced.js";
+import { amqpLimits } from "../../../../src/protocols/amqp/model/amqp-limits.js";
 import type { Topology, TopologyCall } from "../../../../src/protocols/amqp/service/topology-port.js";
+import { amqpOf } from "../../../../src/protocols/amqp/state/local-amqp.js";
 import { ownSessionCall } from "../../../../src/server/routing/streams/own-session-call.js";
 import type { SimBroker } from "../../../simulation/run/sim-broker.js";
 import { numbers, Scenario, SECOND_MS } from "../../../simulation/scenarios/scenario.js";
@@ -218,3 +220,18 @@ test("a declaration does not wait for the controller's next heartbeat", () =>
     for (const number of numbers(20)) await one.declareExchange(exchangeSpec(`exchange-${number}`), by);
     assert.ok(scenario.nowMs - startMs < 20 * 20, `20 declarations took ${scenario.nowMs - startMs} ms`);
   }));
+
+test("no command of the deletion of a large virtual host deletes more than a portion of its queues", (context) => {
+  const { deletedQueuesPerCommand } = amqpLimits;
+  Object.assign(amqpLimits, { deletedQueuesPerCommand: 2 });
+  context.after(() => Object.assign(amqpLimits, { deletedQueuesPerCommand }));
+  return Scenario.run(async (scenario) => {
+    const { one, second } = rolesOf(scenario);
+    for (const name of "abcde") await one.declareQueue(queueSpec(name), by);
+    const amqp = amqpOf(second.routing?.view ?? assert.fail());
+    const left: number[] = [];
+    amqp.watch(() => left.push(amqp.queues("/").length));
+    await one.deleteVhost("/", by);
+    assert.deepEqual([left, amqp.hasVhost("/")], [[3, 1, 0], false]);
+  });
+});

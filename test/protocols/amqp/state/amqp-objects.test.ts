@@ -324,3 +324,16 @@ test("deleting an exchange or a virtual host leaves the same objects as removing
     assert.deepEqual(outcomes[0], outcomes[1]);
   }
 });
+
+test("a virtual host is deleted in portions, and leaves no topic that one of its queues has adopted", () => {
+  const { state, declare, adopt, queue, topics, groups } = metadata();
+  for (const name of ["a", "b", "c"]) declare(queueSpec(name));
+  adopt("second", "a");
+  const left = () => {
+    state.apply({ kind: "delete-vhost", vhost: "/", queuesMax: 2 });
+    return ["a", "b", "c", "second"].filter((name) => queue(name) !== undefined);
+  };
+  assert.deepEqual(left(), ["b", "c"]);
+  assert.deepEqual([left(), topics(), groups()], [[], [], []]);
+  assert.equal(state.sections.protocols.get(AmqpObjects).vhosts.has("/"), false);
+});

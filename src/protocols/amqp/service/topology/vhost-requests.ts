@@ -2,6 +2,7 @@
 
 import { AMQP_RULES_LEVEL } from "../../../../base/feature-level.js";
 import { shown } from "../../../../base/shown.js";
+import { amqpLimits } from "../../model/amqp-limits.js";
 import { onVhost } from "../../model/amqp-permissions.js";
 import { amqpNotEnabled, preconditionFailed } from "../../model/amqp-refusals.js";
 import { checkPolicyDefinition } from "../../model/policy-definition.js";
@@ -39,7 +40,13 @@ export async function createVhost(
 
 export async function deleteVhost(known: KnownTopology, vhost: string, by: TopologyCall): Promise<void> {
   await begin(known, [onVhost("delete", vhost)], by);
-  await (known.hasVhost(vhost) ? change(known, { kind: "delete-vhost", vhost }, by) : known.changes.awaitBrokers());
+  if (!known.hasVhost(vhost)) return await known.changes.awaitBrokers();
+  const { view } = known.routing;
+  const queuesMax = amqpLimits.deletedQueuesPerCommand;
+  if (view.featureLevel >= AMQP_RULES_LEVEL)
+    for (let left = amqpOf(view).queues(vhost).length; left > queuesMax; left -= queuesMax)
+      await change(known, { kind: "delete-vhost", vhost, queuesMax }, by);
+  await change(known, { kind: "delete-vhost", vhost }, by);
 }
 
 export async function setPolicy(known: KnownTopology, policy: PolicySpec, by: TopologyCall): Promise<void> {
