@@ -13,9 +13,11 @@ const ENTRY_MS = 2;
 const TICK_MS = 10;
 
 /** Each entry that the broker proposes keeps its event loop busy. Events wait meanwhile, in their order. */
-function slowDown({ world }: Scenario, { process, replicas }: SimBroker): { entries: number } {
+function slowDown({ world }: Scenario, { process, replicas, routing }: SimBroker): { entries: number } {
   const counts = { entries: 0 };
   let busyUntilMs = 0;
+  const idleMs = (): number => Math.max(world.nowMs, busyUntilMs) - counts.entries * ENTRY_MS;
+  Object.assign(routing?.clock ?? assert.fail(), { idleMs });
   for (const replica of replicas?.all() ?? []) {
     const propose = replica.propose.bind(replica);
     replica.propose = (...given) => {

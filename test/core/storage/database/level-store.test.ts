@@ -114,7 +114,7 @@ test("every batch is synced in both copies before it is answered", async () => {
   const batch = Reflect.get(Level.prototype, "batch") as (this: unknown, ...args: unknown[]) => unknown;
   const options: unknown[] = [];
   Reflect.set(Level.prototype, "batch", function (this: unknown, ...args: unknown[]) {
-    options.push(args[1]);
+    options.push({ sync: (args[1] as { sync?: boolean }).sync });
     return batch.apply(this, args);
   });
   await store.saveHardState(one, { term: term(1), votedFor: null });
