@@ -1,3 +1,4 @@
+/** Follows an admitted batch until its producer has an answer. */
 import { QuireError } from "../../../base/errors.js";
 import { type Offset, offset, type Term } from "../../../base/ids.js";
 import type { Duplicate } from "../../../base/queues/job-options.js";

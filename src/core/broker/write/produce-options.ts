@@ -1,3 +1,4 @@
+/** What the steps of a produce request need from their broker. */
 import type { Clock, ClusterTime } from "../../../base/ports.js";
 import type { ClusterView } from "../../cluster/view.js";
 import type { RecordCodec } from "../formats/record-codec.js";

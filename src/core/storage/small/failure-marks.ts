@@ -1,3 +1,4 @@
+/** Marks failed small logs with a file, so that `quire doctor` finds them. */
 import { type Files, writeFile } from "../files.js";
 
 /** Follows the key of a log in the name of its mark. */

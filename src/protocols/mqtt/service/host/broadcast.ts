@@ -1,3 +1,4 @@
+/** Offers one message to all matching subscribers of a broker, in slices if they are many. */
 import type { ReplicaSetId } from "../../../../base/ids.js";
 import type { Sliced } from "../../../../base/scheduler/sliced.js";
 import type { StoredMessage } from "../../model/message.js";

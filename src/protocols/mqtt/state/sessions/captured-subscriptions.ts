@@ -1,3 +1,4 @@
+/** Copies subscriptions at the start of a snapshot, which is then encoded while they change. */
 import type { Grant } from "../../model/subscription.js";
 import type { MatchList, Subscription } from "./match-list.js";
 
