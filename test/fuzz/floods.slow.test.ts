@@ -9,7 +9,7 @@ import { MalformedError } from "../../src/wire/protobuf/proto-reader.js";
 import { fetchService } from "../../src/wire/services.js";
 import { allServices } from "../support/all-methods.js";
 import { protoRoot, publicProtoFiles } from "../support/load-proto.js";
-import { growthDuring } from "./memory.js";
+import { allocatedDuring, keptUntilRefusal } from "./memory.js";
 import { field, repeated } from "./mutator.js";
 import { attempt, type Target } from "./target.js";
 import { wireTargets } from "./wire-targets.js";
@@ -18,7 +18,7 @@ import { wireTargets } from "./wire-targets.js";
  * An object takes at least 24 bytes and a slice of a buffer about 100, so no decoder into objects stays near the size
  * of a message of tiny items.
  */
-const MEMORY_PER_BYTE_MAX = 56;
+const MEMORY_PER_BYTE_MAX = 48;
 const FLOOD_BYTES = MIB;
 const EMPTY = Buffer.alloc(0);
 
@@ -30,12 +30,12 @@ function flood(path: readonly number[], content: Buffer, bytes: number): Buffer 
     .reduceRight((inner, number) => field(number, inner), repeated(item, Math.floor((bytes - 100) / item.length)));
 }
 
-async function assertBounded(what: string, input: Buffer, run: () => Promise<unknown>, isExact = true): Promise<void> {
-  const bytes = await growthDuring(run, isExact);
-  assert.ok(
-    bytes <= MEMORY_PER_BYTE_MAX * input.length,
-    `${what}: ${input.length} bytes take ${bytes} bytes of memory`,
-  );
+async function assertBounded(what: string, input: Buffer, run: () => Promise<unknown>): Promise<void> {
+  const bytesMax = MEMORY_PER_BYTE_MAX * input.length;
+  // The exact measurement collects garbage several times, which is slow.
+  if ((await allocatedDuring(run, false)) <= bytesMax) return;
+  const bytes = await keptUntilRefusal(run);
+  assert.ok(bytes <= bytesMax, `${what}: ${input.length} bytes take ${bytes} bytes of memory`);
 }
 
 /** Returns the numbers of the fields that lead to each list of a message, with the smallest item of that list. */
@@ -65,7 +65,7 @@ test("no list of any request takes more than a multiple of the request's size", 
       root.lookupService(service).methods[method]?.resolvedRequestType as protobuf.Type,
     )) {
       const input = flood(path, content, FLOOD_BYTES);
-      await assertBounded(`${name} ${path}`, input, async () => requestDeserialize(input), false);
+      await assertBounded(`${name} ${path}`, input, async () => requestDeserialize(input));
       lists += 1;
     }
   }

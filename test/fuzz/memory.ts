@@ -1,5 +1,6 @@
 import v8 from "node:v8";
 import vm from "node:vm";
+import { MalformedError } from "../../src/wire/protobuf/proto-reader.js";
 
 v8.setFlagsFromString("--expose-gc");
 // Keeps the young generation small. Its garbage would otherwise add up to 32 MB to a measurement.
@@ -24,7 +25,7 @@ function usedBytes(): number {
  * @param isExact whether to collect garbage first. That is slow, but older garbage could otherwise be collected during
  *   `run`, and hide its growth
  */
-export async function growthDuring(run: () => Promise<unknown>, isExact: boolean): Promise<number> {
+async function growthDuring(run: () => Promise<unknown>, isExact: boolean): Promise<number> {
   if (isExact) collect();
   const before = usedBytes();
   const kept = [await run()];
@@ -55,4 +56,29 @@ export async function allocatedDuring(run: () => Promise<unknown>, isExact: bool
 export function keptAfter(run: () => Promise<unknown>): Promise<number> {
   collectAll();
   return growthDuring(() => run().finally(collectAll), false);
+}
+
+/**
+ * Like `keptAfter`, for a parser that may refuse its input. The objects that it has made so far count, although they
+ * are garbage after the refusal.
+ */
+export async function keptUntilRefusal(run: () => Promise<unknown>): Promise<number> {
+  const Base = Object.getPrototypeOf(MalformedError) as ErrorConstructor;
+  let atRefusal = 0;
+  // The constructor of the error is the last code that runs while the parser holds its objects.
+  class MeasuringError extends Base {
+    constructor(message?: string) {
+      super(message);
+      collectAll();
+      atRefusal = Math.max(atRefusal, usedBytes());
+    }
+  }
+  Object.setPrototypeOf(MalformedError, MeasuringError);
+  try {
+    collectAll();
+    const before = usedBytes();
+    return Math.max(await keptAfter(run), atRefusal - before);
+  } finally {
+    Object.setPrototypeOf(MalformedError, Base);
+  }
 }

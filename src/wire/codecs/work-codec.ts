@@ -94,7 +94,7 @@ const NO_BYTES = Buffer.alloc(0);
  * The sizes of the smallest valid items: see `ProtoReader.item`. A result can be smaller, but a broker sends at most
  * 13,108 in one message.
  */
-const BytesMin = { settlement: 7, lease: 7, result: 8 } as const;
+const BytesMin = { settlement: 7, leasedJobs: 7, lease: 12, result: 8 } as const;
 
 export const workRequestCodec: Codec<WorkRequest> = {
   encode: (request) => encode(writeRequest, request),
@@ -208,11 +208,11 @@ export const workResponseCodec: Codec<WorkResponse> = {
       pong: 0,
     };
     for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
-      if (tag === Response.reminders) response.reminders.push(readLeasedJobs(reader.item(BytesMin.lease)));
+      if (tag === Response.reminders) response.reminders.push(readLeasedJobs(reader.item(BytesMin.leasedJobs)));
       else if (tag === Response.leases) response.leases.push(readLease(reader.item(BytesMin.lease)));
-      else if (tag === Response.lost) response.lost.push(readLeasedJobs(reader.item(BytesMin.lease)));
-      else if (tag === Response.cancelled) response.cancelled.push(readLeasedJobs(reader.item(BytesMin.lease)));
-      else if (tag === Response.askedBack) response.askedBack.push(readLeasedJobs(reader.item(BytesMin.lease)));
+      else if (tag === Response.lost) response.lost.push(readLeasedJobs(reader.item(BytesMin.leasedJobs)));
+      else if (tag === Response.cancelled) response.cancelled.push(readLeasedJobs(reader.item(BytesMin.leasedJobs)));
+      else if (tag === Response.askedBack) response.askedBack.push(readLeasedJobs(reader.item(BytesMin.leasedJobs)));
       else if (tag === Response.results) response.results.push(readResult(reader.item(BytesMin.result)));
       else if (tag === Response.pong) response.pong = reader.integer();
       else if (tag === Response.waitingPriority) response.waitingPriority = reader.int32();
