@@ -19,6 +19,9 @@ import { forced, VhostSession } from "./vhost-session.js";
 /** Some clients name the protocol as the specification 0-9 does. */
 const OLDER_HEADER = Buffer.from("AMQP\x01\x01\x00\x09", "latin1");
 
+/** One chunk of the socket can have 1,500 frames, which take several slices of the scheduler. */
+const FRAMES_PER_STEP = 384;
+
 const clientGone = new QuireError("CANCELLED", "the connection is closed");
 
 /** One client's socket: reads frames only as fast as they are handled, and closes in order. */
@@ -144,7 +147,8 @@ export class Connection implements ProtocolConnection {
   readonly #advance = (): void => {
     if (this.#isAdvancing) return;
     this.#isAdvancing = true;
-    const isStarved = this.#readFrames();
+    const stop = this.#readFrames();
+    const isStarved = stop === "starved";
     this.#vhost?.channels.flush();
     this.#isAdvancing = false;
     const { socket } = this.#accepted;
@@ -152,19 +156,21 @@ export class Connection implements ProtocolConnection {
     if (!isStarved && this.#reader.unreadBytes > SMALL_REQUEST_BYTES) socket.pause();
     else if (socket.isPaused()) socket.resume();
     if (isStarved && this.#hasInputEnded) void this.#finish();
+    else if (stop === "step is full") this.#advanceInTurn();
   };
 
-  /** Returns true if it has stopped for lack of bytes. */
-  #readFrames(): boolean {
-    while (this.#mayRead()) {
+  /** Returns why it has stopped. */
+  #readFrames(): "starved" | "held" | "step is full" {
+    for (let frames = 0; this.#mayRead(); frames++) {
+      if (frames === FRAMES_PER_STEP) return "step is full";
       this.#cause = undefined;
       try {
-        if (!(this.#hasHeader ? this.#readFrame() : this.#readHeader())) return true;
+        if (!(this.#hasHeader ? this.#readFrame() : this.#readHeader())) return "starved";
       } catch (error) {
         this.#fail(error, this.#cause);
       }
     }
-    return false;
+    return "held";
   }
 
   #mayRead(): boolean {

@@ -220,3 +220,27 @@ test("a client that waits for its turn is not closed, although it holds memory, 
   await scene.settle();
   assert.equal(scene.messages.length, 2);
 });
+
+test("a chunk of many small messages takes several turns, and none is lost if the client leaves meanwhile", async () => {
+  const scene = await ListenerScene.start();
+  const client = await scene.connect();
+  const { clock } = scene.fixture;
+  const { soon } = clock;
+  let inTurn = 0;
+  let inTurnMax = 0;
+  clock.soon = (run) =>
+    soon(() => {
+      inTurn = 0;
+      run();
+    });
+  scene.onEvent = () => {
+    inTurnMax = Math.max(inTurnMax, ++inTurn);
+    clock.advance(0.05);
+    return undefined;
+  };
+  const bodies = Array.from({ length: 1_000 }, (_, at) => `${at}`);
+  client.socket.end(Buffer.concat(bodies.map((body) => publishFrames(1, Buffer.from(body)))));
+  await scene.settle();
+  assert.deepEqual([scene.messages.map(({ body }) => String(body)), scene.connections], [bodies, 0]);
+  assert.ok(inTurnMax <= 300, `${inTurnMax} messages in one turn`);
+});
