@@ -25,6 +25,8 @@ export interface UserParts {
   readonly user: string;
   readonly appendWindow: AppendWindow;
   readonly appends: Share<Admission>;
+  /** The shares of the connections that are no longer new. */
+  readonly settled: Pick<LaneParts, "steps" | "admissions">;
   /** The steps that come before those of clients. */
   readonly urgent: Pick<Share<unknown>, "hasItems">;
   readonly closed: (lane: ConnectionLane) => void;
@@ -33,16 +35,22 @@ export interface UserParts {
 /** The number of partitions that may wait in a lane while its client writes on. */
 const WAITING_APPENDS_MAX = 1_024;
 
+/** A connection is new for this time, and then until none of its work waits. */
+const NEW_MS = 5_000;
+
 export class ConnectionLane extends ScheduledLane implements ClientLane {
   readonly connection: string;
   readonly #user: UserParts;
   /** Most connections of a fleet never append. */
   #appends: LaneAppends | undefined;
+  /** Undefined once the connection has settled. */
+  #openedMs: number | undefined;
 
   constructor(parts: LaneParts, user: UserParts, connection: string) {
     super(parts);
     this.#user = user;
     this.connection = connection;
+    this.#openedMs = Math.floor(this.clock.monotonicMs());
   }
 
   get user(): string {
@@ -60,6 +68,13 @@ export class ConnectionLane extends ScheduledLane implements ClientLane {
 
   close(): void {
     this.#user.closed(this);
+  }
+
+  protected override beforeWait(): void {
+    if (this.#openedMs === undefined || this.isBehind || this.clock.monotonicMs() - this.#openedMs < NEW_MS) return;
+    this.#openedMs = undefined;
+    this.steps.moveTo(this.#user.settled.steps);
+    this.admissions.moveTo(this.#user.settled.admissions);
   }
 
   protected override get mayRunNow(): boolean {

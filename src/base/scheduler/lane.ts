@@ -21,7 +21,7 @@ export interface Lane {
    * Calls `start` as a step when the window has room, and holds `cost` of the window until the result settles. The
    * admissions of a lane keep their order, but other steps may pass them. `start` must not await another admission.
    *
-   * @param cost a whole number: 1 for a small change of the metadata, or for a file operation in the background
+   * @param cost a multiple of 1/8: 1 for a small change of the metadata, or for a file operation in the background
    */
   admit<Result>(cost: number, start: () => Promise<Result>): Promise<Result>;
   /** Whether work of this lane waits. A listener then stops reading from the client. */
@@ -108,7 +108,8 @@ export class ScheduledLane implements Lane, StepSource, AdmissionSource {
   }
 
   admit<Result>(cost: number, start: () => Promise<Result>): Promise<Result> {
-    this.account.addWork(cost);
+    this.beforeWait();
+    this.account.addWork(Math.ceil(cost));
     return new Promise((resolve, reject) => {
       const fail = (thrown: unknown): void => {
         reject(thrown);
@@ -151,7 +152,11 @@ export class ScheduledLane implements Lane, StepSource, AdmissionSource {
     return !this.turns.root.hasItems && this.turns.hasTime;
   }
 
+  /** Called before work enters a share of this lane. */
+  protected beforeWait(): void {}
+
   #enqueue(run: () => void, resumes: boolean): void {
+    this.beforeWait();
     this.#waitingSinceMs ??= this.clock.monotonicMs();
     this.turns.enqueue({ source: this, run, resumes });
   }

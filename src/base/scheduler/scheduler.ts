@@ -38,6 +38,16 @@ type SchedulerClock = Pick<Clock, "monotonicMs" | "idleMs" | "after" | "soon">;
 /** The shares and the account above several lanes. */
 type Group = Pick<LaneParts, "window" | "steps" | "admissions" | "account">;
 
+/**
+ * The new connections of a user share one half of its time, and the settled ones the other. Thousands that connect
+ * together would otherwise each take a turn before every step of the others.
+ */
+interface User extends UserParts {
+  readonly account: Account;
+  readonly newcomers: Group;
+  connections: number;
+}
+
 export interface BackgroundLane extends Lane {
   /** Sets how far this work has fallen behind, from 0 to 1. At 1, further delay harms clients. */
   owe(debt: number): void;
@@ -81,7 +91,7 @@ export class Scheduler {
   readonly #clients: Group;
   readonly #background: Group;
   readonly #appendWindow: AppendWindow;
-  readonly #users = new Map<string, Group & UserParts & { connections: number }>();
+  readonly #users = new Map<string, User>();
   /** The users without a connection, in the order in which they left. */
   readonly #absentUsers = new Set<string>();
   readonly #connections = new Set<ConnectionLane>();
@@ -100,19 +110,11 @@ export class Scheduler {
 
   /** Creates the lane of a connection. Users share in turns, and then their connections. */
   client(user: string, connection: string): ClientLane {
-    const group = this.#users.get(user) ?? {
-      ...this.#partsIn(this.#clients),
-      user,
-      appendWindow: this.#appendWindow,
-      appends: new Share(this.#appendWindow.root),
-      urgent: this.#replication.steps,
-      closed: this.#closed,
-      connections: 0,
-    };
+    const group = this.#users.get(user) ?? this.#newUser(user);
     group.connections += 1;
     this.#users.set(user, group);
     this.#absentUsers.delete(user);
-    const lane = new ConnectionLane(this.#partsIn(group), group, connection);
+    const lane = new ConnectionLane(this.#partsIn(group.newcomers), group, connection);
     this.#connections.add(lane);
     return lane;
   }
@@ -139,6 +141,21 @@ export class Scheduler {
       background: Array.from(this.#kinds, ([kind, { account }]) => [kind, account]),
       replication: this.#replication.account,
       clients: this.#clients.account,
+    };
+  }
+
+  #newUser(user: string): User {
+    const { window, steps, admissions, account } = this.#partsIn(this.#clients);
+    return {
+      user,
+      account,
+      newcomers: { window, steps: new Share(steps), admissions: new Share(admissions), account },
+      settled: { steps: new Share(steps), admissions: new Share(admissions) },
+      appendWindow: this.#appendWindow,
+      appends: new Share(this.#appendWindow.root),
+      urgent: this.#replication.steps,
+      closed: this.#closed,
+      connections: 0,
     };
   }
 

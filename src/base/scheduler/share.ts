@@ -1,5 +1,6 @@
 import { Fifo } from "../algorithms/fifo.js";
 import { IndexedHeap } from "../algorithms/indexed-heap.js";
+import { assert } from "../assert.js";
 
 const isServedLess = <Item>(a: Share<Item>, b: Share<Item>): boolean => a.served < b.served;
 
@@ -14,7 +15,7 @@ export class Share<Item> {
   served = 0;
   /** The position in the parent's heap. */
   place = -1;
-  readonly #parent: Share<Item> | undefined;
+  #parent: Share<Item> | undefined;
   /** The children with waiting items. */
   #children: IndexedHeap<"place", Share<Item>> | undefined;
   #items: Fifo<Item> | undefined;
@@ -39,6 +40,13 @@ export class Share<Item> {
     this.#items ??= new Fifo();
     this.#items.push(item);
     if (this.place === -1) this.charge(0);
+  }
+
+  /** Gives an empty leaf another parent, in which it begins like an idle child. */
+  moveTo(parent: Share<Item>): void {
+    assert(this.place === -1, "a share moves only while it is empty");
+    this.#parent = parent;
+    this.served = 0;
   }
 
   /** Removes and returns the item whose turn it is. The caller then charges its leaf. */

@@ -100,6 +100,23 @@ test("more connections buy a user no more time", async () => {
   assert.ok(Math.abs(count("ann") - count("bob")) <= 4, `${count("ann")} and ${count("bob")}`);
 });
 
+test("a thousand new connections get half of their user's time, and of its room in the window", async () => {
+  const { clock, scheduler, count, work, flood, admit, endAll } = scene();
+  const settled = scheduler.client("ann", "settled");
+  clock.advance(5_000);
+  const fleet = Array.from({ length: 1_000 }, (_, at) => scheduler.client("ann", `${at}`));
+  for (const lane of fleet) admit(lane, "fleet admitted", 1);
+  await clock.turn(2);
+  const before = count("fleet admitted");
+  admit(settled, "settled admitted", 1_000);
+  await endAll();
+  assert.ok(count("settled admitted") >= 30 && count("fleet admitted") - before >= 30);
+  for (const lane of fleet) lane.run(work("fleet"));
+  flood(settled, "settled");
+  await clock.turn(20);
+  assert.ok(count("settled") >= 25 && count("fleet") >= 25, `${count("settled")} and ${count("fleet")} steps`);
+});
+
 test("replication comes before clients, and background work gains on them with its debt", async () => {
   const { clock, scheduler, ran, count, flood } = scene();
   flood(scheduler.client("ann", "1"), "client");
