@@ -7,6 +7,11 @@ import { KIB, lineLimits, MIB } from "../../../base/limits.js";
  * feature level.
  */
 export const mqttLimits = {
+  /**
+   * The cost of a CONNECT, SUBSCRIBE or UNSUBSCRIBE in the scheduler's window, which then holds about 250 of them. With
+   * fewer, too few share an entry of their coordinator.
+   */
+  sessionChangeCost: 3 / 8,
   /** A name or a filter, in UTF-8. */
   nameBytes: 4 * KIB,
   nameLevels: FILTER_LEVELS_MAX,

@@ -17,6 +17,15 @@ import { PublishLanes } from "./publish-lanes.js";
 import type { HostParts } from "./session-parts.js";
 import { Stalls } from "./stalls.js";
 
+/** A CONNECT that has passed its checks. */
+interface Arrival {
+  readonly client: SessionClient;
+  readonly access: NameAccess;
+  readonly signal: AbortSignal;
+  readonly will: Will | undefined;
+  readonly arrivedMs: number;
+}
+
 /** The sessions whose connections are on this broker. */
 export class Host implements Sessions, HostParts {
   readonly routing: MqttRouting<CoordinatorParts>;
@@ -43,12 +52,20 @@ export class Host implements Sessions, HostParts {
   }
 
   async open(request: SessionRequest, client: SessionClient, signal: AbortSignal): Promise<Session> {
-    const { clientId, cleanStart, expiryMs, inflightMax, call } = request;
+    const { clientId, call } = request;
     const access = new NameAccess(call, clientId, this.routing.mqtt.mappings);
     const arrivedMs = this.routing.time.now().latestMs;
     await call.turn({ requestsPerSecond: 1 });
     await this.routing.mqtt.coordinators.prepare();
     const will = await this.#willOf(request, access);
+    // A fleet that reconnects would otherwise fill the lines and the logs of the coordinators with seconds of work.
+    return await this.routing.scheduler
+      .of(call)
+      .admit(mqttLimits.sessionChangeCost, () => this.#connect(request, { client, access, signal, will, arrivedMs }));
+  }
+
+  async #connect(request: SessionRequest, { client, access, signal, will, arrivedMs }: Arrival): Promise<Session> {
+    const { clientId, cleanStart, expiryMs, inflightMax, call } = request;
     const line = this.lineOf(clientId);
     let state: Connected | undefined;
     const accepted = (connectionId: number, connected: Connected): HostedSession => {

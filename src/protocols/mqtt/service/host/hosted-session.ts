@@ -192,7 +192,9 @@ export class HostedSession implements Session, SessionParts, ConnectionHandler {
     try {
       await this.call.turn({ requestsPerSecond: 1 });
       await this.#publisher?.settled();
-      if (!this.hasEnded) await run(this.#subscribed());
+      await this.host.routing.scheduler.of(this.call).admit(mqttLimits.sessionChangeCost, async () => {
+        if (!this.hasEnded) await run(this.#subscribed());
+      });
     } catch (thrown) {
       this.end(expected(thrown));
     }

@@ -1,0 +1,29 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { CoordinatorLine } from "../../../../../src/protocols/mqtt/service/host/coordinator-line.js";
+import { MqttScenario } from "../../support/mqtt-scenario.js";
+
+test("a fleet that connects and subscribes at once has a bounded number of requests at its coordinators", (t) =>
+  MqttScenario.run(async (mqtt) => {
+    await (await mqtt.raw()).subscribe("first");
+    const { ask } = CoordinatorLine.prototype;
+    const open = new Map<string, { now: number; max: number }>();
+    t.mock.method(CoordinatorLine.prototype, "ask", function (this: CoordinatorLine, ...given: Parameters<typeof ask>) {
+      const [connectionId, request, done] = given;
+      const counts = open.get(request.kind) ?? { now: 0, max: 0 };
+      open.set(request.kind, counts);
+      counts.max = Math.max(counts.max, ++counts.now);
+      ask.call(this, connectionId, request, (answer) => {
+        counts.now -= 1;
+        done?.(answer);
+      });
+    });
+    const devices = await Promise.all(
+      Array.from({ length: 600 }, (_, at) => mqtt.raw(1, { clientId: `d${at}`, clean: false, protocolVersion: 4 })),
+    );
+    await Promise.all(devices.map((device, at) => device.subscribe(`commands/${at}`)));
+    for (const kind of ["connect", "subscribe"]) {
+      const { max } = open.get(kind) ?? assert.fail(kind);
+      assert.ok(max > 100 && max <= 260, `${max} requests of the kind ${kind}`);
+    }
+  }));
