@@ -3,6 +3,7 @@ import { test } from "node:test";
 import { kafkaGroupLimits } from "../../../../../src/base/limits.js";
 import { checkJoinRequest } from "../../../../../src/protocols/kafka/state/groups/classic/check-join.js";
 import type { JoinRequest } from "../../../../../src/protocols/kafka/state/groups/classic/classic-port.js";
+import { countHiddenClasses } from "../../../../support/hidden-classes.js";
 import { GroupDriver, joined, joinRequest, protocols, REBALANCE_MS, refusalOf, SESSION_MS } from "./group-driver.js";
 
 /** Returns a stable group of generation 1, led by the first member. Member `a` has the assignment `for a`. */
@@ -289,4 +290,15 @@ test("a request with a wrong session timeout, without protocols or with an overl
       "INVALID_REQUEST",
     ],
   );
+});
+
+test("the members that a new coordinator loads keep their fields, and share their hidden classes", () => {
+  const { members: [first = assert.fail()] = [], ...head } = stable().stored ?? assert.fail();
+  const members = Array.from({ length: 100 }, (_, at) => ({ ...first, memberId: `m${at}` }));
+  const loaded = new GroupDriver({ saved: { ...head, members } }).group.roster.all();
+  assert.deepEqual(
+    loaded.map(({ profile, assignment }) => ({ ...profile, assignment })),
+    members,
+  );
+  assert.deepEqual([loaded, loaded.map(({ profile }) => profile)].map(countHiddenClasses), [1, 1]);
 });

@@ -222,5 +222,5 @@ const shortened = (clientId: string): string =>
 const savedGroupOf = ({ protocolType, head, members }: StoredMembership): SavedGroup => ({
   protocolType,
   ...(JSON.parse(head) as ClassicHead),
-  members: [...members].map(([memberId, json]) => ({ ...(JSON.parse(json) as ClassicMember), memberId })),
+  members: [...members].map(([memberId, json]) => Object.assign(JSON.parse(json) as ClassicMember, { memberId })),
 });
