@@ -450,13 +450,13 @@ export class AmqpObjects implements ProtocolSection {
   }
 
   #applied(elsewhere: readonly AmqpMetadataChange[]): Applied<AmqpOutcome> {
-    const parts = [...elsewhere, { ...NO_CHANGE, ...this.#takeChanges() }];
-    const amqp = parts.flatMap((part) => part.amqp ?? []);
+    // `flatMap` would copy the own changes one by one, and there may be 250,000.
+    const amqp = elsewhere.flatMap((part) => part.amqp ?? []).concat(this.#takeChanges().amqp ?? []);
     const change = {
       ...NO_CHANGE,
-      topics: parts.flatMap(({ topics }) => topics),
-      replicaSets: parts.flatMap(({ replicaSets }) => replicaSets),
-      groups: parts.flatMap(({ groups }) => groups),
+      topics: elsewhere.flatMap(({ topics }) => topics),
+      replicaSets: elsewhere.flatMap(({ replicaSets }) => replicaSets),
+      groups: elsewhere.flatMap(({ groups }) => groups),
       amqp,
     };
     return { result: { version: this.#version, isChanged: amqp.length > 0 }, change };

@@ -56,6 +56,8 @@ export class AmqpStore {
   readonly #queuesByTopic = new SetsByKey<string, StoredQueueInfo>();
   readonly counts = { exchanges: 0, builtInExchanges: 0, storedQueues: 0, streams: 0, storedBindings: 0, policies: 0 };
   #bytes = 0;
+  /** The share of `#bytes` that the bindings of each exchange have, by its id. Its deletion need not measure them. */
+  readonly #bindingBytes = new Map<number, number>();
   #changes: AmqpChange[] = [];
 
   /** Returns the changes since the last call. */
@@ -106,7 +108,8 @@ export class AmqpStore {
   /** Begins the deletion of a virtual host. Reports no changes, because the exchanges of the bindings end too. */
   deleteBindingsOfVhost(name: string): void {
     const vhost = this.vhost(name);
-    for (const binding of vhost.bindings.all) this.#count("storedBindings", binding, -1);
+    for (const exchange of vhost.exchanges.values())
+      this.#uncountBindings(exchange, vhost.bindings.from(exchange.name).size);
     vhost.bindings = new BindingTable();
   }
 
@@ -128,8 +131,8 @@ export class AmqpStore {
 
   deleteExchange(exchange: ExchangeInfo): void {
     const { exchanges, bindings } = this.vhost(exchange.vhost);
-    for (const binding of bindings.deleteFrom(exchange.name)) this.#count("storedBindings", binding, -1);
-    for (const binding of [...bindings.to("exchange", exchange.name)]) this.deleteBinding(binding);
+    this.#uncountBindings(exchange, bindings.deleteFrom(exchange.name).size);
+    for (const binding of bindings.deleteTo("exchange", exchange.name)) this.#bindingDeleted(binding);
     exchanges.delete(exchange.name);
     this.exchangeIds.delete(exchange.id);
     this.#count("exchanges", exchange, -1);
@@ -150,7 +153,7 @@ export class AmqpStore {
 
   deleteQueue(queue: StoredQueueInfo, wasEmpty?: true): void {
     const { queues, bindings } = this.vhost(queue.vhost);
-    for (const binding of [...bindings.to("queue", queue.name)]) this.deleteBinding(binding);
+    for (const binding of bindings.deleteTo("queue", queue.name)) this.#bindingDeleted(binding);
     queues.delete(queue.name);
     this.#queuesByTopic.delete(queue.topic, queue);
     this.#count("storedQueues", queue, -1);
@@ -165,8 +168,7 @@ export class AmqpStore {
 
   deleteBinding(binding: StoredBinding): void {
     this.vhost(binding.vhost).bindings.delete(binding);
-    this.#count("storedBindings", binding, -1);
-    this.#changes.push({ kind: "binding", binding, isDeleted: true });
+    this.#bindingDeleted(binding);
   }
 
   /** @throws QuireError QUOTA_EXCEEDED */
@@ -196,11 +198,27 @@ export class AmqpStore {
     this.#changes.push({ kind: "policies", vhost: policy.vhost });
   }
 
+  #bindingDeleted(binding: StoredBinding): void {
+    this.#count("storedBindings", binding, -1);
+    this.#changes.push({ kind: "binding", binding, isDeleted: true });
+  }
+
+  /** Takes all bindings of an exchange out of the totals. */
+  #uncountBindings({ id }: ExchangeInfo, count: number): void {
+    this.counts.storedBindings -= count;
+    this.#bytes -= this.#bindingBytes.get(id) ?? 0;
+    this.#bindingBytes.delete(id);
+  }
+
   #count(kind: Counted, object: Sized, sign: 1 | -1): void {
     this.counts[kind] += sign;
     if (kind === "exchanges" && isBuiltIn(object as ExchangeInfo)) this.counts.builtInExchanges += sign;
     if (kind === "storedQueues" && (object as StoredQueueInfo).group === undefined) this.counts.streams += sign;
-    this.#bytes += sign * bytesOf(object);
+    const bytes = sign * bytesOf(object);
+    this.#bytes += bytes;
+    if (kind !== "storedBindings") return;
+    const { exchangeId } = object as StoredBinding;
+    this.#bindingBytes.set(exchangeId, (this.#bindingBytes.get(exchangeId) ?? 0) + bytes);
   }
 }
 

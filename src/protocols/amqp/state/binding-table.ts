@@ -8,7 +8,7 @@ const PASSED_PER_KEY = 32;
 
 /** The stored bindings of one virtual host, by both of their ends. */
 export class BindingTable {
-  readonly #byKey = new Map<string, StoredBinding>();
+  #byKey = new Map<string, StoredBinding>();
   readonly #bySource = new SetsByKey<string, StoredBinding>();
   readonly #byDestination = {
     queue: new SetsByKey<string, StoredBinding>(),
@@ -40,12 +40,16 @@ export class BindingTable {
   /** Deletes the bindings of an exchange, and returns them. */
   deleteFrom(exchange: string): ReadonlySet<StoredBinding> {
     const bindings = this.#bySource.take(exchange);
-    if (bindings.size * PASSED_PER_KEY < this.#byKey.size) {
-      for (const binding of bindings) this.#byKey.delete(bindingKey(binding));
-    } else {
-      for (const [key, { source }] of this.#byKey) if (source === exchange) this.#byKey.delete(key);
-    }
+    this.#deleteKeys(bindings, ({ source }) => source === exchange);
     for (const binding of bindings) this.#byDestination[binding.destinationType].delete(binding.destination, binding);
+    return bindings;
+  }
+
+  /** Deletes the bindings to a queue or an exchange, and returns them. */
+  deleteTo(type: BindingSpec["destinationType"], name: string): ReadonlySet<StoredBinding> {
+    const bindings = this.#byDestination[type].take(name);
+    this.#deleteKeys(bindings, ({ destinationType, destination }) => destination === name && destinationType === type);
+    for (const binding of bindings) this.#bySource.delete(binding.source, binding);
     return bindings;
   }
 
@@ -53,5 +57,18 @@ export class BindingTable {
     this.#byKey.delete(bindingKey(binding));
     this.#bySource.delete(binding.source, binding);
     this.#byDestination[binding.destinationType].delete(binding.destination, binding);
+  }
+
+  /** @param isAmong tells the same as `bindings.has`, but faster */
+  #deleteKeys(bindings: ReadonlySet<StoredBinding>, isAmong: (binding: StoredBinding) => boolean): void {
+    const all = this.#byKey;
+    if (bindings.size * PASSED_PER_KEY < all.size) {
+      for (const binding of bindings) all.delete(bindingKey(binding));
+    } else if (bindings.size * 2 < all.size) {
+      for (const [key, binding] of all) if (isAmong(binding)) all.delete(key);
+    } else {
+      this.#byKey = new Map();
+      for (const [key, binding] of all) if (!isAmong(binding)) this.#byKey.set(key, binding);
+    }
   }
 }

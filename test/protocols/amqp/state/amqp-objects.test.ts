@@ -209,6 +209,57 @@ test("the bytes of all objects are bounded, and a deletion makes room", () => {
   state.apply({ kind: "bind", binding: binding("b".repeat(500)) });
 });
 
+test("deleting an exchange frees exactly the bytes of its bindings, without measuring each of them", (t) => {
+  const { state, declare } = metadata();
+  declare(queueSpec("q"));
+  for (const name of ["x", "y"]) state.apply({ kind: "declare-exchange", exchange: pack(exchangeSpec(name)) });
+  const bind = (source: string, key: string) => state.apply({ kind: "bind", binding: pack(toQueue(source, "q", key)) });
+  for (let key = 0; key < 100; key++) bind("x", `${key}`.padEnd(100));
+  bind("y", "k".repeat(5_000));
+  state.apply({ kind: "unbind", binding: pack(toQueue("x", "q", "0".padEnd(100))) });
+  const id = state.sections.protocols.get(AmqpObjects).vhosts.get("/")?.exchanges.get("x")?.id ?? 0;
+  const measured = t.mock.method(Buffer, "byteLength");
+
+  state.apply({ kind: "delete-exchange", ...at("x"), id, ifUnused: false });
+
+  assert.equal(measured.mock.callCount(), 2, "the names of the exchange and its virtual host");
+  measured.mock.restore();
+  const restored = metadata().state;
+  restored.restore(state.snapshot());
+  const tooLarge = pack(exchangeSpec("x".repeat(amqpLimits.storedBytes)));
+  const [refusal, expected] = [state, restored].map((each) => {
+    try {
+      return each.apply({ kind: "declare-exchange", exchange: tooLarge });
+    } catch (thrown) {
+      return String(thrown);
+    }
+  });
+  assert.match(String(refusal), /has 5\d{3} bytes/);
+  assert.equal(refusal, expected);
+});
+
+test("deleting a queue with many bindings computes none of their keys, and leaves those of an exchange of its name", (t) => {
+  for (const others of [1, 300]) {
+    const { state, declare, bindings } = metadata();
+    const { id } = declare(queueSpec("amq.topic"));
+    for (let key = 0; key < 100; key++)
+      state.apply({ kind: "bind", binding: pack(toQueue("amq.direct", "amq.topic", `${key}`)) });
+    for (let key = 0; key < others; key++)
+      state.apply({ kind: "bind", binding: pack(toExchange("amq.direct", "amq.topic", `${key}`)) });
+    const keys = t.mock.method(JSON, "stringify");
+
+    state.apply({ kind: "delete-amqp-queue", ...at("amq.topic"), id });
+
+    assert.equal(keys.mock.callCount(), 0);
+    keys.mock.restore();
+    const { totals, vhosts } = state.sections.protocols.get(AmqpObjects);
+    assert.deepEqual(
+      [bindings()?.length, totals.storedBindings, vhosts.get("/")?.bindings.from("amq.direct").size],
+      [others, others, others],
+    );
+  }
+});
+
 test("AMQP queues leave the limit of queue groups to others, and recent changes are listed", () => {
   const { state, declare } = metadata();
   const [amqp = assert.fail()] = ["q0", "q1"].map((name) => declare(queueSpec(name)));
