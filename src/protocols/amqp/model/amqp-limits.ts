@@ -151,6 +151,8 @@ export const amqpLimits = {
   managementRequests: 64,
   /** The values in the JSON of a request other than an import. Parsing blocks the event loop. */
   managementBodyValues: 20_000,
+  /** The same for an import. An export of 10 MiB has about 700,000. */
+  managementImportValues: 1_000_000,
   managementGetMessages: 1_000,
   /** The deadline of an import through the management API. */
   managementImportMs: 600_000,

@@ -77,7 +77,7 @@ class ManagementApi {
     const { vhost, name = "" } = parameters;
     if (vhost !== undefined) await call.require([onVhost("describe", vhost)]);
     if (isImport) await call.require([ALTER_CLUSTER]);
-    const valuesMax = isImport ? Number.POSITIVE_INFINITY : amqpLimits.managementBodyValues;
+    const valuesMax = isImport ? amqpLimits.managementImportValues : amqpLimits.managementBodyValues;
     const body = method === "PUT" || method === "POST" ? readJson(await readBody(), valuesMax) : {};
     await topology.catchUpIfPossible(call);
     if (vhost !== undefined && !topology.hasVhost(vhost)) throw vhostNotFound(vhost);

@@ -208,6 +208,10 @@ test("a large body is refused before it is sent, a small one is asked for, and b
       `PUT /api/vhosts/${uniqueName("vhost")} HTTP/1.1\r\nHost: localhost\r\nExpect: 100-continue\r\nContent-Length: ${bytes}\r\n\r\n`,
     );
   assert.match(await text(put(amqpLimits.managementBodyBytes + 1)), /^HTTP\/1.1 413/);
+  assert.equal(
+    await status("POST definitions", `{"queues":[${"0,".repeat(amqpLimits.managementImportValues)}0]}`),
+    413,
+  );
   const small = put(2);
   assert.match(String(await once(small, "data")), /^HTTP\/1.1 100/);
   small.write("{}");
