@@ -34,6 +34,15 @@ export class Fifo<Value> {
     this.#size += 1;
   }
 
+  /** Adds a value before the oldest one. */
+  unshift(value: Value): void {
+    if (this.#slots === undefined || this.#size === this.#slots.length) this.#grow();
+    const slots = this.#slots as (Value | undefined)[];
+    this.#head = (this.#head - 1) & (slots.length - 1);
+    slots[this.#head] = value;
+    this.#size += 1;
+  }
+
   shift(): Value | undefined {
     const value = this.at(0);
     if (this.#size > 0) {
@@ -52,6 +61,11 @@ export class Fifo<Value> {
       this.#shrunk();
     }
     return value;
+  }
+
+  /** Returns a copy, oldest first. */
+  toArray(): Value[] {
+    return Array.from({ length: this.#size }, (_, at) => this.at(at) as Value);
   }
 
   clear(): void {

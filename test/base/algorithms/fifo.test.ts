@@ -14,13 +14,13 @@ test("a queue behaves like an array", () => {
       const model: number[] = [];
       for (const what of steps) {
         if (typeof what === "number") {
-          queue.push(what);
-          model.push(what);
+          for (const each of [queue, model]) each[what % 4 === 0 ? "unshift" : "push"](what);
         } else if (what === "clear") {
           queue.clear();
           model.length = 0;
         } else assert.equal(queue[what](), model[what]());
         assert.equal(queue.size, model.length);
+        assert.deepEqual(queue.toArray(), model);
         assert.deepEqual(
           Array.from({ length: model.length + 2 }, (_, at) => queue.at(at - 1)),
           [undefined, ...model, undefined],

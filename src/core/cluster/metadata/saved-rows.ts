@@ -4,8 +4,6 @@ import type { Sliced } from "../../../base/scheduler/sliced.js";
 /** The JSON of a snapshot, with the long lists still to be written. */
 type Part = string | SavedRows<unknown>;
 
-/** `SavedRows` may be a field of a snapshot, or a field of such a field. */
-const DEPTH_MAX = 2;
 const CHUNK_LENGTH = 64 * KIB;
 
 /**
@@ -45,18 +43,20 @@ export type Saving<Fields> = {
 /**
  * Returns a computation whose result equals the bytes of `JSON.stringify(snapshot)`. Everything but the `SavedRows` is
  * read within this call.
+ *
+ * @param depth how deep `SavedRows` may lie. With 2, they are fields of the snapshot, or fields of such a field
  */
-export function jsonInSlices(snapshot: object): Sliced<Buffer> {
-  return write(partsOf(snapshot, 0));
+export function jsonInSlices(snapshot: object, depth = 2): Sliced<Buffer> {
+  return write(partsOf(snapshot, depth));
 }
 
 function partsOf(value: unknown, depth: number): Part[] {
   if (value instanceof SavedRows) return [value];
-  if (depth === DEPTH_MAX || value?.constructor !== Object) return [JSON.stringify(value)];
+  if (depth === 0 || value?.constructor !== Object) return [JSON.stringify(value)];
   const fields = Object.entries(value).filter(([, field]) => field !== undefined);
   const inner = fields.flatMap(([name, field], at) => [
     `${at === 0 ? "" : ","}${JSON.stringify(name)}:`,
-    ...partsOf(field, depth + 1),
+    ...partsOf(field, depth - 1),
   ]);
   return ["{", ...inner, "}"];
 }

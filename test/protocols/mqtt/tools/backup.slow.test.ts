@@ -10,6 +10,7 @@ import { planText } from "../../../../src/cli/backup/plan-text.js";
 import type { Quire } from "../../../../src/client/index.js";
 import { stateKinds } from "../../../../src/installed/state-kinds.js";
 import { MqttBackupCalls } from "../../../../src/protocols/mqtt/client/mqtt-backup-calls.js";
+import { RestoreDraft } from "../../../../src/protocols/mqtt/state/sessions/backup/restore-draft.js";
 import { mqttIn } from "../../../../src/protocols/mqtt/tools/backup/saved-mqtt.js";
 import { startTestCluster } from "../../../../src/testing/index.js";
 import { createBackup } from "../../../../src/tools/backup/create-backup.js";
@@ -246,7 +247,7 @@ test("a cluster keeps its own mappings, sessions and retained messages, and gets
     assert.equal(await visitor.publish("a", "still connected"), 0);
   }));
 
-test("many pages of chosen topics survive a prune, are verified, and return", async () => {
+test("many pages of chosen topics survive a prune, are verified, and return", async (t) => {
   const to = new Destination(new MemoryStore());
   const clients = clientsOf(0).slice(0, 4);
   await MqttScenario.run(async (mqtt) => {
@@ -267,7 +268,9 @@ test("many pages of chosen topics survive a prune, are verified, and return", as
     await assert.rejects(calls.restoreRetained({ topic: "mqtt", records: Buffer.of(10, 255) }), {
       reason: "CORRUPT_BATCH",
     });
+    const slices = t.mock.method(RestoreDraft.prototype, "advance");
     await restore(mqtt.client.quire, Number.POSITIVE_INFINITY, {}, to);
+    assert.ok(slices.mock.callCount() >= 2 * 4, "a quorum takes a step for each page, and two more");
     assert.deepEqual([await owedTo(mqtt, clients[3] as string), (await retainedIn(mqtt)).length], [["hello"], 3]);
   });
   const file = [...filesOf(await to.manifest(kept[0] as string)).keys()].find((key) =>

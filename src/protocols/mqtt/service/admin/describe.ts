@@ -44,7 +44,7 @@ export const filtersOf = ({ subscriptions, shares }: StoredSession): MqttSubscri
 export function groupOf({ filter, members, online, subscription, returned, lost }: SharedGroup): MqttSharedGroup {
   let inflight = 0;
   for (const { deliveries } of members.values()) inflight += deliveries.size;
-  return { filter, members: members.size, online, backlog: subscription.backlog + returned.length, inflight, lost };
+  return { filter, members: members.size, online, backlog: subscription.backlog + returned.size, inflight, lost };
 }
 
 export function ifSelected(

@@ -1,5 +1,5 @@
 import { QuireError } from "../../../../base/errors.js";
-import { EXACT_COPIES_LEVEL } from "../../../../base/feature-level.js";
+import { EXACT_COPIES_LEVEL, RESTORE_DRAFTS_LEVEL } from "../../../../base/feature-level.js";
 import type { ReplicaSetId } from "../../../../base/ids.js";
 import type { Timer } from "../../../../base/ports.js";
 import { topicNotFound } from "../../../../base/refusals.js";
@@ -116,7 +116,8 @@ export class SessionBackup {
     );
     const mappings = hasSameMappings &&
       view.featureLevel >= EXACT_COPIES_LEVEL && { mappingsVersion: mqttOf(view).version };
-    return await this.#step(coordinator, { kind: "restore", origin, pages, partitions, others, ...mappings });
+    const draft = view.featureLevel >= RESTORE_DRAFTS_LEVEL && { usesDraft: true as const };
+    return await this.#step(coordinator, { kind: "restore", origin, pages, partitions, others, ...mappings, ...draft });
   }
 
   close(): void {
@@ -140,6 +141,11 @@ export class SessionBackup {
     // The feed must know the restored sources.
     if (step.kind === "restore") await mappings.catchUp();
     const { tables, writer } = coordinators.at(id);
+    if (step.kind === "restore" && step.usesDraft) {
+      const { origin, pages, partitions, mappingsVersion } = step;
+      do await writer.commit({ kind: "draft", origin, pages, partitions, mappingsVersion });
+      while (tables.restores.isDrafting(step));
+    }
     // The successor's matcher begins at the restored positions.
     const refusal = await (step.kind === "restore" ? writer.commitLast(step) : writer.commit(step));
     if (refusal !== undefined) throw errorOf(refusal);

@@ -17,11 +17,11 @@ export type Taken = Place & { readonly grants: readonly Grant[] };
 
 /** The match lists of a coordinator. */
 export class Backlogs {
-  readonly lists = new Map<string, MatchList>();
+  lists = new Map<string, MatchList>();
   /** The offset up to which each source is matched. -1 while its leader has not told where to begin. */
   readonly positions = new Map<ReplicaSetId, number>();
   /** The tracks of all lists, oldest first. None is empty. */
-  readonly tracks = new Set<Track>();
+  tracks = new Set<Track>();
   /** The earlier parts of a `match` step. */
   staged: readonly Matches[] = [];
   readonly #ledger: Ledger;
@@ -66,6 +66,14 @@ export class Backlogs {
     this.tracks.add(track);
     this.#runs += track.offsets.runs;
     return track;
+  }
+
+  /** While it has no lists, takes over the lists and positions of tidy backlogs that are not used again. */
+  takeOver(other: Backlogs): void {
+    this.lists = other.lists;
+    this.tracks = other.tracks;
+    for (const [source, offset] of other.positions) this.positions.set(source, offset);
+    this.#runs = other.#runs;
   }
 
   /** Returns the subscribers that may take new messages. */

@@ -37,7 +37,8 @@ export class CoordinatorState implements ModuleState {
 
   encodeInSlices(): Sliced<Buffer> | undefined {
     const { bytes, outboxBytes } = this.tables.ledger.counts;
-    return bytes + outboxBytes < SLICED_BYTES_MIN ? undefined : encodeTablesInSlices(this.tables);
+    const stagedBytes = this.tables.restores.state.staged?.bytes ?? 0;
+    return bytes + outboxBytes + stagedBytes < SLICED_BYTES_MIN ? undefined : encodeTablesInSlices(this.tables);
   }
 
   decode(content: Buffer): void {

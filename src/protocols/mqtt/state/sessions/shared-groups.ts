@@ -1,3 +1,4 @@
+import { Fifo } from "../../../../base/algorithms/fifo.js";
 import type { Backlogs } from "./backlogs.js";
 import { ConnectionIndex } from "./connection-index.js";
 import { bytesOf, bytesOfFilter, type EvictionReason, type Ledger } from "./ledger.js";
@@ -29,7 +30,7 @@ export class SharedGroup implements Subscriber {
   /** The online members that have room, in the order of their turns. */
   readonly ready = new Set<Member>();
   /** The unclaimed shared deliveries of members that have gone. They precede the backlog. */
-  returned: Place[] = [];
+  readonly returned = new Fifo<Place>();
   /** Counts the messages that were taken from the backlog, so that the sources take turns. */
   turn = 0;
   online = 0;
@@ -110,8 +111,10 @@ export class SharedGroups {
     member.seat = undefined;
     group.ready.delete(member);
     const unclaimed = [...deliveries.values()].filter(({ isClaimed }) => !isClaimed);
-    for (const { serial } of unclaimed) deliveries.delete(serial);
-    group.returned = unclaimed.map(({ source, offset }) => ({ source, offset })).concat(group.returned);
+    for (const { serial, source, offset } of unclaimed.reverse()) {
+      deliveries.delete(serial);
+      group.returned.unshift({ source, offset });
+    }
     if (!stays) this.#remove(member);
     this.dispatch(group);
   }
@@ -178,7 +181,7 @@ export class SharedGroups {
     const ledger = this.#ledger;
     group.members.delete(clientId);
     const isLast = group.members.size === 0;
-    const lost = deliveries.size + (isLast ? group.returned.length : 0);
+    const lost = deliveries.size + (isLast ? group.returned.size : 0);
     group.lost += lost;
     ledger.drop("session_ended", lost, { clientId, filter: group.filter });
     ledger.counts.flights -= lost;

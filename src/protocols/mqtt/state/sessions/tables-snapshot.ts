@@ -71,7 +71,7 @@ export function encodeTablesInSlices({ ledger, backlogs, outbox, sessions, group
     backlogs.tracks,
     ({ list, source, changes, offsets }) => [list, source, changes, ...offsets.row] as const,
   );
-  const snapshot: Saving<Snapshot> = {
+  const snapshot: Saving<Omit<Snapshot, "restores">> = {
     counts: ledger.counts,
     dropped: ledger.dropped,
     filters: SavedRows.of(lists, ({ filter }) => filter),
@@ -89,9 +89,10 @@ export function encodeTablesInSlices({ ledger, backlogs, outbox, sessions, group
     producer: outbox.producer,
     parcels: SavedRows.of(outbox.entries.values(), (entry) => entry),
     shipments: [...outbox.batches.values()],
-    restores: restores.state,
   };
-  const json = jsonInSlices(snapshot);
+  const { staged, done } = restores.state;
+  const withPages = staged && { ...staged, pages: SavedRows.of(staged.pages, (page) => page) };
+  const json = jsonInSlices({ ...snapshot, restores: { done, staged: withPages } }, 3);
   return (function* () {
     yield* scan(lists, (list) => indexes.set(list, indexes.size));
     return yield* json;
@@ -145,7 +146,7 @@ const captureGroup = ({ members, ready, returned, turn, lost }: SharedGroup): Om
     loans: Array.from(deliveries.values(), (delivery) => ({ ...delivery })),
   })),
   ready: Array.from(ready, ({ clientId }) => clientId),
-  returned: [...returned],
+  returned: returned.toArray(),
   turn,
   lost,
 });
@@ -221,7 +222,8 @@ function restoreGroup(
     for (const delivery of row.loans) member.deliveries.set(delivery.serial, delivery);
     if (row.seat !== undefined) groups.connect(member, row.seat);
   }
-  const group = Object.assign(groups.byFilter.get(filter) as SharedGroup, { returned, turn, lost });
+  const group = Object.assign(groups.byFilter.get(filter) as SharedGroup, { turn, lost });
+  for (const place of returned) group.returned.push(place);
   for (const clientId of ready) group.ready.add(group.members.get(clientId) as Member);
   positioned(group.subscription, subscription);
 }

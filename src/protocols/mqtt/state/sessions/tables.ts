@@ -17,7 +17,7 @@ export class Tables {
   readonly deliveries = new Deliveries(this.ledger, this.backlogs);
   readonly sessions = new SessionTable(this.ledger, this.deliveries, this.outbox);
   readonly groups = new SharedGroups(this.ledger, this.backlogs);
-  readonly restores: Restores = new Restores(this);
+  readonly restores: Restores = new Restores(this, () => new Tables());
 
   apply(step: Step): Refusal | undefined {
     const { ledger } = this;
@@ -91,6 +91,8 @@ export class Tables {
         return void groups.expel(step);
       case "stage":
         return this.restores.stage(step);
+      case "draft":
+        return void this.restores.draft(step);
       case "restore":
         return this.restores.restore(step);
       case "ship":

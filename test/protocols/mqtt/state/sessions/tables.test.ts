@@ -336,3 +336,34 @@ test("a client that hoards packet ids leaves others their share", () => {
   for (const clientId of CLIENTS) replicas.connect(clientId);
   assert.deepEqual(CLIENTS.map(accepted), [3, 2, 2]);
 });
+
+test("the members of a failed host return their messages ahead of earlier ones, and each message moves once", (t) => {
+  const replicas = new Replicas();
+  const filter = "$share/s/f";
+  const join = (clientId: string, host: string, seat: number, window: number) =>
+    replicas.apply({
+      kind: "join",
+      host,
+      seat,
+      filter,
+      clientId,
+      session: 1,
+      epoch: 1,
+      isStored: true,
+      window,
+      cut: [],
+    });
+  for (const seat of [1, 2, 3]) join(`c${seat}`, "1:x", seat, 2);
+  replicas.apply({ kind: "match", source: SOURCE, part: 0, matches: [[filter, [0, 7]]], next: 7 });
+  const { members, returned } = replicas.tables.groups.byFilter.get(filter) ?? assert.fail();
+  const moves = t.mock.method(returned, "unshift");
+
+  replicas.apply({ kind: "abandon", host: "1:x" });
+  join("next", "2:x", 1, 10);
+
+  assert.equal(moves.mock.callCount(), 6);
+  assert.deepEqual(
+    Array.from(members.get("next")?.deliveries.values() ?? [], ({ offset }) => offset),
+    [2, 5, 1, 4, 0, 3, 6],
+  );
+});

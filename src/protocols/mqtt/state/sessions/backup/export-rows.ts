@@ -98,7 +98,7 @@ function* groupRows({ filter, members, returned, lost, subscription }: SharedGro
   const unclaimed = [...members.values()].flatMap(({ deliveries }) =>
     [...deliveries.values()].filter(({ isClaimed }) => !isClaimed),
   );
-  for (const { source, offset } of [...unclaimed.sort((a, b) => a.serial - b.serial), ...returned])
+  for (const { source, offset } of [...unclaimed.sort((a, b) => a.serial - b.serial), ...returned.toArray()])
     yield ["loan", source, offset, false];
   yield ["group", lost, takenBy(subscription)];
 }

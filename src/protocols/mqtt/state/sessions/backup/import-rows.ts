@@ -1,5 +1,6 @@
 import { unreachable } from "../../../../../base/assert.js";
 import { type ReplicaSetId, replicaSetId } from "../../../../../base/ids.js";
+import type { Sliced } from "../../../../../base/scheduler/sliced.js";
 import { mqttLimits } from "../../../model/mqtt-limits.js";
 import type { Backlogs } from "../backlogs.js";
 import { type Deliveries, weightOf } from "../deliveries.js";
@@ -26,26 +27,34 @@ export interface ImportTarget {
  */
 const NOWHERE: Place = { source: replicaSetId(-1), offset: -1 };
 
+/** Placing this many subscriptions in their backlogs takes about as long as a page. */
+const PLACED_PER_SLICE = 20_000;
+
 /**
  * Adds saved sessions to tables without subscriptions. Replicas run this, so it must not fail: it skips a row that
- * contradicts earlier ones.
+ * contradicts earlier ones. It yields after the work of about one page.
  *
  * @returns the number of owed messages whose records are not restored
  */
-export function importRows(
+export function* importRows(
   tables: ImportTarget,
   pages: readonly string[],
   partitions: readonly RestoredPartition[],
   mappingsVersion: number,
-): number {
+): Sliced<number> {
   const { ledger } = tables;
   const { limits } = ledger;
+  // A partition that the pages do not name was added after them.
+  for (const { id } of partitions) tables.backlogs.positions.set(id, 0);
   const rows = new RowImport(tables, partitions, mappingsVersion);
   // A full coordinator is a little above its limit.
   ledger.limits = { ...limits, sessionBytes: 2 * limits.sessionBytes };
-  for (const page of pages) for (const row of JSON.parse(page) as SavedRow[]) rows.add(row);
+  for (const page of pages) {
+    for (const row of JSON.parse(page) as SavedRow[]) rows.add(row);
+    yield;
+  }
   ledger.limits = limits;
-  return rows.finish();
+  return yield* rows.finish();
 }
 
 class RowImport {
@@ -101,14 +110,19 @@ class RowImport {
     }
   }
 
-  finish(): number {
+  *finish(): Sliced<number> {
     const { backlogs, ledger } = this.#tables;
+    let placed = 0;
     for (const [subscription, cut] of this.#taken) {
       const taken = new Map(cut.map(([source, offset]) => [this.#idOf(source), offset]));
       for (const track of subscription.list.tracks)
         track.move(subscription, track.offsets.ordinalOf(taken.get(track.source) ?? 0));
+      if (++placed % PLACED_PER_SLICE === 0) yield;
     }
-    for (const source of this.#missing) backlogs.trim({ kind: "trim", source });
+    for (const source of this.#missing) {
+      yield;
+      backlogs.trim({ kind: "trim", source });
+    }
     return this.#lostInflight + (ledger.dropped.retention ?? 0) - this.#droppedBefore;
   }
 

@@ -1,5 +1,8 @@
+import { finish } from "../../../../../base/scheduler/sliced.js";
 import type { Cut, Refusal, StepOf } from "../steps.js";
 import { type ImportTarget, importRows } from "./import-rows.js";
+import { RestoreDraft } from "./restore-draft.js";
+import type { RestorePlan } from "./restore-steps.js";
 import { savedLimits } from "./saved-rows.js";
 
 export interface RestoreState {
@@ -20,9 +23,13 @@ export interface RestoreState {
 export class Restores {
   state: RestoreState = {};
   readonly #tables: ImportTarget;
+  readonly #emptyTables: () => ImportTarget;
+  /** Ends with each change of the staged pages. */
+  #draft: RestoreDraft | undefined;
 
-  constructor(tables: ImportTarget) {
+  constructor(tables: ImportTarget, emptyTables: () => ImportTarget) {
     this.#tables = tables;
+    this.#emptyTables = emptyTables;
   }
 
   get #isInUse(): boolean {
@@ -43,29 +50,54 @@ export class Restores {
     if (bytes > savedLimits.stagedBytes) return "full";
     staged.pages.push(page);
     state.staged = { ...staged, bytes };
+    this.#draft = undefined;
     // A state without a serial counts as empty, and gets no snapshot.
     ledger.nextSerial();
     return undefined;
   }
 
-  restore({ origin, pages, partitions, others, mappingsVersion = 0 }: StepOf<"restore">): Refusal | undefined {
-    const { staged, done } = this.state;
-    const { positions } = this.#tables.backlogs;
-    if (done?.origin === origin) return undefined;
+  draft(plan: RestorePlan): void {
+    const pages = this.#pagesOf(plan);
+    if (pages !== undefined && !this.#isInUse) this.#draftOf(pages, plan).advance();
+  }
+
+  /** Whether this replica has begun the draft of a plan, and needs more `draft` steps. */
+  isDrafting(plan: RestorePlan): boolean {
+    return this.#draft?.isComplete === false && this.#draft.isFor(plan) && !this.#isInUse;
+  }
+
+  restore(step: StepOf<"restore">): Refusal | undefined {
+    const { origin, partitions, others, mappingsVersion = 0 } = step;
+    if (this.state.done?.origin === origin) return undefined;
     if (this.#isInUse) return "in use";
-    if (staged?.origin !== origin || staged.pages.length !== pages) return "unknown";
-    for (const [source, offset] of others) positions.set(source, offset);
-    // A partition that the pages do not name was added after them.
-    for (const { id } of partitions) positions.set(id, 0);
-    const lost = importRows(this.#tables, staged.pages, partitions, mappingsVersion);
+    const pages = this.#pagesOf(step);
+    if (pages === undefined) return "unknown";
+    for (const [source, offset] of others) this.#tables.backlogs.positions.set(source, offset);
+    const lost = step.usesDraft
+      ? this.#draftOf(pages, step).moveTo(this.#tables)
+      : finish(importRows(this.#tables, pages, partitions, mappingsVersion));
     this.state = { done: { origin, lost, firstOffsets: partitions.map(({ id, firstOffset }) => [id, firstOffset]) } };
+    this.#draft = undefined;
     return undefined;
   }
 
   /** Forgets the pages of a restore that was given up, or can no longer succeed. */
   expire(): void {
     const { staged } = this.state;
-    if (staged !== undefined && (this.#isInUse || staged.untilMs < this.#tables.ledger.time.earliestMs))
+    if (staged !== undefined && (this.#isInUse || staged.untilMs < this.#tables.ledger.time.earliestMs)) {
       this.state.staged = undefined;
+      this.#draft = undefined;
+    }
+  }
+
+  /** Undefined unless all pages are staged. */
+  #pagesOf({ origin, pages }: RestorePlan): readonly string[] | undefined {
+    const { staged } = this.state;
+    return staged?.origin === origin && staged.pages.length === pages ? staged.pages : undefined;
+  }
+
+  #draftOf(pages: readonly string[], plan: RestorePlan): RestoreDraft {
+    if (!this.#draft?.isFor(plan)) this.#draft = new RestoreDraft(this.#emptyTables(), pages, plan);
+    return this.#draft;
   }
 }
