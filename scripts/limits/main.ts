@@ -10,38 +10,49 @@ import { interruption } from "../../src/cli/command-line/signals.js";
 import { print, printMessage } from "../../src/cli/output/print.js";
 import { WorkerProcess } from "../../src/tools/bench/workers/worker-process.js";
 import { describeMachine } from "../bench/manual-table.js";
-import { formatNumber, formatRounds, type SideResult } from "../bench/rounds.js";
-import type { Figures } from "../bench/scenario.js";
-import type { TrialCalls } from "./trial-program.js";
+import { formatNumber } from "../bench/rounds.js";
+import { formatCosts } from "./costs.js";
+import type { ClusterCosts, TrialCalls } from "./trial-program.js";
 import { TRIALS } from "./trials.js";
 
 const SMOKE_COUNT = 3;
 
+function nameAndSize(argument: string | number): [name: string, size: number | undefined] {
+  const [name = "", size] = String(argument).split("=");
+  return [name, size === undefined ? undefined : Number(size)];
+}
+
 const args = await yargs(hideBin(process.argv))
   .locale("en")
   .usage(
-    "npm run limits -- [NAME…] [options]\n\nTries limits on three real brokers, in use and through a restart. " +
+    "npm run limits -- [NAME[=SIZE]…] [options]\n\nTries limits on three real brokers, in use and through a restart. " +
       `Without a name, tries all:\n${[...TRIALS.keys()].join(", ")}`,
   )
   .options({
     share: { type: "number", requiresArg: true, default: 0.1, describe: "The share of each limit to try" },
     minutes: { type: "number", requiresArg: true, default: 20, describe: "The time after which one size has failed" },
-    together: { type: "boolean", default: false, describe: "Try all in one cluster, and no smaller size first" },
+    together: { type: "boolean", default: false, describe: "Try all in one cluster" },
     smoke: { type: "boolean", default: false, describe: "Try a few objects of each kind in one cluster" },
   })
   .check(({ _, share, minutes }) => {
-    const unknown = _.find((name) => !TRIALS.has(String(name)));
-    if (unknown !== undefined) return `There is no limit ${unknown}`;
+    for (const [name, size] of _.map(nameAndSize)) {
+      if (!TRIALS.has(name)) return `There is no limit ${name}`;
+      if (size !== undefined && !(Number.isInteger(size) && size > 0))
+        return `The size of ${name} must be a whole number above 0`;
+    }
     return (share > 0 && share <= 1 && minutes > 0) || "--share must be above 0 and at most 1, and --minutes above 0";
   })
   .strictOptions()
   .parseAsync();
 
 const signal = interruption();
-const names = args._.length > 0 ? args._.map(String) : [...TRIALS.keys()];
+const limitOf = (name: string): number => TRIALS.get(name)?.limit ?? 0;
+const sizes = (args._.length > 0 ? args._ : [...TRIALS.keys()])
+  .map(nameAndSize)
+  .map(([name, size]) => [name, size ?? limitOf(name) * args.share] as const);
 
 /** Runs trials in a process and a folder of their own. Returns undefined after a failure, whose logs are kept. */
-async function tryOnNewCluster(title: string, counts: ReadonlyMap<string, number>): Promise<Figures | undefined> {
+async function tryOnNewCluster(title: string, counts: ReadonlyMap<string, number>): Promise<ClusterCosts | undefined> {
   if (signal.aborted) return undefined;
   printMessage(`Trying ${title} …`);
   const folder = mkdtempSync(join(tmpdir(), "quire-limits-"));
@@ -50,7 +61,10 @@ async function tryOnNewCluster(title: string, counts: ReadonlyMap<string, number
     name: title,
     program: fileURLToPath(new URL("trial-program.js", import.meta.url)),
     environment: { TMPDIR: folder },
-    onNotice: (begun) => (step = begun),
+    onNotice(begun) {
+      step = begun;
+      if (!args.smoke) printMessage(`  ${step}`);
+    },
   });
   // The call fails when the process has ended.
   const end = () => worker.call("exit").catch(() => {});
@@ -81,34 +95,27 @@ function keepLogs(folder: string): string {
   return kept;
 }
 
-const countOf = (name: string, share: number): number =>
-  Math.max(1, Math.round((TRIALS.get(name)?.limit ?? 0) * share));
-
-async function tryTogether(title: string, counts: ReadonlyMap<string, number>): Promise<void> {
-  const figures = await tryOnNewCluster(title, counts);
-  if (figures === undefined) return;
-  if (args.smoke) return print("success");
-  for (const [name, count] of counts) print(`${name}: tried ${formatNumber(count, 9)}`);
-  print(`${formatRounds([{ name: "together", rounds: [figures] }])}\n`);
-}
-
-/** Tries a tenth of the size first, so that a failure still leaves a size that has worked. */
-async function tryLimit(name: string): Promise<void> {
-  const limit = TRIALS.get(name)?.limit ?? 0;
-  const sides: SideResult[] = [];
-  for (const count of [args.share / 10, args.share].map((share) => countOf(name, share))) {
-    const size = formatNumber(count, 9);
-    const figures = await tryOnNewCluster(`${name} at ${size}`, new Map([[name, count]]));
-    if (figures === undefined) break;
-    sides.unshift({ name: size, rounds: [figures] });
+/** Tries a tenth of the sizes first, so that a failure still leaves sizes that have worked. */
+async function tryLimits(chosen: typeof sizes): Promise<void> {
+  const runs: ClusterCosts[] = [];
+  for (const share of [0.1, 1]) {
+    const counts = new Map(chosen.map(([name, size]) => [name, Math.max(1, Math.round(share * size))]));
+    const title = [...counts].map(([name, count]) => `${name} at ${formatNumber(count, 9)}`).join(", ");
+    const costs = await tryOnNewCluster(title, counts);
+    if (costs === undefined) break;
+    runs.unshift(costs);
   }
-  const [largest, ...others] = sides;
-  if (largest === undefined) return;
-  print(`${name}: tried ${largest.name} of ${formatNumber(limit, 9)}\n${formatRounds([largest, ...others])}\n`);
+  const [large, small] = runs;
+  if (large === undefined) return;
+  for (const [name, costs] of large.byTrial) {
+    print(`${name}: tried ${formatNumber(costs.objects, 9)} of ${formatNumber(limitOf(name), 9)}`);
+    print(`${formatCosts(costs, small?.byTrial.get(name))}\n`);
+  }
+  print(`The whole cluster\n${formatCosts(large.shared, small?.shared)}\n`);
 }
 
 printMessage(describeMachine());
-if (args.smoke) await tryTogether("the smoke run", new Map(names.map((name) => [name, SMOKE_COUNT])));
-else if (args.together)
-  await tryTogether("all together", new Map(names.map((name) => [name, countOf(name, args.share)])));
-else for (const name of names) await tryLimit(name);
+if (args.smoke) {
+  if (await tryOnNewCluster("the smoke run", new Map(sizes.map(([name]) => [name, SMOKE_COUNT])))) print("success");
+} else if (args.together) await tryLimits(sizes);
+else for (const size of sizes) await tryLimits([size]);

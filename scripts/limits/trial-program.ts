@@ -1,24 +1,32 @@
 /** The process of one cluster with its trials. Everything that it starts ends with it. */
 import { setTimeout as sleep } from "node:timers/promises";
+import { sumOf } from "../../src/base/algorithms/sum-of.js";
 import { untilComplete } from "../../src/cli/status/until-complete.js";
 import { notifyParent, serveParent } from "../../src/tools/bench/workers/worker-process.js";
 import { buildIn, ROOT } from "../bench/builds.js";
 import { type Cluster, startCluster } from "../bench/cluster.js";
 import { folderSize, readHoldings } from "../bench/holdings.js";
-import type { Figures } from "../bench/scenario.js";
-import type { Population } from "./trial.js";
+import type { Costs } from "./costs.js";
 import { TRIALS } from "./trials.js";
 
 /** Lets the probes see the pause of their own collection before the next step begins. */
 const PAUSE_MS = 100;
 
 export interface TrialCalls {
-  /** Runs the trials together, each with its number of objects. The figures are those of one object. */
-  run(counts: ReadonlyMap<string, number>): Promise<Figures>;
+  /** Runs the trials together, each with its number of objects. */
+  run(counts: ReadonlyMap<string, number>): Promise<ClusterCosts>;
   exit(): never;
 }
 
-/** Measures a step. Each figure is that of the broker with the highest. */
+export interface ClusterCosts {
+  readonly byTrial: ReadonlyMap<string, Costs>;
+  /** The costs that cannot be divided among the trials, such as the restart. */
+  readonly shared: Costs;
+}
+
+const noCosts = (objects: number): Costs => ({ objects, cpuSeconds: {}, memoryBytes: {}, diskBytes: {}, others: {} });
+
+/** Measures a step. Amounts are sums over the brokers, because leaders differ from run to run. */
 async function measure(cluster: Cluster, work: () => Promise<unknown>) {
   await sleep(PAUSE_MS);
   await cluster.probes.startPhase();
@@ -26,19 +34,21 @@ async function measure(cluster: Cluster, work: () => Promise<unknown>) {
   await work();
   const seconds = (performance.now() - startMs) / 1_000;
   const brokers = [...(await readHoldings(cluster.probes)).values()];
-  const highest = (field: "cpuSeconds" | "loopDelayMsMax" | "liveHeapBytes" | "liveBufferBytes" | "peakBytes") =>
-    Math.max(...brokers.map((figures) => figures[field]));
   return {
     seconds,
-    cpuSeconds: highest("cpuSeconds"),
-    pauseMs: highest("loopDelayMsMax"),
-    liveBytes: highest("liveHeapBytes") + highest("liveBufferBytes"),
-    peakBytes: highest("peakBytes"),
-    diskBytes: (await folderSize(cluster.dataFolder(1))).bytes,
+    cpuSeconds: sumOf(brokers, ({ cpuSeconds }) => cpuSeconds),
+    liveBytes: sumOf(brokers, (broker) => broker.liveHeapBytes + broker.liveBufferBytes - broker.codeBytes),
+    pauseMs: Math.max(...brokers.map(({ loopDelayMsMax }) => loopDelayMsMax)),
+    peakBytes: Math.max(...brokers.map(({ peakBytes }) => peakBytes)),
   };
 }
 
-async function run(counts: ReadonlyMap<string, number>): Promise<Figures> {
+async function diskBytesOf({ local, dataFolder }: Cluster): Promise<number> {
+  const sizes = await Promise.all(local.brokers.map((_, at) => folderSize(dataFolder(at + 1))));
+  return sumOf(sizes, ({ bytes }) => bytes);
+}
+
+async function run(counts: ReadonlyMap<string, number>): Promise<ClusterCosts> {
   const trials = [...TRIALS].filter(([name]) => counts.has(name));
   const cluster = await startCluster(
     { build: buildIn(ROOT), fsync: true },
@@ -49,46 +59,44 @@ async function run(counts: ReadonlyMap<string, number>): Promise<Figures> {
     },
   );
   const { local, quire } = cluster;
-  let step = "start";
-  const populations = trials.map(([name, trial]) => ({ name, ...trial.populate(cluster, counts.get(name) ?? 0) }));
-  const forAll = async (act: (population: Population) => Promise<unknown>): Promise<void> => {
-    for (const { name, ...population } of populations) {
-      notifyParent(`${step} of ${name}`);
-      await act(population);
-    }
-  };
+  const populations = trials.map(([name, trial]) => {
+    const count = counts.get(name) ?? 0;
+    return { name, costs: noCosts(count), ...trial.populate(cluster, count) };
+  });
+  const shared = noCosts(sumOf([...counts.values()], (count) => count));
   const complete = () => untilComplete(quire, { brokers: local.brokers.length });
-  let killed = 0;
-  const steps = {
-    create: () => forAll(({ create }) => create()).then(complete),
-    use: () => forAll(({ use }) => use(0)),
-    async restart() {
-      killed = (await Promise.all(local.brokers.map((broker) => broker.stop()))).filter((isClean) => !isClean).length;
-      await Promise.all(local.brokers.map((broker) => broker.start()));
-      await complete();
-    },
-    "use again": () => forAll(({ use }) => use(1)),
+  const [empty, emptyDiskBytes] = [await measure(cluster, async () => {}), await diskBytesOf(cluster)];
+  let last = empty;
+  /** Returns the memory that the step has added. */
+  const runStep = async (step: string, name: string, costs: Costs, work: () => Promise<unknown>): Promise<number> => {
+    notifyParent(`${step} of ${name}`);
+    const before = last;
+    last = await measure(cluster, work);
+    costs.cpuSeconds[step] = last.cpuSeconds;
+    costs.others[`${step}: s`] = last.seconds;
+    costs.others[`${step}: longest pause, ms`] = last.pauseMs;
+    return last.liveBytes - before.liveBytes;
   };
-  const objects = [...counts.values()].reduce((sum, count) => sum + count, 0);
-  const empty = await measure(cluster, async () => {});
-  const figures: Record<string, number> = {};
-  for (const [name, work] of Object.entries(steps)) {
-    step = name;
-    notifyParent(step);
-    const usage = await measure(cluster, work);
-    Object.assign(figures, {
-      [`${step}: s`]: usage.seconds,
-      [`${step}: CPU per object, µs`]: (1e6 * usage.cpuSeconds) / objects,
-      [`${step}: longest pause, ms`]: usage.pauseMs,
-    });
-    if (!step.startsWith("use")) continue;
-    Object.assign(figures, {
-      [`${step}: memory per object, B`]: (usage.liveBytes - empty.liveBytes) / objects,
-      [`${step}: disk per object, B`]: (usage.diskBytes - empty.diskBytes) / objects,
-      [`${step}: peak memory, MB`]: usage.peakBytes / 1e6,
-    });
+  const noteHoldings = async (step: string): Promise<void> => {
+    shared.memoryBytes[step] = last.liveBytes - empty.liveBytes;
+    shared.diskBytes[step] = (await diskBytesOf(cluster)) - emptyDiskBytes;
+    shared.others[`${step}: peak memory of a broker, MB`] = last.peakBytes / 1e6;
+  };
+
+  for (const { name, costs, create, use } of populations) {
+    const created = await runStep("create", name, costs, () => create().then(complete));
+    costs.memoryBytes["use"] = created + (await runStep("use", name, costs, () => use(0)));
   }
-  return { ...figures, "brokers killed for a slow stop": killed };
+  await noteHoldings("use");
+  await runStep("restart", "the cluster", shared, async () => {
+    const stops = await Promise.all(local.brokers.map((broker) => broker.stop()));
+    shared.others["brokers killed for a slow stop"] = stops.filter((isClean) => !isClean).length;
+    await Promise.all(local.brokers.map((broker) => broker.start()));
+    await complete();
+  });
+  for (const { name, costs, use } of populations) await runStep("use again", name, costs, () => use(1));
+  await noteHoldings("use again");
+  return { byTrial: new Map(populations.map(({ name, costs }) => [name, costs])), shared };
 }
 
 // The brokers are killed on "exit", which a signal alone does not cause.

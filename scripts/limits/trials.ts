@@ -5,6 +5,7 @@ import { JOB_TRIALS } from "./job-trials.js";
 import { KAFKA_TRIALS } from "./kafka-trials.js";
 import { MQTT_TRIALS } from "./mqtt-trials.js";
 import { ROCKETMQ_TRIALS } from "./rocketmq-trials.js";
+import { SHARE_TRIALS } from "./share-trials.js";
 import type { Trial } from "./trial.js";
 
 export const TRIALS: ReadonlyMap<string, Trial> = new Map(
@@ -13,6 +14,7 @@ export const TRIALS: ReadonlyMap<string, Trial> = new Map(
     ...JOB_TRIALS,
     ...ACCESS_TRIALS,
     ...KAFKA_TRIALS,
+    ...SHARE_TRIALS,
     ...AMQP_TRIALS,
     ...MQTT_TRIALS,
     ...ROCKETMQ_TRIALS,

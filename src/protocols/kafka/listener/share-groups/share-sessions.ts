@@ -4,8 +4,8 @@ import { refuse } from "../admin/refusal.js";
 export const OPEN = 0;
 export const CLOSE = -1;
 const EPOCH_MAX = 2 ** 31 - 1;
-const SESSIONS_MAX = 10_000;
-const SESSIONS_PER_CONNECTION_MAX = 8;
+export const SESSIONS_MAX = 10_000;
+export const SESSIONS_PER_CONNECTION_MAX = 8;
 const PARTITIONS_MAX = 1_000_000;
 const PARTITIONS_PER_SESSION_MAX = 10_000;
 
