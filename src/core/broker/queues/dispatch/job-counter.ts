@@ -105,7 +105,13 @@ export class JobCounter {
       jobsEnd < highWatermark
         ? this.#state.countUnfinished(jobsEnd, highWatermark) - leased.count(jobsEnd, highWatermark)
         : 0;
+    const [unfinished, running] = [this.#state.countUnfinished(0, highWatermark), leased.size];
+    // A job that changes during a pause may count under either state. The bound ends the loop while jobs keep failing.
+    const { size } = tried.all;
+    let visited = 0;
     for (const [offset, job] of tried.all) {
+      if (++visited > size) break;
+      if (visited % OFFSETS_PER_SLICE === 0) await this.#pause();
       const { deadReason, dueMs, priority } = job;
       if (offset >= jobsEnd && offset < highWatermark && !leased.has(offset)) unfiltered -= 1;
       if (deadReason !== undefined) unwritten += 1;
@@ -118,14 +124,14 @@ export class JobCounter {
       }
     }
     const prioritized = waitingByPriority.slice(1).reduce((sum, count) => sum + count, 0);
-    const jobs = this.#state.countUnfinished(0, highWatermark) - unfiltered;
-    const waiting = Math.max(prioritized, jobs + begunSince - leased.size - unwritten - retrying - delayed - moved);
+    const jobs = unfinished - unfiltered;
+    const waiting = Math.max(prioritized, jobs + begunSince - running - unwritten - retrying - delayed - moved);
     waitingByPriority[0] = waiting - prioritized;
     return {
       waiting,
       delayed: delayed + moved,
       blocked: blockedOffsets(state.flows, this.#state, { from: 0, to: jobsEnd }).length,
-      running: leased.size,
+      running,
       retrying,
       dead: dead.offsets.size + unwritten,
       unfiltered,

@@ -8,9 +8,13 @@ export function restoreLanes(lanes: JobLanes, state: GroupState): void {
     for (const { jobs } of state.leases.values())
       jobs.keys?.forEach((key, at) => lanes.keys.hold(key, jobs.offsets[at] as number));
   for (const [offset, { heldKey }] of state.dead.holding) lanes.keys.hold(heldKey, offset);
-  for (const [offset, job] of state.tried.all) if (job.holdsKey) lanes.keys.hold(job.key, offset);
-  const waiting = [...state.tried.all].filter(([offset]) => state.isWaiting(offset)).sort(([a], [b]) => a - b);
-  for (const [offset, job] of waiting) addTried(lanes, offset, job);
+  const waiting: number[] = [];
+  state.tried.all.forEach((job, offset) => {
+    if (job.holdsKey) lanes.keys.hold(job.key, offset);
+    if (state.isWaiting(offset)) waiting.push(offset);
+  });
+  // There may be a million, so they are sorted without a pair for each.
+  for (const offset of Float64Array.from(waiting).sort()) addTried(lanes, offset, state.tried.get(offset) as TriedJob);
 }
 
 export function addTried(lanes: JobLanes, offset: number, job: TriedJob): void {

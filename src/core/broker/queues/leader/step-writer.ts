@@ -1,4 +1,5 @@
 import { InFlightMap } from "../../../../base/algorithms/in-flight-map.js";
+import { sumOf } from "../../../../base/algorithms/sum-of.js";
 import { QuireError } from "../../../../base/errors.js";
 import { KIB } from "../../../../base/limits.js";
 import type { Clock, Timer } from "../../../../base/ports.js";
@@ -33,8 +34,16 @@ const FEW_LINGER_MS = 100;
 const RETRY_MS = 20;
 /** The approximate maximum size of an entry. */
 const ENTRY_BYTES = 512 * KIB;
+/**
+ * Further steps wait while the unapplied ones return this many jobs. Each returned job gets a history, and a replica
+ * applies all committed entries in one turn. The lost leases of a large backlog would stop the brokers for seconds.
+ */
+const RETURNING_JOBS_MAX = 4_000;
 
 const offsetsIn = (step: QueueStep): number => ("offsets" in step ? (step.offsets?.length ?? 0) : 0);
+
+const returnedBy = (step: QueueStep): number =>
+  step.kind === "settle" && step.ending !== "done" ? offsetsIn(step) : 0;
 
 const bytesAtMost = (step: QueueStep): number =>
   (step.kind === "grant" && step.retries !== undefined ? 80 : 32) * offsetsIn(step) +
@@ -54,6 +63,9 @@ export class StepWriter {
   #pending: Pending[] = [];
   readonly #proposed = new InFlightMap<number, readonly Pending[]>();
   #proposals = 0;
+  /** The number of jobs that the proposed steps return, and whether pending steps wait for that reason. */
+  #returning = 0;
+  #isHeldBack = false;
   #timer: Timer | undefined;
   /**
    * The monotonic times at which the oldest pending step was added, and at which the last two batches were proposed.
@@ -81,7 +93,10 @@ export class StepWriter {
     return [...this.#proposed.values(), this.#pending].flat().map(({ step }) => step);
   }
 
-  /** Proposes the step at the end of this turn of the event loop. `done` may be called while an entry is applied. */
+  /**
+   * Proposes the step at the end of this turn of the event loop, unless it must wait for `RETURNING_JOBS_MAX`. `done`
+   * may be called while an entry is applied.
+   */
   add(step: QueueStep, done?: StepOutcome): void {
     if (this.#push(step, done)) this.hurry();
   }
@@ -92,7 +107,7 @@ export class StepWriter {
     this.#isScheduled = true;
     this.#clock.soon(() => {
       this.#isScheduled = false;
-      this.flush();
+      this.#flush();
     });
   }
 
@@ -101,7 +116,7 @@ export class StepWriter {
     if (!this.#push(step, done) || this.#timer !== undefined) return;
     this.#addedMs = this.#clock.monotonicMs();
     const isBusy = this.#addedMs - this.#previousBatchMs < BUSY_LINGER_MS;
-    this.#timer = this.#clock.after(isBusy ? BUSY_LINGER_MS : LINGER_MS, () => this.flush());
+    this.#timer = this.#clock.after(isBusy ? BUSY_LINGER_MS : LINGER_MS, () => this.#flush());
   }
 
   /** Must be called after a batch was proposed, and not while an entry is applied. */
@@ -111,7 +126,7 @@ export class StepWriter {
     const waitedMs = this.#lastBatchMs - this.#addedMs;
     if (waitedMs < LINGER_MS) return;
     if (waitedMs >= FEW_LINGER_MS || this.#pending.reduce((sum, { step }) => sum + offsetsIn(step), 0) >= FEW_OFFSETS)
-      this.flush();
+      this.#flush();
   }
 
   /** Resolves when the step is applied. */
@@ -122,25 +137,36 @@ export class StepWriter {
   }
 
   /**
-   * Proposes the pending steps now. Must not be called while an entry is applied, because the replica would then refuse
+   * Proposes all pending steps now. Must not be called while an entry is applied, because the replica would then refuse
    * them only later.
    */
   flush(): void {
-    if (this.#isStalled) return;
-    this.#timer?.cancel();
-    this.#timer = undefined;
-    while (this.#pending.length > 0 && !this.#isStalled) {
-      let count = 0;
-      for (let bytes = 0; count < this.#pending.length && bytes < ENTRY_BYTES; count++)
-        bytes += bytesAtMost((this.#pending[count] as Pending).step);
-      this.#propose(this.#pending.splice(0, count));
-    }
+    this.#flush(Number.POSITIVE_INFINITY);
   }
 
   close(error: Error): void {
     this.#closed = error;
     this.#timer?.cancel();
     for (const { done } of this.#pending.splice(0)) done?.(error);
+  }
+
+  #flush(returningMax = RETURNING_JOBS_MAX): void {
+    if (this.#isStalled) return;
+    this.#timer?.cancel();
+    this.#timer = undefined;
+    let room = returningMax - this.#returning;
+    while (this.#pending.length > 0 && !this.#isStalled && room > 0) {
+      let count = 0;
+      for (let bytes = 0; count < this.#pending.length && bytes < ENTRY_BYTES && room > 0; count++) {
+        const { step } = this.#pending[count] as Pending;
+        bytes += bytesAtMost(step);
+        room -= returnedBy(step);
+      }
+      this.#propose(this.#pending.splice(0, count));
+    }
+    this.#isHeldBack = this.#pending.length > 0 && !this.#isStalled;
+    // The replica may have applied the steps within the call.
+    if (this.#isHeldBack && this.#returning < returningMax) this.hurry();
   }
 
   #push(step: QueueStep, done: StepOutcome | undefined): boolean {
@@ -151,11 +177,15 @@ export class StepWriter {
 
   #propose(steps: readonly Pending[]): void {
     const proposal = this.#proposals++;
+    const returned = sumOf(steps, ({ step }) => returnedBy(step));
     this.#proposed.set(proposal, steps);
+    this.#returning += returned;
     this.#replica.propose(
       { kind: EntryKind.queueSteps, body: encodeSteps(steps.map(({ step }) => step)) },
       (outcome) => {
         this.#proposed.delete(proposal);
+        this.#returning -= returned;
+        if (this.#isHeldBack) this.hurry();
         const isRefused = outcome instanceof QuireError && outcome.reason !== "WRITE_OUTCOME_UNKNOWN";
         if (isRefused && this.#closed === undefined) return this.#retry(steps);
         const { results } = this.#state;
@@ -170,7 +200,7 @@ export class StepWriter {
     this.#timer?.cancel();
     this.#timer = this.#clock.after(RETRY_MS, () => {
       this.#isStalled = false;
-      this.flush();
+      this.#flush();
       if (!this.#isStalled) this.#resumed();
     });
   }

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { JobCounter } from "../../../../../src/core/broker/queues/dispatch/job-counter.js";
+import { UNTRIED } from "../../../../../src/core/broker/queues/state/tried-jobs.js";
 import { leaderOf, NOW_MS } from "../leader/led-partition.js";
 import { Partition } from "../state/partition.js";
 
@@ -32,4 +33,20 @@ test("a count stays sliced, and invents no waiting jobs, although all pages of m
 
   soon.mock.restore();
   assert.equal((await counter.count()).delayed, pages * (pageMarks - pauses));
+});
+
+test("a count pauses among many returned jobs, and counts them all", async (context) => {
+  const jobs = 50_000;
+  const partition = new Partition();
+  partition.step({ kind: "begin", group: 1, isOrdered: false, from: "earliest" });
+  partition.append(jobs);
+  const [{ led }, group] = [leaderOf(partition), partition.group()];
+  for (let offset = 0; offset < jobs; offset++)
+    group.tried.set(offset, { ...UNTRIED, attempts: 1, dueMs: NOW_MS + 1_000 });
+  const soon = context.mock.method(led.services.clock, "soon", (run: () => void) => run());
+
+  const { waiting, retrying } = await new JobCounter(led, group, { jobsEnd: Number.POSITIVE_INFINITY }).count();
+
+  // Two pauses are those of the search for the oldest untouched job.
+  assert.deepEqual([waiting, retrying, soon.mock.callCount()], [0, jobs, 4]);
 });

@@ -2,7 +2,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { StepWriter } from "../../../../../src/core/broker/queues/leader/step-writer.js";
 import { QueueState } from "../../../../../src/core/broker/queues/state/queue-state.js";
-import { FakeClock } from "../../../../support/fake-clock.js";
+import type { Replica } from "../../../../../src/core/replica/replica-ports.js";
+import { FakeClock, settle } from "../../../../support/fake-clock.js";
 
 /**
  * Returns the time for which the settlement of this many jobs waits in a partition that gets a batch every `periodMs`.
@@ -34,3 +35,41 @@ test("in a busy partition, a step for few jobs joins the first batch after 100 m
 
 test("in a quiet partition, a step does not wait for a batch", () =>
   assert.equal(lingerMs({ jobs: 1, periodMs: 1_000 }), 20));
+
+/** A writer with 20 steps that each end a lease of 1,000 jobs, and a replica that commits when the test says so. */
+async function endingLeases(ending: "lost" | "done") {
+  const state = new QueueState();
+  const uncommitted: (() => void)[] = [];
+  const propose: Replica["propose"] = (_, done) => void uncommitted.push(() => done({} as never));
+  const writer = new StepWriter({ propose }, state, new FakeClock(), () => {});
+  const applied: number[] = [];
+  const offsets = [...Array(1_000).keys()];
+  for (let lease = 0; lease < 20; lease++)
+    writer.add({ kind: "settle", group: 1, lease, ending, offsets }, () => applied.push(lease));
+  await settle();
+  /** Returns the number of steps that are applied at once. */
+  const commit = async (): Promise<number> => {
+    const before = applied.length;
+    for (const apply of uncommitted.splice(0)) apply();
+    await settle();
+    return applied.length - before;
+  };
+  return { writer, applied, commit };
+}
+
+test("the jobs of lost leases return 4,000 at a time, and later steps keep their place", async () => {
+  const { writer, applied, commit } = await endingLeases("lost");
+  writer.add({ kind: "drain", group: 1 }, () => applied.push(20));
+  await settle();
+
+  for (const steps of [4, 4, 4, 4, 4, 1, 0]) assert.equal(await commit(), steps);
+  assert.deepEqual(applied, [...Array(21).keys()]);
+});
+
+test("a flush also proposes the steps that wait for returning jobs", async () => {
+  const { writer, commit } = await endingLeases("lost");
+  writer.flush();
+  assert.equal(await commit(), 20);
+});
+
+test("successes do not wait for each other", async () => assert.equal(await (await endingLeases("done")).commit(), 20));
