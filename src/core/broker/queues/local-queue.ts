@@ -245,7 +245,7 @@ export class LocalQueue implements DispatcherOwner, DistributedGroup {
     const isNews = highest !== this.#highest;
     this.#changed.clear();
     this.#highest = highest;
-    if (this.#distribution !== undefined) return this.#distribution.tellWaiting(highest);
+    if (this.#distribution !== undefined) return this.#distribution.tellWaiting(highest, changed);
     for (const taker of isNews ? this.takers : changed) taker.waiting(highest);
   }
 

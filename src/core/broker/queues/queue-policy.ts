@@ -131,6 +131,6 @@ export interface Distribution {
   renewed(): void;
   /** Hands out about `jobsMax` jobs at most. Returns false if another round must follow. `nowMs` is monotonic. */
   deliver(nowMs: number, jobsMax: number): boolean;
-  /** Calls `Taker.waiting` after a round. */
-  tellWaiting(highest: number): void;
+  /** Calls `Taker.waiting` after a round. `changed` has the workers that have offered room since the last call. */
+  tellWaiting(highest: number, changed: readonly Taker[]): void;
 }

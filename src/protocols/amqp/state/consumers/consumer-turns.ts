@@ -1,8 +1,11 @@
 import { LazyMap } from "../../../../base/algorithms/lazy-map.js";
 import type { DispatcherGroup } from "../../../../core/broker/queues/dispatch/dispatcher-group.js";
+import type { GroupLeases } from "../../../../core/broker/queues/dispatch/group-leases.js";
 import type { Taker } from "../../../../core/broker/queues/queues-port.js";
 import type { ServedGroupState } from "../../../../core/broker/queues/state/served-group-state.js";
 import { brokerOfWorker } from "../../model/worker-id.js";
+
+type Leases = Pick<GroupLeases, "workers" | "hasAny">;
 
 /**
  * Chooses the consumer that gets the next jobs of one partition: the only active one, or else those of the highest
@@ -12,7 +15,7 @@ import { brokerOfWorker } from "../../model/worker-id.js";
 export class ConsumerTurns {
   readonly #group: DispatcherGroup;
   readonly #state: ServedGroupState;
-  readonly #hasLeases: (worker: string) => boolean;
+  readonly #leases: Leases;
   /** The workers that may have room, by priority, in the order of their turns. */
   readonly #takersWithRoom = new LazyMap<number, Set<Taker>>();
   /**
@@ -21,10 +24,10 @@ export class ConsumerTurns {
    */
   #single: { readonly worker: string | undefined; predecessors: readonly string[] } | undefined;
 
-  constructor(group: DispatcherGroup, state: ServedGroupState, hasLeases: (worker: string) => boolean) {
+  constructor(group: DispatcherGroup, state: ServedGroupState, leases: Leases) {
     this.#group = group;
     this.#state = state;
-    this.#hasLeases = hasLeases;
+    this.#leases = leases;
   }
 
   /** The number of workers among which the available jobs are shared. */
@@ -32,9 +35,29 @@ export class ConsumerTurns {
     return this.#isSingle ? 1 : (this.#takersWithRoom.get(this.#highest)?.size ?? 1);
   }
 
-  /** Must be called after a consumer has joined or left. */
-  changed(): void {
-    this.#single = undefined;
+  /** Must be called after a consumer has joined or left. One that only stands by costs no visit of the others. */
+  changed(worker: string): void {
+    const single = this.#single;
+    if (single === undefined) return;
+    const active = single.worker;
+    if (active === undefined || active === worker || this.#rankOf(worker) > this.#rankOf(active))
+      this.#single = undefined;
+    else single.predecessors = this.#holdersBeside(active);
+  }
+
+  /** Returns the number of jobs that the workers would take now. Stops counting at `enough`. */
+  wanted(enough: number): number {
+    if (this.#isSingle) return Math.max(0, this.#group.takerOf(this.#active() ?? "")?.room ?? 0);
+    let wanted = 0;
+    for (const [priority, takers] of this.#takersWithRoom) {
+      for (const taker of takers) {
+        const room = this.mayTake(taker) ? taker.room : 0;
+        if (room > 0) wanted += room;
+        else this.#delete(priority, taker);
+        if (wanted >= enough) return wanted;
+      }
+    }
+    return wanted;
   }
 
   mayTake({ workerId }: Taker): boolean {
@@ -100,15 +123,29 @@ export class ConsumerTurns {
   #active(): string | undefined {
     this.#single ??= this.#choose();
     const single = this.#single;
-    if (single.predecessors.length > 0) single.predecessors = single.predecessors.filter(this.#hasLeases);
+    if (single.predecessors.length > 0)
+      single.predecessors = single.predecessors.filter((worker) => this.#leases.hasAny(worker));
     return single.predecessors.length === 0 ? single.worker : undefined;
   }
 
-  /** The oldest consumer is active. As in RabbitMQ, only a quorum queue lets one of a higher priority take over. */
+  /** The oldest consumer of the highest rank is active. */
   #choose(): { readonly worker: string | undefined; predecessors: readonly string[] } {
-    const consumers = [...this.#state.consumers];
-    if (this.#group.info.amqp?.rules.type === "quorum") consumers.sort(([, a], [, b]) => b.priority - a.priority);
-    const [worker, ...predecessors] = consumers.map(([id]) => id);
-    return { worker, predecessors };
+    let [worker, highest]: [string | undefined, number] = [undefined, Number.NEGATIVE_INFINITY];
+    for (const other of this.#state.consumers.keys()) {
+      const rank = this.#rankOf(other);
+      if (rank > highest) [worker, highest] = [other, rank];
+    }
+    return { worker, predecessors: this.#holdersBeside(worker) };
+  }
+
+  /** As in RabbitMQ, only a quorum queue lets a consumer of a higher priority take over. */
+  #rankOf(worker: string): number {
+    const terms = this.#state.consumers.get(worker);
+    if (terms === undefined) return Number.NEGATIVE_INFINITY;
+    return this.#group.info.amqp?.rules.type === "quorum" ? terms.priority : 0;
+  }
+
+  #holdersBeside(active: string | undefined): string[] {
+    return [...this.#leases.workers].filter((worker) => worker !== active && this.#state.consumers.has(worker));
   }
 }

@@ -38,6 +38,8 @@ export class Consumers implements ConsumerRules {
   readonly #horizon: SendHorizon;
   readonly #dispatcher: Dispatcher;
   readonly #state: ServedGroupState;
+  /** The connected workers of other protocols. */
+  #others: Set<string> | undefined;
   /** The number of successive ticks at which a worker has been out of reach. */
   #absences: Map<string, number> | undefined;
   /**
@@ -52,7 +54,8 @@ export class Consumers implements ConsumerRules {
     const { partition, group, leases } = dispatcher;
     this.#dispatcher = dispatcher;
     this.#state = state;
-    this.turns = new ConsumerTurns(group, state, (worker) => leases.hasAny(worker));
+    this.turns = new ConsumerTurns(group, state, leases);
+    for (const taker of group.takers) this.attached(taker);
     this.#horizon = new SendHorizon(partition, group.info.id, state);
     const ending: EndingParts = {
       partition,
@@ -70,10 +73,7 @@ export class Consumers implements ConsumerRules {
 
   /** Includes the workers of other protocols that are connected. */
   get count(): number {
-    return (
-      this.#state.consumers.size +
-      this.#dispatcher.group.takers.filter(({ workerId }) => brokerOfWorker(workerId) === undefined).length
-    );
+    return this.#state.consumers.size + (this.#others?.size ?? 0);
   }
 
   /** Whether the last `tick` has left anything to watch. A lost stream or broker starts the ticks again. */
@@ -150,6 +150,7 @@ export class Consumers implements ConsumerRules {
   }
 
   attached(taker: Taker): void {
+    if (brokerOfWorker(taker.workerId) === undefined) this.#others = (this.#others ?? new Set()).add(taker.workerId);
     if (this.#awaited?.workers.delete(taker.workerId) === true && this.#awaited.workers.size === 0)
       this.#stopAwaiting();
   }
@@ -160,6 +161,7 @@ export class Consumers implements ConsumerRules {
 
   detached(taker: Taker): void {
     this.turns.remove(taker);
+    this.#others?.delete(taker.workerId);
     this.#dispatcher.partition.rouse();
     if (brokerOfWorker(taker.workerId) === undefined) this.expiry.touch();
   }
@@ -243,9 +245,9 @@ export class Consumers implements ConsumerRules {
     });
   }
 
-  #write(step: ServedStep, done: (outcome: boolean | Error) => void): void {
+  #write(step: Extract<ServedStep, { kind: "join" | "leave" }>, done: (outcome: boolean | Error) => void): void {
     this.#dispatcher.partition.writer.add(step, (outcome) => {
-      this.turns.changed();
+      this.turns.changed(step.worker);
       this.#dispatcher.wake();
       done(outcome instanceof Error ? outcome : outcome.count > 0);
     });

@@ -18,6 +18,7 @@ const turnsOf = ({ consumers }: Dispatcher): ConsumerTurns | undefined =>
 export class RoundRobin implements Distribution {
   readonly #group: DistributedGroup;
   readonly #workerShare = new WorkerShare(SERVINGS_MAX);
+  #hadBacklog = false;
 
   constructor(group: DistributedGroup) {
     this.#group = group;
@@ -60,11 +61,14 @@ export class RoundRobin implements Distribution {
    * With one partition, all credit of a consumer is here anyway. A consumer that is not active must not wait for jobs
    * that it will not get.
    */
-  tellWaiting(highest: number): void {
+  tellWaiting(highest: number, changed: readonly Taker[]): void {
     const group = this.#group;
     if (group.partitionCount === 1) return;
     const ready = [...group.ready].filter(({ available }) => available > 0);
-    for (const taker of group.takers)
+    // A queue whose consumers keep up must not visit all of them for each message.
+    const takers = this.#hadBacklog || ready.length > 0 ? group.takers : changed;
+    this.#hadBacklog = ready.length > 0;
+    for (const taker of takers)
       taker.waiting(ready.some((dispatcher) => turnsOf(dispatcher)?.mayTake(taker)) ? highest : -1);
   }
 }

@@ -20,8 +20,11 @@ export interface Occupancy {
   readonly end: number;
   /** Whether `bytes` is only an upper bound. */
   readonly isEstimate: boolean;
-  /** The number of messages that consumers would take at once. RabbitMQ hands them over without counting them. */
-  readonly wanted: number;
+  /**
+   * Returns the number of messages that consumers would take at once, or at least `enough`. RabbitMQ hands them over
+   * without counting them.
+   */
+  wanted(enough: number): number;
 }
 
 interface Reserved {
@@ -97,10 +100,11 @@ export class LengthAdmission {
     const delayed = new Set(jobs.flatMap(({ position, options }) => ((options?.delayMs ?? 0) > 0 ? position : [])));
     const reserved = { count: 0, bytes: 0 };
     const refused: number[] = [];
+    const wanted = now.wanted(now.count + this.#count + batch.recordCount);
     let limit = "";
     for (let position = 0; position < batch.recordCount; position++) {
       if (delayed.has(position)) continue;
-      const ahead = now.count + this.#count + reserved.count - now.wanted;
+      const ahead = now.count + this.#count + reserved.count - wanted;
       const bytes = bodies?.[position] ?? 0;
       const isTooMany = Math.max(0, ahead) >= lengthMax;
       const isTooLarge = bytes + (ahead < 0 ? 0 : now.bytes + this.#bytes + reserved.bytes) > lengthBytesMax;

@@ -238,7 +238,7 @@ export class MessageLimits implements MessageRules {
     // No write waits for a failing object store, so the queue may exceed its limit meanwhile.
     const isEstimate = ready.unsized.size > 0 && !this.#loader.outage.isActive;
     const bytes = isEstimate ? Math.max(ready.bytes, wholeLogOf(partition.replica).bytes) : ready.bytes;
-    const wanted = this.#wanted;
+    const wanted = (enough: number): number => this.#turns.wanted(enough);
     return this.#admission.admit(
       request,
       this.#queue,
@@ -292,14 +292,6 @@ export class MessageLimits implements MessageRules {
     return this.#parts.group.info.settings.paused;
   }
 
-  /** The number of messages that the consumers would take now. */
-  get #wanted(): number {
-    return this.#parts.group.takers.reduce(
-      (sum, taker) => sum + (this.#turns.mayTake(taker) ? Math.max(0, taker.room) : 0),
-      0,
-    );
-  }
-
   /** The earliest expiry of a message that the search has not found yet. */
   get #unfoundExpiryMs(): number {
     return firstExpiryMs(this.#queue.rules, this.#foundMs, {
@@ -336,7 +328,7 @@ export class MessageLimits implements MessageRules {
 
   /** Returns false if another round must drop more. Waits for a search whose messages a consumer would take. */
   #dropHead(): boolean {
-    if (!this.#isOverflowing || (!this.#round.hasFoundAll && this.#wanted > 0)) return true;
+    if (!this.#isOverflowing || (!this.#round.hasFoundAll && this.#turns.wanted(1) > 0)) return true;
     for (let left = SLICE; left > 0 && this.#ready !== undefined && this.#isOverflowing; left--)
       this.#remove(this.#ready.offsets.next(0), "maxlen");
     return !this.#isOverflowing;
