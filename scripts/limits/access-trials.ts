@@ -9,6 +9,9 @@ import { AT_ONCE, samplesOf, type Trials } from "./trial.js";
 /** The benchmark's own client has no credentials, and may do everything. */
 const flags = ["--auth-mode=optional", "--auth-allow-plaintext=true"];
 
+/** The clients share one process, in which a hundred at once can miss their time to connect. */
+const CLIENTS_AT_ONCE = 10;
+
 const mayWrite = (principal: string, name: string) =>
   ({ principal, operation: "write", resource: "topic", name }) as const;
 
@@ -22,7 +25,10 @@ async function sendAs({ quire, local }: Cluster, user: string, topic: string) {
   }
 }
 
-const forSamples = (count: number, act: (number: number) => Promise<unknown>) => Promise.all(samplesOf(count).map(act));
+function forSamples(count: number, act: (number: number) => Promise<unknown>): Promise<void> {
+  const samples = samplesOf(count);
+  return forEachNumber(samples.length, CLIENTS_AT_ONCE, (at) => act(samples[at] ?? 0));
+}
 
 export const ACCESS_TRIALS: Trials = {
   users: {
