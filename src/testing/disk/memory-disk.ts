@@ -88,7 +88,6 @@ function databaseOf(values: Map<string, Buffer>, files: MemoryFiles): Database {
     async *entries(prefix) {
       yield* await files.run(() => entries(prefix));
     },
-    keys: (prefix) => files.run(() => entries(prefix).map(([key]) => key)),
     close: async () => undefined,
   };
 }

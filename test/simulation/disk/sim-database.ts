@@ -159,10 +159,6 @@ export class SimDatabase implements Database {
     yield* await this.#read(() => this.#image.entries(prefix));
   }
 
-  keys(prefix: string): Promise<string[]> {
-    return this.#read(() => this.#image.entries(prefix).map(([key]) => key));
-  }
-
   batch(changes: Change[]): Promise<void> {
     return this.#call({
       operation: "write-database",

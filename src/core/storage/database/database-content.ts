@@ -25,13 +25,10 @@ export const entryChecksum = (key: string, value: Buffer): number =>
 
 const prefixOf = (key: string): string => key.slice(0, key.lastIndexOf("/") + 1);
 
-/**
- * A summary of a database's content: a checksum of each key and its value, the number of keys directly below each
- * prefix, and the sum of all checksums.
- */
+/** A summary of a database's content: a checksum of each key and its value, and the sum of all checksums. */
 export class DatabaseContent {
-  readonly #checksums = new Map<string, number>();
-  readonly #counts = new Map<string, number>();
+  /** By the prefix of the key, and then by the key. */
+  readonly #checksums = new Map<string, Map<string, number>>();
   #sum = 0;
 
   /** The sum of all checksums. It is a safe integer for up to four million keys. */
@@ -40,29 +37,30 @@ export class DatabaseContent {
   }
 
   checksumOf(key: string): number | undefined {
-    return this.#checksums.get(key);
+    return this.#checksums.get(prefixOf(key))?.get(key);
   }
 
   /** Returns the number of keys directly below `prefix`, which must end with a slash. */
   countOf(prefix: string): number {
-    return this.#counts.get(prefix) ?? 0;
+    return this.#checksums.get(prefix)?.size ?? 0;
   }
 
-  keys(): Iterable<string> {
-    return this.#checksums.keys();
+  keysBelow(prefix: string): string[] {
+    return [...(this.#checksums.get(prefix)?.keys() ?? [])];
+  }
+
+  *keys(): Iterable<string> {
+    for (const below of this.#checksums.values()) yield* below.keys();
   }
 
   /** Sets the checksum of a key and its value, or removes the key if `checksum` is undefined. */
   set(key: string, checksum: number | undefined): void {
-    const before = this.#checksums.get(key);
-    this.#sum += (checksum ?? 0) - (before ?? 0);
-    if (checksum === undefined) this.#checksums.delete(key);
-    else this.#checksums.set(key, checksum);
-    const added = Number(checksum !== undefined) - Number(before !== undefined);
-    if (added === 0) return;
     const prefix = prefixOf(key);
-    const count = this.countOf(prefix) + added;
-    if (count === 0) this.#counts.delete(prefix);
-    else this.#counts.set(prefix, count);
+    const below = this.#checksums.get(prefix) ?? new Map<string, number>();
+    this.#sum += (checksum ?? 0) - (below.get(key) ?? 0);
+    if (checksum === undefined) below.delete(key);
+    else below.set(key, checksum);
+    if (below.size === 0) this.#checksums.delete(prefix);
+    else this.#checksums.set(prefix, below);
   }
 }

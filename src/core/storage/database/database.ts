@@ -13,8 +13,6 @@ export interface Database {
   batch(changes: Change[], options: { readonly sync: true }): Promise<void>;
   /** Returns the keys that begin with `prefix`, with their values, in ascending order of the keys. */
   entries(prefix: string): AsyncIterable<[string, Buffer]>;
-  /** Returns the keys that begin with `prefix`, in ascending order. */
-  keys(prefix: string): Promise<string[]>;
   close(): Promise<void>;
 }
 

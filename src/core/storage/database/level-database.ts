@@ -77,10 +77,6 @@ class LevelDatabase implements Database {
     return this.#level.iterator({ gte: prefix, lt: `${prefix}${END}` });
   }
 
-  keys(prefix: string): Promise<string[]> {
-    return this.#level.keys({ gte: prefix, lt: `${prefix}${END}` }).all();
-  }
-
   close(): Promise<void> {
     return this.#level.close();
   }

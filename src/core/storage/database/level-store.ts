@@ -66,8 +66,8 @@ export class LevelStore implements ReplicaStore {
     ]);
   }
 
-  async removeReplica(id: ReplicaSetId): Promise<void> {
-    await this.#write([del(keys.replica(id)), del(keys.hardState(id)), ...(await this.#snapshotKeys(id)).map(del)]);
+  removeReplica(id: ReplicaSetId): Promise<void> {
+    return this.#write([del(keys.replica(id)), del(keys.hardState(id)), ...this.#snapshotKeys(id).map(del)]);
   }
 
   async hardState(id: ReplicaSetId): Promise<HardState> {
@@ -92,7 +92,7 @@ export class LevelStore implements ReplicaStore {
 
   async saveSnapshot(id: ReplicaSetId, snapshot: Snapshot, keep: readonly LogIndex[]): Promise<void> {
     const kept = new Set([...keep, snapshot.index].map((index) => keys.snapshot(id, index)));
-    const removed = (await this.#snapshotKeys(id)).filter((key) => !kept.has(key));
+    const removed = this.#snapshotKeys(id).filter((key) => !kept.has(key));
     await this.#write([...removed.map(del), put(keys.snapshot(id, snapshot.index), encodeSnapshot(snapshot))]);
   }
 
@@ -128,7 +128,7 @@ export class LevelStore implements ReplicaStore {
     await this.#database.close();
   }
 
-  #snapshotKeys(id: ReplicaSetId): Promise<readonly string[]> {
+  #snapshotKeys(id: ReplicaSetId): readonly string[] {
     return this.#database.keys(keys.snapshots(id));
   }
 

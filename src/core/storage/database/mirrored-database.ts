@@ -101,20 +101,9 @@ export class MirroredDatabase {
     });
   }
 
-  /**
-   * Returns the keys that begin with `prefix`. `prefix` must end with a slash, and these keys must contain no slash
-   * after it.
-   *
-   * @throws QuireError LOG_CORRUPT, or the error of a failed read, if both copies are damaged below `prefix`
-   */
-  keys(prefix: string): Promise<readonly string[]> {
-    return this.#read(prefix, async (copy) => {
-      const keys = await copy.keys(prefix);
-      const isRight =
-        keys.length === this.#content.countOf(prefix) &&
-        keys.every((key) => this.#content.checksumOf(key) !== undefined);
-      return isRight ? keys : undefined;
-    });
+  /** Returns the keys directly below `prefix`, which must end with a slash, in any order. It reads no disk. */
+  keys(prefix: string): string[] {
+    return this.#content.keysBelow(prefix);
   }
 
   batch(changes: readonly Change[]): Promise<void> {

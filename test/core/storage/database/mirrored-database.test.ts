@@ -22,7 +22,6 @@ function inMemory(delay: () => Promise<void> = async () => undefined): Database 
     async *entries(prefix) {
       yield* [...values].filter(([key]) => key.startsWith(prefix));
     },
-    keys: async (prefix) => [...values.keys()].filter((key) => key.startsWith(prefix)),
     close: async () => undefined,
   };
 }
@@ -56,16 +55,26 @@ test("a value that one copy has lost is read from the other one, also during uni
   const database = mirrored(first, found);
   await database.batch(put("kept"));
   await first.batch([{ type: "del", key: "value/a" }], { sync: true });
-  first.keys = () => Promise.reject(new Error("a block cannot be read"));
+  first.entries = () => assert.fail("a block cannot be read");
   let batches = 0;
-  const reading = Promise.all([database.get("value/a"), database.keys("value/")]);
+  const reading = Promise.all([database.get("value/a"), database.entries("value/")]);
   let isRead = false;
   void reading.then(() => (isRead = true));
   while (!isRead && batches < 100) {
     batches += 1;
     await database.batch([]);
   }
-  assert.deepEqual([String((await reading)[0]), (await reading)[1]], ["kept", ["value/a"]]);
+  assert.deepEqual([String((await reading)[0]), String((await reading)[1])], ["kept", "value/a,kept"]);
   assert.ok(batches < 100, "the read did not wait for the last batch");
   assert.deepEqual(found.sort(), ["value/", "value/a"]);
+});
+
+test("the keys below a prefix are known without a read", async () => {
+  const first = inMemory();
+  const database = mirrored(first, []);
+  const value = Buffer.from("v");
+  await database.batch(["a/1/x", "a/1/y", "a/10/x", "a/1"].map((key) => ({ type: "put", key, value })));
+  await database.batch([{ type: "del", key: "a/1/x" }]);
+  first.entries = () => assert.fail("the disk is read");
+  assert.deepEqual([database.keys("a/1/"), database.keys("a/"), database.keys("b/")], [["a/1/y"], ["a/1"], []]);
 });
