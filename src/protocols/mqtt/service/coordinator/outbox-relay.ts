@@ -83,6 +83,9 @@ export class OutboxRelay {
       this.#unsorted.shift();
       if (isDenied()) this.#finish({ kind: "shipped", parcels: [serial], failure: "denied" });
       else this.#enqueue(id, pending);
+      // A lost host leaves the wills of all its devices.
+      const turn = routing.scheduler.of({}).pace();
+      if (turn !== undefined) await turn;
     }
     this.#isSorting = false;
   }
