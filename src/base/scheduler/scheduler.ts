@@ -26,6 +26,8 @@ const CLIENTS_WINDOW: WindowSize = { costMax: 64, lightCostMax: 8, holdMsMax: 50
 const BACKGROUND_WINDOW: WindowSize = { costMax: 2, lightCostMax: 0, holdMsMax: 500 };
 const REPLICATION_WINDOW: WindowSize = { costMax: 256, lightCostMax: 0, holdMsMax: 500 };
 
+const OPEN = { isOpen: true };
+
 /** The number of users without a connection whose totals are kept, so that short connections remain visible. */
 const ABSENT_USERS_MAX = 1_000;
 
@@ -149,10 +151,10 @@ export class Scheduler {
     return {
       user,
       account,
-      newcomers: { window, steps: new Share(steps), admissions: new Share(admissions), account },
+      newcomers: { window, steps: new Share(steps, OPEN), admissions: new Share(admissions, OPEN), account },
       settled: { steps: new Share(steps), admissions: new Share(admissions) },
       appendWindow: this.#appendWindow,
-      appends: new Share(this.#appendWindow.root),
+      appends: new Share(this.#appendWindow.root, OPEN),
       urgent: this.#replication.steps,
       closed: this.#closed,
       connections: 0,

@@ -2,7 +2,8 @@ import { Fifo } from "../algorithms/fifo.js";
 import { IndexedHeap } from "../algorithms/indexed-heap.js";
 import { assert } from "../assert.js";
 
-const isServedLess = <Item>(a: Share<Item>, b: Share<Item>): boolean => a.served < b.served;
+const isServedLess = <Item>(a: Share<Item>, b: Share<Item>): boolean =>
+  a.served < b.served || (a.served === b.served && a.arrival < b.arrival);
 
 /**
  * A node in a tree of fair queues. Items wait in the leaves, and each node serves the waiting child that has received
@@ -15,6 +16,10 @@ export class Share<Item> {
   served = 0;
   /** The position in the parent's heap. */
   place = -1;
+  /** Orders the children that have received the same. */
+  arrival = 0;
+  #arrivals = 0;
+  readonly #isOpen: boolean;
   #parent: Share<Item> | undefined;
   /** The children with waiting items. */
   #children: IndexedHeap<"place", Share<Item>> | undefined;
@@ -22,7 +27,12 @@ export class Share<Item> {
   /** The value of `served` with which an idle child begins. */
   #floor = 0;
 
-  constructor(parent?: Share<Item>) {
+  /**
+   * @param isOpen whether new children can arrive without end. The floor then rises with each charge, because they
+   *   would otherwise all pass a child that has been served once. Their weights must be equal
+   */
+  constructor(parent?: Share<Item>, { isOpen = false } = {}) {
+    this.#isOpen = isOpen;
     this.#parent = parent;
   }
 
@@ -68,10 +78,14 @@ export class Share<Item> {
     const parent = this.#parent;
     if (parent === undefined) return;
     parent.#children ??= new IndexedHeap("place", isServedLess);
+    if (this.place === -1) this.arrival = ++parent.#arrivals;
     parent.#children.remove(this);
     const start = Math.max(this.served, parent.#floor);
     this.served = start + amount / this.weight;
-    if (amount > 0) parent.#floor = Math.max(parent.#floor, Math.min(start, parent.#children.first?.served ?? start));
+    if (amount > 0) {
+      const least = parent.#isOpen ? parent.#floor + amount / (parent.#children.size + 1) : parent.#floor;
+      parent.#floor = Math.max(least, Math.min(start, parent.#children.first?.served ?? start));
+    }
     if (this.hasItems) parent.#children.add(this);
     parent.charge(amount);
   }

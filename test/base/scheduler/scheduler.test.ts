@@ -117,6 +117,23 @@ test("a thousand new connections get half of their user's time, and of its room 
   assert.ok(count("settled") >= 25 && count("fleet") >= 25, `${count("settled")} and ${count("fleet")} steps`);
 });
 
+test("connections that keep arriving pass neither earlier ones nor one that has had a turn", async () => {
+  const { scheduler, ran, admit, endAll } = scene();
+  const arrive = (name: string, count: number): void => {
+    for (let left = count; left > 0; left--) admit(scheduler.client("ann", ""), name, 1);
+  };
+  const first = scheduler.client("ann", "first");
+  admit(first, "once", 1);
+  arrive("early", 500);
+  admit(first, "again", 1);
+  for (let round = 0; round < 30; round++) {
+    arrive("late", 200);
+    await endAll();
+  }
+  assert.equal(ran.filter((name) => name === "early").length, 500);
+  assert.ok(ran.includes("again"));
+});
+
 test("replication comes before clients, and background work gains on them with its debt", async () => {
   const { clock, scheduler, ran, count, flood } = scene();
   flood(scheduler.client("ann", "1"), "client");

@@ -120,6 +120,11 @@ export class CoordinatorLine {
     );
   }
 
+  /** Whether the line has broken, and no leader has welcomed it since. */
+  get isDown(): boolean {
+    return this.#failures > 0;
+  }
+
   get byConnection(): ReadonlyMap<number, ConnectionHandler> {
     return this.#byConnection;
   }

@@ -13,6 +13,7 @@ import type { Session, SessionClient, SessionRequest, Sessions } from "../sessio
 import { CoordinatorLine } from "./coordinator-line.js";
 import { FanOut } from "./fan-out.js";
 import { HostedSession } from "./hosted-session.js";
+import { inWindow } from "./in-window.js";
 import { PublishLanes } from "./publish-lanes.js";
 import type { HostParts } from "./session-parts.js";
 import { Stalls } from "./stalls.js";
@@ -58,10 +59,9 @@ export class Host implements Sessions, HostParts {
     await call.turn({ requestsPerSecond: 1 });
     await this.routing.mqtt.coordinators.prepare();
     const will = await this.#willOf(request, access);
-    // A fleet that reconnects would otherwise fill the lines and the logs of the coordinators with seconds of work.
-    return await this.routing.scheduler
-      .of(call)
-      .admit(mqttLimits.sessionChangeCost, () => this.#connect(request, { client, access, signal, will, arrivedMs }));
+    return await inWindow(this.routing, { call, line: this.lineOf(clientId), signal }, () =>
+      this.#connect(request, { client, access, signal, will, arrivedMs }),
+    );
   }
 
   async #connect(request: SessionRequest, { client, access, signal, will, arrivedMs }: Arrival): Promise<Session> {

@@ -11,6 +11,7 @@ import { expected } from "../retrying.js";
 import type { Session, SessionClient, SessionClosing, SessionRequest } from "../session-port.js";
 import { evictionError, leftBehind } from "../session-refusals.js";
 import type { ConnectionHandler, CoordinatorLine } from "./coordinator-line.js";
+import { inWindow } from "./in-window.js";
 import type { Acknowledgement } from "./packet-window.js";
 import { Publisher } from "./publisher.js";
 import { Sender } from "./sender.js";
@@ -192,7 +193,7 @@ export class HostedSession implements Session, SessionParts, ConnectionHandler {
     try {
       await this.call.turn({ requestsPerSecond: 1 });
       await this.#publisher?.settled();
-      await this.host.routing.scheduler.of(this.call).admit(mqttLimits.sessionChangeCost, async () => {
+      await inWindow(this.host.routing, this, async () => {
         if (!this.hasEnded) await run(this.#subscribed());
       });
     } catch (thrown) {

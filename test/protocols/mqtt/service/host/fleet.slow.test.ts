@@ -5,7 +5,9 @@ import { MqttScenario } from "../../support/mqtt-scenario.js";
 
 test("a fleet that connects and subscribes at once has a bounded number of requests at its coordinators", (t) =>
   MqttScenario.run(async (mqtt) => {
+    // The window leaves out coordinators that have no leader yet.
     await (await mqtt.raw()).subscribe("first");
+    await mqtt.scenario.sleep(3_000);
     const { ask } = CoordinatorLine.prototype;
     const open = new Map<string, { now: number; max: number }>();
     t.mock.method(CoordinatorLine.prototype, "ask", function (this: CoordinatorLine, ...given: Parameters<typeof ask>) {
