@@ -42,8 +42,11 @@ const RETURNING_JOBS_MAX = 4_000;
 
 const offsetsIn = (step: QueueStep): number => ("offsets" in step ? (step.offsets?.length ?? 0) : 0);
 
-const returnedBy = (step: QueueStep): number =>
-  step.kind === "settle" && step.ending !== "done" ? offsetsIn(step) : 0;
+/** A settlement without offsets ends its whole lease. */
+function returnedBy(step: QueueStep, { groups }: QueueState): number {
+  if (step.kind !== "settle" || step.ending === "done") return 0;
+  return step.offsets?.length ?? groups.get(step.group)?.leases.get(step.lease)?.size ?? 0;
+}
 
 const bytesAtMost = (step: QueueStep): number =>
   (step.kind === "grant" && step.retries !== undefined ? 80 : 32) * offsetsIn(step) +
@@ -160,7 +163,7 @@ export class StepWriter {
       for (let bytes = 0; count < this.#pending.length && bytes < ENTRY_BYTES && room > 0; count++) {
         const { step } = this.#pending[count] as Pending;
         bytes += bytesAtMost(step);
-        room -= returnedBy(step);
+        room -= returnedBy(step, this.#state);
       }
       this.#propose(this.#pending.splice(0, count));
     }
@@ -177,7 +180,7 @@ export class StepWriter {
 
   #propose(steps: readonly Pending[]): void {
     const proposal = this.#proposals++;
-    const returned = sumOf(steps, ({ step }) => returnedBy(step));
+    const returned = sumOf(steps, ({ step }) => returnedBy(step, this.#state));
     this.#proposed.set(proposal, steps);
     this.#returning += returned;
     this.#replica.propose(

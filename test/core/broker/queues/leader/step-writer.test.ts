@@ -37,15 +37,18 @@ test("in a quiet partition, a step does not wait for a batch", () =>
   assert.equal(lingerMs({ jobs: 1, periodMs: 1_000 }), 20));
 
 /** A writer with 20 steps that each end a lease of 1,000 jobs, and a replica that commits when the test says so. */
-async function endingLeases(ending: "lost" | "done") {
+async function endingLeases(ending: "lost" | "done" | "released") {
   const state = new QueueState();
   const uncommitted: (() => void)[] = [];
   const propose: Replica["propose"] = (_, done) => void uncommitted.push(() => done({} as never));
   const writer = new StepWriter({ propose }, state, new FakeClock(), () => {});
   const applied: number[] = [];
   const offsets = [...Array(1_000).keys()];
+  state.groups.set(1, { leases: { get: () => ({ size: offsets.length }) } } as never);
   for (let lease = 0; lease < 20; lease++)
-    writer.add({ kind: "settle", group: 1, lease, ending, offsets }, () => applied.push(lease));
+    writer.add({ kind: "settle", group: 1, lease, ending, ...(ending !== "released" && { offsets }) }, () =>
+      applied.push(lease),
+    );
   await settle();
   /** Returns the number of steps that are applied at once. */
   const commit = async (): Promise<number> => {
@@ -65,6 +68,9 @@ test("the jobs of lost leases return 4,000 at a time, and later steps keep their
   for (const steps of [4, 4, 4, 4, 4, 1, 0]) assert.equal(await commit(), steps);
   assert.deepEqual(applied, [...Array(21).keys()]);
 });
+
+test("a step that releases a whole lease counts with the jobs of that lease", async () =>
+  assert.equal(await (await endingLeases("released")).commit(), 4));
 
 test("a flush also proposes the steps that wait for returning jobs", async () => {
   const { writer, commit } = await endingLeases("lost");
