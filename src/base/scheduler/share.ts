@@ -78,9 +78,10 @@ export class Share<Item> {
     const parent = this.#parent;
     if (parent === undefined) return;
     parent.#children ??= new IndexedHeap("place", isServedLess);
-    if (this.place === -1) this.arrival = ++parent.#arrivals;
+    const wasIdle = this.place === -1;
+    if (wasIdle) this.arrival = ++parent.#arrivals;
     parent.#children.remove(this);
-    const start = Math.max(this.served, parent.#floor);
+    const start = wasIdle ? Math.max(this.served, parent.#floor) : this.served;
     this.served = start + amount / this.weight;
     if (amount > 0) {
       const least = parent.#isOpen ? parent.#floor + amount / (parent.#children.size + 1) : parent.#floor;

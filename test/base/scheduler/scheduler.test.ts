@@ -134,6 +134,22 @@ test("connections that keep arriving pass neither earlier ones nor one that has 
   assert.ok(ran.includes("again"));
 });
 
+test("a connection with cheap steps gets as much time as one with expensive steps", async () => {
+  const { clock, scheduler } = scene();
+  const usedMs = [0.05, ...Array(10).fill(2)].map((stepMs) => {
+    const [lane, used] = [scheduler.client("ann", ""), { ms: 0 }];
+    const step = (): void => {
+      used.ms += stepMs;
+      clock.advance(stepMs);
+    };
+    for (let left = 100 / stepMs; left > 0; left--) lane.run(step);
+    return used;
+  });
+  await clock.turn(100);
+  const [cheap = 0, expensive = 0] = usedMs.map(({ ms }) => ms);
+  assert.ok(Math.abs(cheap - expensive) <= 4, `${cheap} and ${expensive} ms`);
+});
+
 test("replication comes before clients, and background work gains on them with its debt", async () => {
   const { clock, scheduler, ran, count, flood } = scene();
   flood(scheduler.client("ann", "1"), "client");
