@@ -24,7 +24,13 @@ export function textRefusal(kind: "name" | "filter", text: string): QuireError |
     : new QuireError("INVALID_NAME", `the ${kind} ${shown(text)} ${problem}; shorten it`);
 }
 
-/** Tools trust `$SYS` to come from the broker, and nobody could subscribe to a name below `$share`. */
+/** A bridge reports its state below this prefix, also with its will. */
+const BRIDGE_STATES = "$SYS/broker/connection/";
+
+/** Tools trust the rest of `$SYS` to come from the broker, and nobody could subscribe to a name below `$share`. */
+const isReserved = (name: string): boolean =>
+  name.startsWith("$share/") || (name.startsWith("$SYS/") && !name.startsWith(BRIDGE_STATES));
+
 export function nameRefusal({ mqttBroker }: MqttRouting, name: string): QuireError | undefined {
   if (mqttBroker.strictMessages && UNWANTED_CHARACTER.test(name)) {
     return new QuireError(
@@ -33,7 +39,7 @@ export function nameRefusal({ mqttBroker }: MqttRouting, name: string): QuireErr
         "at which subscribers disconnect (mqtt.strictMessages); remove it",
     );
   }
-  if (!name.startsWith("$SYS/") && !name.startsWith("$share/")) return textRefusal("name", name);
+  if (!isReserved(name)) return textRefusal("name", name);
   return new QuireError(
     "INVALID_NAME",
     `the MQTT topic ${shown(name)} is reserved, like all below $SYS and $share; use another one`,

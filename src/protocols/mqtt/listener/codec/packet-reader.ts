@@ -1,7 +1,7 @@
 import { Code, MqttRefusal, malformed } from "../reason-codes.js";
 import { FieldReader, hex, ownCopy, varintBytes } from "./fields.js";
-import { type ClientPacket, Head, NO_BYTES, type Version } from "./packets.js";
-import { readConnect, readPacket, readVersion } from "./read-packet.js";
+import { type ClientPacket, type Dialect, Head, NO_BYTES, type Version } from "./packets.js";
+import { readConnect, readDialect, readPacket } from "./read-packet.js";
 
 const TLS_HANDSHAKE = 0x16;
 
@@ -10,11 +10,10 @@ const TLS_HANDSHAKE = 0x16;
  * have arrived, never an announced length.
  */
 export class PacketReader {
-  /** Known from the first fields of CONNECT, even if the others are malformed. */
-  version: Version | undefined;
   /** The size of the packet that `next` has just returned or waits for. 0 if it is unknown. */
   packetBytes = 0;
   readonly #bytesMax: number;
+  #dialect: Dialect | undefined;
   /** Bytes before `#end` never change, because payloads refer to them. */
   #buffer = NO_BYTES;
   #at = 0;
@@ -22,6 +21,11 @@ export class PacketReader {
 
   constructor(bytesMax: number) {
     this.#bytesMax = bytesMax;
+  }
+
+  /** Known from the first fields of CONNECT, even if the others are malformed. */
+  get version(): Version | undefined {
+    return this.#dialect?.version;
   }
 
   get bufferedBytes(): number {
@@ -67,9 +71,9 @@ export class PacketReader {
   }
 
   #read(head: number, fields: FieldReader): ClientPacket {
-    if (this.version !== undefined) return readPacket(head, fields, this.version);
-    this.version = readVersion(fields);
-    return readConnect(fields, this.version);
+    if (this.#dialect !== undefined) return readPacket(head, fields, this.#dialect);
+    this.#dialect = readDialect(fields);
+    return readConnect(fields, this.#dialect);
   }
 
   #takeFields(): FieldReader | undefined {

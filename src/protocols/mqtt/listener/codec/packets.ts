@@ -1,8 +1,17 @@
 import type { Message } from "../../model/message.js";
 import type { SubscriptionRequest } from "../../model/subscription.js";
 
-/** The protocol level: 4 is MQTT 3.1.1. */
+/** The format of the packets: 4 is that of MQTT 3.1.1, which MQTT 3.1 shares. */
 export type Version = 4 | 5;
+
+/** What the protocol name and level of CONNECT select. */
+export interface Dialect {
+  readonly version: Version;
+  /** MQTT 3.1 checks fewer flags, and has no Session Present. */
+  readonly isMqtt31: boolean;
+  /** Another broker. It must not get its own messages back, and needs the retain flags of the others. */
+  readonly isBridge: boolean;
+}
 
 /** The first byte of each packet. Only that of PUBLISH has variable flags. */
 export const Head = {
@@ -27,6 +36,7 @@ export const NO_BYTES: Buffer = Buffer.alloc(0);
 
 export interface Connect {
   readonly kind: "connect";
+  readonly dialect: Dialect;
   readonly clientId: string;
   readonly cleanStart: boolean;
   readonly keepAliveSeconds: number;

@@ -10,6 +10,7 @@ import {
   type Ack,
   type ClientPacket,
   type Connect,
+  type Dialect,
   type Disconnect,
   Head,
   type Publish,
@@ -35,22 +36,38 @@ const PUBACK_CODES = [0x00, 0x10, 0x80, 0x83, 0x87, 0x90, 0x91, 0x97, 0x99];
 const PUBREL_CODES = [0x00, 0x92];
 const DISCONNECT_CODES = [0x00, 0x04, 0x80, 0x81, 0x82, 0x83, 0x90, 0x93, 0x94, 0x95, 0x96, 0x97, 0x98, 0x99];
 
+/** By protocol name and level. Mosquitto's bridges add 0x80 to the level; with MQTT 5 they use subscription options. */
+const DIALECTS: ReadonlyMap<string, Dialect> = new Map([
+  ["MQIsdp 0x03", { version: 4, isMqtt31: true, isBridge: false }],
+  ["MQIsdp 0x83", { version: 4, isMqtt31: true, isBridge: true }],
+  ["MQTT 0x04", { version: 4, isMqtt31: false, isBridge: false }],
+  ["MQTT 0x84", { version: 4, isMqtt31: false, isBridge: true }],
+  ["MQTT 0x05", { version: 5, isMqtt31: false, isBridge: false }],
+]);
+
 /** Reads the beginning of CONNECT. */
-export function readVersion(fields: FieldReader): Version {
+export function readDialect(fields: FieldReader): Dialect {
   const [name, level] = [fields.text(), fields.byte()];
-  if (name === "MQTT" && (level === 4 || level === 5)) return level;
+  const dialect = DIALECTS.get(`${name} ${hex(level)}`);
+  if (dialect !== undefined) return dialect;
   if (name !== "MQTT" && name !== "MQIsdp")
     throw malformed(`CONNECT names the protocol ${shown(name)} instead of MQTT`);
-  const used = name === "MQIsdp" ? "MQTT 3.1" : `the protocol level ${level}`;
-  throw new MqttRefusal(Code.unsupportedVersion, "unsupported", `the client uses ${used}; set it to MQTT 3.1.1 or 5`);
+  throw new MqttRefusal(
+    Code.unsupportedVersion,
+    "unsupported",
+    `the client uses ${name} with the protocol level ${level}; set it to MQTT 3.1, 3.1.1 or 5`,
+  );
 }
 
 /** Reads the rest of CONNECT. */
-export function readConnect(fields: FieldReader, version: Version): Connect {
+export function readConnect(fields: FieldReader, dialect: Dialect): Connect {
+  const { version, isMqtt31 } = dialect;
   const flags = fields.byte();
   const has = (flag: number): boolean => (flags & flag) !== 0;
-  if (has(ConnectFlag.reserved)) throw malformed("CONNECT has its reserved flag set");
-  if (!has(ConnectFlag.will) && has(ConnectFlag.willQos | ConnectFlag.willRetain))
+  // MQTT 3.1 lets the packet end before a user name or a password that its flags announce.
+  const hasField = (flag: number): boolean => has(flag) && !(isMqtt31 && fields.remaining === 0);
+  if (!isMqtt31 && has(ConnectFlag.reserved)) throw malformed("CONNECT has its reserved flag set");
+  if (!isMqtt31 && !has(ConnectFlag.will) && has(ConnectFlag.willQos | ConnectFlag.willRetain))
     throw malformed("CONNECT has the flags of a will, but no will");
   if (version === 4 && has(ConnectFlag.password) && !has(ConnectFlag.user))
     throw malformed("a password needs a user name in MQTT 3.1.1");
@@ -70,13 +87,14 @@ export function readConnect(fields: FieldReader, version: Version): Connect {
   const cleanStart = has(ConnectFlag.cleanStart);
   return {
     kind: "connect",
+    dialect,
     ...{ cleanStart, keepAliveSeconds, receiveMax, packetBytesMax, aliasMax, wantsProblems, authenticationMethod },
     sessionExpirySeconds:
       version === 4 && !cleanStart ? Number.POSITIVE_INFINITY : (properties.sessionExpirySeconds ?? 0),
     clientId: fields.text(),
     will: has(ConnectFlag.will) ? readWill(fields, version, flags) : undefined,
-    user: has(ConnectFlag.user) ? fields.text() : "",
-    password: has(ConnectFlag.password) ? fields.binary().toString() : "",
+    user: hasField(ConnectFlag.user) ? fields.text() : "",
+    password: hasField(ConnectFlag.password) ? fields.binary().toString() : "",
   };
 }
 
@@ -98,8 +116,17 @@ function readWill(fields: FieldReader, version: Version, flags: number): Connect
   return { message, delayMs: willDelaySeconds * 1_000 };
 }
 
+/** MQTT 3.1 sets DUP on any repeated packet, and ignores the flags that a packet does not use. */
+function withoutUnusedFlags(head: number): number {
+  const type = head & 0xf0;
+  if (type === Head.publish) return head & ~0x08;
+  return [Head.pubrel, Head.subscribe, Head.unsubscribe].find((each) => (each & 0xf0) === type) ?? type;
+}
+
 /** Reads any packet after CONNECT. */
-export function readPacket(head: number, fields: FieldReader, version: Version): ClientPacket {
+export function readPacket(firstByte: number, fields: FieldReader, dialect: Dialect): ClientPacket {
+  const { version } = dialect;
+  const head = dialect.isMqtt31 ? withoutUnusedFlags(firstByte) : firstByte;
   if ((head & 0xf0) === Head.publish) return readPublish(head, fields, version);
   switch (head) {
     case Head.puback:
@@ -111,7 +138,7 @@ export function readPacket(head: number, fields: FieldReader, version: Version):
     case Head.pubcomp:
       return readAck("pubcomp", PUBREL_CODES, fields, version);
     case Head.subscribe:
-      return readSubscribe(fields, version);
+      return readSubscribe(fields, dialect);
     case Head.unsubscribe:
       return readUnsubscribe(fields, version);
     case Head.pingreq:
@@ -166,7 +193,7 @@ function readDisconnect(fields: FieldReader, version: Version): Disconnect {
   return { kind: "disconnect", code, sessionExpirySeconds: properties?.sessionExpirySeconds };
 }
 
-function readSubscribe(fields: FieldReader, version: Version): Subscribe {
+function readSubscribe(fields: FieldReader, { version, isBridge }: Dialect): Subscribe {
   const packetId = readPacketId(fields);
   const identifier = propertiesOf(fields, version, "SUBSCRIBE").identifiers?.[0];
   if (identifier === 0) throw protocolError("a Subscription Identifier must not be 0");
@@ -181,8 +208,8 @@ function readSubscribe(fields: FieldReader, version: Version): Subscribe {
     return {
       filter,
       qos: qosOf(options),
-      noLocal,
-      retainAsPublished: (options & 0x08) !== 0,
+      noLocal: noLocal || (isBridge && !isShared(filter)),
+      retainAsPublished: isBridge || (options & 0x08) !== 0,
       sendsRetained,
       identifier: identifier ?? 0,
     };

@@ -221,7 +221,7 @@ export class Connection implements ProtocolConnection, SessionClient, PacketHand
     this.#keepAliveSeconds = terms.keepAliveSeconds;
     this.#isPersistent = connect.sessionExpirySeconds > 0;
     this.#enter("open");
-    sender.connack(session.isPresent, terms.connack);
+    sender.connack(session.isPresent && !connect.dialect.isMqtt31, terms.connack);
     session.start();
     this.wake();
   }

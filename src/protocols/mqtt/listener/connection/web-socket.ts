@@ -8,7 +8,8 @@ import { packetLimits } from "../packet-limits.js";
 import type { MqttEdge } from "./mqtt-edge.js";
 import { isTrustedOrigin } from "./origins.js";
 
-const SUBPROTOCOL = "mqtt";
+/** The second is that of MQTT 3.1. */
+const SUBPROTOCOLS = ["mqtt", "mqttv3.1"];
 const END_OF_HEAD = "\r\n\r\n";
 
 export interface Upgraded {
@@ -38,14 +39,15 @@ export function upgrade(edge: MqttEdge, socket: ByteSocket, received: string): U
   const [first = "", ...lines] = received.slice(0, end).split("\r\n");
   const headers = headersOf(lines);
   const offered = (headers.get("sec-websocket-protocol") ?? "").split(",").map((name) => name.trim());
-  if (!/^GET \S+ HTTP\/1\.1$/.test(first) || !offered.includes(SUBPROTOCOL))
+  const subprotocol = SUBPROTOCOLS.find((name) => offered.includes(name));
+  if (!/^GET \S+ HTTP\/1\.1$/.test(first) || subprotocol === undefined)
     refuse(socket, "this port serves MQTT; open a WebSocket with the subprotocol mqtt");
 
   const server = new WebSocketServer({
     noServer: true,
     clientTracking: false,
     maxPayload: messageBytesMax(edge),
-    handleProtocols: () => SUBPROTOCOL,
+    handleProtocols: () => subprotocol,
   });
   server.on("wsClientError", (error) => refuse(socket, `the request opens no WebSocket: ${error.message}`));
   const origin = headers.get("origin") ?? headers.get("sec-websocket-origin");

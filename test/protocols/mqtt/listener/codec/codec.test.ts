@@ -31,6 +31,7 @@ test("every packet of MQTT 5 is read with all its fields, wherever the bytes are
     {
       ...{
         kind: "connect",
+        dialect: { version: 5, isMqtt31: false, isBridge: false },
         clientId: "c",
         cleanStart: false,
         keepAliveSeconds: 300,

@@ -30,7 +30,8 @@ test("a refused CONNECT gets the code of its version, and nothing behind it is h
   const scene = await ListenerScene.start();
   scene.onEvent = (_, finish) => finish(new QuireError("NOT_READY", "no leader"));
   for (const [version, first, answer] of [
-    [4, connectPacket({ protocolId: "MQIsdp", protocolVersion: 3, clientId: "c" }), "connack 0x1,end"],
+    [4, connectPacket({ protocolId: "MQIsdp", protocolVersion: 4, clientId: "c" }), "connack 0x1,end"],
+    [4, connectPacket({ protocolId: "MQIsdp", protocolVersion: 3, clientId: "c" }), "connack 0x3,end"],
     [4, Buffer.from("100c00044d515454040000000000", "hex"), "connack 0x2,end"],
     [4, connectPacket({ protocolVersion: 4 }), "connack 0x3,end"],
     [4, Buffer.from("100c00044d515454040300000000", "hex"), "end"],
@@ -44,6 +45,22 @@ test("a refused CONNECT gets the code of its version, and nothing behind it is h
     assert.equal(String(await scene.exchange(scene.dial(version), first, publishPacket("a", ""))), answer);
   }
   assert.deepEqual([scene.messages, scene.listener.connections], [[], 0]);
+});
+
+test("MQTT 3.1 may set unused flags and omit announced credentials, and gets no Session Present", async () => {
+  const scene = await ListenerScene.start();
+  const client = scene.dial(4);
+  const bytes = (hex: string): Buffer => Buffer.from(hex.replaceAll(" ", ""), "hex");
+  const connect = bytes("100f 00064d5149736470 03 e9 0000 000163");
+  assert.deepEqual(await scene.exchange(client, connect), ["connack"]);
+  assert.deepEqual([client.connack?.sessionPresent, scene.last.request.cleanStart], [false, false]);
+  for (const [repeated, answer] of [
+    ["8a06 0001 000161 00", "suback 1"],
+    ["3c05 000161 0002", "pubrec 2"],
+    ["6a02 0002", "pubcomp 2"],
+    ["aa05 0003 000161", "unsuback 3"],
+  ] as const)
+    assert.deepEqual(await scene.exchange(client, bytes(repeated)), [answer]);
 });
 
 test("a login needs a valid secret and a small CONNECT, and its end sends the will", async () => {

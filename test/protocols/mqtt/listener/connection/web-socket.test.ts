@@ -46,6 +46,14 @@ test("packets may span frames and share them, and those before the close are han
   );
 });
 
+test("a client of MQTT 3.1 may offer its own subprotocol", async (t) => {
+  const { port } = await start(t);
+  const webSocket = new WebSocket(`ws://127.0.0.1:${port}`, ["mqttv3.1"]);
+  await once(webSocket, "open");
+  assert.equal(webSocket.protocol, "mqttv3.1");
+  webSocket.terminate();
+});
+
 test("a text frame or an oversized message closes the connection [v3 6.0.0-1] [v5 6.0.0-1]", async (t) => {
   const { scene, dial } = await start(t);
   for (const message of ["0\x04\0\x01a\0", Buffer.alloc(3_000_000)]) {
