@@ -30,6 +30,9 @@ export const SECURITY_LEVEL = 5;
 /** Bindings, policies, dead-letter routes and schedules name the users on whose behalf they move records. */
 export const AUTHORS_LEVEL = 10;
 
+/** The names of stored users have capitals, colons and other characters that brokers of lower levels refuse. */
+export const USER_NAMES_LEVEL = 10;
+
 /** Data folders have format 3, in which small logs are in the database. */
 export const SMALL_LOGS_LEVEL = 10;
 

@@ -100,11 +100,22 @@ test("a JWT logs in with the keys of its provider", async () => {
   assert.deepEqual([user, roles, credential], ["oidc:Ann", ["oidc:ops"], "jwt"]);
 });
 
+test("a user with a MAC address as its name logs in, and has rules and a quota", async () => {
+  const name = "00:1A:2B:3C:4D:5E";
+  await ask(1, "SetUser", { name, password: "long:enough" });
+  await ask(2, "ChangeRules", { add: [{ ...rule, principal: `user:${name}` }] });
+  await ask(3, "SetQuota", { quota: { user: name, connections: 9 } });
+  const { user, rules } = await ask(2, "GetCaller", {}, basic("00%3A1A%3A2B%3A3C%3A4D%3A5E:long:enough"));
+  assert.equal(user, name);
+  assert.ok(rules.some(({ principal }: Message) => principal === `user:${name}`));
+  await ask(1, "DeleteUser", { name });
+});
+
 test("each invalid request is refused with its field, and without its secret", async () => {
   await ask(1, "SetUser", { name: "known" });
   const withRule = (change: object): object => ({ add: [rule, { ...rule, ...change }] });
   const invalid: [string, object, string, Reason?][] = [
-    ...["", "Upper", "a:b", "oidc:ann", "a".repeat(129)].map((name): [string, object, string, Reason] => [
+    ...["", "(brokers)", "role:b", "oidc:ann", "a".repeat(129)].map((name): [string, object, string, Reason] => [
       "SetUser",
       { name },
       "name",
@@ -138,7 +149,7 @@ test("each invalid request is refused with its field, and without its secret", a
     ["ChangeRules", { remove: Array(1_001).fill(rule) }, "remove"],
     ["SetQuota", {}, "quota"],
     ["SetQuota", { quota: { connections: 1 } }, "quota"],
-    ["SetQuota", { quota: { user: "A" } }, "quota.user", "INVALID_NAME"],
+    ["SetQuota", { quota: { user: "a*" } }, "quota.user", "INVALID_NAME"],
     ["SetQuota", { quota: { clientId: "a\n" } }, "quota.client_id"],
     ["SetQuota", { quota: { user: "*", bytesInPerSecond: -1 } }, "quota.bytes_in_per_second"],
     ["ListUsers", { pageSize: 1_001 }, "page_size"],

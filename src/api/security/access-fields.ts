@@ -1,29 +1,42 @@
 /** Checks of the fields of SecurityService. An error never repeats a field that may hold a secret by mistake. */
 import { type AccessRule, OPERATIONS, type Quota, RESOURCES } from "../../base/access/access.js";
-import { isAnyName, isClientId, isStoredName, JWT_PREFIX } from "../../base/access/access-names.js";
+import {
+  isAnyName,
+  isAnyRole,
+  isClientId,
+  isPlainName,
+  isStoredName,
+  JWT_PREFIX,
+  PLAIN_NAMES,
+  STORED_NAMES,
+} from "../../base/access/access-names.js";
 import { isRuleName, ruleFilterProblem } from "../../base/access/rule-names.js";
 import { accessLimits } from "../../base/limits.js";
 import { isTokenId } from "../../server/security/logins/api-token.js";
 import type { ChangeRulesRequest, SetQuotaRequest } from "../../wire/generated/messages.js";
 import { count, integer, oneOf, refuseField, required } from "../validate.js";
 
-const STORED_NAMES = `1 to ${accessLimits.nameLength} characters from a-z 0-9 . _ - @`;
-const ANY_NAMES =
-  `${STORED_NAMES}, or ${JWT_PREFIX} and the exact name in a JWT, ` +
+const OTHER_NAMES =
+  `or ${JWT_PREFIX} and the exact name in a JWT, ` +
   "or is device:FLEET:NAME for a device and device:FLEET for its role";
 
 const shown = (text: string): string => `is ${JSON.stringify(text.slice(0, 150))}`;
 
-/** Checks the name of a stored user or of its role. @throws QuireError INVALID_NAME */
+/** Checks the name of a stored user. @throws QuireError INVALID_NAME */
 export function storedName(name: string, field: string): string {
   if (name.startsWith(JWT_PREFIX))
     refuseField(field, shown(name), "the OpenID Connect provider manages such users and roles", "INVALID_NAME");
   return isStoredName(name) ? name : refuseField(field, shown(name), `use ${STORED_NAMES}`, "INVALID_NAME");
 }
 
+function roleName(name: string, field: string): string {
+  if (isPlainName(name) || name.startsWith(JWT_PREFIX)) return storedName(name, field);
+  return refuseField(field, shown(name), `use ${PLAIN_NAMES}`, "INVALID_NAME");
+}
+
 export function rolesField(names: readonly string[], field: string): string[] {
   count(names, field, 0, accessLimits.rolesPerUser);
-  return [...new Set(names.map((name, at) => storedName(name, `${field}[${at}]`)))].sort();
+  return [...new Set(names.map((name, at) => roleName(name, `${field}[${at}]`)))].sort();
 }
 
 export function passwordField(password: string, field: string): string {
@@ -54,11 +67,12 @@ export function principalField(principal: string, field: string): string {
   // Such a rule would apply to nobody, and a device that it should lock out would stay connected.
   if (/^(user:device:[^:]*$|role:device:.*:)/.test(principal))
     refuseField(field, shown(principal), "use user:device:FLEET:NAME or role:device:FLEET");
-  const isValid =
-    principal === "user:*" || (/^(user|role):/.test(principal) && isAnyName(principal.slice("user:".length)));
+  const [isRole, name] = [principal.startsWith("role:"), principal.slice("user:".length)];
+  const isValid = isRole ? isAnyRole(name) : principal.startsWith("user:") && (name === "*" || isAnyName(name));
+  const names = isRole ? PLAIN_NAMES : STORED_NAMES;
   return isValid
     ? principal
-    : refuseField(field, shown(principal), `use user:NAME, role:NAME or user:*; a name has ${ANY_NAMES}`);
+    : refuseField(field, shown(principal), `use user:NAME, role:NAME or user:*; a name has ${names}, ${OTHER_NAMES}`);
 }
 
 export function rulesField(messages: ChangeRulesRequest["add"], field: string): AccessRule[] {
@@ -107,7 +121,7 @@ export function quotaField(message: SetQuotaRequest["quota"], field: string): Qu
   if (user === "" && clientId === "")
     refuseField(field, "has neither a user nor a client id", "set at least one; * stands for each");
   if (user !== "" && user !== "*" && !isAnyName(user))
-    refuseField(`${field}.user`, shown(user), `use *, or ${ANY_NAMES}`, "INVALID_NAME");
+    refuseField(`${field}.user`, shown(user), `use *, or ${STORED_NAMES}, ${OTHER_NAMES}`, "INVALID_NAME");
   if (!isClientId(clientId)) {
     refuseField(
       `${field}.client_id`,

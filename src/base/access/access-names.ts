@@ -1,8 +1,10 @@
 /**
- * The names of users and roles. Stored names contain no colon, so they differ from all names that come from JWTs or
- * from the authorities of fleets.
+ * The names of users and roles. A stored name never has the prefix of the names that come from JWTs or from the
+ * authorities of fleets.
  */
+import { USER_NAMES_LEVEL } from "../feature-level.js";
 import { accessLimits } from "../limits.js";
+import { levelNotReached } from "../refusals.js";
 
 /** The beginning of the names of users and roles that come from JWTs. */
 export const JWT_PREFIX = "oidc:";
@@ -13,14 +15,45 @@ export const JWT_PREFIX = "oidc:";
  */
 export const DEVICE_PREFIX = "device:";
 
-const STORED_NAME = /^[a-z0-9._@-]+$/;
+const PLAIN_NAME = /^[a-z0-9._@-]+$/;
+/** `*` stands for all users. `%` begins the placeholders of rules, and the escaped colon in Basic credentials. */
+const USER_NAME = /^(?! )(?:(?![*%])[ -~\p{L}\p{M}\p{N}])+(?<! )$/u;
+/**
+ * Besides the prefixes of names and principals, `:` begins the owners of the brokers' producers, and `(` begins labels
+ * such as `(brokers)`. Case is ignored, so that a mistyped principal is refused instead of naming nobody.
+ */
+const RESERVED_START = /^(?:[:(]|(?:oidc|device|role|user):)/i;
 /**
  * No control characters and no halves of characters. A final `*` is excluded, because a rule with such a name would
  * look like a pattern, and be none.
  */
 const PROVIDER_NAME = /^[^\p{Cc}\p{Cs}]+(?<!\*)$/u;
 
-export const isStoredName = (name: string): boolean => name.length <= accessLimits.nameLength && STORED_NAME.test(name);
+/** Describe the valid names in messages. */
+export const PLAIN_NAMES = `1 to ${accessLimits.nameLength} characters from a-z 0-9 . _ - @`;
+export const STORED_NAMES =
+  `1 to ${accessLimits.nameLength} bytes of letters, digits, inner spaces and ASCII punctuation except * and %, ` +
+  'not beginning with ":", "(", "oidc:", "device:", "role:" or "user:"';
+
+/** Whether a stored role or a fleet can have this name. Below `USER_NAMES_LEVEL`, users need such a name too. */
+export const isPlainName = (name: string): boolean => name.length <= accessLimits.nameLength && PLAIN_NAME.test(name);
+
+/** Whether a stored user can have this name. Names are compared exactly, including their case. */
+export const isStoredName = (name: string): boolean =>
+  Buffer.byteLength(name) <= accessLimits.nameLength && USER_NAME.test(name) && !RESERVED_START.test(name);
+
+/**
+ * A broker of an earlier release could not change or delete a user, a rule or a quota with a name that it refuses.
+ *
+ * @throws QuireError FEATURE_LEVEL_UNSUPPORTED
+ */
+export function checkUserNameAtLevel(name: string, featureLevel: number): void {
+  if (featureLevel >= USER_NAMES_LEVEL || isPlainName(name) || !isStoredName(name)) return;
+  throw levelNotReached(`the user name ${JSON.stringify(name)}, with characters besides a-z 0-9 . _ - @,`, {
+    needed: USER_NAMES_LEVEL,
+    featureLevel,
+  });
+}
 
 /** Whether `name` is `JWT_PREFIX` and a valid name of an OpenID Connect provider. */
 export function isJwtName(name: string): boolean {
@@ -40,11 +73,14 @@ export function ownNameOf(user: string): string {
 export function isDeviceName(name: string): boolean {
   if (!name.startsWith(DEVICE_PREFIX)) return false;
   const [fleet = "", ...own] = name.slice(DEVICE_PREFIX.length).split(":");
-  return isStoredName(fleet) && (own.length === 0 || isJwtName(JWT_PREFIX + own.join(":")));
+  return isPlainName(fleet) && (own.length === 0 || isJwtName(JWT_PREFIX + own.join(":")));
 }
 
-/** Whether a rule or a quota can name this user or role. */
+/** Whether a rule or a quota can name this user. */
 export const isAnyName = (name: string): boolean => isStoredName(name) || isJwtName(name) || isDeviceName(name);
+
+/** Whether a rule can name this role. */
+export const isAnyRole = (name: string): boolean => isPlainName(name) || isJwtName(name) || isDeviceName(name);
 
 /** Whether a quota can name this client id. */
 export const isClientId = (id: string): boolean =>

@@ -8,7 +8,7 @@ import { AMQP_LEVEL, KAFKA_LEVEL, MQTT_LEVEL } from "../feature-level.js";
 import { limits } from "../limits.js";
 import { levelNotReached } from "../refusals.js";
 import { type AccessRule, isCoreResource, type Resource } from "./access.js";
-import { isDeviceName } from "./access-names.js";
+import { checkUserNameAtLevel, isDeviceName } from "./access-names.js";
 import { filterProblem, isShared, levelsProblem } from "./level-filters.js";
 
 const TOPIC = /^[A-Za-z0-9._-]*$/;
@@ -52,6 +52,7 @@ export function isRuleName(resource: Resource, name: string): boolean {
  * @throws QuireError FEATURE_LEVEL_UNSUPPORTED
  */
 export function checkRuleNamesAtLevel(rules: readonly AccessRule[], featureLevel: number): void {
+  for (const { principal } of rules) checkUserNameAtLevel(principal.slice("user:".length), featureLevel);
   if (
     featureLevel < MQTT_LEVEL &&
     rules.some(({ resource, principal }) => resource === "mqtt" || isDeviceName(principal.slice("user:".length)))

@@ -1,6 +1,6 @@
 /** The kinds of settings. Each kind parses values from text, JSON and YAML, checks their bounds and formats them. */
 
-import { isStoredName } from "../access/access-names.js";
+import { isPlainName } from "../access/access-names.js";
 import { addressProblem } from "../address.js";
 import { limits } from "../limits.js";
 import { shown } from "../shown.js";
@@ -302,7 +302,7 @@ export const fleetFiles = ({
     accepts: "fleet=file, …",
     parseItem(item) {
       const [, fleet = "", file = ""] = /^([^=]+)=(.+)$/.exec(item) ?? [];
-      return isStoredName(fleet) ? { fleet, file } : "is not fleet=file, with a name from a-z 0-9 . _ - @";
+      return isPlainName(fleet) ? { fleet, file } : "is not fleet=file, with a name from a-z 0-9 . _ - @";
     },
     show: ({ fleet, file }) => `${fleet}=${file}`,
   });

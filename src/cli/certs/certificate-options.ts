@@ -1,8 +1,8 @@
 /** The options that `quire certs` and `quire init` share, and their checks. */
 import { isIP } from "node:net";
-import { isStoredName } from "../../base/access/access-names.js";
+import { isStoredName, STORED_NAMES } from "../../base/access/access-names.js";
 import { QuireError } from "../../base/errors.js";
-import { accessLimits, limits } from "../../base/limits.js";
+import { limits } from "../../base/limits.js";
 import { systemClock } from "../../base/system-ports.js";
 import { shellWord } from "../../base/text/shell-word.js";
 import type { Holder, Validity } from "./certificate.js";
@@ -100,11 +100,11 @@ export function brokerHolder(nodeId: number, hosts: readonly string[]): Holder {
 
 /** @throws QuireError INVALID_NAME */
 export function userHolder(name: string): Holder {
-  if (isStoredName(name)) return { kind: "user", name };
+  // The name becomes part of a folder's name.
+  if (isStoredName(name) && !/[/\\]/.test(name)) return { kind: "user", name };
   throw new QuireError(
     "INVALID_NAME",
-    `${JSON.stringify(name)} is not the name of a user; ` +
-      `use 1 to ${accessLimits.nameLength} characters from a-z 0-9 . _ - @`,
+    `${JSON.stringify(name)} is not the name of a user with a certificate; use ${STORED_NAMES}, and no slash`,
   );
 }
 

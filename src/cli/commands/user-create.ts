@@ -1,4 +1,5 @@
 import { ifGiven } from "../../base/if-given.js";
+import { shellWord } from "../../base/text/shell-word.js";
 import { userArgument } from "../access/access-options.js";
 import { userSummary } from "../access/access-output.js";
 import { readNewPassword } from "../access/read-password.js";
@@ -37,7 +38,7 @@ export const userCreateCommand = command({
     if (args.json) return printJson(user);
     print(
       `User ${user.name} is created with ${userSummary(user)}. ` +
-        `To give it rights: quire rule allow ${user.name} write --topic TOPIC`,
+        `To give it rights: quire rule allow ${shellWord(user.name)} write --topic TOPIC`,
     );
   },
 });

@@ -1,6 +1,7 @@
 import { QuireError } from "../../base/errors.js";
 import { ifGiven } from "../../base/if-given.js";
 import { accessLimits } from "../../base/limits.js";
+import { shellWord } from "../../base/text/shell-word.js";
 import { userArgument } from "../access/access-options.js";
 import { userSummary } from "../access/access-output.js";
 import { readNewPassword } from "../access/read-password.js";
@@ -69,6 +70,6 @@ export const userUpdateCommand = command({
     if (args.json) return printJson(user);
     print(`User ${user.name} is changed. It has ${userSummary(user)}.`);
     if (changesPassword && user.tokens.length > 0)
-      print(`Its tokens stay valid. To see them: quire token list --user ${user.name}`);
+      print(`Its tokens stay valid. To see them: quire token list --user ${shellWord(user.name)}`);
   },
 });

@@ -1,4 +1,5 @@
 import { join } from "node:path";
+import { isPlainName, PLAIN_NAMES } from "../../base/access/access-names.js";
 import { QuireError } from "../../base/errors.js";
 import { initAuthority } from "../certs/authority.js";
 import { holderFiles } from "../certs/certificate-folder.js";
@@ -19,6 +20,12 @@ export async function writeCluster(
   plan: ClusterPlan,
   { root, administrator }: { root: string; administrator: string },
 ): Promise<WrittenCluster> {
+  // The name is part of settings, paths and commands.
+  if (!isPlainName(administrator))
+    throw new QuireError(
+      "INVALID_NAME",
+      `${JSON.stringify(administrator)} is not the name of a user that quire init can set up; use ${PLAIN_NAMES}`,
+    );
   const user = userHolder(administrator);
   if (namesIn(root).length > 0) {
     throw new QuireError(

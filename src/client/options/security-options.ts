@@ -1,4 +1,5 @@
 import { resolve } from "node:path";
+import { joinBasic } from "../../base/access/basic-credentials.js";
 import { QuireError } from "../../base/errors.js";
 import { type ClientTls, loadClientTls } from "../../wire/channel/client-tls.js";
 import { checkNames, refuse } from "./option-checks.js";
@@ -137,11 +138,12 @@ function resolveLogin(given: SecurityOptions): Login | undefined {
   if (user !== undefined && name !== "password")
     refuse("user", "user needs a password; a token, a JWT and a certificate name their user themselves");
   if (name === undefined) return undefined;
-  if (name === "password" && (typeof user !== "string" || !/^[^:]+$/.test(user)))
-    refuse("user", "password needs user, a name without a colon");
+  if (name === "password" && (typeof user !== "string" || user === ""))
+    refuse("user", "password needs user, a name that is not empty");
   const toHeader = (value: unknown): string => {
     const text = checkText(name, value);
-    if (name === "password") return `Basic ${Buffer.from(`${user}:${text}`).toString("base64")}`;
+    if (name === "password")
+      return `Basic ${Buffer.from(joinBasic({ user: user ?? "", password: text })).toString("base64")}`;
     // A token from a file often ends with a newline. grpc-js refuses other characters with an error that contains the
     // whole value.
     return /^[!-~]+$/.test(text.trim())

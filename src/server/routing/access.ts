@@ -1,5 +1,6 @@
 /** Changes users, rules and quotas through any broker. */
 
+import { checkUserNameAtLevel } from "../../base/access/access-names.js";
 import { checkRuleNamesAtLevel } from "../../base/access/rule-names.js";
 import type { CallContext } from "../../base/call-context.js";
 import { ROCKETMQ_LEVEL, SECURITY_LEVEL } from "../../base/feature-level.js";
@@ -32,6 +33,8 @@ export async function changeAccess(
 ): Promise<AccessChange> {
   const { view, accessAdmin, forwarder } = routing;
   checkUsersEnabled(view);
+  if (command.kind === "set-user") checkUserNameAtLevel(command.user, view.featureLevel);
+  if (command.kind === "set-quota") checkUserNameAtLevel(command.quota.user, view.featureLevel);
   if (command.kind === "change-rules") checkRuleNamesAtLevel(command.add, view.featureLevel);
   if (command.kind === "create-token" && command.secret !== undefined && view.featureLevel < ROCKETMQ_LEVEL) {
     throw accessKeysNotEnabled(`the cluster has level ${view.featureLevel}`);

@@ -14,8 +14,8 @@ const RULES_AT_ONCE = 100;
 export async function restoreAccess(security: Security, { users, rules, quotas }: AccessBackup): Promise<string[]> {
   const existing = new Map((await security.users()).map((user) => [user.name, user]));
   for (const { name, roles } of users) if (!existing.has(name)) await security.createUser(name, { roles });
-  const limited = new Set((await security.quotas()).map(({ user, clientId }) => `${user} ${clientId}`));
-  for (const quota of quotas) if (!limited.has(`${quota.user} ${quota.clientId}`)) await security.setQuota(quota);
+  const limited = new Set((await security.quotas()).map(({ user, clientId }) => `${user}\n${clientId}`));
+  for (const quota of quotas) if (!limited.has(`${quota.user}\n${quota.clientId}`)) await security.setQuota(quota);
   const ordered = rules.toSorted((a, b) => Number(a.deny) - Number(b.deny));
   while (ordered.length > 0) await security.changeRules({ add: ordered.splice(0, RULES_AT_ONCE) });
   const canLogIn = (name: string): boolean =>

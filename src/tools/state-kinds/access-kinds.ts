@@ -12,14 +12,14 @@ import type { MirrorView, RestoreView, StateKind } from "./state-kind.js";
 
 async function keptAccess({ quire: { security }, plan: { access: saved } }: RestoreView): Promise<string[]> {
   if (saved === undefined) return [];
-  const nameOf = ({ user, clientId }: Quota): string => `${user} ${clientId}`;
+  const nameOf = ({ user, clientId }: Quota): string => `${user}\n${clientId}`;
   const ownRoles = new Map((await security.users()).map(({ name, roles }) => [name, roles]));
   const ownQuotas = new Map((await security.quotas()).map((quota) => [nameOf(quota), quota]));
   const keptRoles = saved.users.flatMap(({ name, roles }) =>
     isDeepStrictEqual(new Set(ownRoles.get(name) ?? roles), new Set(roles)) ? [] : name,
   );
   const keptQuotas = saved.quotas.flatMap((quota) =>
-    isDeepStrictEqual(ownQuotas.get(nameOf(quota)) ?? quota, quota) ? [] : nameOf(quota).trim(),
+    isDeepStrictEqual(ownQuotas.get(nameOf(quota)) ?? quota, quota) ? [] : nameOf(quota).replace("\n", " ").trim(),
   );
   return [...namedThings(keptRoles, "user", "the roles of"), ...namedThings(keptQuotas, "quota")];
 }

@@ -1,4 +1,6 @@
 import { createHash } from "node:crypto";
+import { JWT_PREFIX } from "../../../base/access/access-names.js";
+import { splitBasic } from "../../../base/access/basic-credentials.js";
 import { HttpError } from "../api-error.js";
 
 /** The credentials of a person or a monitoring system, as options of `connect`. */
@@ -21,11 +23,8 @@ export function credentialsOfBody(body: unknown): Credentials {
   >;
   if (Object.keys(others).length === 0) {
     if (isText(user) && isText(password) && token === undefined) {
-      if (!user.includes(":")) return { user, password };
-      throw new HttpError(
-        400,
-        "no user with a password has a colon in the name; users of an OpenID Connect provider log in with a JWT",
-      );
+      if (!user.startsWith(JWT_PREFIX)) return { user, password };
+      throw new HttpError(400, "users of an OpenID Connect provider have no password, and log in with a JWT");
     }
     if (isText(token) && user === undefined && password === undefined) {
       if (BEARER.test(token)) return bearerOf(token);
@@ -45,8 +44,8 @@ export function credentialsOfHeader(header: string): Credentials | undefined {
   const [, scheme, secret = ""] = /^(basic|bearer) +(\S+)$/i.exec(header) ?? [];
   if (scheme === undefined || !BEARER.test(secret)) return undefined;
   if (scheme.toLowerCase() === "bearer") return bearerOf(secret);
-  const [, user, password] = /^([^:]+):(.+)$/s.exec(Buffer.from(secret, "base64").toString()) ?? [];
-  return user === undefined || password === undefined ? undefined : { user, password };
+  const basic = splitBasic(Buffer.from(secret, "base64").toString());
+  return basic?.user && basic.password ? basic : undefined;
 }
 
 /** Returns the key under which a secret is looked up. The time of such a lookup reveals nothing about the secret. */

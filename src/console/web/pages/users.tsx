@@ -101,7 +101,7 @@ function CreateUser({ onChange }: Pick<UserChange, "onChange">) {
   const body = { name, roles: rolesOf(roles), password: password || undefined };
   return (
     <Dialog title="Create a user">
-      <Field label="Name" note="Characters from a-z 0-9 . _ - @" {...bind("name")} />
+      <Field label="Name" note="Capitals matter. No * or %." {...bind("name")} />
       <Field label="Roles" note={ROLES_NOTE} {...bind("roles")} />
       {fields}
       <p>A user without a password logs in with a token or a certificate.</p>

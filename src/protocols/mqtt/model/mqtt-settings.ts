@@ -1,5 +1,5 @@
 /** The listener and the settings of MQTT. */
-import { isStoredName } from "../../../base/access/access-names.js";
+import { isStoredName, STORED_NAMES } from "../../../base/access/access-names.js";
 import { MQTT_LEVEL } from "../../../base/feature-level.js";
 import { KIB, MIB } from "../../../base/limits.js";
 import { bytes, duration, integer, origins, text, yesOrNo } from "../../../base/settings/kinds.js";
@@ -105,10 +105,7 @@ function anonymousContradictions(config: CheckedConfig): string[] {
   const user = mqttConfig(config).anonymousUser;
   if (user === "") return [];
   if (!isStoredName(user))
-    return [
-      `mqtt.anonymousUser is ${JSON.stringify(user)}, which is not the name of a user; ` +
-        "use characters from a-z 0-9 . _ - @",
-    ];
+    return [`mqtt.anonymousUser is ${JSON.stringify(user)}, which is not the name of a user; ` + `use ${STORED_NAMES}`];
   if (auth.administrators.includes(user))
     return [
       `mqtt.anonymousUser is ${user}, who is in auth.administrators, so no rule would apply; choose another name`,

@@ -1,3 +1,4 @@
+import { splitBasic } from "../../../base/access/basic-credentials.js";
 import { type Credentials, credentialsRefused } from "../../security/logins/login.js";
 import { bearerCredentials, type LoginMessages } from "../../security/logins/login-policy.js";
 import type { ActiveCall } from "./active-call.js";
@@ -24,9 +25,8 @@ export function secretOf({ headers }: ActiveCall): (() => Credentials) | undefin
 function parseAuthorization(header: string): Credentials {
   const secret = BEARER.exec(header)?.[1];
   if (secret !== undefined) return bearerCredentials(secret);
-  const text = Buffer.from(BASIC.exec(header)?.[1] ?? "", "base64").toString();
-  const colon = text.indexOf(":");
-  if (colon >= 0) return { kind: "password", user: text.slice(0, colon), password: text.slice(colon + 1) };
+  const basic = splitBasic(Buffer.from(BASIC.exec(header)?.[1] ?? "", "base64").toString());
+  if (basic !== undefined) return { kind: "password", ...basic };
   throw credentialsRefused(
     "the header authorization is malformed; " +
       'send "Basic " and user:password in Base64, or "Bearer " and an API token or a JWT',

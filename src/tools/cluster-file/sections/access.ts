@@ -3,6 +3,7 @@
 import { resolve } from "node:path";
 import { passwordField, quotaField, rolesField, ruleField, storedName } from "../../../api/security/access-fields.js";
 import { type AccessRule, allows, OPERATIONS, principalsOf, RESOURCES } from "../../../base/access/access.js";
+import { checkUserNameAtLevel } from "../../../base/access/access-names.js";
 import { checkRuleNamesAtLevel } from "../../../base/access/rule-names.js";
 import { SECURITY_LEVEL } from "../../../base/feature-level.js";
 import { ifGiven } from "../../../base/if-given.js";
@@ -64,6 +65,7 @@ export const users: Section<User, User & { readonly hasPassword: boolean }> = {
     ),
   set({ wanted, found }, planning) {
     const { name, roles } = wanted;
+    checkUserNameAtLevel(name, planning.featureLevel);
     const lost = found?.roles?.filter((role) => roles?.includes(role) === false) ?? [];
     let password: string | undefined;
     return {
@@ -206,8 +208,9 @@ export const quotas: Section<ValueOf<typeof quotaShape>> = {
     ),
   uses: ({ user = "" }, planning) => storedUser(user, planning),
   compare: ({ wanted, found }) => differencesOf(quotaShape, { wanted, found: { ...NO_QUOTA, ...found } }),
-  set({ wanted, found }, { quire }) {
+  set({ wanted, found }, { quire, featureLevel }) {
     const quota = { ...found, ...wanted };
+    checkUserNameAtLevel(quota.user ?? "", featureLevel);
     const hasLimit = Object.values(quota).some((value) => typeof value === "number" && value > 0);
     if (!hasLimit) refuseSetting("quota", "has no limit above 0; set one, or remove the entry and use --prune");
     return { needs, run: () => quire.security.setQuota(quota) };

@@ -1,4 +1,5 @@
 import { createServer } from "node:http";
+import { splitBasic } from "../../../../base/access/basic-credentials.js";
 import type { Listener, ListenerParts } from "../../../../server/listener/listener.js";
 import type { SessionLogin } from "../../../../server/listener/session-login.js";
 import { amqpLimits } from "../../model/amqp-limits.js";
@@ -105,8 +106,8 @@ async function logIn(login: SessionLogin, authorization: string | undefined): Pr
   if (authorization === undefined) return await logInAs(login, undefined, "");
   const [, scheme = "", secret = ""] = /^(basic|bearer) +(\S+)$/i.exec(authorization) ?? [];
   if (scheme.toLowerCase() === "bearer") return await logInAs(login, { user: "", password: secret }, "");
-  const [user = "", ...password] = Buffer.from(secret, "base64").toString().split(":");
-  if (password.length === 0)
+  const basic = splitBasic(Buffer.from(secret, "base64").toString());
+  if (basic === undefined)
     throw new HttpProblem(401, "the header Authorization is neither Basic with a user and a password, nor Bearer");
-  return await logInAs(login, { user, password: password.join(":") }, "");
+  return await logInAs(login, basic, "");
 }

@@ -3,7 +3,7 @@
  * existing user.
  */
 import type { AccessRule, Operation } from "../../../../base/access/access.js";
-import { isStoredName } from "../../../../base/access/access-names.js";
+import { isStoredName, STORED_NAMES } from "../../../../base/access/access-names.js";
 import { isRuleName } from "../../../../base/access/rule-names.js";
 import { ruleNameOf } from "../../../../base/access/scoped-rule-names.js";
 import { groupBy } from "../../../../base/algorithms/group-by.js";
@@ -77,11 +77,7 @@ function decideUser(importing: Importing, user: FileEntry<"users">): Decision {
     return skipped(
       "RabbitMQ admits guest only from its own machine, and Quire would admit it from anywhere; create another user",
     );
-  if (!isStoredName(name))
-    return skipped(
-      `the name of a user has 1 to ${accessLimits.nameLength} characters from a-z 0-9 . _ - @; ` +
-        "create it under another name",
-    );
+  if (!isStoredName(name)) return skipped(`the name of a user has ${STORED_NAMES}; create it under another name`);
   if (routing.administrators?.includes(name))
     return skipped(
       "auth.administrators has this name, so the user could do everything; create it with quire user create",

@@ -62,7 +62,7 @@ test("a salted password of another length is stored, as in Kafka, and is no pass
 test("an invalid alteration is refused with Kafka's code", () => {
   const valid = upsertion("ann", 1, "secret");
   const cases: [string, Alteration[], number][] = [
-    ["Ann", [valid], ErrorCode.UNACCEPTABLE_CREDENTIAL],
+    ["role:ann", [valid], ErrorCode.UNACCEPTABLE_CREDENTIAL],
     ["ann", [{ ...valid, iterations: 4_095 }], ErrorCode.UNACCEPTABLE_CREDENTIAL],
     ["ann", [{ ...valid, iterations: 16_385 }], ErrorCode.UNACCEPTABLE_CREDENTIAL],
     ["ann", [{ ...valid, salt: Buffer.alloc(0) }], ErrorCode.UNACCEPTABLE_CREDENTIAL],

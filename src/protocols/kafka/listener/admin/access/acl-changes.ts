@@ -1,6 +1,6 @@
 /** Decides which rules a request adds or removes. No decision allows more than the request asks for. */
 import { type AccessRule, CORE_RESOURCES, type Resource } from "../../../../../base/access/access.js";
-import { isDeviceName, isJwtName, isStoredName } from "../../../../../base/access/access-names.js";
+import { isAnyName, isAnyRole, PLAIN_NAMES, STORED_NAMES } from "../../../../../base/access/access-names.js";
 import { isRuleName } from "../../../../../base/access/rule-names.js";
 import { QuireError } from "../../../../../base/errors.js";
 import { limits } from "../../../../../base/limits.js";
@@ -87,10 +87,13 @@ function subjectOf(acl: Acl): Subject {
 
 function principalOf(principal: string): string {
   const [, kind = "", name = ""] = /^(User|Role):(.*)$/s.exec(principal) ?? [];
-  if (principal === "User:*" || isStoredName(name) || isJwtName(name) || isDeviceName(name))
-    return `${kind.toLowerCase()}:${name}`;
+  // In Kafka, these mean the subject of a certificate and the clients without a login. Such a denial would stop nobody.
+  if (/^User:(CN=|ANONYMOUS$)/.test(principal))
+    return invalid(`the principal is ${shown(principal)}; name a user, or only the common name of its certificate`);
+  if (kind === "Role" ? isAnyRole(name) : name === "*" || isAnyName(name)) return `${kind.toLowerCase()}:${name}`;
   return invalid(
-    `the principal is ${shown(principal)}; use User:NAME, Role:NAME or User:*, with a name of a-z 0-9 . _ - @`,
+    `the principal is ${shown(principal)}; use User:NAME, Role:NAME or User:*, ` +
+      `with a name of ${kind === "Role" ? PLAIN_NAMES : STORED_NAMES}`,
   );
 }
 

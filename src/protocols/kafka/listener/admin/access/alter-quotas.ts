@@ -1,5 +1,5 @@
 import type { Quota } from "../../../../../base/access/access.js";
-import { isAnyName, isClientId } from "../../../../../base/access/access-names.js";
+import { isAnyName, isClientId, STORED_NAMES } from "../../../../../base/access/access-names.js";
 import { ATOMIC_EDITS_LEVEL } from "../../../../../base/feature-level.js";
 import { accessLimits } from "../../../../../base/limits.js";
 import { changeAccess, newestAccess } from "../../../../../server/routing/access.js";
@@ -75,8 +75,7 @@ function holderOf({ entity }: Entry): Pick<Quota, "user" | "clientId"> {
     names.set(type, name ?? "*");
   }
   const [user = "", clientId = ""] = [names.get("user"), names.get("client-id")];
-  if (user !== "" && user !== "*" && !isAnyName(user))
-    invalid(`the user is ${shown(user)}; use 1 to ${accessLimits.nameLength} characters from a-z 0-9 . _ - @`);
+  if (user !== "" && user !== "*" && !isAnyName(user)) invalid(`the user is ${shown(user)}; use ${STORED_NAMES}`);
   if (!isClientId(clientId))
     invalid(
       `the client-id is ${shown(clientId)}; use at most ${accessLimits.clientIdLength} printable ASCII characters`,

@@ -1,6 +1,5 @@
 /** Decides what Kafka's alterations of SCRAM credentials change in a user. */
-import { isStoredName } from "../../../../../base/access/access-names.js";
-import { accessLimits } from "../../../../../base/limits.js";
+import { isStoredName, STORED_NAMES } from "../../../../../base/access/access-names.js";
 import type { SetUser, StoredPassword } from "../../../../../core/cluster/access-info.js";
 import { type ScramParameters, verifierOf } from "../../../../../server/security/logins/scram.js";
 import type {
@@ -27,11 +26,7 @@ export function verifiersOf(
   present: StoredPassword | undefined,
 ): NonNullable<SetUser["verifiers"]> {
   if (!isStoredName(user)) {
-    refuse(
-      "UNACCEPTABLE_CREDENTIAL",
-      `the user name is ${shown(user)}; use 1 to ${accessLimits.nameLength} characters from a-z 0-9 . _ - @`,
-      "INVALID_NAME",
-    );
+    refuse("UNACCEPTABLE_CREDENTIAL", `the user name is ${shown(user)}; use ${STORED_NAMES}`, "INVALID_NAME");
   }
   const verifiers: { [Hash in ScramParameters["hash"]]?: string | null } = {};
   for (const alteration of alterations) {
