@@ -184,6 +184,9 @@ export const JOB_FEATURES_LEVEL = 9;
 /** An MQTT coordinator builds restored sessions in slices: the step `draft`, and `usesDraft` in the step `restore`. */
 export const RESTORE_DRAFTS_LEVEL = 10;
 
+/** The demotions of jobs in record indexes, marks, leases and horizons, and the priorities of quorum queues. */
+export const FINE_PRIORITIES_LEVEL = 10;
+
 /** `forgetsRelease` in the step `reschedule`. */
 export const FETCHED_JOBS_LEVEL = 10;
 

@@ -6,6 +6,7 @@
 import { QuireError } from "../errors.js";
 import { limits, queueLimits } from "../limits.js";
 import { shown } from "../shown.js";
+import { DEMOTION_MAX } from "./fine-priority.js";
 import { checkFlowLink, type FlowLink, flowLinkBytes } from "./flow-link.js";
 import { QUEUE_NUMBERS } from "./queue-settings.js";
 
@@ -24,6 +25,8 @@ export interface JobOptions {
   readonly tenant: string;
   /** Counts from the time at which the job is accepted or due, and may be 0. From feature level 9 on. */
   readonly ttlMs?: number;
+  /** See fine-priority.ts. Ignored below feature level 10. */
+  readonly demotion?: number;
   /** A value of `IdMode`. This option and the following ones need `JOB_FEATURES_LEVEL`. */
   readonly idMode?: number;
   readonly failuresMax?: number;
@@ -74,7 +77,7 @@ export interface Duplicate {
 }
 
 /** The names of the options in error messages, which differ between the client and the protocol. */
-export type JobOptionNames = Readonly<Record<Exclude<keyof JobOptions, "ttlMs" | "flow">, string>>;
+export type JobOptionNames = Readonly<Record<Exclude<keyof JobOptions, "ttlMs" | "demotion" | "flow">, string>>;
 
 export const PROTOCOL_NAMES: JobOptionNames = {
   priority: "priority",
@@ -99,6 +102,7 @@ export function checkJobOptions(options: JobOptions, nowMs: number, names: JobOp
   checkRange(names.expiresAtMs, expiresAtMs, limits.timestampMsMax);
   checkRange(names.deduplicateMs, deduplicateMs, queueLimits.delayMs);
   if (options.ttlMs !== undefined) checkRange("ttl_ms", options.ttlMs, queueLimits.ttlMs);
+  if (options.demotion !== undefined) checkRange("demotion", options.demotion, priority === 0 ? 0 : DEMOTION_MAX);
   checkText(names.jobId, jobId);
   checkText(names.tenant, tenant);
   if (delayMs > 0 && deliverAtMs > 0) refuse(names.delayMs, `and ${names.deliverAtMs} are both set; set one of them`);

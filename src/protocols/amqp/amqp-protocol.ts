@@ -31,7 +31,7 @@ export const amqpProtocol: Protocol = {
 };
 
 function createAmqpRouting({ routing: core, config }: Host): AmqpRouting {
-  const { confirmNeeds, suspendedRouteMs } = amqpConfig(config);
+  const { confirmNeeds, suspendedRouteMs, exactPriorities } = amqpConfig(config);
   const routing: AmqpRouting = {
     ...core,
     get amqp() {
@@ -44,6 +44,7 @@ function createAmqpRouting({ routing: core, config }: Host): AmqpRouting {
     },
     amqpConfirmNeeds: confirmNeeds,
     suspendedRouteMs,
+    hasExactPriorities: exactPriorities,
   };
   const amqp = createAmqpParts(routing);
   return routing;

@@ -21,6 +21,7 @@ const Options = {
   retryDelayMsMin: varintField(11),
   retryDelayMsMax: varintField(12),
   flow: bytesField(13),
+  demotion: varintField(14),
 } as const;
 const DuplicateField = { position: varintField(1), originalOffset: varintField(2) } as const;
 
@@ -39,6 +40,7 @@ export function writeBatchJob(sink: Sink, tag: number, { position, keyHash, opti
     sink.string(Options.tenant, options.tenant);
     if (options.ttlMs !== undefined) sink.alwaysInteger(Options.ttlMs, options.ttlMs);
     writeFeatures(sink, options);
+    if (options.demotion !== undefined) sink.alwaysInteger(Options.demotion, options.demotion);
     sink.end();
   }
   sink.end();
@@ -87,6 +89,7 @@ export function readJobOptions(reader: ProtoReader): JobOptions {
     else if (tag === Options.deduplicateMs) options.deduplicateMs = reader.integer();
     else if (tag === Options.tenant) options.tenant = reader.string();
     else if (tag === Options.ttlMs) options.ttlMs = reader.integer();
+    else if (tag === Options.demotion) options.demotion = reader.int32();
     else readFeature(reader, tag, options);
   }
   return options;

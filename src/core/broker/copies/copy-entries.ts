@@ -4,6 +4,7 @@ import { crc32 } from "../../../base/algorithms/crc32.js";
 import { QuireError } from "../../../base/errors.js";
 import { offset } from "../../../base/ids.js";
 import { limits, queueLimits } from "../../../base/limits.js";
+import { lacksFinePriorities } from "../../../base/queues/fine-priority.js";
 import { checkCopiedLink } from "../../../base/queues/flow-link.js";
 import { QUEUE_NUMBERS } from "../../../base/queues/queue-settings.js";
 import { batchEnd, type CopiedBatch } from "../../../base/records/copied-batch.js";
@@ -120,9 +121,9 @@ export function recordIndexOf(
   if (batch.jobs.length === 0) return undefined;
   // The groups of a copy have other ids and are at other points. They learn of skipped unique jobs from the progress of
   // their source.
-  const given = checkedJobs(batch).map((job) =>
-    job.idMode ? { ...job, skippedBy: undefined, rivals: undefined } : job,
-  );
+  const given = checkedJobs(batch)
+    .map((job) => (job.idMode ? { ...job, skippedBy: undefined, rivals: undefined } : job))
+    .map((job) => (job.demotion && lacksFinePriorities(view) ? { ...job, demotion: undefined } : job));
   if (given.length === 0) return undefined;
   if (given.some(usesJobFeatures)) checkJobFeaturesEnabled(view);
   const state = findState(replica, QueueState);
@@ -145,6 +146,7 @@ function checkedJobs({ jobs: bytes, recordCount, baseOffset }: CopiedBatch): rea
   const isValid = ({
     position,
     priority,
+    demotion,
     dueMs,
     expiresMs,
     uniqueUntilMs,
@@ -156,6 +158,7 @@ function checkedJobs({ jobs: bytes, recordCount, baseOffset }: CopiedBatch): rea
     replaces.every((earlier) => earlier < baseOffset + position) &&
     RETRY_FIELDS.every((name) => (retries?.[name] ?? 0) <= QUEUE_NUMBERS[name].max) &&
     priority <= queueLimits.priority &&
+    (priority > 0 || demotion === undefined) &&
     Math.max(dueMs, expiresMs) <= limits.timestampMsMax &&
     uniqueUntilMs <= UNIQUE_UNTIL_MS_MAX &&
     Buffer.byteLength(jobId) <= queueLimits.nameBytes;

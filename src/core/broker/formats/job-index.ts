@@ -8,6 +8,7 @@
  */
 
 import { QuireError } from "../../../base/errors.js";
+import { DEMOTION_MAX } from "../../../base/queues/fine-priority.js";
 import type { FlowLink } from "../../../base/queues/flow-link.js";
 import { IdMode } from "../../../base/queues/job-options.js";
 import { ByteReader, ByteWriter } from "./bytes.js";
@@ -47,6 +48,8 @@ export interface IndexedJob {
   readonly rivals?: readonly number[] | undefined;
   /** 20 further bits of a hash of the tenant. */
   readonly tenantCheck?: number | undefined;
+  /** See fine-priority.ts. From feature level 10 on. */
+  readonly demotion?: number | undefined;
 }
 
 /** One of the times at which a schedule appends a record. */
@@ -71,6 +74,8 @@ const PRIORITY = 15;
  * `tenantCheck` is stored above the flags. Earlier releases ignore it there, so such jobs can still be copied to them.
  */
 const TENANT_CHECK_UNIT = 2 ** 22;
+/** `demotion` takes the five bits below it, which earlier releases ignore too. */
+const DEMOTION_SHIFT = 17;
 const Flag = {
   due: 16,
   key: 32,
@@ -121,6 +126,7 @@ function writeJob(writer: ByteWriter, job: IndexedJob, recordsBefore: number): v
   writer.number(recordsBefore + position);
   writer.number(
     (job.tenantCheck ?? 0) * TENANT_CHECK_UNIT +
+      ((job.demotion ?? 0) << DEMOTION_SHIFT) +
       (priority | times | names | (isDuplicate ? Flag.duplicate : 0) | featureFlags(job) | listFlags(job)),
   );
   if (dueMs !== 0) writer.number(dueMs);
@@ -196,6 +202,8 @@ function readJob(reader: ByteReader): IndexedJob {
     job.retries = { failuresMax: reader.number(), retryDelayMsMin: reader.number(), retryDelayMsMax: reader.number() };
   if (flags & Flag.flow) job.flow = readLink(reader);
   if (flags >= TENANT_CHECK_UNIT) job.tenantCheck = Math.floor(flags / TENANT_CHECK_UNIT) % 2 ** 20;
+  const demotion = (flags >> DEMOTION_SHIFT) & DEMOTION_MAX;
+  if (demotion !== 0) job.demotion = demotion;
   return job;
 }
 

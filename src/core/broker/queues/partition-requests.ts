@@ -4,6 +4,7 @@ import { unreachable } from "../../../base/assert.js";
 import { QuireError } from "../../../base/errors.js";
 import { ATTACHED_JOBS_LEVEL } from "../../../base/feature-level.js";
 import { queueLimits } from "../../../base/limits.js";
+import { finePriorityOf } from "../../../base/queues/fine-priority.js";
 import type { Dispatcher } from "./dispatch/dispatcher.js";
 import { notReady } from "./dispatch/not-ready.js";
 import { currentJob } from "./ids/current-job.js";
@@ -154,7 +155,7 @@ async function reviveStep({ partition, state, group }: Dispatcher, offsets: read
   for (const offset of offsets) {
     const batch = await partition.batches.load(offset);
     const at = batch?.positionOf(offset) ?? 0;
-    priorities.push(batch?.job(at)?.priority ?? 0);
+    priorities.push(finePriorityOf(batch?.job(at), partition.services.view));
     keys.push(state.isOrdered ? (batch?.job(at)?.key ?? batch?.key(at) ?? 0) : 0);
   }
   return { kind: "revive", group: group.info.id, offsets, priorities, keys } as const;

@@ -1,6 +1,7 @@
 import { QuireError } from "../../../base/errors.js";
 import { FETCHED_JOBS_LEVEL } from "../../../base/feature-level.js";
 import { queueLimits } from "../../../base/limits.js";
+import { finePriorityOf } from "../../../base/queues/fine-priority.js";
 import { readableOffset } from "../readable-range.js";
 import type { Dispatcher } from "./dispatch/dispatcher.js";
 import { currentJob } from "./ids/current-job.js";
@@ -60,7 +61,7 @@ export async function rescheduleJob(
     group: request.group,
     offsets: [offset],
     dueMs,
-    priority: job?.priority ?? 0,
+    priority: finePriorityOf(job, partition.services.view),
     key,
     ...(partition.services.view.featureLevel >= FETCHED_JOBS_LEVEL && { forgetsRelease: true }),
   });

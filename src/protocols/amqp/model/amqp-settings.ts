@@ -1,6 +1,6 @@
 /** The listener and the settings of AMQP. */
 import { AMQP_LEVEL } from "../../../base/feature-level.js";
-import { address, choice, duration, text } from "../../../base/settings/kinds.js";
+import { address, choice, duration, text, yesOrNo } from "../../../base/settings/kinds.js";
 import {
   type HasProtocols,
   type ManagementPort,
@@ -53,6 +53,10 @@ const settings = {
     doc:
       "How long messages are refused for a binding or alternate exchange whose author has lost a permission. " +
       "Later ones skip it.",
+  }),
+  exactPriorities: yesOrNo({
+    default: true,
+    doc: "Whether quorum queues obey priorities, and stored queues tell more than ten apart.",
   }),
 };
 

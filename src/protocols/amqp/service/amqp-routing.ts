@@ -15,6 +15,8 @@ export interface AmqpRouting extends Routing {
   readonly amqpConfirmNeeds: ConfirmNeeds;
   /** The setting `amqp.suspendedRouteMs`. */
   readonly suspendedRouteMs: number;
+  /** The setting `amqp.exactPriorities`. */
+  readonly hasExactPriorities: boolean;
 }
 
 /** The services of AMQP. Every broker has them, because any broker may lead a queue or be the controller. */

@@ -1,6 +1,7 @@
 /** Writes messages to the topic of a stored queue or a stream. */
 
 import { QuireError, toQuireError } from "../../../base/errors.js";
+import { FINE_PRIORITIES_LEVEL } from "../../../base/feature-level.js";
 import { KIB, queueLimits } from "../../../base/limits.js";
 import { type JobOptions, NO_JOB_OPTIONS } from "../../../base/queues/job-options.js";
 import { compactionOf } from "../../../base/topics/cleanup.js";
@@ -9,7 +10,7 @@ import { write } from "../../../server/routing/streams/write.js";
 import { NO_QUOTA } from "../../../server/security/quotas/call-quota.js";
 import type { SessionCall } from "../../../server/security/session-call.js";
 import { recordOfMessage } from "../model/message-record.js";
-import { levelOf } from "../model/priority-level.js";
+import { exactLevelOf, levelOf } from "../model/priority-level.js";
 import { bytesOf } from "../model/short-text.js";
 import type { StoredQueueInfo } from "../model/topology.js";
 import { amqpOf } from "../state/local-amqp.js";
@@ -121,7 +122,7 @@ export function recordsFor(
     const { value, headers } = published.record ?? recordOfMessage(published.message);
     const { routingKey } = published.message;
     // A stream ignores the options, but its topic may have queue groups too.
-    const job = jobOf(queue, published);
+    const job = jobOf(routing, queue, published);
     const hasKey = isKeyed && routingKey !== "" && !(isMapped && hasLeftMqtt(routing, queue.vhost, published.message));
     return hasKey ? { key: bytesOf(routingKey), value, headers, job } : { value, headers, job };
   });
@@ -134,7 +135,7 @@ export function topicRefusal(
   published: Published,
 ): QuireError | undefined {
   const { subscribers } = routing.dataPlane.parts;
-  const job = subscribers?.guards(queue.topic) === true ? jobOf(queue, published) : null;
+  const job = subscribers?.guards(queue.topic) === true ? jobOf(routing, queue, published) : null;
   if (job === null || hasLeftMqtt(routing, queue.vhost, published.message)) return undefined;
   return subscribers?.orderRefusal(
     { topic: queue.topic, key: bytesOf(published.message.routingKey), nowMs: routing.time.now().latestMs },
@@ -142,11 +143,24 @@ export function topicRefusal(
   );
 }
 
-function jobOf({ rules }: StoredQueueInfo, { message: { properties }, delayMs }: Published): JobOptions | null {
-  const priority = levelOf(properties.priority, rules.priorityMax);
+function jobOf(routing: AmqpRouting, queue: StoredQueueInfo, { message, delayMs }: Published): JobOptions | null {
+  const { properties } = message;
+  const level = properties.priority ? priorityOptions(routing, queue, properties.priority) : undefined;
   const ttlMs = Number.parseInt(properties.expiration ?? "", 10);
-  if (ttlMs >= 0) return { ...NO_JOB_OPTIONS, priority, delayMs, ttlMs: Math.min(ttlMs, queueLimits.ttlMs) };
-  return priority === 0 && delayMs === 0 ? null : { ...NO_JOB_OPTIONS, priority, delayMs };
+  if (ttlMs >= 0) return { ...NO_JOB_OPTIONS, ...level, delayMs, ttlMs: Math.min(ttlMs, queueLimits.ttlMs) };
+  return !level?.priority && delayMs === 0 ? null : { ...NO_JOB_OPTIONS, ...level, delayMs };
+}
+
+function priorityOptions(
+  { view, dataPlane, hasExactPriorities }: AmqpRouting,
+  { rules, topic }: StoredQueueInfo,
+  priority: number,
+): Pick<JobOptions, "priority" | "demotion"> {
+  // A topic with MQTT subscribers refuses priorities, and the declaration of a quorum queue has not asked for them.
+  const wouldRefuse = rules.type === "quorum" && dataPlane.parts.subscribers?.guards(topic) === true;
+  return hasExactPriorities && view.featureLevel >= FINE_PRIORITIES_LEVEL && !wouldRefuse
+    ? exactLevelOf(priority, rules)
+    : { priority: levelOf(priority, rules.priorityMax) };
 }
 
 /** Returns parts of at most `bytesMax`, in order. A larger record is a part of its own. */

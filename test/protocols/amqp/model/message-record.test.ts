@@ -3,6 +3,7 @@ import { test } from "node:test";
 import fc from "fast-check";
 import { QuireError } from "../../../../src/base/errors.js";
 import { limits } from "../../../../src/base/limits.js";
+import { DEMOTION_MAX } from "../../../../src/base/queues/fine-priority.js";
 import {
   type FieldTable,
   type FieldValue,
@@ -16,7 +17,7 @@ import {
   type RecordHeader,
   recordOfMessage,
 } from "../../../../src/protocols/amqp/model/message-record.js";
-import { levelOf } from "../../../../src/protocols/amqp/model/priority-level.js";
+import { exactLevelOf, levelOf } from "../../../../src/protocols/amqp/model/priority-level.js";
 import { bytesOf, textOf } from "../../../../src/protocols/amqp/model/short-text.js";
 import { encodeTable, readTable } from "../../../../src/protocols/amqp/model/table-codec.js";
 
@@ -180,6 +181,19 @@ test("priorities are capped by the queue's, and scaled above 9 without joining t
     [levelOf(7, 0), levelOf(7, 5), levelOf(undefined, 5), levelOf(0, 255), levelOf(1, 255), levelOf(255, 255)],
     [0, 5, 0, 0, 1, 9],
   );
+});
+
+test("with any x-max-priority, a higher priority leaves earlier and stays on its former level", () => {
+  for (let priorityMax = 0; priorityMax <= 255; priorityMax++) {
+    let before = -1;
+    for (let given = 0; given <= 255; given++) {
+      const { priority, demotion = 0 } = exactLevelOf(given, { type: "classic", priorityMax });
+      const urgency = priority * (DEMOTION_MAX + 1) - demotion;
+      assert.ok(priority === levelOf(given, priorityMax) && demotion <= DEMOTION_MAX);
+      assert.ok(given > priorityMax ? urgency === before : urgency > before);
+      before = urgency;
+    }
+  }
 });
 
 test("a delay is a positive number of any type, or its digits", () => {

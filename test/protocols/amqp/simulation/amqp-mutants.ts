@@ -1,4 +1,4 @@
-import { type Mutant, mutantsOf } from "../../../simulation/mutants/mutant.js";
+import { leftTo, type Mutant, mutantsOf } from "../../../simulation/mutants/mutant.js";
 
 const mutant = mutantsOf("amqp");
 
@@ -13,6 +13,14 @@ export const amqpMutants: readonly Mutant[] = [
     "Number(offset < (this.#doubtfulBefore[priority] ?? 0))",
     "0",
   ]),
+  leftTo(
+    "test/protocols/amqp/scenarios/priorities.slow.test.ts",
+    mutant("a mark loses the demotion of its job", [
+      "core/broker/queues/state/marks.js",
+      "flags >> DEMOTION_SHIFT",
+      "0",
+    ]),
+  ),
   mutant("a dead letter is finished although its target has not confirmed it", [
     "protocols/amqp/state/message-limits/exchange-letters.js",
     "refusals.get(position)",

@@ -1,5 +1,6 @@
 import { groupBy } from "../../../../base/algorithms/group-by.js";
 import { queueLimits } from "../../../../base/limits.js";
+import { finePriorityOf } from "../../../../base/queues/fine-priority.js";
 import { hasTenantLimits } from "../../../../base/queues/queue-settings.js";
 import type { Dispatcher } from "../../queues/dispatch/dispatcher.js";
 import type { FollowAttemptsStep } from "../../queues/state/queue-steps.js";
@@ -33,7 +34,7 @@ export async function importPostponements(
     if (options?.isDuplicate !== true)
       jobs.push({
         ...job,
-        priority: options?.priority ?? 0,
+        priority: finePriorityOf(options, partition.services.view),
         key: state.isOrdered ? (options?.key ?? batch.key(at)) : 0,
       });
   }

@@ -1,4 +1,5 @@
 import { queueLimits } from "../../../../base/limits.js";
+import { priorityIn } from "../../../../base/queues/fine-priority.js";
 import { storedTimeOf } from "../../tiers/state/stored-time.js";
 import { blockedOffsets } from "../flows/flow-lookup.js";
 import type { LedQueuePartition } from "../leader/led-partition.js";
@@ -119,7 +120,7 @@ export class JobCounter {
       else if (state.flows?.blocked.has(offset) === true || (dueMs > nowMs && isOnlyRescheduled(job))) moved += 1;
       else if (dueMs > nowMs) retrying += 1;
       else {
-        add(waitingByPriority, priority, 1);
+        add(waitingByPriority, priorityIn(priority), 1);
         oldestMs = Math.min(oldestMs, this.noteWaiting(job));
       }
     }
@@ -194,7 +195,7 @@ export class JobCounter {
       if (isDue && soonMs < counts.validUntilMs && state.isUnfinished(offset)) counts.validUntilMs = soonMs;
       if (!state.isUntouched(offset)) return;
       if (isDue) {
-        add(counts.byPriority, priority, 1);
+        add(counts.byPriority, priorityIn(priority), 1);
         counts.oldestMs = Math.min(counts.oldestMs, timeMs);
       } else {
         counts.delayed += 1;

@@ -1,3 +1,4 @@
+import { finePriorityOf } from "../../../../base/queues/fine-priority.js";
 import { firstPosition } from "../../formats/first-position.js";
 import { BLOCKED_MS } from "../flows/flow-job.js";
 import { type JobBatch, withRecord } from "../leader/job-batch.js";
@@ -300,7 +301,7 @@ export class JobFinder {
         );
       else
         this.#add(
-          { offset, priority: job.priority, key: job.key, tenant: job.tenant },
+          { offset, priority: finePriorityOf(job, this.#partition.services.view), key: job.key, tenant: job.tenant },
           this.#waitsUntil(job.dueMs, nowMs),
           false,
           this.#keys.fingerprintOf(batch, at),

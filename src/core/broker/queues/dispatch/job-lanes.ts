@@ -1,8 +1,10 @@
+import { type FinePriority, priorityIn } from "../../../../base/queues/fine-priority.js";
 import type { PrioritySet } from "../../../../base/queues/priority-share.js";
 import type { TriedJob } from "../state/tried-jobs.js";
 import { DueHeap } from "./due-heap.js";
 import { FairLane, RecentTenants } from "./fair-lane.js";
 import { FifoLane } from "./fifo-lane.js";
+import { GradedLane } from "./graded-lane.js";
 import { EMPTY, JobSlots } from "./job-slots.js";
 import { KeyOrder, UNKNOWN } from "./key-order.js";
 
@@ -14,6 +16,8 @@ const JOBS_MAX = 2_000_000;
 const KEYS_MAX = 200_000;
 /** The tenant of jobs with a history. They have turns of their own, and do not count as recent jobs of a tenant. */
 export const TRIED = 0x7fff_ffff;
+
+type Lane = FairLane | FifoLane | GradedLane;
 
 /**
  * Decides in which order the jobs of one group and partition are handed out. A job passes three stages: it waits until
@@ -27,7 +31,7 @@ export class JobLanes {
   readonly keys: KeyOrder;
   readonly #delayed: DueHeap;
   readonly #retries: DueHeap;
-  readonly #lanes: (FairLane | FifoLane | undefined)[] = [];
+  readonly #lanes: (Lane | undefined)[] = [];
   /** Undefined if the lanes are first in, first out. */
   readonly #recent: RecentTenants | undefined;
   /** The newest slot of each job with a history that waits for its key. */
@@ -102,14 +106,15 @@ export class JobLanes {
    */
   add(
     offset: number,
-    priority: number,
+    priority: FinePriority,
     key: number,
     tenant: number,
     dueMs: number,
     isExtra = false,
     fingerprint = UNKNOWN,
   ): number {
-    const slot = this.slots.create(offset, priority, key, tenant, isExtra);
+    const obeyed = this.#recent === undefined ? priority : priorityIn(priority);
+    const slot = this.slots.create(offset, obeyed, key, tenant, isExtra);
     if (key !== 0) this.keys.setFingerprint(slot, fingerprint);
     if (dueMs === 0) this.#admit(slot);
     // A rescheduled job joins the line of its key like a delayed one, also when a new leader restores that line.
@@ -118,7 +123,7 @@ export class JobLanes {
   }
 
   /** Adds a job with a history. `key` is 0 if the job still holds its key. */
-  addTried(offset: number, priority: number, key: number, dueMs: number, history?: TriedJob): void {
+  addTried(offset: number, priority: FinePriority, key: number, dueMs: number, history?: TriedJob): void {
     const slot = this.add(offset, priority, key, TRIED, dueMs);
     if (key === 0 || history === undefined) return;
     this.#places ??= new WeakMap();
@@ -193,12 +198,16 @@ export class JobLanes {
   }
 
   /** Returns the lane to which the caller adds the job, and counts the job. */
-  #laneFor(slot: number): FairLane | FifoLane {
-    const priority = this.slots.priorities[slot] as number;
+  #laneFor(slot: number): Lane {
+    const fine = this.slots.priorities[slot] as number;
+    const priority = priorityIn(fine);
     this.#priorities |= 1 << priority;
     this.#ready += 1;
     this.#lanes[priority] ??=
       this.#recent === undefined ? new FifoLane(this.slots) : new FairLane(this.slots, this.#recent);
+    const lane = this.#lanes[priority];
+    if (fine === priority || !(lane instanceof FifoLane)) return lane;
+    this.#lanes[priority] = new GradedLane(this.slots, lane);
     return this.#lanes[priority];
   }
 }

@@ -1,4 +1,4 @@
-import { NO_FLOAT64S, NO_INT32S, NO_UINT8S } from "../../../../base/empty-arrays.js";
+import { NO_FLOAT64S, NO_INT32S, NO_UINT8S, NO_UINT16S } from "../../../../base/empty-arrays.js";
 
 /** A list of slots, as the number of its last slot. The last slot links to the first, so one number is enough. */
 export type SlotList = number;
@@ -21,7 +21,8 @@ export class JobSlots {
    * already.
    */
   keys = NO_INT32S;
-  priorities = NO_UINT8S;
+  /** Values of `FinePriority`. */
+  priorities = NO_UINT16S;
   #isExtra = NO_UINT8S;
   #nexts = NO_INT32S;
   #free = EMPTY;
@@ -110,13 +111,13 @@ export class JobSlots {
     this.offsets = filled(new Float64Array(capacity), this.offsets);
     this.tenants = filled(new Int32Array(capacity), this.tenants);
     this.keys = filled(new Int32Array(capacity), this.keys);
-    this.priorities = filled(new Uint8Array(capacity), this.priorities);
+    this.priorities = filled(new Uint16Array(capacity), this.priorities);
     this.#isExtra = filled(new Uint8Array(capacity), this.#isExtra);
     this.#nexts = filled(new Int32Array(capacity), this.#nexts);
   }
 }
 
-export function filled<Numbers extends Float64Array | Int32Array | Uint8Array>(
+export function filled<Numbers extends Float64Array | Int32Array | Uint16Array | Uint8Array>(
   target: Numbers,
   source: Numbers,
 ): Numbers {

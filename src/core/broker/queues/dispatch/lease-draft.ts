@@ -1,4 +1,5 @@
 import { KIB, queueLimits } from "../../../../base/limits.js";
+import { priorityIn } from "../../../../base/queues/fine-priority.js";
 import type { JobRecords } from "../leader/job-batch.js";
 import type { LeaseDelivery } from "../queues-port.js";
 import type { LeasedJobs } from "../state/lease.js";
@@ -116,7 +117,7 @@ export class LeaseDraft {
       offsets: this.offsets,
       baseTimestampsMs,
       earlierAttempts: this.#earlierAttempts,
-      priorities: this.#priorities,
+      priorities: this.#priorities.map(priorityIn),
       jobIds,
       records: slices.length === 1 ? (slices[0] as Buffer) : Buffer.concat(slices),
       alone: this.isAlone,

@@ -1,3 +1,4 @@
+import { demotionIn, type FinePriority, finePriority, priorityIn } from "../../../../base/queues/fine-priority.js";
 import { ByteReader, ByteWriter, ownCopy } from "../../formats/bytes.js";
 import { firstPosition } from "../../formats/first-position.js";
 import { OffsetSet } from "../../formats/offset-set.js";
@@ -8,7 +9,7 @@ import { OffsetSet } from "../../formats/offset-set.js";
  */
 export interface Mark {
   offset: number;
-  priority: number;
+  priority: FinePriority;
   isDelayed: boolean;
   /** The due time of a delayed record. For other records, the time of their acceptance. */
   timeMs: number;
@@ -29,6 +30,8 @@ export interface MarkPage {
 
 const MARKS_PER_PAGE = 256;
 const PRIORITY = 15;
+/** The demotion is stored above the flags. */
+const DEMOTION_SHIFT = 8;
 const Flag = { delayed: 16, key: 32, expires: 64, tenant: 128 } as const;
 
 /** The marks of a partition in the order of their offsets, in 3 to 12 bytes each. All queue groups share them. */
@@ -152,7 +155,8 @@ function extended(page: MarkPage | undefined, marks: readonly Mark[]): MarkPage 
   for (const { offset, priority, isDelayed, timeMs, expiresMs, key, tenant } of marks) {
     writer.number(offset - to);
     writer.number(
-      priority |
+      priorityIn(priority) |
+        (demotionIn(priority) << DEMOTION_SHIFT) |
         (isDelayed ? Flag.delayed : 0) |
         (key ? Flag.key : 0) |
         (expiresMs ? Flag.expires : 0) |
@@ -184,7 +188,7 @@ export function readPage(page: MarkPage, from: number, to: number, visit: (mark:
     mark.offset += reader.number() + 1;
     if (mark.offset >= to) return;
     const flags = reader.number();
-    mark.priority = flags & PRIORITY;
+    mark.priority = finePriority(flags & PRIORITY, flags >> DEMOTION_SHIFT);
     mark.isDelayed = (flags & Flag.delayed) !== 0;
     mark.timeMs += reader.signed();
     mark.expiresMs = flags & Flag.expires ? reader.number() : 0;

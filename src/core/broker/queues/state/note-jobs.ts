@@ -1,4 +1,5 @@
 import { queueLimits } from "../../../../base/limits.js";
+import { finePriority } from "../../../../base/queues/fine-priority.js";
 import type { Frame } from "../../../../base/records/frame.js";
 import type { IndexedJob } from "../../formats/job-index.js";
 import type { FlowEntries } from "../flows/flow-entries.js";
@@ -35,9 +36,10 @@ export function noteJobs(state: JobNotes, jobs: readonly IndexedJob[], entry: Jo
   const marksUndelayed = state.marks.offsets.size < UNDELAYED_MARKS_MAX;
   const marks: Mark[] = [];
   for (const job of jobs) {
-    const { position, priority, expiresMs, key, tenant, jobId, uniqueUntilMs, isDuplicate, flow } = job;
+    const { position, expiresMs, key, tenant, jobId, uniqueUntilMs, isDuplicate, flow } = job;
     if (isDuplicate) continue;
     const offset = baseOffset + position;
+    const priority = finePriority(job.priority, job.demotion);
     if (jobId !== "") state.jobIds.add(jobId, offset, uniqueUntilMs);
     // A restore finishes jobs before their records. They must not take the room of the unfinished ones.
     if (flow !== undefined && !isTransactional && state.groups.size > 0 && state.nextNeeded(offset) !== offset)

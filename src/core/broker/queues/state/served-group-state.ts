@@ -26,12 +26,17 @@ export type ServedStep = {
   | { readonly kind: "close"; readonly closure: Closure }
 );
 
-/** Offsets by priority. A missing one is 0. */
+/**
+ * Offsets by `FinePriority`. A missing one is 0. An array, unless it has a demotion, which needs feature level 10: an
+ * array would then consist of hundreds of zeros.
+ */
+export type Horizon = Readonly<Record<number, number>>;
+
 export interface Horizons {
   /** A leader may send the jobs before these offsets before their lease is committed. */
-  readonly earlyBefore: readonly number[];
+  readonly earlyBefore: Horizon;
   /** An earlier leader may have sent the jobs before these offsets. */
-  readonly doubtfulBefore: readonly number[];
+  readonly doubtfulBefore: Horizon;
 }
 
 export interface SavedServedGroup extends Horizons {

@@ -1,6 +1,7 @@
+import { queueLimits } from "../../../../base/limits.js";
 import type { LeaseDraft } from "../../../../core/broker/queues/dispatch/lease-draft.js";
 import type { LedQueuePartition } from "../../../../core/broker/queues/leader/led-partition.js";
-import type { ServedGroupState } from "../../../../core/broker/queues/state/served-group-state.js";
+import type { Horizon, ServedGroupState } from "../../../../core/broker/queues/state/served-group-state.js";
 
 /**
  * The horizon is ahead by the number of jobs in the current and the previous period. It is moved when half of that is
@@ -8,6 +9,14 @@ import type { ServedGroupState } from "../../../../core/broker/queues/state/serv
  */
 const PERIOD_MS = 400;
 const LEAD_MIN = 8;
+
+/** Returns a horizon with an offset for each priority that `given` has. */
+function horizonOf(given: Horizon, offsetOf: (priority: number, offset: number) => number): Horizon {
+  const offsets: number[] = [];
+  for (const [priority, offset] of Object.entries(given))
+    offsets[Number(priority)] = offsetOf(Number(priority), offset);
+  return offsets.length > queueLimits.priority + 1 ? { ...offsets } : Array.from(offsets, (offset) => offset ?? 0);
+}
 
 /**
  * Keeps `redelivered` true for every message that a client may have seen, without a second commit for each delivery. A
@@ -18,10 +27,10 @@ const LEAD_MIN = 8;
 export class SendHorizon {
   readonly #partition: Pick<LedQueuePartition, "writer" | "services">;
   readonly #group: number;
-  readonly #doubtfulBefore: readonly number[];
+  readonly #doubtfulBefore: Horizon;
   /** Never beyond the committed horizon, nor beyond one that is proposed. */
-  #earlyBefore: readonly number[];
-  /** The offset after the last job that this leader has handed out, by priority. */
+  #earlyBefore: Horizon;
+  /** The offset after the last job that this leader has handed out, by priority. It has holes. */
   #next: number[] = [];
   #unapplied = 0;
   #periodEndMs = 0;
@@ -36,14 +45,14 @@ export class SendHorizon {
     this.#partition = partition;
     this.#group = group;
     this.#earlyBefore = earlyBefore;
-    this.#doubtfulBefore = Array.from({ length: Math.max(earlyBefore.length, doubtfulBefore.length) }, (_, priority) =>
+    this.#doubtfulBefore = horizonOf({ ...earlyBefore, ...doubtfulBefore }, (priority) =>
       Math.max(doubtfulBefore[priority] ?? 0, Math.min(earlyBefore[priority] ?? 0, partition.replica.highWatermark)),
     );
   }
 
   /** The offset from which no job is doubtful. */
   get doubtfulEnd(): number {
-    return Math.max(0, ...this.#doubtfulBefore);
+    return Math.max(0, ...Object.values(this.#doubtfulBefore));
   }
 
   /**
@@ -54,8 +63,7 @@ export class SendHorizon {
     if (isDelayed || offset >= (this.#earlyBefore[priority] ?? 0)) draft.mustWait = true;
     if (isDelayed) return 0;
     this.#jobs += 1;
-    while (this.#next.length <= priority) this.#next.push(0);
-    this.#next[priority] = Math.max(this.#next[priority] as number, offset + 1);
+    this.#next[priority] = Math.max(this.#next[priority] ?? 0, offset + 1);
     return Number(offset < (this.#doubtfulBefore[priority] ?? 0));
   }
 
@@ -67,9 +75,9 @@ export class SendHorizon {
     const lead = this.#lead();
     const isOff = (next: number, priority: number): boolean => {
       const left = (this.#earlyBefore[priority] ?? 0) - next;
-      return next > 0 && (left < lead / 2 || left > 2 * lead);
+      return left < lead / 2 || left > 2 * lead;
     };
-    if (this.#unapplied === 0 && this.#next.some(isOff)) this.#propose(this.#next.map((next) => next && next + lead));
+    if (this.#unapplied === 0 && this.#next.some(isOff)) this.#propose(horizonOf(this.#next, (_, next) => next + lead));
   }
 
   /**
@@ -78,7 +86,7 @@ export class SendHorizon {
    */
   withdraw(): void {
     this.#next = [];
-    if (this.#unapplied > 0 || this.#earlyBefore.length > 0) this.#propose([]);
+    if (this.#unapplied > 0 || Object.keys(this.#earlyBefore).length > 0) this.#propose([]);
   }
 
   #lead(): number {
@@ -91,8 +99,10 @@ export class SendHorizon {
     return Math.max(LEAD_MIN, this.#jobs + this.#earlierJobs);
   }
 
-  #propose(earlyBefore: readonly number[]): void {
-    this.#earlyBefore = earlyBefore.map((offset, priority) => Math.min(offset, this.#earlyBefore[priority] ?? 0));
+  #propose(earlyBefore: Horizon): void {
+    this.#earlyBefore = horizonOf(earlyBefore, (priority, offset) =>
+      Math.min(offset, this.#earlyBefore[priority] ?? 0),
+    );
     this.#unapplied += 1;
     this.#partition.writer.addLater(
       { kind: "horizon", group: this.#group, earlyBefore, doubtfulBefore: this.#doubtfulBefore },

@@ -1,0 +1,80 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { numbers, Scenario, SECOND_MS } from "../../../simulation/scenarios/scenario.js";
+import { ScenarioQueue, valuesOf } from "./stored-queue-support.js";
+
+/** The value of each message is its priority. */
+async function publishEach(queue: ScenarioQueue, priorities: readonly number[]): Promise<void> {
+  const [through] = queue.followers;
+  await Promise.all(priorities.map((priority) => queue.publish([priority], { priority, through })));
+}
+
+test("all 256 priorities keep their order through a requeue and a failover, and workers see ten levels", () =>
+  Scenario.run(async (scenario) => {
+    const queue = await ScenarioQueue.declare(scenario, "q", { "x-max-priority": 255 });
+    await publishEach(queue, numbers(256));
+    const [far] = queue.followers;
+    const consumer = await queue.consume(far, { prefetch: 40 });
+    await scenario.until(() => consumer.seen.length === 40);
+    await consumer.subscription.close();
+    queue.leader?.process?.die();
+    await scenario.sleep(10 * SECOND_MS);
+
+    const { quire } = await scenario.connect();
+    const group = quire.topic("q").queue("amqp");
+    assert.deepEqual((await group.describe()).waitingByPriority, [1, 28, 28, 29, 28, 28, 29, 28, 28, 29]);
+    const seen = await queue.getAll(far);
+    assert.deepEqual(valuesOf(seen), numbers(256).reverse());
+    assert.ok(seen.slice(0, 40).every(({ redelivered }) => redelivered));
+  }));
+
+test("a worker gets the level of a message, in the queue's own group and in another one", () =>
+  Scenario.run(async (scenario) => {
+    const queue = await ScenarioQueue.declare(scenario, "q", { "x-max-priority": 255 });
+    const { quire } = await scenario.connect();
+    await publishEach(queue, [1, 230]);
+    for (const name of ["other", "amqp"]) {
+      const levels: number[] = [];
+      const worker = await quire.topic("q").work(name, (_value, { priority }) => void levels.push(priority));
+      await scenario.until(() => levels.length === 2);
+      await worker.close();
+      assert.deepEqual(levels, [9, 1]);
+    }
+  }));
+
+test("an urgent message does not put the backlog of its level in doubt", () =>
+  Scenario.run(async (scenario) => {
+    const queue = await ScenarioQueue.declare(scenario, "q", { "x-max-priority": 10 });
+    await queue.publish(numbers(50), { priority: 9 });
+    await queue.publish([100], { priority: 10 });
+    const [far] = queue.followers;
+    const consumer = await queue.consume(queue.leader ?? assert.fail(), { prefetch: 2 });
+    await scenario.until(() => consumer.seen.length === 2);
+    await scenario.sleep(100);
+    queue.leader?.process?.die();
+    await scenario.sleep(15 * SECOND_MS);
+    const seen = await queue.getAll(far);
+    assert.deepEqual(valuesOf(seen), [100, ...numbers(50)]);
+    assert.deepEqual([seen[1]?.redelivered, seen[20]?.redelivered], [true, false]);
+  }));
+
+test("a quorum queue orders the priorities from 5 to 31, and treats lower ones like none", () =>
+  Scenario.run(async (scenario) => {
+    const queue = await ScenarioQueue.declare(scenario, "q", { "x-queue-type": "quorum" });
+    await queue.publish([0]);
+    for (const priority of [1, 4, 5, 9, 8, 10, 31, 200]) await queue.publish([priority], { priority });
+    assert.deepEqual(valuesOf(await queue.getAll()), [31, 200, 10, 9, 8, 5, 0, 1, 4]);
+  }));
+
+test("without amqp.exactPriorities, both kinds of queues keep the order of release 0.3.0", () =>
+  Scenario.run(
+    async (scenario) => {
+      for (const [name, table] of Object.entries({ a: { "x-queue-type": "quorum" }, b: { "x-max-priority": 10 } })) {
+        const queue = await ScenarioQueue.declare(scenario, name, table);
+        for (const priority of [9, 10]) await queue.publish([priority], { priority });
+        assert.deepEqual(valuesOf(await queue.getAll()), [9, 10]);
+      }
+    },
+    {},
+    { flags: { "amqp-exact-priorities": "false" } },
+  ));
