@@ -170,6 +170,12 @@ export const AMQP_DURABILITY_LEVEL = 10;
  */
 export const MQTT_LEVEL = 9;
 
+/**
+ * Placeholders within a level of a rule, passwords from Mosquitto, and the command `drop-denied-mqtt`. Brokers of lower
+ * levels would take such a placeholder for plain text, and miss a denial.
+ */
+export const MQTT_IMPORT_LEVEL = 10;
+
 /** What RocketMQ clients need: half messages, deadlines of single jobs, and access keys. */
 export const ROCKETMQ_LEVEL = 9;
 

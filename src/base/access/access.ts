@@ -38,6 +38,8 @@ export interface Permission {
   readonly why?: string;
   /** The value of `%c` for the resource `mqtt`, whose `name` is an MQTT topic or filter. */
   readonly clientId?: string | undefined;
+  /** Present if reading some of the MQTT topics of a filter is enough, because each delivery is checked. */
+  readonly isPartial?: true;
   /**
    * Present if another permission implies this one. It then needs no rule that allows it, but a denial still refuses
    * it. Not for the resource `mqtt`.
@@ -83,7 +85,7 @@ export interface AccessRule {
   readonly resource: Resource;
   /**
    * A final `*` matches any rest, so `*` alone matches all names. Empty for the cluster. For `mqtt`, a filter in which
-   * a level may be `%u` or `%c`.
+   * a level may contain `%u` or `%c`.
    */
   readonly name: string;
 }

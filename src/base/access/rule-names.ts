@@ -4,7 +4,7 @@
  */
 
 import { QuireError } from "../errors.js";
-import { AMQP_LEVEL, KAFKA_LEVEL, MQTT_LEVEL } from "../feature-level.js";
+import { AMQP_LEVEL, KAFKA_LEVEL, MQTT_IMPORT_LEVEL, MQTT_LEVEL } from "../feature-level.js";
 import { limits } from "../limits.js";
 import { levelNotReached } from "../refusals.js";
 import { type AccessRule, isCoreResource, type Resource } from "./access.js";
@@ -30,7 +30,7 @@ export function ruleFilterProblem(filter: string): string | undefined {
   if (isShared(filter))
     return "begins with $share; a shared subscription needs one rule for its filter and one for its group";
   // With `%u-%c`, the user `a` could choose a client id that gives it the names of the user `a-b`.
-  if (/[^/]%[uc]|%[uc][^/]/.test(filter)) return "has %u or %c in a part of a level";
+  if (/%[uc][^/]*%[uc]/.test(filter)) return "has two placeholders in one level";
   return filterProblem(filter) ?? levelsProblem(filter);
 }
 
@@ -58,6 +58,12 @@ export function checkRuleNamesAtLevel(rules: readonly AccessRule[], featureLevel
     rules.some(({ resource, principal }) => resource === "mqtt" || isDeviceName(principal.slice("user:".length)))
   ) {
     throw levelNotReached("a rule for MQTT topics or for devices", { needed: MQTT_LEVEL, featureLevel });
+  }
+  if (
+    featureLevel < MQTT_IMPORT_LEVEL &&
+    rules.some(({ resource, name }) => resource === "mqtt" && /[^/]%[uc]|%[uc][^/]/.test(name))
+  ) {
+    throw levelNotReached("a rule with %u or %c in a part of a level", { needed: MQTT_IMPORT_LEVEL, featureLevel });
   }
   if (featureLevel < AMQP_LEVEL && !rules.every(({ resource }) => isCoreResource(resource)))
     throw levelNotReached("AMQP", { needed: AMQP_LEVEL, featureLevel });

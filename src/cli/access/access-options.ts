@@ -34,7 +34,7 @@ export const resourceOptions = {
   vhost: names("On this virtual host of AMQP"),
   exchange: names("On this AMQP exchange, as VHOST:NAME, such as /:events"),
   queue: names("On this AMQP queue, as VHOST:NAME, such as /:orders"),
-  mqtt: names("On the MQTT topics that match this filter. The level %u stands for the user, and %c for the client id"),
+  mqtt: names("On the MQTT topics that match this filter. %u stands for the user, and %c for the client id"),
   cluster: { type: "boolean", default: false, describe: "On the cluster itself, with its users, rules and quotas" },
 } as const;
 

@@ -39,7 +39,7 @@ function createMqttRouting({
   replicas,
   logger,
 }: Host): MqttRouting<MqttParts> {
-  const { strictMessages, emojiNames } = mqttConfig(config);
+  const { strictSubscriptions, deniedPublish, strictMessages, emojiNames } = mqttConfig(config);
   const routing: MqttRouting<MqttParts> = {
     ...core,
     get mqtt() {
@@ -48,6 +48,8 @@ function createMqttRouting({
     mqttBroker: {
       strictMessages,
       emojiNames,
+      strictSubscriptions,
+      deniedPublish,
       partitions: leaderServices.partitions,
       records,
       retained: leaderServices,

@@ -52,11 +52,22 @@ export class NameAccess {
     return allowsName(permissions.ruleLists, operation, name, this.#values);
   }
 
-  /** Like `CallAccess.require`, for the name of a message or the filter of a subscription, which may be shared. */
-  require(operation: "read" | "write", nameOrFilter: string): Promise<void> | undefined {
+  /**
+   * Like `CallAccess.require`, for the name of a message or the filter of a subscription, which may be shared. With
+   * `isPartial`, a filter that is not shared needs a rule for only some of its names.
+   */
+  require(operation: "read" | "write", nameOrFilter: string, { isPartial = false } = {}): Promise<void> | undefined {
     const { permissions, caller } = this.#call;
     if (permissions === undefined || (operation === "write" && this.mayPublish(nameOrFilter))) return undefined;
-    const needed: Permission[] = [{ operation, resource: "mqtt", name: nameOrFilter, clientId: this.#values.clientId }];
+    const needed: Permission[] = [
+      {
+        operation,
+        resource: "mqtt",
+        name: nameOrFilter,
+        clientId: this.#values.clientId,
+        ...(isPartial && !isShared(nameOrFilter) && { isPartial }),
+      },
+    ];
     // Otherwise any reader of the names could join the group of a service, and take its messages.
     if (operation === "read" && isShared(nameOrFilter))
       needed.push({ operation, resource: "group", name: nameOrFilter.split("/")[1] ?? "" });

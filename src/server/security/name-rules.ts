@@ -10,6 +10,23 @@ export interface Placeholders {
   readonly clientId: string | undefined;
 }
 
+/** A level of a filter that is `+`, or a placeholder between two texts. */
+interface Variable {
+  readonly of: keyof Placeholders | "+";
+  readonly prefix: string;
+  readonly suffix: string;
+  readonly next: Level;
+}
+
+/** Undefined if the placeholder has no value. */
+function textOf({ of, prefix, suffix }: Variable, values: Placeholders): string | undefined {
+  const value = of === "+" ? of : values[of];
+  return value === undefined ? undefined : prefix + value + suffix;
+}
+
+/** Only the rule's own text allows a name that begins with `$`, and never a wildcard or a value. */
+const reachesReserved = ({ prefix }: Variable): boolean => prefix !== "";
+
 /** A node in a trie of filters. */
 class Level {
   isEnd = false;
@@ -17,15 +34,16 @@ class Level {
   hasRest = false;
   literals: Map<string, Level> | undefined;
   /** The children for `+` and for placeholders. */
-  readonly variables: { readonly of: keyof Placeholders | "+"; readonly next: Level }[] = [];
+  readonly variables: Variable[] = [];
 
   add(filter: string, user: "user" | "ownName"): void {
     let node: Level = this;
     for (const text of filter.split("/")) {
+      const [prefix = "", placeholder, suffix = ""] = text.split(/(%[uc])/);
       if (text === "#") node.hasRest = true;
-      else if (text === "+") node = node.#variable(text);
-      else if (text === "%u") node = node.#variable(user);
-      else node = text === "%c" ? node.#variable("clientId") : node.#literal(text);
+      else if (text === "+") node = node.#variable({ of: text, prefix: "", suffix: "" });
+      else if (placeholder === undefined) node = node.#literal(text);
+      else node = node.#variable({ of: placeholder === "%u" ? user : "clientId", prefix, suffix });
     }
     node.isEnd = true;
   }
@@ -37,11 +55,11 @@ class Level {
     return next;
   }
 
-  #variable(of: keyof Placeholders | "+"): Level {
-    const known = this.variables.find((each) => each.of === of);
+  #variable({ of, prefix, suffix }: Omit<Variable, "next">): Level {
+    const known = this.variables.find((each) => each.of === of && each.prefix === prefix && each.suffix === suffix);
     if (known !== undefined) return known.next;
     const next = new Level();
-    this.variables.push({ of, next });
+    this.variables.push({ of, prefix, suffix, next });
     return next;
   }
 }
@@ -94,9 +112,20 @@ export function allowsName(lists: RuleLists, operation: "read" | "write", text: 
   return isAllowed;
 }
 
+const readTries = (rules: readonly AccessRule[]): Tries["read"] => (compiled.get(rules) ?? compile(rules)).read;
+
 /** Whether a rule denies reading any name that matches the filter. */
 export const deniesPartOf = (lists: RuleLists, filter: string, values: Placeholders): boolean =>
-  lists.some((rules) => overlaps((compiled.get(rules) ?? compile(rules)).read.denied, filter.split("/"), 0, values));
+  lists.some((rules) => overlaps(readTries(rules).denied, filter.split("/"), 0, values, true));
+
+/** Whether a rule allows reading any name that matches the filter, and no denial covers the filter. */
+export function allowsPartOf(lists: RuleLists, filter: string, values: Placeholders): boolean {
+  const levels = filter.split("/");
+  return (
+    lists.some((rules) => overlaps(readTries(rules).allowed, levels, 0, values, false)) &&
+    !lists.some((rules) => covers(readTries(rules).denied, levels, 0, values, true))
+  );
+}
 
 /**
  * A denial is read broadly: its wildcards also match a leading `$`, and a placeholder without a value acts like `#`.
@@ -106,26 +135,43 @@ function covers(node: Level, levels: readonly string[], at: number, values: Plac
   if (text === undefined) return node.isEnd;
   const literal = node.literals?.get(text);
   if (literal !== undefined && covers(literal, levels, at + 1, values, isDenial)) return true;
-  if (at === 0 && !isDenial && text.startsWith("$")) return false;
-  if (node.hasRest) return true;
-  for (const { of, next } of node.variables) {
-    if (isDenial && of !== "+" && values[of] === undefined) return true;
-    if ((of === "+" ? text !== "#" : text === values[of]) && covers(next, levels, at + 1, values, isDenial))
+  const isReserved = at === 0 && !isDenial && text.startsWith("$");
+  if (node.hasRest && !isReserved) return true;
+  for (const variable of node.variables) {
+    if (isReserved && !reachesReserved(variable)) continue;
+    const level = textOf(variable, values);
+    if (isDenial && level === undefined) return true;
+    if ((level === "+" ? text !== "#" : text === level) && covers(variable.next, levels, at + 1, values, isDenial))
       return true;
   }
   return false;
 }
 
-function overlaps(node: Level, levels: readonly string[], at: number, values: Placeholders): boolean {
+const BELOW_ANY = ["+", "#"];
+
+function overlaps(
+  node: Level,
+  levels: readonly string[],
+  at: number,
+  values: Placeholders,
+  isDenial: boolean,
+): boolean {
   const text = levels[at];
   if (text === undefined) return node.isEnd;
-  if (node.hasRest || (text === "#" && node.isEnd)) return true;
+  const isReserved = at === 0 && !isDenial && text.startsWith("$");
+  if ((node.hasRest && !isReserved) || (text === "#" && node.isEnd)) return true;
   const continuesWith = (level: string | undefined, next: Level): boolean => {
-    if (level === undefined) return true;
+    if (level === undefined) return isDenial;
     if (text !== "+" && text !== "#")
-      return (level === text || level === "+") && overlaps(next, levels, at + 1, values);
-    return !(at === 0 && level.startsWith("$")) && (text === "#" || overlaps(next, levels, at + 1, values));
+      return (level === text || level === "+") && overlaps(next, levels, at + 1, values, isDenial);
+    if (at === 0 && level.startsWith("$")) return false;
+    // Below `#`, the rest of the rule still needs values for its placeholders.
+    return text === "#"
+      ? overlaps(next, BELOW_ANY, 1, values, isDenial)
+      : overlaps(next, levels, at + 1, values, isDenial);
   };
   for (const [level, next] of node.literals ?? []) if (continuesWith(level, next)) return true;
-  return node.variables.some(({ of, next }) => continuesWith(of === "+" ? of : values[of], next));
+  return node.variables.some(
+    (variable) => (!isReserved || reachesReserved(variable)) && continuesWith(textOf(variable, values), variable.next),
+  );
 }

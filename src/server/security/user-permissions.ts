@@ -13,7 +13,7 @@ import { QuireError } from "../../base/errors.js";
 import { limits } from "../../base/limits.js";
 import { onAbort } from "../../base/on-abort.js";
 import type { IdentityView } from "../../core/cluster/access-info.js";
-import { allowsName, deniesPartOf, placeholdersOf } from "./name-rules.js";
+import { allowsName, allowsPartOf, deniesPartOf, placeholdersOf } from "./name-rules.js";
 import { roleDenials } from "./role-denials.js";
 import { findRules } from "./rule-index.js";
 import { WAIVER_HINT } from "./rule-waivers.js";
@@ -90,9 +90,11 @@ export class UserPermissions implements Permissions {
     return this.#ruleLists;
   }
 
-  #allowsName({ operation, name, clientId = "" }: Permission): boolean {
+  #allowsName({ operation, name, clientId = "", isPartial }: Permission): boolean {
     if (operation !== "read" && operation !== "write") return false;
     const values = placeholdersOf(this.#options.caller.principal, clientId);
+    if (isPartial)
+      return allowsName(this.ruleLists, operation, name, values) || allowsPartOf(this.ruleLists, name, values);
     if (operation === "write" || !isShared(name)) return allowsName(this.ruleLists, operation, name, values);
     // A member that may not receive some of its group's messages would discard them for all members.
     return (
@@ -121,8 +123,9 @@ export function ruleListsOf(
     .slice();
 }
 
-function mqttAction(operation: Permission["operation"], name: string): string {
+function mqttAction(operation: Permission["operation"], name: string, isPartial: boolean): string {
   if (operation !== "read") return `publish to the MQTT topic ${JSON.stringify(name)}`;
+  if (isPartial) return `subscribe to the MQTT filter ${JSON.stringify(name)}: the rules allow none of its MQTT topics`;
   return (
     `subscribe to the MQTT filter ${JSON.stringify(name)}: ` +
     `one rule must allow all its MQTT topics${isShared(name) ? ", and no rule may deny any of them" : ""}`
@@ -131,14 +134,14 @@ function mqttAction(operation: Permission["operation"], name: string): string {
 
 export function permissionDenied(
   { principal: user, hasUnknownRoles }: UserPermissionsOptions["caller"],
-  { operation, resource, name: given, via, why }: Permission,
+  { operation, resource, name: given, via, why, isPartial }: Permission,
   hint = "",
 ): QuireError {
   // The name is not checked yet, and may be as long as a request.
   const name = given.slice(0, limits.topicNameLength + 1);
   const named = name === "" && via !== undefined ? `the ${resource} of ${via}` : `${resource} ${JSON.stringify(name)}`;
   const object = resource === "cluster" ? "the cluster" : named;
-  const action = resource === "mqtt" ? mqttAction(operation, name) : `${operation} ${object}`;
+  const action = resource === "mqtt" ? mqttAction(operation, name, isPartial === true) : `${operation} ${object}`;
   const note = hasUnknownRoles
     ? "; its JWT does not list its roles (jwt.rolesClaim, jwt.missingRoles), so the denials of all roles apply"
     : "";

@@ -104,7 +104,7 @@ test("the will of a deleted user or a locked-out device is not sent", () => {
 });
 
 test("rules that would not mean what they say are refused, and the others need feature level 9", () => {
-  const names = ["", "*", "a/#/b", "a-%u", "%u%c", "$share/g/a", "a\nb", "a".repeat(513)].map((name) => allow(name));
+  const names = ["", "*", "a/#/b", "%u-%c", "%u%c", "$share/g/a", "a\nb", "a".repeat(513)].map((name) => allow(name));
   const principals = ["user:device:s1", "role:device:sensors:s1"].map((principal) => allow("a", { principal }));
   for (const rule of [...names, ...principals, allow("a", { operation: "alter" })])
     assert.throws(() => rulesField([rule], "add"), { reason: "INVALID_FIELD" });
@@ -115,4 +115,29 @@ test("rules that would not mean what they say are refused, and the others need f
     checkRuleNamesAtLevel(rulesField([rule], "add"), 9);
     assert.throws(() => checkRuleNamesAtLevel([rule], 8), { reason: "FEATURE_LEVEL_UNSUPPORTED" });
   }
+});
+
+test("a placeholder within a level needs feature level 10, and its value gains nothing by /, +, # or $", async () => {
+  const rules = [allow("dev-%u/#"), allow("%c-x/#"), allow("$own-%c"), allow("open/#"), deny("open/key-%c")];
+  checkRuleNamesAtLevel(rulesField(rules, "add"), 10);
+  assert.throws(() => checkRuleNamesAtLevel(rules, 9), { reason: "FEATURE_LEVEL_UNSUPPORTED" });
+  const { namesOf } = scene(...rules);
+  assert.deepEqual(
+    publishable(namesOf(), "dev-ada/t", "dev-adam/t", "dev-%u/t", "ada/t", "c1-x", "$own-c1", "open/key-c1", "open/a"),
+    ["dev-ada/t", "c1-x", "$own-c1", "open/a"],
+  );
+  for (const id of ["a/b", "+", "#", "$SYS"]) {
+    assert.deepEqual(publishable(namesOf(id), `${id}-x`, "b-x", "-x", "undefined-x", `open/key-${id}`), []);
+    await assert.rejects(async () => namesOf(id).require("read", `${id}-x/#`, { isPartial: true }), DENIED);
+  }
+});
+
+test("a subscription may be wider than its rules, unless it is shared or can get nothing", async () => {
+  const { namesOf } = scene(allow("a/dev-%c/#"), deny("a/+/key"), allow("billing", { resource: "group" }));
+  const subscribe = async (filter: string, clientId = "c1") =>
+    namesOf(clientId).require("read", filter, { isPartial: true });
+  for (const filter of ["#", "a/+/t", "+/dev-c1"]) await subscribe(filter);
+  for (const filter of ["b/#", "a/dev-c2/#", "a/+/key", "$SYS/#", "$share/billing/#"])
+    await assert.rejects(subscribe(filter), DENIED);
+  await assert.rejects(subscribe("#", "a/b"), /the rules allow none of its MQTT topics/);
 });

@@ -78,7 +78,7 @@ function EditRule({ present, onChange }: { readonly present?: AccessRule; readon
   const rule: AccessRule = { ...form, deny: effect === "deny", name: isNamed ? form.name : "" };
   const note =
     form.resource === "mqtt"
-      ? "An MQTT filter. A level may be %u for the user, or %c for the client id."
+      ? "An MQTT filter. A level may contain %u for the user, or %c for the client id."
       : "A final * matches any rest.";
   return (
     <Dialog title={present ? "Change a rule" : "Add a rule"}>

@@ -18,6 +18,8 @@ export const DROP_REASONS = [
   "too_large",
   /** An access rule forbids the delivery, or the sending of a will. */
   "denied",
+  /** An access rule forbids a message or a will, and its client is not told (`mqtt.deniedPublish`). */
+  "denied_publish",
   /** The topic has refused a will or a message with QoS 0. */
   "refused",
   /** The key of a record is no name that is mapped to its topic, or its batch is damaged. */
@@ -64,6 +66,10 @@ const EXPLANATIONS: Readonly<Record<string, Explanation>> = {
     remedy: `${FIND}, and raise their limit or publish smaller messages`,
   },
   denied: { cause: "access rules forbade the delivery or the will" },
+  denied_publish: {
+    cause: "access rules forbade their publishers to send them",
+    remedy: "Look for `dropped MQTT messages` in the logs, and correct the client or add a rule",
+  },
   refused: {
     cause: "wills or messages with QoS 0 could not be stored",
     remedy: "Look for `dropped MQTT messages` in the logs, which name the clients",

@@ -2,7 +2,7 @@
 import { isStoredName, STORED_NAMES } from "../../../base/access/access-names.js";
 import { MQTT_LEVEL } from "../../../base/feature-level.js";
 import { KIB, MIB } from "../../../base/limits.js";
-import { bytes, duration, integer, origins, text, yesOrNo } from "../../../base/settings/kinds.js";
+import { bytes, choice, duration, integer, origins, text, yesOrNo } from "../../../base/settings/kinds.js";
 import {
   type CheckedConfig,
   type HasProtocols,
@@ -71,6 +71,18 @@ const settings = {
     doc:
       "Maximum number of MQTT connections of this broker. " +
       "They get at most three quarters of its limit of open files.",
+  }),
+  strictSubscriptions: yesOrNo({
+    default: false,
+    doc: "Whether an MQTT subscription needs one rule for all its MQTT topics. Otherwise it gets the allowed ones.",
+  }),
+  // Closing is the default, because MQTT 3.1.1 cannot tell a client that an acknowledged message was not stored.
+  deniedPublish: choice({
+    default: "auto",
+    of: ["auto", "close", "drop"],
+    doc:
+      "Whether a denied MQTT message that cannot get a reason code closes its connection, or is dropped. " +
+      "`auto` closes until `quire mqtt import` has run.",
   }),
   anonymousUser: text({
     default: "",

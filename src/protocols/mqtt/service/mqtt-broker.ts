@@ -10,6 +10,10 @@ export interface MqttBroker {
   readonly strictMessages: boolean;
   /** The setting `mqtt.emojiNames`. */
   readonly emojiNames: boolean;
+  /** The setting `mqtt.strictSubscriptions`. */
+  readonly strictSubscriptions: boolean;
+  /** The setting `mqtt.deniedPublish`. */
+  readonly deniedPublish: "auto" | "close" | "drop";
   readonly partitions: ServedPartitions;
   readonly records: RecordCodec;
   readonly retained: LeaderServices;

@@ -19,6 +19,7 @@ const cluster = sharedCluster({
   brokers: 1,
   flags: [
     ...["--auth-mode", "optional", "--auth-allow-plaintext", "true", "--mqtt-anonymous-user", "guest"],
+    ...["--mqtt-strict-subscriptions", "true"],
     ...[
       "--tls-mode",
       "allow",

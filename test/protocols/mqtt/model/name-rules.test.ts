@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { covers, overlap } from "../../../../src/protocols/mqtt/model/names.js";
-import { allowsName, deniesPartOf, placeholdersOf } from "../../../../src/server/security/name-rules.js";
+import { allowsName, allowsPartOf, deniesPartOf, placeholdersOf } from "../../../../src/server/security/name-rules.js";
 import { allow, deny } from "../../../server/security/name-rule-examples.js";
 
 test("rules match like filters, for all pairs of up to three levels", () => {
@@ -14,6 +14,7 @@ test("rules match like filters, for all pairs of up to three levels", () => {
     const [allowing, denying] = [[[allow(rule)]], [[deny(rule)]]];
     for (const filter of filters) {
       assert.equal(allowsName(allowing, "read", filter, values), covers(rule, filter), `${rule} covers ${filter}`);
+      assert.equal(allowsPartOf(allowing, filter, values), overlap(rule, filter), `${rule} allows part of ${filter}`);
       if (!filter.startsWith("$"))
         assert.equal(deniesPartOf(denying, filter, values), overlap(rule, filter), `${rule} overlaps ${filter}`);
     }

@@ -1,4 +1,5 @@
 import { authorOf } from "../../../../base/access/authors.js";
+import { QuireError } from "../../../../base/errors.js";
 import type { ReplicaSetId } from "../../../../base/ids.js";
 import type { Counter } from "../../../../base/ports.js";
 import { NameAccess } from "../../../../server/security/name-access.js";
@@ -7,6 +8,7 @@ import { mqttLimits } from "../../model/mqtt-limits.js";
 import type { ConnectionId, Will } from "../../state/sessions/steps.js";
 import type { CoordinatorParts } from "../coordinator/coordinators.js";
 import { type Connected, coordinatorOf, pendingPublishOf } from "../coordinator-notes.js";
+import { dropsDenied } from "../drops-denied.js";
 import { nameRefusal, preparedHome, sizeRefusal, tooLarge } from "../message-checks.js";
 import type { MqttRouting } from "../mqtt-routing.js";
 import type { Session, SessionClient, SessionRequest, Sessions } from "../session-port.js";
@@ -122,7 +124,14 @@ export class Host implements Sessions, HostParts {
     const refusal =
       nameRefusal(this.routing, name) ?? sizeRefusal(this.routing, await preparedHome(this.routing, name), bytes);
     if (refusal !== undefined) throw refusal;
-    await access.require("write", name);
+    try {
+      await access.require("write", name);
+    } catch (thrown) {
+      if (!(thrown instanceof QuireError && thrown.reason === "PERMISSION_DENIED" && dropsDenied(this.routing)))
+        throw thrown;
+      this.routing.mqtt.dropped.count("denied_publish", 1, { clientId, why: thrown.message });
+      return undefined;
+    }
     return { ...pendingPublishOf(name, record), caller: authorOf(call.caller), delayMs: will.delayMs };
   }
 }

@@ -6,6 +6,7 @@ import type { Message } from "../../model/message.js";
 import { bytesOfRecord, recordOfMessage } from "../../model/message-record.js";
 import { mqttLimits } from "../../model/mqtt-limits.js";
 import { pendingPublishOf } from "../coordinator-notes.js";
+import { dropsDenied } from "../drops-denied.js";
 import type { Source } from "../mappings-port.js";
 import { nameRefusal, preparedHome, sizeRefusal, tooLarge } from "../message-checks.js";
 import { expected } from "../retrying.js";
@@ -238,11 +239,23 @@ export class Publisher implements LaneWriter {
     const { host, clientId } = this.#session;
     const why = error ?? refusal;
     this.#count(-bytes - MESSAGE_BYTES);
+    if (error === undefined && refusal !== undefined && this.#drops(message, refusal)) {
+      host.routing.mqtt.dropped.count("denied_publish", 1, { clientId, why: refusal.message });
+      return done();
+    }
     // The publisher of QoS 0 gets no answer.
     if (why !== undefined && message.qos === 0)
       host.routing.mqtt.dropped.count("refused", 1, { clientId, why: why.message });
     if (error === undefined) done(refusal);
     else this.#fail(error);
+  }
+
+  /** A client repeats a message that has cost its connection, and would never get to its next one. */
+  #drops({ name, qos }: Message, { reason }: QuireError): boolean {
+    const { host, client } = this.#session;
+    const isDenied = reason === "PERMISSION_DENIED" || (reason === "INVALID_NAME" && name.startsWith("$"));
+    const getsReasonCode = qos > 0 && client.takesProperties;
+    return isDenied && !getsReasonCode && dropsDenied(host.routing);
   }
 
   #fail(error: QuireError): void {

@@ -121,7 +121,8 @@ export class Subscriptions {
   }
 
   async #denial(filter: string): Promise<QuireError | undefined> {
-    const error = await this.#session.access.require("read", filter)?.catch(expected);
+    const isPartial = !this.#session.host.routing.mqttBroker.strictSubscriptions;
+    const error = await this.#session.access.require("read", filter, { isPartial })?.catch(expected);
     if (error instanceof QuireError && error.reason !== "PERMISSION_DENIED") throw error;
     return error ?? undefined;
   }

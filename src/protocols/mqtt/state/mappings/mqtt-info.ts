@@ -23,6 +23,8 @@ export interface MqttInfo extends MappingTable {
   readonly former: readonly FormerTable[];
   /** The default topic and those of the present and former mappings, without deleted ones. */
   readonly topics: readonly SourceTopic[];
+  /** Present after an import from Mosquitto. Brokers with `mqtt.deniedPublish: auto` then drop denied messages. */
+  readonly dropsDenied?: true;
 }
 
 /**
@@ -56,4 +58,9 @@ export interface ForgetMappings {
   readonly throughVersion: number;
 }
 
-export type MqttCommand = StartMqtt | SetMappings | ForgetMappings;
+/** Sets `MqttInfo.dropsDenied`, from feature level 10 on. It must follow `start-mqtt`. Idempotent. */
+export interface DropDenied {
+  readonly kind: "drop-denied-mqtt";
+}
+
+export type MqttCommand = StartMqtt | DropDenied | SetMappings | ForgetMappings;

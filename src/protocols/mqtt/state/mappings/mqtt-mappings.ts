@@ -12,6 +12,7 @@ import {
   mappingLimits,
 } from "../../model/mapping.js";
 import {
+  type DropDenied,
   type ForgetMappings,
   MQTT_UNUSED,
   type MqttInfo,
@@ -30,6 +31,7 @@ export class MqttMappings implements ProtocolSection {
   readonly commands = {
     "start-mqtt": ({ added }: StartMqtt, { sections }: ApplyContext): Applied<MappingTable> =>
       this.#store(started(this.#info, added, sections)),
+    "drop-denied-mqtt": (_: DropDenied): Applied<MappingTable> => this.#store({ ...this.#info, dropsDenied: true }),
     "set-mqtt-mappings": (command: SetMappings, context: ApplyContext): Applied<MappingTable> =>
       this.#store(changed(this.#info, command, context)),
     "forget-mqtt-mappings": ({ throughVersion }: ForgetMappings): Applied<MappingTable> =>
@@ -120,7 +122,7 @@ function changed(before: MqttInfo, command: SetMappings, { sections, acceptedTim
     throw new QuireError("QUOTA_EXCEEDED", message, { details: { limit } });
   }
   const former = [...info.former, { version, mappings: info.mappings, replacedMs: acceptedTimeMs }];
-  return { version: version + 1, mappings, defaultPartitions, former, topics };
+  return { ...info, version: version + 1, mappings, defaultPartitions, former, topics };
 }
 
 function mappableTopic(name: string, partitions: number, { topics, protocols }: MetadataSections): TopicInfo {
