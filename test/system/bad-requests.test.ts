@@ -161,6 +161,7 @@ const requests: Readonly<Record<string, object>> = {
   "MqttService.GetMqttSharedGroup": { filter: "$share/none/a" },
   "MqttService.ListMqttRetained": {},
   "MqttService.DeleteMqttRetained": { filter: "none/#" },
+  "MqttService.ImportMqttUsers": { users: [{ name: "none", password_hash: "", roles: ["a"] }], dry_run: true },
   "TransactionService.RegisterProducer": { timeout_ms: 1_000, description: "" },
   "TransactionService.Transact": { topics: [{ topic: TOPIC, partition: 0, records: [{ value: Buffer.from("v") }] }] },
   "TransactionService.ListHalfMessages": { topic: TOPIC, state: "dead", page_size: 10, page_token: "" },

@@ -169,6 +169,7 @@ const adminExamples: Example[] = [
   ["MqttService.GetMqttSharedGroup", { filter: "$share/none/a" }, ["describe cluster"]],
   ["MqttService.ListMqttRetained", {}, ["describe cluster"]],
   ["MqttService.DeleteMqttRetained", { filter: "none/#" }, ["alter cluster"]],
+  ["MqttService.ImportMqttUsers", { users: [] }, ["alter cluster"]],
   ["AmqpService.ListAmqpObjects", { kind: "queue" }, []],
   [
     "AmqpService.DeclareAmqpObject",

@@ -1,28 +1,14 @@
-import { createReadStream } from "node:fs";
 import { QuireError } from "../../base/errors.js";
-import { MIB } from "../../base/limits.js";
-import { decoderOf } from "../../server/config/decoder.js";
-import { markedUnicode, unmarkedUnicode } from "../../server/config/unicode.js";
+import { type FileWords, readTextFile } from "./read-text-file.js";
 
-const FILE_BYTES_MAX = 256 * MIB;
-
-/** The parts of error messages that depend on the kind of file. */
-interface JsonFileWords {
-  readonly content: string;
+interface JsonFileWords extends FileWords {
   readonly remedy: string;
-  readonly sizeRemedy: string;
 }
 
-/**
- * Reads JSON in any Unicode encoding, because PowerShell redirects output as UTF-16.
- *
- * @throws QuireError INVALID_FIELD
- */
+/** @throws QuireError INVALID_FIELD */
 export async function readJsonFile(path: string, words: JsonFileWords): Promise<unknown> {
   const { remedy } = words;
-  const bytes = await readBytes(path, words);
-  const decoder = decoderOf(markedUnicode(bytes) ?? unmarkedUnicode(bytes));
-  const text = (decoder.write(bytes) + decoder.end()).replace(/^\uFEFF/, "");
+  const text = await readTextFile(path, words);
   if (text.trim() === "") refuse(`${path} is empty; ${remedy}`);
   if (!/^\s*[[{]/.test(text)) refuse(`${path} is not JSON; ${remedy}`);
   // A replaced character would silently change a name or a value.
@@ -44,23 +30,6 @@ export async function readJsonFile(path: string, words: JsonFileWords): Promise<
             `correct it, or ${remedy}`,
     );
   }
-}
-
-async function readBytes(path: string, { content, sizeRemedy }: JsonFileWords): Promise<Buffer> {
-  const chunks: Buffer[] = [];
-  let size = 0;
-  try {
-    for await (const chunk of createReadStream(path)) {
-      size += chunk.length;
-      if (size > FILE_BYTES_MAX) break;
-      chunks.push(chunk);
-    }
-  } catch (thrown) {
-    refuse(`cannot read ${path} (${(thrown as NodeJS.ErrnoException).code}); give the path of a file with ${content}`);
-  }
-  return size > FILE_BYTES_MAX
-    ? refuse(`${path} has more than ${FILE_BYTES_MAX / MIB} MiB; ${sizeRemedy}`)
-    : Buffer.concat(chunks);
 }
 
 const lineAt = (text: string, position: number): number => text.slice(0, position).split("\n").length;

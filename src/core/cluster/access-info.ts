@@ -30,7 +30,7 @@ export interface StoredPassword extends Partial<PasswordVerifiers> {
   readonly id: number;
   /** Present if the verifiers were set one by one, so that each may belong to another password. */
   readonly isSeparate?: true;
-  /** The verifier of a password from RabbitMQ, until its first use. SCRAM cannot check it. From feature level 9 on. */
+  /** The verifier of another broker's password, until its first use. SCRAM cannot check it. From feature level 9 on. */
   readonly imported?: string;
 }
 

@@ -1,6 +1,7 @@
 import { authorshipIn, type WithAuthorship } from "../../../base/access/authors.js";
 import { QuireError } from "../../../base/errors.js";
 import { AMQP_RULES_LEVEL } from "../../../base/feature-level.js";
+import type { ImportEntry, ImportOutcome } from "../../../base/import-entry.js";
 import { limits } from "../../../base/limits.js";
 import { finish } from "../../../base/scheduler/sliced.js";
 import type { StatisticsPage } from "../../../client/admin/statistics-description.js";
@@ -16,7 +17,6 @@ import { amqpService } from "../model/amqp-rpcs.js";
 import { countOf, readDefinitions } from "../model/definitions-file.js";
 import { definitionsJson, lastingObjects, type ObjectLists } from "../model/definitions-json.js";
 import type { AmqpKind, AmqpObject } from "../model/descriptions.js";
-import type { ImportEntry, ImportOutcome } from "../model/import-entry.js";
 import { type ListedObjects, objectFrom, objectMessage } from "../model/object-messages.js";
 import { jsonOfTable, tableOfJson } from "../model/table-json.js";
 import type { FormerTtl } from "../model/topology.js";

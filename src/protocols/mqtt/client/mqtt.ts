@@ -4,7 +4,9 @@ import { shown } from "../../../base/shown.js";
 import { type CallLimits, type Calls, LIMIT_NAMES } from "../../../client/connection/calls.js";
 import type { ClientOptions } from "../../../client/options/connect-options.js";
 import { checkNames, checkNumber } from "../../../client/options/option-checks.js";
+import { plaintextError } from "../../../client/options/security-options.js";
 import { withoutMarks } from "../../../client/shared/without-marks.js";
+import type { ImportMqttUsersRequest, ImportMqttUsersResponse } from "../../../wire/generated/messages.js";
 import type { Init } from "../../../wire/messages/messages.js";
 import type { UnaryMethod } from "../../../wire/method.js";
 import type {
@@ -220,6 +222,14 @@ export class MqttAdmin {
     };
     const answer = await this.#change(mqttService.SetMqttMappings, request, callLimits);
     return { ...tableFrom(answer), isMovingRetained: answer.isMovingRetained };
+  }
+
+  /** One request of `quire mqtt import`. @internal */
+  async importUsers(request: Init<ImportMqttUsersRequest>): Promise<ImportMqttUsersResponse> {
+    if (!this.#options.maySendSecrets) throw plaintextError("the hashes of passwords");
+    return await this.#calls.callUpgraded(mqttService.ImportMqttUsers, request, {
+      timeoutMs: this.#options.adminTimeoutMs,
+    });
   }
 
   async #edit(

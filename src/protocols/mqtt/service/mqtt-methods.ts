@@ -6,9 +6,11 @@ import { shortened } from "../../../base/shown.js";
 import { whole } from "../../../server/listener/grpc/method-rules.js";
 import { onCluster, onTopic } from "../../../server/routing/needs.js";
 import { backupService } from "../../../wire/services.js";
+import { IMPORTED_USERS_PER_REQUEST } from "../model/imported-users.js";
 import { mappingLimits } from "../model/mapping.js";
 import { mqttLimits } from "../model/mqtt-limits.js";
 import { mqttService } from "../model/mqtt-rpcs.js";
+import { importUsers } from "./import-users.js";
 import { listMappings, setMappings } from "./mappings/change-mappings.js";
 import * as mqttBackup from "./mqtt-backup-service.js";
 import type { MqttParts } from "./mqtt-parts.js";
@@ -86,6 +88,15 @@ const adminMethods: readonly MethodRow<Edge & MqttRouting<MqttParts>>[] = onlyFo
     change: ({ filter }) => ({ filter: shortened(filter) }),
     changed: whole,
     handle: mqtt.deleteMqttRetained,
+  }),
+  unary(mqttService.ImportMqttUsers, {
+    deadlineMs: ADMIN_MS,
+    writes: true,
+    needs: altersCluster,
+    carriesSecret: () => true,
+    change: ({ users, dryRun }) =>
+      dryRun ? undefined : { users: users.slice(0, IMPORTED_USERS_PER_REQUEST).map(({ name }) => shortened(name)) },
+    handle: importUsers,
   }),
 ]);
 

@@ -16,6 +16,7 @@ const commands: Commands = {
   mappings: async () => (await import("./commands/mqtt-mappings.js")).mqttMappingsCommand,
   map: async () => (await import("./commands/mqtt-mappings.js")).mqttMapCommand,
   unmap: async () => (await import("./commands/mqtt-mappings.js")).mqttUnmapCommand,
+  import: async () => (await import("./commands/mqtt-import.js")).mqttImportCommand,
 };
 
 export const mqttCommands: Commands = {

@@ -1,5 +1,6 @@
 import { QuireError } from "../../../../base/errors.js";
 import { AMQP_LEVEL } from "../../../../base/feature-level.js";
+import type { ImportEntry } from "../../../../base/import-entry.js";
 import { runSliced } from "../../../../base/scheduler/sliced.js";
 import { newestAccess } from "../../../../server/routing/access.js";
 import { mapSome } from "../../../../server/routing/map-some.js";
@@ -7,7 +8,6 @@ import type { SessionCall } from "../../../../server/security/session-call.js";
 import { amqpLimits } from "../../model/amqp-limits.js";
 import { amqpNotEnabled } from "../../model/amqp-refusals.js";
 import { type DefinitionsFile, readInSlices } from "../../model/definitions-file.js";
-import type { ImportEntry } from "../../model/import-entry.js";
 import type { AmqpRouting } from "../amqp-routing.js";
 import { permissionSteps, tagSteps, userSteps } from "./access-steps.js";
 import type { Importing, Step, Subject } from "./import-step.js";

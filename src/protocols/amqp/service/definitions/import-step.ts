@@ -1,6 +1,6 @@
+import type { ImportEntry } from "../../../../base/import-entry.js";
 import type { SessionCall } from "../../../../server/security/session-call.js";
 import type { DefinitionsFile } from "../../model/definitions-file.js";
-import type { ImportEntry } from "../../model/import-entry.js";
 import type { AmqpRouting } from "../amqp-routing.js";
 
 export type Subject = Pick<ImportEntry, "kind" | "vhost" | "name">;

@@ -3,10 +3,10 @@ import { command } from "../../../../cli/command-line/command.js";
 import { ExitCode } from "../../../../cli/command-line/exit-codes.js";
 import { connectionOptions, withQuire } from "../../../../cli/options/connection.js";
 import { dryRunOption, jsonOption } from "../../../../cli/options/shared-options.js";
+import { importText } from "../../../../cli/output/import-text.js";
 import { print, printJson, printMessage } from "../../../../cli/output/print.js";
 import { showProgressBar } from "../../../../cli/output/progress-bar.js";
 import { readDefinitions } from "../../model/definitions-file.js";
-import { importText } from "./import-text.js";
 
 export const amqpImportCommand = command({
   usage: "amqp import <file>",

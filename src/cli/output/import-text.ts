@@ -1,8 +1,8 @@
 /** The result of an import, for people. */
-import { groupBy } from "../../../../base/algorithms/group-by.js";
-import { printable } from "../../../../base/text/fit-text.js";
-import { plural, table } from "../../../../cli/output/print.js";
-import { IMPORT_OUTCOMES, type ImportEntry, type ImportOutcome } from "../../model/import-entry.js";
+import { groupBy } from "../../base/algorithms/group-by.js";
+import { IMPORT_OUTCOMES, type ImportEntry, type ImportOutcome } from "../../base/import-entry.js";
+import { printable } from "../../base/text/fit-text.js";
+import { plural, table } from "./print.js";
 
 /** The objects that are named for one reason. */
 const NAMED_MAX = 20;

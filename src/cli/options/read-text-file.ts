@@ -1,0 +1,45 @@
+import { createReadStream } from "node:fs";
+import { QuireError } from "../../base/errors.js";
+import { MIB } from "../../base/limits.js";
+import { decoderOf } from "../../server/config/decoder.js";
+import { markedUnicode, unmarkedUnicode } from "../../server/config/unicode.js";
+
+const FILE_BYTES_MAX = 256 * MIB;
+
+/** The parts of error messages that depend on the kind of file. */
+export interface FileWords {
+  readonly content: string;
+  readonly sizeRemedy: string;
+}
+
+/**
+ * Reads text in any Unicode encoding, because PowerShell redirects output as UTF-16. Invalid bytes become U+FFFD.
+ *
+ * @throws QuireError INVALID_FIELD
+ */
+export async function readTextFile(path: string, words: FileWords): Promise<string> {
+  const bytes = await readBytes(path, words);
+  const decoder = decoderOf(markedUnicode(bytes) ?? unmarkedUnicode(bytes));
+  return (decoder.write(bytes) + decoder.end()).replace(/^\uFEFF/, "");
+}
+
+async function readBytes(path: string, { content, sizeRemedy }: FileWords): Promise<Buffer> {
+  const chunks: Buffer[] = [];
+  let size = 0;
+  try {
+    for await (const chunk of createReadStream(path)) {
+      size += chunk.length;
+      if (size > FILE_BYTES_MAX) break;
+      chunks.push(chunk);
+    }
+  } catch (thrown) {
+    refuse(`cannot read ${path} (${(thrown as NodeJS.ErrnoException).code}); give the path of a file with ${content}`);
+  }
+  return size > FILE_BYTES_MAX
+    ? refuse(`${path} has more than ${FILE_BYTES_MAX / MIB} MiB; ${sizeRemedy}`)
+    : Buffer.concat(chunks);
+}
+
+function refuse(message: string): never {
+  throw new QuireError("INVALID_FIELD", message);
+}

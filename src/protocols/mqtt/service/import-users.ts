@@ -1,0 +1,128 @@
+/** Imports the users of Mosquitto. It never changes the password of an existing user, and removes no role. */
+import { rolesField } from "../../../api/security/access-fields.js";
+import { count, refuseField } from "../../../api/validate.js";
+import { isStoredName, STORED_NAMES } from "../../../base/access/access-names.js";
+import type { CallContext } from "../../../base/call-context.js";
+import { MQTT_IMPORT_LEVEL } from "../../../base/feature-level.js";
+import type { ImportOutcome } from "../../../base/import-entry.js";
+import { levelNotReached } from "../../../base/refusals.js";
+import type { SetUser } from "../../../core/cluster/access-info.js";
+import { changeAccess, newestAccess } from "../../../server/routing/access.js";
+import {
+  digestOf,
+  importedVerifier,
+  MOSQUITTO_ROUNDS_MAX,
+  readMosquittoHash,
+} from "../../../server/security/logins/imported-password.js";
+import { keyDerivations } from "../../../server/security/logins/key-derivations.js";
+import { sourceOf } from "../../../server/security/logins/source-of.js";
+import type { ImportMqttUsersRequest, ImportMqttUsersResponse } from "../../../wire/generated/messages.js";
+import { IMPORTED_ROLE, IMPORTED_USERS_PER_REQUEST } from "../model/imported-users.js";
+import { mqttOf } from "../state/mappings/mqtt-mappings.js";
+import { dropsDenied } from "./drops-denied.js";
+import type { MqttRouting } from "./mqtt-routing.js";
+
+const CREATE_IT = `run quire user create NAME --role ${IMPORTED_ROLE}, and repeat the import for its rules`;
+
+interface Decision {
+  readonly outcome: ImportOutcome;
+  readonly reason: string;
+  readonly command?: () => Promise<SetUser>;
+}
+
+/** @throws QuireError FEATURE_LEVEL_UNSUPPORTED, INVALID_FIELD, QUOTA_EXCEEDED */
+export async function importUsers(
+  routing: MqttRouting,
+  request: ImportMqttUsersRequest,
+  context: CallContext,
+): Promise<ImportMqttUsersResponse> {
+  const { view, mqtt, mqttBroker } = routing;
+  const { users, dryRun } = request;
+  count(users, "users", 0, IMPORTED_USERS_PER_REQUEST);
+  if (new Set(users.map(({ name }) => name)).size < users.length)
+    refuseField("users", "has a name twice", "send each user once");
+  const access = await newestAccess(routing);
+  if (view.featureLevel < MQTT_IMPORT_LEVEL)
+    throw levelNotReached("an import from Mosquitto", { needed: MQTT_IMPORT_LEVEL, featureLevel: view.featureLevel });
+  const decided = await Promise.all(
+    users.map(async (user, at) => ({
+      formerRoles: [...access.rolesOf(user.name)],
+      ...(await decide(
+        routing,
+        { ...user, roles: rolesField([IMPORTED_ROLE, ...user.roles], `users[${at}].roles`) },
+        context,
+      )),
+    })),
+  );
+  const droppedDenied = dropsDenied(routing);
+  if (!dryRun) {
+    if (mqttOf(view).dropsDenied !== true) {
+      await mqtt.mappings.prepare();
+      await mqtt.controllerCalls.change({ command: { kind: "drop-denied-mqtt" } }, context);
+      await mqtt.mappings.catchUp();
+    }
+    const changes = decided.map(async ({ command }) => command && changeAccess(routing, await command(), context));
+    // No change outlasts the call, so a repeated request finds its users.
+    await Promise.allSettled(changes);
+    await Promise.all(changes);
+  }
+  return {
+    users: decided.map(({ outcome, reason, formerRoles }) => ({ outcome, reason, formerRoles })),
+    droppedDenied,
+    closesDenied: mqttBroker.deniedPublish === "close",
+    strictSubscriptions: mqttBroker.strictSubscriptions,
+  };
+}
+
+const skipped = (reason: string): Decision => ({ outcome: "skipped", reason });
+
+async function decide(
+  { view, administrators }: MqttRouting,
+  { name, passwordHash, roles }: ImportMqttUsersRequest["users"][number],
+  { caller, signal }: CallContext,
+): Promise<Decision> {
+  if (!isStoredName(name)) return skipped(`the name of a user has ${STORED_NAMES}; create it under another name`);
+  if (administrators?.includes(name))
+    return skipped("auth.administrators has this name, so the user could do everything; rename one of the two");
+  const known = view.access.user(name);
+  if (known !== undefined) {
+    if (!known.roles.includes(IMPORTED_ROLE)) {
+      const reason = `it gets neither password nor rules; if it is the same user, give it the role ${IMPORTED_ROLE}, and repeat the import`;
+      return { outcome: "conflict", reason };
+    }
+    const all = rolesField([...new Set([...known.roles, ...roles])], "roles");
+    return {
+      outcome: "exists",
+      reason: passwordHash === "" ? "" : "its password is left unchanged",
+      ...(all.length > known.roles.length && {
+        command: async () => ({ kind: "set-user", user: name, must: "exist", roles: all }),
+      }),
+    };
+  }
+  if (passwordHash === "") return skipped(`the password file does not have it; if it uses a certificate, ${CREATE_IT}`);
+  const hash = readMosquittoHash(passwordHash);
+  if (hash === undefined) {
+    return skipped(
+      `only hashes of the forms $6$ and $7$ with up to ${MOSQUITTO_ROUNDS_MAX} rounds carry over, ` +
+        `not Argon2 or plain text; hash its password with mosquitto_passwd -H sha512-pbkdf2, or ${CREATE_IT}`,
+    );
+  }
+  const derive = <Result>(work: () => Promise<Result>): Promise<Result> =>
+    keyDerivations.run(sourceOf(caller.address), async () => {
+      signal.throwIfAborted();
+      return await work();
+    });
+  if (hash.digest.equals(await derive(() => digestOf("", hash))))
+    return skipped(`its password is empty, which counts as no login; ${CREATE_IT}`);
+  return {
+    outcome: "created",
+    reason: "",
+    command: async () => ({
+      kind: "set-user",
+      user: name,
+      must: "be-new",
+      roles,
+      imported: await derive(() => importedVerifier(hash)),
+    }),
+  };
+}

@@ -1,0 +1,72 @@
+import { isStoredName, STORED_NAMES } from "../../../../base/access/access-names.js";
+import { QuireError } from "../../../../base/errors.js";
+import { formatCount } from "../../../../base/text/format.js";
+import { command } from "../../../../cli/command-line/command.js";
+import { ExitCode } from "../../../../cli/command-line/exit-codes.js";
+import { connectionOptions, withQuire } from "../../../../cli/options/connection.js";
+import { readTextFile } from "../../../../cli/options/read-text-file.js";
+import { dryRunOption, jsonOption } from "../../../../cli/options/shared-options.js";
+import { importText } from "../../../../cli/output/import-text.js";
+import { print, printJson, printMessage } from "../../../../cli/output/print.js";
+import { showProgressBar } from "../../../../cli/output/progress-bar.js";
+import { importMosquitto } from "../import/import-mosquitto.js";
+import { readAclFile, readPasswordFile } from "../import/mosquitto-files.js";
+
+const read = async <File>(
+  path: string | undefined,
+  content: string,
+  parse: (text: string, path: string) => File,
+): Promise<File | undefined> =>
+  path === undefined ? undefined : parse(await readTextFile(path, { content, sizeRemedy: "check the path" }), path);
+
+export const mqttImportCommand = command({
+  usage: "mqtt import",
+  summary: "Create the missing users and rules from Mosquitto's files, and list what does not carry over",
+  options: {
+    passwords: { type: "string", requiresArg: true, describe: "Mosquitto's password_file" },
+    acl: { type: "string", requiresArg: true, describe: "Mosquitto's acl_file" },
+    "anonymous-user": {
+      type: "string",
+      requiresArg: true,
+      describe: "The user in mqtt.anonymousUser, which gets the rules for clients without a login",
+    },
+    ...dryRunOption,
+    verbose: { type: "boolean", default: false, describe: "List every object that is created or left out" },
+    ...jsonOption,
+    ...connectionOptions,
+    timeout: { ...connectionOptions.timeout, default: "60s", describe: "Give up if one request takes longer" },
+  },
+  examples: [
+    ["$0 mqtt import --passwords passwd --acl acl --dry-run", "show what would be created, narrowed and left out"],
+    ["$0 mqtt import --passwords passwd --acl acl", "can be repeated; the exit code is 1 if something conflicts"],
+  ],
+  async run(args) {
+    if (args.passwords === undefined && args.acl === undefined)
+      throw new QuireError("INVALID_FIELD", "there is nothing to import; give --passwords FILE, --acl FILE or both");
+    const { "dry-run": dryRun, "anonymous-user": anonymousUser } = args;
+    // A wrong file is reported without a cluster.
+    if (anonymousUser !== undefined && !isStoredName(anonymousUser))
+      throw new QuireError("INVALID_NAME", `--anonymous-user is not the name of a user; use ${STORED_NAMES}`);
+    const passwords = await read(args.passwords, "Mosquitto's passwords", readPasswordFile);
+    const acl = await read(args.acl, "Mosquitto's ACL", readAclFile);
+    const entries = await withQuire(args, async (quire) => {
+      const bar = showProgressBar(dryRun ? "Checking" : "Importing");
+      let isBegun = false;
+      const onProgress = (done: number, total: number): void => {
+        isBegun = true;
+        bar.update(done / (total || 1), () => `${formatCount(done)} of ${formatCount(total)}`);
+      };
+      try {
+        return await importMosquitto(quire, { passwords, acl, anonymousUser, dryRun, onProgress }).finally(() =>
+          bar.stop(),
+        );
+      } catch (thrown) {
+        if (isBegun && !args.json) printMessage("The import is not complete. To continue it, run the command again.");
+        throw thrown;
+      }
+    });
+    if (entries.some(({ outcome }) => outcome === "conflict")) process.exitCode = ExitCode.failed;
+    if (args.json) return printJson({ dryRun, entries });
+    print(importText(entries, { isDryRun: dryRun, isVerbose: args.verbose }));
+  },
+});

@@ -1,0 +1,167 @@
+/** Imports Mosquitto's users and rules. It only adds, so it can be repeated, also after a failure. */
+import type { AccessRule } from "../../../../base/access/access.js";
+import { QuireError } from "../../../../base/errors.js";
+import type { ImportEntry, ImportOutcome } from "../../../../base/import-entry.js";
+import { accessLimits } from "../../../../base/limits.js";
+import type { Quire } from "../../../../client/index.js";
+import type { ImportMqttUsersRequest, ImportMqttUsersResponse } from "../../../../wire/generated/messages.js";
+import { IMPORTED_ROLE, IMPORTED_USERS_PER_REQUEST } from "../../model/imported-users.js";
+import type { AclFile, PasswordFile } from "./mosquitto-files.js";
+import { planRules } from "./plan-rules.js";
+
+/** Longer than every valid hash and name, so a damaged line cannot exceed the size of a request. */
+const SENT_LENGTH_MAX = 1_024;
+
+type Users = ImportMqttUsersRequest["users"];
+
+interface MosquittoImport {
+  readonly passwords: PasswordFile | undefined;
+  readonly acl: AclFile | undefined;
+  readonly anonymousUser: string | undefined;
+  readonly dryRun: boolean;
+  /** Called from the first change on, with numbers of users. */
+  onProgress(done: number, total: number): void;
+}
+
+const entry = (kind: string, name: string, outcome: ImportOutcome, reason = ""): ImportEntry => ({
+  ...{ kind, vhost: "", name },
+  ...{ outcome, reason },
+});
+
+const labelOf = ({ principal, deny, operation, name }: AccessRule): string =>
+  `${principal} ${deny ? "deny" : "allow"} ${operation} ${name}`;
+
+const batchesOf = <Item>(items: readonly Item[], size: number): Item[][] =>
+  Array.from({ length: Math.ceil(items.length / size) }, (_, at) => items.slice(at * size, (at + 1) * size));
+
+/** @throws QuireError QUOTA_EXCEEDED or INVALID_FIELD before any change; FEATURE_LEVEL_UNSUPPORTED */
+export async function importMosquitto(quire: Quire, options: MosquittoImport): Promise<ImportEntry[]> {
+  const { passwords, acl, anonymousUser, dryRun, onProgress } = options;
+  const mqtt = quire.mqtt();
+  const names = new Set([...(passwords?.hashes.keys() ?? []), ...(acl?.users.keys() ?? [])]);
+  if (anonymousUser !== undefined && names.has(anonymousUser)) {
+    const message = `the files have a user ${anonymousUser}, whose rights all clients would get; choose another --anonymous-user`;
+    throw new QuireError("INVALID_FIELD", message);
+  }
+  const broker = await mqtt.importUsers({ users: [], dryRun: true });
+  const users = await checkUsers(quire, [...names], passwords);
+  const imported = users.filter(({ outcome }) => outcome === "created" || outcome === "exists");
+  const importedNames = new Set(imported.map(({ name }) => name));
+  const plan = acl && planRules(acl, { users: importedNames, anonymousUser });
+  const wanted = new Map(plan?.rules.map((rule) => [labelOf(rule), rule]));
+  const all = await quire.security.rules();
+  const present = new Map(all.filter(({ resource }) => resource === "mqtt").map((rule) => [labelOf(rule), rule]));
+  const missing = [...wanted].flatMap(([label, rule]) => (present.has(label) ? [] : rule));
+  const created = imported.filter(({ outcome }) => outcome === "created").length;
+  checkRoom("users", created === 0 ? 0 : created + (await quire.security.users()).length);
+  checkRoom("rules", missing.length + all.length);
+
+  const changed = imported.flatMap(({ name, passwordHash, outcome, formerRoles }): Users => {
+    const role = plan?.roleOf.get(name);
+    const roles = role === undefined || formerRoles.includes(role) ? [] : [role];
+    return outcome === "created" || roles.length > 0 ? [{ name, passwordHash, roles }] : [];
+  });
+  if (!dryRun) await apply(quire, { users: changed, rules: missing }, onProgress);
+
+  const owners = new Set([
+    `role:${IMPORTED_ROLE}`,
+    ...[...importedNames, anonymousUser ?? ""].map((name) => `user:${name}`),
+  ]);
+  const kept = "the ACL file does not have it, and an import removes nothing";
+  return [
+    ...users.map(({ name, outcome, reason }) => entry("user", name, outcome, reason)),
+    ...[...wanted.keys()].map((label) => entry("rule", label, present.has(label) ? "exists" : "created")),
+    ...[...present].flatMap(([label, { principal }]) =>
+      plan && owners.has(principal) && !wanted.has(label) ? entry("rule", label, "conflict", kept) : [],
+    ),
+    ...imported.flatMap(({ name, formerRoles }) =>
+      formerRoles
+        .filter((role) => plan && role.startsWith(`${IMPORTED_ROLE}-`) && role !== plan.roleOf.get(name))
+        .map((role) => entry("role", `${role} of ${name}`, "conflict", kept)),
+    ),
+    ...(passwords?.skipped ?? []),
+    ...new Map(plan?.notes.map((note) => [`${note.name}\n${note.reason}`, note])).values(),
+    ...behaviours(broker, acl !== undefined),
+  ];
+}
+
+/** Asks the brokers what would become of each user. */
+async function checkUsers(quire: Quire, names: readonly string[], passwords: PasswordFile | undefined) {
+  const checked = [];
+  for (const batch of batchesOf(names, IMPORTED_USERS_PER_REQUEST)) {
+    const users = batch.map((name) => ({
+      name: name.slice(0, SENT_LENGTH_MAX),
+      passwordHash: passwords?.hashes.get(name)?.slice(0, SENT_LENGTH_MAX) ?? "",
+    }));
+    const answer = await quire.mqtt().importUsers({ users, dryRun: true });
+    for (const [at, user] of users.entries()) {
+      const { outcome = "failed", reason = "", formerRoles = [] } = answer.users[at] ?? {};
+      checked.push({ ...user, outcome: outcome as ImportOutcome, reason, formerRoles });
+    }
+  }
+  return checked;
+}
+
+function checkRoom(what: "users" | "rules", count: number): void {
+  const limit = accessLimits[what];
+  if (count <= limit) return;
+  const remedy = what === "users" ? "delete those that are not needed" : "replace topic lines with patterns";
+  const message = `the cluster would have ${count} ${what}; the limit is ${limit}: ${remedy}. Nothing was changed`;
+  throw new QuireError("QUOTA_EXCEEDED", message, { details: { limit } });
+}
+
+/** Denials come first, so that an import that is interrupted allows no more than a complete one. */
+async function apply(
+  quire: Quire,
+  { users, rules }: { readonly users: Users; readonly rules: readonly AccessRule[] },
+  onProgress: MosquittoImport["onProgress"],
+): Promise<void> {
+  const addRules = async (denies: boolean): Promise<void> => {
+    const chosen = rules.filter(({ deny }) => deny === denies);
+    for (const add of batchesOf(chosen, accessLimits.rulesPerRequest)) await quire.security.changeRules({ add });
+  };
+  onProgress(0, users.length);
+  // This selects dropping, also if no user changes.
+  await quire.mqtt().importUsers({ users: [] });
+  await addRules(true);
+  let done = 0;
+  for (const batch of batchesOf(users, IMPORTED_USERS_PER_REQUEST)) {
+    const answer = await quire.mqtt().importUsers({ users: batch });
+    const taken = batch.find((_, at) => !["created", "exists"].includes(answer.users[at]?.outcome ?? ""));
+    if (taken !== undefined)
+      throw new QuireError("PRECONDITION_FAILED", `user ${taken.name} was changed during the import; repeat it`);
+    done += batch.length;
+    onProgress(done, users.length);
+  }
+  await addRules(false);
+  onProgress(users.length, users.length);
+}
+
+/** The differences from Mosquitto that no line of the files causes. */
+function behaviours(broker: ImportMqttUsersResponse, hasAcl: boolean): ImportEntry[] {
+  const dropping = "dropping of denied messages";
+  const skipped = (name: string, reason: string): ImportEntry => entry("behaviour", name, "skipped", reason);
+  return [
+    broker.closesDenied
+      ? skipped(dropping, "the broker has mqtt.deniedPublish: close; remove that setting")
+      : entry("behaviour", dropping, broker.droppedDenied ? "exists" : "created"),
+    ...(hasAcl
+      ? []
+      : [
+          skipped(
+            "access to all topics",
+            `without --acl, the users get no rules; to allow everything, run: quire rule allow role:${IMPORTED_ROLE} all --mqtt '#'`,
+          ),
+        ]),
+    broker.strictSubscriptions
+      ? skipped("subscriptions that are wider than their rules", "the broker has mqtt.strictSubscriptions: true")
+      : skipped(
+          "subscriptions without any allowed topic",
+          "Mosquitto grants them and sends nothing; Quire refuses them",
+        ),
+    skipped(
+      "shared subscriptions",
+      "each needs a rule that covers its filter, no denial within it, and: quire rule allow USER read --group GROUP",
+    ),
+  ];
+}

@@ -1,0 +1,92 @@
+/** Reads Mosquitto's password file and ACL file. No message repeats a line, which may hold a password. */
+import { filterProblem } from "../../../../base/access/level-filters.js";
+import { QuireError } from "../../../../base/errors.js";
+import type { ImportEntry } from "../../../../base/import-entry.js";
+
+export interface PasswordFile {
+  /** By user. */
+  readonly hashes: ReadonlyMap<string, string>;
+  readonly skipped: readonly ImportEntry[];
+}
+
+const ACCESSES = ["read", "write", "readwrite", "deny"] as const;
+
+export interface AclLine {
+  readonly number: number;
+  readonly access: (typeof ACCESSES)[number];
+  readonly filter: string;
+}
+
+export interface AclFile {
+  /** The `topic` lines before the first `user` line. */
+  readonly anonymous: readonly AclLine[];
+  /** They apply to all clients, wherever they are in the file. */
+  readonly patterns: readonly AclLine[];
+  readonly users: ReadonlyMap<string, readonly AclLine[]>;
+}
+
+/** Other white space, such as U+00A0, is a part of a name. */
+const trimmed = (text: string): string => text.replace(/^[ \t]+|(?<![ \t])[ \t]+$/g, "");
+
+/** A `#` begins a comment only at the start of a line. */
+const linesOf = (text: string): { number: number; line: string }[] =>
+  text
+    .split(/\r*\n|\r/)
+    .map((line, at) => ({ number: at + 1, line: trimmed(line) }))
+    .filter(({ line }) => line !== "" && !line.startsWith("#"));
+
+function firstWord(text: string): [word: string, rest: string] {
+  const end = text.search(/[ \t]|$/);
+  return [text.slice(0, end), trimmed(text.slice(end))];
+}
+
+/** @throws QuireError INVALID_FIELD if the text is another kind of file */
+export function readPasswordFile(text: string, path: string): PasswordFile {
+  const hashes = new Map<string, string>();
+  const skipped: ImportEntry[] = [];
+  for (const { number, line } of linesOf(text)) {
+    const skip = (reason: string): void =>
+      void skipped.push({ kind: "line", vhost: "", name: `${number} of ${path}`, outcome: "skipped", reason });
+    // A hash has no colon, so a name may have some.
+    const colon = line.includes(":$") ? line.indexOf(":$") : line.indexOf(":");
+    const [name, hash] = [trimmed(line.slice(0, colon)), trimmed(line.slice(colon + 1))];
+    if (colon <= 0 || hash === "") skip("it does not have the form USER:HASH");
+    else if (name.includes("\uFFFD")) skip("its name is not valid UTF-8; save the file as UTF-8");
+    else if (hashes.has(name)) skip("an earlier line has the same user, and that one counts");
+    else hashes.set(name, hash);
+  }
+  if (hashes.size === 0 && skipped.length > 0)
+    throw new QuireError("INVALID_FIELD", `${path} has no line of the form USER:HASH; give Mosquitto's password_file`);
+  return { hashes, skipped };
+}
+
+/**
+ * Like Mosquitto, refuses a file with an invalid line. Without a misspelt `user` or `deny`, the rest would allow more.
+ *
+ * @throws QuireError INVALID_FIELD
+ */
+export function readAclFile(text: string, path: string): AclFile {
+  const [anonymous, patterns, users] = [[] as AclLine[], [] as AclLine[], new Map<string, AclLine[]>()];
+  let section = anonymous;
+  for (const { number, line } of linesOf(text)) {
+    const invalid = (problem: string): QuireError =>
+      new QuireError("INVALID_FIELD", `line ${number} of ${path} ${problem}; correct it, and repeat the import`);
+    if (line.includes("\uFFFD")) throw invalid("has a character that is not valid in UTF-8");
+    const [keyword, rest] = firstWord(line);
+    if (!["user", "topic", "pattern"].includes(keyword)) throw invalid("does not begin with user, topic or pattern");
+    if (rest === "") throw invalid(`has nothing after ${keyword}`);
+    if (keyword === "user") {
+      section = users.get(rest) ?? [];
+      users.set(rest, section);
+      continue;
+    }
+    const [word, more] = firstWord(rest);
+    const access = more === "" ? "readwrite" : ACCESSES.find((each) => each === word);
+    if (access === undefined) throw invalid(`needs one of ${ACCESSES.join(", ")} before its topic`);
+    const filter = more || word;
+    const problem = filter.startsWith("$share/") ? undefined : filterProblem(filter);
+    if (problem !== undefined) throw invalid(`has a topic that ${problem}`);
+    (keyword === "topic" ? section : patterns).push({ number, access, filter });
+  }
+  return { anonymous, patterns, users };
+}
