@@ -193,6 +193,9 @@ export const RESTORE_DRAFTS_LEVEL = 10;
 /** The demotions of jobs in record indexes, marks, leases and horizons, and the priorities of quorum queues. */
 export const FINE_PRIORITIES_LEVEL = 10;
 
+/** Exchanges of the type `x-consistent-hash`. A broker of a lower level could not route their messages. */
+export const HASH_EXCHANGES_LEVEL = 10;
+
 /** `forgetsRelease` in the step `reschedule`. */
 export const FETCHED_JOBS_LEVEL = 10;
 

@@ -1,10 +1,12 @@
 /** Checks the declarations of exchanges and their bindings. */
-import { describeObject, preconditionFailed } from "./amqp-refusals.js";
+import { HASH_EXCHANGES_LEVEL } from "../../../base/feature-level.js";
+import { amqpNotEnabled, describeObject, preconditionFailed } from "./amqp-refusals.js";
+import { checkWeight, hashedBytesOf } from "./consistent-hash.js";
 import { checkSameArguments, checkSameProperty, shownField, typeNameOf } from "./equivalence.js";
-import { type FieldTable, fieldOf, stringOf } from "./field-table.js";
+import { fieldOf, stringOf } from "./field-table.js";
 import { ALTERNATE_EXCHANGE } from "./policy-definition.js";
 import { checkArgumentsSize } from "./queue-rules.js";
-import { EXCHANGE_TYPES, type ExchangeSpec, type ExchangeType } from "./topology.js";
+import { type BindingSpec, EXCHANGE_TYPES, type ExchangeSpec, type ExchangeType } from "./topology.js";
 
 export type RoutingType = Exclude<ExchangeType, "x-delayed-message">;
 
@@ -31,10 +33,19 @@ export function routingTypeOf(spec: ExchangeSpec): RoutingType {
   throw preconditionFailed(`Invalid argument, '${DELAYED_TYPE}' must be an existing exchange type`, spec);
 }
 
+/** Whether the exchange routes by a consistent hash. @throws like `routingTypeOf` */
+export const isHashing = (spec: ExchangeSpec): boolean => routingTypeOf(spec) === "x-consistent-hash";
+
+/** @throws QuireError FEATURE_LEVEL_UNSUPPORTED */
+export function checkExchangeLevel(spec: ExchangeSpec, featureLevel: number): void {
+  if (featureLevel < HASH_EXCHANGES_LEVEL && isHashing(spec))
+    throw amqpNotEnabled(featureLevel, "a consistent-hash exchange", HASH_EXCHANGES_LEVEL);
+}
+
 /** Checks the declaration of an exchange that does not exist yet. @throws QuireError PRECONDITION_FAILED */
 export function checkExchangeSpec(spec: ExchangeSpec): void {
   checkArgumentsSize(spec.arguments, spec);
-  routingTypeOf(spec);
+  if (isHashing(spec)) hashedBytesOf(spec);
   const alternate = fieldOf(spec.arguments, ALTERNATE_EXCHANGE);
   if (alternate === undefined || alternate.type === "S") return;
   throw preconditionFailed(
@@ -54,7 +65,8 @@ export function checkSameExchange(current: ExchangeSpec, received: ExchangeSpec)
 }
 
 /** @throws QuireError PRECONDITION_FAILED */
-export function checkBindingArguments(source: ExchangeSpec, table: FieldTable): void {
+export function checkBinding(source: ExchangeSpec, { routingKey, arguments: table }: BindingSpec): void {
+  if (isHashing(source)) checkWeight(source, routingKey);
   checkArgumentsSize(table, source);
   const mode = routingTypeOf(source) === "headers" ? fieldOf(table, "x-match") : undefined;
   if (mode === undefined || MATCH_MODES.includes(stringOf(mode) ?? "")) return;

@@ -5,7 +5,14 @@ import type { FieldTable } from "./field-table.js";
 
 export type { FormerTtl, QueueRules, QueueType, ServedQueue };
 
-export const EXCHANGE_TYPES = ["direct", "fanout", "topic", "headers", "x-delayed-message"] as const;
+export const EXCHANGE_TYPES = [
+  "direct",
+  "fanout",
+  "topic",
+  "headers",
+  "x-delayed-message",
+  "x-consistent-hash",
+] as const;
 export type ExchangeType = (typeof EXCHANGE_TYPES)[number];
 
 export const QUEUE_TYPES: readonly QueueType[] = ["classic", "quorum", "stream"];

@@ -8,7 +8,7 @@ import { SavedRows, type Saving } from "../../../core/cluster/metadata/saved-row
 import type { QueueGroupInfo } from "../../../core/cluster/queue-info.js";
 import { amqpLimits } from "../model/amqp-limits.js";
 import { amqpQueueNotFound, describeObject, exchangeNotFound, preconditionFailed } from "../model/amqp-refusals.js";
-import { checkBindingArguments, checkSameExchange } from "../model/exchange-rules.js";
+import { checkBinding, checkSameExchange } from "../model/exchange-rules.js";
 import type { FieldTable } from "../model/field-table.js";
 import { type Packed, pack, unpack } from "../model/packed.js";
 import type { PolicyTarget } from "../model/policy-definition.js";
@@ -377,7 +377,7 @@ export class AmqpObjects implements ProtocolSection {
     if (destinationType === "queue" && !queues.has(destination)) throw amqpQueueNotFound({ vhost, name: destination });
     if (destinationType === "exchange" && !exchanges.has(destination))
       throw exchangeNotFound({ vhost, name: destination });
-    checkBindingArguments(exchange, table);
+    checkBinding(exchange, spec);
     if (bindings.find(spec) !== undefined) return [];
     this.#store.checkRoom("storedBindings", spec);
     this.#store.addBinding({

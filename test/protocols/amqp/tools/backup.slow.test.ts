@@ -270,3 +270,17 @@ test("a policy from below feature level 10 keeps its quorum queue, although it h
   const plan = await planAmqp(quire, { vhosts: ["/"], policies: [policy], exchanges: [], bindings: [] }, [queue], true);
   assert.deepEqual(plan.policies[0]?.definition, { "dead-letter-exchange": "amq.fanout", unknown: 1 });
 });
+
+test("a restore keeps a consistent-hash exchange and its weights, in a format that release 0.3.0 refuses", async (t) => {
+  const { source, backUp, restore, formatOf } = await setUp(t);
+  const [vhost, names] = ["/", ["a", "b"]];
+  await source.quire.amqp().importDefinitions({
+    exchanges: [{ vhost, name: "h", type: "x-consistent-hash" }],
+    queues: names.map((name) => ({ vhost, name })),
+    bindings: names.map((destination) => ({ vhost, source: "h", destination, routing_key: "1" })),
+  });
+  assert.equal(await formatOf((await backUp()).id), 6);
+  const { quire } = await start(t, NOW_MS + 1_000);
+  await restore(quire);
+  assert.deepEqual(await objectsOf(quire), await objectsOf(source.quire));
+});

@@ -6,16 +6,18 @@
 import type { Permission } from "../../../../base/access/access.js";
 import { onQueue } from "../../../../base/access/scoped-rule-names.js";
 import { QuireError } from "../../../../base/errors.js";
-import { AMQP_RULES_LEVEL } from "../../../../base/feature-level.js";
+import { AMQP_RULES_LEVEL, HASH_EXCHANGES_LEVEL } from "../../../../base/feature-level.js";
 import { mapInTurns } from "../../../../base/scheduler/long-lists.js";
 import { runSliced, type Sliced, scan } from "../../../../base/scheduler/sliced.js";
 import { shown } from "../../../../base/shown.js";
 import { sortedJson } from "../../../../base/sorted-json.js";
 import { onExchange, onVhost } from "../../model/amqp-permissions.js";
 import { amqpQueueNotFound, exchangeNotFound, vhostNotFound } from "../../model/amqp-refusals.js";
+import { HASH_ARGUMENTS } from "../../model/consistent-hash.js";
 import { defaultQueueTypeOf, type FileEntry } from "../../model/definitions-file.js";
 import { bindingName, isBuiltIn, keyOfName } from "../../model/descriptions.js";
-import { checkExchangeSpec, checkSameExchange } from "../../model/exchange-rules.js";
+import { checkSameArguments } from "../../model/equivalence.js";
+import { checkExchangeSpec, checkSameExchange, isHashing } from "../../model/exchange-rules.js";
 import { checkPolicyDefinition, POLICY_KEYS } from "../../model/policy-definition.js";
 import { belongsToClient, checkQueueSpec, checkSameQueue, isTemporary } from "../../model/queue-rules.js";
 import { tableOfJson } from "../../model/table-json.js";
@@ -113,9 +115,20 @@ async function decideExchange(importing: Importing, entry: FileEntry<"exchanges"
   if (type === undefined) return skipped(`Quire has no exchanges of type ${entry.type}`);
   const spec = { vhost, name, type, durable, autoDelete, internal, arguments: tableOfJson(entry.arguments) };
   const present = topology.exchange(spec);
-  if (present !== undefined) return compared(() => checkSameExchange(present, spec));
+  if (present !== undefined)
+    return compared(() => {
+      checkSameExchange(present, spec);
+      // A client may declare it again with other arguments, as in RabbitMQ, but an import must not hide the difference.
+      if (isHashing(present))
+        checkSameArguments("exchange", present, HASH_ARGUMENTS, {
+          received: spec.arguments,
+          current: present.arguments,
+        });
+    });
   checkNames({ kind: "exchange", spec });
   checkExchangeSpec(spec);
+  if (isHashing(spec) && importing.routing.view.featureLevel < HASH_EXCHANGES_LEVEL)
+    return skipped(`a consistent-hash exchange needs feature level ${HASH_EXCHANGES_LEVEL}`);
   return await creation(importing, [onExchange("create", spec)], (by) => topology.declareExchange(spec, by));
 }
 

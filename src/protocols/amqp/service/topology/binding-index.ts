@@ -1,10 +1,14 @@
 /** Finds the bindings of one exchange that match a message. Each type of exchange has its own index. */
+
 import { SetsByKey } from "../../../../base/algorithms/sets-by-key.js";
 import { comparableOf } from "../../model/equivalence.js";
 import type { RoutingType } from "../../model/exchange-rules.js";
 import { type FieldTable, fieldOf, stringOf } from "../../model/field-table.js";
+import type { AmqpMessage } from "../../model/message.js";
+import type { ExchangeSpec } from "../../model/topology.js";
 import type { StoredBinding } from "../../state/amqp-info.js";
 import type { AmqpQueue } from "../amqp-queue.js";
+import { HashIndex } from "./hash-index.js";
 import { TopicTrie } from "./topic-trie.js";
 
 /** A stored binding, or that of a temporary queue. */
@@ -22,7 +26,9 @@ export interface BindingIndex {
    * Adds the bindings that may match to `found`, each once. If it returns a test, only those that pass it do. The
    * caller can run the test in slices.
    */
-  match(keys: readonly string[], headers: FieldTable | undefined, found: Binding[]): BindingTest | undefined;
+  match(keys: readonly string[], message: AmqpMessage, found: Binding[]): BindingTest | undefined;
+  /** The cost of `match` beyond the bindings that it finds, counted in bindings. */
+  readonly work?: number;
 }
 
 function directIndex(): BindingIndex {
@@ -30,7 +36,7 @@ function directIndex(): BindingIndex {
   return {
     add: (binding) => byKey.add(binding.routingKey, binding),
     delete: (binding) => byKey.delete(binding.routingKey, binding),
-    match(keys, _headers, found) {
+    match(keys, _message, found) {
       for (const key of keys) for (const binding of byKey.get(key)) found.push(binding);
       return undefined;
     },
@@ -42,7 +48,7 @@ function fanoutIndex(): BindingIndex {
   return {
     add: (binding) => all.add(binding),
     delete: (binding) => all.delete(binding),
-    match(_keys, _headers, found) {
+    match(_keys, _message, found) {
       for (const binding of all) found.push(binding);
       return undefined;
     },
@@ -54,7 +60,7 @@ function topicIndex(): BindingIndex {
   return {
     add: (binding) => trie.add(binding.routingKey, binding),
     delete: (binding) => trie.delete(binding.routingKey, binding),
-    match(keys, _headers, found) {
+    match(keys, _message, found) {
       // Thousands of keys in `CC` could each match thousands of bindings.
       const matched = keys.length > 1 ? new Set<object>() : undefined;
       for (const key of keys) trie.match(key, found, matched);
@@ -71,7 +77,7 @@ function headersIndex(): BindingIndex {
   return {
     add: (binding) => tests.set(binding, headersTest(binding.arguments)),
     delete: (binding) => tests.delete(binding),
-    match(_keys, headers = [], found) {
+    match(_keys, { properties: { headers = [] } }, found) {
       const values = new Map(headers.toReversed().map(([name, field]) => [name, comparableOf(field)]));
       const value: HeaderValue = (name) => values.get(name);
       for (const binding of tests.keys()) found.push(binding);
@@ -96,9 +102,10 @@ function headersTest(table: FieldTable): (value: HeaderValue) => boolean {
     );
 }
 
-export const CREATE_INDEX: Readonly<Record<RoutingType, () => BindingIndex>> = {
+export const CREATE_INDEX: Readonly<Record<RoutingType, (exchange: ExchangeSpec) => BindingIndex>> = {
   direct: directIndex,
   fanout: fanoutIndex,
   topic: topicIndex,
   headers: headersIndex,
+  "x-consistent-hash": (exchange) => new HashIndex(exchange),
 };

@@ -7,7 +7,7 @@ import { onQueue } from "../../../../base/access/scoped-rule-names.js";
 import { QuireError } from "../../../../base/errors.js";
 import { onExchange } from "../../model/amqp-permissions.js";
 import { amqpQueueNotFound, describeObject, exchangeNotFound, preconditionFailed } from "../../model/amqp-refusals.js";
-import { checkBindingArguments, checkExchangeSpec, checkSameExchange } from "../../model/exchange-rules.js";
+import { checkBinding, checkExchangeLevel, checkExchangeSpec, checkSameExchange } from "../../model/exchange-rules.js";
 import { fieldOf, stringOf } from "../../model/field-table.js";
 import { pack } from "../../model/packed.js";
 import { ALTERNATE_EXCHANGE } from "../../model/policy-definition.js";
@@ -48,6 +48,7 @@ export async function declareExchange(known: KnownTopology, spec: ExchangeSpec, 
   }
   checkNotReserved("exchange", spec.name);
   checkExchangeSpec(spec);
+  checkExchangeLevel(spec, known.routing.view.featureLevel);
   const alternate = stringOf(fieldOf(spec.arguments, ALTERNATE_EXCHANGE));
   if (alternate !== undefined) await by.call.require(toAlternate(spec, alternate));
   const authors = alternate === undefined ? undefined : authorsFor(known, by);
@@ -89,7 +90,7 @@ export async function bind(known: KnownTopology, binding: BindingSpec, by: Topol
   if (exchange === undefined) throw exchangeNotFound({ vhost, name: source });
   if (destinationType === "queue" && queue === undefined) throw amqpQueueNotFound(at);
   if (destinationType === "exchange" && known.exchange(at) === undefined) throw exchangeNotFound(at);
-  checkBindingArguments(exchange, binding.arguments);
+  checkBinding(exchange, binding);
   if (queue !== undefined) checkOwner(queue, by);
   const authors = authorsFor(known, by);
   if (queue?.kind === "temporary")

@@ -186,7 +186,8 @@ export class Router {
       if (mustYield(walk)) yield;
     }
     const found: Binding[] = [];
-    const test = indexed?.index.match(walk.keys, walk.message.properties.headers, found);
+    const test = indexed?.index.match(walk.keys, walk.message, found);
+    walk.work += indexed?.index.work ?? 0;
     // A destination that is deleted and declared again during the walk has none of these bindings.
     const { nextId } = this.#view;
     let isBound = false;
@@ -235,7 +236,7 @@ export class Router {
     if (exchange?.id !== reached.id) return undefined;
     const known = this.#indexes.get(exchange);
     if (known !== undefined || !this.hasBindings(exchange)) return known;
-    const indexed = { index: CREATE_INDEX[routingTypeOf(exchange)](), missing: this.#bindingsOf(exchange) };
+    const indexed = { index: CREATE_INDEX[routingTypeOf(exchange)](exchange), missing: this.#bindingsOf(exchange) };
     this.#indexes.set(exchange, indexed);
     return indexed;
   }

@@ -1,5 +1,10 @@
 import { sumOf } from "../../../../base/algorithms/sum-of.js";
-import { AMQP_DURABILITY_LEVEL, AMQP_LEVEL, AMQP_RULES_LEVEL } from "../../../../base/feature-level.js";
+import {
+  AMQP_DURABILITY_LEVEL,
+  AMQP_LEVEL,
+  AMQP_RULES_LEVEL,
+  HASH_EXCHANGES_LEVEL,
+} from "../../../../base/feature-level.js";
 import { printable } from "../../../../base/text/fit-text.js";
 import { plural } from "../../../../base/text/format.js";
 import { namedThings } from "../../../../base/text/named-things.js";
@@ -17,6 +22,7 @@ import {
   type AmqpBackup,
   type AmqpQueueBackup,
   hasFormerTtls,
+  hasHashExchanges,
   isOfClient,
   objectsIn,
   queuesIn,
@@ -80,7 +86,10 @@ async function planChosen(target: RestoreTarget, saved: AmqpBackup): Promise<Amq
     await checkLevel(AMQP_DURABILITY_LEVEL, "the backup has auto-delete or server-named queues, which need");
   if (queues.some(hasFormerTtls))
     await checkLevel(AMQP_RULES_LEVEL, "the backup has queues whose TTL has changed, which need");
-  return await planAmqp(quire, saved, queues, isWhole && !topics.some(isDone));
+  const plan = await planAmqp(quire, saved, queues, isWhole && !topics.some(isDone));
+  if (hasHashExchanges(plan))
+    await checkLevel(HASH_EXCHANGES_LEVEL, "the backup has consistent-hash exchanges, which need");
+  return plan;
 }
 
 /** Names the queues whose topics are restored without them. */

@@ -11,7 +11,14 @@ import type { CapturedTopic } from "../../../../tools/backup/capture.js";
 import type { TopicBackup } from "../../../../tools/backup/manifest.js";
 import { keyOfName } from "../../model/descriptions.js";
 import { pack } from "../../model/packed.js";
-import { type AmqpBackup, type AmqpQueueBackup, hasFormerTtls, isOfClient, savedRoutes } from "./saved-amqp.js";
+import {
+  type AmqpBackup,
+  type AmqpQueueBackup,
+  hasFormerTtls,
+  hasHashExchanges,
+  isOfClient,
+  savedRoutes,
+} from "./saved-amqp.js";
 
 /** A backup of chosen topics has only the virtual hosts of their queues. */
 export async function captureAmqp(
@@ -81,6 +88,7 @@ export async function captureAmqp(
     addTo: (manifest) => (isEmpty ? manifest : { ...manifest, topics: manifest.topics.map(withQueues), amqp: objects }),
     needsLevel10:
       defaultQueueTypes.length + savedRoutes(objects, all).length > 0 ||
+      hasHashExchanges(objects) ||
       all.some((queue) => hasFormerTtls(queue) || isOfClient(queue)),
     warnings,
   };

@@ -1,8 +1,10 @@
 /** AMQP's part of a manifest. */
+
 import type { WithAuthorship } from "../../../../base/access/authors.js";
 import type { Manifest, TopicBackup } from "../../../../tools/backup/manifest.js";
 import type { NamedRoute } from "../../../../tools/state-kinds/authored-routes.js";
-import type { Packed } from "../../model/packed.js";
+import { isHashing } from "../../model/exchange-rules.js";
+import { type Packed, unpack } from "../../model/packed.js";
 import { belongsToClient } from "../../model/queue-rules.js";
 import type {
   AmqpQueueSpec,
@@ -61,3 +63,6 @@ export const isOfClient = ({ name, autoDelete }: AmqpQueueBackup): boolean =>
   belongsToClient({ name, autoDelete: autoDelete === true, exclusive: false });
 
 export const hasFormerTtls = ({ ttls = [] }: AmqpQueueBackup): boolean => ttls.length > 1;
+
+export const hasHashExchanges = ({ exchanges }: Pick<AmqpBackup, "exchanges">): boolean =>
+  exchanges.some((exchange) => isHashing(unpack(exchange)));

@@ -30,7 +30,7 @@ import { onExchange, onVhost } from "../../model/amqp-permissions.js";
 import { amqpNotEnabled } from "../../model/amqp-refusals.js";
 import { lastingObjects } from "../../model/definitions-json.js";
 import { type AmqpQueuePlace, bindingName, isBuiltIn } from "../../model/descriptions.js";
-import { checkBindingArguments, checkExchangeSpec } from "../../model/exchange-rules.js";
+import { checkBinding, checkExchangeLevel, checkExchangeSpec } from "../../model/exchange-rules.js";
 import type { FieldTable } from "../../model/field-table.js";
 import { checkPolicyDefinition } from "../../model/policy-definition.js";
 import { adoptedTopicOf, belongsToClient, checkQueueSpec, queueRulesOf } from "../../model/queue-rules.js";
@@ -215,8 +215,9 @@ export const exchanges: Section<Exchange> = {
   },
   list: async ({ once }) => (await once(amqpObjects)).exchange.map(withJson),
   uses: hostOf,
-  set(comparison, { quire }) {
+  set(comparison, { quire, featureLevel }) {
     refuseChange(comparison);
+    checkExchangeLevel(exchangeSpec(comparison.wanted), featureLevel);
     return {
       needs: [onExchange("create", at(comparison.wanted))],
       run: () => quire.amqp().declare("exchange", comparison.wanted),
@@ -383,7 +384,7 @@ export const bindings: Section<Binding> = {
     const spec = bindingSpec(wanted);
     const label = exchanges.label({ vhost: spec.vhost, name: spec.source });
     const source = planning.found(exchanges).get(label) ?? planning.wanted(exchanges).get(label);
-    if (source !== undefined) checkBindingArguments(exchangeSpec(source), spec.arguments);
+    if (source !== undefined) checkBinding(exchangeSpec(source), spec);
     return { needs: toBind(wanted), run: () => planning.quire.amqp().declare("binding", wanted) };
   },
   remove: (found, { quire }) => ({ needs: toBind(found), run: () => quire.amqp().delete("binding", found) }),

@@ -1,6 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { ConfirmChannel } from "amqplib";
+import { stateKinds } from "../../../../../src/installed/state-kinds.js";
+import { createBackup } from "../../../../../src/tools/backup/create-backup.js";
+import { Destination } from "../../../../../src/tools/backup/destination.js";
+import { planRestore } from "../../../../../src/tools/backup/restore-plan.js";
+import { pointAt } from "../../../../../src/tools/backup/restore-point.js";
+import { runRestore } from "../../../../../src/tools/backup/run-restore.js";
+import { MemoryStore } from "../../../../core/object-store/memory-store.js";
 import { sharedCluster, uniqueName } from "../../support/amqp-cluster.js";
 
 const cluster = sharedCluster();
@@ -57,4 +64,42 @@ test("a method with no-wait gets no answer", async () => {
   client.send(1, "exchange.unbind", { source: "amq.topic", destination: exchange });
   await client.next(1, "exchange.unbind-ok");
   assert.deepEqual(client.received, []);
+});
+
+test("all brokers send a hashed key to the same stored or temporary queue, and a binding needs a weight", async () => {
+  const owner = await cluster().channel(1);
+  const { exchange } = await owner.assertExchange(uniqueName("hash"), "x-consistent-hash");
+  const queues = [await owner.assertQueue(uniqueName("stored")), await owner.assertQueue("", { exclusive: true })];
+  for (const { queue } of queues) await owner.bindQueue(queue, exchange, "1");
+  const keys = Array.from({ length: 30 }, (_, at) => `key-${at}`);
+  for (const nodeId of [1, 2, 3]) {
+    const channel = await cluster().channel(nodeId);
+    for (const key of keys) channel.publish(exchange, key, BODY);
+    await channel.waitForConfirms();
+  }
+  const found: string[] = [];
+  for (const { queue } of queues) {
+    const own = new Set<string>();
+    const next = () => owner.get(queue, { noAck: true });
+    for (let message = await next(); message !== false; message = await next()) own.add(message.fields.routingKey);
+    assert.ok(own.size > 0);
+    found.push(...own);
+  }
+  assert.deepEqual(found.sort(), keys.sort());
+  await assert.rejects(owner.bindQueue("", exchange, "heavy"), { code: 406 });
+});
+
+test("a deleted queue returns from a backup with the order of all its priorities", async () => {
+  const [channel, quire] = [await cluster().channel(1), await cluster().brokers.connect()];
+  const { queue } = await channel.assertQueue(uniqueName("ranked"), { maxPriority: 255 });
+  for (const priority of [1, 5, 20]) channel.sendToQueue(queue, BODY, { priority });
+  await channel.waitForConfirms();
+  const [destination, { signal }] = [new Destination(new MemoryStore()), new AbortController()];
+  await createBackup(quire, destination, { topics: [queue], full: false, stateKinds, signal });
+  await channel.deleteQueue(queue);
+  const choices = { topics: [queue], renames: new Map(), stateKinds, replicasMax: 3, groups: true, access: false };
+  const point = await pointAt(destination, Number.POSITIVE_INFINITY);
+  await runRestore(quire, destination, await planRestore(quire, destination, point, choices), { signal });
+  for (const priority of [20, 5, 1])
+    assert.equal(((await channel.get(queue, { noAck: true })) || assert.fail()).properties.priority, priority);
 });

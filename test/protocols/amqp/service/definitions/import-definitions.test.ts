@@ -52,7 +52,7 @@ test("conflicts, refusals and what Quire lacks are listed alike in a dry run and
     ],
     exchanges: [
       { vhost, name: "taken", type: "topic" },
-      { vhost, name: "hash", type: "x-consistent-hash" },
+      { vhost, name: "hash", type: "x-modulus-hash" },
     ],
     queues: [
       { vhost, name: "good" },

@@ -3,6 +3,11 @@ import { test } from "node:test";
 import { SetsByKey } from "../../../../../src/base/algorithms/sets-by-key.js";
 import { finish } from "../../../../../src/base/scheduler/sliced.js";
 import { amqpLimits } from "../../../../../src/protocols/amqp/model/amqp-limits.js";
+import {
+  checkBinding,
+  checkExchangeLevel,
+  checkExchangeSpec,
+} from "../../../../../src/protocols/amqp/model/exchange-rules.js";
 import type { AmqpMessage } from "../../../../../src/protocols/amqp/model/message.js";
 import type {
   AmqpName,
@@ -137,9 +142,9 @@ test("only the queues that are reached solely through a delaying exchange are de
 });
 
 test("a binding that matches many keys of a message is found once", () => {
-  const [index, found] = [CREATE_INDEX.topic(), [] as Binding[]];
+  const [index, found] = [CREATE_INDEX.topic(exchangeSpec("x", "topic")), [] as Binding[]];
   for (const pattern of ["#", "b"]) index.add({ ...toQueue("x", "q", pattern), exchangeId: 1 });
-  index.match(["a", "b", "c"], undefined, found);
+  index.match(["a", "b", "c"], messageTo("x"), found);
   assert.deepEqual(
     found.map(({ routingKey }) => routingKey),
     ["#", "b"],
@@ -217,4 +222,58 @@ test("an exchange that is deleted while its index is built passes nothing to its
   assert.equal(walking.next().done, false);
   exchanges.delete("x");
   assert.deepEqual(finish(walking).queues, []);
+});
+
+const hashing = (json: object = {}) => exchangeSpec("h", "x-consistent-hash", json);
+const weighted = (weights: object) => Object.entries(weights).map(([name, weight]) => toQueue("h", name, `${weight}`));
+const KEYS = Array.from({ length: 3_000 }, (_, at) => `key-${at}`);
+
+test("a consistent hash follows the weights in any order of the bindings, and a new binding takes only its share", () => {
+  const bindings = weighted({ a: 1, b: 2, c: 3 });
+  const { add, remove, queuesOf } = routerOf([hashing()], bindings);
+  const spread = (of = queuesOf) => KEYS.map((key) => of("h", key, { CC: ["other"] }));
+  const assertShares = (queues: string[], shares: Record<string, number>) => {
+    for (const [name, share] of Object.entries(shares))
+      assert.ok(Math.abs(queues.filter((each) => each === name).length / KEYS.length - share) < 0.025, name);
+  };
+  const before = spread();
+  assertShares(before, { a: 1 / 6, b: 2 / 6, c: 3 / 6 });
+  assert.equal(before.slice(0, 24).join(""), "caccccbbcbbcbccaacccccbc", "every release chooses alike");
+  assert.deepEqual(spread(routerOf([hashing()], [...weighted({ c: 1 }), ...bindings.toReversed()]).queuesOf), before);
+
+  const added = add(toQueue("h", "d", "2"));
+  const after = spread();
+  assertShares(after, { d: 2 / 8 });
+  assert.ok(after.every((queue, at) => queue === "d" || queue === before[at]));
+  remove(added);
+  assert.deepEqual(spread(), before);
+});
+
+test("a header or a property replaces the routing key, and messages without it stay together", () => {
+  const properties: [object, (value: number) => AmqpMessage["properties"]][] = [
+    [{ "hash-header": "user" }, (user) => messageTo("h", "", { user }).properties],
+    [{ "hash-property": "message_id" }, (id) => ({ messageId: `${id}` })],
+    [{ "hash-property": "correlation_id" }, (id) => ({ correlationId: `${id}` })],
+    [{ "hash-property": "timestamp" }, (seconds) => ({ timestamp: BigInt(seconds) })],
+  ];
+  for (const [json, propertiesOf] of properties) {
+    const { route } = routerOf([hashing(json)], weighted({ a: 1, b: 1, c: 1 }));
+    const reached = (of: typeof propertiesOf) =>
+      new Set(KEYS.slice(0, 40).flatMap((key, at) => route({ ...messageTo("h", key), properties: of(at) }).queues))
+        .size;
+    assert.deepEqual([reached(propertiesOf), reached(() => propertiesOf(7)), reached(() => ({}))], [3, 1, 1]);
+  }
+});
+
+test("a consistent-hash exchange needs feature level 10, one known source of its hash, and weights", () => {
+  const refused = { reason: "PRECONDITION_FAILED" };
+  for (const spec of [hashing(), exchangeSpec("h", "x-delayed-message", { "x-delayed-type": "x-consistent-hash" })]) {
+    assert.throws(() => checkExchangeLevel(spec, 9), { reason: "FEATURE_LEVEL_UNSUPPORTED" });
+    checkExchangeLevel(spec, 10);
+    for (const key of ["", "0", "-1", "1.5", "1e3", "#"])
+      assert.throws(() => checkBinding(spec, toQueue("h", "q", key)), refused);
+  }
+  const both = { "hash-header": "a", "hash-property": "timestamp" };
+  for (const json of [both, { "hash-header": 1 }, { "hash-property": "type" }])
+    assert.throws(() => checkExchangeSpec(hashing(json)), refused);
 });

@@ -53,3 +53,18 @@ test("a snapshot keeps the consumers in their order", () => {
   state.write(writer);
   assert.deepEqual(GroupState.read(new ByteReader(writer.written)).served?.save(), state.served.save());
 });
+
+test("a demotion is ignored below feature level 10, and a later message does not overtake those from that time", async () => {
+  const group = await amqpGroup({ priorityMax: 255 });
+  group.view.featureLevel = 9;
+  await group.publish(["a"], { priority: 1, demotion: 20 });
+  await group.publish(["b"], { priority: 1, demotion: 10 });
+  group.view.featureLevel = 10;
+  for (const demotion of [2, 1, 0]) await group.publish([`${demotion}`], { priority: 1, demotion });
+  await group.failOver();
+
+  assert.deepEqual(await group.take(4), ["a", "b", "0", "1"]);
+  await group.settle("retry", 3, 0);
+  assert.deepEqual(await group.take(10), ["a", "1", "2"]);
+  assert.match(String(await group.publish(["c"], { demotion: 1 })), /demotion is 1/);
+});
