@@ -31,7 +31,7 @@ export const amqpProtocol: Protocol = {
 };
 
 function createAmqpRouting({ routing: core, config }: Host): AmqpRouting {
-  const { confirmNeeds, suspendedRouteMs, exactPriorities } = amqpConfig(config);
+  const { confirmNeeds, passiveDeclareNeeds, suspendedRouteMs, exactPriorities } = amqpConfig(config);
   const routing: AmqpRouting = {
     ...core,
     get amqp() {
@@ -43,6 +43,7 @@ function createAmqpRouting({ routing: core, config }: Host): AmqpRouting {
       electionTimeoutMs: config.timing.electionTimeoutMs,
     },
     amqpConfirmNeeds: confirmNeeds,
+    passiveDeclareNeeds,
     suspendedRouteMs,
     hasExactPriorities: exactPriorities,
   };

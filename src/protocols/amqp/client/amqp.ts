@@ -186,7 +186,12 @@ export class AmqpAdmin {
       for (const entry of answer.entries) {
         // Later parts repeat the objects that they refer to.
         const key = JSON.stringify([entry.kind, entry.vhost, entry.name]);
-        if (!entries.has(key)) entries.set(key, { ...entry, outcome: entry.outcome as ImportOutcome });
+        // A tag applies to the virtual hosts of its user's permissions, which may come in later parts.
+        const earlier = entries.get(key)?.outcome;
+        const isRevised =
+          entry.kind === "tag" && earlier !== "failed" && (earlier === "skipped" || entry.outcome !== "exists");
+        if (earlier === undefined || (isRevised && entry.outcome !== "skipped"))
+          entries.set(key, { ...entry, outcome: entry.outcome as ImportOutcome });
       }
       done += part.entries;
       options.onProgress?.(done, countOf(file));

@@ -34,6 +34,13 @@ const settings = {
       "controller: it misses no binding of a stored queue. all-brokers: it misses no temporary queue either, " +
       "but confirms fail while any broker is down. nothing: this broker routes with the bindings that it knows.",
   }),
+  passiveDeclareNeeds: choice({
+    default: "nothing",
+    of: ["nothing", "describe"],
+    doc:
+      "The rule that a passive declaration needs for its exchange or queue. nothing: only a denial refuses it, " +
+      "as RabbitMQ up to 4.2.5 checks no permission. describe: any rule that allows something on the object.",
+  }),
   product: text({
     default: "Quire",
     lengthMin: 1,

@@ -13,6 +13,8 @@ export interface AmqpRouting extends Routing {
   readonly relay: RelayOptions | undefined;
   /** The setting `amqp.confirmNeeds`. */
   readonly amqpConfirmNeeds: ConfirmNeeds;
+  /** The setting `amqp.passiveDeclareNeeds`. */
+  readonly passiveDeclareNeeds: "nothing" | "describe";
   /** The setting `amqp.suspendedRouteMs`. */
   readonly suspendedRouteMs: number;
   /** The setting `amqp.exactPriorities`. */

@@ -19,6 +19,7 @@ import { decodedBytes } from "../model/table-codec.js";
 import type { AmqpQueue, Published } from "./amqp-queue.js";
 import type { AmqpRouting } from "./amqp-routing.js";
 import { publishAll } from "./publish-in-turns.js";
+import { mayImpersonate } from "./rights/may-impersonate.js";
 import { heldRefusal, publisherRefusal } from "./rights/publisher-refusal.js";
 import type { Route, TopologyView } from "./topology-port.js";
 
@@ -33,7 +34,7 @@ export interface RoutedMessage extends Route {
 
 export interface Publisher {
   readonly vhost: string;
-  /** The only value that the property `user-id` may have. */
+  /** The only value that the property `user-id` may have, unless the user may impersonate others. */
   readonly user: string;
   readonly call: SessionCall;
   readonly lane: Pick<Lane, "each">;
@@ -50,6 +51,7 @@ export class MessageRouter {
   readonly #topology: TopologyView;
   readonly #publisher: Publisher;
   readonly #allowed = new Set<string>();
+  #mayImpersonate: boolean | undefined;
 
   constructor(topology: TopologyView, publisher: Publisher) {
     this.#topology = topology;
@@ -106,12 +108,13 @@ export class MessageRouter {
   }
 
   *#route(message: AmqpMessage, isConfirmed: boolean): Sliced<RoutedMessage | undefined> {
-    const { vhost, user, call } = this.#publisher;
+    const { vhost, call } = this.#publisher;
     const exchange = this.#topology.exchange({ vhost, name: message.exchange });
     if (exchange === undefined) return undefined;
     if (exchange.internal)
       throw new QuireError("PERMISSION_DENIED", `cannot publish to internal ${describeObject("exchange", exchange)}`);
-    checkProperties(message, user);
+    checkProperties(message);
+    this.#checkUserId(message);
     const route = yield* this.#topology.route(exchange, message);
     const { queues, delayed, work = 0 } = route;
     this.work += work;
@@ -125,6 +128,14 @@ export class MessageRouter {
     if (delayed.size > 0 || message.properties.priority) yield* inParts(queues, (part) => checkOptions(routed, part));
     if (queues.length > 1) checkCopies(routed);
     return routed;
+  }
+
+  #checkUserId({ properties: { userId } }: AmqpMessage): void {
+    const { vhost, user, call } = this.#publisher;
+    if (userId === undefined || userId === user) return;
+    this.#mayImpersonate ??= mayImpersonate(call.permissions, vhost);
+    if (!this.#mayImpersonate)
+      throw preconditionFailed(`user_id property set to '${userId}' but authenticated user was '${user}'`);
   }
 
   #refuse({ exchange: name }: AmqpMessage): never {
@@ -186,14 +197,12 @@ function* inParts(queues: readonly AmqpQueue[], check: (part: readonly AmqpQueue
   }
 }
 
-function checkProperties({ properties: { expiration, userId, headers } }: AmqpMessage, user: string): void {
+function checkProperties({ properties: { expiration, headers } }: AmqpMessage): void {
   if (expiration !== undefined && !(/^\+?\d+$/.test(expiration) && Number(expiration) <= queueLimits.ttlMs)) {
     throw preconditionFailed(
       `invalid expiration '${expiration}': use a whole number of milliseconds from 0 to ${queueLimits.ttlMs}`,
     );
   }
-  if (userId !== undefined && userId !== user)
-    throw preconditionFailed(`user_id property set to '${userId}' but authenticated user was '${user}'`);
   if (headers === undefined) return;
   for (const name of ["CC", "BCC"]) {
     if ((fieldOf(headers, name)?.type ?? "A") !== "A")

@@ -11,6 +11,7 @@ import type {
 import { connectionNotFound } from "../../../../base/connections/connection-id.js";
 import { type ConnectionPlace, placeOf } from "../../../../base/connections/connection-query.js";
 import { filterInTurns, mapInTurns } from "../../../../base/scheduler/long-lists.js";
+import { shown } from "../../../../base/shown.js";
 import { audited } from "../../../../server/routing/audited.js";
 import { closeConnection, listConnections } from "../../../../server/routing/connections.js";
 import { onVhost } from "../../model/amqp-permissions.js";
@@ -18,7 +19,7 @@ import type { AmqpQueueStatus } from "../../model/descriptions.js";
 import { describeQueues } from "../../service/definitions/describe-queues.js";
 import { listObjects } from "../../service/definitions/list-objects.js";
 import type { ListedConsumer } from "../../service/listed-consumers.js";
-import { type Answer, NO_CONTENT, ok } from "./http-problem.js";
+import { type Answer, badRequest, NO_CONTENT, ok } from "./http-problem.js";
 import { listed, listedByName, withColumns } from "./list-query.js";
 import { type ApiRequest, laneOf, nodeName, type Routes } from "./route.js";
 
@@ -27,9 +28,23 @@ export const ALTER_CLUSTER: Permission = { operation: "alter", resource: "cluste
 const PAGE = 1_000;
 const HEALTHY = ok({ status: "ok" });
 
+/** The flags of RabbitMQ that stand for something that clients can use here. None can be disabled. */
+const FEATURE_FLAGS = Object.entries({
+  quorum_queue: "Queues of the type quorum",
+  stream_queue: "Queues of the type stream",
+  implicit_default_bindings: "Each queue is bound to the default exchange",
+  detailed_queues_endpoint: "The path /api/queues/detailed",
+}).map(([name, desc]) => ({ name, desc, doc_url: "", state: "enabled", stability: "required", provided_by: "quire" }));
+
 export const clusterRoutes: Routes = {
   "GET overview": overview,
   "GET cluster-name": ({ routing }) => ok({ name: routing.view.clusterId }),
+  "GET feature-flags": (request) => listedByName(FEATURE_FLAGS, request),
+  async "PUT feature-flags/:name/enable"({ at, call }) {
+    await call.require([ALTER_CLUSTER]);
+    if (FEATURE_FLAGS.some(({ name }) => name === at.name)) return NO_CONTENT;
+    throw badRequest(`Quire does not have the feature ${shown(at.name)}`);
+  },
   "GET whoami": (request) =>
     ok({
       name: request.user,
@@ -89,6 +104,7 @@ async function overview(request: ApiRequest): Promise<Answer> {
       management_version: about.version,
     },
     ...{ cluster_name: routing.view.clusterId, node: nodeName(routing.view.self), listeners: listenersOf(request) },
+    disable_stats: false,
     queue_totals: { messages: ready + unacknowledged, messages_ready: ready, messages_unacknowledged: unacknowledged },
     object_totals: { connections: connections?.total, consumers: total("consumers"), exchanges, queues: queues.length },
     message_stats: {

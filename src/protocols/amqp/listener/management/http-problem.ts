@@ -18,6 +18,8 @@ export const notFound = (reason: string): HttpProblem => new HttpProblem(404, re
 export interface Answer {
   readonly status: number;
   readonly json?: unknown;
+  /** The header `Location`, relative to the path of the request. */
+  readonly location?: string;
 }
 
 export const ok = (json: unknown): Answer => ({ status: 200, json });

@@ -7,6 +7,7 @@ import type { AmqpQueueDescription } from "../../model/descriptions.js";
 import { tableOfJson } from "../../model/table-json.js";
 import { describeQueues, queueDescriber } from "../../service/definitions/describe-queues.js";
 import { listObjects } from "../../service/definitions/list-objects.js";
+import { amqpOf } from "../../state/local-amqp.js";
 import { type Answer, declared, NO_CONTENT } from "./http-problem.js";
 import { listed, nameFilterOf, withColumns } from "./list-query.js";
 import { type ApiRequest, entryOf, laneOf, nodeName, type Routes } from "./route.js";
@@ -24,7 +25,7 @@ export const queueRoutes: Routes = {
       queueDescriber(routing, statistics, [queue], call),
     ]);
     if (routing.amqp.topology.queue(at) === undefined) throw amqpQueueNotFound(at);
-    return withColumns(statusJson({ ...describe(queue), ...counts }), query);
+    return withColumns(statusJson({ ...describe(queue), ...counts }, request), query);
   },
 
   async "PUT queues/:vhost/:name"(request) {
@@ -66,21 +67,28 @@ async function listQueues(request: ApiRequest): Promise<Answer> {
     query.get("disable_stats") === "true" && query.get("enable_queue_totals") !== "true" ? undefined : statistics;
   const queues = await describeQueues(routing, numbers, { vhost, ...(matches && { matches }) }, call);
   const totalCount = matches && query.has("page") ? (await names()).length : undefined;
-  return await listed(await mapInTurns(laneOf(request), queues, statusJson), request, totalCount);
+  return await listed(
+    await mapInTurns(laneOf(request), queues, (queue) => statusJson(queue, request)),
+    request,
+    totalCount,
+  );
 }
 
 const rate = (perSecond: number | undefined) => (perSecond === undefined ? undefined : { rate: perSecond });
 
 /** Like RabbitMQ, leaves out the numbers that are unknown. */
-function statusJson(queue: AmqpQueueDescription) {
+function statusJson(queue: AmqpQueueDescription, { routing }: ApiRequest) {
   const { type, exclusive, policy, nodeId, ready, unacknowledged = 0, consumers } = queue;
   const known = (count: number): number | undefined => (ready === undefined ? undefined : count);
+  const rules = routing.amqp.topology.queue(queue)?.rules;
   // A literal that begins with a spread would cost a hidden class for each queue.
   return {
     type,
     ...queueJson(queue),
     exclusive,
     policy,
+    effective_policy_definition: policy === undefined ? {} : amqpOf(routing.view).policyFor(type, queue)?.definition,
+    delivery_limit: rules && (rules.deliveryLimit ?? (type === "quorum" ? "unlimited" : undefined)),
     consumers,
     state: nodeId === undefined ? undefined : "running",
     node: nodeId === undefined ? undefined : nodeName(nodeId),

@@ -92,12 +92,10 @@ export const topologyRoutes: Routes = {
   async "POST bindings/:vhost/e/:source/:type/:destination"(request) {
     const ends = endsOf(request);
     const { routing_key: routingKey, arguments: table } = entryOf("bindings", { ...request.body, ...ends });
-    await declareObject(
-      request.routing,
-      { kind: "binding", spec: { ...ends, routingKey, arguments: tableOfJson(table) } },
-      request.call,
-    );
-    return declared(false);
+    const spec = { ...ends, routingKey, arguments: tableOfJson(table) };
+    await declareObject(request.routing, { kind: "binding", spec }, request.call);
+    // Terraform identifies the binding by the last segment.
+    return { ...declared(false), location: [spec.destination, propertiesKey(spec)].map(encodeURIComponent).join("/") };
   },
   "GET bindings/:vhost/e/:source/:type/:destination/:key": async (request) =>
     withColumns(keyedJson(await existingBinding(request)), request.query),
@@ -125,21 +123,23 @@ export const topologyRoutes: Routes = {
 
   "GET definitions/:vhost?": async ({ routing, vhost, call }) => ok(await exportDefinitions(routing, vhost, call)),
   /**
-   * RabbitMQ answers without a body. Here it lists what was left out, and an object that is refused fails the request,
+   * RabbitMQ answers without a body. Here it lists what was left out or narrowed, and an object that is refused fails the request,
    * although the others are created.
    */
   async "POST definitions/:vhost?"({ routing, vhost, body, call }) {
     const entries = await importDefinitions(routing, body, { vhost, dryRun: false }, call);
     const left = entries.filter(({ outcome }) => outcome !== "created" && outcome !== "exists");
     const refused = left.filter(({ outcome }) => outcome === "failed" || outcome === "conflict");
-    if (refused.length === 0) return left.length === 0 ? NO_CONTENT : ok({ not_imported: left });
+    const narrowed = entries.filter(({ outcome, reason }) => (outcome === "created" || outcome === "exists") && reason);
+    const report = { not_imported: left, imported_in_part: narrowed };
+    if (refused.length === 0) return left.length + narrowed.length === 0 ? NO_CONTENT : ok(report);
     const reasons = refused.slice(0, REPORTED_MAX).map(({ kind, name, reason }) => `${kind} ${name}: ${reason}`);
     return {
       status: 400,
       json: {
         error: "bad_request",
         reason: `${refused.length} of the objects were refused; ${reasons.join("; ")}`,
-        not_imported: left,
+        ...report,
       },
     };
   },

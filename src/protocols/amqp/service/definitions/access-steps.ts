@@ -2,10 +2,8 @@
  * Imports users, their tags and their permissions. No step allows more than RabbitMQ did, or changes the password of an
  * existing user.
  */
-import type { AccessRule, Operation } from "../../../../base/access/access.js";
 import { isStoredName, STORED_NAMES } from "../../../../base/access/access-names.js";
 import { isRuleName } from "../../../../base/access/rule-names.js";
-import { ruleNameOf } from "../../../../base/access/scoped-rule-names.js";
 import { groupBy } from "../../../../base/algorithms/group-by.js";
 import { QuireError } from "../../../../base/errors.js";
 import { accessLimits } from "../../../../base/limits.js";
@@ -21,46 +19,11 @@ import {
 } from "../../../../server/security/logins/imported-password.js";
 import { keyDerivations } from "../../../../server/security/logins/key-derivations.js";
 import { sourceOf } from "../../../../server/security/logins/source-of.js";
-import { onExchange, onVhost } from "../../model/amqp-permissions.js";
+import { onExchange } from "../../model/amqp-permissions.js";
 import type { FileEntry } from "../../model/definitions-file.js";
+import { type Grant, keyOfRule, permissionGrants, rulesFor, TAGS, tagGrants } from "./grants.js";
 import { type Decision, type Importing, joined, type Step, skipped } from "./import-step.js";
 import { patternNames } from "./pattern-names.js";
-
-type Grant = Omit<AccessRule, "principal" | "deny"> & { readonly deny?: true };
-
-const OPERATIONS_OF = { configure: ["create", "delete"], write: ["write"], read: ["read"] } as const satisfies Record<
-  string,
-  readonly Operation[]
->;
-
-const describing = (name: string): Grant[] => [
-  { operation: "describe", resource: "exchange", name },
-  { operation: "describe", resource: "queue", name },
-];
-
-/**
- * As in RabbitMQ, an administrator sees every object and can change permissions, but needs a permission to use an
- * object.
- */
-const ADMINISTRATOR: readonly Grant[] = [
-  { operation: "all", resource: "cluster", name: "" },
-  { operation: "all", resource: "vhost", name: "*" },
-  ...describing("*"),
-];
-
-/**
- * The tags that show all exchanges and queues of a user's virtual hosts, each with the part that does not carry over. A
- * user for monitoring often has empty permissions. Without these rules its lists are empty, and an autoscaler stops all
- * workers.
- */
-const VIEWER_TAGS: ReadonlyMap<string, string> = new Map([
-  ["management", ""],
-  [
-    "monitoring",
-    "connections and consumers need describe on the cluster, which also shows users and rules: use quire rule allow",
-  ],
-  ["policymaker", "changing policies needs alter on the virtual host: use quire rule allow"],
-]);
 
 export const userSteps = (importing: Importing): Step[] =>
   importing.file.users.map((user) => ({
@@ -119,13 +82,16 @@ function decideTag(
   { user, tag }: { user: string; tag: string },
   permissions: readonly FileEntry<"permissions">[],
 ): Decision {
-  if (tag === "administrator") return grant(importing, user, ADMINISTRATOR, "");
-  const lost = VIEWER_TAGS.get(tag);
-  if (lost === undefined) return skipped("Quire has no such tag; rules decide what the HTTP API allows");
-  if (permissions.length === 0)
-    return skipped("the tag shows the virtual hosts in which the user has permissions, and the definitions have none");
-  const names = permissions.map(({ vhost }) => ruleNameFor(vhost, "*"));
-  return grant(importing, user, names.flatMap(describing), lost);
+  const { grants, lost } = tagGrants(
+    tag,
+    permissions.map(({ vhost }) => vhost),
+  );
+  if (!TAGS.includes(tag)) return skipped(lost);
+  if (grants.length === 0)
+    return skipped(
+      "the tag applies to the virtual hosts in which the user has permissions, and the definitions have none",
+    );
+  return grant(importing, user, grants, lost);
 }
 
 export const permissionSteps = (importing: Importing): Step[] => {
@@ -148,18 +114,7 @@ function decidePermission(
   topics: readonly FileEntry<"topic_permissions">[],
 ): Decision {
   const { vhost, user } = permission;
-  const grants: Grant[] = [onVhost("describe", vhost)];
-  const notes: string[] = [];
-  for (const access of ["configure", "write", "read"] as const) {
-    const { names, isExact } = patternNames(permission[access]);
-    const valid = names.filter((name) => isRuleName("queue", ruleNameFor(vhost, name)));
-    for (const name of valid.map((each) => ruleNameFor(vhost, each))) {
-      for (const operation of OPERATIONS_OF[access])
-        grants.push({ operation, resource: "exchange", name }, { operation, resource: "queue", name });
-    }
-    if (!isExact || valid.length < names.length)
-      notes.push(`${access} ${shown(permission[access])} is narrowed to ${valid.join(", ") || "nothing"}`);
-  }
+  const { grants, narrowed: notes } = permissionGrants(permission);
   // A topic permission restricts the routing keys on one exchange. Without a denial, the rules above would allow all
   // keys.
   for (const topic of topics) {
@@ -176,9 +131,6 @@ function decidePermission(
   );
 }
 
-const ruleNameFor = (vhost: string, name: string): string =>
-  name.endsWith("*") ? `${ruleNameOf({ vhost, name: name.slice(0, -1) })}*` : ruleNameOf({ vhost, name });
-
 /** A rule for a missing user would apply to any later user of that name. */
 function withoutUser({ routing, outcomeOf }: Importing, name: string): Decision | undefined {
   const outcome = outcomeOf({ kind: "user", vhost: "", name });
@@ -188,20 +140,12 @@ function withoutUser({ routing, outcomeOf }: Importing, name: string): Decision 
 }
 
 function grant(importing: Importing, user: string, grants: readonly Grant[], reason: string): Decision {
-  const principal = `user:${user}`;
-  const keyOf = ({ deny, operation, resource, name }: AccessRule): string => `${deny} ${operation} ${resource} ${name}`;
-  const present = new Set(importing.routing.view.access.rulesOf(principal).map(keyOf));
-  const rules = grants.map(({ deny = false, operation, resource, name }) => ({
-    principal,
-    deny,
-    operation,
-    resource,
-    name,
-  }));
+  const present = new Set(importing.routing.view.access.rulesOf(`user:${user}`).map(keyOfRule));
+  const rules = rulesFor(user, grants);
   const invalid = rules.find(({ resource, name }) => !isRuleName(resource, name));
   if (invalid !== undefined)
     return { outcome: "failed", reason: `no rule can name the ${invalid.resource} ${shown(invalid.name)}` };
-  const add = rules.filter((rule) => !present.has(keyOf(rule)));
+  const add = rules.filter((rule) => !present.has(keyOfRule(rule)));
   if (add.length === 0) return { outcome: "exists", reason };
   if (add.length > accessLimits.rulesPerRequest)
     return { outcome: "failed", reason: `it needs ${add.length} rules; the limit is ${accessLimits.rulesPerRequest}` };

@@ -6,6 +6,8 @@
 export interface PatternNames {
   /** A final `*` makes a name a prefix. */
   readonly names: readonly string[];
+  /** Names that a prefix in `names` matches, although the expression does not: `a.+` needs more than `a`. */
+  readonly except?: readonly string[];
   /** False if the expression also matches other names. */
   readonly isExact: boolean;
 }
@@ -14,6 +16,7 @@ export interface PatternNames {
 const START = Symbol("^");
 const END = Symbol("$");
 const REST = Symbol(".*");
+const SOME = Symbol(".+");
 /** An unescaped dot. It is read as a dot, which is one of the characters that it matches. */
 const DOT = Symbol(".");
 /** Any other construct. A sequence that has one is left out. */
@@ -23,10 +26,14 @@ type Sequence = readonly (string | symbol)[];
 /** Groups in a row multiply their alternatives. */
 const SEQUENCES_MAX = 100;
 const PATTERN_LENGTH_MAX = 4_000;
-/** Flags, look-arounds, verbs and quotations change the meaning of the text around them, also of other alternatives. */
-const CHANGES_MEANING = /\(\?(?!:)|\(\*|\\[Qc]|\[[:.=]/;
-const TOKEN = /\\.|\[\^?\]?(?:\\.|[^\]\\])*\]|\(\?:|\.\*(?![?+*{])|./gsu;
-const MARKS: Readonly<Record<string, symbol>> = { "^": START, $: END, ".*": REST, ".": DOT };
+/** Flags, look-arounds, verbs, quotations and POSIX classes change the meaning of the text around them, also of other alternatives. */
+const CHANGES_MEANING = /\(\?(?!:)|\(\*|\\[Qc]|\[([:.=]).*\1\]/s;
+const TOKEN = /\\.|\[\^?\]?(?:\\.|[^\]\\])*\]|\(\?:|\.[*+](?![?+*{])|./gsu;
+const MARKS: Readonly<Record<string, symbol>> = { "^": START, $: END, ".*": REST, ".+": SOME, ".": DOT };
+/** A class that lists its characters, such as `[._-]`. A hyphen between two characters would make a range. */
+const LISTING_CLASS = /^\[-?(?:[\w.:/@]|\\[.-])+-?\]$/;
+/** After one of these tokens, `?` does not mean "optional". */
+const NO_ATOM = /^[*+?{}^$]$/;
 const NOTHING: PatternNames = { names: [], isExact: false };
 
 export function patternNames(pattern: string): PatternNames {
@@ -38,10 +45,15 @@ export function patternNames(pattern: string): PatternNames {
   if (sequences === undefined || tokens.length > 0) return NOTHING;
   const parts = sequences.map(namesOf);
   const names = [...new Set(parts.flatMap((part) => part.names))];
-  return names.includes("*")
-    ? { names: ["*"], isExact: true }
-    : { names, isExact: parts.every(({ isExact }) => isExact) };
+  if (names.includes("*")) return { names: ["*"], isExact: true };
+  const stems = new Set(parts.flatMap((part) => part.except ?? []));
+  const except = [...stems].filter((stem) => !parts.some((part) => covers(part, stem)));
+  return { names, ...(except.length > 0 && { except }), isExact: parts.every(({ isExact }) => isExact) };
 }
+
+const covers = ({ names, except }: PatternNames, text: string): boolean =>
+  !except?.includes(text) &&
+  names.some((name) => (name.endsWith("*") ? text.startsWith(name.slice(0, -1)) : text === name));
 
 /**
  * Takes the tokens up to the end of the present group. Returns undefined for a group that does not end, and for too
@@ -58,17 +70,20 @@ function alternatives(reversed: string[]): Sequence[] | undefined {
       continue;
     }
     const isGroup = token === "(" || token === "(?:";
-    const next = isGroup ? alternatives(reversed) : [[markOf(token)]];
-    if (
-      next === undefined ||
-      (isGroup && reversed.pop() !== ")") ||
-      all.length + begun.length * next.length > SEQUENCES_MAX
-    )
-      return undefined;
+    const next = isGroup ? alternatives(reversed) : marksOf(token).map((mark): Sequence => [mark]);
+    if (next === undefined || (isGroup && reversed.pop() !== ")")) return undefined;
+    if (reversed.at(-1) === "?" && !NO_ATOM.test(token)) {
+      reversed.pop();
+      next.unshift([]);
+    }
+    if (all.length + begun.length * next.length > SEQUENCES_MAX) return undefined;
     begun = begun.flatMap((before) => next.map((after) => [...before, ...after]));
   }
   return [...all, ...begun];
 }
+
+const marksOf = (token: string): (string | symbol)[] =>
+  LISTING_CLASS.test(token) ? [...token.slice(1, -1).replaceAll("\\", "")] : [markOf(token)];
 
 function markOf(token: string): string | symbol {
   if (Object.hasOwn(MARKS, token)) return MARKS[token] as symbol;
@@ -85,10 +100,14 @@ function namesOf(sequence: Sequence): PatternNames {
   if (from < 0) return { names: hasStart && hasEnd && inner.length === 0 ? [] : ["*"], isExact: true };
   const to = inner.findLastIndex((part) => part !== REST) + 1;
   const stem = inner.slice(from, to).map((part) => (part === DOT ? "." : part));
+  const needsMore = stem.at(-1) === SOME;
+  if (needsMore) stem.pop();
   if (stem.some((part) => typeof part === "symbol")) return NOTHING;
+  const text = stem.join("");
   // Without `^`, the text may also be in the middle of a name, which no rule can express.
   return {
-    names: [stem.join("") + (hasEnd && to === inner.length ? "" : "*")],
+    names: [text + (hasEnd && to === inner.length && !needsMore ? "" : "*")],
+    ...(needsMore && { except: [text] }),
     isExact: hasStart && from === 0 && !inner.includes(DOT),
   };
 }

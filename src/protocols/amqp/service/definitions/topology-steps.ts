@@ -36,8 +36,39 @@ export const vhostSteps = (importing: Importing): Step[] =>
     kind: "vhost",
     vhost: "",
     name: entry.name,
-    decide: () => decideVhost(importing, entry),
+    decide: async () => noted(await decideVhost(importing, entry), lostOfVhost(entry)),
   }));
+
+const noted = (decision: Decision, note: string | false): Decision => ({
+  ...decision,
+  reason: joined(decision.reason, note),
+});
+
+function lostOfVhost({ metadata }: FileEntry<"vhosts">): string | false {
+  // Every export has this description for `/`.
+  const isSet = (value: unknown): boolean =>
+    Array.isArray(value) ? value.length > 0 : Boolean(value) && value !== "Default virtual host";
+  const lost = Object.keys(metadata).filter((key) => key !== "default_queue_type" && isSet(metadata[key]));
+  return lost.length > 0 && `Quire does not keep its ${lost.join(", ")}`;
+}
+
+/** Quire stores these arguments of a queue, which have an effect only in RabbitMQ. */
+const IGNORED_ARGUMENTS = [
+  "x-initial-cluster-size",
+  "x-max-in-memory-bytes",
+  "x-max-in-memory-length",
+  "x-message-deduplication",
+  "x-queue-leader-locator",
+  "x-queue-master-locator",
+  "x-quorum-initial-group-size",
+  "x-quorum-target-group-size",
+  "x-stream-filter-size-bytes",
+];
+
+function lostOfQueue(queue: FileEntry<"queues">): string | false {
+  const ignored = IGNORED_ARGUMENTS.filter((name) => name in queue.arguments);
+  return ignored.length > 0 && `Quire ignores ${ignored.join(", ")}`;
+}
 
 async function decideVhost(importing: Importing, entry: FileEntry<"vhosts">): Promise<Decision> {
   const { topology } = importing.routing.amqp;
@@ -136,7 +167,7 @@ export function queueSteps(importing: Importing): Step[] {
   const defaults = new Map(importing.file.vhosts.map((vhost) => [vhost.name, defaultQueueTypeOf(vhost)]));
   return importing.file.queues.map((entry) => ({
     ...{ kind: "queue", vhost: entry.vhost, name: entry.name },
-    decide: () => decideQueue(importing, entry, defaults.get(entry.vhost)),
+    decide: async () => noted(await decideQueue(importing, entry, defaults.get(entry.vhost)), lostOfQueue(entry)),
   }));
 }
 

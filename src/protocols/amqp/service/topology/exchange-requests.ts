@@ -29,6 +29,7 @@ import {
   checkVhost,
   lookUpQueue,
   RESERVED_PREFIX,
+  toInspect,
 } from "./requests.js";
 
 function checkNotDefault(name: string): void {
@@ -58,7 +59,7 @@ export async function declareExchange(known: KnownTopology, spec: ExchangeSpec, 
 
 export async function inspectExchange(known: KnownTopology, at: AmqpName, by: TopologyCall): Promise<ExchangeInfo> {
   checkNotDefault(at.name);
-  await begin(known, [onExchange("describe", at)], by);
+  await begin(known, [toInspect(known, onExchange("describe", at))], by);
   const exchange = known.exchange(at);
   if (exchange === undefined) throw exchangeNotFound(at);
   return exchange;

@@ -39,6 +39,7 @@ import {
   checkShortText,
   checkVhost,
   lookUpQueue,
+  toInspect,
 } from "./requests.js";
 import { retrying } from "./stored-changes.js";
 
@@ -181,7 +182,21 @@ async function touch(queue: AmqpQueue, { call }: TopologyCall): Promise<Declared
 }
 
 export async function inspectQueue(known: KnownTopology, at: AmqpName, by: TopologyCall): Promise<DeclaredQueue> {
-  return await touch(await useQueue(known, at, "describe", by), by);
+  await by.call.require([toInspect(known, onQueue("describe", at))]);
+  const queue = await existingQueue(known, at, by);
+  if (by.connection !== undefined) checkOwner(queue, by);
+  return await touch(queue, by);
+}
+
+async function existingQueue(known: KnownTopology, at: AmqpName, { call }: TopologyCall): Promise<AmqpQueue> {
+  await known.catchUpIfPossible(call);
+  let queue = await lookUpQueue(known, at, call);
+  if (queue === undefined) {
+    await known.catchUp(call);
+    queue = await lookUpQueue(known, at, call);
+  }
+  if (queue === undefined) throw amqpQueueNotFound(at);
+  return queue;
 }
 
 export async function useQueue(
@@ -192,13 +207,7 @@ export async function useQueue(
 ): Promise<AmqpQueue> {
   const { call } = by;
   await call.require([onQueue(use, at)]);
-  await known.catchUpIfPossible(call);
-  let queue = await lookUpQueue(known, at, call);
-  if (queue === undefined) {
-    await known.catchUp(call);
-    queue = await lookUpQueue(known, at, call);
-  }
-  if (queue === undefined) throw amqpQueueNotFound(at);
+  const queue = await existingQueue(known, at, by);
   if (use === "read" || by.connection !== undefined) checkOwner(queue, by);
   if (use === "read") await call.require(onTopicOf(amqpOf(known.routing.view), "read", at));
   return queue;

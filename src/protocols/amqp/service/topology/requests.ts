@@ -1,5 +1,5 @@
 /** The steps that the requests of `TopologyAdmin` share. */
-import type { Permission } from "../../../../base/access/access.js";
+import { implied, type Permission } from "../../../../base/access/access.js";
 import type { CallContext } from "../../../../base/call-context.js";
 import { QuireError, toQuireError } from "../../../../base/errors.js";
 import { AMQP_LEVEL } from "../../../../base/feature-level.js";
@@ -73,3 +73,7 @@ export async function change(known: KnownTopology, command: AmqpCommand, { call 
   await known.autoDelete.afterChange(outcome.version);
   return outcome;
 }
+
+/** The permission of a passive declaration. A denial refuses it with either setting. */
+export const toInspect = ({ routing }: KnownTopology, describe: Permission): Permission =>
+  routing.passiveDeclareNeeds === "nothing" ? implied(describe) : describe;

@@ -116,6 +116,45 @@ test("the definitions of one virtual host fill another, and a conflict fails the
   assert.deepEqual([await status(`DELETE policies/${to}/short`), await status(`GET policies/${to}/short`)], [204, 404]);
 });
 
+test("Terraform finds a new binding by the end of its Location", async () => {
+  const vhost = await newVhost();
+  await json(`PUT queues/${vhost}/a%2Fb`);
+  const between = `bindings/${vhost}/e/amq.topic/q/a%2Fb`;
+  for (const binding of [{}, { routing_key: "a/é.#" }, { routing_key: "a", arguments: { n: 1, m: "x" } }]) {
+    const { location = "" } = await api(`POST ${between}`, binding);
+    const key = decodeURIComponent(location.split("/").at(-1) ?? "");
+    assert.deepEqual(await json(`GET ${between}?columns=properties_key`), [{ properties_key: key }]);
+    await json(`DELETE bindings/${vhost}/e/amq.topic/q/${location}`);
+  }
+});
+
+test("NServiceBus finds streams enabled, and lifts the delivery limit of its queue with a policy", async () => {
+  const vhost = await newVhost();
+  assert.equal((await json("GET overview")).disable_stats, false);
+  assert.deepEqual(await json("GET feature-flags?name=stream_queue&columns=state"), [{ state: "enabled" }]);
+  await json(`PUT queues/${vhost}/sales`, { arguments: { "x-queue-type": "quorum" } });
+  const read = () => json(`GET queues/${vhost}/sales?columns=delivery_limit,effective_policy_definition`);
+  assert.deepEqual(await read(), { delivery_limit: 20, effective_policy_definition: {} });
+  const definition = { "delivery-limit": -1 };
+  await json(`PUT policies/${vhost}/nsb`, { pattern: "sales", "apply-to": "quorum_queues", definition });
+  await until(async () => (await read()).delivery_limit === "unlimited");
+  assert.deepEqual((await read()).effective_policy_definition, definition);
+});
+
+test("an import names what it carries over only in part", async () => {
+  const vhost = uniqueName("vhost");
+  const { imported_in_part: narrowed } = await json("POST definitions", {
+    vhosts: [{ name: vhost, metadata: { description: "Sales", tags: [] } }],
+    users: [{ name: vhost, password: "secret" }],
+    permissions: [{ vhost, user: vhost, read: "^a\\d$" }],
+    policies: [{ vhost, name: "ha", pattern: "x", definition: { "ha-mode": "all" } }],
+  });
+  assert.deepEqual(
+    narrowed.map(({ kind }: Message) => kind),
+    ["vhost", "permission", "policy"],
+  );
+});
+
 test("the consumers and connections of other brokers are listed, and a connection can be closed", async () => {
   const vhost = await newVhost();
   const connection = await cluster().connect(3, vhost);

@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import type { ImportEntry, Quire } from "../../../../../src/client/index.js";
+import { amqpLimits } from "../../../../../src/protocols/amqp/model/amqp-limits.js";
 import { startTestCluster, type TestCluster } from "../../../../../src/testing/index.js";
 import { SHOP, userEntry } from "../../support/amqp-definitions.js";
 
@@ -183,6 +184,41 @@ test("permissions become rules that allow no more, and lists show only what they
   for (const name of ["graveyard", "absent"])
     await assert.rejects(amqp.delete("queue", { vhost: "shop", name }), { reason: "PERMISSION_DENIED" });
   await assert.rejects(amqp.importDefinitions(SHOP, { dryRun: true }), { reason: "PERMISSION_DENIED" });
+});
+
+test("an expression that needs a further character carries over exactly, and server-named queues still work", async () => {
+  const entries = await importing({
+    vhosts: [{ name: "exact" }],
+    users: [userEntry("core", "secret")],
+    permissions: [{ vhost: "exact", user: "core", configure: "^core(\\..+)?$", read: "^amq\\.gen-.+" }],
+  });
+  assert.deepEqual(
+    entries.filter(({ reason }) => reason !== ""),
+    [],
+  );
+  const amqp = (await logIn("core", "secret")).amqp();
+  const declare = (name: string) => amqp.declare("exchange", { vhost: "exact", name, type: "fanout" });
+  for (const name of ["core", "core.a"]) await declare(name);
+  for (const name of ["core.", "cores"]) await assert.rejects(declare(name), { reason: "PERMISSION_DENIED" });
+  const denied = (await quire.security.rules({ principal: "user:core" })).filter(({ deny }) => deny);
+  assert.deepEqual(new Set(denied.map(({ name }) => name)), new Set(["exact:core."]));
+});
+
+test("a tag is reported with what it loses, also if the user's permissions come in a later request", async () => {
+  const entries = await importing(
+    {
+      users: [
+        userEntry("late", "secret", "sha256", ["monitoring"]),
+        ...Array.from({ length: amqpLimits.importEntriesAtOnce }, (_, at) => ({ name: `filler${at}` })),
+      ],
+      permissions: [{ vhost: "/", user: "late" }],
+      queues: [{ vhost: "/", name: "wide", arguments: { "x-queue-leader-locator": "balanced" } }],
+    },
+    true,
+  );
+  const reasonOf = (kind: string) => entries.find((entry) => entry.kind === kind)?.reason ?? "";
+  assert.match(reasonOf("tag"), /^connections and consumers need/);
+  assert.equal(reasonOf("queue"), "Quire ignores x-queue-leader-locator");
 });
 
 test("a user for monitoring sees the queues of its virtual hosts, and can change none", async () => {

@@ -17,7 +17,13 @@ test("literals, prefixes and alternatives become names, and all else is narrowed
     ["^a|b$", "a* b", false],
     ["^orders.eu$", "orders.eu", false],
     ["^(a|b[0-9])$", "a", false],
-    ["^orders.+", "", false],
+    [".+", "*", true],
+    ["^orders(\\..*)?$", "orders orders.*", true],
+    ["^jobs?[._-]a$", "job.a job_a job-a jobs.a jobs_a jobs-a", true],
+    ["^(a.+|a)$", "a* a", true],
+    ["^[[:alpha:]|]|a$", "", false],
+    ["^a.+b", "", false],
+    ["^a?+a$", "", false],
     ["^ab*", "", false],
     ["^a\\*$", "", false],
     ["^(?!secret).*", "", false],
@@ -29,6 +35,11 @@ test("literals, prefixes and alternatives become names, and all else is narrowed
     assert.deepEqual(patternNames(pattern), { names: names.split(" ").filter(Boolean), isExact }, pattern);
 });
 
+test("a prefix that needs a further character excepts the prefix itself", () => {
+  assert.deepEqual(patternNames("^orders.+"), { names: ["orders*"], except: ["orders"], isExact: true });
+  assert.deepEqual(patternNames("^core(\\..+)?$"), { names: ["core", "core.*"], except: ["core."], isExact: true });
+});
+
 test("the names never match more than the expression, and the same if they are called exact", () => {
   const tokens = fc.constantFrom(
     "a",
@@ -36,6 +47,7 @@ test("the names never match more than the expression, and the same if they are c
     "^",
     "$",
     ".*",
+    ".+",
     ".",
     "\\.",
     "|",
@@ -56,9 +68,11 @@ test("the names never match more than the expression, and the same if they are c
     const pattern = parts.join("");
     const expression = compile(pattern);
     fc.pre(expression instanceof RegExp);
-    const { names, isExact } = patternNames(pattern);
+    const { names, except, isExact } = patternNames(pattern);
     for (const text of texts.slice(1)) {
-      const isNamed = names.some((name) => (name.endsWith("*") ? text.startsWith(name.slice(0, -1)) : text === name));
+      const isNamed =
+        !except?.includes(text) &&
+        names.some((name) => (name.endsWith("*") ? text.startsWith(name.slice(0, -1)) : text === name));
       if (isNamed || isExact) assert.equal(isNamed, expression.test(text), `${pattern} on ${text}`);
     }
   };

@@ -1,0 +1,11 @@
+import { allows, type Permissions } from "../../../../base/access/access.js";
+import { toImpersonate } from "../../model/amqp-permissions.js";
+
+/**
+ * Needs a rule that names the operation. Consumers trust `user-id`, so `all` does not include it, and neither does a
+ * caller to whom no rules apply. RabbitMQ's administrators are no impersonators either.
+ */
+export function mayImpersonate(permissions: Permissions | undefined, vhost: string): boolean {
+  const explicit = permissions?.rules.filter(({ deny, operation }) => deny || operation !== "all");
+  return allows(explicit ?? [], toImpersonate(vhost));
+}
