@@ -50,6 +50,10 @@ const settings = {
     max: 17 * MIB,
     doc: "Maximum size of a packet from an MQTT client. A message must also fit into a record of its topic.",
   }),
+  announceRecordLimit: yesOrNo({
+    default: true,
+    doc: "Whether CONNACK announces a smaller size than `mqtt.packetBytesMax` if no mapped topic takes such records.",
+  }),
   sessionExpiryMsMax: duration({
     default: 30 * DAY_MS,
     min: 0,

@@ -1,11 +1,14 @@
 /** Decides whether and where a message of a client can be stored. */
 import { QuireError } from "../../../base/errors.js";
+import { KIB } from "../../../base/limits.js";
 import { metadataNotRead } from "../../../base/refusals.js";
 import { shown } from "../../../base/shown.js";
 import { LARGE_RECORD_REMEDY } from "../../../base/topics/size-limits.js";
 import { sizeLimitsFor } from "../../../server/routing/encode-batch.js";
 import { UNWANTED_CHARACTER } from "../model/deliverable.js";
+import { DEFAULT_MQTT_TOPIC } from "../model/mapping.js";
 import { sizeProblem } from "../model/names.js";
+import { mqttOf } from "../state/mappings/mqtt-mappings.js";
 import type { Source } from "./mappings-port.js";
 import type { MqttRouting } from "./mqtt-routing.js";
 
@@ -55,8 +58,25 @@ export const tooLarge = (bytes: number, limit: number, remedy: string): QuireErr
     },
   );
 
-export function sizeRefusal({ view, writer }: MqttRouting, { topic }: Source, bytes: number): QuireError | undefined {
+function recordLimitOf({ view, writer }: MqttRouting, topic: string): number {
   const { recordBytesMax, batchBytesMax } = sizeLimitsFor({ limits: writer.limits, view }, topic);
-  const limit = Math.min(recordBytesMax, batchBytesMax);
+  return Math.min(recordBytesMax, batchBytesMax);
+}
+
+/** By this much and the client id, a record with all its headers can be larger than its PUBLISH. */
+const RECORD_OVERHEAD_BYTES = KIB;
+
+/**
+ * The topic with the largest records decides. Clients obey the announced size, so a lower one would keep them from
+ * sending messages that this topic takes.
+ */
+export function storablePacketBytes(routing: MqttRouting, clientId: string): number {
+  let limit = recordLimitOf(routing, DEFAULT_MQTT_TOPIC);
+  for (const { topic } of mqttOf(routing.view).mappings) limit = Math.max(limit, recordLimitOf(routing, topic));
+  return Math.max(KIB, limit - RECORD_OVERHEAD_BYTES - Buffer.byteLength(clientId));
+}
+
+export function sizeRefusal(routing: MqttRouting, { topic }: Source, bytes: number): QuireError | undefined {
+  const limit = recordLimitOf(routing, topic);
   return bytes <= limit ? undefined : tooLarge(bytes, limit, `in topic ${topic}; ${LARGE_RECORD_REMEDY}`);
 }

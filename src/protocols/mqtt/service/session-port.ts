@@ -103,6 +103,8 @@ export interface Session {
 }
 
 export interface Sessions {
+  /** Returns the size up to which a PUBLISH of this client fits into a record of at least one mapped topic. */
+  storablePacketBytes(clientId: string): number;
   /**
    * Handles CONNECT. Abort the signal if the client goes meanwhile, and close a session that is returned nevertheless.
    *

@@ -18,7 +18,7 @@ export interface Terms {
 }
 
 /** @throws MqttRefusal */
-export function termsOf(connect: Connect, version: Version, { settings, random }: MqttEdge): Terms {
+export function termsOf(connect: Connect, version: Version, { settings, sessions, random }: MqttEdge): Terms {
   const { cleanStart, will, authenticationMethod } = connect;
   const { receiveMax, packetBytesMax, queuedMax } = settings;
   if (authenticationMethod !== undefined) {
@@ -48,7 +48,11 @@ export function termsOf(connect: Connect, version: Version, { settings, random }
     keepAliveSeconds,
     connack: {
       receiveMax,
-      packetBytesMax,
+      // Only the announcement is lower: a larger packet is still read, and its message is stored if it fits.
+      packetBytesMax:
+        version === 5 && settings.announceRecordLimit
+          ? Math.min(packetBytesMax, sessions.storablePacketBytes(clientId))
+          : packetBytesMax,
       aliasMax: packetLimits.aliases,
       assignedClientId: ifChanged(clientId, connect.clientId),
       sessionExpirySeconds: ifChanged(expirySeconds, connect.sessionExpirySeconds),

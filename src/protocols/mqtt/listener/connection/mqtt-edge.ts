@@ -9,6 +9,7 @@ export interface MqttSettings {
   readonly queuedMax: number;
   readonly receiveMax: number;
   readonly packetBytesMax: number;
+  readonly announceRecordLimit: boolean;
   readonly sessionExpiryMsMax: number;
   /** 0: no limit. */
   readonly keepAliveMsMax: number;

@@ -9,7 +9,7 @@ import type { ConnectionId, Will } from "../../state/sessions/steps.js";
 import type { CoordinatorParts } from "../coordinator/coordinators.js";
 import { type Connected, coordinatorOf, pendingPublishOf } from "../coordinator-notes.js";
 import { dropsDenied } from "../drops-denied.js";
-import { nameRefusal, preparedHome, sizeRefusal, tooLarge } from "../message-checks.js";
+import { nameRefusal, preparedHome, sizeRefusal, storablePacketBytes, tooLarge } from "../message-checks.js";
 import type { MqttRouting } from "../mqtt-routing.js";
 import type { Session, SessionClient, SessionRequest, Sessions } from "../session-port.js";
 import { CoordinatorLine } from "./coordinator-line.js";
@@ -52,6 +52,10 @@ export class Host implements Sessions, HostParts {
       protocol: "mqtt",
     });
     return this.#shortenedDeliveries;
+  }
+
+  storablePacketBytes(clientId: string): number {
+    return storablePacketBytes(this.routing, clientId);
   }
 
   async open(request: SessionRequest, client: SessionClient, signal: AbortSignal): Promise<Session> {

@@ -26,6 +26,8 @@ export const UNTESTED = {
 
 /** The deliberate exceptions from statements that otherwise hold and have a test. */
 export const DEVIATIONS = {
+  "a packet between the announced size and mqtt.packetBytesMax is read, because release 0.3.0 stores it if it fits":
+    "[v5 3.2.2-15]",
   "a client that returns from a dead or stopped broker within the grace period has no will, because it has not failed":
     "[v3 3.1.2-8] [v5 3.1.2-8]",
   "a packet id is committed before its PUBLISH leaves, so a message that a lost connection had yet to send has DUP on the next one, and does not expire":

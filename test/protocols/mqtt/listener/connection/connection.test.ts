@@ -26,6 +26,16 @@ test("CONNACK announces the broker's limits, and what it has changed", async () 
   );
 });
 
+test("CONNACK announces the size that a record can take, unless a setting forbids it", async () => {
+  for (const [announceRecordLimit, expected] of [
+    [true, 2_097_152],
+    [false, 3_000_000],
+  ] as const) {
+    const scene = await ListenerScene.start({ settings: { packetBytesMax: 3_000_000, announceRecordLimit } });
+    assert.equal((await scene.connect()).connack?.properties?.maximumPacketSize, expected);
+  }
+});
+
 test("a refused CONNECT gets the code of its version, and nothing behind it is handled", async () => {
   const scene = await ListenerScene.start();
   scene.onEvent = (_, finish) => finish(new QuireError("NOT_READY", "no leader"));

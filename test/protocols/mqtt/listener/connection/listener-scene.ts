@@ -42,6 +42,7 @@ const SETTINGS: MqttSettings = {
   queuedMax: 100,
   receiveMax: 1_024,
   packetBytesMax: MIB,
+  announceRecordLimit: true,
   sessionExpiryMsMax: 60_000,
   keepAliveMsMax: 0,
   origins: [],
@@ -131,7 +132,7 @@ export class ListenerScene {
         fleet: { connectionsMax: 10_000, anonymousUser: "" },
       },
       clock: listen === undefined ? this.net.server.process.clock : systemClock,
-      sessions: { open: (request, client) => this.#open({ request, client }) },
+      sessions: { storablePacketBytes: () => 2 * MIB, open: (request, client) => this.#open({ request, client }) },
     });
   }
 
