@@ -196,6 +196,9 @@ export const FINE_PRIORITIES_LEVEL = 10;
 /** Exchanges of the type `x-consistent-hash`. A broker of a lower level could not route their messages. */
 export const HASH_EXCHANGES_LEVEL = 10;
 
+/** `splitsOverlaps` in the step `connect` of an MQTT coordinator. Older replicas would bind fewer packet ids. */
+export const SPLIT_OVERLAPS_LEVEL = 10;
+
 /** `forgetsRelease` in the step `reschedule`. */
 export const FETCHED_JOBS_LEVEL = 10;
 

@@ -39,7 +39,7 @@ function createMqttRouting({
   replicas,
   logger,
 }: Host): MqttRouting<MqttParts> {
-  const { strictSubscriptions, deniedPublish, strictMessages, emojiNames } = mqttConfig(config);
+  const { strictSubscriptions, deniedPublish, strictMessages, splitOverlaps, emojiNames } = mqttConfig(config);
   const routing: MqttRouting<MqttParts> = {
     ...core,
     get mqtt() {
@@ -47,6 +47,7 @@ function createMqttRouting({
     },
     mqttBroker: {
       strictMessages,
+      splitOverlaps,
       emojiNames,
       strictSubscriptions,
       deniedPublish,

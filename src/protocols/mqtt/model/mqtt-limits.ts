@@ -23,6 +23,8 @@ export const mqttLimits = {
   willBytes: 64 * KIB,
   /** The upper bound of the setting `mqtt.inflightMax`. */
   inflight: 1_024,
+  /** The packets for one message to overlapping subscriptions. Replicas apply it too. */
+  copiesPerMessage: 16,
   /** Coordinators use the packet ids up to this one, and hosts those above it. */
   storedPacketIdMax: 0x7fff,
 
@@ -68,5 +70,9 @@ export const mqttLimits = {
 assert(
   lineLimits.heartbeatMs * lineLimits.silentHeartbeats < mqttLimits.graceMs / 2,
   "a host can replace a silent pipe within the grace period",
+);
+assert(
+  mqttLimits.inflight * mqttLimits.copiesPerMessage <= mqttLimits.storedPacketIdMax,
+  "all copies of a window of messages have packet ids",
 );
 assert(mqttLimits.takeoverMs < mqttLimits.requestMs, "a CONNECT outlasts its takeover");

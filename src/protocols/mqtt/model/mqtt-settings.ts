@@ -38,6 +38,12 @@ const settings = {
     default: true,
     doc: "Whether MQTT 3.1.1 subscribers get MQTT topics with emoji or other characters from U+FDD0 on.",
   }),
+  splitOverlaps: yesOrNo({
+    default: true,
+    doc:
+      "Whether overlapping MQTT 5 subscriptions get one packet for each Subscription Identifier, " +
+      "instead of one for all.",
+  }),
   receiveMax: integer({
     default: 1_024,
     min: 1,

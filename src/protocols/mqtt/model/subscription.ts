@@ -1,4 +1,6 @@
+import { groupBy } from "../../../base/algorithms/group-by.js";
 import type { Qos } from "./message.js";
+import { mqttLimits } from "./mqtt-limits.js";
 
 export interface SubscriptionOptions {
   readonly qos: Qos;
@@ -29,3 +31,14 @@ export const optionsOf = (grant: Grant): SubscriptionOptions => ({
   retainAsPublished: (grant & 8) !== 0,
   identifier: grant >>> 4,
 });
+
+/**
+ * Returns the grants of each packet for one message: one packet for each Subscription Identifier, because Node-RED
+ * ignores a packet with several. The last packet has all identifiers beyond the limit.
+ */
+export function splitByIdentifier(grants: readonly Grant[]): (readonly Grant[])[] {
+  if (grants.length === 1) return [grants];
+  const copies = [...groupBy(grants, (grant) => optionsOf(grant).identifier).values()];
+  const rest = copies.splice(mqttLimits.copiesPerMessage - 1).flat();
+  return rest.length === 0 ? copies : [...copies, rest];
+}

@@ -8,6 +8,8 @@ import type { ServedPartition, ServedPartitions } from "../../../core/broker/par
 export interface MqttBroker {
   /** The setting `mqtt.strictMessages`. */
   readonly strictMessages: boolean;
+  /** The setting `mqtt.splitOverlaps`. */
+  readonly splitOverlaps: boolean;
   /** The setting `mqtt.emojiNames`. */
   readonly emojiNames: boolean;
   /** The setting `mqtt.strictSubscriptions`. */

@@ -18,6 +18,8 @@ export interface DevicePlan {
   readonly isClean?: boolean;
   /** The filter is `ALL_NAMES`, or shares it. */
   readonly subscribes?: { readonly filter: string; readonly qos: 1 | 2 };
+  /** Adds a second subscription for all names, with an identifier. Only for a persistent session with MQTT 5. */
+  readonly overlaps?: boolean;
   /** Gives each connection a will with QoS 2, on the device's first name. */
   readonly willDelaySeconds?: number;
   /** The unfinished messages in each direction. */
@@ -35,6 +37,7 @@ export interface DevicePorts {
 }
 
 const RECONNECT_MS = 100;
+const [SUBSCRIBE_ID, OVERLAP_ID] = [0xffff, 0xfffe];
 const NO_EXPIRY = 0xffff_ffff;
 
 /**
@@ -57,6 +60,7 @@ export class Device {
   #client: RawClient | undefined;
   #timer: Timer | undefined;
   #subscription: Subscribed | undefined;
+  #overlap: Subscribed | undefined;
   #will: Published | undefined;
   #hasSession = false;
   #isSubscribed = false;
@@ -221,17 +225,25 @@ export class Device {
     this.#subscription = this.#ledger.subscribe(this.#isShared ? subscribes.filter : clientId, subscribes.qos);
     this.#send({
       cmd: "subscribe",
-      messageId: 0xffff,
+      messageId: SUBSCRIBE_ID,
       subscriptions: [{ topic: subscribes.filter, qos: subscribes.qos }],
+    });
+    if (!this.plan.overlaps) return;
+    this.#overlap = this.#ledger.subscribe(`the overlap of ${clientId}`, subscribes.qos);
+    this.#send({
+      cmd: "subscribe",
+      messageId: OVERLAP_ID,
+      subscriptions: [{ topic: "data/+/+", qos: subscribes.qos }],
+      properties: { subscriptionIdentifier: 1 },
     });
   }
 
-  #granted({ granted }: PacketOf<"suback">): void {
-    const subscription = this.#subscription;
+  #granted({ granted, messageId }: PacketOf<"suback">): void {
+    const subscription = messageId === OVERLAP_ID ? this.#overlap : this.#subscription;
     if (subscription === undefined || granted[0] !== subscription.qos)
       return this.#complain("a subscription is granted", `SUBACK ${granted}`);
     subscription.grantedAt = Math.min(subscription.grantedAt, this.#ledger.now());
-    this.#isSubscribed = true;
+    this.#isSubscribed = !this.plan.overlaps || messageId === OVERLAP_ID;
   }
 
   #sendUnsent(): void {
@@ -266,11 +278,12 @@ export class Device {
   #receive(packet: IPublishPacket): void {
     const { topic: name, qos, retain, dup, messageId = 0 } = packet;
     const payload = String(packet.payload);
-    if (this.#subscription === undefined) return this.#complain("only a subscriber gets messages", payload);
+    const subscription = packet.properties?.subscriptionIdentifier === undefined ? this.#subscription : this.#overlap;
+    if (subscription === undefined) return this.#complain("only a subscriber gets messages", payload);
     if (dup) this.#ledger.count("deliveries with DUP");
     if (this.#inbox.publish(packet, this.#ledger.hasCopies(payload))) {
       this.received.push(payload);
-      this.#ledger.deliver(this.#subscription, { name, payload, qos, retain });
+      this.#ledger.deliver(subscription, { name, payload, qos, retain });
     }
     if (qos > 0) this.#answer(qos === 1 ? "puback" : "pubrec", messageId);
   }

@@ -48,10 +48,10 @@ export class Inbox {
 
   /** Returns whether the program gets the message. */
   publish(
-    { messageId: packetId = 0, qos, dup, retain, payload: bytes }: IPublishPacket,
+    { messageId: packetId = 0, qos, dup, retain, payload: bytes, properties }: IPublishPacket,
     mayHaveCopies: boolean,
   ): boolean {
-    const payload = String(bytes);
+    const payload = `${bytes}${properties?.subscriptionIdentifier === undefined ? "" : " for the overlap"}`;
     const check = (holds: boolean, invariant: string): void =>
       holds ? undefined : this.#complain(invariant, `PUBLISH ${packetId} with ${payload}`);
     check(!dup || (qos > 0 && this.#isResumed), "only a resumed session gets DUP");

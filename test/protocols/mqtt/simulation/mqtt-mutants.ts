@@ -12,7 +12,7 @@ const inState = inFolder("protocols/mqtt/state/sessions");
 
 const RACES = "test/protocols/mqtt/scenarios/mqtt-races.slow.test.ts";
 
-export const mqttMutants: readonly Mutant[] = [
+const raceMutants: readonly Mutant[] = [
   inHost(
     "1: an unanswered request is not repeated",
     "coordinator-line",
@@ -119,3 +119,8 @@ export const mqttMutants: readonly Mutant[] = [
     "adopted.forEach((delivery) => this.#settle(delivery)); if (adopted.length > 0)",
   ),
 ].map((each) => leftTo(RACES, each));
+
+export const mqttMutants: readonly Mutant[] = [
+  ...raceMutants,
+  inState("overlaps: a stored session gets one copy", "deliveries", "taken.flatMap(copiesOf)", "taken"),
+];

@@ -38,7 +38,7 @@ export function withMqtt(plan: Plan, random: RandomStream): Plan & { readonly mq
   const devices = [
     device("sensor", { willDelaySeconds: random.below(3) }),
     device("gateway", { willDelaySeconds: 0, ...all(random.oneIn(2) ? 1 : 2) }),
-    device("archive", all(2)),
+    device("archive", { ...all(2), version: 5, overlaps: true }),
     device("display", { isClean: true, ...all(2) }),
     device("worker1", shared),
     device("worker2", shared),

@@ -10,7 +10,7 @@ export type DraftDelivery = { -readonly [Field in keyof Delivery]: Delivery[Fiel
 const NO_IDENTIFIERS: readonly number[] = [];
 
 /**
- * Returns one delivery for all matching subscriptions, without a packet id and an expiry. Undefined if all of them
+ * Returns one delivery for all these subscriptions, without a packet id and an expiry. Undefined if all of them
  * exclude the client's own messages.
  */
 export function deliveryOf(

@@ -1,5 +1,6 @@
 import { authorOf } from "../../../../base/access/authors.js";
 import { QuireError } from "../../../../base/errors.js";
+import { SPLIT_OVERLAPS_LEVEL } from "../../../../base/feature-level.js";
 import type { ReplicaSetId } from "../../../../base/ids.js";
 import type { Counter } from "../../../../base/ports.js";
 import { NameAccess } from "../../../../server/security/name-access.js";
@@ -73,6 +74,9 @@ export class Host implements Sessions, HostParts {
   async #connect(request: SessionRequest, { client, access, signal, will, arrivedMs }: Arrival): Promise<Session> {
     const { clientId, cleanStart, expiryMs, inflightMax, call } = request;
     const line = this.lineOf(clientId);
+    const { mqttBroker, view } = this.routing;
+    const splitsOverlaps =
+      mqttBroker.splitOverlaps && client.takesProperties && view.featureLevel >= SPLIT_OVERLAPS_LEVEL;
     let state: Connected | undefined;
     const accepted = (connectionId: number, connected: Connected): HostedSession => {
       state = connected;
@@ -86,6 +90,7 @@ export class Host implements Sessions, HostParts {
         cleanStart,
         expiryMs,
         window: inflightMax,
+        ...(splitsOverlaps && { splitsOverlaps }),
         will,
         arrivedMs,
       },

@@ -6,7 +6,7 @@ import { deliverable, needsProperties, WIDE_CHARACTER } from "../../model/delive
 import { type DropReason, isRequested } from "../../model/losses.js";
 import type { StoredMessage } from "../../model/message.js";
 import { mqttLimits } from "../../model/mqtt-limits.js";
-import { type Grant, grantedQos } from "../../model/subscription.js";
+import { type Grant, grantedQos, splitByIdentifier } from "../../model/subscription.js";
 import type { InflightMessage } from "../../state/sessions/steps.js";
 import { packetIdOf } from "../../state/sessions/stored-session.js";
 import { expected } from "../retrying.js";
@@ -46,8 +46,16 @@ export class Sender implements LiveSubscriber {
 
   /** The coordinator delivers QoS 1 and 2 to a stored session. */
   offer(source: ReplicaSetId, message: StoredMessage, grants: readonly Grant[]): void {
+    const { isStored, client, host } = this.#session;
+    if (isStored && message.qos > 0) return;
+    if (grants.length > 1 && client.takesProperties && host.routing.mqttBroker.splitOverlaps)
+      for (const copy of splitByIdentifier(grants)) this.#offerCopy(source, message, copy);
+    else this.#offerCopy(source, message, grants);
+  }
+
+  #offerCopy(source: ReplicaSetId, message: StoredMessage, grants: readonly Grant[]): void {
     const session = this.#session;
-    if ((session.isStored && message.qos > 0) || session.hasEnded) return;
+    if (session.hasEnded) return;
     const outgoing = new Outgoing(source, message.offset, grants);
     if (this.#holds === 0 && this.#queue.size === 0 && this.#maySend() && this.#send(outgoing, message)) return;
     const { memory } = session.host;

@@ -2,6 +2,7 @@ import { without } from "../../../../base/algorithms/without.js";
 import type { DropReason } from "../../model/losses.js";
 import { mqttLimits } from "../../model/mqtt-limits.js";
 import { isShared } from "../../model/names.js";
+import { splitByIdentifier } from "../../model/subscription.js";
 import type { Backlogs } from "./backlogs.js";
 import { bytesOf, bytesOfFilter, type Ledger } from "./ledger.js";
 import type { InflightMessage, Refusal, ScanProgress, StepOf } from "./steps.js";
@@ -98,7 +99,8 @@ export class Deliveries {
     const { connection, subscriptions, inflightMessages, scans, lastInflightSerial } = session;
     if (connection === undefined || scans !== undefined) return;
     const window = this.#ledger.isCrowded ? 1 : connection.window;
-    this.#bind(session, this.#backlogs.take(subscriptions, window - (inflightMessages?.size ?? 0), lastInflightSerial));
+    const taken = this.#backlogs.take(subscriptions, window - (inflightMessages?.size ?? 0), lastInflightSerial);
+    this.#bind(session, connection.splitsOverlaps ? taken.flatMap(copiesOf) : taken);
   }
 
   /** Removes the subscriptions and in-flight messages of an offline session. */
@@ -143,6 +145,9 @@ export class Deliveries {
       scan === undefined ? without(session.scans, filter) : (session.scans ?? new Map()).set(filter, scan);
   }
 }
+
+const copiesOf = (message: Unbound): Unbound | Unbound[] =>
+  message.grants.length === 1 ? message : splitByIdentifier(message.grants).map((grants) => ({ ...message, grants }));
 
 const hasIdsFor = ({ inflightMessages }: StoredSession, count: number): boolean =>
   (inflightMessages?.size ?? 0) + count <= mqttLimits.storedPacketIdMax;

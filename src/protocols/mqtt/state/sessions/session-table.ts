@@ -54,6 +54,7 @@ export class SessionTable {
       seat: connectionId,
       epoch,
       window,
+      ...(step.splitsOverlaps && { splitsOverlaps: true }),
       isPresent,
       owesWill,
       repeatsThrough: session.lastInflightSerial,

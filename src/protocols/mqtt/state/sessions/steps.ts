@@ -47,7 +47,7 @@ export interface InflightMessage extends Place {
    * step could meet the next use of an id.
    */
   readonly serial: number;
-  /** One for each matching subscription. */
+  /** One for each subscription that this packet serves. */
   readonly grants: readonly Grant[];
   /** Set for a retained message, which outlives its offset. */
   readonly retainedName?: string;
@@ -89,6 +89,8 @@ export type HostRequest =
       readonly cleanStart: boolean;
       readonly expiryMs: number;
       readonly window: number;
+      /** See `Connection.splitsOverlaps`. From feature level 10 on. */
+      readonly splitsOverlaps?: true;
       readonly will?: Will | undefined;
       /** The latest cluster time at which the host has got the CONNECT. Only the leader reads it. */
       readonly arrivedMs?: number;

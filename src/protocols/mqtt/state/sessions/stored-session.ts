@@ -7,6 +7,8 @@ export interface Connection extends ConnectionId {
   readonly epoch: number;
   /** The number of in-flight messages that the backlog may fill. */
   readonly window: number;
+  /** Set if a message gets one packet id for each Subscription Identifier. Its copies may exceed the window. */
+  readonly splitsOverlaps?: true;
   /** Whether the session existed before. */
   readonly isPresent: boolean;
   /** An earlier connection may have sent the in-flight messages up to this serial. */

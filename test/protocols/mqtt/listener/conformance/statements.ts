@@ -20,7 +20,6 @@ export const UNTESTED = {
   "binds only servers that lack wildcards, a QoS or retained messages": "[v3 3.8.3-2] [v5 3.2.2-9..10 3.2.2-12..13]",
   "enhanced authentication is not offered": "[v5 3.15.2-1..3 4.12.0-2..5 4.12.1-1..2]",
   "a broker is never the client of another MQTT server": "[v3 7.0.0-1]",
-  "the broker sends one copy for overlapping subscriptions": "[v5 3.3.4-5]",
   "no packet can break it, because the length of a string has 16 bits": "[v3 4.7.3-3] [v5 4.7.3-3]",
 };
 

@@ -85,17 +85,24 @@ claim("[v3 3.8.4-3] [v5 3.8.4-3..4]")(
   },
 );
 
-claim("[v3 3.3.5-1] [v5 3.3.4-2..4]")(
-  "overlapping subscriptions get one copy with the highest QoS and all identifiers",
+claim("[v3 3.3.5-1] [v5 3.3.4-2..3 3.3.4-5]")(
+  "overlapping subscriptions get one copy for each identifier, with its highest QoS",
   async (s) => {
     const { pub, sub } = await s.pair(0);
     await sub.subscribe(`${s.name}/+`, { qos: 2 }, { subscriptionIdentifier: 268_435_455 });
     await sub.subscribe(`${s.name}/a`, { qos: 1 }, { subscriptionIdentifier: 1 });
+    await sub.subscribe(`${s.name}/a/#`, { qos: 0 }, { subscriptionIdentifier: 1 });
     await sub.subscribe(`${s.name}/b`, { qos: 1 }, { subscriptionIdentifier: 2 });
-    for (const qos of [0, 2] as const) await pub.publish(`${s.name}/a`, "x", { qos });
-    for (const { properties } of await s.gets(sub, "x q0", "x q2")) {
-      if (s.version === 5) assert.deepEqual([properties?.subscriptionIdentifier].flat().sort(), [1, 268_435_455]);
-    }
+    for (const qos of [0, 2] as const) await pub.publish(`${s.name}/a`, `${qos}`, { qos });
+    const copies = (await s.messages(sub)).map(
+      ({ payload, qos, properties }) => `${payload} q${qos} ${properties?.subscriptionIdentifier ?? "-"}`,
+    );
+    assert.deepEqual(
+      copies.sort(),
+      s.version === 4
+        ? ["0 q0 -", "2 q2 -"]
+        : ["0 q0 -", "0 q0 1,1", "0 q0 268435455", "2 q0 -", "2 q1 1,1", "2 q2 268435455"],
+    );
   },
 );
 
