@@ -13,7 +13,8 @@ const LENGTH_MAX = 4 * KIB;
 /**
  * Holds the logins of a fleet that connects all at once, in front of the short queues for passwords and JWTs. Those
  * would refuse most of the devices, and have no room left for other clients. A source may have 6,400 logins here, which
- * is about what it can have checked within the time for a login.
+ * is about what it can have checked within the time for a login. Its suspected logins count as a source of their own,
+ * because they would otherwise occupy all lanes.
  */
 export class FleetQueue {
   readonly #lanes = new FairQueue({

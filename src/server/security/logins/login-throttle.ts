@@ -2,12 +2,16 @@ import { QuireError } from "../../../base/errors.js";
 import type { Clock } from "../../../base/ports.js";
 import { delay } from "../../../base/waiting.js";
 import { FailureCounts } from "./failure-counts.js";
+import { FirstFailures } from "./first-failures.js";
 import { RecentMap } from "./recent-map.js";
 
 /** Delayed calls count towards the broker's limit of calls in progress, so strangers may occupy only a part of it. */
 const HELD_PER_SOURCE_MAX = 100;
 const HELD_MAX = 2_000;
 const SOURCES_KEPT = 10_000;
+
+/** Names the queue for the unsuspected checks of a source. Its other checks wait under the name of the source. */
+export const quickQueueOf = (source: string): string => `${source} quick`;
 
 /**
  * Slows down the sources of failed logins, and the guessing of a user's password from many sources. It never refuses a
@@ -17,6 +21,7 @@ export class LoginThrottle {
   readonly #clock: Clock;
   readonly #bySource: FailureCounts;
   readonly #byUser: FailureCounts;
+  readonly #firstFailures: FirstFailures;
   /** The failures that are no guesses, by source. */
   readonly #mistakes: FailureCounts;
   /** Whether a source has waited since its last wrong guess. */
@@ -29,10 +34,22 @@ export class LoginThrottle {
     this.#bySource = new FailureCounts(clock);
     this.#mistakes = new FailureCounts(clock);
     this.#byUser = new FailureCounts(clock);
+    this.#firstFailures = new FirstFailures(clock);
+  }
+
+  /** Whether a check for this user must take its turn among the guesses of the source, and wait for `delay`. */
+  suspects(source: string, user: string): boolean {
+    return !this.#firstFailures.allows(source, user) || this.#byUser.delayMs(user) > 0;
+  }
+
+  /** Call it for a user's first login from a source. A large fleet thereby has room for more outdated devices. */
+  admitted(source: string): void {
+    this.#firstFailures.forgiveOne(source);
   }
 
   /** @param user identifies the name that was presented with a password, whether or not such a user exists */
   failed(source: string, user: string): void {
+    this.#firstFailures.add(source, user);
     this.#bySource.add(source);
     this.#byUser.add(user);
     this.#hasWaited.set(source, false);
@@ -65,18 +82,33 @@ export class LoginThrottle {
   }
 
   /**
-   * Runs a check that may wait.
+   * Call it before an unsuspected check, and the result if the check fails. The refusal then waits as long as a
+   * suspected check would have, but holds up no other login.
+   */
+  firstRefusalDelay(source: string): () => Promise<void> {
+    const [key, delayMs] = [`refusals of ${source}`, this.#bySource.delayMs(source)];
+    return async () => {
+      if (delayMs > 0 && !this.#isFull(key)) await this.#hold(key, () => delay(this.#clock, delayMs));
+    };
+  }
+
+  /**
+   * Runs a check that may wait in `queue`.
    *
    * @throws QuireError THROTTLED if the source is slowed down and too many checks of such sources are waiting
    */
-  hold<Result>(source: string, check: () => Promise<Result>): Promise<Result> {
+  hold<Result>({ source, queue }: { source: string; queue: string }, check: () => Promise<Result>): Promise<Result> {
     return this.#bySource.delayMs(source) === 0 && this.#mistakes.delayMs(source) === 0
       ? check()
-      : this.#hold(source, check);
+      : this.#hold(queue, check);
+  }
+
+  #isFull(key: string): boolean {
+    return (this.#heldBySource.get(key) ?? 0) >= HELD_PER_SOURCE_MAX || this.#held >= HELD_MAX;
   }
 
   async #hold<Result>(source: string, check: () => Promise<Result>): Promise<Result> {
-    if ((this.#heldBySource.get(source) ?? 0) >= HELD_PER_SOURCE_MAX || this.#held >= HELD_MAX) {
+    if (this.#isFull(source)) {
       throw new QuireError(
         "THROTTLED",
         "too many logins from this address have failed; check the credentials, and try again later",

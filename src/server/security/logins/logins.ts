@@ -18,7 +18,7 @@ import {
   type PasswordCredentials,
 } from "./login.js";
 import { LoginReports } from "./login-reports.js";
-import { LoginThrottle } from "./login-throttle.js";
+import { LoginThrottle, quickQueueOf } from "./login-throttle.js";
 import { LoginWatch } from "./login-watch.js";
 import { PasswordLogins } from "./password-logins.js";
 import { verifiersFor } from "./password-verifiers.js";
@@ -188,15 +188,19 @@ export class Logins {
     const isGuess =
       credentials.kind === "password" &&
       ("proves" in credentials || !this.#passwords.isKnownMistake(credentials, source));
-    const check = (): Promise<Login> => this.#throttle.hold(source, () => this.#check(credentials, connection, signal));
+    const isQuick = credentials.kind === "password" && !this.#passwords.isSuspected(credentials, source);
+    const queue = isQuick ? quickQueueOf(source) : source;
+    const delayFirstRefusal = isQuick ? this.#throttle.firstRefusalDelay(source) : undefined;
+    const check = (): Promise<Login> =>
+      this.#throttle.hold({ source, queue }, () => this.#check(credentials, connection, signal));
     try {
-      return await (connection.isOfFleet ? this.#fleets.run(credentials, source, signal, check) : check());
+      return await (connection.isOfFleet ? this.#fleets.run(credentials, queue, signal, check) : check());
     } catch (thrown) {
       // A slow provider and a full queue are no failures of the source.
       const isUnchecked =
         isUncheckedJwt(credentials, thrown) ||
         (thrown instanceof QuireError && ["THROTTLED", "CANCELLED"].includes(thrown.reason));
-      if (!isGuess && !isUnchecked) await this.#throttle.delayRefusal(source);
+      if (!isUnchecked) await (isGuess ? delayFirstRefusal?.() : this.#throttle.delayRefusal(source));
       throw thrown;
     }
   }

@@ -10,7 +10,7 @@ import { FairQueue } from "./fair-queue.js";
 import { deriveImported } from "./imported-password.js";
 import { keyDerivations } from "./key-derivations.js";
 import type { Login, LoginConnection, PasswordCredentials, ScramCredentials } from "./login.js";
-import type { LoginThrottle } from "./login-throttle.js";
+import { type LoginThrottle, quickQueueOf } from "./login-throttle.js";
 import { RecentMap } from "./recent-map.js";
 import { isSameSecret } from "./same-secret.js";
 import { deriveVerifier, newParameters, parametersOf, type ScramParameters } from "./scram.js";
@@ -20,6 +20,8 @@ import { type Identities, passwordLogin, validPasswords } from "./stored-logins.
 const PASSWORDS_KEPT = accessLimits.users;
 const MISTAKES_KEPT = 10_000;
 
+type Named = Pick<PasswordCredentials, "user">;
+
 /** A check that concurrent calls from one source share. */
 interface Attempt {
   callers: number;
@@ -27,8 +29,8 @@ interface Attempt {
 }
 
 /**
- * Checks passwords. A source has one attempt at a time, which first waits for the throttle. A cache replaces PBKDF2 for
- * correct passwords.
+ * Checks passwords. A source has one suspected attempt at a time, which first waits for the throttle, and one other. A
+ * cache replaces PBKDF2 for correct passwords.
  *
  * An immediate answer from the cache tells a guesser that the password is correct, and a missing one that it is wrong.
  * Only a connection or a source that has logged in as the user before, and has sent few other passwords for this user,
@@ -103,9 +105,15 @@ export class PasswordLogins {
     const key = this.#attemptKey(credentials, source);
     const attempt: Attempt = this.#attempts.get(key) ?? {
       callers: 0,
-      verifier: this.#turns
-        .run(source, () => this.#verify(credentials, source, attempt))
-        .finally(() => this.#attempts.delete(key)),
+      verifier: this.#inTurn(
+        credentials,
+        source,
+        () => {
+          if (attempt.callers === 0)
+            throw new QuireError("CANCELLED", "the call ended before its password was checked");
+        },
+        (user) => this.#verify(credentials, source, user),
+      ).finally(() => this.#attempts.delete(key)),
     };
     this.#attempts.set(key, attempt);
     attempt.callers += 1;
@@ -139,15 +147,51 @@ export class PasswordLogins {
    * turns.
    */
   prove(credentials: ScramCredentials, source: string, signal: AbortSignal): Promise<Login | undefined> {
-    return this.#turns.run(source, async () => {
-      signal.throwIfAborted();
-      const user = this.#digestOf({ user: credentials.user, password: "" });
-      await this.#throttle.delay(source, user);
+    const throwIfCancelled = (): void => signal.throwIfAborted();
+    return this.#inTurn(credentials, source, throwIfCancelled, async (user) => {
       const login = this.#provenLogin(credentials);
       if (login === undefined) this.#throttle.failed(source, user);
-      else this.#pairs.set(`${source} ${credentials.user}`, true);
+      else this.#admitted(credentials, source);
       return login;
     });
+  }
+
+  /** Whether a check for this user would wait among the guesses of the source. */
+  isSuspected(credentials: Named, source: string): boolean {
+    return this.#throttle.suspects(source, this.#userKey(credentials));
+  }
+
+  /** Suspicion is checked again in the quick turn, because a guesser can send many passwords before the first fails. */
+  async #inTurn<Result>(
+    credentials: Named,
+    source: string,
+    throwIfCancelled: () => void,
+    check: (user: string) => Promise<Result>,
+  ): Promise<Result> {
+    const user = this.#userKey(credentials);
+    if (!this.#throttle.suspects(source, user)) {
+      const quick = await this.#turns.run(quickQueueOf(source), async () => {
+        throwIfCancelled();
+        return this.#throttle.suspects(source, user) ? undefined : { result: await check(user) };
+      });
+      if (quick !== undefined) return quick.result;
+    }
+    return await this.#turns.run(source, async () => {
+      throwIfCancelled();
+      await this.#throttle.delay(source, user);
+      return await check(user);
+    });
+  }
+
+  /** The digest has a fixed size, and hides a password that was typed in place of the name. */
+  #userKey({ user }: Named): string {
+    return this.#digestOf({ user, password: "" });
+  }
+
+  #admitted({ user }: Named, source: string): void {
+    const pair = `${source} ${user}`;
+    if (this.#pairs.get(pair) === undefined) this.#throttle.admitted(source);
+    this.#pairs.set(pair, true);
   }
 
   /**
@@ -158,11 +202,7 @@ export class PasswordLogins {
     return `${source} ${this.#digestOf(credentials)} ${this.#identities.access.user(credentials.user)?.password?.id}`;
   }
 
-  async #verify(credentials: PasswordCredentials, source: string, attempt: Attempt): Promise<string | undefined> {
-    if (attempt.callers === 0) throw new QuireError("CANCELLED", "the call ended before its password was checked");
-    // The digest has a fixed size, and hides a password that was typed in place of the name.
-    const user = this.#digestOf({ user: credentials.user, password: "" });
-    await this.#throttle.delay(source, user);
+  async #verify(credentials: PasswordCredentials, source: string, user: string): Promise<string | undefined> {
     const [key, stored] = [this.#attemptKey(credentials, source), this.#storedFor(credentials)];
     if (this.#mistakes.get(key) === stored) return undefined;
     const digest = this.#digestOf(credentials);
@@ -177,7 +217,7 @@ export class PasswordLogins {
       return undefined;
     }
     this.#verifiers.set(digest, verifier);
-    this.#pairs.set(`${source} ${credentials.user}`, true);
+    this.#admitted(credentials, source);
     return verifier;
   }
 
