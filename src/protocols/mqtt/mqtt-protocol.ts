@@ -63,7 +63,7 @@ function createMqttRouting({
 }
 
 async function listen(
-  { config }: Host,
+  { config, release }: Host,
   routing: MqttRouting<MqttParts>,
   { port, sockets }: ListenerParts,
 ): Promise<Listener> {
@@ -76,7 +76,7 @@ async function listen(
     sockets,
     hosts,
     settings,
-    sessions: hostSessions(routing),
+    sessions: hostSessions(routing, { release, intervalMs: settings.sysIntervalMs }),
     clock,
     random,
   });

@@ -1,6 +1,7 @@
 import type { Clock } from "../../../base/ports.js";
 import type { ListenerParts, SocketListener } from "../../../server/listener/listener.js";
 import { Host } from "../service/host/host.js";
+import type { SysOptions } from "../service/host/sys-reporter.js";
 import type { MqttParts } from "../service/mqtt-parts.js";
 import type { MqttRouting } from "../service/mqtt-routing.js";
 import type { Sessions } from "../service/session-port.js";
@@ -22,8 +23,8 @@ export interface MqttListenerOptions
 }
 
 /** Makes this broker a host of connections. */
-export function hostSessions(routing: MqttRouting<MqttParts>): Sessions {
-  routing.mqtt.sessions ??= new Host(routing);
+export function hostSessions(routing: MqttRouting<MqttParts>, sys: Omit<SysOptions, "summary">): Sessions {
+  routing.mqtt.sessions ??= new Host(routing, { ...sys, summary: () => routing.mqtt.operator.summary() });
   return routing.mqtt.sessions;
 }
 

@@ -74,6 +74,12 @@ const settings = {
     max: 64_800 * SECOND_MS,
     doc: "Keep-alive for MQTT 5 clients that ask for a longer one or for none. 0: no limit.",
   }),
+  sysIntervalMs: duration({
+    default: 10 * SECOND_MS,
+    min: 0,
+    max: DAY_MS,
+    doc: "Time between two updates of the statistics below `$SYS/broker`. 0: no statistics.",
+  }),
   connectionsMax: integer({
     default: 150_000,
     min: 1,

@@ -102,7 +102,12 @@ export interface Session {
   close(closing: SessionClosing): Promise<void>;
 }
 
+/** The packets of all connections since the start of the broker, without the bytes of TLS and WebSocket. */
+export type WireTraffic = Record<"packetsIn" | "packetsOut" | "bytesIn" | "bytesOut", number>;
+
 export interface Sessions {
+  /** The listener counts here. */
+  readonly wire: WireTraffic;
   /** Returns the size up to which a PUBLISH of this client fits into a record of at least one mapped topic. */
   storablePacketBytes(clientId: string): number;
   /**

@@ -50,7 +50,7 @@ export class Connection implements ProtocolConnection, SessionClient, PacketHand
     this.#accepted = accepted;
     this.#transport = new Transport(edge, accepted.socket);
     this.#input = new Input(edge, this.#transport, this);
-    this.#output = new Output(edge.turn, this.#transport, this);
+    this.#output = new Output(edge, this.#transport, this);
     this.#transport.start(this.#input);
     accepted.socket.on("close", () => this.wake());
   }
@@ -84,6 +84,9 @@ export class Connection implements ProtocolConnection, SessionClient, PacketHand
   }
 
   handle(packet: ClientPacket, bytes: number): void {
+    const { wire } = this.#edge.sessions;
+    wire.packetsIn += 1;
+    wire.bytesIn += bytes;
     if (packet.kind === "connect") this.#await(this.#open(packet));
     else if (packet.kind === "pingreq") {
       this.#sender?.pingresp();

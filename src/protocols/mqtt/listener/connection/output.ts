@@ -1,7 +1,8 @@
 import type { Lane } from "../../../../base/scheduler/scheduler.js";
 import { packetLimits } from "../packet-limits.js";
+import type { MqttEdge } from "./mqtt-edge.js";
 import type { Transport } from "./transport.js";
-import type { Turn, TurnTaker } from "./turn.js";
+import type { TurnTaker } from "./turn.js";
 
 /** A number stands for two bytes, so acknowledgements and packet ids need no buffers. */
 type Part = Buffer | number;
@@ -17,7 +18,7 @@ interface OutputOwner {
 export class Output implements TurnTaker {
   /** The time without progress of the client's reading. The connection advances it. */
   stalledMs = 0;
-  readonly #turn: Turn;
+  readonly #edge: MqttEdge;
   readonly #transport: Transport;
   readonly #owner: OutputOwner;
   #parts: Part[] | undefined;
@@ -28,8 +29,8 @@ export class Output implements TurnTaker {
   #awaitsDrain = false;
   #answerBytes = 0;
 
-  constructor(turn: Turn, transport: Transport, owner: OutputOwner) {
-    this.#turn = turn;
+  constructor(edge: MqttEdge, transport: Transport, owner: OutputOwner) {
+    this.#edge = edge;
     this.#transport = transport;
     this.#owner = owner;
   }
@@ -56,21 +57,29 @@ export class Output implements TurnTaker {
     return this.#answerBytes > packetLimits.unsentAnswerBytes && !this.#transport.socket.destroyed;
   }
 
+  /** Call it once for the parts of each packet. */
+  countPacket(): void {
+    this.#edge.sessions.wire.packetsOut += 1;
+  }
+
   add(part: Part): void {
     if (this.#parts === undefined) {
       this.#parts = [];
       this.#socketBytes = this.#transport.socket.writableLength;
       if (this.#socketBytes === 0) this.stalledMs = 0;
-      this.#turn.add(this);
+      this.#edge.turn.add(this);
     }
     this.#parts.push(part);
     this.#bytes += bytesOf(part);
     if (this.#bytes + this.#socketBytes > packetLimits.congestionBytes) this.#isCongested = true;
   }
 
-  addAnswer(part: Part): void {
-    this.add(part);
-    if (this.#isCongested) this.#answerBytes += bytesOf(part);
+  /** Adds a whole packet. */
+  addAnswer(start: Part, packetId?: number): void {
+    this.countPacket();
+    this.add(start);
+    if (packetId !== undefined) this.add(packetId);
+    if (this.#isCongested) this.#answerBytes += bytesOf(start) + (packetId === undefined ? 0 : 2);
   }
 
   takeTurn(): void {
@@ -92,6 +101,7 @@ export class Output implements TurnTaker {
     if (parts === undefined) return;
     const transport = this.#transport;
     const allBytes = this.#bytes;
+    this.#edge.sessions.wire.bytesOut += allBytes;
     this.#parts = undefined;
     this.#bytes = 0;
     if (allBytes < packetLimits.sharedPayloadBytes) return transport.write(joined(parts, allBytes), true);

@@ -74,8 +74,7 @@ export class Sender {
   ack(head: number, packetId: number, code: number = Code.success, refusal?: QuireError): void {
     if (code !== Code.success && this.version === 5)
       return this.#control(head, [...idBytes(packetId), code], this.#wantsProblems ? refusal : undefined);
-    this.#output.addAnswer((head << 8) | 2);
-    this.#output.addAnswer(packetId);
+    this.#output.addAnswer((head << 8) | 2, packetId);
   }
 
   suback(packetId: number, outcomes: readonly (Qos | QuireError)[]): void {
@@ -106,6 +105,7 @@ export class Sender {
       encodings.clear();
       return false;
     }
+    output.countPacket();
     output.add(start);
     if (behindId !== undefined) {
       output.add(delivery.packetId);

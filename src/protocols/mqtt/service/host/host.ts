@@ -20,6 +20,7 @@ import { inWindow } from "./in-window.js";
 import { PublishLanes } from "./publish-lanes.js";
 import type { HostParts } from "./session-parts.js";
 import { Stalls } from "./stalls.js";
+import { type SysOptions, SysReporter } from "./sys-reporter.js";
 
 /** A CONNECT that has passed its checks. */
 interface Arrival {
@@ -36,16 +37,19 @@ export class Host implements Sessions, HostParts {
   readonly fanOut: FanOut;
   readonly lanes: PublishLanes;
   readonly stalls = new Stalls();
+  readonly sys: SysReporter;
+  readonly wire = { packetsIn: 0, packetsOut: 0, bytesIn: 0, bytesOut: 0 };
   readonly memory = { publishingBytes: 0, queued: 0 };
   readonly traffic: HostParts["traffic"] = { received: [0, 0, 0], delivered: [0, 0, 0] };
   readonly #lines = new Map<ReplicaSetId, CoordinatorLine>();
   #id: string | undefined;
   #shortenedDeliveries: Counter | undefined;
 
-  constructor(routing: MqttRouting<CoordinatorParts>) {
+  constructor(routing: MqttRouting<CoordinatorParts>, sys: SysOptions) {
     this.routing = routing;
     this.fanOut = new FanOut(routing);
     this.lanes = new PublishLanes(routing);
+    this.sys = new SysReporter(this, sys);
   }
 
   get shortenedDeliveries(): Counter {

@@ -4,7 +4,7 @@ import type { SessionCall } from "../../../../server/security/session-call.js";
 import type { MqttClient, MqttSubscription } from "../../model/descriptions.js";
 import type { Message, Qos } from "../../model/message.js";
 import { mqttLimits } from "../../model/mqtt-limits.js";
-import { optionsOf, type SubscriptionRequest } from "../../model/subscription.js";
+import { optionsOf, type SubscriptionRequest, toGrant } from "../../model/subscription.js";
 import type { InflightMessage } from "../../state/sessions/steps.js";
 import type { Connected, Given } from "../coordinator-notes.js";
 import { expected } from "../retrying.js";
@@ -17,6 +17,7 @@ import { Publisher } from "./publisher.js";
 import { Sender } from "./sender.js";
 import type { HostParts, SessionParts } from "./session-parts.js";
 import { Subscriptions } from "./subscriptions.js";
+import { matchesSys, SysSubscriptions } from "./sys-subscriptions.js";
 
 /**
  * A session during one connection. It creates its parts at their first use, because most devices only publish or only
@@ -47,6 +48,7 @@ export class HostedSession implements Session, SessionParts, ConnectionHandler {
   #publisher: Publisher | undefined;
   #sender: Sender | undefined;
   #subscriptions: Subscriptions | undefined;
+  #sys: SysSubscriptions | undefined;
 
   constructor(
     parts: Pick<SessionParts, "host" | "client" | "access" | "line" | "connectionId">,
@@ -77,6 +79,8 @@ export class HostedSession implements Session, SessionParts, ConnectionHandler {
   /** @throws QuireError */
   async resume(connected: Connected): Promise<void> {
     if (connected.grants.length > 0) await this.#subscribed().resume(connected);
+    // The session has missed the changes of the statistics while it was offline.
+    for (const [filter, grant] of connected.grants) if (matchesSys(filter)) this.#watching().add(filter, grant, true);
   }
 
   start(): void {
@@ -121,11 +125,20 @@ export class HostedSession implements Session, SessionParts, ConnectionHandler {
   }
 
   subscribe(requests: readonly SubscriptionRequest[], done: (outcomes: readonly (Qos | QuireError)[]) => void): void {
-    void this.#change((subscriptions) => subscriptions.subscribe(requests, done));
+    void this.#change((subscriptions) =>
+      subscriptions.subscribe(requests, (outcomes) => {
+        done(outcomes);
+        for (const [at, request] of requests.entries())
+          if (typeof outcomes[at] === "number" && matchesSys(request.filter)) this.#watch(request);
+      }),
+    );
   }
 
   unsubscribe(filters: readonly string[], done: (haveExisted: readonly boolean[]) => void): void {
-    void this.#change(async (subscriptions) => done(await subscriptions.unsubscribe(filters)));
+    void this.#change(async (subscriptions) => {
+      for (const filter of filters) this.#sys?.remove(filter);
+      done(await subscriptions.unsubscribe(filters));
+    });
   }
 
   /** Counts only what this broker has. The coordinator has the backlog of a stored session. */
@@ -170,6 +183,7 @@ export class HostedSession implements Session, SessionParts, ConnectionHandler {
   /** The will follows the last messages. A postponed one is left to the coordinator, which soon misses this broker. */
   async #close({ will, expiryMs }: SessionClosing): Promise<void> {
     const { line, connectionId } = this;
+    this.#sys?.close();
     this.#sender?.close(this.#endReason?.reason === "BUFFER_FULL" ? "slow_subscriber" : "session_ended");
     const leaving = this.#subscriptions?.close(this.#expiryMs > 0 && expiryMs !== 0);
     // Clients could otherwise leave a message behind with each of any number of connections.
@@ -199,6 +213,16 @@ export class HostedSession implements Session, SessionParts, ConnectionHandler {
     } catch (thrown) {
       this.end(expected(thrown));
     }
+  }
+
+  #watch(request: SubscriptionRequest): void {
+    const [sys, { filter, sendsRetained }] = [this.#watching(), request];
+    sys.add(filter, toGrant(request), sendsRetained === "always" || (sendsRetained === "if new" && !sys.has(filter)));
+  }
+
+  #watching(): SysSubscriptions {
+    this.#sys ??= new SysSubscriptions(this, this.#sending());
+    return this.#sys;
   }
 
   #publishing(): Publisher {

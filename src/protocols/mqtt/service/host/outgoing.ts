@@ -15,7 +15,7 @@ export class Outgoing implements Place {
   isRetained = false;
   /** Set if the coordinator has chosen the packet id. */
   inflight: InflightMessage | undefined;
-  /** For a shared delivery: called when the client has the message, or will never get it. */
+  /** For a shared delivery or a statistic: called when the client has the message, or will never get it. */
   settle: (() => void) | undefined;
   /** What the message waits for. `commit` is between PUBREC and PUBREL. */
   awaits: "turn" | "puback" | "pubrec" | "commit" | "pubcomp" | "nothing" = "turn";

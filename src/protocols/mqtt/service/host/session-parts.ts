@@ -9,6 +9,7 @@ import type { CoordinatorLine } from "./coordinator-line.js";
 import type { FanOut } from "./fan-out.js";
 import type { PublishLanes } from "./publish-lanes.js";
 import type { Stalls } from "./stalls.js";
+import type { SysReporter } from "./sys-reporter.js";
 
 /** What the connections of a broker share. */
 export interface HostParts {
@@ -16,6 +17,7 @@ export interface HostParts {
   readonly fanOut: FanOut;
   readonly lanes: PublishLanes;
   readonly stalls: Stalls;
+  readonly sys: SysReporter;
   readonly shortenedDeliveries: Counter;
   /** See `mqttLimits.publishingBytesPerBroker` and `queuedPerBroker`. */
   readonly memory: { publishingBytes: number; queued: number };

@@ -132,7 +132,11 @@ export class ListenerScene {
         fleet: { connectionsMax: 10_000, anonymousUser: "" },
       },
       clock: listen === undefined ? this.net.server.process.clock : systemClock,
-      sessions: { storablePacketBytes: () => 2 * MIB, open: (request, client) => this.#open({ request, client }) },
+      sessions: {
+        wire: { packetsIn: 0, packetsOut: 0, bytesIn: 0, bytesOut: 0 },
+        storablePacketBytes: () => 2 * MIB,
+        open: (request, client) => this.#open({ request, client }),
+      },
     });
   }
 
