@@ -64,7 +64,7 @@ export const MQTT_TRIALS: Trials = {
   },
 
   "mqtt-subscriptions": {
-    limit: mqttLimits.subscriptionsPerSession,
+    limit: mqttLimits.largeSession.subscriptions,
     populate(cluster, count) {
       const names = [...numbersBelow(count)].map((number) => `news/${number}`);
       return {

@@ -199,6 +199,9 @@ export const HASH_EXCHANGES_LEVEL = 10;
 /** `splitsOverlaps` in the step `connect` of an MQTT coordinator. Older replicas would bind fewer packet ids. */
 export const SPLIT_OVERLAPS_LEVEL = 10;
 
+/** An MQTT session can have more than 1,000 subscriptions. Replicas take its backlog in another order of sources. */
+export const LARGE_SESSIONS_LEVEL = 10;
+
 /** `forgetsRelease` in the step `reschedule`. */
 export const FETCHED_JOBS_LEVEL = 10;
 

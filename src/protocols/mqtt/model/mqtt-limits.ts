@@ -16,9 +16,17 @@ export const mqttLimits = {
   nameBytes: 4 * KIB,
   nameLevels: FILTER_LEVELS_MAX,
   clientIdBytes: 512,
-  subscriptionsPerSession: 1_000,
-  /** The approximate memory of all filters of a session. */
-  filterBytesPerSession: 512 * KIB,
+  /**
+   * The subscriptions that every session may have, and the approximate memory of their filters. One request to a
+   * coordinator has no more. Replicas apply the count.
+   */
+  smallSession: { subscriptions: 1_000, filterBytes: 512 * KIB },
+  /** The same limits from feature level 10 on, while the broker has room. */
+  largeSession: { subscriptions: 100_000, filterBytes: 16 * MIB },
+  /** The approximate memory of the subscriptions of all large sessions that are connected to a broker. */
+  largeSessionBytesPerBroker: 256 * MIB,
+  /** Each is a connection of its own at the coordinator of its group. */
+  sharedSubscriptionsPerSession: 1_000,
   /** A will with its MQTT topic and properties. Each replica of its coordinator keeps it in memory. */
   willBytes: 64 * KIB,
   /** The upper bound of the setting `mqtt.inflightMax`. */

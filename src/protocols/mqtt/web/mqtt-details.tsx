@@ -44,6 +44,8 @@ export const count = <Name extends string>(
   cell: (item) => <span class={item[name] ? "" : "muted"}>{formatCount(item[name])}</span>,
 });
 
+const FILTERS_SHOWN = 1_000;
+
 const SUBSCRIPTION_COLUMNS: readonly Column<MqttSubscription>[] = [
   {
     title: "Filter",
@@ -152,9 +154,12 @@ export function ClientPage({ id }: { readonly id: string }) {
                 <Table
                   label="Subscriptions"
                   columns={SUBSCRIPTION_COLUMNS}
-                  rows={client.filters}
+                  rows={client.filters.slice(0, FILTERS_SHOWN)}
                   keyOf={({ filter }) => filter}
                 />
+              )}
+              {client.filters.length > FILTERS_SHOWN && (
+                <p class="muted">These are the oldest subscriptions. The command quire mqtt client lists all.</p>
               )}
             </Section>
             <Section title="Will">

@@ -16,7 +16,7 @@ export function clientOf({
   sinceMs,
   expiryMs,
   subscriptions,
-  shares,
+  subscriptionCount,
   inflightMessages,
   lost,
 }: StoredSession): MqttClient {
@@ -29,7 +29,7 @@ export function clientOf({
     nodeId,
     sinceMs,
     expiryMs,
-    subscriptions: subscriptions.length + (shares?.size ?? 0),
+    subscriptions: subscriptionCount,
     backlog,
     inflight: inflightMessages?.size ?? 0,
     lost,
@@ -37,7 +37,7 @@ export function clientOf({
 }
 
 export const filtersOf = ({ subscriptions, shares }: StoredSession): MqttSubscription[] => [
-  ...subscriptions.map(({ list, grant, backlog }) => ({ filter: list.filter, ...optionsOf(grant), backlog })),
+  ...Array.from(subscriptions, ({ list, grant, backlog }) => ({ filter: list.filter, ...optionsOf(grant), backlog })),
   ...Array.from(shares ?? [], ([filter, { grant }]) => ({ filter, ...optionsOf(grant) })),
 ];
 

@@ -142,9 +142,11 @@ export class HostRequests implements LineEvents {
       return session.received?.has(step.packetId)
         ? null
         : new QuireError("CONFLICT", "the topic of a message has changed; send it again");
-    const [filters, granted] = [step.filters.map(([filter]) => filter), new Map(session.grants)];
+    const filters = step.filters.map(([filter]) => filter);
     return {
-      refused: filters.filter((filter) => !granted.has(filter)),
+      refused: filters.filter(
+        (filter) => (session.shares?.get(filter) ?? session.subscriptionOf(filter)) === undefined,
+      ),
       scans: filters.flatMap((filter) => session.scans?.get(filter) ?? []),
     };
   }

@@ -39,7 +39,7 @@ export class Host implements Sessions, HostParts {
   readonly stalls = new Stalls();
   readonly sys: SysReporter;
   readonly wire = { packetsIn: 0, packetsOut: 0, bytesIn: 0, bytesOut: 0 };
-  readonly memory = { publishingBytes: 0, queued: 0 };
+  readonly memory = { publishingBytes: 0, queued: 0, largeSessionBytes: 0 };
   readonly traffic: HostParts["traffic"] = { received: [0, 0, 0], delivered: [0, 0, 0] };
   readonly #lines = new Map<ReplicaSetId, CoordinatorLine>();
   #id: string | undefined;

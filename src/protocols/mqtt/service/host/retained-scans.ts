@@ -1,6 +1,9 @@
+import { sumOf } from "../../../../base/algorithms/sum-of.js";
 import { QuireError } from "../../../../base/errors.js";
 import type { ReplicaSetId } from "../../../../base/ids.js";
+import { KIB } from "../../../../base/limits.js";
 import type { StoredMessage } from "../../model/message.js";
+import { hasWildcard } from "../../model/names.js";
 import { type Grant, grantedQos } from "../../model/subscription.js";
 import { mqttOf } from "../../state/mappings/mqtt-mappings.js";
 import type { Cut, Scan, ScanProgress } from "../../state/sessions/steps.js";
@@ -19,9 +22,15 @@ export interface OwedScan {
 }
 
 const PAGE_MESSAGES = 256;
+/**
+ * A hub has a scan for each of its names, and each page costs a round trip. A round therefore grows to this many scans
+ * while their pages are small. At most one of them has wildcards, and the others find one message each.
+ */
+const ROUND_SCANS = 64;
+const ROUND_BYTES = 64 * KIB;
 
 /**
- * Sends the retained messages of new subscriptions, one page at a time. Live messages wait meanwhile, so that no name
+ * Sends the retained messages of new subscriptions, one round of pages at a time. Live messages wait meanwhile, so that no name
  * goes back to an older value.
  */
 export class RetainedScans {
@@ -48,16 +57,37 @@ export class RetainedScans {
 
   async #run(all: ReadonlyMap<string, OwedScan>): Promise<void> {
     this.#sender.hold();
-    for (let [owed] = all.values(); owed !== undefined; [owed] = all.values()) {
+    // A new iterator would pass all deleted entries again, and this one also visits those that are added later.
+    const filters = all.keys();
+    let [round, width]: [OwedScan[], number] = [[], 1];
+    while (all.size > 0) {
       await this.#sender.turn();
       if (this.#session.hasEnded) return;
-      const { source, page } = await this.#nextPage(owed.scan);
-      if (all.get(owed.scan.filter) !== owed || this.#session.hasEnded) continue;
-      if (this.#session.isStored) await this.#bind(owed, source, page);
-      else this.#send(owed, source, page.messages, { ...owed.scan, ...this.#progress(owed.scan, source, page.next) });
+      const open = new Set(round.map(({ scan }) => scan.filter).filter((filter) => all.has(filter)));
+      while (open.size < Math.min(width, all.size) && ![...open].some(hasWildcard))
+        open.add(filters.next().value as string);
+      round = Array.from(open, (filter) => all.get(filter) as OwedScan);
+      const bytes = await this.#sendPages(round);
+      width = bytes < ROUND_BYTES && all.size > ROUND_SCANS ? Math.min(2 * width, ROUND_SCANS) : 1;
     }
     this.#owed = undefined;
     this.#sender.resume();
+  }
+
+  /** Sends the next page of each scan, and returns the size of their payloads. */
+  async #sendPages(round: readonly OwedScan[]): Promise<number> {
+    const read = await Promise.all(round.map(async (owed) => ({ owed, ...(await this.#nextPage(owed.scan)) })));
+    const pages = read.filter(({ owed }) => this.#owed?.get(owed.scan.filter) === owed && !this.#session.hasEnded);
+    const messages = pages.flatMap(({ page }) => page.messages);
+    if (this.#session.isStored) {
+      this.#sender.page = messages;
+      await Promise.all(pages.map(({ owed, source, page }) => this.#bind(owed, source, page)));
+      this.#sender.page = undefined;
+    } else {
+      for (const { owed, source, page } of pages)
+        this.#send(owed, source, page.messages, { ...owed.scan, ...this.#progress(owed.scan, source, page.next) });
+    }
+    return sumOf(messages, ({ payload }) => payload.length);
   }
 
   /** Passes the sources that have no match. */
@@ -122,10 +152,8 @@ export class RetainedScans {
       found,
       rest: this.#progress(owed.scan, source, isLastWithRest ? messages.at(-1)?.name : next),
     } as const;
-    this.#sender.page = messages;
     return new Promise((resolve, reject) => {
       line.ask(connectionId, request, (scan) => {
-        this.#sender.page = undefined;
         if (scan instanceof QuireError) reject(scan);
         else resolve(this.#send(owed, source, rest, scan));
       });

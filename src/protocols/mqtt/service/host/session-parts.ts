@@ -19,8 +19,8 @@ export interface HostParts {
   readonly stalls: Stalls;
   readonly sys: SysReporter;
   readonly shortenedDeliveries: Counter;
-  /** See `mqttLimits.publishingBytesPerBroker` and `queuedPerBroker`. */
-  readonly memory: { publishingBytes: number; queued: number };
+  /** See `mqttLimits.publishingBytesPerBroker`, `queuedPerBroker` and `largeSessionBytesPerBroker`. */
+  readonly memory: { publishingBytes: number; queued: number; largeSessionBytes: number };
   /** The PUBLISH packets since the start of the broker, by QoS. */
   readonly traffic: Record<"received" | "delivered", [number, number, number]>;
   /** Returns the line to the coordinator of a client id or a shared filter. */

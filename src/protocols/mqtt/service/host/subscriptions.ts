@@ -1,23 +1,29 @@
 import { without } from "../../../../base/algorithms/without.js";
+import { countdown } from "../../../../base/call-context.js";
 import { QuireError } from "../../../../base/errors.js";
-import { treeBytesOf } from "../../model/filter-tree.js";
+import type { Lane } from "../../../../base/scheduler/scheduler.js";
+import { scan, startSliced } from "../../../../base/scheduler/sliced.js";
 import type { Qos } from "../../model/message.js";
-import { mqttLimits } from "../../model/mqtt-limits.js";
 import { isShared } from "../../model/names.js";
 import { type Grant, type SubscriptionRequest, toGrant } from "../../model/subscription.js";
 import { mqttOf } from "../../state/mappings/mqtt-mappings.js";
-import type { Cut, Subscribing } from "../../state/sessions/steps.js";
+import type { Cut, Scan, Subscribing } from "../../state/sessions/steps.js";
 import type { Answers, Connected } from "../coordinator-notes.js";
 import { textRefusal } from "../message-checks.js";
 import { expected } from "../retrying.js";
 import { coordinatorFull } from "../session-refusals.js";
 import { GroupMember } from "./group-member.js";
-import { RetainedScans } from "./retained-scans.js";
+import { type OwedScan, RetainedScans } from "./retained-scans.js";
 import type { Sender } from "./sender.js";
 import type { SessionParts } from "./session-parts.js";
+import { inParts, SubscriptionRoom } from "./subscription-room.js";
 
 /** A resumed session needs its cut only for QoS 0, so a source without a leader must not keep the device out. */
 const RESUME_MS = 3_000;
+/** After this many refused filters of a packet, its further new ones are refused without a check. */
+const REFUSALS_MAX = 1_000;
+/** The filters of a packet that are checked in one turn. */
+const FILTERS_PER_TURN = 256;
 
 /**
  * The subscriptions of one connection. The methods must not overlap, except for `close`. They throw a QuireError if the
@@ -29,12 +35,13 @@ export class Subscriptions {
   readonly #scans: RetainedScans;
   readonly #grants = new Map<string, Grant>();
   #members: Map<string, GroupMember> | undefined;
-  #filterBytes = 0;
+  readonly #room: SubscriptionRoom;
 
   constructor(session: SessionParts, sender: Sender) {
     this.#session = session;
     this.#sender = sender;
     this.#scans = new RetainedScans(session, sender);
+    this.#room = new SubscriptionRoom(session);
   }
 
   get grants(): ReadonlyMap<string, Grant> {
@@ -43,12 +50,27 @@ export class Subscriptions {
 
   /** Continues the subscriptions of a stored session. A shared one that the rules now forbid stays offline. */
   async resume({ grants, scans }: Connected): Promise<void> {
-    for (const [filter, grant] of grants) this.#put(filter, grant);
-    for (const scan of scans) this.#scans.add({ scan, grant: this.#grants.get(scan.filter) as Grant, liveCut: [] });
-    const filters = [...this.#grants.keys()];
-    await this.#goLive(filters, () => {}, RESUME_MS);
-    for (const filter of filters.filter(isShared))
-      if ((await this.#denial(filter)) === undefined) await this.#join(filter, []);
+    const remainingMs = countdown(this.#session.host.routing.clock, RESUME_MS);
+    const owed = new Map<string, Scan>();
+    await startSliced(
+      this.#lane,
+      scan(scans, (each) => owed.set(each.filter, each)),
+    );
+    for (const part of inParts(grants, ([filter]) => filter)) {
+      if (this.#grants.size > 0) await this.#lane.pace();
+      for (const [filter, grant] of part) {
+        this.#put(filter, grant);
+        const each = owed.get(filter);
+        if (each !== undefined) this.#scans.add({ scan: each, grant, liveCut: [] });
+      }
+      await this.#goLive(
+        part.map(([filter]) => filter),
+        () => {},
+        remainingMs(),
+      );
+    }
+    for (const [filter] of grants)
+      if (isShared(filter) && (await this.#denial(filter)) === undefined) await this.#join(filter, []);
   }
 
   async subscribe(
@@ -58,11 +80,11 @@ export class Subscriptions {
     const refusals = new Map<string, QuireError>();
     const accepted = new Map<string, Subscribing>();
     let tooMany: QuireError | undefined;
-    for (const request of requests) {
+    for (const [at, request] of requests.entries()) {
+      if ((at + 1) % FILTERS_PER_TURN === 0) await this.#lane.pace();
       const { filter, sendsRetained } = request;
       const isNew = !this.#grants.has(filter);
-      // The limit also bounds the work for a packet with very many refused filters.
-      if (isNew && !this.#hasRoomFor(filter, refusals.size)) tooMany ??= tooManySubscriptions();
+      if (isNew) tooMany ??= refusals.size < REFUSALS_MAX ? this.#room.refusalOf(filter) : tooManyRefusals();
       const refusal =
         refusals.get(filter) ??
         (isNew ? tooMany : undefined) ??
@@ -76,48 +98,63 @@ export class Subscriptions {
         this.#put(filter, toGrant(request));
       }
     }
-    const mappingsVersion = mqttOf(this.#session.host.routing.view).version;
-    let liveCut: Cut = [];
-    await this.#goLive([...accepted.keys()], (cut) => {
-      liveCut = cut;
-      this.#sender.hold();
-    });
-    const { refused, scans } = await this.#store([...accepted.values()], liveCut, mappingsVersion);
-    for (const filter of refused) {
-      refusals.set(filter, coordinatorFull());
-      this.#remove(filter);
+    const owed: OwedScan[] = [];
+    let isHeld = false;
+    for (const part of inParts(accepted.values(), ([filter]) => filter)) {
+      if (isHeld) await this.#lane.pace();
+      const mappingsVersion = mqttOf(this.#session.host.routing.view).version;
+      const filters = part.map(([filter]) => filter);
+      let liveCut: Cut = [];
+      await this.#goLive(filters, (cut) => {
+        liveCut = cut;
+        if (!isHeld) this.#sender.hold();
+        isHeld = true;
+      });
+      const { refused, scans } = await this.#store(part, liveCut, mappingsVersion);
+      for (const filter of refused) {
+        refusals.set(filter, coordinatorFull());
+        this.#remove(filter);
+      }
+      for (const filter of filters) if (isShared(filter) && !refusals.has(filter)) await this.#join(filter);
+      for (const each of scans) owed.push({ scan: each, grant: this.#grants.get(each.filter) as Grant, liveCut });
     }
-    for (const filter of accepted.keys()) if (isShared(filter) && !refusals.has(filter)) await this.#join(filter);
     if (this.#session.hasEnded) return;
-    for (const scan of scans) this.#scans.add({ scan, grant: this.#grants.get(scan.filter) as Grant, liveCut });
+    for (const each of owed) this.#scans.add(each);
     done(requests.map(({ filter, qos }) => refusals.get(filter) ?? qos));
     this.#sender.resume();
   }
 
   async unsubscribe(given: readonly string[]): Promise<boolean[]> {
     const { isStored, line, connectionId } = this.#session;
-    const haveExisted = given.map((filter) => this.#remove(filter));
-    const filters = given.filter((_, at) => haveExisted[at]);
-    for (const filter of filters) {
-      const member = this.#members?.get(filter);
-      this.#members = without(this.#members, filter);
-      await member?.leave(false);
+    const haveExisted: boolean[] = [];
+    for (const part of inParts(given, (filter) => filter)) {
+      if (haveExisted.length > 0) await this.#lane.pace();
+      const removed = part.map((filter) => this.#remove(filter));
+      const filters = part.filter((_, at) => removed[at]);
+      haveExisted.push(...removed);
+      for (const filter of filters) {
+        const member = this.#members?.get(filter);
+        this.#members = without(this.#members, filter);
+        await member?.leave(false);
+      }
+      if (isStored && filters.length > 0) await line.request(connectionId, { kind: "unsubscribe", filters });
     }
-    if (isStored && filters.length > 0) await line.request(connectionId, { kind: "unsubscribe", filters });
     return haveExisted;
   }
 
   /** Never rejects. */
   async close(sessionStays: boolean): Promise<void> {
-    for (const filter of this.#grants.keys()) this.#remove(filter);
-    await Promise.all(Array.from(this.#members?.values() ?? [], (member) => member.leave(sessionStays)));
+    await Promise.all([
+      startSliced(
+        this.#lane,
+        scan(this.#grants.keys(), (filter) => this.#remove(filter)),
+      ),
+      ...Array.from(this.#members?.values() ?? [], (member) => member.leave(sessionStays)),
+    ]);
   }
 
-  #hasRoomFor(filter: string, refused: number): boolean {
-    return (
-      this.#grants.size + refused < mqttLimits.subscriptionsPerSession &&
-      this.#filterBytes + sizeOf(filter) <= mqttLimits.filterBytesPerSession
-    );
+  get #lane(): Lane {
+    return this.#session.host.routing.scheduler.of(this.#session.call);
   }
 
   async #denial(filter: string): Promise<QuireError | undefined> {
@@ -161,29 +198,20 @@ export class Subscriptions {
   }
 
   #put(filter: string, grant: Grant): void {
-    if (!this.#grants.has(filter)) this.#filterBytes += sizeOf(filter);
+    if (!this.#grants.has(filter)) this.#room.count(filter, 1);
     this.#grants.set(filter, grant);
   }
 
   #remove(filter: string): boolean {
     if (!this.#grants.delete(filter)) return false;
-    this.#filterBytes -= sizeOf(filter);
+    this.#room.count(filter, -1);
     this.#scans.delete(filter);
     this.#session.host.fanOut.remove(filter, this.#sender);
     return true;
   }
 }
 
-const sizeOf = (filter: string): number => filter.length + treeBytesOf(filter);
-
-function tooManySubscriptions(): QuireError {
-  const { subscriptionsPerSession: limit, filterBytesPerSession } = mqttLimits;
-  return new QuireError(
-    "QUOTA_EXCEEDED",
-    `a session may have ${limit} subscriptions with ${filterBytesPerSession} bytes of memory in all; ` +
-      "use fewer or shorter filters",
-    {
-      details: { limit },
-    },
-  );
-}
+const tooManyRefusals = (): QuireError =>
+  new QuireError("QUOTA_EXCEEDED", `${REFUSALS_MAX} earlier filters of this packet were refused; correct them`, {
+    details: { limit: REFUSALS_MAX },
+  });

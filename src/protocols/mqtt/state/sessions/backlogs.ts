@@ -2,6 +2,7 @@ import { groupBy } from "../../../../base/algorithms/group-by.js";
 import type { ReplicaSetId } from "../../../../base/ids.js";
 import type { DropReason } from "../../model/losses.js";
 import type { Grant } from "../../model/subscription.js";
+import type { BacklogQueue } from "./backlog-queue.js";
 import type { Ledger } from "./ledger.js";
 import { MatchList, type Subscriber, Subscription, Track } from "./match-list.js";
 import type { Matches, Place, StepOf } from "./steps.js";
@@ -84,12 +85,15 @@ export class Backlogs {
     for (const [filter, runs] of this.staged) {
       const list = this.lists.get(filter);
       if (list === undefined) continue;
-      const track = list.tracks.find((each) => each.source === source) ?? this.addTrack(new Track(list, source));
+      const track = list.trackOf(source) ?? this.addTrack(new Track(list, source));
       this.#runs -= track.offsets.runs;
       for (let at = 0; at < runs.length; at += 2) track.offsets.append(runs[at] as number, runs[at + 1] as number);
       this.#runs += track.offsets.runs;
       this.#touch(track);
-      for (const { subscriber } of list.online) woken.add(subscriber);
+      for (const subscription of list.online) {
+        subscription.subscriber.queue?.update(subscription, source);
+        woken.add(subscription.subscriber);
+      }
     }
     this.staged = [];
     this.positions.set(source, next);
@@ -101,16 +105,15 @@ export class Backlogs {
    *
    * @param turn selects the first source, so that a busy one does not starve the others
    */
-  take(subscriptions: readonly Subscription[], count: number, turn: number): Taken[] {
-    const sources = count > 0 ? cursorsOf(subscriptions) : [];
-    const taken: Taken[] = [];
-    while (taken.length < count && sources.length > 0) {
-      const at = (turn + taken.length) % sources.length;
-      const next = this.#takeOldest(sources[at] as Cursor[]);
-      if (next === undefined) sources.splice(at, 1);
-      else taken.push(next);
-    }
-    return taken;
+  take(subscriptions: Iterable<Subscription>, count: number, turn: number): Taken[] {
+    if (count <= 0) return [];
+    return takeInTurns(cursorsOf(subscriptions), { count, turn }, (cursors) => this.#takeOldest(cursors));
+  }
+
+  /** Like `take`, for a large session. */
+  takeQueued(queue: BacklogQueue, count: number, turn: number): Taken[] {
+    if (count <= 0) return [];
+    return takeInTurns(queue.sources(), { count, turn }, (source) => this.#takeOldestQueued(queue, source));
   }
 
   trim({ source, before }: StepOf<"trim">): void {
@@ -146,6 +149,21 @@ export class Backlogs {
       this.#touch(track);
     }
     return { source: (cursors[0] as Cursor).track.source, offset, grants };
+  }
+
+  #takeOldestQueued(queue: BacklogQueue, source: ReplicaSetId): Taken | undefined {
+    const offset = queue.oldest(source)?.offset;
+    if (offset === undefined) return undefined;
+    const grants: Grant[] = [];
+    for (let head = queue.oldest(source); head?.offset === offset; head = queue.oldest(source)) {
+      const { subscription } = head;
+      const track = subscription.list.trackOf(source) as Track;
+      grants.push(subscription.grant);
+      track.move(subscription, track.positionOf(subscription) + 1);
+      this.#touch(track);
+    }
+    // The order of equal offsets in the queue differs between replicas.
+    return { source, offset, grants: grants.sort((a, b) => a - b) };
   }
 
   #touch(track: Track): void {
@@ -195,8 +213,23 @@ export class Backlogs {
   }
 }
 
+function takeInTurns<Source>(
+  sources: Source[],
+  { count, turn }: { readonly count: number; readonly turn: number },
+  takeOldest: (source: Source) => Taken | undefined,
+): Taken[] {
+  const taken: Taken[] = [];
+  while (taken.length < count && sources.length > 0) {
+    const at = (turn + taken.length) % sources.length;
+    const next = takeOldest(sources[at] as Source);
+    if (next === undefined) sources.splice(at, 1);
+    else taken.push(next);
+  }
+  return taken;
+}
+
 /** Returns the cursors that have a backlog, by source. */
-function cursorsOf(subscriptions: readonly Subscription[]): Cursor[][] {
+function cursorsOf(subscriptions: Iterable<Subscription>): Cursor[][] {
   const cursors: Cursor[] = [];
   for (const subscription of subscriptions) {
     for (const track of subscription.list.tracks) {

@@ -23,7 +23,7 @@ export class CapturedSubscriptions {
   }
 
   /** Copies the subscriptions of one subscriber, and returns its number for `rowsOf`. */
-  add(subscriptions: readonly Subscription[]): number {
+  add(subscriptions: Iterable<Subscription>): number {
     this.#starts.push(this.#lists.length);
     for (const subscription of subscriptions) {
       this.#lists.push(subscription.list);

@@ -3,6 +3,7 @@ import type { DropReason } from "../../model/losses.js";
 import { mqttLimits } from "../../model/mqtt-limits.js";
 import { isShared } from "../../model/names.js";
 import { splitByIdentifier } from "../../model/subscription.js";
+import { BacklogQueue } from "./backlog-queue.js";
 import type { Backlogs } from "./backlogs.js";
 import { bytesOf, bytesOfFilter, type Ledger } from "./ledger.js";
 import type { InflightMessage, Refusal, ScanProgress, StepOf } from "./steps.js";
@@ -39,7 +40,7 @@ export class Deliveries {
       if (known !== undefined) known.grant = grant;
       else if (ledger.isFull) continue;
       else if (isShared(filter)) session.shares = (session.shares ?? new Map()).set(filter, { grant, adopted: 0 });
-      else session.subscriptions = session.subscriptions.concat(this.#backlogs.subscribe(session, filter, grant));
+      else session.addSubscription(this.#backlogs.subscribe(session, filter, grant));
       if (known === undefined) ledger.counts.bytes += bytesOfFilter(filter);
       if (wantsRetained && !isShared(filter)) this.setScan(session, filter, { cut, after: "", mappingsVersion });
     }
@@ -54,7 +55,7 @@ export class Deliveries {
       if (subscription === undefined) continue;
       this.setScan(session, filter, undefined);
       this.#backlogs.unsubscribe(subscription, reason);
-      session.subscriptions = session.subscriptions.toSpliced(session.subscriptions.indexOf(subscription), 1);
+      session.removeSubscription(subscription);
     }
     this.fill(session);
   }
@@ -99,7 +100,13 @@ export class Deliveries {
     const { connection, subscriptions, inflightMessages, scans, lastInflightSerial } = session;
     if (connection === undefined || scans !== undefined) return;
     const window = this.#ledger.isCrowded ? 1 : connection.window;
-    const taken = this.#backlogs.take(subscriptions, window - (inflightMessages?.size ?? 0), lastInflightSerial);
+    const count = window - (inflightMessages?.size ?? 0);
+    const isLarge = session.subscriptionCount > mqttLimits.smallSession.subscriptions;
+    session.queue = isLarge ? (session.queue ?? new BacklogQueue(subscriptions)) : undefined;
+    const taken =
+      session.queue === undefined
+        ? this.#backlogs.take(subscriptions, count, lastInflightSerial)
+        : this.#backlogs.takeQueued(session.queue, count, lastInflightSerial);
     this.#bind(session, connection.splitsOverlaps ? taken.flatMap(copiesOf) : taken);
   }
 

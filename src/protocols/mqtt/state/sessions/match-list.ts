@@ -8,6 +8,8 @@ export interface Subscriber {
   readonly isOnline: boolean;
   /** The number of messages that it has lost. */
   lost: number;
+  /** Learns of the new matches of a large session. */
+  readonly queue?: { update(subscription: Subscription, source: ReplicaSetId): void } | undefined;
 }
 
 export class Subscription {
@@ -90,6 +92,10 @@ export class MatchList {
   /** Has at least the subscriptions that are online. The order differs between replicas. */
   get online(): Iterable<Subscription> {
     return this.#readers instanceof Subscription ? [this.#readers] : (this.#readers?.online ?? []);
+  }
+
+  trackOf(source: ReplicaSetId): Track | undefined {
+    return this.tracks.find((track) => track.source === source);
   }
 
   /** Adds a subscription, or notes that it has gone online or offline. */

@@ -148,6 +148,7 @@ export class SessionTable {
     if (session.connection !== undefined) this.byConnection.delete(session.connection);
     if (connection !== undefined) this.byConnection.add(connection, session);
     session.connection = connection;
+    session.queue = undefined;
     session.sinceMs = this.#ledger.time.latestMs;
     for (const subscription of session.subscriptions) subscription.list.put(subscription);
   }

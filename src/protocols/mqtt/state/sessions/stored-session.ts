@@ -1,5 +1,6 @@
 import { mqttLimits } from "../../model/mqtt-limits.js";
 import type { Grant } from "../../model/subscription.js";
+import type { BacklogQueue } from "./backlog-queue.js";
 import type { Subscriber, Subscription } from "./match-list.js";
 import type { ConnectionId, InflightMessage, Scan, Will } from "./steps.js";
 
@@ -32,6 +33,8 @@ export interface Share {
 }
 
 const NO_SUBSCRIPTIONS: readonly Subscription[] = [];
+/** A session with more subscriptions keeps them in a map. */
+const LISTED_MAX = 16;
 
 export const packetIdOf = (serial: number): number => ((serial - 1) % mqttLimits.storedPacketIdMax) + 1;
 
@@ -53,7 +56,6 @@ export class StoredSession implements Subscriber {
   lastInflightSerial = 0;
   connection: Connection | undefined;
   will: Will | undefined;
-  subscriptions = NO_SUBSCRIPTIONS;
   shares: Map<string, Share> | undefined;
   /** By packet id, in the order of their serials. */
   inflightMessages: Map<number, InflightMessage> | undefined;
@@ -61,6 +63,9 @@ export class StoredSession implements Subscriber {
   received: Map<number, number> | undefined;
   /** By filter. The backlog waits for them, because a retained message must not follow a newer one. */
   scans: Map<string, Scan> | undefined;
+  /** Only while the session is large and online. */
+  queue: BacklogQueue | undefined;
+  #subscriptions: readonly Subscription[] | Map<string, Subscription> = NO_SUBSCRIPTIONS;
 
   constructor(clientId: string, serial: number) {
     this.clientId = clientId;
@@ -82,9 +87,21 @@ export class StoredSession implements Subscriber {
       : Math.min(this.endMs, this.sinceMs + this.will.delayMs);
   }
 
+  /** Without the shared ones, oldest first. */
+  get subscriptions(): Iterable<Subscription> {
+    const all = this.#subscriptions;
+    return all instanceof Map ? all.values() : all;
+  }
+
+  /** Counts the shared ones too. */
+  get subscriptionCount(): number {
+    const all = this.#subscriptions;
+    return (all instanceof Map ? all.size : all.length) + (this.shares?.size ?? 0);
+  }
+
   /** All subscriptions, also the shared ones. */
   get grants(): [filter: string, grant: Grant][] {
-    const grants = this.subscriptions.map(({ list, grant }): [string, Grant] => [list.filter, grant]);
+    const grants = Array.from(this.subscriptions, ({ list, grant }): [string, Grant] => [list.filter, grant]);
     for (const [filter, { grant }] of this.shares ?? []) grants.push([filter, grant]);
     return grants;
   }
@@ -95,6 +112,21 @@ export class StoredSession implements Subscriber {
   }
 
   subscriptionOf(filter: string): Subscription | undefined {
-    return this.subscriptions.find(({ list }) => list.filter === filter);
+    const all = this.#subscriptions;
+    return all instanceof Map ? all.get(filter) : all.find(({ list }) => list.filter === filter);
+  }
+
+  addSubscription(subscription: Subscription): void {
+    const all = this.#subscriptions;
+    if (all instanceof Map) all.set(subscription.list.filter, subscription);
+    else if (all.length < LISTED_MAX) this.#subscriptions = all.concat(subscription);
+    else this.#subscriptions = new Map([...all, subscription].map((each) => [each.list.filter, each]));
+  }
+
+  removeSubscription(subscription: Subscription): void {
+    const all = this.#subscriptions;
+    if (all instanceof Map) all.delete(subscription.list.filter);
+    else this.#subscriptions = all.toSpliced(all.indexOf(subscription), 1);
+    this.queue?.delete(subscription);
   }
 }

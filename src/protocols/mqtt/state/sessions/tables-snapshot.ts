@@ -166,7 +166,7 @@ function* tablesOf(snapshot: Snapshot): Sliced<Tables> {
   });
   for (const [source, offset] of snapshot.positions) backlogs.positions.set(source, offset);
   backlogs.staged = snapshot.staged;
-  yield* visitEach(snapshot.sessions, (row) => restoreSession(tables, snapshot.filters, row));
+  for (const row of snapshot.sessions) yield* restoreSession(tables, snapshot.filters, row);
   yield* visitEach(snapshot.groups, (row) =>
     restoreGroup(tables, snapshot.filters[row.subscription[0]] as string, row),
   );
@@ -179,7 +179,7 @@ function* tablesOf(snapshot: Snapshot): Sliced<Tables> {
   return tables;
 }
 
-function restoreSession({ sessions, backlogs }: Tables, filters: readonly string[], row: SessionRow): void {
+function* restoreSession({ sessions, backlogs }: Tables, filters: readonly string[], row: SessionRow): Sliced<void> {
   const [
     clientId,
     serial,
@@ -205,11 +205,12 @@ function restoreSession({ sessions, backlogs }: Tables, filters: readonly string
     inflightMessages && new Map(inflightMessages.map((inflight) => [packetIdOf(inflight.serial), inflight]));
   session.received = received && new Map(received);
   session.scans = scans && new Map(scans.map((each) => [each.filter, each]));
-  session.subscriptions = subscriptions.map((each) =>
-    positioned(backlogs.subscribe(session, filters[each[0]] as string, each[1]), each),
+  yield* scan(subscriptions, (each) =>
+    session.addSubscription(positioned(backlogs.subscribe(session, filters[each[0]] as string, each[1]), each)),
   );
   sessions.byClientId.set(clientId, session);
   if (connection !== undefined) sessions.byConnection.add(connection, session);
+  yield;
 }
 
 function restoreGroup(

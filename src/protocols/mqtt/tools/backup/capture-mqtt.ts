@@ -14,11 +14,14 @@ import { forEachLimited } from "../../../../tools/backup/for-each-limited.js";
 import { mqttKey, type SavedFile } from "../../../../tools/backup/manifest.js";
 import { saveFile } from "../../../../tools/backup/save-file.js";
 import { MqttBackupCalls } from "../../client/mqtt-backup-calls.js";
+import { mqttLimits } from "../../model/mqtt-limits.js";
 import type { CoordinatorBackup, MqttBackup, RetainedBackup } from "./saved-mqtt.js";
 
 const FILE_BYTES = 512 * KIB;
 const EXPORTS_AT_ONCE = 4;
 const EXPORTS_MAX = 5;
+/** Finds the beginnings of these rows in a page. Within a text, the quotes would be escaped. */
+const SESSION_ROWS = /\["(session|subscription)",/g;
 
 /** Returns undefined if no wanted topic holds MQTT messages. */
 export async function captureMqtt(run: PartRun): Promise<MqttBackup | undefined> {
@@ -77,6 +80,7 @@ async function saveRetained(run: PartRun, place: BackupPartition): Promise<Retai
 
 async function saveSessions(run: PartRun, coordinator: number, attempt = 1): Promise<CoordinatorBackup> {
   const files: SavedFile[] = [];
+  let [subscriptions, hasLargeSessions] = [0, false];
   try {
     for (let pageToken = ""; ; ) {
       run.signal.throwIfAborted();
@@ -84,7 +88,17 @@ async function saveSessions(run: PartRun, coordinator: number, attempt = 1): Pro
         .of(MqttBackupCalls)
         .exportSessions({ coordinator, pageToken });
       if (page !== "") files.push(await saveFile(run, mqttKey, Buffer.from(page)));
-      if (nextPageToken === "") return { sessions, topicIds: files.length > 0 ? topicIds : [], files };
+      for (const [, kind] of page.matchAll(SESSION_ROWS)) {
+        subscriptions = kind === "session" ? 0 : subscriptions + 1;
+        hasLargeSessions ||= subscriptions > mqttLimits.smallSession.subscriptions;
+      }
+      if (nextPageToken === "")
+        return {
+          sessions,
+          topicIds: files.length > 0 ? topicIds : [],
+          files,
+          ...(hasLargeSessions && { hasLargeSessions }),
+        };
       pageToken = nextPageToken;
     }
   } catch (thrown) {

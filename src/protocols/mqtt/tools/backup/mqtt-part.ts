@@ -1,5 +1,5 @@
 import { sumOf } from "../../../../base/algorithms/sum-of.js";
-import { MQTT_LEVEL } from "../../../../base/feature-level.js";
+import { LARGE_SESSIONS_LEVEL, MQTT_LEVEL } from "../../../../base/feature-level.js";
 import { plural } from "../../../../base/text/format.js";
 import type { BackupPart, PartReport } from "../../../../tools/backup/backup-part.js";
 import { mqttKey } from "../../../../tools/backup/manifest.js";
@@ -17,6 +17,7 @@ export const mqttPart: BackupPart = {
     if (mqtt === undefined) return undefined;
     return {
       addTo: (manifest) => ({ ...manifest, mqtt }),
+      needsLevel10: hasLargeSessions(mqtt.coordinators),
       // A change of the mappings moves retained messages, perhaps into a partition that was already read.
       changedSince: async () =>
         mqtt.version === (await run.quire.mqtt().mappings()).version ? undefined : "the MQTT mappings",
@@ -33,6 +34,8 @@ export const mqttPart: BackupPart = {
     await checkLevel(MQTT_LEVEL, "the backup has the state of MQTT, which needs");
     const plan = await planMqtt(quire, saved, topics);
     const [coordinators, { warnings }] = [[...plan.coordinators.values()], plan];
+    if (hasLargeSessions(coordinators))
+      await checkLevel(LARGE_SESSIONS_LEVEL, "the backup has MQTT sessions with over 1,000 subscriptions, which need");
     for (const { files } of [...plan.retained.flatMap(({ retained }) => retained), ...coordinators])
       for (const file of files) checkFile(mqttKey(file), file);
     const { facts, lines } = reportOf(plan.table?.mappings.length ?? 0, plan.retained, coordinators);
@@ -43,6 +46,9 @@ export const mqttPart: BackupPart = {
     };
   },
 };
+
+const hasLargeSessions = (coordinators: readonly CoordinatorBackup[]): boolean =>
+  coordinators.some((each) => each.hasLargeSessions);
 
 /**
  * The sessions and retained messages of a later backup may be ahead of the time. The restored records then give the

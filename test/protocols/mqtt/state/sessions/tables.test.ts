@@ -4,6 +4,7 @@ import fc from "fast-check";
 import type { ReplicaSetId } from "../../../../../src/base/ids.js";
 import { finish } from "../../../../../src/base/scheduler/sliced.js";
 import type { CoordinatorLimits } from "../../../../../src/protocols/mqtt/state/sessions/ledger.js";
+import { Track } from "../../../../../src/protocols/mqtt/state/sessions/match-list.js";
 import type { HostRequest, Step } from "../../../../../src/protocols/mqtt/state/sessions/steps.js";
 import { packetIdOf } from "../../../../../src/protocols/mqtt/state/sessions/stored-session.js";
 import { Tables } from "../../../../../src/protocols/mqtt/state/sessions/tables.js";
@@ -366,4 +367,35 @@ test("the members of a failed host return their messages ahead of earlier ones, 
     Array.from(members.get("next")?.deliveries.values() ?? [], ({ offset }) => offset),
     [2, 5, 1, 4, 0, 3, 6],
   );
+});
+
+test("a large session takes overlapping, trimmed and unsubscribed backlogs alike on all replicas", () => {
+  const replicas = new Replicas();
+  const other = 2 as ReplicaSetId;
+  replicas.connect("hub", { window: 1 });
+  const filters = Array.from({ length: 1_010 }, (_, at) => [`f${at}`, 16 * at + 1, false] as const);
+  replicas.ask("hub", { kind: "subscribe", filters, cut: [] });
+  replicas.match(["f9"], { source: other, count: 2 });
+  for (const matching of [["f5"], ["f7"], ["f3", "f2"], ["f4"], ["f5"]]) replicas.match(matching);
+  replicas.apply({ kind: "trim", source: SOURCE, before: 2 });
+  replicas.ask("hub", { kind: "unsubscribe", filters: ["f4"] });
+  assert.deepEqual(
+    replicas.take("hub").map(({ source, offset, grants }) => `${source}/${offset} ${grants.map((each) => each >> 4)}`),
+    ["2/0 9", "2/1 9", "1/2 2,3", "1/4 5"],
+  );
+});
+
+test("the work for the backlog of a large session grows with its messages, and not with its subscriptions", (t) => {
+  const tables = new Tables();
+  const id = { host: "1:x", seat: 1 };
+  const names = Array.from({ length: 2_000 }, (_, at) => `f${at}`);
+  tables.apply({ kind: "connect", clientId: "hub", user: "", cleanStart: false, expiryMs: 1, window: 1, ...id });
+  tables.apply({ kind: "subscribe", filters: names.map((name) => [name, 1, false]), cut: [], ...id });
+  const matches = names.map((name, at) => [name, [at, 1]] as const);
+  tables.apply({ kind: "match", source: SOURCE, part: 0, matches, next: names.length });
+  const looks = t.mock.method(Track.prototype, "positionOf");
+  for (let serial = 1; serial <= 20; serial++)
+    tables.apply({ kind: "acknowledge", released: [], finished: [serial], lost: [], ...id });
+  assert.equal(tables.sessions.byClientId.get("hub")?.lastInflightSerial, 21);
+  assert.ok(looks.mock.callCount() <= 200, `${looks.mock.callCount()} looks at a backlog`);
 });

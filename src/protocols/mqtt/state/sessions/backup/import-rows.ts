@@ -1,7 +1,6 @@
 import { unreachable } from "../../../../../base/assert.js";
 import { type ReplicaSetId, replicaSetId } from "../../../../../base/ids.js";
 import type { Sliced } from "../../../../../base/scheduler/sliced.js";
-import { mqttLimits } from "../../../model/mqtt-limits.js";
 import type { Backlogs } from "../backlogs.js";
 import { type Deliveries, weightOf } from "../deliveries.js";
 import type { Ledger } from "../ledger.js";
@@ -19,6 +18,12 @@ export interface ImportTarget {
   readonly deliveries: Deliveries;
   readonly sessions: SessionTable;
   readonly groups: SharedGroups;
+}
+
+interface ImportRules {
+  readonly mappingsVersion: number;
+  /** The further subscriptions of a session are skipped. */
+  readonly subscriptionsMax: number;
 }
 
 /**
@@ -40,13 +45,13 @@ export function* importRows(
   tables: ImportTarget,
   pages: readonly string[],
   partitions: readonly RestoredPartition[],
-  mappingsVersion: number,
+  rules: ImportRules,
 ): Sliced<number> {
   const { ledger } = tables;
   const { limits } = ledger;
   // A partition that the pages do not name was added after them.
   for (const { id } of partitions) tables.backlogs.positions.set(id, 0);
-  const rows = new RowImport(tables, partitions, mappingsVersion);
+  const rows = new RowImport(tables, partitions, rules);
   // A full coordinator is a little above its limit.
   ledger.limits = { ...limits, sessionBytes: 2 * limits.sessionBytes };
   for (const page of pages) {
@@ -73,10 +78,10 @@ class RowImport {
   #lastInflightSerial = 0;
   #lostInflight = 0;
   readonly #droppedBefore: number;
-  readonly #mappingsVersion: number;
+  readonly #rules: ImportRules;
 
-  constructor(tables: ImportTarget, partitions: readonly RestoredPartition[], mappingsVersion: number) {
-    this.#mappingsVersion = mappingsVersion;
+  constructor(tables: ImportTarget, partitions: readonly RestoredPartition[], rules: ImportRules) {
+    this.#rules = rules;
     this.#tables = tables;
     this.#partitions = new Map(partitions.map((each) => [`${each.savedTopicId}/${each.partition}`, each]));
     this.#droppedBefore = tables.ledger.dropped.retention ?? 0;
@@ -153,7 +158,7 @@ class RowImport {
   }
 
   #addSubscription(session: StoredSession, [, filter, grant, taken]: RowOf<"subscription">): void {
-    if (session.subscriptions.length + (session.shares?.size ?? 0) >= mqttLimits.subscriptionsPerSession) return;
+    if (session.subscriptionCount >= this.#rules.subscriptionsMax) return;
     this.#tables.deliveries.subscribe(session, { filters: [[filter, grant, false]], cut: [] });
     const subscription = taken.length > 0 ? session.subscriptionOf(filter) : undefined;
     if (subscription !== undefined) this.#taken.set(subscription, taken);
@@ -169,7 +174,7 @@ class RowImport {
       this.#tables.deliveries.setScan(session, filter, {
         cut,
         after: this.#sources.has(saved[0]?.[0] ?? -1) ? after : "",
-        mappingsVersion: this.#mappingsVersion,
+        mappingsVersion: this.#rules.mappingsVersion,
       });
   }
 
@@ -235,7 +240,7 @@ class RowImport {
     if (list === undefined) return;
     if (source < 0) this.#missing.add(source);
     const next = backlogs.positions.get(source) ?? Number.MAX_SAFE_INTEGER;
-    const known = list.tracks.find((track) => track.source === source)?.offsets;
+    const known = list.trackOf(source)?.offsets;
     const runs: number[] = [];
     let [end, beyond] = [known === undefined ? 0 : known.offsetAt(known.end - 1) + 1, 0];
     for (const [offset, count] of all) {

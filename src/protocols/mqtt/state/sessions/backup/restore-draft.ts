@@ -1,5 +1,6 @@
 import { finish, type Sliced } from "../../../../../base/scheduler/sliced.js";
 import type { DropReason } from "../../../model/losses.js";
+import { mqttLimits } from "../../../model/mqtt-limits.js";
 import { type ImportTarget, importRows } from "./import-rows.js";
 import type { RestorePlan } from "./restore-steps.js";
 
@@ -62,7 +63,9 @@ export class RestoreDraft {
   }
 
   *#build(pages: readonly string[], { partitions, mappingsVersion = 0 }: RestorePlan): Sliced<void> {
-    this.#lost = yield* importRows(this.#tables, pages, partitions, mappingsVersion);
+    // Drafts and large sessions have the same feature level.
+    const subscriptionsMax = mqttLimits.largeSession.subscriptions;
+    this.#lost = yield* importRows(this.#tables, pages, partitions, { mappingsVersion, subscriptionsMax });
     yield;
     this.#tables.backlogs.tidy();
     this.#isComplete = true;

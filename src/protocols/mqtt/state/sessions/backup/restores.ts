@@ -1,4 +1,5 @@
 import { finish } from "../../../../../base/scheduler/sliced.js";
+import { mqttLimits } from "../../../model/mqtt-limits.js";
 import type { Cut, Refusal, StepOf } from "../steps.js";
 import { type ImportTarget, importRows } from "./import-rows.js";
 import { RestoreDraft } from "./restore-draft.js";
@@ -75,7 +76,12 @@ export class Restores {
     for (const [source, offset] of others) this.#tables.backlogs.positions.set(source, offset);
     const lost = step.usesDraft
       ? this.#draftOf(pages, step).moveTo(this.#tables)
-      : finish(importRows(this.#tables, pages, partitions, mappingsVersion));
+      : finish(
+          importRows(this.#tables, pages, partitions, {
+            mappingsVersion,
+            subscriptionsMax: mqttLimits.smallSession.subscriptions,
+          }),
+        );
     this.state = { done: { origin, lost, firstOffsets: partitions.map(({ id, firstOffset }) => [id, firstOffset]) } };
     this.#draft = undefined;
     return undefined;

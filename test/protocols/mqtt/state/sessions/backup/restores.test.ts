@@ -204,3 +204,14 @@ test("valid rows in any order name no offset beyond the restored records, and le
   );
   fc.assert(property, { seed: 1, numRuns: 600 });
 });
+
+test("a restore keeps 1,000 subscriptions of a session as release 0.3.0 does, and all with a draft", () => {
+  const subscriptions = Array.from({ length: 1_001 }, (_, at) => ["subscription", `f${at}`, 1, []]);
+  const counts = [finish, finishDraft].map((restore) => {
+    const tables = new Tables();
+    stage(tables, JSON.stringify([["session", "hub", 1, "", 1, 0, 0], ...subscriptions]));
+    restore(tables);
+    return tables.sessions.byClientId.get("hub")?.subscriptionCount;
+  });
+  assert.deepEqual(counts, [1_000, 1_001]);
+});

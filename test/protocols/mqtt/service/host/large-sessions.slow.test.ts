@@ -1,0 +1,52 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { mqttLimits } from "../../../../../src/protocols/mqtt/model/mqtt-limits.js";
+import { CoordinatorLine } from "../../../../../src/protocols/mqtt/service/host/coordinator-line.js";
+import type { Host } from "../../../../../src/protocols/mqtt/service/host/host.js";
+import { MqttScenario, persistent } from "../../support/mqtt-scenario.js";
+import type { RawClient } from "../../support/raw-client.js";
+
+const NAMES = Array.from({ length: 1_200 }, (_, at) => `node/${at}`);
+const QUOTA_EXCEEDED = 0x97;
+
+/** Returns the number of granted filters. */
+async function subscribeAll(client: RawClient, filters: readonly string[]): Promise<number> {
+  const messageId = client.nextId();
+  client.send({ cmd: "subscribe", messageId, subscriptions: filters.map((topic) => ({ topic, qos: 1 })) });
+  return (await client.next("suback", messageId)).granted.filter((code) => code === 1).length;
+}
+
+test("a hub gets each retained message and its backlog once, and subscribes in bounded requests", (t) =>
+  MqttScenario.run(async (mqtt) => {
+    const ask = t.mock.method(CoordinatorLine.prototype, "ask");
+    const device = await mqtt.raw(2);
+    const some = NAMES.filter((_, at) => at % 20 === 19);
+    await Promise.all(some.map((name) => device.publish(name, name, { retain: true })));
+    const hub = await mqtt.raw(1, persistent("hub"));
+    assert.equal(await subscribeAll(hub, NAMES), NAMES.length);
+    const sizes = ask.mock.calls.flatMap(({ arguments: [, each] }) =>
+      each.kind === "subscribe" ? each.filters.length : [],
+    );
+    assert.deepEqual(sizes, [1_000, 200]);
+    for (const name of some) assert.equal(String((await hub.receive()).payload), name);
+    await hub.disconnect();
+    await Promise.all(some.toReversed().map((name) => device.publish(name, name)));
+    const returned = await mqtt.raw(3, persistent("hub"));
+    assert.deepEqual(await mqtt.payloads(returned), some.toReversed());
+    await device.publish("node/1199", "live", { qos: 0 });
+    assert.deepEqual(await mqtt.payloads(returned), ["live"]);
+  }));
+
+test("a broker that is full of large sessions still grants 1,000 subscriptions, and regains its room", () =>
+  MqttScenario.run(async (mqtt) => {
+    const [first, second] = [await mqtt.raw(), await mqtt.raw()];
+    const { memory } = (mqtt.broker(1).routing ?? assert.fail("the broker runs")).mqtt.sessions as Host;
+    assert.equal(await subscribeAll(first, NAMES), NAMES.length);
+    const others = mqttLimits.largeSessionBytesPerBroker - memory.largeSessionBytes;
+    memory.largeSessionBytes += others;
+    assert.equal(await subscribeAll(second, NAMES), 1_000);
+    assert.equal(await second.subscribe("more"), QUOTA_EXCEEDED);
+    await first.disconnect();
+    assert.equal(memory.largeSessionBytes, others);
+    assert.equal(await second.subscribe("more"), 1);
+  }));
