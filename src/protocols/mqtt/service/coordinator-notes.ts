@@ -12,7 +12,13 @@ import type { HostRequest, InflightMessage, PendingPublish, Scan, SharedDelivery
 
 export const SESSIONS_LINE = "seats";
 
-export type HostNote = readonly [id: number, connectionId: number, request: HostRequest];
+export type HostNote = readonly [id: number, connectionId: number, request: HostRequest | ProbeAnswer];
+
+/** Is no step, and gets no answer. A closed connection has stored its last messages. */
+interface ProbeAnswer {
+  readonly kind: "probed";
+  readonly isOpen: boolean;
+}
 
 export type Given = readonly (InflightMessage | SharedDelivery)[];
 
@@ -25,12 +31,16 @@ export type CoordinatorNote =
   | readonly ["answer", id: number, outcome: Outcome]
   | readonly ["given", connectionId: number, given: Given]
   /** The connection has ended, or is about to be taken over. */
-  | readonly ["end", connectionId: number, why: EvictionReason];
+  | readonly ["end", connectionId: number, why: EvictionReason]
+  /** Asks whether the connection is still open. From feature level 10 on. */
+  | readonly ["probe", connectionId: number];
 
 export interface Connected {
   readonly session: number;
   readonly epoch: number;
   readonly isPresent: boolean;
+  /** Whether the connection has cancelled the will of an earlier one. Release 0.3.0 does not tell. */
+  readonly owesWill?: boolean;
   readonly repeatsThrough: number;
   readonly grants: readonly (readonly [filter: string, grant: Grant])[];
   readonly flights: readonly InflightMessage[];

@@ -120,7 +120,15 @@ const raceMutants: readonly Mutant[] = [
   ),
 ].map((each) => leftTo(RACES, each));
 
+const WILL_ORDER = "test/protocols/mqtt/service/will-order.slow.test.ts";
+
+const willMutants: readonly Mutant[] = [
+  inHost("6: a new client id does not wait for the former will", "host", "session.isReturning", "true"),
+  inCoordinator("7: an open connection ends with its twin's CONNECT", "hosts", "?.resolve(isOpen)", "?.resolve(false)"),
+].map((each) => leftTo(WILL_ORDER, each));
+
 export const mqttMutants: readonly Mutant[] = [
   ...raceMutants,
+  ...willMutants,
   inState("overlaps: a stored session gets one copy", "deliveries", "taken.flatMap(copiesOf)", "taken"),
 ];

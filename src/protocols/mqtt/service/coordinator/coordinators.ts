@@ -13,6 +13,7 @@ import { partitionAt } from "../feed/source-ranges.js";
 import type { LeaderCall, LeaderCalls } from "../leader-calls-port.js";
 import type { MqttRouting, SharedParts } from "../mqtt-routing.js";
 import { retrying } from "../retrying.js";
+import { WillOrder } from "../will-order.js";
 import { Coordinator } from "./coordinator.js";
 import { HostRequests } from "./host-requests.js";
 import { TICK_MS } from "./leadership.js";
@@ -27,6 +28,7 @@ export class Coordinators {
   readonly askEnded: LeaderCall<readonly Membership[], readonly Membership[]>;
   /** Opens the line of a host to a coordinator. */
   readonly dial: Dial;
+  readonly willOrder: WillOrder;
   readonly #routing: MqttRouting<CoordinatorParts>;
   readonly #led = new Map<ReplicaSetId, Coordinator>();
   readonly #unwatch: () => void;
@@ -40,6 +42,7 @@ export class Coordinators {
       SESSIONS_LINE,
       (id, host, line) => new HostRequests(this.at(id as ReplicaSetId), String(host), line),
     );
+    this.willOrder = new WillOrder(routing);
     this.askEnded = calls.define("ended-members", (id, members) => this.#ended(id, members));
   }
 

@@ -45,6 +45,7 @@ export class HostRequests implements LineEvents {
   receive(value: unknown): void {
     const [id, connectionId, request] = value as HostNote;
     const { writer, tables, hosts } = this.#parts;
+    if (request.kind === "probed") return hosts.probed({ host: this.#host, seat: connectionId }, request.isOpen);
     const step: HostStep = Object.assign(request, { host: this.#host, seat: connectionId });
     const applied = (refusal: Refusal | undefined): void => this.#applied(id, step, refusal);
     switch (step.kind) {
@@ -178,11 +179,12 @@ function connected({
   scans,
   received,
 }: StoredSession): Answers["connect"] {
-  const { epoch, isPresent, repeatsThrough } = connection as Connection;
+  const { epoch, isPresent, owesWill, repeatsThrough } = connection as Connection;
   return {
     session: serial,
     epoch,
     isPresent,
+    owesWill,
     repeatsThrough,
     grants,
     flights: [...(inflightMessages?.values() ?? [])],

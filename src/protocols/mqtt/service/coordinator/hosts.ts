@@ -12,6 +12,14 @@ interface Takeover {
   ticks: number;
 }
 
+interface Probe {
+  readonly connection: ConnectionId;
+  readonly outcome: Promise<boolean>;
+  readonly resolve: (isOpen: boolean) => void;
+}
+
+const keyOf = ({ host, seat: connectionId }: ConnectionId): string => `${host} ${connectionId}`;
+
 export const brokerOfHost = (host: string): NodeId => nodeId(Number.parseInt(host, 10));
 
 /** The lines of a coordinator to the hosts of its connections. */
@@ -21,6 +29,7 @@ export class Hosts {
   /** The hosts that have connections and no line. */
   #silentTicks = new Map<string, number>();
   readonly #takeovers = new Set<Takeover>();
+  readonly #probes = new Map<string, Probe>();
 
   constructor(leadership: Leadership) {
     this.#leadership = leadership;
@@ -62,8 +71,28 @@ export class Hosts {
     this.#askToLeave(former);
   }
 
+  /**
+   * Resolves to whether a connection is still open. A line alone proves nothing: a stopping broker closes its clients
+   * first, and the line of a dead machine lasts for seconds.
+   */
+  isOpen(connection: ConnectionId): Promise<boolean> {
+    const known = this.#probes.get(keyOf(connection));
+    if (known !== undefined) return known.outcome;
+    let resolve: Probe["resolve"] = () => {};
+    const outcome = new Promise<boolean>((given) => (resolve = given));
+    this.#probes.set(keyOf(connection), { connection, outcome, resolve });
+    this.#probe(connection);
+    return outcome;
+  }
+
+  probed(connection: ConnectionId, isOpen: boolean): void {
+    this.#probes.get(keyOf(connection))?.resolve(isOpen);
+    this.#probes.delete(keyOf(connection));
+  }
+
   /** Call it when the step that ends a connection is written, and when it is applied. */
   left({ host, seat: connectionId }: ConnectionId): void {
+    if (this.#probes.size > 0) this.probed({ host, seat: connectionId }, false);
     for (const takeover of this.#takeovers)
       if (takeover.former.seat === connectionId && takeover.former.host === host) this.#proceed(takeover);
   }
@@ -80,6 +109,7 @@ export class Hosts {
       if (++takeover.ticks * TICK_MS > mqttLimits.takeoverMs || this.#hasFailed(takeover.former.host))
         this.#proceed(takeover);
     }
+    for (const { connection } of this.#probes.values()) this.#probe(connection);
   }
 
   close(why: QuireError): void {
@@ -94,6 +124,13 @@ export class Hosts {
       !this.#leadership.routing.view.isAlive(brokerOfHost(host)) ||
       (this.#silentTicks.get(host) ?? 0) * TICK_MS > mqttLimits.takeoverMs
     );
+  }
+
+  #probe(connection: ConnectionId): void {
+    const { host, seat: connectionId } = connection;
+    if (this.#hasFailed(host) || this.#leadership.tables.sessions.byConnection.get(connection) === undefined)
+      this.probed(connection, false);
+    else this.tell(host, ["probe", connectionId]);
   }
 
   #askToLeave({ host, seat: connectionId }: ConnectionId): void {

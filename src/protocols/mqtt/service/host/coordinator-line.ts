@@ -16,6 +16,7 @@ import { pauseAfter } from "../retrying.js";
 import { evictionError } from "../session-refusals.js";
 
 export interface ConnectionHandler {
+  readonly hasEnded?: boolean;
   /** Repeats all in-flight messages or shared deliveries after a change of the coordinator. */
   given(given: Given): void;
   end(why: QuireError): void;
@@ -182,9 +183,19 @@ export class CoordinatorLine {
         return this.#byConnection.get(note[1])?.given(note[2]);
       case "end":
         return this.#byConnection.get(note[1])?.end(evictionError(note[2]));
+      case "probe":
+        return this.#answerProbe(note[1]);
       default:
         unreachable(note);
     }
+  }
+
+  /** A connection that has ended is forgotten after its last messages. The coordinator asks again until then. */
+  #answerProbe(connectionId: number): void {
+    const holder = this.#byConnection.get(connectionId);
+    if (holder?.hasEnded) return;
+    const isOpen = holder !== undefined || this.#pending.get(connectionId) !== undefined;
+    this.#line?.send([0, connectionId, { kind: "probed", isOpen }] satisfies HostNote);
   }
 
   #welcome(byConnection: ReadonlyMap<number, Given>): void {

@@ -1,8 +1,9 @@
 import { authorOf } from "../../../../base/access/authors.js";
 import { QuireError } from "../../../../base/errors.js";
-import { SPLIT_OVERLAPS_LEVEL } from "../../../../base/feature-level.js";
+import { DEVICE_WILLS_LEVEL, SPLIT_OVERLAPS_LEVEL } from "../../../../base/feature-level.js";
 import type { ReplicaSetId } from "../../../../base/ids.js";
 import type { Counter } from "../../../../base/ports.js";
+import { abortable } from "../../../../base/waiting.js";
 import { NameAccess } from "../../../../server/security/name-access.js";
 import { bytesOfRecord, recordOfMessage } from "../../model/message-record.js";
 import { mqttLimits } from "../../model/mqtt-limits.js";
@@ -13,6 +14,7 @@ import { dropsDenied } from "../drops-denied.js";
 import { nameRefusal, preparedHome, sizeRefusal, storablePacketBytes, tooLarge } from "../message-checks.js";
 import type { MqttRouting } from "../mqtt-routing.js";
 import type { Session, SessionClient, SessionRequest, Sessions } from "../session-port.js";
+import { deviceOf } from "../will-order.js";
 import { CoordinatorLine } from "./coordinator-line.js";
 import { FanOut } from "./fan-out.js";
 import { HostedSession } from "./hosted-session.js";
@@ -70,12 +72,26 @@ export class Host implements Sessions, HostParts {
     await call.turn({ requestsPerSecond: 1 });
     await this.routing.mqtt.coordinators.prepare();
     const will = await this.#willOf(request, access);
-    return await inWindow(this.routing, { call, line: this.lineOf(clientId), signal }, () =>
+    const session = await inWindow(this.routing, { call, line: this.lineOf(clientId), signal }, () =>
       this.#connect(request, { client, access, signal, will, arrivedMs }),
     );
+    if (will?.device === undefined || session.isReturning) return session;
+    try {
+      await abortable(
+        this.routing.mqtt.coordinators.willOrder.afterEarlierWills({ device: will.device, clientId }),
+        signal,
+      );
+      return session;
+    } catch (thrown) {
+      void session.close({ will: "send" });
+      throw thrown;
+    }
   }
 
-  async #connect(request: SessionRequest, { client, access, signal, will, arrivedMs }: Arrival): Promise<Session> {
+  async #connect(
+    request: SessionRequest,
+    { client, access, signal, will, arrivedMs }: Arrival,
+  ): Promise<HostedSession> {
     const { clientId, cleanStart, expiryMs, inflightMax, call } = request;
     const line = this.lineOf(clientId);
     const { mqttBroker, view } = this.routing;
@@ -145,6 +161,9 @@ export class Host implements Sessions, HostParts {
       this.routing.mqtt.dropped.count("denied_publish", 1, { clientId, why: thrown.message });
       return undefined;
     }
-    return { ...pendingPublishOf(name, record), caller: authorOf(call.caller), delayMs: will.delayMs };
+    const device = this.routing.view.featureLevel >= DEVICE_WILLS_LEVEL && {
+      device: deviceOf(call.caller.principal ?? "", will.message),
+    };
+    return { ...pendingPublishOf(name, record), caller: authorOf(call.caller), delayMs: will.delayMs, ...device };
   }
 }

@@ -38,6 +38,8 @@ export class HostedSession implements Session, SessionParts, ConnectionHandler {
   readonly repeatsThrough: number;
   readonly isPresent: boolean;
   readonly isStored: boolean;
+  /** Whether the coordinator has known the client id, so that the device has no will under another one. */
+  readonly isReturning: boolean;
   isRunning = false;
   hasEnded = false;
   readonly #expiryMs: number;
@@ -72,6 +74,7 @@ export class HostedSession implements Session, SessionParts, ConnectionHandler {
     this.#expiryMs = request.expiryMs;
     this.#sinceMs = Math.round(this.host.routing.time.now().latestMs);
     this.isStored = this.#expiryMs > 0 || this.isPresent;
+    this.isReturning = this.isPresent || connected.owesWill === true;
     for (const packetId of connected.receivedIds) this.#publishing().received(packetId);
     this.given(connected.flights);
   }

@@ -11,14 +11,15 @@ export interface OutboxEntry extends PendingPublish {
   readonly timestampMs: number;
 }
 
-const sizeOf = ({ name, record, clientId, caller }: OutboxEntry): number =>
-  record.length + bytesOf([name, clientId, caller]);
+const sizeOf = ({ name, record, clientId, caller, device = "" }: OutboxEntry): number =>
+  record.length + device.length + bytesOf([name, clientId, caller]);
 
 /** The wills and the messages with QoS 2 that are not in their topics yet. */
 export class PublishOutbox {
   /** By serial, oldest first. */
   readonly entries = new Map<number, OutboxEntry>();
   readonly byClient = new SetsByKey<string, number>();
+  readonly byDevice = new SetsByKey<string, number>();
   readonly batches = new Map<ReplicaSetId, OutboxBatch>();
   /** The producer of the last batch. */
   producer = { producerId: 0, epoch: 0 };
@@ -29,7 +30,7 @@ export class PublishOutbox {
   }
 
   /** Returns the serial. */
-  add({ name, record, caller }: PendingPublish, clientId: string, packetId: number): number {
+  add({ name, record, caller, device }: PendingPublish, clientId: string, packetId: number): number {
     const ledger = this.#ledger;
     const pending = {
       serial: ledger.nextSerial(),
@@ -39,6 +40,7 @@ export class PublishOutbox {
       name,
       record,
       caller,
+      device,
     };
     this.put(pending);
     ledger.counts.outboxBytes += sizeOf(pending);
@@ -49,6 +51,7 @@ export class PublishOutbox {
   put(pending: OutboxEntry): void {
     this.entries.set(pending.serial, pending);
     this.byClient.add(pending.clientId, pending.serial);
+    if (pending.device !== undefined) this.byDevice.add(pending.device, pending.serial);
   }
 
   beginBatch({ source, parcels: entries, producerId, epoch }: OutboxBatch): void {
@@ -63,6 +66,7 @@ export class PublishOutbox {
     for (const pending of removed) {
       this.entries.delete(pending.serial);
       this.byClient.delete(pending.clientId, pending.serial);
+      if (pending.device !== undefined) this.byDevice.delete(pending.device, pending.serial);
       this.#ledger.counts.outboxBytes -= sizeOf(pending);
     }
     return removed;

@@ -1,3 +1,4 @@
+import { SetsByKey } from "../../../../base/algorithms/sets-by-key.js";
 import { without } from "../../../../base/algorithms/without.js";
 import type { DropReason } from "../../model/losses.js";
 import { ConnectionIndex } from "./connection-index.js";
@@ -11,6 +12,8 @@ import { type Connection, StoredSession } from "./stored-session.js";
 export class SessionTable {
   readonly byClientId = new Map<string, StoredSession>();
   readonly byConnection = new ConnectionIndex<StoredSession>();
+  /** The sessions with a will, by its `device`. */
+  readonly byDevice = new SetsByKey<string, StoredSession>();
   readonly #ledger: Ledger;
   readonly #deliveries: Deliveries;
   readonly #outbox: PublishOutbox;
@@ -155,6 +158,8 @@ export class SessionTable {
 
   #setWill(session: StoredSession, will: Will | undefined): void {
     this.#ledger.counts.bytes += bytesOf(will) - bytesOf(session.will);
+    if (session.will?.device !== undefined) this.byDevice.delete(session.will.device, session);
+    if (will?.device !== undefined) this.byDevice.add(will.device, session);
     session.will = will;
   }
 

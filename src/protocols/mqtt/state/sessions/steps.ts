@@ -34,6 +34,8 @@ export interface PendingPublish {
   readonly record: string;
   /** The `Author` whose permission is checked when a will is sent. */
   readonly caller?: unknown;
+  /** Equal for the wills of one device, whatever its client id. Only for a will, from feature level 10 on. */
+  readonly device?: string | undefined;
 }
 
 export interface Will extends PendingPublish {
