@@ -125,7 +125,7 @@ test("users log in with their old passwords, and no existing password or special
     userEntry("umd5", "weak", "md5"),
     { name: "plain", password: "given" },
   ];
-  const refused = ["resident", "guest", "root", "Upper"].map((name) =>
+  const refused = ["resident", "guest", "root", "role:ops"].map((name) =>
     userEntry(name, "intruder", "sha256", name === "resident" ? [] : ["administrator"]),
   );
   const entries = await importing({ users: [...users, ...refused] });
@@ -133,7 +133,7 @@ test("users log in with their old passwords, and no existing password or special
     "exists user resident",
     "skipped user guest",
     "skipped user root",
-    "skipped user Upper",
+    "skipped user role:ops",
   ]);
   assert.deepEqual(new Set(entries.slice(8).map(({ outcome }) => outcome)), new Set(["skipped"]));
   assert.match(entries[2]?.reason ?? "", /no password/);
