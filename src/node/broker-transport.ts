@@ -1,7 +1,8 @@
 import type { Logger, Metrics } from "../base/ports.js";
-import { portsOf } from "../server/config/ports-of.js";
+import { balancersOf, portsOf } from "../server/config/ports-of.js";
 import type { Config } from "../server/config/settings.js";
 import { dialWith } from "../wire/channel/grpc-channel.js";
+import { ProxyGate } from "../wire/proxy/proxy-gate.js";
 import { STRANGER_CONNECTIONS_MAX, strangerLimits } from "../wire/server/stranger-limits.js";
 import { CertificateFiles } from "../wire/tls/certificate-files.js";
 import type { CertificateExpiry } from "../wire/tls/check-material.js";
@@ -28,6 +29,8 @@ export interface BrokerTransport {
   readonly createPeerServer: CreateServer;
   /** Creates the gate of the port with this name. */
   readonly protocolGate: (name: string) => ProtocolGate;
+  /** Like `protocolGate`. Undefined for a port without the PROXY protocol. */
+  readonly proxyGate: (name: string) => ProxyGate | undefined;
   /** How a further port for clients uses TLS. Absent without a certificate. */
   readonly clientTls?: PortTls;
   /** When the loaded certificate and authorities expire. Empty without TLS. */
@@ -66,10 +69,14 @@ export async function openBrokerTransport({
       logger: parent,
       ...(name !== "peer" && { refused: () => closedOf(name)("malformed") }),
     });
+  const proxyGate = (name: string): ProxyGate | undefined => {
+    const balancers = balancersOf(config, name);
+    return balancers && new ProxyGate({ balancers, clock, logger: parent.child({ part: name }) });
+  };
   const serverWith =
     (name: string, security: ServerSecurity): CreateServer =>
     (options) =>
-      ports.createServer(options, { ...security, protocolGate: protocolGate(name) });
+      ports.createServer(options, { ...security, protocolGate: protocolGate(name), proxyGate: proxyGate(name) });
   const closed = closedOf("grpc");
   const logger = parent.child({ part: "tls" });
   const ofClient = limitFailureLog(clock, (fields) =>
@@ -95,6 +102,7 @@ export async function openBrokerTransport({
       listenerServer,
       createPeerServer,
       protocolGate,
+      proxyGate,
       certificateExpiries: () => [],
       close() {},
     };
@@ -118,6 +126,7 @@ export async function openBrokerTransport({
     listenerServer: (protocol) => serverWith(protocol, { tls: clientTls, strangers, closed: closedOf(protocol) }),
     clientTls,
     protocolGate,
+    proxyGate,
     createPeerServer: serverWith("peer", { tls: { ...port, audience: "brokers", onFailure: ofPeer } }),
     certificateExpiries: () => source.expiries,
     close: () => source.close(),

@@ -29,11 +29,12 @@ export class Listeners {
     const { ports, transport, logger, metrics } = context;
     const { clock, view } = routing;
     const openSession: OpenSession = (options) => new ClientSession(guards, clock, options);
-    const { clientTls: tls, protocolGate } = transport;
+    const { clientTls: tls, protocolGate, proxyGate } = transport;
     const sockets = new SocketServer({
       listenSockets: ports.listenSockets,
       tls,
       protocolGate,
+      proxyGate,
       view,
       openSession,
       clock,

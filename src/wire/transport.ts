@@ -3,10 +3,12 @@
  * are the adapters for a real network. The simulated network of the tests has its own adapters, which carry the same
  * serialized messages.
  */
+
 import type { ChannelOptions, Client, Server, ServerUnaryCall } from "@grpc/grpc-js";
 import type { QuireError } from "../base/errors.js";
 import type { Clock } from "../base/ports.js";
 import type { ClientTls } from "./channel/client-tls.js";
+import type { ProxyGate } from "./proxy/proxy-gate.js";
 import type { StrangerLimits } from "./server/stranger-limits.js";
 import type { PortTls } from "./tls/tls-gate.js";
 import type { ProtocolGate } from "./wrong-port/protocol-gate.js";
@@ -91,6 +93,8 @@ export interface ServerSecurity {
   readonly tls?: PortTls;
   /** Answers clients that need another port. */
   readonly protocolGate?: ProtocolGate;
+  /** Reads the PROXY headers of load balancers. */
+  readonly proxyGate?: ProxyGate | undefined;
   /**
    * Whether no client can verify the certificate of `tls`. Anybody on the way could then read secrets, so calls count
    * as not encrypted.

@@ -10,6 +10,7 @@ import { kafkaTargets } from "./kafka-targets.js";
 import { logTargets } from "./log-targets.js";
 import { allocatedDuring, keptAfter } from "./memory.js";
 import { drawFrom, mutate } from "./mutator.js";
+import { proxyTargets } from "./proxy-targets.js";
 import { requestTargets } from "./request-targets.js";
 import { schemaTargets } from "./schema-targets.js";
 import { seeds } from "./seeds.js";
@@ -41,6 +42,7 @@ async function check(target: Target, input: Buffer): Promise<void> {
 
 for (const target of [
   ...wireTargets,
+  ...proxyTargets,
   ...logTargets,
   ...backupTargets,
   ...requestTargets,

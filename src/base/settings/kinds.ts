@@ -230,7 +230,7 @@ export function founders(options: { doc: string }): Setting<readonly Founder[]> 
 }
 
 /** Returns a setting for a list of texts. `problemOf` returns what is wrong with an item. */
-function textList(options: {
+export function textList(options: {
   doc: string;
   accepts: string;
   problemOf: (item: string) => string | undefined;

@@ -9,7 +9,7 @@ import { BrokerConsole, CannotListenError } from "../../console/server/broker-co
 import { installedMetrics } from "../../installed/metrics.js";
 import type { RunningBroker } from "../../node/broker.js";
 import { httpPortTakenBy } from "../../server/config/contradictions.js";
-import { portsOf } from "../../server/config/ports-of.js";
+import { balancersOf, portsOf } from "../../server/config/ports-of.js";
 import type { Config, Resolved } from "../../server/config/settings.js";
 import { BrokerMetrics } from "../../server/observe/broker-metrics.js";
 import { measureRuntime } from "../../server/observe/runtime-metrics.js";
@@ -59,6 +59,7 @@ export async function startServerConsole({ config, origins }: Resolved, logger: 
       hosts: [...hosts, hostOf(config.advertise || config.listen)],
       readOnly,
       ports: portsOf(config),
+      balancers: balancersOf(config, "http"),
       security: securityOf(config),
       tls: certificates && { material: certificates.material, acceptsPlaintext: config.tls.mode !== "require" },
       broker: {

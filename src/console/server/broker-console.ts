@@ -87,6 +87,7 @@ export class BrokerConsole {
       tls: this.#tls,
       hosts,
       ports,
+      balancers: this.#options.balancers,
       readOnly,
       ...(security !== undefined && { security }),
     };

@@ -6,6 +6,7 @@ import { packageFile } from "../../base/package-file.js";
 import type { PortDirectory } from "../../base/port-directory.js";
 import type { Logger } from "../../base/ports.js";
 import { systemClock } from "../../base/system-ports.js";
+import { ProxyGate } from "../../wire/proxy/proxy-gate.js";
 import { ProtocolGate } from "../../wire/wrong-port/protocol-gate.js";
 import type { ConsoleApi } from "../api/console-api.js";
 import type { ApiError } from "../api/messages.js";
@@ -34,6 +35,8 @@ export interface ConsoleServerOptions {
   readonly https?: HttpsOptions | undefined;
   /** With it, the clients of other protocols learn their port. */
   readonly ports?: PortDirectory | undefined;
+  /** The addresses and CIDR ranges whose connections begin with a PROXY header. */
+  readonly balancers?: readonly string[] | undefined;
   /** Only for `quire dev`. */
   readonly playground?: Playground;
   /** Default: the folder into which the page is built. */
@@ -103,11 +106,14 @@ export async function startConsoleServer(options: ConsoleServerOptions): Promise
     options.ports && new ProtocolGate({ name: "http", ports: options.ports, clock: systemClock, logger });
   protocolGate?.guard(server);
   const gate = options.https && serveHttps(server, options.https, logger, protocolGate);
+  const proxyGate = options.balancers && new ProxyGate({ balancers: options.balancers, clock: systemClock, logger });
+  proxyGate?.guard(server);
   const port = await listenAt(server, listen);
   return {
     address: `${listen.slice(0, listen.lastIndexOf(":"))}:${port}`,
     async close() {
       const closed = new Promise<void>((resolve) => server.close(() => resolve()));
+      proxyGate?.close();
       gate?.close();
       protocolGate?.close();
       server.closeAllConnections();

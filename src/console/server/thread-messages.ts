@@ -12,6 +12,7 @@ export interface ThreadOptions {
   readonly hosts: readonly string[];
   readonly readOnly: boolean;
   readonly ports?: PortDirectory | undefined;
+  readonly balancers?: readonly string[] | undefined;
   readonly security?: ConsoleSecurity;
   /** Absent without TLS. A message of the kind `renewed` replaces the material. */
   readonly tls?: { readonly material: TlsMaterial; readonly acceptsPlaintext: boolean } | undefined;

@@ -29,3 +29,9 @@ export const portsOf = (config: Config): PortDirectory => ({
     ]),
   ),
 });
+
+/** Returns the load balancers that send PROXY headers to the port with this name; undefined if it has none. */
+export function balancersOf({ proxy: { addresses, ports } }: Config, name: string): readonly string[] | undefined {
+  const isProxied = ports.length === 0 ? name !== "peer" : ports.includes(name);
+  return isProxied && addresses.length > 0 ? addresses : undefined;
+}

@@ -1,8 +1,10 @@
 /**
  * Finds settings of security that cannot work together, or that promise a protection which the broker would not have.
  */
+
 import { DEVICE_PREFIX } from "../../base/access/access-names.js";
 import { isLoopbackHost } from "../../base/address.js";
+import { portsOf } from "./ports-of.js";
 import type { Resolved } from "./settings.js";
 
 const SET_TLS = "set tls.certFile, tls.keyFile and tls.caFile (`quire certs --help` says how to make them)";
@@ -12,9 +14,20 @@ export const securityContradictions = (resolved: Resolved): string[] => [
   ...logins(resolved),
   ...jwt(resolved),
   ...fleets(resolved),
+  ...proxy(resolved),
   ...resolved.config.protocols.flatMap((protocol) => protocol.contradictions?.(resolved.config) ?? []),
   ...required(resolved),
 ];
+
+function proxy({ config }: Resolved): string[] {
+  const { addresses, ports } = config.proxy;
+  if (ports.length === 0) return [];
+  if (addresses.length === 0) return ["proxy.ports is set, but no load balancer is listed; set proxy.addresses"];
+  const names = Object.keys(portsOf(config)).filter((name) => name !== "peer");
+  return ports
+    .filter((name) => !names.includes(name))
+    .map((name) => `proxy.ports has ${name}, which is no port for clients; choose from ${names.join(", ")}`);
+}
 
 function tls({ config: { tls: files }, origins }: Resolved): string[] {
   const missing = (["certFile", "keyFile", "caFile"] as const)

@@ -1,5 +1,7 @@
-/** The part of the table in settings.ts for TLS, logins and the audit log. */
-import { choice, fleetFiles, type Setting, text, userNames, yesOrNo } from "../../base/settings/kinds.js";
+/** The part of the table in settings.ts for TLS, logins, load balancers and the audit log. */
+
+import { parseRange } from "../../base/address-ranges.js";
+import { choice, fleetFiles, type Setting, text, textList, userNames, yesOrNo } from "../../base/settings/kinds.js";
 
 const file = (doc: string): Setting<string> => text({ default: "", lengthMax: 4_096, doc });
 
@@ -93,6 +95,17 @@ export const securitySettings = {
     default: "",
     lengthMax: 2_048,
     doc: "Further parameters for the provider's login page, such as `access_type=offline&prompt=consent`.",
+  }),
+  "proxy.addresses": textList({
+    accepts: "IP address or CIDR range, …",
+    problemOf: (item) => (parseRange(item) ? undefined : "is not an IP address or a range such as 10.0.0.0/24"),
+    doc: "Load balancers whose connections must begin with a header of the PROXY protocol, version 1 or 2.",
+  }),
+  "proxy.ports": textList({
+    accepts: "name, …",
+    // The names depend on the installed protocols, so security-contradictions.ts checks them.
+    problemOf: () => undefined,
+    doc: "Ports to which `proxy.addresses` applies, such as `mqtt,amqp`. Without it, all but the port for brokers.",
   }),
   "audit.file": file(
     "File to which the audit log is appended. " +

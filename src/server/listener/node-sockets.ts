@@ -9,7 +9,15 @@ import type { ListenSockets, Peer } from "./socket-port.js";
 
 const KEEP_ALIVE_MS = 60_000;
 
-export const listenNodeSockets: ListenSockets = async ({ address, tls, protocolGate, isForFleet, accept, failed }) => {
+export const listenNodeSockets: ListenSockets = async ({
+  address,
+  tls,
+  protocolGate,
+  proxyGate,
+  isForFleet,
+  accept,
+  failed,
+}) => {
   // A client that has ended its side may still wait for responses.
   const options = { allowHalfOpen: true, noDelay: true, keepAlive: true, keepAliveInitialDelay: KEEP_ALIVE_MS };
   const server = createServer(options, (socket) => accept(socket, peerOf(socket)));
@@ -22,6 +30,7 @@ export const listenNodeSockets: ListenSockets = async ({ address, tls, protocolG
     tls && new TlsGate({ ...tls, limits, protocols: [], refusePlaintext: protocolGate?.before(refuse) ?? refuse });
   protocolGate?.guard(server);
   gate?.guard(server);
+  proxyGate?.guard(server);
   await once(
     server.listen({ ...splitAddress(address), ...(isForFleet && { backlog: fleetLimits.listenBacklog }) }),
     "listening",
@@ -31,6 +40,7 @@ export const listenNodeSockets: ListenSockets = async ({ address, tls, protocolG
     descriptorsMax,
     close() {
       server.close();
+      proxyGate?.close();
       gate?.close();
       protocolGate?.close();
     },

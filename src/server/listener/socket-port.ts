@@ -2,8 +2,10 @@
  * The port through which listeners accept connections. `node-sockets.ts` is the adapter for a real network; the
  * simulated network has the other.
  */
+
 import type { Socket } from "node:net";
 import type { Duplex } from "node:stream";
+import type { ProxyGate } from "../../wire/proxy/proxy-gate.js";
 import type { ConnectionSecurity } from "../../wire/tls/connection-security.js";
 import type { PortTls } from "../../wire/tls/tls-gate.js";
 import type { ProtocolGate } from "../../wire/wrong-port/protocol-gate.js";
@@ -28,6 +30,8 @@ export interface ListenOptions {
   readonly tls: PortTls | undefined;
   /** Answers clients that need another port. Only the adapter for a real network uses it. */
   readonly protocolGate?: ProtocolGate | undefined;
+  /** Reads the PROXY headers of load balancers. Only the adapter for a real network uses it. */
+  readonly proxyGate?: ProxyGate | undefined;
   /** Whether thousands of clients may connect at once. */
   readonly isForFleet?: boolean;
   /** Called after the TLS handshake. The socket may be paused. */

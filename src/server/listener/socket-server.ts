@@ -4,6 +4,7 @@ import { onAbort } from "../../base/on-abort.js";
 import type { Clock, Logger, Metrics } from "../../base/ports.js";
 import type { Lane } from "../../base/scheduler/scheduler.js";
 import type { ClusterView } from "../../core/cluster/view.js";
+import type { ProxyGate } from "../../wire/proxy/proxy-gate.js";
 import type { PortTls } from "../../wire/tls/tls-gate.js";
 import type { ProtocolGate } from "../../wire/wrong-port/protocol-gate.js";
 import type { ClientSession } from "./client-session.js";
@@ -28,6 +29,7 @@ export interface SocketServerOptions {
   /** Undefined without a certificate. */
   readonly tls: PortTls | undefined;
   readonly protocolGate?: (name: string) => ProtocolGate;
+  readonly proxyGate?: (name: string) => ProxyGate | undefined;
   readonly view: Pick<ClusterView, "ready" | "featureLevel">;
   readonly openSession: OpenSession;
   readonly clock: Clock;
@@ -108,6 +110,7 @@ class PortListener implements SocketListener {
       address: listen,
       tls,
       protocolGate: this.#options.protocolGate?.(name),
+      proxyGate: this.#options.proxyGate?.(name),
       isForFleet: fleet !== undefined,
       accept: (socket, peer) => this.#accept(socket, peer),
       failed: (error) => logger.warn({ error }, `could not accept the connection of ${withArticle(title)} client`),

@@ -23,8 +23,8 @@ const REMEDY_OF_BROKERS = "give the connecting broker certificates, and set its 
 const HEADER_OVERHEAD_BYTES = 32;
 
 /**
- * Adds TLS, answers to clients on the wrong port, and the limits before a login to the HTTP/2 servers of one gRPC
- * server. Each is optional.
+ * Adds the PROXY protocol, TLS, answers to clients on the wrong port, and the limits before a login to the HTTP/2
+ * servers of one gRPC server. Each is optional.
  */
 export class ServerGuard {
   readonly #security: ServerSecurity;
@@ -92,10 +92,11 @@ export class ServerGuard {
    * one would get each socket before its handshake, and handshakes end in any order.
    */
   guard(server: Http2Server): void {
-    const { tls, strangers, protocolGate } = this.#security;
-    if (tls === undefined && strangers === undefined && protocolGate === undefined) return;
+    const { tls, strangers, protocolGate, proxyGate } = this.#security;
     protocolGate?.guard(server);
     this.#gate?.guard(server);
+    proxyGate?.guard(server);
+    if (tls === undefined && strangers === undefined && protocolGate === undefined) return;
     const listeners = server.listeners("stream");
     server
       .removeAllListeners("stream")
@@ -122,6 +123,7 @@ export class ServerGuard {
   }
 
   close(): void {
+    this.#security.proxyGate?.close();
     this.#gate?.close();
     this.#security.protocolGate?.close();
   }

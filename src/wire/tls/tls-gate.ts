@@ -8,6 +8,7 @@ import { type Audience, noteAuthorities, securityOf } from "./connection-securit
 import { explainHandshake } from "./explain-failure.js";
 import type { ReportFailure } from "./failure-log.js";
 import { HandshakePacer } from "./handshake-pacer.js";
+import { inheritRemoteAddress } from "./remote-address.js";
 import { contextOptions, type MaterialSource, type TlsMaterial } from "./tls-material.js";
 
 export interface GateLimits {
@@ -159,7 +160,7 @@ export class TlsGate {
         this.#drop(arrival, `more than ${EARLY_BYTES_MAX} bytes arrived before the handshake`);
       else if (isFirst) this.#queue(arrival, start);
     };
-    socket.on("data", received).on("end", drop);
+    socket.on("data", received).on("end", drop).resume();
   }
 
   #queue(arrival: Arrival, start: () => void): void {
@@ -222,6 +223,7 @@ export class TlsGate {
     socket.on("error", () => {});
     const arrival = this.#arrivalOf(socket);
     if (arrival === undefined) return void socket.destroy();
+    inheritRemoteAddress(socket, arrival.socket);
     if (this.#options.audience === "brokers") {
       const { nodeId, certificateProblem = "the other side presented no certificate" } = securityOf(socket, "brokers");
       if (nodeId === undefined) return this.#refusePeer(arrival, socket, certificateProblem);
