@@ -242,3 +242,9 @@ export const LINE_CALLS_LEVEL = 10;
 
 /** From this level on, a broker asks the others only for the rows of their statistics that may have changed. */
 export const CHANGED_ROWS_LEVEL = 10;
+
+/** A stored user can have notes. Brokers of lower levels would drop them. */
+export const USER_NOTES_LEVEL = 10;
+
+/** A broker can be asked for its AMQP channels. */
+export const LISTED_CHANNELS_LEVEL = 10;

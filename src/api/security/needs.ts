@@ -85,7 +85,7 @@ export const toDeleteToken = unlessOwn;
 
 export function toChangeAccess(command: AccessCommand, caller: Caller): Permission[] {
   if (command.kind === "set-user")
-    return toSetUser({ user: command.user, setsRoles: command.roles !== undefined }, caller);
+    return toSetUser({ user: command.user, setsRoles: (command.roles ?? command.notes) !== undefined }, caller);
   if (command.kind === "create-token") return toCreateToken(command.user, caller);
   return command.kind === "delete-token" ? toDeleteToken(command.user, caller) : [onCluster("alter")];
 }

@@ -58,6 +58,8 @@ export interface StoredUser {
   /** Passwords with a lower id are revoked, which ends their streams. A rotation revokes no password. */
   readonly passwordIdMin: number;
   readonly tokens: readonly StoredToken[];
+  /** Texts that a protocol keeps for its tools, by key. They allow nothing. From feature level 10 on. */
+  readonly notes?: Readonly<Record<string, string>>;
 }
 
 /** An `AccessView` that also shows credentials, and lists its content in no particular order. */
@@ -91,6 +93,8 @@ export interface SetUser {
   readonly keepOldPasswordMs?: number;
   /** Absent: no change. */
   readonly roles?: readonly string[];
+  /** From feature level 10 on: sets these notes, or removes them with null. The others stay. */
+  readonly notes?: Readonly<Record<string, string | null>>;
   readonly must?: "be-new" | "exist";
   /** The command is refused with CONFLICT unless the user exists and has this `passwordIdMin`. */
   readonly ifPasswordIdMin?: number;

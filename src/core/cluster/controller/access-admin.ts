@@ -1,5 +1,5 @@
-import { SECURITY_LEVEL } from "../../../base/feature-level.js";
-import { usersNotEnabled } from "../../../base/refusals.js";
+import { SECURITY_LEVEL, USER_NOTES_LEVEL } from "../../../base/feature-level.js";
+import { levelNotReached, usersNotEnabled } from "../../../base/refusals.js";
 import type { AccessAdmin } from "../access-info.js";
 import type { ControllerOptions } from "./controller.js";
 import type { MetadataLeader } from "./metadata-leader.js";
@@ -8,6 +8,8 @@ export const accessAdmin = (leader: MetadataLeader, { view }: Pick<ControllerOpt
   changeAccess: (command) =>
     leader.confirmRefusals(() => {
       if (view.featureLevel < SECURITY_LEVEL) throw usersNotEnabled(view.featureLevel);
+      if (command.kind === "set-user" && command.notes !== undefined && view.featureLevel < USER_NOTES_LEVEL)
+        throw levelNotReached("a note of a user", { needed: USER_NOTES_LEVEL, featureLevel: view.featureLevel });
       return leader.propose(command);
     }),
   async newestAccessVersion() {

@@ -37,7 +37,16 @@ export function userAfter(command: SetUser, known: StoredUser | undefined, occas
     formerPassword,
     passwordIdMin,
     tokens: known?.tokens ?? [],
+    ...notesAfter(command, known),
   };
+}
+
+/** Leaves the field out if it is empty, so that snapshots stay the same below feature level 10. */
+function notesAfter({ notes }: SetUser, known: StoredUser | undefined): Pick<StoredUser, "notes"> {
+  const kept = Object.entries({ ...known?.notes, ...notes }).filter(
+    (note): note is [string, string] => note[1] !== null,
+  );
+  return kept.length === 0 ? {} : { notes: Object.fromEntries(kept) };
 }
 
 function passwordsAfter(command: SetUser, known: Passwords | undefined, { nextId, nowMs }: Occasion): Passwords {

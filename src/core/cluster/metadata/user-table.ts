@@ -56,11 +56,12 @@ export class UserTable {
 const bytesOf = (user: StoredUser): number => Buffer.byteLength(JSON.stringify(user));
 
 /**
- * Whether tokens or roles need more room. A change of the password does not count, because it must work in a full
+ * Whether tokens, roles or notes need more room. A change of the password does not count, because it must work in a full
  * cluster too.
  */
 const growsByRequest = (before: StoredUser, after: StoredUser): boolean =>
-  JSON.stringify([after.roles, after.tokens]).length > JSON.stringify([before.roles, before.tokens]).length;
+  JSON.stringify([after.roles, after.tokens, after.notes]).length >
+  JSON.stringify([before.roles, before.tokens, before.notes]).length;
 
 export const userNotFound = (user: string): QuireError =>
   new QuireError("USER_NOT_FOUND", `there is no user ${user}; "quire user list" shows the existing ones`, {

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import type { AccessRule, Quota } from "../../../../src/base/access/access.js";
-import { TRANSACTIONS_LEVEL } from "../../../../src/base/feature-level.js";
+import { TRANSACTIONS_LEVEL, USER_NOTES_LEVEL } from "../../../../src/base/feature-level.js";
 import { METADATA_REPLICA_SET } from "../../../../src/base/ids.js";
 import { accessLimits } from "../../../../src/base/limits.js";
 import { secretBytes } from "../../../../src/base/system-ports.js";
@@ -58,6 +58,8 @@ const commands: readonly AccessCommand[] = [
   { kind: "delete-token", user: "bob", id: "b1" },
   { kind: "delete-user", user: "alice" },
   { kind: "set-user", user: "alice" },
+  { kind: "set-user", user: "bob", notes: { a: "1", b: "2" } },
+  { kind: "set-user", user: "bob", notes: { a: null } },
 ];
 
 test("a user that is deleted and created again has no password, roles, tokens, rules or quotas", () => {
@@ -199,4 +201,16 @@ test("below feature level 5 the controller writes no command, and after the upgr
   await controller.raiseFeatureLevel();
   await controller.changeAccess({ kind: "set-user", user: "alice", roles: ["staff"] });
   for (const { view } of cluster.brokers.values()) assert.deepEqual(view.access.rolesOf("alice"), ["staff"]);
+});
+
+test("notes need feature level 10, and each stays until a command names it", async () => {
+  const cluster = await clusterOfThree({ ...founding(1, 2, 3), featureLevel: USER_NOTES_LEVEL - 1 });
+  const { controller } = cluster.brokers.get(node(1)) ?? assert.fail();
+  const alice = { kind: "set-user", user: "alice" } as const;
+  await refusal("FEATURE_LEVEL_UNSUPPORTED", () => controller.changeAccess({ ...alice, notes: { a: "1" } }));
+
+  await controller.raiseFeatureLevel();
+  for (const change of [{ notes: { a: "1", b: "2" } }, { roles: ["staff"] }, { notes: { a: null } }])
+    await controller.changeAccess({ ...alice, ...change });
+  for (const { view } of cluster.brokers.values()) assert.deepEqual(view.access.user("alice")?.notes, { b: "2" });
 });

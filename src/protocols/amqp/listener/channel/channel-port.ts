@@ -6,6 +6,7 @@ import type { SessionCall } from "../../../../server/security/session-call.js";
 import type { AmqpMessage } from "../../model/message.js";
 import type { Delivery, DeliverySource, Disposition } from "../../service/amqp-queue.js";
 import type { AmqpRouting } from "../../service/amqp-routing.js";
+import type { ConsumingStatus, PublishingStatus } from "../../service/listed-channels.js";
 import type { TopologyCall } from "../../service/topology-port.js";
 import type { Content, ContentMethod, Method, MethodKind } from "../codec/methods.js";
 import type { UnconfirmedMemory } from "../connection/unconfirmed-memory.js";
@@ -132,6 +133,7 @@ export interface DeclaringPart extends ChannelPart {
 
 export interface ConsumingPart extends ChannelPart {
   handle(method: ConsumingMethod): Handled;
+  readonly status: ConsumingStatus;
   /** The address of the channel's direct replies, while it consumes them. */
   readonly replyAddress: string | undefined;
   /** From now on, acks, nacks and rejects are checked at once, and wait for `takeSettlements`. */
@@ -156,6 +158,7 @@ export interface TakenSettlements {
 
 export interface PublishingPart extends ChannelPart {
   handle(method: PublishingMethod): Handled;
+  readonly status: PublishingStatus;
   /**
    * The size of the body is within `amqpLimits.bodyBytes`. The message may share the memory of a read buffer of 64 KiB.
    */

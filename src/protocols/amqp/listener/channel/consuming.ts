@@ -61,6 +61,15 @@ export class Consuming implements ConsumingPart {
     };
   }
 
+  get status(): ConsumingPart["status"] {
+    return {
+      consumers: this.#byTag.size + Number(this.#replies !== undefined),
+      prefetch: this.#prefetch,
+      sharedPrefetch: this.#shared.limit,
+      unacknowledged: this.#deliveries.unacknowledgedCount,
+    };
+  }
+
   get replyAddress(): string | undefined {
     return this.#replies?.address.name;
   }

@@ -40,6 +40,10 @@ export class Publishing implements PublishingPart {
     });
   }
 
+  get status(): PublishingPart["status"] {
+    return { confirms: this.#confirms !== undefined, isTransactional: this.#transaction !== undefined };
+  }
+
   publish({ mandatory, immediate }: Method<"basic.publish">, given: AmqpMessage): Handled {
     if (immediate) throw new AmqpException("NOT_IMPLEMENTED", "immediate=true");
     const message = this.#withReplyAddress(given);

@@ -1,3 +1,4 @@
+import type { ListedChannel } from "../../service/listed-channels.js";
 import { Channel, type ChannelHost } from "../channel/channel.js";
 import { type Frame, FrameType } from "../codec/frames.js";
 import type { Method } from "../codec/methods.js";
@@ -18,6 +19,26 @@ export class Channels {
 
   get size(): number {
     return this.#channels.size;
+  }
+
+  *listed(): Iterable<ListedChannel> {
+    const {
+      vhost,
+      routing,
+      connection: { address, user },
+    } = this.#host;
+    for (const { id, parts, isOpen } of this.#channels.values()) {
+      if (isOpen)
+        yield {
+          vhost,
+          nodeId: routing.view.self,
+          address,
+          user,
+          channel: id,
+          ...parts.consuming.status,
+          ...parts.publishing.status,
+        };
+    }
   }
 
   /** @param method undefined for content @throws AmqpException */

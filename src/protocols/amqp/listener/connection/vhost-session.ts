@@ -69,6 +69,7 @@ export class VhostSession {
     const shared = { vhost, routing, logger, metrics, connection, output, memory, holds: this.holds };
     this.channels = new Channels({ ...shared, createParts, call, turn, fail, progressed }, channelMax);
     this.#exclusiveQueues = routing.amqp.temporary.openConnection(id, (why) => fail(forced(why.message), undefined));
+    routing.amqp.temporary.channels.add(this.channels, vhost);
     // A broker that stops does not wait for ever for `end`.
     onAbort(session.closed, () => this.#abort());
   }
@@ -103,6 +104,7 @@ export class VhostSession {
   }
 
   #abort(): void {
+    this.#options.edge.routing.amqp.temporary.channels.delete(this.channels);
     this.channels.abort();
     this.#closed.abort(connectionClosed);
   }

@@ -23,7 +23,7 @@ import { type Answer, badRequest, NO_CONTENT, ok } from "./http-problem.js";
 import { listed, listedByName, withColumns } from "./list-query.js";
 import { type ApiRequest, laneOf, nodeName, type Routes } from "./route.js";
 
-const DESCRIBE_CLUSTER: Permission = { operation: "describe", resource: "cluster", name: "" };
+export const DESCRIBE_CLUSTER: Permission = { operation: "describe", resource: "cluster", name: "" };
 export const ALTER_CLUSTER: Permission = { operation: "alter", resource: "cluster", name: "" };
 const PAGE = 1_000;
 const HEALTHY = ok({ status: "ok" });
@@ -86,7 +86,8 @@ export const clusterRoutes: Routes = {
   "GET consumers/:vhost?": listConsumers,
 };
 
-const may = ({ call }: ApiRequest, permission: Permission): boolean => call.permissions?.allows(permission) ?? true;
+export const may = ({ call }: ApiRequest, permission: Permission): boolean =>
+  call.permissions?.allows(permission) ?? true;
 
 /** Counts only what the user may see. */
 async function overview(request: ApiRequest): Promise<Answer> {
@@ -172,7 +173,7 @@ async function amqpConnections(
   }
 }
 
-async function existingConnection(request: ApiRequest): Promise<ConnectionDescription> {
+export async function existingConnection(request: ApiRequest): Promise<ConnectionDescription> {
   const [connection] = await amqpConnections(request, { id: request.at.name });
   if (connection === undefined) throw connectionNotFound(request.at.name);
   return connection;
@@ -232,7 +233,6 @@ function consumerJson({
   channel,
   user,
 }: ListedConsumer) {
-  const { host, port } = splitAddress(address);
   return {
     ...{
       queue,
@@ -244,14 +244,24 @@ function consumerJson({
       arguments: table,
       active: true,
     },
-    channel_details: {
-      name: `${address} (${channel})`,
-      number: channel,
-      connection_name: address,
-      node: nodeName(nodeId),
-      peer_host: host,
-      peer_port: port,
-      user,
-    },
+    channel_details: channelDetails({ nodeId, address, channel, user }),
+  };
+}
+
+export function channelDetails({
+  nodeId,
+  address,
+  channel,
+  user,
+}: Pick<ListedConsumer, "nodeId" | "address" | "channel" | "user">) {
+  const { host, port } = splitAddress(address);
+  return {
+    name: `${address} (${channel})`,
+    number: channel,
+    connection_name: address,
+    node: nodeName(nodeId),
+    peer_host: host,
+    peer_port: port,
+    user,
   };
 }

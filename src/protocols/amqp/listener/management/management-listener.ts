@@ -7,14 +7,17 @@ import { onVhost } from "../../model/amqp-permissions.js";
 import { vhostNotFound } from "../../model/amqp-refusals.js";
 import { logInAs } from "../connection/log-in.js";
 import { checkHost, checkNotFromPage } from "./browser-rules.js";
+import { channelRoutes } from "./channel-routes.js";
 import { ALTER_CLUSTER, clusterRoutes } from "./cluster-routes.js";
 import { HttpConnection, type HttpRequest } from "./http-connection.js";
 import { type Answer, HttpProblem } from "./http-problem.js";
 import { messageRoutes } from "./message-routes.js";
+import { nodeRoutes } from "./node-routes.js";
 import { queueRoutes } from "./queue-routes.js";
 import { readJson } from "./read-json.js";
 import { findRoute, type ManagedBroker, type Routes, shortText } from "./route.js";
 import { topologyRoutes } from "./topology-routes.js";
+import { userRoutes } from "./user-routes.js";
 
 const LOGIN_MESSAGES = {
   credentialsRequired: "this broker requires a login; send a user and a password with basic authentication",
@@ -22,7 +25,15 @@ const LOGIN_MESSAGES = {
     "the client has sent its password without TLS; use https://, or set auth.allowPlaintext if the network encrypts",
 };
 
-const ROUTES: Routes = { ...clusterRoutes, ...queueRoutes, ...topologyRoutes, ...messageRoutes };
+const ROUTES: Routes = {
+  ...clusterRoutes,
+  ...queueRoutes,
+  ...topologyRoutes,
+  ...messageRoutes,
+  ...userRoutes,
+  ...nodeRoutes,
+  ...channelRoutes,
+};
 
 export interface ManagementOptions extends ManagedBroker, Pick<ListenerParts, "port" | "sockets"> {
   /** The host names under which requests without a login may reach this broker, in lower case. */

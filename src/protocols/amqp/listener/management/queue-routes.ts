@@ -1,6 +1,7 @@
 import { onQueue } from "../../../../base/access/scoped-rule-names.js";
 import { mapInTurns } from "../../../../base/scheduler/long-lists.js";
 import { audited } from "../../../../server/routing/audited.js";
+import { reportQueues } from "../../../../server/routing/queues/queue-groups.js";
 import { amqpQueueNotFound } from "../../model/amqp-refusals.js";
 import { queueJson } from "../../model/definitions-json.js";
 import type { AmqpQueueDescription } from "../../model/descriptions.js";
@@ -20,12 +21,13 @@ export const queueRoutes: Routes = {
   async "GET queues/:vhost/:name"(request) {
     const { routing, statistics, at, call, query } = request;
     const queue = await routing.amqp.topology.useQueue(at, "describe", request);
-    const [counts, describe] = await Promise.all([
+    const [counts, describe, counters] = await Promise.all([
       queue.count(call),
       queueDescriber(routing, statistics, [queue], call),
+      countersOf(request),
     ]);
     if (routing.amqp.topology.queue(at) === undefined) throw amqpQueueNotFound(at);
-    return withColumns(statusJson({ ...describe(queue), ...counts }, request), query);
+    return withColumns(statusJson({ ...describe(queue), ...counts }, request, counters), query);
   },
 
   async "PUT queues/:vhost/:name"(request) {
@@ -74,10 +76,29 @@ async function listQueues(request: ApiRequest): Promise<Answer> {
   );
 }
 
+interface Counters {
+  readonly publish: number;
+  readonly ack: number;
+}
+
+/** The totals of a stored queue's group, which are replicated. Undefined unless all its partitions report. */
+async function countersOf({ routing, at, call }: ApiRequest): Promise<Counters | undefined> {
+  const id = amqpOf(routing.view).queue(at)?.group;
+  const group = id === undefined ? undefined : routing.queues.view.group(id);
+  if (group === undefined) return undefined;
+  const [report] = await reportQueues(routing, [group], call);
+  if (report === undefined || report.partitions.length !== routing.view.topic(group.topic)?.assignments.length)
+    return undefined;
+  const { waiting, delayed, running, retrying, totals } = report;
+  const { done, deadLettered, expired, cancelled, duplicate, discarded, skipped, revived } = totals;
+  const finished = done + deadLettered + expired + cancelled + duplicate + discarded + skipped - revived;
+  return { publish: finished + waiting + delayed + running + retrying, ack: done };
+}
+
 const rate = (perSecond: number | undefined) => (perSecond === undefined ? undefined : { rate: perSecond });
 
 /** Like RabbitMQ, leaves out the numbers that are unknown. */
-function statusJson(queue: AmqpQueueDescription, { routing }: ApiRequest) {
+function statusJson(queue: AmqpQueueDescription, { routing }: ApiRequest, counters?: Counters) {
   const { type, exclusive, policy, nodeId, ready, unacknowledged = 0, consumers } = queue;
   const known = (count: number): number | undefined => (ready === undefined ? undefined : count);
   const rules = routing.amqp.topology.queue(queue)?.rules;
@@ -96,6 +117,8 @@ function statusJson(queue: AmqpQueueDescription, { routing }: ApiRequest) {
     messages_ready: ready,
     messages_unacknowledged: known(unacknowledged),
     message_stats: {
+      publish: counters?.publish,
+      ack: counters?.ack,
       publish_details: rate(queue.publishedPerSecond),
       deliver_get_details: rate(queue.deliveredPerSecond),
       ack_details: rate(queue.acknowledgedPerSecond),

@@ -2,14 +2,11 @@
  * Imports users, their tags and their permissions. No step allows more than RabbitMQ did, or changes the password of an
  * existing user.
  */
-import { isStoredName, STORED_NAMES } from "../../../../base/access/access-names.js";
 import { isRuleName } from "../../../../base/access/rule-names.js";
 import { groupBy } from "../../../../base/algorithms/group-by.js";
-import { QuireError } from "../../../../base/errors.js";
+import { USER_NOTES_LEVEL } from "../../../../base/feature-level.js";
 import { accessLimits } from "../../../../base/limits.js";
 import { shown } from "../../../../base/shown.js";
-import type { AccessCommand } from "../../../../core/cluster/access-info.js";
-import { changeAccess } from "../../../../server/routing/access.js";
 import {
   importedVerifier,
   isOfEmptyPassword,
@@ -21,9 +18,11 @@ import { keyDerivations } from "../../../../server/security/logins/key-derivatio
 import { sourceOf } from "../../../../server/security/logins/source-of.js";
 import { onExchange } from "../../model/amqp-permissions.js";
 import type { FileEntry } from "../../model/definitions-file.js";
+import { changeAudited, notePermission, userNameProblem } from "./change-users.js";
 import { type Grant, keyOfRule, permissionGrants, rulesFor, TAGS, tagGrants } from "./grants.js";
 import { type Decision, type Importing, joined, type Step, skipped } from "./import-step.js";
 import { patternNames } from "./pattern-names.js";
+import { tagsNote } from "./user-access.js";
 
 export const userSteps = (importing: Importing): Step[] =>
   importing.file.users.map((user) => ({
@@ -36,15 +35,8 @@ export const userSteps = (importing: Importing): Step[] =>
 function decideUser(importing: Importing, user: FileEntry<"users">): Decision {
   const { routing, call } = importing;
   const { name, password, password_hash: given } = user;
-  if (name === "guest")
-    return skipped(
-      "RabbitMQ admits guest only from its own machine, and Quire would admit it from anywhere; create another user",
-    );
-  if (!isStoredName(name)) return skipped(`the name of a user has ${STORED_NAMES}; create it under another name`);
-  if (routing.administrators?.includes(name))
-    return skipped(
-      "auth.administrators has this name, so the user could do everything; create it with quire user create",
-    );
+  const problem = userNameProblem(routing, name);
+  if (problem !== undefined) return skipped(problem);
   const limits = Object.keys(user.limits).length > 0 && "its limits do not carry over: use quire quota set";
   if (routing.view.access.user(name) !== undefined)
     return { outcome: "exists", reason: joined("its password is left unchanged", limits) };
@@ -53,15 +45,17 @@ function decideUser(importing: Importing, user: FileEntry<"users">): Decision {
   const lost =
     read === undefined &&
     "it has no password, because only hashes with SHA-256 and SHA-512 carry over, not MD5: use quire user update";
+  const tags = user.tags.filter((tag) => TAGS.includes(tag));
+  const notes = tags.length > 0 && routing.view.featureLevel >= USER_NOTES_LEVEL && { notes: tagsNote(tags) };
   const verifierOf = (of: SaltedHash): Promise<string> =>
     keyDerivations.run(sourceOf(call.caller.address), () => importedVerifier(of));
   return {
     outcome: "created",
     reason: joined(lost, limits),
     create: async () =>
-      await change(
+      await changeAudited(
         importing,
-        { kind: "set-user", user: name, must: "be-new", ...(hash && { imported: await verifierOf(hash) }) },
+        { kind: "set-user", user: name, must: "be-new", ...notes, ...(hash && { imported: await verifierOf(hash) }) },
         { user: name },
       ),
   };
@@ -123,12 +117,16 @@ function decidePermission(
         grants.push({ ...onExchange(operation, { vhost, name: topic.exchange }), deny: true });
     }
   }
-  return grant(
-    importing,
-    user,
-    grants,
-    joined(...notes, notes.length > 0 && "rules know only names and prefixes: add others with quire rule allow"),
-  );
+  if (notes.length > 0)
+    return grant(
+      importing,
+      user,
+      grants,
+      joined(...notes, "rules know only names and prefixes: add others with quire rule allow"),
+    );
+  const { create, ...decision } = grant(importing, user, grants, "");
+  if (create === undefined) return decision;
+  return { ...decision, create: () => create().then(() => notePermission(importing, user, vhost, permission)) };
 }
 
 /** A rule for a missing user would apply to any later user of that name. */
@@ -152,16 +150,6 @@ function grant(importing: Importing, user: string, grants: readonly Grant[], rea
   return {
     outcome: "created",
     reason,
-    create: () => change(importing, { kind: "change-rules", add, remove: [] }, { add }),
+    create: () => changeAudited(importing, { kind: "change-rules", add, remove: [] }, { add }),
   };
-}
-
-async function change({ routing, call }: Importing, command: AccessCommand, audited: object): Promise<void> {
-  try {
-    await changeAccess(routing, command, call);
-    call.auditChange(audited, "OK");
-  } catch (thrown) {
-    if (thrown instanceof QuireError) call.auditChange(audited, thrown.reason);
-    throw thrown;
-  }
 }

@@ -9,10 +9,11 @@ import { patternNames } from "./pattern-names.js";
 
 export type Grant = Omit<AccessRule, "principal" | "deny"> & { readonly deny?: true };
 
-const OPERATIONS_OF = { configure: ["create", "delete"], write: ["write"], read: ["read"] } as const satisfies Record<
-  string,
-  readonly Operation[]
->;
+export const OPERATIONS_OF = {
+  configure: ["create", "delete"],
+  write: ["write"],
+  read: ["read"],
+} as const satisfies Record<string, readonly Operation[]>;
 
 const describing = (name: string): Grant[] => [
   { operation: "describe", resource: "exchange", name },
@@ -34,7 +35,7 @@ const ADMINISTRATOR: readonly Grant[] = [
  * user for monitoring often has empty permissions. Without these rules its lists are empty, and an autoscaler stops all
  * workers.
  */
-const VIEWER_TAGS: ReadonlyMap<string, string> = new Map([
+export const VIEWER_TAGS: ReadonlyMap<string, string> = new Map([
   ["management", ""],
   [
     "monitoring",
@@ -56,6 +57,15 @@ export function tagGrants(tag: string, vhosts: readonly string[]): { grants: rea
   const lost = VIEWER_TAGS.get(tag);
   if (lost === undefined) return { grants: [], lost: "Quire has no such tag; rules decide what the HTTP API allows" };
   return { grants: vhosts.flatMap((vhost) => describing(ruleNameFor(vhost, "*"))), lost };
+}
+
+/** Whether some tag gives such a rule, in any virtual host. */
+export function isOfTag({ deny, operation, resource, name }: AccessRule): boolean {
+  if (deny) return false;
+  if (resource === "vhost" && operation === "write") return true;
+  if ((resource === "exchange" || resource === "queue") && operation === "describe" && /^[^:]*:\*$/.test(name))
+    return true;
+  return ADMINISTRATOR.some((each) => each.operation === operation && each.resource === resource && each.name === name);
 }
 
 /** No queue can have this name, and a denial of it would refuse all server-named queues. */

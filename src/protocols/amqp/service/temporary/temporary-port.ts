@@ -12,6 +12,7 @@ import type { FieldTable } from "../../model/field-table.js";
 import type { AmqpMessage } from "../../model/message.js";
 import type { AmqpName, AmqpQueueSpec, BindingSpec, QueueRules } from "../../model/topology.js";
 import type { AmqpQueue, QueueCounts } from "../amqp-queue.js";
+import type { ListedChannel, ListedChannels } from "../listed-channels.js";
 import type { ListedConsumer, ListedConsumers } from "../listed-consumers.js";
 import type { TopologyCall } from "../topology-port.js";
 
@@ -88,6 +89,9 @@ export interface TemporaryQueues {
   readonly consumers: ListedConsumers;
   /** Asks each broker once. The consumers of a broker that does not answer are missing. */
   listConsumers(vhost: string | undefined, context: CallContext): Promise<ListedConsumer[]>;
+  /** The same for channels. `listChannels` needs feature level 10. */
+  readonly channels: ListedChannels;
+  listChannels(vhost: string | undefined, context: CallContext): Promise<ListedChannel[]>;
   /**
    * Opens an address for direct replies to a channel. `receive` gets each reply once, and drops it if the client reads
    * too slowly.

@@ -9,6 +9,7 @@ import type { AmqpName, AmqpQueueSpec } from "../../model/topology.js";
 import type { AmqpQueue, QueueCounts } from "../amqp-queue.js";
 import type { AmqpRouting } from "../amqp-routing.js";
 import { sendDeadLetters } from "../dead-letters/send-dead-letters.js";
+import { type ListedChannel, ListedChannels } from "../listed-channels.js";
 import { type ListedConsumer, ListedConsumers } from "../listed-consumers.js";
 import type { TopologyCall } from "../topology-port.js";
 import { ChosenNames } from "./names/chosen-names.js";
@@ -65,6 +66,7 @@ function partsOf(routing: AmqpRouting, stored: StoredTopology, watchers: Readonl
 
 class BrokerTemporaryQueues implements TemporaryQueues {
   readonly consumers = new ListedConsumers();
+  readonly channels = new ListedChannels();
   readonly #watchers = new Set<BindingWatcher>();
   readonly #parts: TemporaryParts;
   readonly #own: OwnQueues;
@@ -86,6 +88,7 @@ class BrokerTemporaryQueues implements TemporaryQueues {
       clock,
       own: this.#own,
       consumers: this.consumers,
+      channels: this.channels,
       grants,
       leases,
       find: (address) => this.#findHere(address),
@@ -203,6 +206,10 @@ class BrokerTemporaryQueues implements TemporaryQueues {
 
   async listConsumers(vhost: string | undefined, context: CallContext): Promise<ListedConsumer[]> {
     return [...this.consumers.of(vhost), ...(await this.#remote.consumers(vhost, context))];
+  }
+
+  async listChannels(vhost: string | undefined, context: CallContext): Promise<ListedChannel[]> {
+    return [...this.channels.of(vhost), ...(await this.#remote.channels(vhost, context))];
   }
 
   openReplyAddress(vhost: string, receive: (message: AmqpMessage) => void): ReplyAddress {

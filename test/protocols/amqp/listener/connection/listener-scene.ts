@@ -11,6 +11,7 @@ import type {
 import type { Method } from "../../../../../src/protocols/amqp/listener/codec/methods.js";
 import type { AmqpMessage } from "../../../../../src/protocols/amqp/model/message.js";
 import type { AmqpRouting } from "../../../../../src/protocols/amqp/service/amqp-routing.js";
+import { ListedChannels } from "../../../../../src/protocols/amqp/service/listed-channels.js";
 import type { AmqpChange, AmqpMetadataChange } from "../../../../../src/protocols/amqp/state/amqp-info.js";
 import type { ClientGuards } from "../../../../../src/server/listener/client-guards.js";
 import { ClientSession } from "../../../../../src/server/listener/client-session.js";
@@ -89,7 +90,10 @@ export class ListenerScene {
       this.evict = evict;
       return { end: async () => void this.events.push("exclusive queues end") };
     };
-    const amqp = { topology: { hasVhost, catchUp: () => undefined }, temporary: { openConnection } };
+    const amqp = {
+      topology: { hasVhost, catchUp: () => undefined },
+      temporary: { openConnection, channels: new ListedChannels() },
+    };
     const routing = { view, clock, random: { uuid: () => "id" }, amqp } as unknown as AmqpRouting;
     this.fixture = fixture;
     this.guards = guards;
@@ -188,7 +192,13 @@ export class ListenerScene {
     return {
       declaring: { handle },
       consuming,
-      publishing: { handle, publish, settled: () => this.written, close: () => record("close") },
+      publishing: {
+        status: { confirms: false, isTransactional: false },
+        handle,
+        publish,
+        settled: () => this.written,
+        close: () => record("close"),
+      },
     };
   }
 }

@@ -36,11 +36,15 @@ test("the management API has the broker's TLS, users, rules and audit log, and l
     "GET queues/shop/missing",
     "GET connections",
     "GET consumers",
+    ...["users", "users/absent", "permissions", "permissions/shop/ada", "nodes", "channels"].map(
+      (path) => `GET ${path}`,
+    ),
   ];
   const changes = [
     "DELETE queues/shop/orders",
     "DELETE queues/shop/orders/contents",
     "PUT vhosts/own",
+    ...["PUT users/ada", "DELETE users/ada", "PUT permissions/shop/ada", "DELETE permissions/shop/ada"],
     "DELETE vhosts/shop",
     "PUT exchanges/shop/own",
   ];

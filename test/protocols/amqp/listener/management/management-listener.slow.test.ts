@@ -175,6 +175,41 @@ test("the consumers and connections of other brokers are listed, and a connectio
   await until(async () => (await json(`GET consumers/${vhost}`)).length === 0);
 });
 
+test("the channels of other brokers are listed until they close, and so are the nodes", async () => {
+  const vhost = await newVhost();
+  const connection = await cluster().connect(2, vhost);
+  const channel = await connection.createConfirmChannel();
+  await channel.assertQueue("jobs");
+  await channel.prefetch(3);
+  channel.sendToQueue("jobs", Buffer.alloc(1));
+  await channel.get("jobs");
+  const [listed, ...others] = await json(`GET vhosts/${vhost}/channels`);
+  assert.deepEqual(
+    [listed.node, listed.confirm, listed.prefetch_count, listed.messages_unacknowledged, others],
+    ["quire@broker-2", true, 3, 1, []],
+  );
+  assert.deepEqual(await json(`GET channels/${encodeURIComponent(listed.name)}`), listed);
+  await connection.close();
+  assert.deepEqual(await json(`GET vhosts/${vhost}/channels`), []);
+  assert.deepEqual(await json("GET nodes?columns=running"), Array(3).fill({ running: true }));
+  assert.deepEqual([await status("GET nodes/quire@broker-3"), await status("GET nodes/rabbit@a")], [200, 404]);
+});
+
+test("a queue counts its publishes and acknowledgements, and a purge is neither", async () => {
+  const vhost = await newVhost();
+  const channel = await cluster().channel(2, vhost);
+  await channel.assertQueue("jobs");
+  for (let sent = 0; sent < 5; sent++) channel.sendToQueue("jobs", Buffer.alloc(1));
+  await channel.waitForConfirms();
+  channel.ack((await channel.get("jobs")) || assert.fail());
+  channel.reject((await channel.get("jobs")) || assert.fail(), false);
+  await channel.checkQueue("jobs");
+  const counters = () => json(`GET queues/${vhost}/jobs?columns=message_stats.publish,message_stats.ack`);
+  assert.deepEqual(await counters(), { message_stats: { publish: 5, ack: 1 } });
+  await channel.purgeQueue("jobs");
+  assert.deepEqual(await counters(), { message_stats: { publish: 5, ack: 1 } });
+});
+
 test("the overview and the health checks answer", async () => {
   const { product_name: product, object_totals: totals, listeners } = await json("GET overview");
   assert.deepEqual([product, totals.exchanges > 0, listeners.at(-1).port], ["Quire", true, port]);

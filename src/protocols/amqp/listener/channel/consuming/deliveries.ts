@@ -27,6 +27,10 @@ export class Deliveries {
     this.#overdue = new OverdueWatch(port, this.#unacknowledged);
   }
 
+  get unacknowledgedCount(): number {
+    return this.#unacknowledged.size;
+  }
+
   sendMessage(whole: AmqpMessage, redelivered: boolean, envelope: Envelope): void {
     const { exchange, routingKey } = whole;
     const message = fitHeaders(whole, this.#port.connection.frameMax);

@@ -17,6 +17,10 @@ export class Unacknowledged {
   /** No held tag is lower. */
   #lowest = 1;
 
+  get size(): number {
+    return this.#held.size;
+  }
+
   add(held: Held): void {
     this.#held.set(held.tag, held);
     if (this.#held.size === 1 || held.tag < this.#lowest) this.#lowest = held.tag;

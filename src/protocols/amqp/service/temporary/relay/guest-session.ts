@@ -3,6 +3,7 @@ import type { Clock } from "../../../../../base/ports.js";
 import { toOutcome } from "../../../../../server/routing/peer-outcome.js";
 import { amqpQueueNotFound } from "../../../model/amqp-refusals.js";
 import { unpack } from "../../../model/packed.js";
+import type { ListedChannels } from "../../listed-channels.js";
 import type { ListedConsumers } from "../../listed-consumers.js";
 import type { NameGrants } from "../names/name-grants.js";
 import type { NameLeases } from "../names/name-leases.js";
@@ -19,6 +20,7 @@ export interface GuestSessionOptions {
   readonly clock: Clock;
   readonly own: OwnQueues;
   readonly consumers: ListedConsumers;
+  readonly channels: ListedChannels;
   readonly grants: NameGrants;
   readonly leases: NameLeases;
   /** Finds a queue or a reply address. */
@@ -81,6 +83,8 @@ export class GuestSession {
           .map(({ id, queue }) => [id, queue.counts]);
       case "consumers":
         return this.#options.consumers.of(note.vhost);
+      case "channels":
+        return this.#options.channels.of(note.vhost);
       case "purge":
         return this.#queueOf(note).purge();
       case "touch":

@@ -4,6 +4,7 @@ import { AMQP_LEVEL } from "../../../../../base/feature-level.js";
 import type { NodeId } from "../../../../../base/ids.js";
 import type { AmqpName } from "../../../model/topology.js";
 import type { QueueCounts } from "../../amqp-queue.js";
+import type { ListedChannel } from "../../listed-channels.js";
 import type { ListedConsumer } from "../../listed-consumers.js";
 import { keyOf, ownerOfReplyName, parseQueueName } from "../names/queue-names.js";
 import { notReady, patienceMs, retries, within } from "../retries.js";
@@ -88,6 +89,10 @@ export class RemoteOwners {
 
   consumers(vhost: string | undefined, context: CallContext): Promise<ListedConsumer[]> {
     return this.#askAll(context, async (owner) => (await owner.connect()?.ask({ kind: "consumers", vhost })) ?? []);
+  }
+
+  channels(vhost: string | undefined, context: CallContext): Promise<ListedChannel[]> {
+    return this.#askAll(context, async (owner) => (await owner.connect()?.ask({ kind: "channels", vhost })) ?? []);
   }
 
   close(): void {

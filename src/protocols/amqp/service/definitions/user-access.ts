@@ -1,0 +1,130 @@
+/**
+ * Reads the tags and permissions of a user, as RabbitMQ's tools expect them. The user's own rules decide. Many
+ * expressions give the same rules, so a note keeps the given text, and counts only while the rules agree with it.
+ */
+import type { AccessRule, Operation } from "../../../../base/access/access.js";
+import { ruleNameOfVhost } from "../../../../base/access/scoped-rule-names.js";
+import type { StoredUser } from "../../../../core/cluster/access-info.js";
+import type { FileEntry } from "../../model/definitions-file.js";
+import type { AmqpRouting } from "../amqp-routing.js";
+import { type Grant, keyOfRule, OPERATIONS_OF, permissionGrants, rulesFor, tagGrants, VIEWER_TAGS } from "./grants.js";
+
+type VhostPermission = FileEntry<"permissions">;
+
+const TAGS_KEY = "amqp tags";
+const permissionKey = (vhost: string): string => `amqp permission ${vhost}`;
+
+export const tagsNote = (tags: readonly string[]) => ({ [TAGS_KEY]: tags.length === 0 ? null : JSON.stringify(tags) });
+
+export const permissionNote = (vhost: string, given: VhostPermission | undefined) => ({
+  [permissionKey(vhost)]: given === undefined ? null : JSON.stringify([given.configure, given.write, given.read]),
+});
+
+/** The virtual hosts by their names in rules. A list of users computes it once. */
+export const vhostsByRuleName = ({ amqp }: AmqpRouting): ReadonlyMap<string, string> =>
+  new Map(amqp.topology.vhosts().map((vhost) => [ruleNameOfVhost(vhost), vhost]));
+
+export class UserAccess {
+  readonly name: string;
+  readonly rules: readonly AccessRule[];
+  /** The virtual hosts that an allowing rule of the user names. */
+  readonly vhosts: readonly string[];
+  readonly #notes: Readonly<Record<string, string>>;
+  readonly #keys: ReadonlySet<string>;
+
+  constructor(routing: AmqpRouting, { name, notes = {} }: StoredUser, known = vhostsByRuleName(routing)) {
+    this.name = name;
+    this.rules = routing.view.access.rulesOf(`user:${name}`);
+    const named = this.rules.filter(({ deny, resource }) => !deny && resource === "vhost");
+    this.vhosts = [...new Set(named.flatMap((rule) => known.get(rule.name) ?? []))].sort();
+    this.#notes = notes;
+    this.#keys = new Set(this.rules.map(keyOfRule));
+  }
+
+  has(rule: AccessRule): boolean {
+    return this.#keys.has(keyOfRule(rule));
+  }
+
+  /** The given tags whose rules the user still has. */
+  get notedTags(): string[] {
+    const tags: string[] = JSON.parse(this.#notes[TAGS_KEY] ?? "[]");
+    return tags.filter((tag) => this.#hasAll(tagGrants(tag, this.vhosts).grants));
+  }
+
+  /** Also has the tags whose rules the user got in another way. */
+  get tags(): string[] {
+    const noted = this.notedTags;
+    const inAnyVhost = (tag: string): boolean =>
+      this.vhosts.some((vhost) => this.#hasAll(tagGrants(tag, [vhost]).grants));
+    const found = [
+      this.#hasAll(tagGrants("administrator", []).grants) && "administrator",
+      !noted.some((tag) => VIEWER_TAGS.has(tag)) && inAnyVhost("management") && "management",
+      inAnyVhost("impersonator") && "impersonator",
+    ];
+    return [...new Set([...noted, ...found.filter((tag) => tag !== false)])];
+  }
+
+  /** The allowing rules that name the virtual host, or its exchanges and queues. */
+  rulesIn(vhost: string): AccessRule[] {
+    const scope = ruleNameOfVhost(vhost);
+    return this.rules.filter(
+      ({ deny, resource, name }) =>
+        !deny &&
+        (resource === "vhost"
+          ? name === scope
+          : (resource === "exchange" || resource === "queue") && name.startsWith(`${scope}:`)),
+    );
+  }
+
+  /** Those of `rulesIn` that configure, write or read. */
+  usingRulesIn(vhost: string): AccessRule[] {
+    return this.rulesIn(vhost).filter(({ resource, operation }) => resource !== "vhost" && operation !== "describe");
+  }
+
+  /** The denials that the noted expressions have brought. All others are an operator's, or a topic permission's. */
+  notedDenials(vhost: string): AccessRule[] {
+    const noted = this.#noted(vhost);
+    return noted === undefined ? [] : rulesFor(this.name, permissionGrants(noted).grants).filter(({ deny }) => deny);
+  }
+
+  permission(vhost: string): VhostPermission {
+    const [noted, using] = [this.#noted(vhost), this.usingRulesIn(vhost)];
+    if (noted !== undefined) {
+      const { grants } = permissionGrants(noted);
+      const given = new Set(rulesFor(this.name, grants).map(keyOfRule));
+      if (this.#hasAll(grants) && using.every((rule) => given.has(keyOfRule(rule)))) return noted;
+    }
+    const { configure, write, read } = OPERATIONS_OF;
+    return {
+      user: this.name,
+      vhost,
+      configure: expressionOf(using, configure),
+      write: expressionOf(using, write),
+      read: expressionOf(using, read),
+    };
+  }
+
+  #noted(vhost: string): VhostPermission | undefined {
+    const note = this.#notes[permissionKey(vhost)];
+    if (note === undefined) return undefined;
+    const [configure, write, read] = JSON.parse(note);
+    return { user: this.name, vhost, configure, write, read };
+  }
+
+  #hasAll(grants: readonly Grant[]): boolean {
+    return rulesFor(this.name, grants).every((rule) => this.has(rule));
+  }
+}
+
+/** Matches each name on which one of the operations is allowed, so it hides no access. */
+function expressionOf(rules: readonly AccessRule[], operations: readonly Operation[]): string {
+  const allowing = rules.filter(({ operation }) => operation === "all" || operations.includes(operation));
+  const names = [...new Set(allowing.map(({ name }) => name.slice(name.indexOf(":") + 1)))].sort();
+  if (names.includes("*")) return ".*";
+  return names.length === 0 ? "" : `^(${names.map(alternativeOf).join("|")})$`;
+}
+
+function alternativeOf(ruleName: string): string {
+  const stem = ruleName.replace(/\*$/, "").replace(/%[0-7][0-9A-F]/g, decodeURIComponent);
+  return stem.replace(/[\\^$.*+?()[\]{}|]/g, "\\$&") + (ruleName.endsWith("*") ? ".*" : "");
+}

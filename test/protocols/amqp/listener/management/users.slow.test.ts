@@ -1,0 +1,147 @@
+import assert from "node:assert/strict";
+import { type TestContext, test } from "node:test";
+import { type ConfirmChannel, connect } from "amqplib";
+import { freePorts } from "../../../../../src/tools/local-cluster/free-ports.js";
+import { sharedCluster } from "../../support/amqp-cluster.js";
+import { callApi } from "./call-api.js";
+
+const [port = 0] = await freePorts(1);
+const FLAGS: Readonly<Record<number, string[]>> = {
+  1: ["--amqp-management-listen", `127.0.0.1:${port}`],
+  2: ["--amqp-passive-declare-needs", "describe"],
+};
+const cluster = sharedCluster({
+  flags: ["--auth-mode", "optional", "--auth-allow-plaintext", "true", "--auth-administrators", "root"],
+  flagsOf: (nodeId) => FLAGS[nodeId] ?? [],
+});
+const api = (line: string, body?: object) => callApi({ port }, line, body);
+
+/** Returns a function that runs an action on a new channel, and returns 200 or the code that closed the channel. */
+async function logIn(t: TestContext, user: string, nodeId = 1) {
+  const connection = await connect(`amqp://${user}:long-secret@${cluster().address(nodeId)}`, { noDelay: true });
+  t.after(() => connection.close().catch(() => {}));
+  connection.on("error", () => {});
+  return async (action: (channel: ConfirmChannel) => Promise<unknown>): Promise<number> => {
+    const channel = await connection.createConfirmChannel();
+    let code = 200;
+    channel.on("error", (error: Error & { code?: number }) => (code = error.code ?? 0));
+    await action(channel).catch(() => {});
+    return code;
+  };
+}
+
+async function importPublisher(user: string, tags: readonly string[] = []): Promise<void> {
+  const { status } = await api("POST definitions", {
+    users: [{ name: user, password: "long-secret", tags }],
+    permissions: [{ user, vhost: "/", write: "^amq\\.default$" }],
+    queues: ["open", "hidden"].map((name) => ({ vhost: "/", name })),
+  });
+  assert.equal(status, 204);
+}
+
+async function deny(
+  user: string,
+  rule: { operation: "describe" | "write"; resource: "queue" | "exchange" | "vhost"; name: string },
+) {
+  const quire = await cluster().brokers.connect();
+  await quire.security.changeRules({ add: [{ principal: `user:${user}`, deny: true, ...rule }] });
+}
+
+test("a passive declaration needs no rule, unless a denial or the setting says otherwise", async (t) => {
+  await importPublisher("checker");
+  await deny("checker", { operation: "describe", resource: "queue", name: "/:hidden" });
+  await deny("checker", { operation: "describe", resource: "exchange", name: "/:amq.fanout" });
+  const answers = async (nodeId: number) => {
+    const run = await logIn(t, "checker", nodeId);
+    return await Promise.all([
+      ...["open", "absent", "hidden"].map((name) => run((channel) => channel.checkQueue(name))),
+      ...["amq.topic", "amq.fanout"].map((name) => run((channel) => channel.checkExchange(name))),
+    ]);
+  };
+  assert.deepEqual(await answers(1), [200, 404, 403, 200, 403]);
+  assert.deepEqual(await answers(2), [403, 403, 403, 403, 403]);
+});
+
+test("only an impersonator may name another user in user-id, and a denial wins", async (t) => {
+  await importPublisher("relay", ["impersonator"]);
+  await importPublisher("boss", ["administrator"]);
+  const publish = async (user: string) =>
+    await (await logIn(t, user))((channel) => {
+      channel.sendToQueue("open", Buffer.alloc(1), { userId: "other" });
+      return channel.waitForConfirms();
+    });
+  assert.deepEqual([await publish("relay"), await publish("boss")], [200, 406]);
+  await deny("relay", { operation: "write", resource: "vhost", name: "*" });
+  assert.equal(await publish("relay"), 406);
+});
+
+const status = async (line: string, body?: object): Promise<number> => (await api(line, body)).status;
+const read = async (path: string) => (await api(`GET ${path}`)).json;
+
+test("Terraform reads the tags and expressions that it has set, and a change replaces the rules", async (t) => {
+  const [user, path] = ["app", "permissions/%2F/app"];
+  // rabbit-hole sends the tags as one text, and an empty name.
+  const settings = { name: "", password: "long-secret", tags: "policymaker,own,impersonator" };
+  const created = await api("PUT users/app", settings);
+  assert.deepEqual([created.status, created.json.warnings.length, await status(`GET ${path}`)], [201, 2, 404]);
+  const wide = { configure: "^.*$", write: "^$", read: "^core(\\..+)?$" };
+  assert.equal(await status(`PUT ${path}`, wide), 201);
+  assert.deepEqual(await read("users/app/permissions"), [{ user, vhost: "/", ...wide }]);
+  assert.deepEqual((await read("users/app")).tags, ["policymaker", "own", "impersonator"]);
+  const run = await logIn(t, user);
+  const declare = (name: string) => run((channel) => channel.assertExchange(name, "fanout"));
+  assert.equal(await declare("any"), 200);
+
+  const narrow = { configure: "^app\\.", write: "", read: "" };
+  assert.deepEqual(
+    [await status(`PUT ${path}`, narrow), await status("PUT users/app", { ...settings, tags: "" })],
+    [204, 204],
+  );
+  assert.deepEqual([await read(path), (await read("users/app")).tags], [{ user, vhost: "/", ...narrow }, []]);
+  // The same password was set again, so the connection is still open.
+  assert.deepEqual([await declare("other"), await declare("app.a")], [403, 200]);
+  const { security } = await cluster().brokers.connect();
+  const ruleNames = async () => new Set((await security.rules({ principal: "user:app" })).map(({ name }) => name));
+  assert.deepEqual(await ruleNames(), new Set(["/", "/:app.*"]));
+
+  assert.deepEqual(
+    [await status(`DELETE ${path}`), await status(`DELETE ${path}`), await ruleNames()],
+    [204, 404, new Set()],
+  );
+  assert.deepEqual([await status("DELETE users/app"), await status("GET users/app")], [204, 404]);
+});
+
+test("rules from elsewhere show as a difference, and an operator's denial survives a change", async () => {
+  await importPublisher("drifter", ["impersonator"]);
+  const path = "permissions/%2F/drifter";
+  const given = await read(path);
+  assert.equal(given.write, "^amq\\.default$");
+  const { security } = await cluster().brokers.connect();
+  const principal = "user:drifter";
+  await security.changeRules({
+    add: [{ principal, deny: false, operation: "read", resource: "queue", name: "/:a.*" }],
+    remove: [{ principal, deny: false, operation: "write", resource: "vhost", name: "/" }],
+  });
+  await deny("drifter", { operation: "write", resource: "queue", name: "/:hidden" });
+  assert.deepEqual([(await read(path)).read, (await read("users/drifter")).tags], ["^(a\\..*)$", []]);
+  assert.deepEqual([await status(`PUT ${path}`, given), await read(path)], [204, given]);
+  assert.equal((await security.rules({ principal })).filter((rule) => rule.deny).length, 1);
+});
+
+test("what Quire cannot enforce is refused, and changes nothing", async () => {
+  await importPublisher("steady");
+  const before = [await read("users"), await read("permissions")];
+  const refused: readonly (readonly [string, object])[] = [
+    ["permissions/%2F/steady", { configure: ".*", write: "orders", read: ".*" }],
+    ["permissions/%2F/steady", { configure: ".*" }],
+    ["users/root", { password: "long-secret" }],
+    ["users/guest", { password: "long-secret" }],
+    ["users/steady", { password: "short", tags: "administrator" }],
+    ["users/steady", { password_hash: "bm8=", tags: "administrator" }],
+    ["vhost-limits/%2F/max-queues", { value: 5 }],
+    ["user-limits/steady/max-connections", { value: 0 }],
+  ];
+  for (const [path, body] of refused) assert.equal(await status(`PUT ${path}`, body), 400, path);
+  assert.deepEqual([await read("users"), await read("permissions")], before);
+  assert.deepEqual([await read("vhost-limits/%2F"), await status("DELETE vhost-limits/%2F/max-queues")], [[], 204]);
+});
