@@ -6,6 +6,8 @@
  * later job of its priority.
  */
 import { FINE_PRIORITIES_LEVEL } from "../feature-level.js";
+import type { NodeId } from "../ids.js";
+import { metadataNotRead } from "../refusals.js";
 
 export const DEMOTION_MAX = 31;
 
@@ -26,10 +28,24 @@ export function finePriorityOf(
   job: { readonly priority: number; readonly demotion?: number | undefined } | undefined,
   view: { readonly ready: boolean; readonly featureLevel: number },
 ): FinePriority {
-  if (job?.demotion === undefined || lacksFinePriorities(view)) return job?.priority ?? 0;
+  // A broker that has just started may still see an old level, which must not change the order of stored jobs.
+  if (job?.demotion === undefined || (view.ready && view.featureLevel < FINE_PRIORITIES_LEVEL))
+    return job?.priority ?? 0;
   return finePriority(job.priority, job.demotion);
 }
 
-/** A broker that has just started may still see an old level, which must not change the order of stored jobs. */
-export const lacksFinePriorities = (view: { readonly ready: boolean; readonly featureLevel: number }): boolean =>
-  view.ready && view.featureLevel < FINE_PRIORITIES_LEVEL;
+/**
+ * Whether a new record keeps its demotion. A broker that has just started must not guess: the demotion would reach
+ * leases, where a broker of a lower level takes it for a priority.
+ *
+ * @throws QuireError NOT_READY
+ */
+export function storesDemotions(view: {
+  readonly ready: boolean;
+  readonly featureLevel: number;
+  readonly self: NodeId;
+}): boolean {
+  if (view.featureLevel >= FINE_PRIORITIES_LEVEL) return true;
+  if (!view.ready) throw metadataNotRead(view.self);
+  return false;
+}

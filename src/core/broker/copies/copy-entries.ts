@@ -4,7 +4,7 @@ import { crc32 } from "../../../base/algorithms/crc32.js";
 import { QuireError } from "../../../base/errors.js";
 import { offset } from "../../../base/ids.js";
 import { limits, queueLimits } from "../../../base/limits.js";
-import { lacksFinePriorities } from "../../../base/queues/fine-priority.js";
+import { storesDemotions } from "../../../base/queues/fine-priority.js";
 import { checkCopiedLink } from "../../../base/queues/flow-link.js";
 import { QUEUE_NUMBERS } from "../../../base/queues/queue-settings.js";
 import { batchEnd, type CopiedBatch } from "../../../base/records/copied-batch.js";
@@ -123,7 +123,7 @@ export function recordIndexOf(
   // their source.
   const given = checkedJobs(batch)
     .map((job) => (job.idMode ? { ...job, skippedBy: undefined, rivals: undefined } : job))
-    .map((job) => (job.demotion && lacksFinePriorities(view) ? { ...job, demotion: undefined } : job));
+    .map((job) => (job.demotion && !storesDemotions(view) ? { ...job, demotion: undefined } : job));
   if (given.length === 0) return undefined;
   if (given.some(usesJobFeatures)) checkJobFeaturesEnabled(view);
   const state = findState(replica, QueueState);

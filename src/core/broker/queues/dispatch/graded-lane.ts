@@ -2,7 +2,7 @@ import { demotionIn } from "../../../../base/queues/fine-priority.js";
 import { FifoLane } from "./fifo-lane.js";
 import type { JobSlots } from "./job-slots.js";
 
-/** Replaces the `FifoLane` of a priority when its first demoted job arrives. Jobs leave by demotion, the lowest first. */
+/** Replaces the `FifoLane` of a priority when its first demoted job arrives. The lowest demotion leaves first. */
 export class GradedLane {
   readonly #slots: JobSlots;
   /** By demotion. */

@@ -3,7 +3,7 @@ import { murmur2 } from "../../../../base/algorithms/murmur2.js";
 import { QuireError } from "../../../../base/errors.js";
 import { JOB_FEATURES_LEVEL } from "../../../../base/feature-level.js";
 import { limits, queueLimits } from "../../../../base/limits.js";
-import { lacksFinePriorities } from "../../../../base/queues/fine-priority.js";
+import { storesDemotions } from "../../../../base/queues/fine-priority.js";
 import { flowLimits } from "../../../../base/queues/flow-link.js";
 import {
   type BatchJob,
@@ -116,7 +116,7 @@ export class JobIntake {
         isDuplicate: false,
       };
       if (options !== null && hasJobFeatures(options)) Object.assign(job, this.#featuresOf(options));
-      if (options?.demotion && !lacksFinePriorities(services.view)) Object.assign(job, { demotion: options.demotion });
+      if (options?.demotion && storesDemotions(services.view)) Object.assign(job, { demotion: options.demotion });
       if (jobId === "") return job;
       if (isTransactional) checkJobFeaturesEnabled(services.view, "job ids in transactions");
       if (options?.idMode === IdMode.recall) return ids.recall(job);

@@ -1,12 +1,18 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { queueLimits } from "../../../../../src/base/limits.js";
+import type { CopiedBatch } from "../../../../../src/base/records/copied-batch.js";
+import { recordIndexOf } from "../../../../../src/core/broker/copies/copy-entries.js";
 import { ByteReader, ByteWriter } from "../../../../../src/core/broker/formats/bytes.js";
+import { decodeJobIndex, encodeJobIndex } from "../../../../../src/core/broker/formats/job-index.js";
 import { JOB_BYTES } from "../../../../../src/core/broker/queues/state/dead-letters.js";
 import { GroupState } from "../../../../../src/core/broker/queues/state/group-state.js";
 import { ServedGroupState } from "../../../../../src/core/broker/queues/state/served-group-state.js";
 import { UNTRIED } from "../../../../../src/core/broker/queues/state/tried-jobs.js";
+import { AT } from "../../../../core/broker/fixture.js";
 import { amqpGroup } from "../message-limits/amqp-group.js";
+
+const NO_JOB = { dueMs: 0, expiresMs: 0, key: 0, tenant: 0, jobId: "", uniqueUntilMs: 0, isDuplicate: false };
 
 test("a new leader hands out marked and unmarked messages in the order of the log, requeued ones included", async () => {
   const group = await amqpGroup({});
@@ -67,4 +73,17 @@ test("a demotion is ignored below feature level 10, and a later message does not
   await group.settle("retry", 3, 0);
   assert.deepEqual(await group.take(10), ["a", "1", "2"]);
   assert.match(String(await group.publish(["c"], { demotion: 1 })), /demotion is 1/);
+});
+
+test("a broker that does not know the feature level yet neither stores nor drops a demotion", async () => {
+  const group = await amqpGroup({ priorityMax: 255 });
+  const demoted = { ...NO_JOB, position: 0, priority: 1, demotion: 2 };
+  const batch = { jobs: encodeJobIndex({ occurrence: undefined, jobs: [demoted] }), recordCount: 1, baseOffset: 0 };
+  const copy = () => recordIndexOf(AT, batch as CopiedBatch, group.replica, group.view);
+  Object.assign(group.view, { featureLevel: 9, ready: false });
+  assert.match(String(await group.publish(["a"], { priority: 1, demotion: 2 })), /not read the cluster metadata/);
+  assert.throws(copy, { reason: "NOT_READY" });
+
+  Object.assign(group.view, { ready: true });
+  assert.deepEqual(decodeJobIndex(copy()?.bytes ?? assert.fail()).jobs, [{ ...NO_JOB, position: 0, priority: 1 }]);
 });
