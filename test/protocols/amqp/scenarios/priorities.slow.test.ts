@@ -66,6 +66,45 @@ test("a quorum queue orders the priorities from 5 to 31, and treats lower ones l
     assert.deepEqual(valuesOf(await queue.getAll()), [31, 200, 10, 9, 8, 5, 0, 1, 4]);
   }));
 
+/** With this maximum, the priorities from 227 to 255 share level 9. */
+const ALL_PRIORITIES = { "x-max-priority": 255 };
+const INTO_DEAD = { "x-dead-letter-exchange": "", "x-dead-letter-routing-key": "dead" };
+
+test("dead letters of one level are ordered by their exact priorities in their target", () =>
+  Scenario.run(async (scenario) => {
+    const dead = await ScenarioQueue.declare(scenario, "dead", ALL_PRIORITIES);
+    const queue = await ScenarioQueue.declare(scenario, "q", {
+      ...ALL_PRIORITIES,
+      ...INTO_DEAD,
+      "x-message-ttl": 5 * SECOND_MS,
+    });
+    for (const priority of [240, 230, 250, 245, 235]) await queue.publish([priority], { priority });
+    const consumer = await queue.consume(queue.followers[0], { prefetch: 2 });
+    await scenario.until(() => consumer.seen.length === 2);
+    assert.deepEqual(consumer.values, [250, 245]);
+    // The lower three expire first, so the order of arrival in the target is not that of the priorities.
+    await scenario.sleep(6 * SECOND_MS);
+    await consumer.settle("reject");
+    await scenario.sleep(SECOND_MS);
+    assert.deepEqual(valuesOf(await dead.getAll()), [250, 245, 240, 235, 230]);
+    assert.deepEqual(await queue.getAll(), []);
+  }));
+
+test("drop-head drops the oldest messages of one level, and the others keep their exact order after a failover", () =>
+  Scenario.run(async (scenario) => {
+    const dead = await ScenarioQueue.declare(scenario, "dead");
+    const queue = await ScenarioQueue.declare(scenario, "q", { ...ALL_PRIORITIES, ...INTO_DEAD, "x-max-length": 3 });
+    const [far] = queue.followers;
+    for (const priority of [240, 255, 230, 250]) await queue.publish([priority], { priority });
+    await scenario.sleep(SECOND_MS);
+    queue.leader?.process?.die();
+    await scenario.sleep(10 * SECOND_MS);
+    await queue.publish([235], { priority: 235, through: far });
+    await scenario.sleep(SECOND_MS);
+    assert.deepEqual(valuesOf(await queue.getAll(far)), [250, 235, 230]);
+    assert.deepEqual(valuesOf(await dead.getAll(far)), [240, 255]);
+  }));
+
 test("without amqp.exactPriorities, both kinds of queues keep the order of release 0.3.0", () =>
   Scenario.run(
     async (scenario) => {

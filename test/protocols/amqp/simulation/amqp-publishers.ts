@@ -17,6 +17,8 @@ import { type AmqpContext, type AmqpSession, CHANNEL } from "./amqp-session.js";
 
 /** The number of unconfirmed messages at which a publisher waits. */
 const UNCONFIRMED_MAX = 40;
+/** Messages get these in turn. Only the quorum queue obeys them, and there they differ only by their demotions. */
+const PRIORITIES = [{}, { priority: 10 }, {}, { priority: 31 }, { priority: 11 }];
 
 export async function declareTopology(session: AmqpSession, { plan }: AmqpContext): Promise<void> {
   await session.call("exchange.declare", { exchange: EXCHANGE, type: "topic", durable: true });
@@ -128,7 +130,7 @@ function publish(
   session.client.publish(CHANNEL, sent.body, {
     exchange: EXCHANGE,
     routingKey,
-    properties: { ...properties, messageId: id },
+    properties: { ...properties, ...PRIORITIES[sent.sequence % PRIORITIES.length], messageId: id },
   });
   return recorded;
 }
