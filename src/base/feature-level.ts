@@ -205,6 +205,9 @@ export const LARGE_SESSIONS_LEVEL = 10;
 /** An MQTT will has a `device`, by which a new connection finds it, and coordinators probe the connections of hosts. */
 export const DEVICE_WILLS_LEVEL = 10;
 
+/** The `levels` of an MQTT mapping. Brokers of lower levels would choose other partitions. */
+export const MAPPING_LEVELS_LEVEL = 10;
+
 /** `forgetsRelease` in the step `reschedule`. */
 export const FETCHED_JOBS_LEVEL = 10;
 

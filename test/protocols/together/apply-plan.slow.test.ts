@@ -34,7 +34,7 @@ amqpQueues:
 bindings:
   - { source: events, destination: mail, vhost: shop, arguments: { x-match: any, n: 1.5, __proto__: "007" } }
   - { source: amq.topic, destination: log, routingKey: "#" }
-mqttMappings: [{ filter: z/+, topic: orders }, { filter: +/a, topic: log }]
+mqttMappings: [{ filter: z/+, topic: orders, levels: [2] }, { filter: +/a, topic: log }]
 users: [{ name: no, roles: [b, a] }]
 rules:
   - { principal: "user:no", operation: describe, resource: cluster, deny: false }
@@ -103,6 +103,7 @@ test("a change that loses something needs the flag", async (t) => {
     ...ofGroup.map((setting) => `queueGroups: [{ name: no, topic: orders, ${setting} }]`),
     "policies: [{ name: new, vhost: shop, pattern: mail, priority: 5, definition: { max-length: 1 } }]",
     "mqttMappings: [{ filter: +/a, topic: log }, { filter: z/+, topic: orders }]",
+    "mqttMappings: [{ filter: z/+, topic: orders, levels: [] }]",
     "users: [{ name: no, roles: [a] }]",
   ]) {
     await assert.rejects(apply(file), /--allow-loss/, file);

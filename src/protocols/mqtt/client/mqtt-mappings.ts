@@ -1,17 +1,29 @@
 /** Reads and edits a list of MQTT mappings. */
-import { partitionOfKey } from "../../../base/algorithms/murmur2.js";
 import { QuireError } from "../../../base/errors.js";
 import { limits } from "../../../base/limits.js";
 import { shown } from "../../../base/shown.js";
 import { checkNames, checkNumber, refuse } from "../../../client/options/option-checks.js";
-import { DEFAULT_MQTT_TOPIC, invalidMappings, type Mapping, type MappingTable } from "../model/mapping.js";
+import {
+  checkLevels,
+  DEFAULT_MQTT_TOPIC,
+  invalidMappings,
+  type Mapping,
+  type MappingTable,
+  partitionOfName,
+  WHOLE_NAME,
+} from "../model/mapping.js";
 import { covers, nameProblem, sizeProblem } from "../model/names.js";
 
-export interface MqttMappingRequest extends Omit<Mapping, "partitions"> {
+export interface MqttMappingRequest extends Omit<Mapping, "partitions" | "levels"> {
   /**
    * The number of partitions over which the MQTT topics are spread. Default: as before, or all that the topic has now.
    */
   readonly partitions?: number | undefined;
+  /**
+   * The levels of an MQTT topic that choose its partition, counted from 1, such as `[2, 4]` for Sparkplug. With `[]`,
+   * the whole MQTT topic does. Default: as before. Needs feature level 10.
+   */
+  readonly levels?: readonly number[] | undefined;
 }
 
 export interface MqttPlace {
@@ -23,16 +35,27 @@ export interface MqttPlace {
 
 export const tableFrom = ({ version, mappings, defaultPartitions }: MappingTable): MappingTable => ({
   version,
-  mappings: mappings.map(({ filter, topic, partitions }) => ({ filter, topic, partitions })),
+  mappings: mappings.map(({ filter, topic, partitions, levels = [] }) => ({
+    filter,
+    topic,
+    partitions,
+    ...(levels.length > 0 && { levels }),
+  })),
   defaultPartitions,
 });
 
 export function checkMapping(mapping: MqttMappingRequest): Mapping {
-  checkNames("a mapping", mapping, ["filter", "topic", "partitions"]);
+  checkNames("a mapping", mapping, ["filter", "topic", "partitions", "levels"]);
   for (const field of ["filter", "topic"] as const)
     if (typeof mapping[field] !== "string") refuse(field, `${field} is ${shown(mapping[field])}; use a string`);
+  const { filter, topic, levels } = mapping;
+  if (levels !== undefined && !Array.isArray(levels))
+    refuse("levels", `levels is ${shown(levels)}; use a list such as [2, 4]`);
+  checkLevels(filter, levels ?? []);
   return {
-    ...mapping,
+    filter,
+    topic,
+    ...(levels && { levels }),
     partitions: checkNumber("partitions", mapping.partitions ?? 0, {
       value: 0,
       min: 0,
@@ -41,14 +64,19 @@ export function checkMapping(mapping: MqttMappingRequest): Mapping {
   };
 }
 
+/** Returns a checked mapping as SetMqttMappings takes it. */
+export const toSent = ({ levels, ...rest }: Mapping) => ({
+  ...rest,
+  levels: levels?.length === 0 ? [WHOLE_NAME] : [...(levels ?? [])],
+});
+
 export function placeOf({ mappings, defaultPartitions }: MappingTable, name: string): MqttPlace {
   const problem = nameProblem(name) ?? sizeProblem(name);
   if (problem !== undefined) throw new QuireError("INVALID_NAME", `the MQTT topic ${shown(name)} ${problem}`);
   const mapping = mappings.find(({ filter }) => covers(filter, name));
-  const partitions = mapping?.partitions ?? Math.max(1, defaultPartitions);
   return {
     topic: mapping?.topic ?? DEFAULT_MQTT_TOPIC,
-    partition: partitionOfKey(Buffer.from(name), partitions),
+    partition: partitionOfName(mapping ?? { partitions: Math.max(1, defaultPartitions) }, name, Buffer.from(name)),
     filter: mapping?.filter,
   };
 }

@@ -9,6 +9,7 @@ import { withoutMarks } from "../../../client/shared/without-marks.js";
 import type { ImportMqttUsersRequest, ImportMqttUsersResponse } from "../../../wire/generated/messages.js";
 import type { Init } from "../../../wire/messages/messages.js";
 import type { UnaryMethod } from "../../../wire/method.js";
+import { clusterService } from "../../../wire/services.js";
 import type {
   MqttClient,
   MqttClientDetail,
@@ -17,7 +18,7 @@ import type {
   MqttSharedGroupDetail,
   MqttSummary,
 } from "../model/descriptions.js";
-import type { ChangedMappings, MappingTable } from "../model/mapping.js";
+import { type ChangedMappings, checkLevelsEnabled, type MappingTable, setsLevels } from "../model/mapping.js";
 import { mqttService } from "../model/mqtt-rpcs.js";
 import { nameProblem } from "../model/names.js";
 import {
@@ -35,11 +36,12 @@ import {
   type MqttPlace,
   placeOf,
   tableFrom,
+  toSent,
   withMapping,
   withoutMapping,
 } from "./mqtt-mappings.js";
 
-export interface MqttMapOptions extends CallLimits, Pick<MqttMappingRequest, "partitions"> {
+export interface MqttMapOptions extends CallLimits, Pick<MqttMappingRequest, "partitions" | "levels"> {
   /** 1 is the first. Default: the filter's present position, or else the last one at which it can match. */
   readonly position?: number | undefined;
 }
@@ -189,8 +191,8 @@ export class MqttAdmin {
    * @throws QuireError TOPIC_NOT_FOUND, INVALID_FIELD
    */
   async map(filter: string, topic: string, options: MqttMapOptions = {}): Promise<ChangedMappings> {
-    checkNames("map", options, ["position", "partitions", ...LIMIT_NAMES]);
-    const mapping = checkMapping({ filter, topic, partitions: options.partitions });
+    checkNames("map", options, ["position", "partitions", "levels", ...LIMIT_NAMES]);
+    const mapping = checkMapping({ filter, topic, partitions: options.partitions, levels: options.levels });
     return await this.#edit((mappings) => withMapping(mappings, mapping, options.position), options);
   }
 
@@ -213,13 +215,18 @@ export class MqttAdmin {
     checkNames("setMappings", table, ["version", "mappings", "defaultPartitions", "isMovingRetained"]);
     const request = {
       expectedVersion: checkNumber("version", table.version, { value: 0, min: 0, max: 0x7fff_ffff }),
-      mappings: table.mappings.map(checkMapping),
+      mappings: table.mappings.map(checkMapping).map(toSent),
       defaultPartitions: checkNumber("defaultPartitions", table.defaultPartitions ?? 0, {
         value: 0,
         min: 0,
         max: limits.partitionsPerTopic,
       }),
     };
+    // A broker of release 0.3.0 would ignore the levels.
+    if (request.mappings.some(setsLevels)) {
+      const { metadata } = await this.#read(clusterService.GetMetadata, { pageSize: 1 }, callLimits);
+      checkLevelsEnabled(metadata?.featureLevel ?? 0);
+    }
     const answer = await this.#change(mqttService.SetMqttMappings, request, callLimits);
     return { ...tableFrom(answer), isMovingRetained: answer.isMovingRetained };
   }

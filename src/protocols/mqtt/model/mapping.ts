@@ -1,5 +1,9 @@
 /** Mappings decide which topic holds the messages of a name. The first match wins. */
+
+import { partitionOfKey } from "../../../base/algorithms/murmur2.js";
 import { QuireError } from "../../../base/errors.js";
+import { MAPPING_LEVELS_LEVEL } from "../../../base/feature-level.js";
+import { mqttLimits } from "./mqtt-limits.js";
 import { covers, filterProblem, isShared, sizeProblem } from "./names.js";
 
 /** The topic of the names that no mapping matches. */
@@ -10,6 +14,8 @@ export interface Mapping {
   readonly topic: string;
   /** The names are spread over this many partitions, so partitions that the topic gets later move no name. */
   readonly partitions: number;
+  /** The levels of a name that choose its partition, counted from 1 and rising. Absent if the whole name does. */
+  readonly levels?: readonly number[];
 }
 
 /** The mappings that are in force. */
@@ -77,3 +83,50 @@ export function checkMappingFilters(filters: readonly string[]): void {
     }
   }
 }
+
+/** Replaces `levels` in a request that removes them, because an empty list keeps them for clients of release 0.3.0. */
+export const WHOLE_NAME = 0;
+
+/**
+ * Returns the partition of a name. With levels, the hashed key is those levels with slashes between them. A level that
+ * the name lacks is empty.
+ *
+ * @param key the name in UTF-8
+ */
+export function partitionOfName(
+  { partitions, levels }: Omit<Mapping, "filter" | "topic">,
+  name: string,
+  key: Buffer,
+): number {
+  if (partitions === 1) return 0;
+  if (levels === undefined) return partitionOfKey(key, partitions);
+  const all = name.split("/");
+  return partitionOfKey(Buffer.from(levels.map((level) => all[level - 1] ?? "").join("/")), partitions);
+}
+
+/** Reads a list such as `2,4`. `all` is the empty list. @throws QuireError INVALID_FIELD */
+export function parseLevels(text: string): number[] {
+  if (text === "all") return [];
+  if (!/^ *\d+ *(, *\d+ *)*$/.test(text)) throw invalidMappings("levels must be numbers such as 2,4, or the word all");
+  return text.split(",").map(Number);
+}
+
+/** @throws QuireError INVALID_FIELD unless the levels rise, and a name that matches the filter can have them */
+export function checkLevels(filter: string, levels: readonly number[]): void {
+  const last = filter.endsWith("#") ? mqttLimits.nameLevels : filter.split("/").length;
+  if (levels.every((level, at) => Number.isInteger(level) && level > (levels[at - 1] ?? 0) && level <= last)) return;
+  throw invalidMappings(`the levels of ${JSON.stringify(filter)} must be rising numbers from 1 to ${last}`);
+}
+
+/** @throws QuireError FEATURE_LEVEL_UNSUPPORTED */
+export function checkLevelsEnabled(featureLevel: number): void {
+  if (featureLevel >= MAPPING_LEVELS_LEVEL) return;
+  const message =
+    `the levels of a mapping need feature level ${MAPPING_LEVELS_LEVEL}, and the cluster has level ${featureLevel}; ` +
+    "upgrade all brokers, then run: quire cluster upgrade";
+  throw new QuireError("FEATURE_LEVEL_UNSUPPORTED", message, { details: { featureLevel: MAPPING_LEVELS_LEVEL } });
+}
+
+/** Whether a request gives a mapping levels. */
+export const setsLevels = ({ levels = [] }: Pick<Mapping, "levels">): boolean =>
+  levels.some((level) => level !== WHOLE_NAME);

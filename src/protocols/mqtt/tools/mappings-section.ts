@@ -4,7 +4,7 @@ import { limits } from "../../../base/limits.js";
 import { checkTopicName } from "../../../base/names.js";
 import type { Quire } from "../../../client/index.js";
 import { inlineYaml } from "../../../tools/cluster-file/format/inline-yaml.js";
-import { count, record, text, type ValueOf } from "../../../tools/cluster-file/format/shapes.js";
+import { count, list, record, text, type ValueOf } from "../../../tools/cluster-file/format/shapes.js";
 import {
   type Action,
   may,
@@ -13,7 +13,8 @@ import {
   type Section,
 } from "../../../tools/cluster-file/sections/section.js";
 import { topicLabel, topics } from "../../../tools/cluster-file/sections/topics.js";
-import { checkMappingFilters, DEFAULT_MQTT_TOPIC } from "../model/mapping.js";
+import { checkLevels, checkLevelsEnabled, checkMappingFilters, DEFAULT_MQTT_TOPIC } from "../model/mapping.js";
+import { mqttLimits } from "../model/mqtt-limits.js";
 import { covers } from "../model/names.js";
 
 const shape = record(
@@ -26,6 +27,10 @@ const shape = record(
       min: 1,
       max: limits.partitionsPerTopic,
     }),
+    levels: list(
+      "The levels of an MQTT topic that choose its partition, such as [2, 4]. With [], all do.",
+      count("A level, counted from 1.", { min: 1, max: mqttLimits.nameLevels }),
+    ),
   },
 );
 type Entry = ValueOf<typeof shape>;
@@ -42,21 +47,25 @@ export const mqttMappings: Section<Entry> = {
   isOrdered: true,
   neverPruned: [topicLabel(DEFAULT_MQTT_TOPIC)],
   label: ({ filter }) => `MQTT mapping ${inlineYaml(filter)}`,
-  check({ filter, topic }) {
+  check({ filter, topic, levels = [] }) {
     checkMappingFilters([filter]);
+    checkLevels(filter, levels);
     checkTopicName(topic);
   },
   list: async ({ once }) => (await once(tableOf)).mappings,
   uses: ({ topic }) => [topicLabel(topic)],
-  compare({ wanted, differences }, planning) {
+  compare({ wanted, found, differences: all }, planning) {
+    const keepsWholeName = wanted.levels?.length === 0 && found.levels === undefined;
+    const differences = all.filter(({ setting }) => setting !== "levels" || !keepsWholeName);
     const lists = [planning.found(mqttMappings), planning.wanted(mqttMappings)];
-    const isInBoth = (label: string): boolean => lists.every((list) => list.has(label));
+    const isInBoth = (label: string): boolean => lists.every((each) => each.has(label));
     const [before, after] = lists.map(
-      (list) => [...list.keys()].filter(isInBoth).indexOf(mqttMappings.label(wanted)) + 1,
+      (each) => [...each.keys()].filter(isInBoth).indexOf(mqttMappings.label(wanted)) + 1,
     );
     return before === after ? differences : [...differences, { setting: "position", before, after }];
   },
-  set({ wanted: { topic, partitions = 1 }, found }, planning) {
+  set({ wanted: { topic, partitions = 1, levels = [] }, found }, planning) {
+    if (levels.length > 0) checkLevelsEnabled(planning.featureLevel);
     const label = topicLabel(topic);
     const available =
       planning.wanted(topics).get(label)?.partitions ?? planning.found(topics).get(label)?.partitions ?? 1;

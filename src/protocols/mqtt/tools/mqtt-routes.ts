@@ -9,6 +9,7 @@ import { PAGE_FIELDS, pageOf } from "../../../console/api/read-routes.js";
 import { sendDownload } from "../../../console/api/record-routes.js";
 import { changeRoute, type Route, readRoute } from "../../../console/api/routes.js";
 import { MQTT_ORDERS, MQTT_STATES } from "../model/descriptions.js";
+import { parseLevels } from "../model/mapping.js";
 import type { MqttClientAnswer, MqttRetainedAnswer, ShownMqttMessage } from "../web/mqtt-answers.js";
 
 const parameter = (query: URLSearchParams, name: string): string => Fields.ofQuery(query, [name]).requiredText(name);
@@ -84,9 +85,12 @@ export const mqttRoutes: readonly Route[] = [
       sendDownload(response, "payload.bin", message.payload);
     },
   },
-  changeRoute("/mqtt/map", ["filter", "topic"], (quire, fields) =>
-    quire.mqtt().map(fields.requiredText("filter"), fields.requiredText("topic")),
-  ),
+  changeRoute("/mqtt/map", ["filter", "topic", "levels"], (quire, fields) => {
+    const levels = fields.text("levels");
+    return quire.mqtt().map(fields.requiredText("filter"), fields.requiredText("topic"), {
+      levels: levels ? parseLevels(levels) : undefined,
+    });
+  }),
   changeRoute("/mqtt/unmap", ["filter"], (quire, fields) => quire.mqtt().unmap(fields.requiredText("filter"))),
   changeRoute("/mqtt/delete-session", ["id"], (quire, fields) => quire.mqtt().deleteSession(fields.requiredText("id"))),
   changeRoute(

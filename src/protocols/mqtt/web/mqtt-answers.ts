@@ -8,7 +8,7 @@
  * | `GET /mqtt/client?id=` | `MqttClientAnswer` |
  * | `GET /mqtt/retained?filter=&after=`, `GET /mqtt/message?name=` | `MqttRetainedAnswer`, `ShownMqttMessage` |
  * | `POST /mqtt/delete-session` with `{ id }`, `POST /mqtt/delete-retained` with `{ filter }` | `{}`, `CountAnswer` |
- * | `POST /mqtt/map` with `{ filter, topic }`, `POST /mqtt/unmap` with `{ filter }`; `GET /mqtt/payload?name=` | `MqttMappings`; the bytes, as a download |
+ * | `POST /mqtt/map` with `{ filter, topic, levels }`, `POST /mqtt/unmap` with `{ filter }`; `GET /mqtt/payload?name=` | `MqttMappings`; the bytes, as a download |
  */
 
 import type { Data } from "../../../console/api/messages.js";

@@ -28,6 +28,7 @@ const COLUMNS: readonly Column<Mapping>[] = [
     cell: ({ topic, partitions }) => (partitions === 0 ? topic : <a href={links.topic(topic)}>{topic}</a>),
   },
   { title: "Partitions", numeric: true, cell: ({ partitions }) => formatCount(partitions) },
+  { title: "Levels", cell: ({ levels }) => levels?.join(", ") ?? <span class="muted">all</span> },
 ];
 
 export function Mappings() {
@@ -60,11 +61,16 @@ export function Mappings() {
 }
 
 function MapFilter({ onChange }: { readonly onChange: () => void }) {
-  const [form, bind] = useForm(() => ({ filter: "", topic: "" }));
+  const [form, bind] = useForm(() => ({ filter: "", topic: "", levels: "" }));
   return (
     <Dialog title="Map a filter to a topic">
       <Field label="Filter" note="Such as sensors/#. A mapping with the same filter is replaced." {...bind("filter")} />
       <Field label="Topic" {...bind("topic")} />
+      <Field
+        label="Levels"
+        note="Optional: the levels that choose the partition, such as 2,4 for Sparkplug, or all."
+        {...bind("levels")}
+      />
       <p>
         New messages with matching MQTT topics go to this Quire topic, whose readers can see them. Earlier records stay
         in their topic.

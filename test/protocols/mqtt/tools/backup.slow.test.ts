@@ -369,3 +369,26 @@ test("a session in a backup of release 0.3.0 gets the retained messages that wer
     assert.deepEqual(await owedTo(mqtt, "device"), ["moved"]);
   });
 });
+
+test("a backup keeps the levels of a mapping and a large session", async () => {
+  const own = new Destination(new MemoryStore());
+  let manifest: Manifest | undefined;
+  await MqttScenario.run(async (mqtt) => {
+    await mqtt.client.quire.topic("plant").create({ partitions: 3 });
+    await mqtt.client.quire.mqtt().map("sp/#", "plant", { levels: [2, 4] });
+    const hub = await mqtt.raw(1, persistent("hub"));
+    const subscriptions = Array.from({ length: 1_001 }, (_, at) => ({ topic: `sp/${at}`, qos: 1, rh: 2 }) as const);
+    hub.send({ cmd: "subscribe", messageId: 1, subscriptions });
+    await hub.next("suback");
+    await hub.disconnect();
+    await (await mqtt.raw()).publish("sp/1000", "kept", RETAIN);
+    manifest = await backUp(mqtt, own);
+  });
+  assert.equal(mqttIn(manifest)?.coordinators[coordinatorOf("hub")]?.hasLargeSessions, true);
+  await MqttScenario.run(async (mqtt) => {
+    const { quire } = mqtt.client;
+    await restore(quire, manifest?.timeMs ?? 0, {}, own);
+    assert.deepEqual((await quire.mqtt().mappings()).mappings[0]?.levels, [2, 4]);
+    assert.deepEqual([await owedTo(mqtt, "hub"), await retainedIn(mqtt)], [["kept"], ["kept"]]);
+  });
+});

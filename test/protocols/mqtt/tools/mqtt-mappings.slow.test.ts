@@ -32,6 +32,11 @@ test("the commands map, locate and unmap names, and say what a change does", asy
   );
   assert.match((await quire("topic delete sensors --yes")).stderr, /quire mqtt unmap/);
   assert.match((await quire("mqtt unmap sensors/+")).stderr, /no mapping has the filter/);
+  assert.match(await succeed("mqtt map sensors/# sensors --levels 2,4"), /sensors\/# +sensors +3 +2,4\n/);
+  assert.match((await quire("mqtt map sensors/# sensors --levels 4,2")).stderr, /rising numbers from 1 to 64/);
+  assert.match((await quire("mqtt map sensors/# sensors --levels two")).stderr, /numbers such as 2,4/);
+  assert.match(await succeed("mqtt map sensors/# sensors"), /Nothing has changed/);
+  assert.doesNotMatch(await succeed("mqtt map sensors/# sensors --levels all"), /LEVELS/);
   await succeed("mqtt unmap sensors/#");
   assert.match(await succeed("mqtt mappings --name sensors/7"), /topic mqtt, because it matches no mapping/);
   assert.ok(

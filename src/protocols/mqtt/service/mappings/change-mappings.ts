@@ -10,9 +10,12 @@ import { awaitBrokers } from "../../../../server/routing/await-brokers.js";
 import { checkReady } from "../../../../server/routing/topics.js";
 import {
   type ChangedMappings,
+  checkLevels,
+  checkLevelsEnabled,
   checkMappingFilters,
   DEFAULT_MQTT_TOPIC,
   type MappingTable,
+  setsLevels,
 } from "../../model/mapping.js";
 import type { MappingsChange } from "../../state/mappings/mqtt-info.js";
 import { mqttOf } from "../../state/mappings/mqtt-mappings.js";
@@ -42,6 +45,10 @@ export async function setMappings(
   checkMappingFilters(change.mappings.map(({ filter }) => filter));
   for (const topic of topics) checkTopicName(topic);
   await mqtt.mappings.catchUp();
+  for (const { filter, levels = [] } of change.mappings.filter(setsLevels)) {
+    checkLevels(filter, levels);
+    checkLevelsEnabled(view.featureLevel);
+  }
   // A request with a misspelt topic must not create the default topic.
   const missing = topics.find((topic) => topic !== DEFAULT_MQTT_TOPIC && view.topic(topic) === undefined);
   if (missing !== undefined) throw topicNotFound(missing);

@@ -1,6 +1,5 @@
-import { partitionOfKey } from "../../../../base/algorithms/murmur2.js";
 import type { ClusterView } from "../../../../core/cluster/view.js";
-import { DEFAULT_MQTT_TOPIC, type Mapping, mappingLimits } from "../../model/mapping.js";
+import { DEFAULT_MQTT_TOPIC, type Mapping, mappingLimits, partitionOfName } from "../../model/mapping.js";
 import { covers, overlap, withoutShare } from "../../model/names.js";
 import type { MqttInfo } from "../../state/mappings/mqtt-info.js";
 import { mqttOf } from "../../state/mappings/mqtt-mappings.js";
@@ -16,6 +15,7 @@ type Table = readonly (Mapping & { readonly pattern: RegExp })[];
 export class MappingIndex {
   readonly sources: readonly Source[];
   readonly #info: MqttInfo;
+  readonly #unmapped: Pick<Mapping, "partitions">;
   readonly #present: Table;
   /** The present table, and then the former ones from the newest to the oldest. */
   readonly #tables: readonly { readonly table: Table; readonly untilMs: number }[];
@@ -25,6 +25,7 @@ export class MappingIndex {
   constructor(view: View, before: readonly Source[] = []) {
     this.#info = mqttOf(view);
     const { mappings, former, topics } = mqttOf(view);
+    this.#unmapped = { partitions: this.#info.defaultPartitions };
     this.#present = compile(mappings);
     const replaced = former.map(({ mappings, replacedMs }) => ({
       table: compile(mappings),
@@ -56,9 +57,8 @@ export class MappingIndex {
 
   homeOf(name: string, key: Buffer): Source | undefined {
     const mapping = firstMatch(this.#present, name);
-    const partitions = mapping?.partitions ?? this.#info.defaultPartitions;
     return this.#byTopic.get(mapping?.topic ?? DEFAULT_MQTT_TOPIC)?.[
-      partitions === 1 ? 0 : partitionOfKey(key, partitions)
+      partitionOfName(mapping ?? this.#unmapped, name, key)
     ];
   }
 
@@ -92,7 +92,7 @@ function firstMatch(table: Table, name: string): Mapping | undefined {
 }
 
 const compile = (mappings: readonly Mapping[]): Table =>
-  mappings.map(({ filter, topic, partitions }) => ({ filter, topic, partitions, pattern: patternOf(filter) }));
+  mappings.map((mapping) => ({ ...mapping, pattern: patternOf(mapping.filter) }));
 
 /**
  * Matches the same names as `covers`. A wildcard ends at the next slash, so the time is linear in the length of the

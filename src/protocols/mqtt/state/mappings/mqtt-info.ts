@@ -42,7 +42,10 @@ export interface StartMqtt {
 export interface MappingsChange {
   /** The change is refused with PRECONDITION_FAILED unless this is the present version, or nothing changes. */
   readonly expectedVersion: number;
-  /** With `partitions` 0, an existing mapping keeps its number, and a new one uses all partitions of its topic. */
+  /**
+   * With `partitions` 0, an existing mapping keeps its number, and a new one uses all partitions of its topic. It keeps
+   * its `levels` unless others or `WHOLE_NAME` are given.
+   */
   readonly mappings: readonly Mapping[];
   /** 0 keeps the number. */
   readonly defaultPartitions: number;

@@ -10,6 +10,7 @@ import {
   type Mapping,
   type MappingTable,
   mappingLimits,
+  WHOLE_NAME,
 } from "../../model/mapping.js";
 import {
   type DropDenied,
@@ -98,11 +99,17 @@ function changed(before: MqttInfo, command: SetMappings, { sections, acceptedTim
   const { version } = before;
   const info = started(before, command.added, sections);
   let { topics } = info;
-  const mappings = command.mappings.map(({ filter, topic: name, partitions }): Mapping => {
+  const mappings = command.mappings.map(({ filter, topic: name, partitions, levels: given = [] }): Mapping => {
     const topic = mappableTopic(name, partitions, sections);
     topics = withSource(topics, topic, command.added);
     const existing = info.mappings.find((each) => each.filter === filter && each.topic === name);
-    return { filter, topic: name, partitions: partitions || (existing ?? topic).partitions };
+    const levels = given.length === 0 ? (existing?.levels ?? []) : given.filter((level) => level !== WHOLE_NAME);
+    return {
+      filter,
+      topic: name,
+      partitions: partitions || (existing ?? topic).partitions,
+      ...(levels.length > 0 && { levels }),
+    };
   });
   const defaultPartitions = command.defaultPartitions || info.defaultPartitions;
   if (defaultPartitions !== info.defaultPartitions) mappableTopic(DEFAULT_MQTT_TOPIC, defaultPartitions, sections);

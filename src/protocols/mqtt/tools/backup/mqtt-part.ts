@@ -1,9 +1,10 @@
 import { sumOf } from "../../../../base/algorithms/sum-of.js";
-import { LARGE_SESSIONS_LEVEL, MQTT_LEVEL } from "../../../../base/feature-level.js";
+import { LARGE_SESSIONS_LEVEL, MAPPING_LEVELS_LEVEL, MQTT_LEVEL } from "../../../../base/feature-level.js";
 import { plural } from "../../../../base/text/format.js";
 import type { BackupPart, PartReport } from "../../../../tools/backup/backup-part.js";
 import { mqttKey } from "../../../../tools/backup/manifest.js";
 import type { RestorePoint } from "../../../../tools/backup/restore-point.js";
+import { setsLevels } from "../../model/mapping.js";
 import { captureMqtt } from "./capture-mqtt.js";
 import { hasMqtt, planMqtt } from "./plan-mqtt.js";
 import { restoreMqtt } from "./restore-mqtt.js";
@@ -17,7 +18,7 @@ export const mqttPart: BackupPart = {
     if (mqtt === undefined) return undefined;
     return {
       addTo: (manifest) => ({ ...manifest, mqtt }),
-      needsLevel10: hasLargeSessions(mqtt.coordinators),
+      needsLevel10: hasLargeSessions(mqtt.coordinators) || mqtt.mappings.some(setsLevels),
       // A change of the mappings moves retained messages, perhaps into a partition that was already read.
       changedSince: async () =>
         mqtt.version === (await run.quire.mqtt().mappings()).version ? undefined : "the MQTT mappings",
@@ -34,6 +35,8 @@ export const mqttPart: BackupPart = {
     await checkLevel(MQTT_LEVEL, "the backup has the state of MQTT, which needs");
     const plan = await planMqtt(quire, saved, topics);
     const [coordinators, { warnings }] = [[...plan.coordinators.values()], plan];
+    if (plan.table?.mappings.some(setsLevels))
+      await checkLevel(MAPPING_LEVELS_LEVEL, "the backup has MQTT mappings with levels, which need");
     if (hasLargeSessions(coordinators))
       await checkLevel(LARGE_SESSIONS_LEVEL, "the backup has MQTT sessions with over 1,000 subscriptions, which need");
     for (const { files } of [...plan.retained.flatMap(({ retained }) => retained), ...coordinators])

@@ -67,7 +67,10 @@ export async function planMqtt(quire: Quire, saved: MqttBackup, targets: readonl
   });
   const present = await quire.mqtt().mappings();
   const isSaved = (own: Mapping): boolean =>
-    saved.mappings.some(({ filter, partitions }) => filter === own.filter && partitions === own.partitions);
+    saved.mappings.some(
+      ({ filter, partitions, levels }) =>
+        filter === own.filter && partitions === own.partitions && levels?.join() === own.levels?.join(),
+    );
   const hasSameMappings =
     present.mappings.every(isSaved) && [0, saved.defaultPartitions].includes(present.defaultPartitions);
   const hasCurrentScans = saved.hasCurrentScans === true;
@@ -110,7 +113,7 @@ function planMappings(
     const [{ filter, topic, partitions }, own, target] = [mapping, ownOf(mapping), targetOf(mapping.topic)];
     if (own !== undefined) return [own];
     if (target !== undefined)
-      return [{ filter, topic: target.name, partitions: Math.min(partitions, target.source.partitions.length) }];
+      return [{ ...mapping, topic: target.name, partitions: Math.min(partitions, target.source.partitions.length) }];
     warnings.push(
       `the MQTT mapping of ${JSON.stringify(filter)} is left out with its topic ${topic}, ` +
         "so its MQTT topics go to another Quire topic",

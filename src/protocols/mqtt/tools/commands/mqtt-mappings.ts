@@ -6,7 +6,7 @@ import { type ConnectionArgs, connectionOptions, withQuire } from "../../../../c
 import { jsonOption } from "../../../../cli/options/shared-options.js";
 import { print, printJson, printMessage, table } from "../../../../cli/output/print.js";
 import type { ChangedMqttMappings, MqttAdmin, MqttMappings, Quire } from "../../../../client/index.js";
-import { DEFAULT_MQTT_TOPIC, mappingLimits } from "../../model/mapping.js";
+import { DEFAULT_MQTT_TOPIC, mappingLimits, parseLevels } from "../../model/mapping.js";
 
 const common = { ...jsonOption, ...connectionOptions };
 const filter = {
@@ -25,13 +25,14 @@ const COMPACTED =
 
 const mappingsTable = ({ mappings, defaultPartitions }: MqttMappings): string =>
   table(
-    ["POSITION", "FILTER", "TOPIC", "PARTITIONS"],
+    ["POSITION", "FILTER", "TOPIC", "PARTITIONS", ...(mappings.some(({ levels }) => levels) ? ["LEVELS"] : [])],
     [
-      ...mappings.map(({ filter, topic, partitions }, at) => [
+      ...mappings.map(({ filter, topic, partitions, levels }, at) => [
         String(at + 1),
         printable(filter),
         topic,
         String(partitions),
+        ...(levels ? [levels.join()] : []),
       ]),
       ["–", "(all others)", DEFAULT_MQTT_TOPIC, String(defaultPartitions || "–")],
     ],
@@ -90,15 +91,26 @@ export const mqttMapCommand = command({
       requiresArg: true,
       describe: "Spread the MQTT topics over this many partitions. Default: as before, or all of the topic",
     },
+    levels: {
+      type: "string",
+      requiresArg: true,
+      describe:
+        "Choose the partition by these levels of the MQTT topic, such as 2,4, or by all. Default: as before, or all",
+    },
     ...common,
   },
   examples: [
     ["$0 mqtt map 'sensors/#' sensors", "each record has the MQTT topic as its key"],
     ["$0 mqtt map '+/+/alarm' alarms --position 1", "wins over all other mappings"],
+    ["$0 mqtt map 'spBv1.0/#' plant --levels 2,4", "one partition for each Sparkplug node"],
   ],
-  run: ({ filter, topic, position, partitions, ...args }) =>
+  run: ({ filter, topic, position, partitions, levels, ...args }) =>
     change(args, async (mqtt, quire) => {
-      const changed = await mqtt.map(filter, topic, { position, partitions });
+      const changed = await mqtt.map(filter, topic, {
+        position,
+        partitions,
+        levels: levels === undefined ? undefined : parseLevels(levels),
+      });
       // The caller may lack the permission to describe the topic.
       const description = await quire
         .topic(topic)

@@ -1,0 +1,42 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { ownCall } from "../../../../src/base/call-context.js";
+import type { HostParts } from "../../../../src/protocols/mqtt/service/host/session-parts.js";
+import { SubscriptionRoom } from "../../../../src/protocols/mqtt/service/host/subscription-room.js";
+import { setMappings } from "../../../../src/protocols/mqtt/service/mappings/change-mappings.js";
+import type { MqttRouting } from "../../../../src/protocols/mqtt/service/mqtt-routing.js";
+
+const routingAt = (featureLevel: number) =>
+  ({ view: { featureLevel }, mqtt: { mappings: { catchUp: async () => {} } } }) as MqttRouting;
+
+function granted(featureLevel: number, prefix: string): number {
+  const host = { routing: routingAt(featureLevel), memory: { largeSessionBytes: 0 } } as HostParts;
+  const room = new SubscriptionRoom({ host, hasEnded: false });
+  let count = 0;
+  for (; room.refusalOf(prefix) === undefined; count++) room.count(prefix, 1);
+  return count;
+}
+
+test("a session has the limits of release 0.3.0 below feature level 10", () => {
+  const filters = ["a", "a".repeat(4_096), "$share/g/a"];
+  assert.deepEqual(
+    filters.map((filter) => granted(9, filter)),
+    [1_000, 128, 1_000],
+  );
+  assert.deepEqual(
+    filters.map((filter) => granted(10, filter)),
+    [100_000, 4_096, 1_000],
+  );
+});
+
+test("a mapping with levels is refused below feature level 10", async () => {
+  const mappings = [{ filter: "a/#", topic: "a", partitions: 0, levels: [2] }];
+  await assert.rejects(
+    setMappings(
+      routingAt(9),
+      { expectedVersion: 0, mappings, defaultPartitions: 0 },
+      ownCall(() => 1_000),
+    ),
+    { reason: "FEATURE_LEVEL_UNSUPPORTED" },
+  );
+});
