@@ -107,6 +107,14 @@ describe("the commands for access", () => {
     assert.deepEqual(await json("user list --prefix bot"), []);
   });
 
+  test("a suggested command quotes the name of its user", async () => {
+    const missing = await quire("rule allow 0A:1B;x read --topic t");
+    assert.match(missing.stderr, /There is no user 0A:1B;x yet.* quire user create '0A:1B;x'\n/);
+    assert.equal((await quire("rule allow oidc:ann read --topic t")).stderr, "");
+    await admin.security.createUser("$HOME");
+    assert.match((await quire("token list --user $HOME")).stdout, /quire token create --user '\$HOME'\n/);
+  });
+
   test("an access key is shown once, listed and revoked", async () => {
     await admin.security.createUser("rocket");
     const [, id, secret = ""] =

@@ -1,3 +1,5 @@
+import { isStoredName } from "../../base/access/access-names.js";
+import { shellWord } from "../../base/text/shell-word.js";
 import type { AccessRule, Quire } from "../../client/index.js";
 import { type ConnectionArgs, withQuire } from "../options/connection.js";
 import { plural, print, printJson, printMessage } from "../output/print.js";
@@ -13,7 +15,7 @@ export async function addRules(
     const unknown = await unknownUser(quire, rules[0]?.principal ?? "");
     const result = await quire.security.changeRules({ add: rules });
     if (unknown !== undefined)
-      printMessage(`There is no user ${unknown} yet. Check the name, or run: quire user create ${unknown}`);
+      printMessage(`There is no user ${unknown} yet. Check the name, or run: quire user create ${shellWord(unknown)}`);
     return result;
   });
   if (args.json) return printJson({ added, rules });
@@ -24,12 +26,12 @@ export async function addRules(
 }
 
 /**
- * A rule may come before its user, so a misspelt name is no error. Roles, `*` and the users of JWTs, whose names have a
- * colon, are not stored.
+ * A rule may come before its user, so a misspelt name is no error. Roles, `*`, devices and the users of JWTs are not
+ * stored.
  */
 async function unknownUser(quire: Quire, principal: string): Promise<string | undefined> {
-  const name = /^user:([^:*]+)$/.exec(principal)?.[1];
-  if (name === undefined) return undefined;
+  const name = /^user:(.+)$/.exec(principal)?.[1];
+  if (name === undefined || !isStoredName(name)) return undefined;
   const users = await quire.security.users({ prefix: name });
   return users.some((user) => user.name === name) ? undefined : name;
 }

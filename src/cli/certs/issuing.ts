@@ -4,6 +4,7 @@ import { createPublicKey } from "node:crypto";
 import { existsSync } from "node:fs";
 import { QuireError } from "../../base/errors.js";
 import { systemClock } from "../../base/system-ports.js";
+import { shellWord } from "../../base/text/shell-word.js";
 import {
   createKey,
   type Holder,
@@ -27,7 +28,8 @@ export async function issue(root: string, holder: Holder, validity: Validity): P
   checkSeparate(root, holder);
   const files = holderFiles(root, holder);
   if (existsSync(files.folder)) {
-    const option = holder.kind === "broker" ? `--broker ${holder.nodeId}` : `--${holder.kind} ${holder.name}`;
+    const option =
+      holder.kind === "broker" ? `--broker ${holder.nodeId}` : `--${holder.kind} ${shellWord(holder.name)}`;
     throw new QuireError(
       "INVALID_FIELD",
       `${files.folder} exists; to replace the certificate of ${holderName(holder)}, ` +

@@ -1,5 +1,6 @@
 import { QuireError } from "../../base/errors.js";
 import { systemClock } from "../../base/system-ports.js";
+import { shellWord } from "../../base/text/shell-word.js";
 import { formatTime } from "../access/access-output.js";
 import { command } from "../command-line/command.js";
 import { connectionOptions, withQuire } from "../options/connection.js";
@@ -25,7 +26,8 @@ export const tokenListCommand = command({
     }
     const tokens = users.flatMap(({ name, tokens: own }) => own.map((token) => ({ user: name, ...token })));
     if (args.json) return printJson(tokens);
-    if (tokens.length === 0) return print(`No tokens. To create one: quire token create --user ${args.user ?? "NAME"}`);
+    if (tokens.length === 0)
+      return print(`No tokens. To create one: quire token create --user ${shellWord(args.user ?? "NAME")}`);
     const expiry = (ms: number | undefined): string =>
       ms === undefined ? "never" : `${formatTime(ms)}${ms <= systemClock.wallMs() ? ", expired" : ""}`;
     const rows = tokens.map(({ user, id, createdMs, expiresMs, description, accessKey }) => [

@@ -70,6 +70,16 @@ test("a broker's certificate names its node and hosts, a user's only the user, a
   );
 });
 
+test("a name with punctuation survives a renewal, and is quoted in a suggested command", async () => {
+  using space = await withCertificates();
+  const name = '#Zoë, "A+B"; x';
+  await space.succeed("certs", "issue", "--user", name);
+  const refusal = await space.refusal("certs", "issue", "--user", name);
+  assert.ok(refusal.includes(`quire certs renew --user '${name}' `), refusal);
+  await space.succeed("certs", "renew", "--user", name);
+  assert.equal(new X509Certificate(space.read(`user-${name}/user.crt`)).toLegacyObject().subject.CN, name);
+});
+
 test("wrong arguments are refused with a remedy, and change no file", async () => {
   using space = await withCertificates();
   const before = space.contents();
