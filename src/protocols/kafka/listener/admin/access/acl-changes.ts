@@ -88,7 +88,7 @@ function subjectOf(acl: Acl): Subject {
 function principalOf(principal: string): string {
   const [, kind = "", name = ""] = /^(User|Role):(.*)$/s.exec(principal) ?? [];
   // In Kafka, these mean the subject of a certificate and the clients without a login. Such a denial would stop nobody.
-  if (/^User:(CN=|ANONYMOUS$)/.test(principal))
+  if (/^User:([\w.]+=.*[,+] *)?CN=/i.test(principal) || principal === "User:ANONYMOUS")
     return invalid(`the principal is ${shown(principal)}; name a user, or only the common name of its certificate`);
   if (kind === "Role" ? isAnyRole(name) : name === "*" || isAnyName(name)) return `${kind.toLowerCase()}:${name}`;
   return invalid(
