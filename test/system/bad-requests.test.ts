@@ -202,6 +202,8 @@ const UNCHECKED = [
   // Any text. A route whose author is no user is suspended.
   /^(search|authorship\.authors\[0\]\.user)$/,
   /\.kafka_configs\[0\]\.value$/,
+  // An import answers an invalid name with the outcome "skipped", and goes on with the other users.
+  /^users\[0\]\.name$/,
   // Filters are nearly any text, and a request that changes nothing may have any version.
   /^(mappings\[0\]\.filter|filter|expected_version)$/,
   // Ignored outside of `Records`; a set of bits that later clients may extend; any text.

@@ -98,7 +98,7 @@ const adminMethods: readonly MethodRow<Edge & MqttRouting<MqttParts>>[] = onlyFo
     deadlineMs: ADMIN_MS,
     writes: true,
     needs: altersCluster,
-    carriesSecret: () => true,
+    carriesSecret: ({ users }) => users.some(({ passwordHash }) => passwordHash !== ""),
     change: ({ users, dryRun }) =>
       dryRun ? undefined : { users: users.slice(0, IMPORTED_USERS_PER_REQUEST).map(({ name }) => shortened(name)) },
     handle: importUsers,

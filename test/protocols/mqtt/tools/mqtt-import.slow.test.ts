@@ -21,7 +21,7 @@ const NEWER = `$7$1000$${SALT.toString("base64")}$${pbkdf2Sync("x", SALT, 1000, 
 
 const PASSWORDS = [
   ...["\uFEFF# devices", `seven:${SEVEN}`, `Six:${SIX}`, `newer:${NEWER}`, `empty:${EMPTY}`, "plain:hunter2"],
-  ...["argon:$argon2id$v=19$m=47104,t=1,p=1$c2FsdA$aGFzaA", `root:${SEVEN}`, `taken:${SEVEN}`],
+  ...["argon:$argon2id$v=19$m=47104,t=1,p=1$c2FsdA$aGFzaA", `root:${SEVEN}`, `taken:${SEVEN}`, `a*:${SEVEN}`],
 ];
 const ACL = ["pattern write dev-%u/#", "user Six", "topic read dev-seven/living room", "user taken", "topic #"];
 
@@ -50,9 +50,9 @@ test("devices keep their passwords and rights, and the import can be tried and r
   await quire.security.createUser("taken");
 
   const tried = await run("--dry-run");
-  assert.deepEqual(tried.slice(0, 12), [
+  assert.deepEqual(tried.slice(0, 13), [
     ...["seven: created", "Six: created", "newer: created", "empty: skipped", "plain: skipped", "argon: skipped"],
-    ...["root: skipped", "taken: conflict", "role:mosquitto allow write dev-%u/#: created"],
+    ...["root: skipped", "taken: conflict", "a*: skipped", "role:mosquitto allow write dev-%u/#: created"],
     ...["user:Six allow read dev-seven/living room: created", "5 (readwrite #): skipped"],
     "dropping of denied messages: created",
   ]);
