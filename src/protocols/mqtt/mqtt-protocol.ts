@@ -39,7 +39,8 @@ function createMqttRouting({
   replicas,
   logger,
 }: Host): MqttRouting<MqttParts> {
-  const { strictSubscriptions, deniedPublish, strictMessages, splitOverlaps, emojiNames } = mqttConfig(config);
+  const { strictSubscriptions, deniedPublish, strictMessages, splitOverlaps, orderWills, emojiNames } =
+    mqttConfig(config);
   const routing: MqttRouting<MqttParts> = {
     ...core,
     get mqtt() {
@@ -48,6 +49,7 @@ function createMqttRouting({
     mqttBroker: {
       strictMessages,
       splitOverlaps,
+      orderWills,
       emojiNames,
       strictSubscriptions,
       deniedPublish,

@@ -44,6 +44,10 @@ const settings = {
       "Whether overlapping MQTT 5 subscriptions get one packet for each Subscription Identifier, " +
       "instead of one for all.",
   }),
+  orderWills: yesOrNo({
+    default: true,
+    doc: "Whether a CONNECT with a new client id waits until the former will of its device is published.",
+  }),
   receiveMax: integer({
     default: 1_024,
     min: 1,

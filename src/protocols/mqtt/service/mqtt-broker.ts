@@ -10,6 +10,8 @@ export interface MqttBroker {
   readonly strictMessages: boolean;
   /** The setting `mqtt.splitOverlaps`. */
   readonly splitOverlaps: boolean;
+  /** The setting `mqtt.orderWills`. */
+  readonly orderWills: boolean;
   /** The setting `mqtt.emojiNames`. */
   readonly emojiNames: boolean;
   /** The setting `mqtt.strictSubscriptions`. */

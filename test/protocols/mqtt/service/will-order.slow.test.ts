@@ -47,3 +47,19 @@ test("a newcomer neither ends an open connection with its will, nor touches the 
     assert.deepEqual(await mqtt.payloads(watcher), ["online", "gone"]);
     await twin.ping();
   }));
+
+test("without mqtt.orderWills, a client that returns in time has no will, although a newcomer has the same one", () =>
+  MqttScenario.run(
+    async (mqtt) => {
+      const watcher = await mqtt.raw(3);
+      await watcher.subscribe("box/state");
+      const former = await mqtt.raw(1, { clientId: "returns", ...willOf("offline") });
+      mqtt.broker(1).process?.die();
+      await former.ended();
+      await mqtt.raw(2, willOf("offline"));
+      await mqtt.raw(2, { clientId: "returns", ...willOf("offline") });
+      await mqtt.scenario.sleep(2 * mqttLimits.graceMs);
+      assert.deepEqual(await mqtt.payloads(watcher), []);
+    },
+    { flags: { "mqtt-order-wills": "false" } },
+  ));

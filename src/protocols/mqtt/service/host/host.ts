@@ -161,7 +161,8 @@ export class Host implements Sessions, HostParts {
       this.routing.mqtt.dropped.count("denied_publish", 1, { clientId, why: thrown.message });
       return undefined;
     }
-    const device = this.routing.view.featureLevel >= DEVICE_WILLS_LEVEL && {
+    const namesDevice = this.routing.mqttBroker.orderWills && this.routing.view.featureLevel >= DEVICE_WILLS_LEVEL;
+    const device = namesDevice && {
       device: deviceOf(call.caller.principal ?? "", will.message),
     };
     return { ...pendingPublishOf(name, record), caller: authorOf(call.caller), delayMs: will.delayMs, ...device };
