@@ -30,8 +30,8 @@ const ROUND_SCANS = 64;
 const ROUND_BYTES = 64 * KIB;
 
 /**
- * Sends the retained messages of new subscriptions, one round of pages at a time. Live messages wait meanwhile, so that no name
- * goes back to an older value.
+ * Sends the retained messages of new subscriptions, one round of pages at a time. Live messages wait meanwhile, so that
+ * no name goes back to an older value.
  */
 export class RetainedScans {
   readonly #session: SessionParts;
