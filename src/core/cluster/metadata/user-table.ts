@@ -56,8 +56,8 @@ export class UserTable {
 const bytesOf = (user: StoredUser): number => Buffer.byteLength(JSON.stringify(user));
 
 /**
- * Whether tokens, roles or notes need more room. A change of the password does not count, because it must work in a full
- * cluster too.
+ * Whether tokens, roles or notes need more room. A change of the password does not count, because it must work in a
+ * full cluster too.
  */
 const growsByRequest = (before: StoredUser, after: StoredUser): boolean =>
   JSON.stringify([after.roles, after.tokens, after.notes]).length >

@@ -30,14 +30,12 @@ const adminMethods: readonly MethodRow<Edge & MqttRouting<MqttParts>>[] = onlyFo
     writes: true,
     needs: altersCluster,
     change: ({ mappings, defaultPartitions }) => ({
-      mappings: mappings
-        .slice(0, mappingLimits.mappings)
-        .map(({ filter, topic, partitions, levels }) => ({
-          filter: shortened(filter),
-          topic: shortened(topic),
-          partitions,
-          ...(levels.length > 0 && { levels: levels.slice(0, mqttLimits.nameLevels) }),
-        })),
+      mappings: mappings.slice(0, mappingLimits.mappings).map(({ filter, topic, partitions, levels }) => ({
+        filter: shortened(filter),
+        topic: shortened(topic),
+        partitions,
+        ...(levels.length > 0 && { levels: levels.slice(0, mqttLimits.nameLevels) }),
+      })),
       defaultPartitions,
     }),
     handle: setMappings,

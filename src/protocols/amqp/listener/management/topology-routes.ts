@@ -123,8 +123,8 @@ export const topologyRoutes: Routes = {
 
   "GET definitions/:vhost?": async ({ routing, vhost, call }) => ok(await exportDefinitions(routing, vhost, call)),
   /**
-   * RabbitMQ answers without a body. Here it lists what was left out or narrowed, and an object that is refused fails the request,
-   * although the others are created.
+   * RabbitMQ answers without a body. Here it lists what was left out or narrowed, and an object that is refused fails
+   * the request, although the others are created.
    */
   async "POST definitions/:vhost?"({ routing, vhost, body, call }) {
     const entries = await importDefinitions(routing, body, { vhost, dryRun: false }, call);

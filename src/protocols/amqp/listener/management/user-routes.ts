@@ -95,7 +95,9 @@ function guarded(route: string, handle: Routes[string]): Routes[string] {
   };
 }
 
-/** Accepts only "no limit", which is a negative value. A quota is no substitute, because each broker counts it alone. */
+/**
+ * Accepts only "no limit", which is a negative value. A quota is no substitute, because each broker counts it alone.
+ */
 function setLimit({ parameters }: ApiRequest, names: readonly string[], value: unknown): Answer {
   const limit = oneOf("the limit in the path", parameters["limit"], names);
   if (Number(value) < 0) return NO_CONTENT;

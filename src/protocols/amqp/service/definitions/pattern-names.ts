@@ -26,7 +26,10 @@ type Sequence = readonly (string | symbol)[];
 /** Groups in a row multiply their alternatives. */
 const SEQUENCES_MAX = 100;
 const PATTERN_LENGTH_MAX = 4_000;
-/** Flags, look-arounds, verbs, quotations and POSIX classes change the meaning of the text around them, also of other alternatives. */
+/**
+ * Flags, look-arounds, verbs, quotations and POSIX classes change the meaning of the text around them, also of other
+ * alternatives.
+ */
 const CHANGES_MEANING = /\(\?(?!:)|\(\*|\\[Qc]|\[([:.=]).*\1\]/s;
 const TOKEN = /\\.|\[\^?\]?(?:\\.|[^\]\\])*\]|\(\?:|\.[*+](?![?+*{])|./gsu;
 const MARKS: Readonly<Record<string, symbol>> = { "^": START, $: END, ".*": REST, ".+": SOME, ".": DOT };
