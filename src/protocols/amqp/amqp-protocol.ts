@@ -31,7 +31,7 @@ export const amqpProtocol: Protocol = {
 };
 
 function createAmqpRouting({ routing: core, config }: Host): AmqpRouting {
-  const { confirmNeeds, passiveDeclareNeeds, suspendedRouteMs, exactPriorities } = amqpConfig(config);
+  const { confirmNeeds, passiveDeclareNeeds, impersonation, suspendedRouteMs, exactPriorities } = amqpConfig(config);
   const routing: AmqpRouting = {
     ...core,
     get amqp() {
@@ -44,6 +44,7 @@ function createAmqpRouting({ routing: core, config }: Host): AmqpRouting {
     },
     amqpConfirmNeeds: confirmNeeds,
     passiveDeclareNeeds,
+    hasImpersonation: impersonation,
     suspendedRouteMs,
     hasExactPriorities: exactPriorities,
   };

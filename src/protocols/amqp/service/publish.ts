@@ -36,6 +36,8 @@ export interface Publisher {
   readonly vhost: string;
   /** The only value that the property `user-id` may have, unless the user may impersonate others. */
   readonly user: string;
+  /** The setting `amqp.impersonation`. */
+  readonly hasImpersonation: boolean;
   readonly call: SessionCall;
   readonly lane: Pick<Lane, "each">;
 }
@@ -131,9 +133,9 @@ export class MessageRouter {
   }
 
   #checkUserId({ properties: { userId } }: AmqpMessage): void {
-    const { vhost, user, call } = this.#publisher;
+    const { vhost, user, hasImpersonation, call } = this.#publisher;
     if (userId === undefined || userId === user) return;
-    this.#mayImpersonate ??= mayImpersonate(call.permissions, vhost);
+    this.#mayImpersonate ??= hasImpersonation && mayImpersonate(call.permissions, vhost);
     if (!this.#mayImpersonate)
       throw preconditionFailed(`user_id property set to '${userId}' but authenticated user was '${user}'`);
   }
@@ -164,14 +166,14 @@ export function copyFor({ message, delayed }: Pick<RoutedMessage, "message" | "d
  * @throws QuireError as `MessageRouter.route`, or a queue's refusal
  */
 export async function publishMessage(
-  { amqp: { topology }, scheduler }: AmqpRouting,
+  { amqp: { topology }, scheduler, hasImpersonation }: AmqpRouting,
   message: AmqpMessage,
-  publisher: Omit<Publisher, "lane">,
+  publisher: Omit<Publisher, "lane" | "hasImpersonation">,
 ): Promise<boolean> {
   const { call } = publisher;
   const lane = scheduler.of(call);
   await call.turn(usageOf(message));
-  const routed = await new MessageRouter(topology, { ...publisher, lane }).route(message, true);
+  const routed = await new MessageRouter(topology, { ...publisher, hasImpersonation, lane }).route(message, true);
   if (routed.refusal !== undefined) throw routed.refusal;
   const answers = await publishAll(
     routed.queues.map((queue) => [queue, [copyFor(routed, queue)]] as const),

@@ -128,7 +128,13 @@ export class Publishing implements PublishingPart {
     const call = this.#port.publishCall();
     this.#batch = {
       call,
-      router: new MessageRouter(routing.amqp.topology, { vhost, user: connection.user, call, lane: connection.lane }),
+      router: new MessageRouter(routing.amqp.topology, {
+        vhost,
+        user: connection.user,
+        hasImpersonation: routing.hasImpersonation,
+        call,
+        lane: connection.lane,
+      }),
     };
     return this.#batch;
   }

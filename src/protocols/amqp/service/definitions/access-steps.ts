@@ -18,11 +18,11 @@ import { keyDerivations } from "../../../../server/security/logins/key-derivatio
 import { sourceOf } from "../../../../server/security/logins/source-of.js";
 import { onExchange } from "../../model/amqp-permissions.js";
 import type { FileEntry } from "../../model/definitions-file.js";
-import { changeAudited, notePermission, userNameProblem } from "./change-users.js";
+import { accessOf, changeAudited, setNotes, userNameProblem } from "./change-users.js";
 import { type Grant, keyOfRule, permissionGrants, rulesFor, TAGS, tagGrants } from "./grants.js";
 import { type Decision, type Importing, joined, type Step, skipped } from "./import-step.js";
 import { patternNames } from "./pattern-names.js";
-import { tagsNote } from "./user-access.js";
+import { denialsOf, permissionNote, tagsNote } from "./user-access.js";
 
 export const userSteps = (importing: Importing): Step[] =>
   importing.file.users.map((user) => ({
@@ -108,15 +108,17 @@ function decidePermission(
   topics: readonly FileEntry<"topic_permissions">[],
 ): Decision {
   const { vhost, user } = permission;
-  const { grants, narrowed: notes } = permissionGrants(permission);
+  const { grants: ofExpressions, narrowed: notes } = permissionGrants(permission);
+  const ofTopics: Grant[] = [];
   // A topic permission restricts the routing keys on one exchange. Without a denial, the rules above would allow all
   // keys.
   for (const topic of topics) {
     for (const operation of ["write", "read"] as const) {
       if (!patternNames(topic[operation]).names.includes("*"))
-        grants.push({ ...onExchange(operation, { vhost, name: topic.exchange }), deny: true });
+        ofTopics.push({ ...onExchange(operation, { vhost, name: topic.exchange }), deny: true });
     }
   }
+  const grants = [...ofExpressions, ...ofTopics];
   if (notes.length > 0)
     return grant(
       importing,
@@ -126,7 +128,18 @@ function decidePermission(
     );
   const { create, ...decision } = grant(importing, user, grants, "");
   if (create === undefined) return decision;
-  return { ...decision, create: () => create().then(() => notePermission(importing, user, vhost, permission)) };
+  return {
+    ...decision,
+    async create() {
+      const denials = new Set(denialsOf(permission).map(keyOfRule));
+      const present = denials.size === 0 ? [] : accessOf(importing.routing, user).foreignDenials(permission);
+      const shared = rulesFor(user, ofTopics)
+        .map(keyOfRule)
+        .filter((key) => denials.has(key));
+      await create();
+      await setNotes(importing, user, permissionNote(vhost, permission, [...present, ...shared]));
+    },
+  };
 }
 
 /** A rule for a missing user would apply to any later user of that name. */

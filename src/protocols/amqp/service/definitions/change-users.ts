@@ -128,27 +128,27 @@ export async function setPermission(changing: Changing, permission: FileEntry<"p
     [...access.usingRulesIn(vhost), ...access.notedDenials(vhost)],
     [...grants, ...ofTags],
   );
-  await notePermission(changing, user, vhost, permission);
+  await setNotes(changing, user, permissionNote(vhost, permission, access.foreignDenials(permission)));
 }
 
 export async function clearPermission(changing: Changing, access: UserAccess, vhost: string): Promise<void> {
   await replaceRules(changing, access, [...access.rulesIn(vhost), ...access.notedDenials(vhost)], []);
-  await notePermission(changing, access.name, vhost, undefined);
+  // Without a virtual host, nothing shows that the rules of a tag were removed, and a new permission would restore them.
+  const { notedTags: kept, givenTags: given } = access;
+  await setNotes(changing, access.name, {
+    ...permissionNote(vhost, undefined),
+    ...(kept.length < given.length && tagsNote(kept)),
+  });
 }
 
 /** The change of the rules is in the audit log already. Does nothing below the feature level of notes. */
-export async function notePermission(
+export async function setNotes(
   { routing, call }: Changing,
   user: string,
-  vhost: string,
-  permission: FileEntry<"permissions"> | undefined,
+  notes: NonNullable<SetUser["notes"]>,
 ): Promise<void> {
   if (routing.view.featureLevel < USER_NOTES_LEVEL) return;
-  await changeAccess(
-    routing,
-    { kind: "set-user", user, must: "exist", notes: permissionNote(vhost, permission) },
-    call,
-  );
+  await changeAccess(routing, { kind: "set-user", user, must: "exist", notes }, call);
 }
 
 function checkChangeable(routing: AmqpRouting, name: string): void {

@@ -62,7 +62,7 @@ export function tagGrants(tag: string, vhosts: readonly string[]): { grants: rea
 /** Whether some tag gives such a rule, in any virtual host. */
 export function isOfTag({ deny, operation, resource, name }: AccessRule): boolean {
   if (deny) return false;
-  if (resource === "vhost" && operation === "write") return true;
+  if (resource === "vhost" && operation === "write") return !name.endsWith("*");
   if ((resource === "exchange" || resource === "queue") && operation === "describe" && /^[^:]*:\*$/.test(name))
     return true;
   return ADMINISTRATOR.some((each) => each.operation === operation && each.resource === resource && each.name === name);

@@ -35,8 +35,11 @@ const TOKEN = /\\.|\[\^?\]?(?:\\.|[^\]\\])*\]|\(\?:|\.[*+](?![?+*{])|./gsu;
 const MARKS: Readonly<Record<string, symbol>> = { "^": START, $: END, ".*": REST, ".+": SOME, ".": DOT };
 /** A class that lists its characters, such as `[._-]`. A hyphen between two characters would make a range. */
 const LISTING_CLASS = /^\[-?(?:[\w.:/@]|\\[.-])+-?\]$/;
-/** After one of these tokens, `?` does not mean "optional". */
-const NO_ATOM = /^[*+?{}^$]$/;
+/**
+ * After one of these tokens, `?` does not mean "optional". RabbitMQ matches bytes, so in `é?` only the last byte is
+ * optional.
+ */
+const NO_ATOM = /^(?:[*+?{}^$]|\\?\P{ASCII})$/u;
 const NOTHING: PatternNames = { names: [], isExact: false };
 
 export function patternNames(pattern: string): PatternNames {

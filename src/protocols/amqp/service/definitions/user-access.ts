@@ -16,9 +16,14 @@ const permissionKey = (vhost: string): string => `amqp permission ${vhost}`;
 
 export const tagsNote = (tags: readonly string[]) => ({ [TAGS_KEY]: tags.length === 0 ? null : JSON.stringify(tags) });
 
-export const permissionNote = (vhost: string, given: VhostPermission | undefined) => ({
-  [permissionKey(vhost)]: given === undefined ? null : JSON.stringify([given.configure, given.write, given.read]),
+/** @param foreign the keys of those denials of the expressions that also have another origin, and so outlive them */
+export const permissionNote = (vhost: string, given: VhostPermission | undefined, foreign: readonly string[] = []) => ({
+  [permissionKey(vhost)]:
+    given === undefined ? null : JSON.stringify([given.configure, given.write, given.read, ...foreign]),
 });
+
+export const denialsOf = (permission: VhostPermission): AccessRule[] =>
+  rulesFor(permission.user, permissionGrants(permission).grants).filter(({ deny }) => deny);
 
 /** The virtual hosts by their names in rules. A list of users computes it once. */
 export const vhostsByRuleName = ({ amqp }: AmqpRouting): ReadonlyMap<string, string> =>
@@ -45,10 +50,13 @@ export class UserAccess {
     return this.#keys.has(keyOfRule(rule));
   }
 
+  get givenTags(): string[] {
+    return JSON.parse(this.#notes[TAGS_KEY] ?? "[]");
+  }
+
   /** The given tags whose rules the user still has. */
   get notedTags(): string[] {
-    const tags: string[] = JSON.parse(this.#notes[TAGS_KEY] ?? "[]");
-    return tags.filter((tag) => this.#hasAll(tagGrants(tag, this.vhosts).grants));
+    return this.givenTags.filter((tag) => this.#hasAll(tagGrants(tag, this.vhosts).grants));
   }
 
   /** Also has the tags whose rules the user got in another way. */
@@ -84,7 +92,17 @@ export class UserAccess {
   /** The denials that the noted expressions have brought. All others are an operator's, or a topic permission's. */
   notedDenials(vhost: string): AccessRule[] {
     const noted = this.#noted(vhost);
-    return noted === undefined ? [] : rulesFor(this.name, permissionGrants(noted).grants).filter(({ deny }) => deny);
+    if (noted === undefined) return [];
+    const foreign = new Set(this.#noteOf(vhost).slice(3));
+    return denialsOf(noted).filter((rule) => !foreign.has(keyOfRule(rule)));
+  }
+
+  /** The keys of those denials of new expressions that the user already has from elsewhere. */
+  foreignDenials(permission: VhostPermission): string[] {
+    const own = new Set(this.notedDenials(permission.vhost).map(keyOfRule));
+    return denialsOf(permission)
+      .map(keyOfRule)
+      .filter((key) => this.#keys.has(key) && !own.has(key));
   }
 
   permission(vhost: string): VhostPermission {
@@ -105,10 +123,12 @@ export class UserAccess {
   }
 
   #noted(vhost: string): VhostPermission | undefined {
-    const note = this.#notes[permissionKey(vhost)];
-    if (note === undefined) return undefined;
-    const [configure, write, read] = JSON.parse(note);
-    return { user: this.name, vhost, configure, write, read };
+    const [configure, write = "", read = ""] = this.#noteOf(vhost);
+    return configure === undefined ? undefined : { user: this.name, vhost, configure, write, read };
+  }
+
+  #noteOf(vhost: string): string[] {
+    return JSON.parse(this.#notes[permissionKey(vhost)] ?? "[]");
   }
 
   #hasAll(grants: readonly Grant[]): boolean {

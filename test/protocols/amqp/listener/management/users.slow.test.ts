@@ -8,7 +8,7 @@ import { callApi } from "./call-api.js";
 const [port = 0] = await freePorts(1);
 const FLAGS: Readonly<Record<number, string[]>> = {
   1: ["--amqp-management-listen", `127.0.0.1:${port}`],
-  2: ["--amqp-passive-declare-needs", "describe"],
+  2: ["--amqp-passive-declare-needs", "describe", "--amqp-impersonation", "false"],
 };
 const cluster = sharedCluster({
   flags: ["--auth-mode", "optional", "--auth-allow-plaintext", "true", "--auth-administrators", "root"],
@@ -65,12 +65,13 @@ test("a passive declaration needs no rule, unless a denial or the setting says o
 test("only an impersonator may name another user in user-id, and a denial wins", async (t) => {
   await importPublisher("relay", ["impersonator"]);
   await importPublisher("boss", ["administrator"]);
-  const publish = async (user: string) =>
-    await (await logIn(t, user))((channel) => {
+  const publish = async (user: string, nodeId = 1) =>
+    await (await logIn(t, user, nodeId))((channel) => {
       channel.sendToQueue("open", Buffer.alloc(1), { userId: "other" });
       return channel.waitForConfirms();
     });
   assert.deepEqual([await publish("relay"), await publish("boss")], [200, 406]);
+  assert.equal(await publish("relay", 2), 406, "the setting keeps the former meaning of the rule");
   await deny("relay", { operation: "write", resource: "vhost", name: "*" });
   assert.equal(await publish("relay"), 406);
 });
@@ -126,6 +127,44 @@ test("rules from elsewhere show as a difference, and an operator's denial surviv
   assert.deepEqual([(await read(path)).read, (await read("users/drifter")).tags], ["^(a\\..*)$", []]);
   assert.deepEqual([await status(`PUT ${path}`, given), await read(path)], [204, given]);
   assert.equal((await security.rules({ principal })).filter((rule) => rule.deny).length, 1);
+});
+
+test("a change removes only the denials that an expression has added", async () => {
+  const { security } = await cluster().brokers.connect();
+  const denials = async (user: string) =>
+    (await security.rules({ principal: `user:${user}` })).filter((rule) => rule.deny).map((rule) => rule.resource);
+  const put = (user: string, write: string) =>
+    status(`PUT permissions/%2F/${user}`, { configure: "", write, read: "" });
+  await importPublisher("fenced");
+  await deny("fenced", { operation: "write", resource: "exchange", name: "/:pay" });
+  for (const write of ["^pay.+", "^pay.+", ".*"]) assert.equal(await put("fenced", write), 204);
+  assert.deepEqual(await denials("fenced"), ["exchange"]);
+
+  await api("POST definitions", {
+    users: [{ name: "keyed", password: "long-secret" }],
+    permissions: [{ user: "keyed", vhost: "/", write: "^pay.+" }],
+    topic_permissions: [{ user: "keyed", vhost: "/", exchange: "pay", write: "^eu", read: ".*" }],
+  });
+  assert.deepEqual([await put("keyed", ".*"), await denials("keyed")], [204, ["exchange"]]);
+});
+
+test("a tag whose rule was removed does not return with a new permission", async () => {
+  await importPublisher("former", ["impersonator"]);
+  const { security } = await cluster().brokers.connect();
+  await security.changeRules({
+    remove: [{ principal: "user:former", deny: false, operation: "write", resource: "vhost", name: "/" }],
+  });
+  assert.equal(await status("DELETE permissions/%2F/former"), 204);
+  assert.equal(await status("PUT permissions/%2F/former", { configure: "", write: ".*", read: "" }), 201);
+  assert.deepEqual((await read("users/former")).tags, []);
+});
+
+test("setting a user keeps its rule for all virtual hosts", async () => {
+  const { security } = await cluster().brokers.connect();
+  const principal = "user:roamer";
+  await security.changeRules({ add: [{ principal, deny: false, operation: "write", resource: "vhost", name: "*" }] });
+  assert.equal(await status("PUT users/roamer", { tags: "" }), 201);
+  assert.equal((await security.rules({ principal })).length, 1);
 });
 
 test("what Quire cannot enforce is refused, and changes nothing", async () => {

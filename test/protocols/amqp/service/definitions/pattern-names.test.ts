@@ -23,6 +23,8 @@ test("literals, prefixes and alternatives become names, and all else is narrowed
     ["^(a.+|a)$", "a* a", true],
     ["^[[:alpha:]|]|a$", "", false],
     ["^a.+b", "", false],
+    ["^café?$", "", false],
+    ["^caf(é)?$", "caf café", true],
     ["^a?+a$", "", false],
     ["^ab*", "", false],
     ["^a\\*$", "", false],
