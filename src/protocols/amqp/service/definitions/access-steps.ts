@@ -85,7 +85,8 @@ function decideTag(
     return skipped(
       "the tag applies to the virtual hosts in which the user has permissions, and the definitions have none",
     );
-  return grant(importing, user, grants, lost);
+  const isOff = tag === "impersonator" && !importing.routing.hasImpersonation;
+  return grant(importing, user, grants, isOff ? "it has no effect until brokers have amqp.impersonation: true" : lost);
 }
 
 export const permissionSteps = (importing: Importing): Step[] => {

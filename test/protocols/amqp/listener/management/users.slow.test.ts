@@ -7,8 +7,8 @@ import { callApi } from "./call-api.js";
 
 const [port = 0] = await freePorts(1);
 const FLAGS: Readonly<Record<number, string[]>> = {
-  1: ["--amqp-management-listen", `127.0.0.1:${port}`],
-  2: ["--amqp-passive-declare-needs", "describe", "--amqp-impersonation", "false"],
+  1: ["--amqp-management-listen", `127.0.0.1:${port}`, "--amqp-impersonation", "true"],
+  2: ["--amqp-passive-declare-needs", "describe"],
 };
 const cluster = sharedCluster({
   flags: ["--auth-mode", "optional", "--auth-allow-plaintext", "true", "--auth-administrators", "root"],
@@ -71,7 +71,7 @@ test("only an impersonator may name another user in user-id, and a denial wins",
       return channel.waitForConfirms();
     });
   assert.deepEqual([await publish("relay"), await publish("boss")], [200, 406]);
-  assert.equal(await publish("relay", 2), 406, "the setting keeps the former meaning of the rule");
+  assert.equal(await publish("relay", 2), 406, "the default keeps the former meaning of the rule");
   await deny("relay", { operation: "write", resource: "vhost", name: "*" });
   assert.equal(await publish("relay"), 406);
 });

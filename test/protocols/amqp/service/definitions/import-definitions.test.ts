@@ -285,3 +285,14 @@ test("the hash of an empty password admits nobody, as in RabbitMQ", async () => 
   const hasPassword = (user: string) => users.find(({ name }) => name === user)?.hasPassword;
   assert.deepEqual([hasPassword("blank"), hasPassword("filled")], [false, true]);
 });
+
+test("an import says that the tag impersonator needs its setting", async () => {
+  const entries = await importing(
+    {
+      users: [{ ...userEntry("relay", "long-secret"), tags: ["impersonator"] }],
+      permissions: [{ user: "relay", vhost: "/", configure: "", write: ".*", read: "" }],
+    },
+    true,
+  );
+  assert.match(entries.find(({ kind }) => kind === "tag")?.reason ?? "", /amqp\.impersonation: true/);
+});
