@@ -62,7 +62,7 @@ test("a slow subscriber stops nobody: it loses QoS 0, is disconnected for QoS 1,
     assert.equal(mqtt.dropped("slow_subscriber"), 1 + fitting);
     const kept = (await mqtt.payloads(stored)).filter((payload) => payload !== "zero");
     assert.deepEqual(kept, numbers(fitting + 1).map(String));
-    assert.deepEqual(memory, { queued: mqttLimits.queuedPerBroker, publishingBytes: 0 });
+    assert.deepEqual(memory, { queued: mqttLimits.queuedPerBroker, publishingBytes: 0, largeSessionBytes: 0 });
   }));
 
 test("a subscriber misses no retained message that moves to another topic during its scan", () =>

@@ -247,7 +247,7 @@ test("a change of a quota keeps its other limits, and an invalid or only validat
     errorsOf(await send(2, AlterClientQuotasClient, { entries: [{ entity, ops, ...entry }], validateOnly }));
   for (const value of [0, -1, 0.5, Number.NaN])
     assert.equal(await alter({ ops: [{ key: "producer_byte_rate", value }] }), "INVALID_REQUEST");
-  for (const entityName of ["", "*", "Ada"])
+  for (const entityName of ["", "*", "Ada%"])
     assert.equal(await alter({ entity: [{ entityType: "user", entityName }] }), "INVALID_REQUEST");
   for (const entry of [
     { entity: [] },
