@@ -133,7 +133,8 @@ export async function setPermission(changing: Changing, permission: FileEntry<"p
 
 export async function clearPermission(changing: Changing, access: UserAccess, vhost: string): Promise<void> {
   await replaceRules(changing, access, [...access.rulesIn(vhost), ...access.notedDenials(vhost)], []);
-  // Without a virtual host, nothing shows that the rules of a tag were removed, and a new permission would restore them.
+  // Without a virtual host, nothing shows that the rules of a tag were removed, and a new permission would restore
+  // them.
   const { notedTags: kept, givenTags: given } = access;
   await setNotes(changing, access.name, {
     ...permissionNote(vhost, undefined),
