@@ -1,3 +1,4 @@
+/** Reads the PROXY header of a listed load balancer before a port handles its connection. */
 import type { Server, Socket } from "node:net";
 import { inRanges } from "../../base/address-ranges.js";
 import type { Clock, Logger } from "../../base/ports.js";

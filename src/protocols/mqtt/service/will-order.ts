@@ -1,3 +1,4 @@
+/** Lets a CONNECT wait for the wills that its device has left under other client ids. */
 import { hash } from "node:crypto";
 import { type CallContext, countdown, ownCall } from "../../../base/call-context.js";
 import { DEVICE_WILLS_LEVEL } from "../../../base/feature-level.js";

@@ -1,3 +1,4 @@
+/** Lets each user fail once from an address without delaying the other users behind it. */
 import type { Clock } from "../../../base/ports.js";
 import { RecentMap } from "./recent-map.js";
 

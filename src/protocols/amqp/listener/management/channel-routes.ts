@@ -1,3 +1,4 @@
+/** Lists the channels of all brokers for RabbitMQ's tools. */
 import { LISTED_CHANNELS_LEVEL } from "../../../../base/feature-level.js";
 import { levelNotReached } from "../../../../base/refusals.js";
 import { filterInTurns, mapInTurns } from "../../../../base/scheduler/long-lists.js";

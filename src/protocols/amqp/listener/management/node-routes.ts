@@ -1,3 +1,4 @@
+/** Shows the brokers as RabbitMQ's nodes. */
 import { shown } from "../../../../base/shown.js";
 import { DESCRIBE_CLUSTER } from "./cluster-routes.js";
 import { notFound } from "./http-problem.js";

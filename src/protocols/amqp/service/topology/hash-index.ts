@@ -1,3 +1,4 @@
+/** Chooses the destination of a message among the bindings of a consistent-hash exchange. */
 import { crc32 } from "../../../../base/algorithms/crc32.js";
 import { murmur2 } from "../../../../base/algorithms/murmur2.js";
 import { hashedBytesOf } from "../../model/consistent-hash.js";

@@ -1,3 +1,4 @@
+/** Decides whether a session and its broker have room for a further subscription. */
 import { QuireError } from "../../../../base/errors.js";
 import { LARGE_SESSIONS_LEVEL } from "../../../../base/feature-level.js";
 import { treeBytesOf } from "../../model/filter-tree.js";

@@ -1,3 +1,4 @@
+/** Gathers the statistics below `$SYS/broker` while a client subscribes to them. */
 import { sumOf } from "../../../../base/algorithms/sum-of.js";
 import type { Timer } from "../../../../base/ports.js";
 import { runSliced, visitEach } from "../../../../base/scheduler/sliced.js";

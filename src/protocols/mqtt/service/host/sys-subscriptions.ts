@@ -1,3 +1,4 @@
+/** The subscriptions of one connection to the statistics below `$SYS/broker`. */
 import { replicaSetId } from "../../../../base/ids.js";
 import { NO_PROPERTIES, type StoredMessage } from "../../model/message.js";
 import { covers } from "../../model/names.js";

@@ -1,3 +1,4 @@
+/** The command `quire mqtt import`, for the users and rules of a Mosquitto. */
 import { isStoredName, STORED_NAMES } from "../../../../base/access/access-names.js";
 import { QuireError } from "../../../../base/errors.js";
 import { formatCount } from "../../../../base/text/format.js";
