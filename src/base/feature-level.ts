@@ -249,5 +249,8 @@ export const CHANGED_ROWS_LEVEL = 10;
 /** A stored user can have notes. Brokers of lower levels would drop them. */
 export const USER_NOTES_LEVEL = 10;
 
+/** A virtual host of AMQP can have a description and limits, and a broker can be asked for its share of a limit. */
+export const AMQP_LIMITS_LEVEL = 10;
+
 /** A broker can be asked for its AMQP channels. */
 export const LISTED_CHANNELS_LEVEL = 10;

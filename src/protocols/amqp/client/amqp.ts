@@ -1,6 +1,6 @@
 import { authorshipIn, type WithAuthorship } from "../../../base/access/authors.js";
 import { QuireError } from "../../../base/errors.js";
-import { AMQP_RULES_LEVEL } from "../../../base/feature-level.js";
+import { AMQP_LIMITS_LEVEL, AMQP_RULES_LEVEL } from "../../../base/feature-level.js";
 import type { ImportEntry, ImportOutcome } from "../../../base/import-entry.js";
 import { limits } from "../../../base/limits.js";
 import { finish } from "../../../base/scheduler/sliced.js";
@@ -20,6 +20,7 @@ import type { AmqpKind, AmqpObject } from "../model/descriptions.js";
 import { type ListedObjects, objectFrom, objectMessage } from "../model/object-messages.js";
 import { jsonOfTable, tableOfJson } from "../model/table-json.js";
 import type { FormerTtl } from "../model/topology.js";
+import { hasDetails } from "../model/vhost-details.js";
 import type { AmqpDeclarations, AmqpNames, AmqpObjects, AmqpQueueStorage } from "./amqp-description.js";
 import { definitionsParts } from "./definitions-parts.js";
 
@@ -68,7 +69,14 @@ const NOT_FOUND = ["VHOST_NOT_FOUND", "EXCHANGE_NOT_FOUND", "QUEUE_NOT_FOUND", "
 
 /** The fields that a declaration may have, with their defaults. */
 const FIELDS: { readonly [Kind in AmqpKind]: Record<keyof AmqpDeclarations[Kind], unknown> } = {
-  vhost: { name: "", defaultQueueType: undefined },
+  vhost: {
+    name: "",
+    defaultQueueType: undefined,
+    description: undefined,
+    tags: undefined,
+    maxConnections: undefined,
+    maxQueues: undefined,
+  },
   policy: { vhost: "/", name: "", pattern: "", applyTo: "all", priority: 0, definition: {} },
   exchange: { vhost: "/", name: "", type: "direct", durable: true, autoDelete: false, internal: false, arguments: {} },
   queue: { vhost: "/", name: "", durable: true, arguments: {}, attach: undefined },
@@ -228,7 +236,9 @@ export class AmqpAdmin {
     restored: WithAuthorship = {},
   ): Promise<void> {
     if (object.kind === "vhost" && (object.spec.defaultQueueType ?? "classic") !== "classic")
-      await this.#checkQueueTypesEnabled(callLimits);
+      await this.#checkLevel("a default queue type", AMQP_RULES_LEVEL, callLimits);
+    if (object.kind === "vhost" && hasDetails(object.spec))
+      await this.#checkLevel("a limit or description of a virtual host", AMQP_LIMITS_LEVEL, callLimits);
     await this.#change(
       amqpService.DeclareAmqpObject,
       { object: objectMessage(object), ...(attach && { attach }), ...restored },
@@ -236,15 +246,19 @@ export class AmqpAdmin {
     );
   }
 
-  /** A broker of release 0.3.0 would ignore the default type. */
-  async #checkQueueTypesEnabled({ timeoutMs = this.#options.adminTimeoutMs, signal }: CallLimits): Promise<void> {
+  /** A broker of release 0.3.0 would ignore the newer fields of a virtual host. */
+  async #checkLevel(
+    feature: string,
+    needed: number,
+    { timeoutMs = this.#options.adminTimeoutMs, signal }: CallLimits,
+  ): Promise<void> {
     const { metadata } = await this.#calls.call(
       clusterService.GetMetadata,
       { pageSize: 1 },
       { timeoutMs, ...(signal && { signal }) },
     );
     const level = Math.max(1, metadata?.featureLevel ?? 0);
-    if (level < AMQP_RULES_LEVEL) throw amqpNotEnabled(level, "a default queue type", AMQP_RULES_LEVEL);
+    if (level < needed) throw amqpNotEnabled(level, feature, needed);
   }
 
   async #all<Kind extends AmqpKind>(

@@ -16,6 +16,10 @@ export const amqpLimits = {
   storedBindings: 250_000,
   policies: 1_000,
   storedBytes: 32 * MIB,
+  /** The description of a virtual host. */
+  descriptionBytes: 1_024,
+  /** The wait for another broker's share of `max-connections`, `max-channels` or `max-queues`. */
+  usageMs: 1_000,
   /** The pattern of a policy. Matching takes at most one step for each instruction and each character of a name. */
   patternLength: 1_024,
   patternInstructions: 1_024,

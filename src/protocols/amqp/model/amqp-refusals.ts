@@ -40,5 +40,8 @@ export const queueFull = (at: AmqpName, limit: string): QuireError =>
     },
   );
 
+export const queueLimitReached = (at: AmqpName, limit: number): QuireError =>
+  preconditionFailed(`cannot declare queue '${at.name}': queue limit in vhost '${at.vhost}' (${limit}) is reached`, at);
+
 export const preconditionFailed = (message: string, at?: AmqpName): QuireError =>
   new QuireError("PRECONDITION_FAILED", message, at && detailsOf(at));

@@ -9,7 +9,8 @@ import { finish, type Sliced } from "../../../base/scheduler/sliced.js";
 import { shown } from "../../../base/shown.js";
 import { sortedJson } from "../../../base/sorted-json.js";
 import { tableOfJson } from "./table-json.js";
-import { QUEUE_TYPES, type QueueType } from "./topology.js";
+import { QUEUE_TYPES, type QueueType, type VhostDetails } from "./topology.js";
+import { type NamedLimits, USER_LIMITS, VHOST_LIMITS } from "./vhost-details.js";
 
 type Json = Readonly<Record<string, unknown>>;
 
@@ -56,6 +57,18 @@ const words: FieldType<readonly string[]> = {
       : undefined;
   },
 };
+/** Leaves out everything else, because the value of another parameter may be any JSON, and may have passwords. */
+const limits: FieldType<NamedLimits> = {
+  expected: "an object with whole numbers",
+  read(value) {
+    const json = Array.isArray(value) ? object.read(value) : value;
+    const given = [...VHOST_LIMITS, ...USER_LIMITS].flatMap((name) =>
+      isJsonObject(json) && json[name] !== undefined ? [[name, json[name]] as const] : [],
+    );
+    if (!given.every(([, limit]) => Number.isSafeInteger(limit))) return undefined;
+    return Object.fromEntries(given.map(([name, limit]) => [name, Math.max(-1, limit as number)]));
+  },
+};
 const or = <Value>(type: FieldType<Value>, otherwise: Value): FieldType<Value> => ({
   ...type,
   read: (value) => type.read(value ?? otherwise),
@@ -67,19 +80,19 @@ const named = { vhost: text, name: text };
 
 /** The lists of a file, in an order in which no entry needs a later one. */
 const FIELDS = {
-  vhosts: { name: text, default_queue_type: optional, metadata: table },
+  vhosts: { name: text, default_queue_type: optional, description: optional, tags: or(words, []), metadata: table },
   users: {
     name: text,
     password_hash: optional,
     password: optional,
     hashing_algorithm: optional,
     tags: or(words, []),
-    limits: table,
+    limits,
   },
   permissions: { vhost: text, user: text, configure: optional, write: optional, read: optional },
   topic_permissions: { vhost: text, user: text, exchange: text, write: optional, read: optional },
   global_parameters: { name: text },
-  parameters: { ...named, component: text },
+  parameters: { ...named, component: text, value: limits },
   policies: { ...named, pattern: text, "apply-to": or(text, "all"), priority: or(integer, 0), definition: object },
   exchanges: {
     ...named,
@@ -219,3 +232,9 @@ function onlyVhost(file: DefinitionsFile, vhost: string): DefinitionsFile {
 export const defaultQueueTypeOf = (vhost: FileEntry<"vhosts">): QueueType | undefined =>
   QUEUE_TYPES.find((type) => type === vhost.default_queue_type) ??
   QUEUE_TYPES.find((type) => type === vhost.metadata["default_queue_type"]);
+
+/** An export has the description and the tags in `metadata`, and a request beside it. */
+export const textsOf = ({ description, tags, metadata }: FileEntry<"vhosts">): VhostDetails => ({
+  description: description || (text.read(metadata["description"]) ?? ""),
+  tags: (tags.length > 0 ? tags : (words.read(metadata["tags"]) ?? [])).join(","),
+});

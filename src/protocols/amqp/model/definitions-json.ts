@@ -5,12 +5,23 @@ import { type AmqpKind, type AmqpQueuePlace, type AmqpSpecs, isBuiltIn, keyOfNam
 import { queueTypeOf } from "./queue-rules.js";
 import { jsonOfTable } from "./table-json.js";
 import type { AmqpQueueSpec, BindingSpec, ExchangeSpec, PolicySpec, VhostSpec } from "./topology.js";
+import { limitsOfDetails } from "./vhost-details.js";
 
-/** RabbitMQ imports the default queue type from `metadata`, and shows it in both places. */
-export const vhostJson = ({ name, defaultQueueType: type }: VhostSpec) => ({
-  name,
-  ...(type !== undefined && { default_queue_type: type, metadata: { default_queue_type: type } }),
-});
+/** RabbitMQ imports these fields from `metadata`, and shows them in both places. */
+export function vhostJson({ name, defaultQueueType: type, description, tags }: VhostSpec) {
+  const metadata = {
+    ...(type !== undefined && { default_queue_type: type }),
+    ...(description !== undefined && { description }),
+    ...(tags !== undefined && { tags: tags.split(",") }),
+  };
+  return { name, ...(Object.keys(metadata).length > 0 && { ...metadata, metadata }) };
+}
+
+/** Has an entry for each virtual host with a limit. */
+export const vhostLimitsJson = (vhosts: readonly VhostSpec[]) =>
+  vhosts
+    .map((spec) => ({ vhost: spec.name, value: limitsOfDetails(spec) }))
+    .filter(({ value }) => Object.keys(value).length > 0);
 
 export const exchangeJson = ({ vhost, name, type, durable, autoDelete, internal, arguments: table }: ExchangeSpec) => ({
   ...{ name, vhost, type, durable, auto_delete: autoDelete, internal },
@@ -75,7 +86,11 @@ export function* definitionsJson(lists: ObjectLists, vhost: string | undefined):
     ...(vhost === undefined
       ? { rabbitmq_definition_format: "cluster", vhosts: lists.vhost.map(vhostJson), users: [], permissions: [] }
       : { rabbitmq_definition_format: "single_virtual_host", original_vhost_name: vhost }),
-    parameters: [],
+    parameters: yield* placed(vhostLimitsJson(lists.vhost), (entry) => ({
+      ...entry,
+      component: "vhost-limits",
+      name: "limits",
+    })),
     policies: yield* placed(lists.policy, policyJson),
     // An import would give the default type to a queue that is older than the default.
     queues: yield* placed(lists.queue, (queue) => ({

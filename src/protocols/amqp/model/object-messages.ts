@@ -20,6 +20,7 @@ import { ttlPeriod } from "./queue-ttl.js";
 import { encodeTable, readTable } from "./table-codec.js";
 import { jsonOfTable, tableOfJson } from "./table-json.js";
 import type { BindingSpec, ExchangeType, FormerTtl, PolicySpec, QueueType } from "./topology.js";
+import { givenDetails } from "./vhost-details.js";
 
 interface Messages {
   readonly vhost: AmqpVhostMessage;
@@ -31,7 +32,7 @@ interface Messages {
 
 /** An object as a list returns it. */
 export interface ListedObjects extends AmqpSpecs {
-  readonly vhost: AmqpSpecs["vhost"] & Omit<Messages["vhost"], "defaultQueueType">;
+  readonly vhost: AmqpSpecs["vhost"] & Pick<Messages["vhost"], "policies" | "exchanges" | "queues" | "bindings">;
   readonly exchange: AmqpSpecs["exchange"] & Pick<Messages["exchange"], "bindings">;
   readonly queue: AmqpQueueDescription & { readonly ttls: readonly FormerTtl[] };
 }
@@ -63,8 +64,9 @@ export function queueMessage(
 }
 
 const READERS: { readonly [Kind in AmqpKind]: (message: Messages[Kind]) => ListedObjects[Kind] } = {
-  vhost: ({ name, policies, exchanges, queues, bindings, defaultQueueType }) => ({
+  vhost: ({ name, policies, exchanges, queues, bindings, defaultQueueType, ...details }) => ({
     ...{ name, policies, exchanges, queues, bindings },
+    ...givenDetails(details),
     ...(defaultQueueType && { defaultQueueType: defaultQueueType as QueueType }),
   }),
   policy: ({ vhost, name, pattern, applyTo, priority, definitionJson }) => ({

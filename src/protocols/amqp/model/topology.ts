@@ -17,7 +17,17 @@ export type ExchangeType = (typeof EXCHANGE_TYPES)[number];
 
 export const QUEUE_TYPES: readonly QueueType[] = ["classic", "quorum", "stream"];
 
-export interface VhostSpec {
+/** From feature level 10 on. In a declaration, an absent field stays, and an empty text or -1 removes it. */
+export interface VhostDetails {
+  readonly description?: string | undefined;
+  /** Separated by commas. */
+  readonly tags?: string | undefined;
+  /** These two count in the whole cluster. */
+  readonly maxConnections?: number | undefined;
+  readonly maxQueues?: number | undefined;
+}
+
+export interface VhostSpec extends VhostDetails {
   readonly name: string;
   /**
    * The type of later queues whose declarations name none. A declaration of the virtual host without it changes

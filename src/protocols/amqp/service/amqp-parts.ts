@@ -7,6 +7,7 @@ import type { StoredTopology } from "./temporary/temporary-port.js";
 import { createTemporaryQueues } from "./temporary/temporary-queues.js";
 import { defineAmqpCalls } from "./topology/amqp-calls.js";
 import { LocalTopology } from "./topology/local-topology.js";
+import { UsageLimits } from "./usage-limits.js";
 
 export function createAmqpParts(routing: AmqpRouting): AmqpParts {
   const temporary = createTemporaryQueues(routing, storedTopologyOf(amqpOf(routing.view)));
@@ -14,6 +15,7 @@ export function createAmqpParts(routing: AmqpRouting): AmqpParts {
     topology: new LocalTopology(routing, temporary),
     calls: defineAmqpCalls(routing),
     temporary,
+    limits: new UsageLimits(routing),
     transactions: new AmqpTransactions(routing, routing.ownProducerIds),
   };
 }

@@ -4,6 +4,7 @@ import type { AmqpTransactions } from "./amqp-transactions.js";
 import type { RelayOptions, TemporaryQueues } from "./temporary/temporary-port.js";
 import type { AmqpCalls } from "./topology/amqp-calls.js";
 import type { ConfirmNeeds, Topology } from "./topology-port.js";
+import type { UsageLimits } from "./usage-limits.js";
 
 /** `Routing` with the parts that only AMQP uses. */
 export interface AmqpRouting extends Routing {
@@ -28,5 +29,6 @@ export interface AmqpParts {
   readonly topology: Topology;
   readonly calls: AmqpCalls;
   readonly temporary: TemporaryQueues;
+  readonly limits: UsageLimits;
   readonly transactions: AmqpTransactions;
 }

@@ -169,6 +169,7 @@ async function withCounts(edge: Edge & AmqpRouting, name: string, context: CallC
   return {
     name,
     defaultQueueType: edge.amqp.topology.defaultQueueType(name) ?? "",
+    ...edge.amqp.topology.vhostDetails(name),
     policies: (await list("policy")).length,
     exchanges: (await list("exchange")).filter((exchange) => !isBuiltIn(exchange)).length,
     queues: (await list("queue")).length,

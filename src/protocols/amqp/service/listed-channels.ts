@@ -1,3 +1,4 @@
+import { SetsByKey } from "../../../base/algorithms/sets-by-key.js";
 import { amqpLimits } from "../model/amqp-limits.js";
 import type { ListedConsumer } from "./listed-consumers.js";
 
@@ -23,25 +24,51 @@ export interface ListedChannel
 }
 
 interface ChannelSource {
+  readonly size: number;
   listed(): Iterable<ListedChannel>;
 }
 
-/** The channels of this broker. A connection registers once, so opening a channel costs nothing here. */
-export class ListedChannels {
-  readonly #vhosts = new Map<ChannelSource, string>();
+export type ConnectionOwner = Pick<ListedChannel, "vhost" | "user">;
 
-  add(connection: ChannelSource, vhost: string): void {
-    this.#vhosts.set(connection, vhost);
+/** The connections of this broker with their channels. A connection registers once, so a new channel costs nothing. */
+export class ListedChannels {
+  readonly #owners = new Map<ChannelSource, ConnectionOwner>();
+  readonly #byVhost = new SetsByKey<string, ChannelSource>();
+  readonly #byUser = new SetsByKey<string, ChannelSource>();
+
+  add(connection: ChannelSource, owner: ConnectionOwner): void {
+    this.#owners.set(connection, owner);
+    this.#byVhost.add(owner.vhost, connection);
+    this.#byUser.add(owner.user, connection);
   }
 
   delete(connection: ChannelSource): void {
-    this.#vhosts.delete(connection);
+    const owner = this.#owners.get(connection);
+    if (owner === undefined) return;
+    this.#owners.delete(connection);
+    this.#byVhost.delete(owner.vhost, connection);
+    this.#byUser.delete(owner.user, connection);
+  }
+
+  connectionsIn(vhost: string): number {
+    return this.#byVhost.get(vhost).size;
+  }
+
+  connectionsOf(user: string): number {
+    return this.#byUser.get(user).size;
+  }
+
+  /** @param user undefined for all */
+  channelsOf(user: string | undefined): number {
+    let count = 0;
+    for (const { size } of user === undefined ? this.#owners.keys() : this.#byUser.get(user)) count += size;
+    return count;
   }
 
   /** @param vhost undefined for all */
   of(vhost: string | undefined): ListedChannel[] {
     const channels: ListedChannel[] = [];
-    for (const [connection, each] of this.#vhosts) {
+    for (const [connection, { vhost: each }] of this.#owners) {
       if (each !== (vhost ?? each)) continue;
       for (const channel of connection.listed())
         if (channels.push(channel) >= amqpLimits.listedChannels) return channels;

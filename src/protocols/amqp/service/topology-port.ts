@@ -13,6 +13,8 @@ import type {
   ExchangeSpec,
   PolicySpec,
   QueueType,
+  VhostDetails,
+  VhostSpec,
 } from "../model/topology.js";
 import type { ExistingTopic } from "../state/amqp-info.js";
 import type { AmqpQueue, QueueCounts } from "./amqp-queue.js";
@@ -27,6 +29,7 @@ export interface TopologyView {
   vhosts(): readonly string[];
   hasVhost(vhost: string): boolean;
   defaultQueueType(vhost: string): QueueType | undefined;
+  vhostDetails(vhost: string): VhostDetails;
   /** The default exchange has the empty name. */
   exchange(at: AmqpName): ExchangeInfo | undefined;
   queue(at: AmqpName): AmqpQueue | undefined;
@@ -119,8 +122,9 @@ export interface QueueDeletion {
  *   PERMISSION_DENIED
  */
 export interface TopologyAdmin {
-  /** `defaultQueueType` also changes a virtual host that exists. */
-  createVhost(vhost: string, by: TopologyCall, defaultQueueType?: QueueType): Promise<void>;
+  /** `settings` also change a virtual host that exists. */
+  createVhost(vhost: string, by: TopologyCall, settings?: Omit<VhostSpec, "name">): Promise<void>;
+  changeVhost(vhost: string, details: VhostDetails, by: TopologyCall): Promise<void>;
   deleteVhost(vhost: string, by: TopologyCall): Promise<void>;
   declareExchange(spec: ExchangeSpec, by: TopologyCall): Promise<void>;
   deleteExchange(at: AmqpName, options: { readonly ifUnused: boolean }, by: TopologyCall): Promise<void>;

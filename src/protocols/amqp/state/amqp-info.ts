@@ -16,6 +16,7 @@ import type {
   PolicySpec,
   QueueType,
   StoredQueueInfo,
+  VhostDetails,
 } from "../model/topology.js";
 
 /** The same object represents a binding until it is deleted, or a snapshot is restored. */
@@ -58,6 +59,8 @@ export interface AmqpView {
   vhosts(): readonly string[];
   hasVhost(vhost: string): boolean;
   defaultQueueType(vhost: string): QueueType | undefined;
+  vhostDetails(vhost: string): VhostDetails;
+  queueCount(vhost: string): number;
   exchange(at: AmqpName): ExchangeInfo | undefined;
   queue(at: AmqpName): StoredQueueInfo | undefined;
   binding(like: BindingSpec): StoredBinding | undefined;
@@ -108,6 +111,8 @@ export type AuthoredObject = (AmqpName & { readonly id: number }) | Packed<Bindi
 export type AmqpCommand =
   /** `defaultQueueType` also changes a virtual host that exists. It needs feature level 10. */
   | { readonly kind: "create-vhost"; readonly vhost: string; readonly defaultQueueType?: QueueType }
+  /** From feature level 10 on. */
+  | { readonly kind: "change-vhost"; readonly vhost: string; readonly details: VhostDetails }
   /** A virtual host with more than `queuesMax` queues loses only that many, and stays. From feature level 10 on. */
   | { readonly kind: "delete-vhost"; readonly vhost: string; readonly queuesMax?: number }
   | { readonly kind: "declare-exchange"; readonly exchange: Packed<ExchangeSpec> }

@@ -24,6 +24,7 @@ import type {
   QueueRules,
   QueueType,
   StoredQueueInfo,
+  VhostDetails,
 } from "../model/topology.js";
 import type {
   AmqpChange,
@@ -51,8 +52,9 @@ interface SavedAmqp {
     readonly version: number;
     readonly nextId: number;
     readonly vhosts: readonly string[];
-    /** By virtual host. From feature level 10 on. */
+    /** These two are by virtual host. From feature level 10 on. */
     readonly defaultQueueTypes?: readonly (readonly [string, QueueType])[];
+    readonly details?: readonly (readonly [string, VhostDetails])[];
     readonly exchanges: readonly Packed<ExchangeInfo>[];
     readonly queues: readonly Packed<StoredQueueInfo>[];
     readonly bindings: readonly Packed<StoredBinding>[];
@@ -134,6 +136,10 @@ export class AmqpObjects implements ProtocolSection {
     "create-vhost": ({ vhost, defaultQueueType }: Command<"create-vhost">): Applied<AmqpOutcome> => {
       this.#createVhost(vhost);
       if (defaultQueueType !== undefined) this.#store.setDefaultQueueType(vhost, defaultQueueType);
+      return this.#applied([]);
+    },
+    "change-vhost": ({ vhost, details }: Command<"change-vhost">): Applied<AmqpOutcome> => {
+      this.#store.changeDetails(vhost, details);
       return this.#applied([]);
     },
     "delete-vhost": (command: Command<"delete-vhost">, context: ApplyContext): Applied<AmqpOutcome> =>
@@ -224,12 +230,14 @@ export class AmqpObjects implements ProtocolSection {
     const defaultQueueTypes = [...this.vhosts].flatMap(([name, { defaultQueueType: type }]) =>
       type === undefined ? [] : [[name, type] as const],
     );
+    const details = [...this.vhosts].flatMap(([name, each]) => (each.details ? [[name, each.details] as const] : []));
     return {
       amqp: {
         version: this.#version,
         nextId: this.#nextId,
         vhosts: [...this.vhosts.keys()],
         ...(defaultQueueTypes.length > 0 && { defaultQueueTypes }),
+        ...(details.length > 0 && { details }),
         exchanges: packedRows(all.map(({ exchanges }) => [...exchanges.values()])),
         queues: packedRows(all.map(({ queues }) => [...queues.values()])),
         bindings: packedRows(all.map(({ bindings }) => bindings.all)),
@@ -247,6 +255,7 @@ export class AmqpObjects implements ProtocolSection {
     const store = new AmqpStore();
     for (const vhost of amqp.vhosts) store.addVhost(vhost);
     for (const [vhost, type] of amqp.defaultQueueTypes ?? []) store.setDefaultQueueType(vhost, type);
+    for (const [vhost, details] of amqp.details ?? []) store.changeDetails(vhost, details);
     yield* visitEach(amqp.exchanges, (exchange) => store.addExchange(unpack(exchange)));
     yield* visitEach(amqp.queues, (queue) => store.setQueue(unpack(queue)));
     yield* visitEach(amqp.bindings, (binding) => store.addBinding(unpack(binding)));

@@ -2,7 +2,7 @@ import { type Authors, joinAuthors } from "../../../base/access/authors.js";
 import { SetsByKey } from "../../../base/algorithms/sets-by-key.js";
 import { QuireError } from "../../../base/errors.js";
 import { amqpLimits } from "../model/amqp-limits.js";
-import { vhostNotFound } from "../model/amqp-refusals.js";
+import { queueLimitReached, vhostNotFound } from "../model/amqp-refusals.js";
 import { isBuiltIn } from "../model/descriptions.js";
 import { byteLengthOf } from "../model/short-text.js";
 import { tableBytes } from "../model/table-codec.js";
@@ -14,7 +14,9 @@ import type {
   PolicySpec,
   QueueType,
   StoredQueueInfo,
+  VhostDetails,
 } from "../model/topology.js";
+import { changedDetails, detailsIn, hasDetails } from "../model/vhost-details.js";
 import type { AmqpChange, StoredBinding } from "./amqp-info.js";
 import { BindingTable } from "./binding-table.js";
 import { PolicyTable } from "./policy-table.js";
@@ -25,6 +27,7 @@ export interface Vhost {
   bindings: BindingTable;
   readonly policies: PolicyTable;
   defaultQueueType?: QueueType;
+  details?: VhostDetails | undefined;
 }
 
 const COUNTED = {
@@ -48,7 +51,7 @@ function bytesOf(object: Sized): number {
 
 /**
  * The stored AMQP objects with their indexes and totals. A binding never outlasts one of its ends. Only `checkRoom`,
- * `joinAuthors` and `vhost` refuse anything.
+ * `joinAuthors`, `changeDetails` and `vhost` refuse anything.
  */
 export class AmqpStore {
   readonly vhosts = new Map<string, Vhost>();
@@ -79,8 +82,13 @@ export class AmqpStore {
     return [...this.#queuesByTopic.get(topic)].sort((a, b) => a.id - b.id);
   }
 
-  /** @throws QuireError QUOTA_EXCEEDED */
+  /** @throws QuireError QUOTA_EXCEEDED; PRECONDITION_FAILED for the limit of the virtual host */
   checkRoom(kind: Counted, object: Sized, replaced?: Sized): void {
+    if (kind === "storedQueues" && replaced === undefined) {
+      const { queues, details: { maxQueues } = {} } = this.vhost(object.vhost);
+      if (maxQueues !== undefined && queues.size >= maxQueues)
+        throw queueLimitReached(object as AmqpQueueSpec, maxQueues);
+    }
     if (replaced === undefined && this.counts[kind] >= amqpLimits[kind])
       throw exceeded(this.counts[kind], COUNTED[kind], amqpLimits[kind]);
     const added = bytesOf(object) - (replaced === undefined ? 0 : bytesOf(replaced));
@@ -102,6 +110,15 @@ export class AmqpStore {
     const vhost = this.vhost(name);
     if (vhost.defaultQueueType === type) return;
     vhost.defaultQueueType = type;
+    this.#changes.push({ kind: "vhost", vhost: name });
+  }
+
+  changeDetails(name: string, given: VhostDetails): void {
+    const vhost = this.vhost(name);
+    const changed = changedDetails(vhost.details ?? {}, given);
+    if (Object.keys(changed).length === 0) return;
+    const details = detailsIn({ ...vhost.details, ...changed });
+    vhost.details = hasDetails(details) ? details : undefined;
     this.#changes.push({ kind: "vhost", vhost: name });
   }
 

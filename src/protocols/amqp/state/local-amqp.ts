@@ -1,6 +1,14 @@
 import type { ClusterView } from "../../../core/cluster/view.js";
 import type { PolicyTarget } from "../model/policy-definition.js";
-import type { AmqpName, BindingSpec, ExchangeInfo, PolicySpec, QueueType, StoredQueueInfo } from "../model/topology.js";
+import type {
+  AmqpName,
+  BindingSpec,
+  ExchangeInfo,
+  PolicySpec,
+  QueueType,
+  StoredQueueInfo,
+  VhostDetails,
+} from "../model/topology.js";
 import type { AmqpChange, AmqpMetadataChange, AmqpView, StoredBinding, StoredTotals } from "./amqp-info.js";
 import { AmqpObjects } from "./amqp-objects.js";
 import type { Vhost } from "./amqp-store.js";
@@ -52,6 +60,14 @@ class LocalAmqp implements AmqpView {
 
   defaultQueueType(vhost: string): QueueType | undefined {
     return this.#vhost(vhost)?.defaultQueueType;
+  }
+
+  vhostDetails(vhost: string): VhostDetails {
+    return this.#vhost(vhost)?.details ?? {};
+  }
+
+  queueCount(vhost: string): number {
+    return this.#vhost(vhost)?.queues.size ?? 0;
   }
 
   exchange({ vhost, name }: AmqpName): ExchangeInfo | undefined {

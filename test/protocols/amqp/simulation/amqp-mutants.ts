@@ -21,6 +21,14 @@ export const amqpMutants: readonly Mutant[] = [
       "0",
     ]),
   ),
+  leftTo(
+    "test/protocols/amqp/state/amqp-objects.test.ts",
+    mutant("a snapshot loses the limits of virtual hosts", [
+      "protocols/amqp/state/amqp-objects.js",
+      "amqp.details ?? []",
+      "[]",
+    ]),
+  ),
   mutant("a dead letter is finished although its target has not confirmed it", [
     "protocols/amqp/state/message-limits/exchange-letters.js",
     "refusals.get(position)",

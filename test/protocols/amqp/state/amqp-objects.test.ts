@@ -388,3 +388,15 @@ test("a virtual host is deleted in portions, and leaves no topic that one of its
   assert.deepEqual([left(), topics(), groups()], [[], [], []]);
   assert.equal(state.sections.protocols.get(AmqpObjects).vhosts.has("/"), false);
 });
+
+test("a restored virtual host refuses stored queues beyond its limit, until the limit is removed", () => {
+  const [first, second] = [metadata(), metadata()];
+  first.state.apply({ kind: "change-vhost", vhost: "/", details: { description: "Shop", maxQueues: 1 } });
+  first.declare(queueSpec("a"));
+  second.state.restore(first.state.snapshot());
+  second.declare(queueSpec("a"));
+  assert.throws(() => second.declare(queueSpec("b")), { reason: "PRECONDITION_FAILED" });
+  second.state.apply({ kind: "change-vhost", vhost: "/", details: { maxQueues: -1 } });
+  second.declare(queueSpec("b"));
+  assert.match(String(second.state.snapshot()), /"details":\[\["\/",\{"description":"Shop"\}\]\]/);
+});

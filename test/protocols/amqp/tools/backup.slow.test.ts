@@ -79,6 +79,7 @@ test("a restore brings back the objects and the unfinished messages, and expired
   }));
   await source.quire.amqp().importDefinitions({ queues: ofClients });
   for (const name of ["/", "shop"]) await source.quire.amqp().declare("vhost", { name, defaultQueueType: "quorum" });
+  await source.quire.amqp().declare("vhost", { name: "shop", description: "Sales", maxQueues: 1 });
   const exact = {
     vhost: "shop",
     source: "amq.match",

@@ -4,6 +4,7 @@ import { ConnectionRefusal } from "../../../../server/listener/connection-refusa
 import type { AcceptedSocket, ProtocolConnection } from "../../../../server/listener/listener.js";
 import { type ListenerLimits, SMALL_REQUEST_BYTES } from "../../../../server/listener/listener-limits.js";
 import { amqpLimits } from "../../model/amqp-limits.js";
+import type { LimitCheck } from "../../service/usage-limits.js";
 import { FrameReader } from "../codec/frame-reader.js";
 import { type Frame, FrameType, PROTOCOL_HEADER } from "../codec/frames.js";
 import { readMethod } from "../codec/method-codec.js";
@@ -224,6 +225,7 @@ export class Connection implements ProtocolConnection {
     // These must not wait in a channel, which would not count their tables.
     if (method?.kind.startsWith("connection.") === true)
       throw new AmqpException("COMMAND_INVALID", `a client cannot send '${method.kind}' on a channel`);
+    if (method?.kind === "channel.open") return this.#openChannel(this.#vhost, frame, method);
     this.#vhost.channels.receive(frame, method);
     const [bytes, limit] = [this.#memory.incompleteBytes, amqpLimits.incompleteBytes];
     if (bytes > limit)
@@ -231,6 +233,18 @@ export class Connection implements ProtocolConnection {
         "RESOURCE_ERROR",
         `incomplete messages have ${bytes} bytes; the limit is ${limit}; send fewer at a time`,
       );
+  }
+
+  #openChannel({ channels, user }: VhostSession, frame: Frame, method: Method<"channel.open">): void {
+    const limited = this.#edge.routing.amqp.limits.toOpenChannel(user);
+    if (limited === undefined) return channels.receive(frame, method);
+    const open = (check: LimitCheck): void => {
+      if (this.#isClosing) return;
+      const refusal = check();
+      if (refusal !== undefined) throw new AmqpException("NOT_ALLOWED", refusal);
+      channels.receive(frame, method);
+    };
+    this.#await(limited.then(open), method.kind);
   }
 
   #receive(method: Method): void {

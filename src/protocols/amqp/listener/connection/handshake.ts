@@ -102,6 +102,9 @@ export class Handshake {
     });
     if (!topology.hasVhost(vhost)) await topology.catchUp(call);
     if (!topology.hasVhost(vhost)) throw vhostNotFound(vhost);
+    const limited = edge.routing.amqp.limits.toConnect(opened);
+    const refusal = limited && (await limited)();
+    if (refusal !== undefined) throw new AmqpException("NOT_ALLOWED", refusal);
     this.#options.opened(opened);
   }
 }

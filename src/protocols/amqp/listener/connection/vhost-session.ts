@@ -69,9 +69,13 @@ export class VhostSession {
     const shared = { vhost, routing, logger, metrics, connection, output, memory, holds: this.holds };
     this.channels = new Channels({ ...shared, createParts, call, turn, fail, progressed }, channelMax);
     this.#exclusiveQueues = routing.amqp.temporary.openConnection(id, (why) => fail(forced(why.message), undefined));
-    routing.amqp.temporary.channels.add(this.channels, vhost);
+    routing.amqp.temporary.channels.add(this.channels, { vhost, user });
     // A broker that stops does not wait for ever for `end`.
     onAbort(session.closed, () => this.#abort());
+  }
+
+  get user(): string {
+    return this.#options.agreed.user;
   }
 
   inspect(elapsedMs: number): void {

@@ -4,11 +4,12 @@
  */
 
 import { createHash } from "node:crypto";
+import { AMQP_LIMITS_LEVEL } from "../../../../base/feature-level.js";
 import { filterInTurns, mapInTurns, sortInTurns } from "../../../../base/scheduler/long-lists.js";
 import { DEFAULT_EXCHANGE_NAME, onExchange } from "../../model/amqp-permissions.js";
 import { describeObject, exchangeNotFound } from "../../model/amqp-refusals.js";
 import { bindingKey } from "../../model/binding-key.js";
-import { defaultQueueTypeOf } from "../../model/definitions-file.js";
+import { defaultQueueTypeOf, textsOf } from "../../model/definitions-file.js";
 import { bindingJson, exchangeJson, policyJson, vhostJson } from "../../model/definitions-json.js";
 import { type AmqpKind, compareNames } from "../../model/descriptions.js";
 import { exchangeTypeOf } from "../../model/exchange-rules.js";
@@ -26,16 +27,17 @@ import { type ApiRequest, entryOf, laneOf, oneOf, type Routes } from "./route.js
 const REPORTED_MAX = 10;
 
 export const topologyRoutes: Routes = {
-  "GET vhosts": async (request) => await listedByName((await visible(request, "vhost")).map(vhostJson), request),
-  "GET vhosts/:vhost": ({ routing, at: { vhost: name }, query }) =>
-    withColumns(vhostJson({ name, defaultQueueType: routing.amqp.topology.defaultQueueType(name) }), query),
+  "GET vhosts": async (request) => await listedByName(await vhostsJson(request), request),
+  "GET vhosts/:vhost": async (request) => withColumns((await vhostsJson(request))[0] as object, request.query),
   async "PUT vhosts/:name"({ routing, at: { name }, body, call }) {
     const existed = routing.amqp.topology.hasVhost(name);
-    await declareObject(
-      routing,
-      { kind: "vhost", spec: { name, defaultQueueType: defaultQueueTypeOf(entryOf("vhosts", { ...body, name })) } },
-      call,
+    const entry = entryOf("vhosts", { ...body, name });
+    // A field that the request lacks stays. Below their level, the texts are ignored, as in release 0.3.0.
+    const texts = Object.entries(textsOf(entry)).filter(
+      ([field]) => field in body && routing.view.featureLevel >= AMQP_LIMITS_LEVEL,
     );
+    const spec = { name, defaultQueueType: defaultQueueTypeOf(entry), ...Object.fromEntries(texts) };
+    await declareObject(routing, { kind: "vhost", spec }, call);
     return declared(existed);
   },
   "DELETE vhosts/:vhost": (request) =>
@@ -147,6 +149,11 @@ export const topologyRoutes: Routes = {
 
 const visible = <Kind extends AmqpKind>({ routing, vhost, call }: ApiRequest, kind: Kind) =>
   listObjects(routing, kind, vhost, call);
+
+async function vhostsJson(request: ApiRequest) {
+  const defaults = { description: "", tags: [], default_queue_type: "classic", tracing: false };
+  return (await visible(request, "vhost")).map((spec) => ({ ...defaults, ...vhostJson(spec) }));
+}
 
 async function listSorted<Item extends AmqpName>(
   items: readonly Item[],

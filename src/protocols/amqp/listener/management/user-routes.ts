@@ -1,22 +1,24 @@
 /** Users, permissions and limits. As in the general API, reading needs describe on the cluster, and changing alter. */
+
 import { mapInTurns, sortInTurns } from "../../../../base/scheduler/long-lists.js";
 import { shown } from "../../../../base/shown.js";
 import { newestAccess } from "../../../../server/routing/access.js";
+import { vhostLimitsJson } from "../../model/definitions-json.js";
+import { detailsOfLimits, type NamedLimits, USER_LIMITS, VHOST_LIMITS } from "../../model/vhost-details.js";
 import {
   accessOf,
   changeAudited,
   clearPermission,
   setPermission,
   setUser,
+  setUserLimits,
 } from "../../service/definitions/change-users.js";
+import { listObjects } from "../../service/definitions/list-objects.js";
 import { UserAccess, vhostsByRuleName } from "../../service/definitions/user-access.js";
 import { ALTER_CLUSTER, DESCRIBE_CLUSTER } from "./cluster-routes.js";
-import { type Answer, badRequest, declared, NO_CONTENT, notFound, ok } from "./http-problem.js";
+import { type Answer, badRequest, declared, NO_CONTENT, notFound } from "./http-problem.js";
 import { listed, listedByName, withColumns } from "./list-query.js";
-import { type ApiRequest, entryOf, laneOf, oneOf, type Routes } from "./route.js";
-
-const VHOST_LIMITS = ["max-connections", "max-queues"];
-const USER_LIMITS = ["max-connections", "max-channels"];
+import { type ApiRequest, entryOf, laneOf, oneOf, type Routes, wholeNumber } from "./route.js";
 
 const routes: Routes = {
   "GET users": async (request) => await listedByName(await ofAllUsers(request, userJson), request),
@@ -64,26 +66,23 @@ const routes: Routes = {
     return NO_CONTENT;
   },
 
-  "GET user-limits/:name?"(request) {
-    if (request.at.name !== "") userAt(request);
-    return ok([]);
+  async "GET user-limits/:name?"(request) {
+    const all = request.at.name === "" ? await ofAllUsers(request, userJson) : [userJson(userAt(request))];
+    return await listed(
+      all.flatMap(({ name: user, limits: value }) => (Object.keys(value).length === 0 ? [] : { user, value })),
+      request,
+    );
   },
-  "PUT user-limits/:name/:limit"(request) {
-    userAt(request);
-    return setLimit(request, USER_LIMITS, request.body["value"]);
-  },
-  "DELETE user-limits/:name/:limit"(request) {
-    userAt(request);
-    return setLimit(request, USER_LIMITS, -1);
-  },
+  "PUT user-limits/:name/:limit": (request) => limitUser(request, request.body["value"]),
+  "DELETE user-limits/:name/:limit": (request) => limitUser(request, -1),
 };
 
 export const userRoutes: Routes = {
   ...Object.fromEntries(Object.entries(routes).map(([name, handle]) => [name, guarded(name, handle)])),
-  // Terraform reads and deletes the limits of every virtual host, also if it sets none.
-  "GET vhost-limits/:vhost?": () => ok([]),
-  "PUT vhost-limits/:vhost/:limit": (request) => setLimit(request, VHOST_LIMITS, request.body["value"]),
-  "DELETE vhost-limits/:vhost/:limit": (request) => setLimit(request, VHOST_LIMITS, -1),
+  "GET vhost-limits/:vhost?": async (request) =>
+    await listed(vhostLimitsJson(await listObjects(request.routing, "vhost", request.vhost, request.call)), request),
+  "PUT vhost-limits/:vhost/:limit": (request) => limitVhost(request, request.body["value"]),
+  "DELETE vhost-limits/:vhost/:limit": (request) => limitVhost(request, -1),
 };
 
 /** The permission is checked first, so that no answer reveals which users exist. */
@@ -95,13 +94,21 @@ function guarded(route: string, handle: Routes[string]): Routes[string] {
   };
 }
 
-/**
- * Accepts only "no limit", which is a negative value. A quota is no substitute, because each broker counts it alone.
- */
-function setLimit({ parameters }: ApiRequest, names: readonly string[], value: unknown): Answer {
-  const limit = oneOf("the limit in the path", parameters["limit"], names);
-  if (Number(value) < 0) return NO_CONTENT;
-  throw badRequest(`Quire cannot enforce ${limit}; quire quota set limits the connections of a user on each broker`);
+/** Every negative value removes the limit. */
+const limitAt = ({ parameters }: ApiRequest, names: readonly (keyof NamedLimits)[], value: unknown): NamedLimits => ({
+  [oneOf("the limit in the path", parameters["limit"], names)]:
+    Number(value) < 0 ? -1 : wholeNumber("value", value, 0, Number.MAX_SAFE_INTEGER),
+});
+
+async function limitUser(request: ApiRequest, value: unknown): Promise<Answer> {
+  await setUserLimits(request, userAt(request).name, limitAt(request, USER_LIMITS, value));
+  return NO_CONTENT;
+}
+
+async function limitVhost(request: ApiRequest, value: unknown): Promise<Answer> {
+  const details = detailsOfLimits(limitAt(request, VHOST_LIMITS, value));
+  await request.routing.amqp.topology.changeVhost(request.at.vhost, details, request);
+  return NO_CONTENT;
 }
 
 const userAt = ({ routing, at }: ApiRequest): UserAccess => accessOf(routing, at.name);
@@ -113,7 +120,7 @@ function permittedUser(request: ApiRequest): UserAccess {
 }
 
 /** Has no `password_hash`, because Quire does not keep one that RabbitMQ could read. */
-const userJson = ({ name, tags }: UserAccess) => ({ name, tags, limits: {} });
+const userJson = ({ name, tags, limits }: UserAccess) => ({ name, tags, limits });
 
 const permissionsOf = (user: UserAccess, only: string | undefined) =>
   user.vhosts.filter((vhost) => vhost === (only ?? vhost)).map((vhost) => user.permission(vhost));

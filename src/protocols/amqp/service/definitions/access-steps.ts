@@ -37,9 +37,8 @@ function decideUser(importing: Importing, user: FileEntry<"users">): Decision {
   const { name, password, password_hash: given } = user;
   const problem = userNameProblem(routing, name);
   if (problem !== undefined) return skipped(problem);
-  const limits = Object.keys(user.limits).length > 0 && "its limits do not carry over: use quire quota set";
   if (routing.view.access.user(name) !== undefined)
-    return { outcome: "exists", reason: joined("its password is left unchanged", limits) };
+    return { outcome: "exists", reason: "its password is left unchanged" };
   const read = given === "" ? saltedHashOf(password) : readSaltedHash(given, user.hashing_algorithm);
   const hash = read === undefined || isOfEmptyPassword(read) ? undefined : read;
   const lost =
@@ -51,7 +50,7 @@ function decideUser(importing: Importing, user: FileEntry<"users">): Decision {
     keyDerivations.run(sourceOf(call.caller.address), () => importedVerifier(of));
   return {
     outcome: "created",
-    reason: joined(lost, limits),
+    reason: joined(lost),
     create: async () =>
       await changeAudited(
         importing,
@@ -144,7 +143,7 @@ function decidePermission(
 }
 
 /** A rule for a missing user would apply to any later user of that name. */
-function withoutUser({ routing, outcomeOf }: Importing, name: string): Decision | undefined {
+export function withoutUser({ routing, outcomeOf }: Importing, name: string): Decision | undefined {
   const outcome = outcomeOf({ kind: "user", vhost: "", name });
   if (outcome === "skipped" || outcome === "failed") return skipped(`user ${name} is not imported`);
   if (outcome !== undefined || routing.view.access.user(name) !== undefined) return undefined;

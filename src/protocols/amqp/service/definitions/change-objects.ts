@@ -51,7 +51,7 @@ export async function declareObject(
   checkNames(object);
   switch (object.kind) {
     case "vhost":
-      return await topology.createVhost(object.spec.name, by, object.spec.defaultQueueType);
+      return await topology.createVhost(object.spec.name, by, object.spec);
     case "policy":
       return await topology.setPolicy(object.spec, by);
     case "exchange":

@@ -2,6 +2,7 @@
  * Sets users and permissions as RabbitMQ's tools do: unlike an import, a change replaces what was there. The caller
  * checks alter on the cluster, and catches up with the users first.
  */
+
 import type { AccessRule } from "../../../../base/access/access.js";
 import { isStoredName, STORED_NAMES } from "../../../../base/access/access-names.js";
 import { isRuleName } from "../../../../base/access/rule-names.js";
@@ -24,7 +25,9 @@ import { sourceOf } from "../../../../server/security/logins/source-of.js";
 import type { SessionCall } from "../../../../server/security/session-call.js";
 import { amqpLimits } from "../../model/amqp-limits.js";
 import type { FileEntry } from "../../model/definitions-file.js";
+import type { NamedLimits } from "../../model/vhost-details.js";
 import type { AmqpRouting } from "../amqp-routing.js";
+import { limitNotes } from "../user-limits.js";
 import { type Grant, isOfTag, keyOfRule, permissionGrants, rulesFor, tagGrants } from "./grants.js";
 import { permissionNote, tagsNote, UserAccess } from "./user-access.js";
 
@@ -63,9 +66,8 @@ export const changeAudited = ({ routing, call }: Changing, command: AccessComman
  */
 export async function setUser(changing: Changing, user: FileEntry<"users">, keepsPassword: boolean): Promise<string[]> {
   const { routing, call } = changing;
-  const { name, tags } = user;
+  const { name, tags, limits } = user;
   checkChangeable(routing, name);
-  if (Object.keys(user.limits).length > 0) throw invalid("a user has no limits in Quire; use quire quota set");
   if (tags.length > accessLimits.rolesPerUser || tags.some((tag) => tag.length > amqpLimits.nameBytes))
     throw invalid(`a user has at most ${accessLimits.rolesPerUser} tags of ${amqpLimits.nameBytes} characters`);
   // A user's own request that is still in progress must not undo the reset of its password, or its deletion.
@@ -73,12 +75,12 @@ export async function setUser(changing: Changing, user: FileEntry<"users">, keep
   const command: SetUser = {
     kind: "set-user",
     user: name,
-    notes: tagsNote(tags),
+    notes: { ...tagsNote(tags), ...limitNotes(limits) },
     ...(own && { ifPasswordIdMin: own.passwordIdMin }),
     ...(!keepsPassword && (await passwordOf(changing, user))),
   };
   call.signal.throwIfAborted();
-  await changeAudited(changing, command, { user: name, tags, setsPassword: !keepsPassword });
+  await changeAudited(changing, command, { user: name, tags, limits, setsPassword: !keepsPassword });
   const access = accessOf(routing, name);
   const granted = tags.map((tag) => ({ tag, ...tagGrants(tag, access.vhosts) }));
   await replaceRules(
@@ -88,6 +90,10 @@ export async function setUser(changing: Changing, user: FileEntry<"users">, keep
     granted.flatMap(({ grants }) => grants),
   );
   return granted.flatMap(({ tag, lost }) => (lost === "" ? [] : `tag ${tag}: ${lost}`));
+}
+
+export async function setUserLimits(changing: Changing, user: string, limits: NamedLimits): Promise<void> {
+  await changeAudited(changing, { kind: "set-user", user, must: "exist", notes: limitNotes(limits) }, { user, limits });
 }
 
 async function passwordOf(

@@ -10,6 +10,7 @@ import { amqpNotEnabled } from "../../model/amqp-refusals.js";
 import { type DefinitionsFile, readInSlices } from "../../model/definitions-file.js";
 import type { AmqpRouting } from "../amqp-routing.js";
 import { permissionSteps, tagSteps, userSteps } from "./access-steps.js";
+import { detailSteps } from "./detail-steps.js";
 import type { Importing, Step, Subject } from "./import-step.js";
 import { bindingSteps, exchangeSteps, policySteps, queueSteps, vhostSteps } from "./topology-steps.js";
 import { unsupportedSteps } from "./unsupported-steps.js";
@@ -26,6 +27,7 @@ const STAGES = [
   userSteps,
   tagSteps,
   permissionSteps,
+  detailSteps,
   unsupportedSteps,
   policySteps,
   exchangeSteps,

@@ -31,7 +31,11 @@ const vhostOf = (object: Listed[AmqpKind]): string =>
   "spec" in object ? object.spec.vhost : "vhost" in object ? object.vhost : object.name;
 
 const LISTS: { readonly [Kind in AmqpKind]: List<Listed[Kind]> } = {
-  vhost: { all: ofEach((topology, name) => [{ name, defaultQueueType: topology.defaultQueueType(name) }]) },
+  vhost: {
+    all: ofEach((topology, name) => [
+      { name, defaultQueueType: topology.defaultQueueType(name), ...topology.vhostDetails(name) },
+    ]),
+  },
   policy: { all: ofEach((topology, vhost) => topology.policies(vhost)) },
   exchange: {
     all: ofEach((topology, vhost) => topology.exchanges(vhost)),

@@ -44,11 +44,11 @@ const noted = (decision: Decision, note: string | false): Decision => ({
   reason: joined(decision.reason, note),
 });
 
+const KEPT_METADATA = ["default_queue_type", "description", "tags"];
+
 function lostOfVhost({ metadata }: FileEntry<"vhosts">): string | false {
-  // Every export has this description for `/`.
-  const isSet = (value: unknown): boolean =>
-    Array.isArray(value) ? value.length > 0 : Boolean(value) && value !== "Default virtual host";
-  const lost = Object.keys(metadata).filter((key) => key !== "default_queue_type" && isSet(metadata[key]));
+  const isSet = (value: unknown): boolean => (Array.isArray(value) ? value.length > 0 : Boolean(value));
+  const lost = Object.keys(metadata).filter((key) => !KEPT_METADATA.includes(key) && isSet(metadata[key]));
   return lost.length > 0 && `Quire does not keep its ${lost.join(", ")}`;
 }
 
@@ -87,9 +87,11 @@ async function decideVhost(importing: Importing, entry: FileEntry<"vhosts">): Pr
   );
   const exists = topology.hasVhost(name);
   if (exists && added === undefined) return { ...EXISTS, reason };
-  checkNames({ kind: "vhost", spec: entry });
+  checkNames({ kind: "vhost", spec: { name } });
   const needed = [onVhost("create", name), ...(exists ? [onVhost("alter", name)] : [])];
-  const created = await creation(importing, needed, (by) => topology.createVhost(name, by, added));
+  const created = await creation(importing, needed, (by) =>
+    topology.createVhost(name, by, { defaultQueueType: added }),
+  );
   return { ...created, reason: exists ? `it exists, and gets the default queue type ${type}` : reason };
 }
 
@@ -278,7 +280,7 @@ function hasExchange({ routing: { amqp } }: Importing, { vhost, name }: AmqpName
   return amqp.topology.exchange({ vhost: shownBy, name }) !== undefined;
 }
 
-function checkVhost({ routing, outcomeOf }: Importing, { vhost }: { readonly vhost: string }): void {
+export function checkVhost({ routing, outcomeOf }: Importing, { vhost }: { readonly vhost: string }): void {
   if (!routing.amqp.topology.hasVhost(vhost) && outcomeOf({ kind: "vhost", vhost: "", name: vhost }) !== "created")
     throw vhostNotFound(vhost);
 }

@@ -17,7 +17,6 @@ const COMPONENTS: ReadonlyMap<string, readonly [kind: string, reason: string]> =
       "Quire has no operator policies, so its limits do not apply; add them to the ordinary policies",
     ],
   ],
-  ["vhost-limits", ["vhost parameter", "Quire has no limits for a virtual host; quire quota set limits users"]],
 ]);
 
 /** Every export has these, and they configure nothing. */
@@ -31,7 +30,8 @@ export const unsupportedSteps = ({ file }: Importing): Step[] => [
   ...file.topic_permissions.map(({ vhost, user, exchange }) =>
     step("topic permission", vhost, `${user} on ${exchange}`, TOPIC_PERMISSION),
   ),
-  ...file.parameters.map(({ vhost, name, component }) => {
+  ...file.parameters.flatMap(({ vhost, name, component }) => {
+    if (component === "vhost-limits") return [];
     const [kind, reason] = COMPONENTS.get(component) ?? [`parameter ${component}`, "Quire has no plugins"];
     return step(kind, vhost, name, reason);
   }),

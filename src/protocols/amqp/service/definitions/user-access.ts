@@ -2,11 +2,14 @@
  * Reads the tags and permissions of a user, as RabbitMQ's tools expect them. The user's own rules decide. Many
  * expressions give the same rules, so a note keeps the given text, and counts only while the rules agree with it.
  */
+
 import type { AccessRule, Operation } from "../../../../base/access/access.js";
 import { ruleNameOfVhost } from "../../../../base/access/scoped-rule-names.js";
 import type { StoredUser } from "../../../../core/cluster/access-info.js";
 import type { FileEntry } from "../../model/definitions-file.js";
+import type { NamedLimits } from "../../model/vhost-details.js";
 import type { AmqpRouting } from "../amqp-routing.js";
+import { limitsOfUser } from "../user-limits.js";
 import { type Grant, keyOfRule, OPERATIONS_OF, permissionGrants, rulesFor, tagGrants, VIEWER_TAGS } from "./grants.js";
 
 type VhostPermission = FileEntry<"permissions">;
@@ -48,6 +51,10 @@ export class UserAccess {
 
   has(rule: AccessRule): boolean {
     return this.#keys.has(keyOfRule(rule));
+  }
+
+  get limits(): NamedLimits {
+    return limitsOfUser({ notes: this.#notes });
   }
 
   get givenTags(): string[] {

@@ -46,6 +46,7 @@ export class OwnQueues {
   readonly #queues = new Map<string, OwnQueue>();
   readonly #connections = new Map<string, Connection>();
   readonly #bindingsByExchange = new Map<number, Map<ExchangeBinding, OwnQueue>>();
+  readonly #countsByVhost = new Map<string, number>();
   #newestId = 0;
   #bindings = 0;
   #argumentBytes = 0;
@@ -62,6 +63,10 @@ export class OwnQueues {
 
   all(): Iterable<Pick<OwnQueue, "id" | "queue" | "bindings">> {
     return this.#queues.values();
+  }
+
+  countIn(vhost: string): number {
+    return this.#countsByVhost.get(vhost) ?? 0;
   }
 
   /** The name must be free. Without a lease, this broker makes one. @throws QuireError QUOTA_EXCEEDED */
@@ -95,6 +100,7 @@ export class OwnQueues {
     });
     const own: OwnQueue = { id, queue, bindings: new QueueBindings(queue, feed), lease };
     this.#queues.set(keyOf(spec), own);
+    this.#count(vhost, 1);
     if (exclusiveTo !== undefined) {
       own.stopListening = onAbort(exclusiveTo.closed, () => void this.#delete(own));
       this.#connections.get(exclusiveTo.id)?.queues.add(own);
@@ -212,6 +218,7 @@ export class OwnQueues {
     const { id, queue, bindings, lease } = own;
     if (this.#ownOf(queue) === undefined) return own.deleted ?? Promise.resolve();
     this.#queues.delete(keyOf(queue.spec));
+    this.#count(queue.spec.vhost, -1);
     this.#argumentBytes -= tableBytes(queue.spec.arguments);
     own.stopListening?.();
     this.followers.tell({ kind: "deleted", id });
@@ -221,6 +228,12 @@ export class OwnQueues {
     own.deleted = Promise.all([released, ...unbound]).then(() => void this.#connectionOf(own)?.queues.delete(own));
     queue.end();
     return own.deleted;
+  }
+
+  #count(vhost: string, sign: 1 | -1): void {
+    const count = this.countIn(vhost) + sign;
+    if (count === 0) this.#countsByVhost.delete(vhost);
+    else this.#countsByVhost.set(vhost, count);
   }
 
   #takeArgumentBytes(declared: Pick<AmqpQueueSpec, "arguments">): void {

@@ -22,6 +22,8 @@ export const REPLY_TO = "amq.rabbitmq.reply-to";
 export interface TemporaryQueues {
   /** The memory of the messages in this broker's queues. */
   readonly usedBytes: number;
+  /** Returns the number of this broker's queues in a virtual host. */
+  ownCount(vhost: string): number;
   /**
    * Returns the queue or reply address to which a message for this name goes. For a name that another broker has just
    * made, the result is good only for publishing: its `spec` is a guess.

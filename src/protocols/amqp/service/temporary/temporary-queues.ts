@@ -104,6 +104,10 @@ class BrokerTemporaryQueues implements TemporaryQueues {
     return this.#parts.budget.usedBytes;
   }
 
+  ownCount(vhost: string): number {
+    return this.#own.countIn(vhost);
+  }
+
   find(at: AmqpName): AmqpQueue | undefined {
     const key = keyOf(at);
     return this.#findHere({ key }) ?? this.#remote.find(at, key);

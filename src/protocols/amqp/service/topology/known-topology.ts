@@ -9,6 +9,7 @@ import type {
   PolicySpec,
   QueueType,
   StoredQueueInfo,
+  VhostDetails,
 } from "../../model/topology.js";
 import type { AmqpChange, AmqpView } from "../../state/amqp-info.js";
 import { amqpOf } from "../../state/local-amqp.js";
@@ -78,6 +79,10 @@ export class KnownTopology implements TopologyView {
 
   defaultQueueType(vhost: string): QueueType | undefined {
     return this.#stored.defaultQueueType(vhost);
+  }
+
+  vhostDetails(vhost: string): VhostDetails {
+    return this.#stored.vhostDetails(vhost);
   }
 
   exchange(at: AmqpName): ExchangeInfo | undefined {

@@ -2,11 +2,12 @@ import type { Topology } from "../topology-port.js";
 import { bind, declareExchange, deleteExchange, inspectExchange, unbind } from "./exchange-requests.js";
 import { KnownTopology } from "./known-topology.js";
 import { declareQueue, deleteQueue, inspectQueue, useQueue } from "./queue-requests.js";
-import { createVhost, deletePolicy, deleteVhost, setPolicy } from "./vhost-requests.js";
+import { changeVhost, createVhost, deletePolicy, deleteVhost, setPolicy } from "./vhost-requests.js";
 
 /** Adds the requests to this broker's view. */
 export class LocalTopology extends KnownTopology implements Topology {
-  readonly createVhost: Topology["createVhost"] = (vhost, by, type) => createVhost(this, vhost, by, type);
+  readonly createVhost: Topology["createVhost"] = (vhost, by, settings) => createVhost(this, vhost, by, settings);
+  readonly changeVhost: Topology["changeVhost"] = (vhost, details, by) => changeVhost(this, vhost, details, by);
   readonly deleteVhost: Topology["deleteVhost"] = (vhost, by) => deleteVhost(this, vhost, by);
   readonly setPolicy: Topology["setPolicy"] = (policy, by) => setPolicy(this, policy, by);
   readonly deletePolicy: Topology["deletePolicy"] = (at, by) => deletePolicy(this, at, by);

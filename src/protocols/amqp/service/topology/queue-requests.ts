@@ -117,6 +117,7 @@ async function create(
     const target = deadLetterExchange === "" ? known.queue({ vhost, name: deadLetterRoutingKey }) : undefined;
     if (target !== undefined) await by.call.require(toReach(target));
   }
+  await known.routing.amqp.limits.checkNewQueue(spec);
   if (isTemporary(spec, known.routing.view.featureLevel)) {
     const queue = await known.temporary.declare(spec, by);
     if (queue === undefined)

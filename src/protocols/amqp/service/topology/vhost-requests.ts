@@ -1,26 +1,78 @@
 /** The requests about virtual hosts and their policies. */
 
-import { AMQP_RULES_LEVEL } from "../../../../base/feature-level.js";
+import { AMQP_LIMITS_LEVEL, AMQP_RULES_LEVEL } from "../../../../base/feature-level.js";
 import { shown } from "../../../../base/shown.js";
+import { onCluster } from "../../../../server/routing/needs.js";
 import { amqpLimits } from "../../model/amqp-limits.js";
 import { onVhost } from "../../model/amqp-permissions.js";
 import { amqpNotEnabled, preconditionFailed } from "../../model/amqp-refusals.js";
 import { checkPolicyDefinition } from "../../model/policy-definition.js";
-import { type AmqpName, type PolicySpec, QUEUE_TYPES, type QueueType } from "../../model/topology.js";
+import {
+  type AmqpName,
+  type PolicySpec,
+  QUEUE_TYPES,
+  type QueueType,
+  type VhostDetails,
+  type VhostSpec,
+} from "../../model/topology.js";
+import { changedDetails, checkDetails } from "../../model/vhost-details.js";
+import type { AmqpCommand } from "../../state/amqp-info.js";
 import { amqpOf } from "../../state/local-amqp.js";
 import { authoredPolicy } from "../rights/declare-routes.js";
 import type { TopologyCall } from "../topology-port.js";
 import type { KnownTopology } from "./known-topology.js";
-import { begin, change, checkShortText } from "./requests.js";
+import { begin, change, checkShortText, checkVhost } from "./requests.js";
 
 export async function createVhost(
   known: KnownTopology,
   vhost: string,
   by: TopologyCall,
-  defaultQueueType?: QueueType,
+  settings: Omit<VhostSpec, "name"> = {},
 ): Promise<void> {
   checkShortText("the name of the vhost", vhost, 1);
   await begin(known, [onVhost("create", vhost)], by);
+  const command = await detailsCommand(known, vhost, settings, by);
+  await createWithType(known, vhost, settings.defaultQueueType, by);
+  if (command !== undefined) await change(known, command, by);
+}
+
+export async function changeVhost(
+  known: KnownTopology,
+  vhost: string,
+  details: VhostDetails,
+  by: TopologyCall,
+): Promise<void> {
+  await begin(known, [onVhost("describe", vhost)], by);
+  checkVhost(known, { vhost });
+  const command = await detailsCommand(known, vhost, details, by);
+  await (command === undefined ? known.changes.awaitBrokers() : change(known, command, by));
+}
+
+/** Undefined if nothing changes. Limits need alter on the cluster, so that a tenant cannot lift its own. */
+async function detailsCommand(
+  known: KnownTopology,
+  vhost: string,
+  given: VhostDetails,
+  { call }: TopologyCall,
+): Promise<AmqpCommand | undefined> {
+  checkDetails(given);
+  const details = changedDetails(known.vhostDetails(vhost), given);
+  if (Object.keys(details).length === 0) return undefined;
+  const { featureLevel } = known.routing.view;
+  if (featureLevel < AMQP_LIMITS_LEVEL)
+    throw amqpNotEnabled(featureLevel, "a limit or description of a virtual host", AMQP_LIMITS_LEVEL);
+  if ((details.maxConnections ?? details.maxQueues) !== undefined) await call.require([onCluster("alter")]);
+  if ((details.description ?? details.tags) !== undefined && known.hasVhost(vhost))
+    await call.require([onVhost("alter", vhost)]);
+  return { kind: "change-vhost", vhost, details };
+}
+
+async function createWithType(
+  known: KnownTopology,
+  vhost: string,
+  defaultQueueType: QueueType | undefined,
+  by: TopologyCall,
+): Promise<void> {
   const { featureLevel } = known.routing.view;
   if (
     defaultQueueType === undefined ||

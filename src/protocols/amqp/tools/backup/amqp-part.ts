@@ -2,6 +2,7 @@ import { sumOf } from "../../../../base/algorithms/sum-of.js";
 import {
   AMQP_DURABILITY_LEVEL,
   AMQP_LEVEL,
+  AMQP_LIMITS_LEVEL,
   AMQP_RULES_LEVEL,
   HASH_EXCHANGES_LEVEL,
 } from "../../../../base/feature-level.js";
@@ -87,6 +88,8 @@ async function planChosen(target: RestoreTarget, saved: AmqpBackup): Promise<Amq
   if (queues.some(hasFormerTtls))
     await checkLevel(AMQP_RULES_LEVEL, "the backup has queues whose TTL has changed, which need");
   const plan = await planAmqp(quire, saved, queues, isWhole && !topics.some(isDone));
+  if ((plan.details ?? []).length > 0)
+    await checkLevel(AMQP_LIMITS_LEVEL, "the backup has limits or descriptions of virtual hosts, which need");
   if (hasHashExchanges(plan))
     await checkLevel(HASH_EXCHANGES_LEVEL, "the backup has consistent-hash exchanges, which need");
   return plan;
@@ -115,7 +118,14 @@ function skippedObjects(
       planned.has(keyOfName(object)) ? [] : `${kind} ${object.name} in ${object.vhost}`,
     );
   };
-  const texts = namedThings([...skipped("exchanges", "exchange"), ...skipped("policies", "policy")], "AMQP object");
+  const detailed = new Set(plan?.details?.map(([name]) => name));
+  const details = (saved?.details ?? []).flatMap(([name]) =>
+    detailed.has(name) ? [] : `limits and description of virtual host ${name}`,
+  );
+  const texts = namedThings(
+    [...skipped("exchanges", "exchange"), ...skipped("policies", "policy"), ...details],
+    "AMQP object",
+  );
   return choices.groups && choices.topics.length === 0 ? texts.map(keptByCluster) : texts;
 }
 

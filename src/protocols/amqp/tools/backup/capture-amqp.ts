@@ -11,6 +11,7 @@ import type { CapturedTopic } from "../../../../tools/backup/capture.js";
 import type { TopicBackup } from "../../../../tools/backup/manifest.js";
 import { keyOfName } from "../../model/descriptions.js";
 import { pack } from "../../model/packed.js";
+import { detailsIn, hasDetails } from "../../model/vhost-details.js";
 import {
   type AmqpBackup,
   type AmqpQueueBackup,
@@ -59,9 +60,13 @@ export async function captureAmqp(
   const defaultQueueTypes = lists.vhost.flatMap(({ name, defaultQueueType: type }) =>
     type !== undefined && isChosen({ vhost: name }) ? [[name, type] as const] : [],
   );
+  const details = lists.vhost.flatMap((vhost) =>
+    hasDetails(vhost) && isChosen({ vhost: vhost.name }) ? [[vhost.name, detailsIn(vhost)] as const] : [],
+  );
   const objects: AmqpBackup = {
     vhosts: lists.vhost.flatMap(({ name }) => (isChosen({ vhost: name }) ? name : [])),
     ...(defaultQueueTypes.length > 0 && { defaultQueueTypes }),
+    ...(details.length > 0 && { details }),
     policies: lists.policy.filter(isChosen),
     exchanges: lists.exchange
       .filter(isChosen)
@@ -77,6 +82,7 @@ export async function captureAmqp(
   const isEmpty =
     queues.size +
       defaultQueueTypes.length +
+      details.length +
       objects.policies.length +
       objects.exchanges.length +
       objects.bindings.length ===
@@ -87,7 +93,7 @@ export async function captureAmqp(
   return {
     addTo: (manifest) => (isEmpty ? manifest : { ...manifest, topics: manifest.topics.map(withQueues), amqp: objects }),
     needsLevel10:
-      defaultQueueTypes.length + savedRoutes(objects, all).length > 0 ||
+      defaultQueueTypes.length + details.length + savedRoutes(objects, all).length > 0 ||
       hasHashExchanges(objects) ||
       all.some((queue) => hasFormerTtls(queue) || isOfClient(queue)),
     warnings,

@@ -10,6 +10,7 @@ import { unpack } from "../../model/packed.js";
 import { POLICY_KEYS, targetsOf } from "../../model/policy-definition.js";
 import { queueRulesOf, queueTypeOf } from "../../model/queue-rules.js";
 import type { AmqpName, PolicySpec } from "../../model/topology.js";
+import { hasDetails } from "../../model/vhost-details.js";
 import type { AmqpBackup, AmqpQueueBackup } from "./saved-amqp.js";
 
 export interface PlannedQueue extends AmqpQueueBackup {
@@ -82,8 +83,10 @@ export async function planAmqp(
     ...newVhosts,
     ...vhosts.flatMap(({ name, defaultQueueType }) => (isWhole && defaultQueueType === undefined ? name : [])),
   ]);
+  const detailed = new Set(vhosts.filter(hasDetails).map(({ name }) => name));
   return {
     vhosts: newVhosts,
+    details: isWhole ? (saved.details ?? []).filter(([name]) => !detailed.has(name)) : [],
     defaultQueueTypes: (saved.defaultQueueTypes ?? []).filter(([name]) => untyped.has(name)),
     policies: isWhole
       ? saved.policies
@@ -148,6 +151,8 @@ export async function restoreAmqp(
       kind: "binding",
       spec: unpack(binding),
     })),
+    // A virtual host may have more queues than its limit, so the limits come last.
+    (plan.details ?? []).map(([name, details]) => ({ kind: "vhost", spec: { name, ...details } })),
   ];
   for (const stage of stages)
     await forEachLimited(stage, CALLS_AT_ONCE, (object) =>

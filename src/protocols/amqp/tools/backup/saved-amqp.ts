@@ -13,6 +13,7 @@ import type {
   FormerTtl,
   PolicySpec,
   QueueType,
+  VhostDetails,
 } from "../../model/topology.js";
 import { amqpRoutes } from "../authored-routes.js";
 
@@ -35,8 +36,9 @@ export interface AmqpQueueBackup extends Packed<Omit<AmqpQueueSpec, "exclusive" 
 /** The AMQP objects that belong to no topic. */
 export interface AmqpBackup {
   readonly vhosts: readonly string[];
-  /** By virtual host. Absent means none. */
+  /** These two are by virtual host. Absent means none. */
   readonly defaultQueueTypes?: readonly (readonly [string, QueueType])[];
+  readonly details?: readonly (readonly [string, VhostDetails])[];
   readonly policies: readonly (PolicySpec & WithAuthorship)[];
   readonly exchanges: readonly (Packed<ExchangeSpec> & WithAuthorship)[];
   /** The bindings that lead to an exchange. */

@@ -1,7 +1,7 @@
 /** The virtual hosts, policies, exchanges, queues and bindings of AMQP. */
 
 import { onQueue } from "../../../../base/access/scoped-rule-names.js";
-import { AMQP_LEVEL, AMQP_RULES_LEVEL } from "../../../../base/feature-level.js";
+import { AMQP_LEVEL, AMQP_LIMITS_LEVEL, AMQP_RULES_LEVEL } from "../../../../base/feature-level.js";
 import { ifGiven } from "../../../../base/if-given.js";
 import { finish } from "../../../../base/scheduler/sliced.js";
 import { inlineYaml } from "../../../../tools/cluster-file/format/inline-yaml.js";
@@ -43,6 +43,7 @@ import {
   type PolicySpec,
   QUEUE_TYPES,
 } from "../../model/topology.js";
+import { changedDetails, checkDetails, detailsIn, hasDetails, NO_DETAILS } from "../../model/vhost-details.js";
 import { checkPolicyPattern, revised } from "../../state/policy-table.js";
 import { topicNamesFor } from "../../state/queue-topic.js";
 import { amqpObjects } from "./amqp-objects.js";
@@ -97,7 +98,13 @@ async function declaredObjects({ once }: Cluster) {
 
 const vhostShape = record(
   { name },
-  { defaultQueueType: choice("The type of later queues that name none. Default: classic.", QUEUE_TYPES) },
+  {
+    defaultQueueType: choice("The type of later queues that name none. Default: classic.", QUEUE_TYPES),
+    description: text("A text for people."),
+    tags: text("Texts for people, separated by commas."),
+    maxConnections: count("The maximum number of AMQP connections in the whole cluster. Default: -1, no limit."),
+    maxQueues: count("The maximum number of queues. Default: -1, no limit."),
+  },
 );
 
 export const virtualHosts: Section<ValueOf<typeof vhostShape>> = {
@@ -106,20 +113,28 @@ export const virtualHosts: Section<ValueOf<typeof vhostShape>> = {
   shape: vhostShape,
   ...seeing(),
   label: ({ name }) => `virtual host ${inlineYaml(name)}`,
-  check: ({ name }) => checkLength("name", name),
+  check(vhost) {
+    checkLength("name", vhost.name);
+    checkDetails(vhost);
+  },
   list: async ({ once }) =>
-    (await once(amqpObjects)).vhost.map(({ name, defaultQueueType }) => ({
+    (await once(amqpObjects)).vhost.map(({ name, defaultQueueType, ...details }) => ({
       name,
+      ...(detailsIn(details) as Partial<ValueOf<typeof vhostShape>>),
       ...ifGiven("defaultQueueType", defaultQueueType),
     })),
   isInternal: ({ name }) => name === "/",
-  hasOwnSettings: ({ defaultQueueType }) => defaultQueueType !== undefined,
+  hasOwnSettings: (vhost) => vhost.defaultQueueType !== undefined || hasDetails(vhost),
   compare: ({ wanted, found }) =>
-    differencesOf(vhostShape, { wanted, found: { defaultQueueType: "classic", ...found } }),
+    differencesOf(vhostShape, { wanted, found: { defaultQueueType: "classic", ...NO_DETAILS, ...found } }),
   set({ wanted, found }, { quire, featureLevel }) {
     if ((wanted.defaultQueueType ?? "classic") !== "classic" && featureLevel < AMQP_RULES_LEVEL)
       throw amqpNotEnabled(featureLevel, "defaultQueueType", AMQP_RULES_LEVEL);
+    if (hasDetails(wanted) && featureLevel < AMQP_LIMITS_LEVEL)
+      throw amqpNotEnabled(featureLevel, "a limit or description of a virtual host", AMQP_LIMITS_LEVEL);
     const needs = [onVhost("create", wanted.name), ...(found === undefined ? [] : [onVhost("alter", wanted.name)])];
+    const { maxConnections, maxQueues } = changedDetails(found ?? {}, wanted);
+    if ((maxConnections ?? maxQueues) !== undefined) needs.push({ operation: "alter", resource: "cluster", name: "" });
     return { needs, run: () => quire.amqp().declare("vhost", wanted) };
   },
   remove: ({ name }, { quire }) => ({

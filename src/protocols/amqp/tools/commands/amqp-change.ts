@@ -15,6 +15,8 @@ import { waitingDeadLetters } from "./waiting-dead-letters.js";
 
 const common = { ...jsonOption, ...connectionOptions };
 const flag = (describe: string) => ({ type: "boolean", default: false, describe }) as const;
+const limit = (things: string) =>
+  ({ type: "number", requiresArg: true, describe: `Maximum number of ${things}, or -1 for no limit` }) as const;
 const transient = flag("Not durable, to match the declaration of a client. It survives a restart anyway");
 
 interface Change {
@@ -46,13 +48,27 @@ const vhostCreate = command({
       choices: QUEUE_TYPES,
       describe: "Type of later queues that name none. Also changes an existing virtual host",
     },
+    description: {
+      type: "string",
+      requiresArg: true,
+      describe: "Text for people. Also changes an existing virtual host",
+    },
+    "max-connections": limit("AMQP connections in the whole cluster"),
+    "max-queues": limit("queues"),
     ...common,
   },
   examples: [["$0 amqp vhost create shop", "clients connect to amqp://HOST/shop"]],
   run: ({ name, ...args }) =>
     change(args, {
       facts: { name },
-      run: (amqp) => amqp.declare("vhost", { name, defaultQueueType: args["default-queue-type"] }),
+      run: (amqp) =>
+        amqp.declare("vhost", {
+          name,
+          defaultQueueType: args["default-queue-type"],
+          description: args.description,
+          maxConnections: args["max-connections"],
+          maxQueues: args["max-queues"],
+        }),
       done: () => `Virtual host ${name} is declared.`,
     }),
 });

@@ -93,6 +93,7 @@ export class ListenerScene {
     const amqp = {
       topology: { hasVhost, catchUp: () => undefined },
       temporary: { openConnection, channels: new ListedChannels() },
+      limits: { toConnect: () => undefined, toOpenChannel: () => undefined },
     };
     const routing = { view, clock, random: { uuid: () => "id" }, amqp } as unknown as AmqpRouting;
     this.fixture = fixture;

@@ -144,7 +144,7 @@ test("NServiceBus finds streams enabled, and lifts the delivery limit of its que
 test("an import names what it carries over only in part", async () => {
   const vhost = uniqueName("vhost");
   const { imported_in_part: narrowed } = await json("POST definitions", {
-    vhosts: [{ name: vhost, metadata: { description: "Sales", tags: [] } }],
+    vhosts: [{ name: vhost, metadata: { protected_from_deletion: true, tags: [] } }],
     users: [{ name: vhost, password: "secret" }],
     permissions: [{ vhost, user: vhost, read: "^a\\d$" }],
     policies: [{ vhost, name: "ha", pattern: "x", definition: { "ha-mode": "all" } }],

@@ -177,8 +177,8 @@ test("what Quire cannot enforce is refused, and changes nothing", async () => {
     ["users/guest", { password: "long-secret" }],
     ["users/steady", { password: "short", tags: "administrator" }],
     ["users/steady", { password_hash: "bm8=", tags: "administrator" }],
-    ["vhost-limits/%2F/max-queues", { value: 5 }],
-    ["user-limits/steady/max-connections", { value: 0 }],
+    ["vhost-limits/%2F/max-channels", { value: 5 }],
+    ["user-limits/steady/max-connections", { value: 0.5 }],
   ];
   for (const [path, body] of refused) assert.equal(await status(`PUT ${path}`, body), 400, path);
   assert.deepEqual([await read("users"), await read("permissions")], before);

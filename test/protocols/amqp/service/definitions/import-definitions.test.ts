@@ -296,3 +296,20 @@ test("an import says that the tag impersonator needs its setting", async () => {
   );
   assert.match(entries.find(({ kind }) => kind === "tag")?.reason ?? "", /amqp\.impersonation: true/);
 });
+
+test("the limits and texts of a virtual host survive an export and an import, which changes none that exists", async () => {
+  const [amqp, name] = [quire.amqp(), "capped"];
+  const details = { description: "Sales", tags: "eu,prod", maxConnections: 0, maxQueues: 5 };
+  await amqp.declare("vhost", { name, ...details });
+  const [listed, exported] = [await amqp.list("vhost", { vhost: name }), await amqp.exportDefinitions()];
+  assert.deepEqual(listed, [{ name, ...details, policies: 0, exchanges: 0, queues: 0, bindings: 0 }]);
+  await amqp.delete("vhost", { name });
+  await amqp.importDefinitions(exported, { vhost: name });
+  assert.deepEqual(await amqp.list("vhost", { vhost: name }), listed);
+  await amqp.declare("vhost", { name, maxQueues: 6 });
+  assert.deepEqual(lines(await amqp.importDefinitions(exported, { vhost: name })), [
+    "exists vhost capped",
+    "exists vhost description capped",
+    "conflict vhost limits capped",
+  ]);
+});

@@ -1,0 +1,71 @@
+/** Imports the limits of users and virtual hosts, and the descriptions and tags of virtual hosts. */
+import { AMQP_LIMITS_LEVEL } from "../../../../base/feature-level.js";
+import { shown } from "../../../../base/shown.js";
+import { onVhost } from "../../model/amqp-permissions.js";
+import { textsOf } from "../../model/definitions-file.js";
+import type { VhostDetails } from "../../model/topology.js";
+import { checkDetails, detailsIn, detailsOfLimits, hasDetails } from "../../model/vhost-details.js";
+import { limitsOfUser } from "../user-limits.js";
+import { withoutUser } from "./access-steps.js";
+import { setUserLimits } from "./change-users.js";
+import { type Decision, EXISTS, type Importing, type Step, skipped } from "./import-step.js";
+import { checkVhost } from "./topology-steps.js";
+
+/** Every export has this description for `/`. */
+const DEFAULT_DESCRIPTION = "Default virtual host";
+
+export function detailSteps(importing: Importing): Step[] {
+  const { file, routing } = importing;
+  const ofVhost = (kind: string, name: string, details: VhostDetails): Step[] =>
+    hasDetails(details)
+      ? [{ kind, vhost: "", name, decide: () => decideDetails(importing, name, detailsIn(details)) }]
+      : [];
+  return [
+    ...file.vhosts.flatMap((entry) => {
+      const { description, tags } = textsOf(entry);
+      return ofVhost("vhost description", entry.name, {
+        description: description === DEFAULT_DESCRIPTION ? "" : description,
+        tags,
+      });
+    }),
+    ...file.parameters.flatMap(({ component, vhost, value }) =>
+      component === "vhost-limits" ? ofVhost("vhost limits", vhost, detailsOfLimits(value)) : [],
+    ),
+    ...file.users.flatMap(({ name, limits: given }) => {
+      const limits = Object.fromEntries(Object.entries(given).filter(([, limit]) => limit >= 0));
+      const decide = (): Decision =>
+        withoutUser(importing, name) ??
+        decideAddition(importing, { present: limitsOfUser(routing.view.access.user(name)), wanted: limits }, () =>
+          setUserLimits(importing, name, limits),
+        );
+      return Object.keys(limits).length === 0 ? [] : [{ kind: "user limits", vhost: "", name, decide }];
+    }),
+  ];
+}
+
+function decideDetails(importing: Importing, vhost: string, wanted: VhostDetails): Decision {
+  const { routing, call } = importing;
+  const { topology } = routing.amqp;
+  checkVhost(importing, { vhost });
+  checkDetails(wanted);
+  const decision = decideAddition(importing, { present: topology.vhostDetails(vhost), wanted }, () =>
+    topology.changeVhost(vhost, wanted, { call, connection: undefined }),
+  );
+  if (decision.create === undefined || (wanted.description ?? wanted.tags) === undefined) return decision;
+  // A text must not fail an import whose user may only create virtual hosts.
+  const mayAlter = call.permissions?.allows(onVhost("alter", vhost)) ?? true;
+  return mayAlter ? decision : skipped("it needs alter on the virtual host");
+}
+
+function decideAddition(
+  { routing }: Importing,
+  { present, wanted }: Record<"present" | "wanted", object>,
+  create: () => Promise<unknown>,
+): Decision {
+  if (routing.view.featureLevel < AMQP_LIMITS_LEVEL) return skipped(`it needs feature level ${AMQP_LIMITS_LEVEL}`);
+  const has = new Map(Object.entries(present));
+  const [other] = Object.entries(wanted).find(([field, value]) => (has.get(field) ?? value) !== value) ?? [];
+  if (other !== undefined)
+    return { outcome: "conflict", reason: `its ${other} is ${shown(has.get(other))} in the cluster` };
+  return Object.keys(wanted).every((field) => has.has(field)) ? EXISTS : { outcome: "created", reason: "", create };
+}
