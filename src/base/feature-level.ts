@@ -202,7 +202,7 @@ export const SPLIT_OVERLAPS_LEVEL = 10;
 /** An MQTT session can have more than 1,000 subscriptions. Replicas take its backlog in another order of sources. */
 export const LARGE_SESSIONS_LEVEL = 10;
 
-/** An MQTT will has a `device`, by which a new connection finds it, and coordinators probe the connections of hosts. */
+/** An MQTT will has a `device`, by which a new connection finds it, and coordinators cancel wills and probe hosts. */
 export const DEVICE_WILLS_LEVEL = 10;
 
 /** The `levels` of an MQTT mapping. Brokers of lower levels would choose other partitions. */

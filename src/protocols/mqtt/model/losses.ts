@@ -28,6 +28,8 @@ export const DROP_REASONS = [
   "retained_limit",
   /** The name has a character at which clients disconnect or stop reading. */
   "unreadable_name",
+  /** A later connection with the same will has published on its MQTT topic (`mqtt.orderWills`). */
+  "replaced_will",
 ] as const;
 export type DropReason = (typeof DROP_REASONS)[number];
 
@@ -86,6 +88,7 @@ const EXPLANATIONS: Readonly<Record<string, Explanation>> = {
     cause: "their MQTT topics have characters that subscribers cannot read",
     remedy: "Correct the keys of the writer; the logs show such an MQTT topic",
   },
+  replaced_will: { cause: "they were the wills of devices that had connected again" },
 } satisfies Record<DropReason, Explanation>;
 
 export const explainDrop = (reason: string): Explanation =>

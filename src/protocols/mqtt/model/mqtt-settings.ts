@@ -46,7 +46,7 @@ const settings = {
   }),
   orderWills: yesOrNo({
     default: true,
-    doc: "Whether a CONNECT with a new client id waits until the former will of its device is published.",
+    doc: "Whether a message on the MQTT topic of a client's will cancels identical wills of earlier connections.",
   }),
   receiveMax: integer({
     default: 1_024,

@@ -39,8 +39,6 @@ export interface Connected {
   readonly session: number;
   readonly epoch: number;
   readonly isPresent: boolean;
-  /** Whether the connection has cancelled the will of an earlier one. Release 0.3.0 does not tell. */
-  readonly owesWill?: boolean;
   readonly repeatsThrough: number;
   readonly grants: readonly (readonly [filter: string, grant: Grant])[];
   readonly flights: readonly InflightMessage[];

@@ -1,6 +1,8 @@
-/** Lets a CONNECT wait for the wills that its device has left under other client ids. */
+/** Keeps the wills that a device has left under other client ids from following its "online". */
 import { hash } from "node:crypto";
+import { groupBy } from "../../../base/algorithms/group-by.js";
 import { type CallContext, countdown, ownCall } from "../../../base/call-context.js";
+import { QuireError } from "../../../base/errors.js";
 import { DEVICE_WILLS_LEVEL } from "../../../base/feature-level.js";
 import { metadataNotRead } from "../../../base/refusals.js";
 import { MQTT_TOPIC } from "../../../base/topics/coordinator-topic.js";
@@ -9,9 +11,10 @@ import { onCluster } from "../../../server/routing/needs.js";
 import type { Ask } from "../../../server/routing/peers/peer-call.js";
 import type { Message } from "../model/message.js";
 import { mqttLimits } from "../model/mqtt-limits.js";
+import type { Device, Newcomer } from "../state/sessions/steps.js";
 import type { Coordinator } from "./coordinator/coordinator.js";
 import type { CoordinatorParts } from "./coordinator/coordinators.js";
-import { hasEarlierWills, type Newcomer, sendEarlierWills } from "./coordinator/earlier-wills.js";
+import { hasEarlierWills, settleEarlierWills } from "./coordinator/earlier-wills.js";
 import type { MqttRouting } from "./mqtt-routing.js";
 import { expected, retrying } from "./retrying.js";
 
@@ -21,7 +24,7 @@ interface Search {
   readonly newcomers: readonly Newcomer[];
 }
 
-interface Sending {
+interface Settling {
   readonly partition: number;
   readonly newcomer: Newcomer;
 }
@@ -33,23 +36,21 @@ interface Waiter {
 
 const NEWCOMERS_PER_SEARCH = 500;
 
-/**
- * Returns the `device` of a will. A retained will is the state of one device, even if its payload has a time. Other
- * wills may share their MQTT topic, and name the device in the payload.
- */
-export function deviceOf(user: string, { name, retain, payload }: Message): string {
-  const parts = [Buffer.from(JSON.stringify([user, name, retain])), ...(retain ? [] : [payload])];
-  return hash("sha256", Buffer.concat(parts), "base64").slice(0, 22);
+/** The user is part of the keys, so that a client cancels no will of another user. */
+export function deviceOf(user: string, { name, retain, payload }: Message, sinceMs: number): Device {
+  const state = Buffer.from(JSON.stringify([user, name, retain]));
+  const keyOf = (...parts: Buffer[]): string => hash("sha256", Buffer.concat(parts), "base64").slice(0, 22);
+  return { key: keyOf(state, Buffer.of(0), payload), ...(retain && { stateKey: keyOf(state) }), sinceMs };
 }
 
 /**
- * Keeps the will of a device's former connection ahead of its next one, if their client ids differ. Any coordinator may
- * have that will, so all are asked. Connections that arrive during a search share the next one.
+ * Settles the earlier wills of devices at all coordinators, because the client id chooses the one that has a will.
+ * Newcomers that arrive during a search share the next one.
  */
 export class WillOrder {
   readonly #routing: MqttRouting<CoordinatorParts>;
   readonly #find: Ask<Search, number[]>;
-  readonly #send: Ask<Sending, void>;
+  readonly #settle: Ask<Settling, void>;
   /** By the partitions with a search in progress. */
   readonly #waiting = new Map<number, Set<Waiter>>();
 
@@ -65,30 +66,33 @@ export class WillOrder {
     this.#find = routing.peers.define<Search, number[]>({
       kind: "find-mqtt-wills",
       ...shared,
-      answer: ({ partition, newcomers }) => {
+      answer: async ({ partition, newcomers }) => {
+        // A replaced leader does not know newer wills.
+        await routing.dataPlane.confirmedRange({ topic: MQTT_TOPIC, partition });
         const { tables } = this.#coordinator(partition);
         return newcomers.flatMap((newcomer, at) => (hasEarlierWills(tables, newcomer) ? at : []));
       },
     });
-    this.#send = routing.peers.define<Sending, void>({
-      kind: "send-mqtt-wills",
+    this.#settle = routing.peers.define<Settling, void>({
+      kind: "settle-mqtt-wills",
       ...shared,
-      answer: ({ partition, newcomer }) => sendEarlierWills(this.#coordinator(partition), newcomer),
+      answer: ({ partition, newcomer }) => settleEarlierWills(this.#coordinator(partition), newcomer),
     });
   }
 
   /**
-   * Resolves when the device's earlier wills are in their topics, or after the grace period: a coordinator without a
-   * quorum must not keep out the clients of the others.
+   * Resolves when no earlier will of the device can be appended any more.
+   *
+   * @throws QuireError DEADLINE
    */
   afterEarlierWills(newcomer: Newcomer): Promise<void> {
-    return new Promise((resolve) => {
+    return new Promise((resolve, reject) => {
       const partitions = this.#routing.view.topic(MQTT_TOPIC)?.partitions ?? 0;
       let left = partitions;
       const waiter = { newcomer, done: () => void (--left === 0 && resolve(timer.cancel())) };
-      const timer = this.#routing.clock.after(mqttLimits.graceMs, () => {
+      const timer = this.#routing.clock.after(mqttLimits.requestMs, () => {
         for (const waiters of this.#waiting.values()) waiters.delete(waiter);
-        resolve();
+        reject(unsettled());
       });
       for (let partition = 0; partition < partitions; partition++)
         if (this.#waiting.get(partition)?.add(waiter) === undefined) void this.#search(partition, new Set([waiter]));
@@ -100,26 +104,28 @@ export class WillOrder {
     while (waiting.size > 0) {
       const some: Waiter[] = [];
       for (const waiter of waiting) if (some.push(waiter) === NEWCOMERS_PER_SEARCH) break;
-      const newcomers = some.map(({ newcomer }) => newcomer);
+      // The newest of several connections with one will settles it for all.
+      const groups = [...groupBy(some, ({ newcomer }) => newcomer.key).values()];
+      const newcomers = groups.map((group) => group.map(({ newcomer }) => newcomer).reduce(newerOf));
       const found = await this.#ask((call) => this.#find({ partition, newcomers }, call));
       if (this.#routing.mqtt.stopped.aborted) break;
       // The waiters stay for the next search, until their own time has passed.
       if (found === undefined) continue;
       const hits = new Set(found);
-      for (const [at, waiter] of some.entries()) {
-        const { newcomer, done } = waiter;
-        waiting.delete(waiter);
-        if (hits.has(at)) void this.#ask((call) => this.#send({ partition, newcomer }, call)).then(done);
-        else done();
+      for (const waiter of some) waiting.delete(waiter);
+      for (const [at, newcomer] of newcomers.entries()) {
+        const done = (): void => groups[at]?.forEach((waiter) => void waiter.done());
+        if (!hits.has(at)) done();
+        else void this.#ask((call) => this.#settle({ partition, newcomer }, call).then(done));
       }
     }
     this.#waiting.delete(partition);
   }
 
-  /** Returns undefined if no leader has answered within the grace period, or this broker stops. */
+  /** Returns undefined if no leader has answered in time, or this broker stops. */
   #ask<Answer>(ask: (call: CallContext) => Promise<Answer>): Promise<Answer | undefined> {
     const { clock, mqtt } = this.#routing;
-    const call = ownCall(countdown(clock, mqttLimits.graceMs), mqtt.stopped);
+    const call = ownCall(countdown(clock, mqttLimits.requestMs), mqtt.stopped);
     return retrying(
       this.#routing,
       mqtt.stopped,
@@ -135,3 +141,12 @@ export class WillOrder {
     return mqtt.coordinators.at(assignment.replicaSetId);
   }
 }
+
+const newerOf = (a: Newcomer, b: Newcomer): Newcomer => (a.sinceMs > b.sinceMs ? a : b);
+
+const unsettled = (): QuireError =>
+  new QuireError(
+    "DEADLINE",
+    `a message on the MQTT topic of the client's will has waited ${mqttLimits.requestMs} ms for a coordinator that ` +
+      'may have an earlier will (mqtt.orderWills); "quire cluster status" shows what is missing',
+  );

@@ -12,6 +12,7 @@ import { Device } from "./device.js";
 import { MessageLedger } from "./message-ledger.js";
 import { MAPPED, type MqttPlan } from "./mqtt-plan.js";
 import { prepareMqtt } from "./prepare-mqtt.js";
+import { RebootingDevice } from "./rebooting-device.js";
 
 interface MqttClientsOptions extends Surroundings {
   readonly plan: MqttPlan;
@@ -28,8 +29,9 @@ export class MqttClients implements ProtocolClients {
   isReady = false;
   readonly #options: MqttClientsOptions;
   readonly #devices: readonly Device[];
+  readonly #rebooting: RebootingDevice;
   readonly #compare: () => void;
-  #phase: "faults" | "calm" | "leaving" = "faults";
+  #phase: "faults" | "calm" | "leaving" | "ended" = "faults";
 
   constructor(options: MqttClientsOptions) {
     this.#options = options;
@@ -41,7 +43,11 @@ export class MqttClients implements ProtocolClients {
       this.ledger.complain("all replicas have the same sessions and retained messages", text),
     );
     this.#devices = plan.devices.map((each) => new Device(each, this.ledger));
+    this.#rebooting = new RebootingDevice(this.ledger);
+    const reboot = (life: SocketLife): Promise<void> =>
+      this.#reboot(life, world.random("client box")).catch((error: unknown) => world.fail(error));
     this.clients = [
+      new SimClient({ world, network, name: "box", brokers: [], work: { withoutQuire: reboot } }),
       new SimClient({
         world,
         network,
@@ -90,6 +96,8 @@ export class MqttClients implements ProtocolClients {
     yield ["wills are sent", () => wills.filter((will) => !watchers.some(({ received }) => received.includes(will)))];
     this.#phase = "leaving";
     yield ["ended sessions leave nothing behind", () => leftovers(brokers, { withSessions: true })];
+    this.#phase = "ended";
+    yield ["the order of wills is checked", () => (this.#rebooting.isChecked ? [] : ["the log is not read"])];
     this.#compare();
   }
 
@@ -103,7 +111,19 @@ export class MqttClients implements ProtocolClients {
     for (; isOn(); await pause(COMPARE_MS)) {
       if (this.isReady) this.#compare();
       else await prepare().catch(ignoreRefusal);
+      if (this.#phase === "ended" && !this.#rebooting.isChecked)
+        await this.#rebooting.check(quire).catch(ignoreRefusal);
     }
+  }
+
+  async #reboot(life: SocketLife, random: RandomStream): Promise<void> {
+    while (!this.isReady) await life.pause(POLL_MS);
+    while (this.#phase === "faults")
+      await this.#rebooting.boot(
+        life.connectSocket(`${random.pick(this.#options.brokers)?.machine.name}:1883`),
+        life,
+        random,
+      );
   }
 
   #transferLeaders(random: RandomStream): void {

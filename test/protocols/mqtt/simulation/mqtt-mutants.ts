@@ -123,12 +123,14 @@ const raceMutants: readonly Mutant[] = [
 const WILL_ORDER = "test/protocols/mqtt/service/will-order.slow.test.ts";
 
 const willMutants: readonly Mutant[] = [
-  inHost("6: a new client id does not wait for the former will", "host", "session.isReturning", "true"),
+  inCoordinator("6: a will in the outbox is not awaited", "earlier-wills", "after(serials,", "after([],"),
   inCoordinator("7: an open connection ends with its twin's CONNECT", "hosts", "?.resolve(isOpen)", "?.resolve(false)"),
 ].map((each) => leftTo(WILL_ORDER, each));
 
 export const mqttMutants: readonly Mutant[] = [
   ...raceMutants,
   ...willMutants,
+  inHost("6: an online does not wait for earlier wills", "publisher", "message.name === unsettledWill?.name", "false"),
+  inState("6: an earlier will is not cancelled", "session-table", "const session of replaced", "const session of []"),
   inState("overlaps: a stored session gets one copy", "deliveries", "taken.flatMap(copiesOf)", "taken"),
 ];

@@ -1,46 +1,42 @@
-/** Finds and publishes the wills that a device has left at this coordinator under other client ids. */
+/** Finds and settles the wills that a device has left at this coordinator under other client ids. */
 import { abortable } from "../../../../base/waiting.js";
+import type { Newcomer } from "../../state/sessions/steps.js";
 import type { Connection } from "../../state/sessions/stored-session.js";
 import type { Tables } from "../../state/sessions/tables.js";
 import type { RequestParts } from "./host-requests.js";
 
-/** A new connection with a will. */
-export interface Newcomer {
-  readonly device: string;
-  readonly clientId: string;
-}
-
-/** A will that more sessions of one coordinator have is that of a fleet, and identifies no device. */
-const TWINS_MAX = 8;
-
 export const hasEarlierWills = (tables: Tables, newcomer: Newcomer): boolean =>
-  unsentOf(tables, newcomer).length > 0 || connectionsOf(tables, newcomer).length > 0;
+  unsentOf(tables, newcomer).length > 0 ||
+  similarOf(tables, newcomer).length > 0 ||
+  tables.sessions.replacedBy(newcomer).length > 0;
 
 /**
- * Ends the device's connections that are no longer open, and resolves when their wills are in their topics. The wills
- * are brought forward and never dropped, so a client that imitates a device suppresses nothing.
+ * Resolves when each identical will of an earlier connection is cancelled or in its topic. A will with another payload
+ * may be that of another device, so it is never cancelled. It is brought forward if its connection is no longer open.
  *
  * @throws QuireError if the coordinator ends
  */
-export async function sendEarlierWills(parts: RequestParts, newcomer: Newcomer): Promise<void> {
+export async function settleEarlierWills(parts: RequestParts, newcomer: Newcomer): Promise<void> {
   const { tables, writer, hosts, outboxRelay, signal } = parts;
-  await Promise.all(
-    connectionsOf(tables, newcomer).map(async ({ host, seat }) => {
+  await Promise.all([
+    writer.commit({ kind: "replace", newcomer }),
+    ...similarOf(tables, newcomer).map(async ({ host, seat }) => {
       if (!(await abortable(hosts.isOpen({ host, seat }), signal)))
         await writer.commit({ kind: "disconnect", sendsWill: true, host, seat });
     }),
-  );
+  ]);
   const serials = unsentOf(tables, newcomer);
   await abortable(new Promise<void>((resolve) => outboxRelay.after(serials, resolve)), signal);
 }
 
-function unsentOf({ outbox }: Tables, { device }: Newcomer): number[] {
-  const serials = outbox.byDevice.get(device);
-  return serials.size > TWINS_MAX ? [] : [...serials];
-}
+const unsentOf = ({ outbox: { byDevice } }: Tables, newcomer: Newcomer): number[] => [
+  ...byDevice.identical(newcomer),
+  ...byDevice.similar(newcomer),
+];
 
-function connectionsOf({ sessions }: Tables, { device, clientId }: Newcomer): Connection[] {
-  const twins = sessions.byDevice.get(device);
-  if (twins.size > TWINS_MAX) return [];
-  return [...twins].flatMap((session) => (session.clientId === clientId ? [] : (session.connection ?? [])));
-}
+const similarOf = ({ sessions }: Tables, newcomer: Newcomer): Connection[] =>
+  sessions.byDevice
+    .similar(newcomer)
+    .flatMap(({ clientId, will, connection }) =>
+      clientId === newcomer.clientId || will?.device?.key === newcomer.key ? [] : (connection ?? []),
+    );

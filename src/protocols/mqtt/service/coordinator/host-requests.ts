@@ -179,12 +179,11 @@ function connected({
   scans,
   received,
 }: StoredSession): Answers["connect"] {
-  const { epoch, isPresent, owesWill, repeatsThrough } = connection as Connection;
+  const { epoch, isPresent, repeatsThrough } = connection as Connection;
   return {
     session: serial,
     epoch,
     isPresent,
-    owesWill,
     repeatsThrough,
     grants,
     flights: [...(inflightMessages?.values() ?? [])],

@@ -3,7 +3,6 @@ import { QuireError } from "../../../../base/errors.js";
 import { DEVICE_WILLS_LEVEL, SPLIT_OVERLAPS_LEVEL } from "../../../../base/feature-level.js";
 import type { ReplicaSetId } from "../../../../base/ids.js";
 import type { Counter } from "../../../../base/ports.js";
-import { abortable } from "../../../../base/waiting.js";
 import { NameAccess } from "../../../../server/security/name-access.js";
 import { bytesOfRecord, recordOfMessage } from "../../model/message-record.js";
 import { mqttLimits } from "../../model/mqtt-limits.js";
@@ -71,21 +70,10 @@ export class Host implements Sessions, HostParts {
     const arrivedMs = this.routing.time.now().latestMs;
     await call.turn({ requestsPerSecond: 1 });
     await this.routing.mqtt.coordinators.prepare();
-    const will = await this.#willOf(request, access);
-    const session = await inWindow(this.routing, { call, line: this.lineOf(clientId), signal }, () =>
+    const will = await this.#willOf(request, access, arrivedMs);
+    return await inWindow(this.routing, { call, line: this.lineOf(clientId), signal }, () =>
       this.#connect(request, { client, access, signal, will, arrivedMs }),
     );
-    if (will?.device === undefined || session.isReturning) return session;
-    try {
-      await abortable(
-        this.routing.mqtt.coordinators.willOrder.afterEarlierWills({ device: will.device, clientId }),
-        signal,
-      );
-      return session;
-    } catch (thrown) {
-      void session.close({ will: "send" });
-      throw thrown;
-    }
   }
 
   async #connect(
@@ -97,10 +85,11 @@ export class Host implements Sessions, HostParts {
     const { mqttBroker, view } = this.routing;
     const splitsOverlaps =
       mqttBroker.splitOverlaps && client.takesProperties && view.featureLevel >= SPLIT_OVERLAPS_LEVEL;
+    const unsettledWill = will?.device && { name: will.name, device: will.device };
     let state: Connected | undefined;
     const accepted = (connectionId: number, connected: Connected): HostedSession => {
       state = connected;
-      return new HostedSession({ host: this, client, access, line, connectionId }, request, connected);
+      return new HostedSession({ host: this, client, access, line, connectionId, unsettledWill }, request, connected);
     };
     const session = await line.arrive(
       {
@@ -144,7 +133,11 @@ export class Host implements Sessions, HostParts {
     return line;
   }
 
-  async #willOf({ will, clientId, call }: SessionRequest, access: NameAccess): Promise<Will | undefined> {
+  async #willOf(
+    { will, clientId, call }: SessionRequest,
+    access: NameAccess,
+    arrivedMs: number,
+  ): Promise<Will | undefined> {
     if (will === undefined) return undefined;
     const { name } = will.message;
     const record = recordOfMessage(will.message, clientId, 0);
@@ -163,7 +156,7 @@ export class Host implements Sessions, HostParts {
     }
     const namesDevice = this.routing.mqttBroker.orderWills && this.routing.view.featureLevel >= DEVICE_WILLS_LEVEL;
     const device = namesDevice && {
-      device: deviceOf(call.caller.principal ?? "", will.message),
+      device: deviceOf(call.caller.principal ?? "", will.message, arrivedMs),
     };
     return { ...pendingPublishOf(name, record), caller: authorOf(call.caller), delayMs: will.delayMs, ...device };
   }

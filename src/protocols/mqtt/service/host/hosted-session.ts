@@ -38,8 +38,7 @@ export class HostedSession implements Session, SessionParts, ConnectionHandler {
   readonly repeatsThrough: number;
   readonly isPresent: boolean;
   readonly isStored: boolean;
-  /** Whether the coordinator has known the client id, so that the device has no will under another one. */
-  readonly isReturning: boolean;
+  unsettledWill: SessionParts["unsettledWill"];
   isRunning = false;
   hasEnded = false;
   readonly #expiryMs: number;
@@ -53,7 +52,7 @@ export class HostedSession implements Session, SessionParts, ConnectionHandler {
   #sys: SysSubscriptions | undefined;
 
   constructor(
-    parts: Pick<SessionParts, "host" | "client" | "access" | "line" | "connectionId">,
+    parts: Pick<SessionParts, "host" | "client" | "access" | "line" | "connectionId" | "unsettledWill">,
     request: SessionRequest,
     connected: Connected,
   ) {
@@ -63,6 +62,7 @@ export class HostedSession implements Session, SessionParts, ConnectionHandler {
       access: this.access,
       line: this.line,
       connectionId: this.connectionId,
+      unsettledWill: this.unsettledWill,
     } = parts);
     ({ call: this.call, clientId: this.clientId, inflightMax: this.inflightMax, queuedMax: this.queuedMax } = request);
     ({
@@ -74,7 +74,6 @@ export class HostedSession implements Session, SessionParts, ConnectionHandler {
     this.#expiryMs = request.expiryMs;
     this.#sinceMs = Math.round(this.host.routing.time.now().latestMs);
     this.isStored = this.#expiryMs > 0 || this.isPresent;
-    this.isReturning = this.isPresent || connected.owesWill === true;
     for (const packetId of connected.receivedIds) this.#publishing().received(packetId);
     this.given(connected.flights);
   }

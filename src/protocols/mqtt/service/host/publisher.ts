@@ -176,7 +176,7 @@ export class Publisher implements LaneWriter {
 
   /** Returns false if the message must wait. */
   #begin(publish: Publish): boolean {
-    const { host, isStored } = this.#session;
+    const { host, isStored, clientId, unsettledWill } = this.#session;
     const { message, record, bytes, packetId } = publish;
     const isRepeated = this.#receivedIds?.has(packetId) === true;
     if (isRepeated) publish.refusal = undefined;
@@ -184,6 +184,14 @@ export class Publisher implements LaneWriter {
       this.#waiting.shift();
       this.#finish(publish, this.failure);
       return true;
+    }
+    if (message.name === unsettledWill?.name) {
+      this.#session.unsettledWill = undefined;
+      this.#block(
+        publish,
+        host.routing.mqtt.coordinators.willOrder.afterEarlierWills({ ...unsettledWill.device, clientId }),
+      );
+      return false;
     }
     const needsOutbox = packetId !== 0 && isStored;
     const home = host.routing.mqtt.mappings.targetOf(message.name, record.key);

@@ -2,6 +2,7 @@ import type { QuireError } from "../../../../base/errors.js";
 import type { Counter } from "../../../../base/ports.js";
 import type { NameAccess } from "../../../../server/security/name-access.js";
 import type { SessionCall } from "../../../../server/security/session-call.js";
+import type { Device } from "../../state/sessions/steps.js";
 import type { CoordinatorParts } from "../coordinator/coordinators.js";
 import type { MqttRouting } from "../mqtt-routing.js";
 import type { SessionClient } from "../session-port.js";
@@ -48,6 +49,8 @@ export interface SessionParts {
    * this broker has them.
    */
   readonly isStored: boolean;
+  /** The connection's will, until a message on its MQTT topic has settled the earlier wills of the device. */
+  unsettledWill: { readonly name: string; readonly device: Device } | undefined;
   /** Whether the client may be called. */
   readonly isRunning: boolean;
   readonly hasEnded: boolean;

@@ -1,5 +1,6 @@
 import { SetsByKey } from "../../../../base/algorithms/sets-by-key.js";
 import type { ReplicaSetId } from "../../../../base/ids.js";
+import { DeviceIndex } from "./device-index.js";
 import { bytesOf, type Ledger } from "./ledger.js";
 import type { OutboxBatch, PendingPublish, StepOf } from "./steps.js";
 
@@ -11,15 +12,15 @@ export interface OutboxEntry extends PendingPublish {
   readonly timestampMs: number;
 }
 
-const sizeOf = ({ name, record, clientId, caller, device = "" }: OutboxEntry): number =>
-  record.length + device.length + bytesOf([name, clientId, caller]);
+const sizeOf = ({ name, record, clientId, caller, device }: OutboxEntry): number =>
+  record.length + bytesOf(device) + bytesOf([name, clientId, caller]);
 
 /** The wills and the messages with QoS 2 that are not in their topics yet. */
 export class PublishOutbox {
   /** By serial, oldest first. */
   readonly entries = new Map<number, OutboxEntry>();
   readonly byClient = new SetsByKey<string, number>();
-  readonly byDevice = new SetsByKey<string, number>();
+  readonly byDevice = new DeviceIndex<number>();
   readonly batches = new Map<ReplicaSetId, OutboxBatch>();
   /** The producer of the last batch. */
   producer = { producerId: 0, epoch: 0 };
@@ -51,7 +52,7 @@ export class PublishOutbox {
   put(pending: OutboxEntry): void {
     this.entries.set(pending.serial, pending);
     this.byClient.add(pending.clientId, pending.serial);
-    if (pending.device !== undefined) this.byDevice.add(pending.device, pending.serial);
+    this.byDevice.add(pending.device, pending.serial);
   }
 
   beginBatch({ source, parcels: entries, producerId, epoch }: OutboxBatch): void {
@@ -66,7 +67,7 @@ export class PublishOutbox {
     for (const pending of removed) {
       this.entries.delete(pending.serial);
       this.byClient.delete(pending.clientId, pending.serial);
-      if (pending.device !== undefined) this.byDevice.delete(pending.device, pending.serial);
+      this.byDevice.delete(pending.device, pending.serial);
       this.#ledger.counts.outboxBytes -= sizeOf(pending);
     }
     return removed;

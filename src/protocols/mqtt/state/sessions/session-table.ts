@@ -1,19 +1,18 @@
-import { SetsByKey } from "../../../../base/algorithms/sets-by-key.js";
 import { without } from "../../../../base/algorithms/without.js";
 import type { DropReason } from "../../model/losses.js";
 import { ConnectionIndex } from "./connection-index.js";
 import type { Deliveries } from "./deliveries.js";
+import { DeviceIndex } from "./device-index.js";
 import { bytesOf, type EvictionReason, type Ledger } from "./ledger.js";
 import type { PublishOutbox } from "./publish-outbox.js";
-import type { Refusal, StepOf, Will } from "./steps.js";
+import type { Newcomer, Refusal, StepOf, Will } from "./steps.js";
 import { type Connection, StoredSession } from "./stored-session.js";
 
 /** The lives of the sessions of a coordinator: connections, wills, expiry, and incoming messages with QoS 2. */
 export class SessionTable {
   readonly byClientId = new Map<string, StoredSession>();
   readonly byConnection = new ConnectionIndex<StoredSession>();
-  /** The sessions with a will, by its `device`. */
-  readonly byDevice = new SetsByKey<string, StoredSession>();
+  readonly byDevice = new DeviceIndex<StoredSession>();
   readonly #ledger: Ledger;
   readonly #deliveries: Deliveries;
   readonly #outbox: PublishOutbox;
@@ -87,6 +86,20 @@ export class SessionTable {
     for (const [, session] of this.byConnection.ofHost(host)) this.#evict(session, "abandoned", true);
   }
 
+  /** Returns the sessions that have the newcomer's will from an earlier connection, with another client id. */
+  replacedBy(newcomer: Newcomer): StoredSession[] {
+    return [...this.byDevice.identical(newcomer)].filter(
+      ({ clientId, will }) => clientId !== newcomer.clientId && (will?.device?.sinceMs ?? 0) < newcomer.sinceMs,
+    );
+  }
+
+  /** Their connections stay, because they may be those of other devices. */
+  replaceWills(newcomer: Newcomer): void {
+    const replaced = this.replacedBy(newcomer);
+    for (const session of replaced) this.#setWill(session, undefined);
+    this.#ledger.drop("replaced_will", replaced.length, { by: newcomer.clientId });
+  }
+
   expire(clientId: string): void {
     const session = this.byClientId.get(clientId);
     const { earliestMs } = this.#ledger.time;
@@ -158,8 +171,8 @@ export class SessionTable {
 
   #setWill(session: StoredSession, will: Will | undefined): void {
     this.#ledger.counts.bytes += bytesOf(will) - bytesOf(session.will);
-    if (session.will?.device !== undefined) this.byDevice.delete(session.will.device, session);
-    if (will?.device !== undefined) this.byDevice.add(will.device, session);
+    this.byDevice.delete(session.will?.device, session);
+    this.byDevice.add(will?.device, session);
     session.will = will;
   }
 

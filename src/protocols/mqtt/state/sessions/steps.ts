@@ -27,6 +27,21 @@ export interface ConnectionId {
   readonly seat: number;
 }
 
+/** Identifies the device that a will belongs to, whatever its client id. */
+export interface Device {
+  /** A hash of the will's user, MQTT topic, retain flag and payload. */
+  readonly key: string;
+  /** The same without the payload, which may have a time. Only for a retained will. */
+  readonly stateKey?: string;
+  /** The latest cluster time at which the host has got the CONNECT. */
+  readonly sinceMs: number;
+}
+
+/** A connection that is about to publish on the MQTT topic of its will. */
+export interface Newcomer extends Device {
+  readonly clientId: string;
+}
+
 /** A message that the coordinator has to append. */
 export interface PendingPublish {
   readonly name: string;
@@ -34,8 +49,8 @@ export interface PendingPublish {
   readonly record: string;
   /** The `Author` whose permission is checked when a will is sent. */
   readonly caller?: unknown;
-  /** Equal for the wills of one device, whatever its client id. Only for a will, from feature level 10 on. */
-  readonly device?: string | undefined;
+  /** Only for a will, from feature level 10 on. */
+  readonly device?: Device | undefined;
 }
 
 export interface Will extends PendingPublish {
@@ -180,6 +195,8 @@ export type LeaderStep =
   | { readonly kind: "expire"; readonly clientIds: readonly string[] }
   /** Ends the connections of a host that has been silent for the grace period. */
   | { readonly kind: "abandon"; readonly host: string }
+  /** Cancels the wills of the device's earlier connections. From feature level 10 on. */
+  | { readonly kind: "replace"; readonly newcomer: Newcomer }
   /** Ends a session for an administrator. */
   | { readonly kind: "delete"; readonly clientId: string }
   /** Removes an offline member whose session no longer has the subscription. */

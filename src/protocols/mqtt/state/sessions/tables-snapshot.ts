@@ -210,7 +210,7 @@ function* restoreSession({ sessions, backlogs }: Tables, filters: readonly strin
   );
   sessions.byClientId.set(clientId, session);
   if (connection !== undefined) sessions.byConnection.add(connection, session);
-  if (will?.device !== undefined) sessions.byDevice.add(will.device, session);
+  sessions.byDevice.add(will?.device, session);
   yield;
 }
 

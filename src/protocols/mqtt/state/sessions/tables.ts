@@ -85,6 +85,8 @@ export class Tables {
       case "abandon":
         sessions.abandon(step.host);
         return void groups.abandon(step.host);
+      case "replace":
+        return void sessions.replaceWills(step.newcomer);
       case "delete":
         return sessions.delete(step.clientId);
       case "expel":
