@@ -360,6 +360,8 @@ export const accessLimits = {
   /** Maximum size of the name of a user or role in a JWT. */
   jwtNameBytes: 255,
   rolesPerUser: 64,
+  /** Maximum size of the notes of a user in one request. */
+  notesBytes: MIB,
   rolesPerJwt: 256,
   passwordLengthMin: 8,
   passwordBytes: 1_024,

@@ -23,12 +23,14 @@ export const securityMethods: readonly MethodRow[] = onlyFor("clients", [
     deadlineMs: ADMIN_MS,
     writes: true,
     carriesSecret: ({ password }) => Boolean(password),
-    needs: ({ name, roles }, _lookup, caller) => toSetUser({ user: name, setsRoles: roles !== null }, caller),
-    change: ({ name, password, keepOldPasswordMs, roles }) => ({
+    needs: ({ name, roles, notes }, _lookup, caller) =>
+      toSetUser({ user: name, setsRoles: roles !== null || Object.keys(notes).length > 0 }, caller),
+    change: ({ name, password, keepOldPasswordMs, roles, notes }) => ({
       name,
       setsPassword: password !== undefined,
       keepOldPasswordMs,
       roles: roles?.names,
+      ...(Object.keys(notes).length > 0 && { setsNotes: true }),
     }),
     handle: setUser,
   }),

@@ -141,3 +141,11 @@ export function quotaField(message: SetQuotaRequest["quota"], field: string): Qu
     connections: limit(quota.connections, "connections"),
   };
 }
+
+/** Turns an empty text into null, which removes its note. @throws QuireError INVALID_FIELD */
+export function notesField(notes: Readonly<Record<string, string>>, field: string): Record<string, string | null> {
+  const bytes = Buffer.byteLength(JSON.stringify(notes));
+  if (bytes > accessLimits.notesBytes)
+    refuseField(field, `has ${bytes} bytes`, `use at most ${accessLimits.notesBytes}`);
+  return Object.fromEntries(Object.entries(notes).map(([key, text]) => [key, text || null]));
+}

@@ -6,6 +6,7 @@ import { ruleKey } from "../../core/cluster/metadata/rule-table.js";
 import { newestAccess } from "../../server/routing/access.js";
 import { onCluster } from "../../server/routing/needs.js";
 import type * as messages from "../../wire/generated/messages.js";
+import type { Init } from "../../wire/messages/messages.js";
 import type { Edge } from "../edge.js";
 import { ListPage } from "../list-page.js";
 import { refuseField } from "../validate.js";
@@ -19,7 +20,7 @@ export async function listUsers(
   edge: Edge,
   request: messages.ListUsersRequest,
   { caller, permissions }: CallContext,
-): Promise<messages.ListUsersResponse> {
+): Promise<Init<messages.ListUsersResponse>> {
   const { namePrefix } = request;
   if (namePrefix.length > accessLimits.nameLength) {
     refuseField("name_prefix", `has ${namePrefix.length} characters`, `use at most ${accessLimits.nameLength}`);

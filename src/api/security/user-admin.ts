@@ -10,16 +10,16 @@ import { changeAccess, checkUsersEnabled } from "../../server/routing/access.js"
 import { newAccessKey, newToken } from "../../server/security/logins/api-token.js";
 import { verifiersFor } from "../../server/security/logins/password-verifiers.js";
 import type * as messages from "../../wire/generated/messages.js";
-import type { Empty } from "../../wire/messages/messages.js";
+import type { Empty, Init } from "../../wire/messages/messages.js";
 import type { Edge } from "../edge.js";
 import { integer, refuseField } from "../validate.js";
-import { descriptionField, passwordField, rolesField, storedName, tokenIdField } from "./access-fields.js";
+import { descriptionField, notesField, passwordField, rolesField, storedName, tokenIdField } from "./access-fields.js";
 
 export async function setUser(
   edge: Edge,
   request: messages.SetUserRequest,
   context: CallContext,
-): Promise<messages.SetUserResponse> {
+): Promise<Init<messages.SetUserResponse>> {
   const { mustBeNew, mustExist, password } = request;
   const keepOldPasswordMs = integer(
     request.keepOldPasswordMs,
@@ -34,6 +34,7 @@ export async function setUser(
     kind: "set-user",
     user: storedName(request.name, "name"),
     ...(request.roles !== null && { roles: rolesField(request.roles.names, "roles.names") }),
+    ...(Object.keys(request.notes).length > 0 && { notes: notesField(request.notes, "notes") }),
     ...(mustBeNew && { must: "be-new" }),
     ...(mustExist && { must: "exist" }),
     ...(keepOldPasswordMs > 0 && { keepOldPasswordMs }),

@@ -42,13 +42,16 @@ export const isPlainName = (name: string): boolean => name.length <= accessLimit
 export const isStoredName = (name: string): boolean =>
   Buffer.byteLength(name) <= accessLimits.nameLength && USER_NAME.test(name) && !RESERVED_START.test(name);
 
+/** Whether a stored user can have this name only from `USER_NAMES_LEVEL` on. */
+export const isWideName = (name: string): boolean => !isPlainName(name) && isStoredName(name);
+
 /**
  * A broker of an earlier release could not change or delete a user, a rule or a quota with a name that it refuses.
  *
  * @throws QuireError FEATURE_LEVEL_UNSUPPORTED
  */
 export function checkUserNameAtLevel(name: string, featureLevel: number): void {
-  if (featureLevel >= USER_NAMES_LEVEL || isPlainName(name) || !isStoredName(name)) return;
+  if (featureLevel >= USER_NAMES_LEVEL || !isWideName(name)) return;
   throw levelNotReached(`the user name ${JSON.stringify(name)}, with characters besides a-z 0-9 . _ - @,`, {
     needed: USER_NAMES_LEVEL,
     featureLevel,

@@ -46,6 +46,10 @@ export function isRuleName(resource: Resource, name: string): boolean {
   return name !== "" && Buffer.byteLength(stem) <= bytesMax && (resource === "topic" ? TOPIC : TEXT).test(stem);
 }
 
+/** Whether `%u` or `%c` is only a part of a level, as in `dev-%u`. */
+export const hasPartialPlaceholder = ({ resource, name }: Pick<AccessRule, "resource" | "name">): boolean =>
+  resource === "mqtt" && /[^/]%[uc]|%[uc][^/]/.test(name);
+
 /**
  * A broker of an earlier release could not remove a rule with a name that it refuses.
  *
@@ -59,10 +63,7 @@ export function checkRuleNamesAtLevel(rules: readonly AccessRule[], featureLevel
   ) {
     throw levelNotReached("a rule for MQTT topics or for devices", { needed: MQTT_LEVEL, featureLevel });
   }
-  if (
-    featureLevel < MQTT_IMPORT_LEVEL &&
-    rules.some(({ resource, name }) => resource === "mqtt" && /[^/]%[uc]|%[uc][^/]/.test(name))
-  ) {
+  if (featureLevel < MQTT_IMPORT_LEVEL && rules.some(hasPartialPlaceholder)) {
     throw levelNotReached("a rule with %u or %c in a part of a level", { needed: MQTT_IMPORT_LEVEL, featureLevel });
   }
   if (featureLevel < AMQP_LEVEL && !rules.every(({ resource }) => isCoreResource(resource)))

@@ -19,6 +19,8 @@ export interface UserDescription {
   readonly roles: readonly string[];
   readonly hasPassword: boolean;
   readonly tokens: readonly TokenDescription[];
+  /** Texts that a protocol keeps for its tools, such as the expressions of RabbitMQ's permissions. Absent if empty. */
+  readonly notes?: Readonly<Record<string, string>>;
 }
 
 /** An API token without its secret. Times are in milliseconds since 1970. */
@@ -56,9 +58,16 @@ export const tokenDescription = ({
 });
 
 /** @internal */
-export const userDescription = ({ name, roles, hasPassword, tokens }: UserDescription): UserDescription => ({
+export const userDescription = ({
+  name,
+  roles,
+  hasPassword,
+  tokens,
+  notes = {},
+}: UserDescription): UserDescription => ({
   name,
   roles,
   hasPassword,
   tokens: tokens.map(tokenDescription),
+  ...(Object.keys(notes).length > 0 && { notes: { ...notes } }),
 });

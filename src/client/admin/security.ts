@@ -1,6 +1,7 @@
 import type { AccessRule, CredentialKind, Quota } from "../../base/access/access.js";
 import { QuireError, type Reason } from "../../base/errors.js";
 import { accessKeysNotEnabled } from "../../base/refusals.js";
+import type { SetUserRequest } from "../../wire/generated/messages.js";
 import type { Init } from "../../wire/messages/messages.js";
 import type { UnaryMethod } from "../../wire/method.js";
 import { securityService } from "../../wire/services.js";
@@ -21,6 +22,8 @@ export interface CreateUserOptions extends CallLimits {
   /** Default: none. The user can then log in with a token or a certificate. */
   readonly password?: string;
   readonly roles?: readonly string[];
+  /** For copies of a user: see `UserDescription.notes`. Needs feature level 10. */
+  readonly notes?: Readonly<Record<string, string>>;
 }
 
 export interface UpdateUserOptions extends CallLimits {
@@ -33,6 +36,8 @@ export interface UpdateUserOptions extends CallLimits {
   readonly keepOldPasswordMs?: number;
   /** Replaces all roles. */
   readonly roles?: readonly string[];
+  /** Sets these notes, or removes those with an empty text. Needs feature level 10. */
+  readonly notes?: Readonly<Record<string, string>>;
 }
 
 export interface CreateTokenOptions extends CallLimits {
@@ -112,7 +117,7 @@ export class Security {
 
   /** @throws QuireError USER_ALREADY_EXISTS, INVALID_NAME; ENCRYPTION_REQUIRED for a password without TLS */
   async createUser(name: string, options: CreateUserOptions = {}): Promise<UserDescription> {
-    checkNames("createUser", options, ["password", "roles", ...LIMIT_NAMES]);
+    checkNames("createUser", options, ["password", "roles", "notes", ...LIMIT_NAMES]);
     let mayBeCreated = false;
     try {
       const request = { ...this.#userFields(name, options), mustBeNew: true };
@@ -134,7 +139,7 @@ export class Security {
    * @throws QuireError USER_NOT_FOUND, ENCRYPTION_REQUIRED
    */
   async updateUser(name: string, options: UpdateUserOptions): Promise<UserDescription> {
-    checkNames("updateUser", options, ["password", "keepOldPasswordMs", "roles", ...LIMIT_NAMES]);
+    checkNames("updateUser", options, ["password", "keepOldPasswordMs", "roles", "notes", ...LIMIT_NAMES]);
     const keepOldPasswordMs = checkNumber("keepOldPasswordMs", options.keepOldPasswordMs ?? 0, WHOLE);
     const request = { ...this.#userFields(name, options), keepOldPasswordMs, mustExist: true };
     return userDescription(
@@ -240,10 +245,7 @@ export class Security {
     return this.setQuota({ user, clientId }, limits);
   }
 
-  #userFields(
-    name: string,
-    { password, roles }: UpdateUserOptions,
-  ): { name: string; password?: string; roles?: { names: readonly string[] } } {
+  #userFields(name: string, { password, roles, notes }: UpdateUserOptions): Init<SetUserRequest> {
     if (password !== undefined && password !== null) {
       if (typeof password !== "string" || password === "")
         refuse("password", "password must be a text that is not empty");
@@ -255,6 +257,7 @@ export class Security {
       name,
       ...(password !== undefined && { password: password ?? "" }),
       ...(roles !== undefined && { roles: { names: roles } }),
+      ...(notes !== undefined && { notes }),
     };
   }
 

@@ -141,9 +141,10 @@ export interface UserDescription {
   readonly roles: readonly string[];
   readonly hasPassword: boolean;
   readonly tokens: readonly (Omit<StoredToken, "hash" | "secret"> & { readonly accessKey: boolean })[];
+  readonly notes?: NonNullable<StoredUser["notes"]>;
 }
 
-export const describeUser = ({ name, roles, password, tokens }: StoredUser): UserDescription => ({
+export const describeUser = ({ name, roles, password, tokens, notes }: StoredUser): UserDescription => ({
   name,
   roles,
   hasPassword: password !== undefined,
@@ -154,7 +155,12 @@ export const describeUser = ({ name, roles, password, tokens }: StoredUser): Use
     expiresMs,
     accessKey: secret !== undefined,
   })),
+  ...(notes && { notes }),
 });
+
+/** True for a user that a restore has created, and false for one whose password was removed. */
+export const neverHadPassword = ({ id, password, formerPassword, passwordIdMin }: StoredUser): boolean =>
+  password === undefined && formerPassword === undefined && passwordIdMin === id;
 
 export interface AccessChange {
   /** The `AccessView.version` that includes the change. */

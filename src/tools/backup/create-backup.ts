@@ -330,7 +330,13 @@ async function readKafkaConfigs(
 async function readAccess({ security }: Quire): Promise<AccessBackup> {
   const [users, rules, quotas] = await Promise.all([security.users(), security.rules(), security.quotas()]);
   return {
-    users: users.map(({ name, roles, hasPassword, tokens }) => ({ name, roles, hasPassword, tokens: tokens.length })),
+    users: users.map(({ name, roles, hasPassword, tokens, notes }) => ({
+      name,
+      roles,
+      hasPassword,
+      tokens: tokens.length,
+      ...(notes && { notes }),
+    })),
     rules,
     quotas,
   };

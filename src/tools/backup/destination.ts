@@ -15,13 +15,16 @@ import {
   timeOf,
 } from "./manifest.js";
 import { savedRoutes } from "./plan-authors.js";
+import { accessNeedsLevel10 } from "./restore-access.js";
 
 const OWNER = "cluster.jsonl";
 const UNFINISHED = "backups/unfinished.jsonl";
 const manifestKey = (id: string): string => `backups/${id}.jsonl`;
 const anyHidden = (chunks: readonly Chunk[]): boolean => chunks.some(({ hasHidden }) => hasHidden);
-const hasStateOfLevel10 = ({ topics }: Manifest): boolean =>
-  savedRoutes(topics).length > 0 || topics.flatMap(detailsFilesOf).some(({ hasPostponements }) => hasPostponements);
+const hasStateOfLevel10 = ({ topics, access }: Manifest): boolean =>
+  (access !== undefined && accessNeedsLevel10(access)) ||
+  savedRoutes(topics).length > 0 ||
+  topics.flatMap(detailsFilesOf).some(({ hasPostponements }) => hasPostponements);
 
 /** The backups of one cluster in a store. */
 export class Destination {

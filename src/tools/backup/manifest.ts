@@ -122,6 +122,8 @@ export interface AccessBackup {
     readonly roles: readonly string[];
     readonly hasPassword: boolean;
     readonly tokens: number;
+    /** From feature level 10 on. */
+    readonly notes?: Readonly<Record<string, string>>;
   }[];
   readonly rules: readonly AccessRule[];
   readonly quotas: readonly Quota[];

@@ -1,9 +1,31 @@
 import { principalsOf } from "../../base/access/access.js";
+import { isWideName } from "../../base/access/access-names.js";
 import type { Authorship } from "../../base/access/authors.js";
+import { checkRuleNamesAtLevel } from "../../base/access/rule-names.js";
+import { QuireError } from "../../base/errors.js";
+import { USER_NAMES_LEVEL } from "../../base/feature-level.js";
 import type { Security } from "../../client/index.js";
+import { forEachLimited } from "./for-each-limited.js";
 import type { AccessBackup } from "./manifest.js";
 
 const RULES_AT_ONCE = 100;
+const USERS_AT_ONCE = 16;
+
+/** Whether a cluster below feature level 10 would refuse some of these users, rules or quotas. */
+export const accessNeedsLevel10 = ({ users, rules, quotas }: AccessBackup): boolean =>
+  users.some(({ name, notes }) => isWideName(name) || notes !== undefined) ||
+  quotas.some(({ user }) => isWideName(user)) ||
+  rulesNeedLevel10(rules);
+
+function rulesNeedLevel10(rules: AccessBackup["rules"]): boolean {
+  try {
+    checkRuleNamesAtLevel(rules, USER_NAMES_LEVEL - 1);
+    return false;
+  } catch (thrown) {
+    if (thrown instanceof QuireError && thrown.reason === "FEATURE_LEVEL_UNSUPPORTED") return true;
+    throw thrown;
+  }
+}
 
 /**
  * Adds the users, rules and quotas that the cluster lacks. Rules that deny come last, because they may apply to the
@@ -13,7 +35,9 @@ const RULES_AT_ONCE = 100;
  */
 export async function restoreAccess(security: Security, { users, rules, quotas }: AccessBackup): Promise<string[]> {
   const existing = new Map((await security.users()).map((user) => [user.name, user]));
-  for (const { name, roles } of users) if (!existing.has(name)) await security.createUser(name, { roles });
+  await forEachLimited(users, USERS_AT_ONCE, async ({ name, roles, notes }) => {
+    if (!existing.has(name)) await security.createUser(name, { roles, ...(notes && { notes }) });
+  });
   const limited = new Set((await security.quotas()).map(({ user, clientId }) => `${user}\n${clientId}`));
   for (const quota of quotas) if (!limited.has(`${quota.user}\n${quota.clientId}`)) await security.setQuota(quota);
   const ordered = rules.toSorted((a, b) => Number(a.deny) - Number(b.deny));

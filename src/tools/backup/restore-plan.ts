@@ -7,6 +7,7 @@ import {
   JOB_FEATURES_LEVEL,
   KAFKA_LEVEL,
   SHARE_GROUPS_LEVEL,
+  USER_NAMES_LEVEL,
   WHOLE_COPIES_LEVEL,
 } from "../../base/feature-level.js";
 import { checkTopicName } from "../../base/names.js";
@@ -27,6 +28,7 @@ import { Milestone } from "./milestones.js";
 import { namePatterns } from "./name-patterns.js";
 import { type AttachedPlan, planAttached, refuseAttached, unattachedWarnings } from "./plan-attached.js";
 import { type AuthorsPlan, planAuthors, savedRoutes } from "./plan-authors.js";
+import { accessNeedsLevel10 } from "./restore-access.js";
 import type { PartitionPoint, PointChunk, RestorePoint, TopicPoint } from "./restore-point.js";
 import { shareGroupsOf } from "./share-groups-of.js";
 import { levelWarnings, topicAtLevel } from "./topic-at-level.js";
@@ -182,6 +184,12 @@ export async function planRestore(
   for (const part of partsOf(choices.stateKinds)) parts.push({ field: part.field, ...(await part.plan(target)) });
   const shareGroups = choices.groups ? await shareGroupsToRestore(quire, point, topics, choices) : [];
   const access = needsAccess ? point.access : undefined;
+  if (access !== undefined && accessNeedsLevel10(access))
+    await checkLevel(
+      quire,
+      USER_NAMES_LEVEL,
+      "the backup has users or rules that --no-access leaves out, and that need",
+    );
   const restored = topics.map(({ name, source }) => ({ ...source, name }));
   const authors = await planAuthors(
     quire,

@@ -20,6 +20,7 @@ export async function exportCluster(quire: Quire, kinds: readonly StateKind[]): 
     const own = (await section.list(cluster)).filter(
       (found) => !section.isInternal?.(found) || section.hasOwnSettings?.(found),
     );
+    if (section.isRare && own.length === 0) continue;
     const labelled = [...new Map(own.map((found) => [section.label(found), found]))];
     if (!section.isOrdered) labelled.sort(([a], [b]) => (a < b ? -1 : 1));
     sections[section.key] = labelled.map(([, found]) => section.shape.write(found) as object);

@@ -233,10 +233,21 @@ export class MqttAdmin {
 
   /** One request of `quire mqtt import`. @internal */
   async importUsers(request: Init<ImportMqttUsersRequest>): Promise<ImportMqttUsersResponse> {
-    if (!this.#options.maySendSecrets) throw plaintextError("the hashes of passwords");
+    if (!this.#options.maySendSecrets && request.users?.some(({ passwordHash }) => passwordHash))
+      throw plaintextError("the hashes of passwords");
     return await this.#calls.callUpgraded(mqttService.ImportMqttUsers, request, {
       timeoutMs: this.#options.adminTimeoutMs,
     });
+  }
+
+  /** Whether an import has made the cluster drop denied messages. @internal */
+  async dropsDenied(): Promise<boolean> {
+    return (await this.#read(mqttService.ListMqttMappings, {}, {})).dropsDenied;
+  }
+
+  /** Makes the cluster drop denied messages, as every import does. @internal */
+  async dropDenied(): Promise<void> {
+    await this.importUsers({ users: [] });
   }
 
   async #edit(

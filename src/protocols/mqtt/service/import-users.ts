@@ -1,4 +1,4 @@
-/** Imports the users of Mosquitto. It never changes the password of an existing user, and removes no role. */
+/** Imports the users of Mosquitto. It changes no password, and removes no role. */
 import { rolesField } from "../../../api/security/access-fields.js";
 import { count, refuseField } from "../../../api/validate.js";
 import { isStoredName, STORED_NAMES } from "../../../base/access/access-names.js";
@@ -6,7 +6,7 @@ import type { CallContext } from "../../../base/call-context.js";
 import { MQTT_IMPORT_LEVEL } from "../../../base/feature-level.js";
 import type { ImportOutcome } from "../../../base/import-entry.js";
 import { levelNotReached } from "../../../base/refusals.js";
-import type { SetUser } from "../../../core/cluster/access-info.js";
+import { neverHadPassword, type SetUser } from "../../../core/cluster/access-info.js";
 import { changeAccess, newestAccess } from "../../../server/routing/access.js";
 import {
   digestOf,
@@ -85,44 +85,46 @@ async function decide(
   if (administrators?.includes(name))
     return skipped("auth.administrators has this name, so the user could do everything; rename one of the two");
   const known = view.access.user(name);
-  if (known !== undefined) {
-    if (!known.roles.includes(IMPORTED_ROLE)) {
-      const reason = `it gets neither password nor rules; if it is the same user, give it the role ${IMPORTED_ROLE}, and repeat the import`;
-      return { outcome: "conflict", reason };
-    }
-    const all = rolesField([...new Set([...known.roles, ...roles])], "roles");
-    return {
-      outcome: "exists",
-      reason: passwordHash === "" ? "" : "its password is left unchanged",
-      ...(all.length > known.roles.length && {
-        command: async () => ({ kind: "set-user", user: name, must: "exist", roles: all }),
-      }),
-    };
+  if (known !== undefined && !known.roles.includes(IMPORTED_ROLE)) {
+    const reason = `it gets neither password nor rules; if it is the same user, give it the role ${IMPORTED_ROLE}, and repeat the import`;
+    return { outcome: "conflict", reason };
   }
-  if (passwordHash === "") return skipped(`the password file does not have it; if it uses a certificate, ${CREATE_IT}`);
+  const all = rolesField([...new Set([...(known?.roles ?? []), ...roles])], "roles");
+  const exists = known && {
+    outcome: "exists" as const,
+    reason: passwordHash === "" ? "" : "its password is left unchanged",
+    ...(all.length > known.roles.length && {
+      command: async (): Promise<SetUser> => ({ kind: "set-user", user: name, must: "exist", roles: all }),
+    }),
+  };
+  // A restore creates users without their passwords.
+  if (exists && !neverHadPassword(known)) return exists;
   const hash = readMosquittoHash(passwordHash);
-  if (hash === undefined) {
-    return skipped(
-      `only hashes of the forms $6$ and $7$ with up to ${MOSQUITTO_ROUNDS_MAX} rounds carry over, ` +
-        `not Argon2 or plain text; hash its password with mosquitto_passwd -H sha512-pbkdf2, or ${CREATE_IT}`,
-    );
-  }
+  if (hash === undefined) return exists ?? skipped(hashProblem(passwordHash));
   const derive = <Result>(work: () => Promise<Result>): Promise<Result> =>
     keyDerivations.run(sourceOf(caller.address), async () => {
       signal.throwIfAborted();
       return await work();
     });
   if (hash.digest.equals(await derive(() => digestOf("", hash))))
-    return skipped(`its password is empty, which counts as no login; ${CREATE_IT}`);
+    return exists ?? skipped(`its password is empty, which counts as no login; ${CREATE_IT}`);
   return {
     outcome: "created",
     reason: "",
     command: async () => ({
       kind: "set-user",
       user: name,
-      must: "be-new",
-      roles,
+      ...(known ? { ifPasswordIdMin: known.passwordIdMin } : { must: "be-new" }),
+      roles: all,
       imported: await derive(() => importedVerifier(hash)),
     }),
   };
+}
+
+function hashProblem(text: string): string {
+  if (text === "") return `the password file has no hash for it; if it uses a certificate, ${CREATE_IT}`;
+  const problem = text.startsWith("$argon2")
+    ? "its hash is Argon2, which Quire cannot check"
+    : `only hashes of the forms $6$ and $7$ with up to ${MOSQUITTO_ROUNDS_MAX} rounds carry over, not plain text`;
+  return `${problem}; hash its password with mosquitto_passwd -H sha512-pbkdf2, or ${CREATE_IT}`;
 }

@@ -2,6 +2,7 @@ import type { Quire } from "../../../client/index.js";
 import type { StateKind } from "../../../tools/state-kinds/state-kind.js";
 import { MqttBackupCalls } from "../client/mqtt-backup-calls.js";
 import { mqttPart } from "./backup/mqtt-part.js";
+import { droppingKind } from "./dropping-kind.js";
 import { mqttMappings } from "./mappings-section.js";
 
 const ORDINARY_COPY =
@@ -43,4 +44,4 @@ const sessions: StateKind = {
   },
 };
 
-export const mqttKinds: readonly StateKind[] = [mappings, sessions];
+export const mqttKinds: readonly StateKind[] = [mappings, sessions, droppingKind];

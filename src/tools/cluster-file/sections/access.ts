@@ -1,12 +1,20 @@
 /** Users, access rules and quotas. The checks are those of the brokers. */
 
 import { resolve } from "node:path";
-import { passwordField, quotaField, rolesField, ruleField, storedName } from "../../../api/security/access-fields.js";
+import {
+  notesField,
+  passwordField,
+  quotaField,
+  rolesField,
+  ruleField,
+  storedName,
+} from "../../../api/security/access-fields.js";
 import { type AccessRule, allows, OPERATIONS, principalsOf, RESOURCES } from "../../../base/access/access.js";
 import { checkUserNameAtLevel } from "../../../base/access/access-names.js";
 import { checkRuleNamesAtLevel } from "../../../base/access/rule-names.js";
-import { SECURITY_LEVEL } from "../../../base/feature-level.js";
+import { SECURITY_LEVEL, USER_NOTES_LEVEL } from "../../../base/feature-level.js";
 import { ifGiven } from "../../../base/if-given.js";
+import { levelNotReached } from "../../../base/refusals.js";
 import { plaintextError } from "../../../client/options/security-options.js";
 import { unicodeText } from "../../../server/config/read-file.js";
 import { readSmallFile } from "../../../server/config/yaml-file.js";
@@ -20,6 +28,7 @@ import {
   record,
   type Shape,
   size,
+  table,
   text,
   type ValueOf,
 } from "../format/shapes.js";
@@ -36,6 +45,7 @@ const userShape = record(
   { name: text("The name of the user.") },
   {
     roles: roleList,
+    notes: table("All texts that protocols keep for their tools, as quire export writes them.", text("A note.")),
     passwordEnv: text("The environment variable with the password, for a user who has none."),
     passwordFile: text("The file with the password, relative to this file, for a user who has none."),
   },
@@ -48,24 +58,32 @@ export const users: Section<User, User & { readonly hasPassword: boolean }> = {
   shape: userShape,
   ...common,
   label: ({ name }) => `user ${name}`,
-  check({ name, roles = [], passwordEnv, passwordFile }) {
+  check({ name, roles = [], notes = {}, passwordEnv, passwordFile }) {
     storedName(name, "name");
     rolesField(roles, "roles");
+    notesField(notes, "notes");
     if (passwordEnv !== undefined && passwordFile !== undefined)
       refuseSetting("passwordFile", "excludes passwordEnv; keep one of them");
   },
   list: ({ quire }) => quire.security.users(),
-  compare: ({ found, differences }, { environment }) =>
+  compare: ({ wanted, found, differences }, { environment }) =>
     differences.flatMap((each) =>
-      each.setting === "roles"
-        ? each
-        : found.hasPassword || !environment
-          ? []
-          : { setting: "password", before: undefined, after: "set" },
+      each.setting === "notes" && found.notes === undefined && Object.keys(wanted.notes ?? {}).length === 0
+        ? []
+        : each.setting === "roles" || each.setting === "notes"
+          ? each
+          : found.hasPassword || !environment
+            ? []
+            : { setting: "password", before: undefined, after: "set" },
     ),
   set({ wanted, found }, planning) {
     const { name, roles } = wanted;
-    checkUserNameAtLevel(name, planning.featureLevel);
+    const { featureLevel } = planning;
+    checkUserNameAtLevel(name, featureLevel);
+    const removed = Object.fromEntries(Object.keys(found?.notes ?? {}).map((key) => [key, ""]));
+    const notes = wanted.notes && { ...removed, ...wanted.notes };
+    if (Object.keys(notes ?? {}).length > 0 && featureLevel < USER_NOTES_LEVEL)
+      throw levelNotReached("a note of a user", { needed: USER_NOTES_LEVEL, featureLevel });
     const lost = found?.roles?.filter((role) => roles?.includes(role) === false) ?? [];
     let password: string | undefined;
     return {
@@ -78,6 +96,7 @@ export const users: Section<User, User & { readonly hasPassword: boolean }> = {
       run: () =>
         planning.quire.security[found ? "updateUser" : "createUser"](name, {
           ...ifGiven("roles", roles),
+          ...ifGiven("notes", notes),
           ...ifGiven("password", password),
         }),
     };

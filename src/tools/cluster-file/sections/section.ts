@@ -74,6 +74,8 @@ export interface Section<Entry = unknown, Found extends Entry = Entry> {
   readonly refersTo?: readonly Section[];
   /** Whether the order of the entries has a meaning. */
   readonly isOrdered?: true;
+  /** Whether an export leaves the section out if it is empty. */
+  readonly isRare?: true;
   /** The labels of the objects in other sections that pruning always spares. */
   readonly neverPruned?: readonly string[];
   /** Identifies an object among those of all sections, in words for people. */

@@ -1,12 +1,13 @@
 /**
- * Imports users, their tags and their permissions. No step allows more than RabbitMQ did, or changes the password of an
- * existing user.
+ * Imports users, their tags and their permissions. No step allows more than RabbitMQ did, or changes a password. An
+ * imported user that a restore has created without its password gets it again.
  */
 import { isRuleName } from "../../../../base/access/rule-names.js";
 import { groupBy } from "../../../../base/algorithms/group-by.js";
 import { USER_NOTES_LEVEL } from "../../../../base/feature-level.js";
 import { accessLimits } from "../../../../base/limits.js";
 import { shown } from "../../../../base/shown.js";
+import { neverHadPassword } from "../../../../core/cluster/access-info.js";
 import {
   importedVerifier,
   isOfEmptyPassword,
@@ -22,7 +23,7 @@ import { accessOf, changeAudited, setNotes, userNameProblem } from "./change-use
 import { type Grant, keyOfRule, permissionGrants, rulesFor, TAGS, tagGrants } from "./grants.js";
 import { type Decision, type Importing, joined, type Step, skipped } from "./import-step.js";
 import { patternNames } from "./pattern-names.js";
-import { denialsOf, permissionNote, tagsNote } from "./user-access.js";
+import { denialsOf, IMPORTED_PASSWORD_KEY, permissionNote, tagsNote } from "./user-access.js";
 
 export const userSteps = (importing: Importing): Step[] =>
   importing.file.users.map((user) => ({
@@ -37,15 +38,19 @@ function decideUser(importing: Importing, user: FileEntry<"users">): Decision {
   const { name, password, password_hash: given } = user;
   const problem = userNameProblem(routing, name);
   if (problem !== undefined) return skipped(problem);
-  if (routing.view.access.user(name) !== undefined)
-    return { outcome: "exists", reason: "its password is left unchanged" };
   const read = given === "" ? saltedHashOf(password) : readSaltedHash(given, user.hashing_algorithm);
   const hash = read === undefined || isOfEmptyPassword(read) ? undefined : read;
+  const known = routing.view.access.user(name);
+  if (known !== undefined && !(hash && neverHadPassword(known) && known.notes?.[IMPORTED_PASSWORD_KEY]))
+    return { outcome: "exists", reason: "its password is left unchanged" };
   const lost =
     read === undefined &&
     "it has no password, because only hashes with SHA-256 and SHA-512 carry over, not MD5: use quire user update";
   const tags = user.tags.filter((tag) => TAGS.includes(tag));
-  const notes = tags.length > 0 && routing.view.featureLevel >= USER_NOTES_LEVEL && { notes: tagsNote(tags) };
+  const notes = { ...tagsNote(tags), ...(hash && { [IMPORTED_PASSWORD_KEY]: "true" }) };
+  const fields = known
+    ? { ifPasswordIdMin: known.passwordIdMin }
+    : { must: "be-new" as const, ...(routing.view.featureLevel >= USER_NOTES_LEVEL && { notes }) };
   const verifierOf = (of: SaltedHash): Promise<string> =>
     keyDerivations.run(sourceOf(call.caller.address), () => importedVerifier(of));
   return {
@@ -54,7 +59,7 @@ function decideUser(importing: Importing, user: FileEntry<"users">): Decision {
     create: async () =>
       await changeAudited(
         importing,
-        { kind: "set-user", user: name, must: "be-new", ...notes, ...(hash && { imported: await verifierOf(hash) }) },
+        { kind: "set-user", user: name, ...fields, ...(hash && { imported: await verifierOf(hash) }) },
         { user: name },
       ),
   };

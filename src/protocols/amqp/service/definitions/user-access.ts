@@ -17,6 +17,19 @@ type VhostPermission = FileEntry<"permissions">;
 const TAGS_KEY = "amqp tags";
 const permissionKey = (vhost: string): string => `amqp permission ${vhost}`;
 
+/** Marks a user whose password came from an import. A backup has this note, but not the password. */
+export const IMPORTED_PASSWORD_KEY = "amqp imported password";
+
+/** A note may come from a cluster file. One that is no list of texts counts as absent. */
+function textsOf(note = "[]"): string[] {
+  try {
+    const texts: unknown = JSON.parse(note);
+    return Array.isArray(texts) && texts.every((text) => typeof text === "string") ? texts : [];
+  } catch {
+    return [];
+  }
+}
+
 export const tagsNote = (tags: readonly string[]) => ({ [TAGS_KEY]: tags.length === 0 ? null : JSON.stringify(tags) });
 
 /** @param foreign the keys of those denials of the expressions that also have another origin, and so outlive them */
@@ -58,7 +71,7 @@ export class UserAccess {
   }
 
   get givenTags(): string[] {
-    return JSON.parse(this.#notes[TAGS_KEY] ?? "[]");
+    return textsOf(this.#notes[TAGS_KEY]);
   }
 
   /** The given tags whose rules the user still has. */
@@ -135,7 +148,7 @@ export class UserAccess {
   }
 
   #noteOf(vhost: string): string[] {
-    return JSON.parse(this.#notes[permissionKey(vhost)] ?? "[]");
+    return textsOf(this.#notes[permissionKey(vhost)]);
   }
 
   #hasAll(grants: readonly Grant[]): boolean {

@@ -23,11 +23,11 @@ import type { MqttRouting } from "../mqtt-routing.js";
 import { expected } from "../retrying.js";
 import { newSources } from "./new-sources.js";
 
-export async function listMappings({ view, mqtt }: MqttRouting): Promise<MappingTable> {
+export async function listMappings({ view, mqtt }: MqttRouting): Promise<MappingTable & { dropsDenied: boolean }> {
   checkReady(view);
   if (view.featureLevel >= MQTT_LEVEL) await mqtt.mappings.catchUp();
-  const { version, mappings, defaultPartitions } = mqttOf(view);
-  return { version, mappings, defaultPartitions };
+  const { version, mappings, defaultPartitions, dropsDenied = false } = mqttOf(view);
+  return { version, mappings, defaultPartitions, dropsDenied };
 }
 
 /**

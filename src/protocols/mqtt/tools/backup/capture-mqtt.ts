@@ -4,7 +4,7 @@
  */
 
 import { QuireError } from "../../../../base/errors.js";
-import { EXACT_COPIES_LEVEL } from "../../../../base/feature-level.js";
+import { EXACT_COPIES_LEVEL, MQTT_IMPORT_LEVEL } from "../../../../base/feature-level.js";
 import { KIB } from "../../../../base/limits.js";
 import { MQTT_PARTITIONS } from "../../../../base/topics/coordinator-topic.js";
 import type { BackupPartition } from "../../../../client/backup/backup-calls.js";
@@ -15,6 +15,7 @@ import { mqttKey, type SavedFile } from "../../../../tools/backup/manifest.js";
 import { saveFile } from "../../../../tools/backup/save-file.js";
 import { MqttBackupCalls } from "../../client/mqtt-backup-calls.js";
 import { mqttLimits } from "../../model/mqtt-limits.js";
+import { isKnownToDrop } from "../dropping-kind.js";
 import type { CoordinatorBackup, MqttBackup, RetainedBackup } from "./saved-mqtt.js";
 
 const FILE_BYTES = 512 * KIB;
@@ -23,11 +24,12 @@ const EXPORTS_MAX = 5;
 /** Finds the beginnings of these rows in a page. Within a text, the quotes would be escaped. */
 const SESSION_ROWS = /\["(session|subscription)",/g;
 
-/** Returns undefined if no wanted topic holds MQTT messages. */
+/** Returns undefined if no wanted topic holds MQTT messages, and no import is to be saved. */
 export async function captureMqtt(run: PartRun): Promise<MqttBackup | undefined> {
   const { version, topics: all } = await run.calls.of(MqttBackupCalls).sources();
   const sources = all.filter(({ topic }) => run.isWanted(topic));
-  if (sources.length === 0) return undefined;
+  const dropsDenied = run.isWhole && run.calls.featureLevel >= MQTT_IMPORT_LEVEL && (await isKnownToDrop(run.quire));
+  if (sources.length === 0 && !dropsDenied) return undefined;
   const table = await run.quire.mqtt().mappings().catch(undefinedIfDenied);
   if (table === undefined)
     return void run.warnings.add(
@@ -49,6 +51,7 @@ export async function captureMqtt(run: PartRun): Promise<MqttBackup | undefined>
     version,
     topics: [...topics.values()],
     coordinators,
+    ...(dropsDenied && { dropsDenied }),
     ...(run.calls.featureLevel >= EXACT_COPIES_LEVEL && { hasCurrentScans: true }),
   };
 }

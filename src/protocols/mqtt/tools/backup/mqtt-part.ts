@@ -1,10 +1,16 @@
 import { sumOf } from "../../../../base/algorithms/sum-of.js";
-import { LARGE_SESSIONS_LEVEL, MAPPING_LEVELS_LEVEL, MQTT_LEVEL } from "../../../../base/feature-level.js";
+import {
+  LARGE_SESSIONS_LEVEL,
+  MAPPING_LEVELS_LEVEL,
+  MQTT_IMPORT_LEVEL,
+  MQTT_LEVEL,
+} from "../../../../base/feature-level.js";
 import { plural } from "../../../../base/text/format.js";
 import type { BackupPart, PartReport } from "../../../../tools/backup/backup-part.js";
 import { mqttKey } from "../../../../tools/backup/manifest.js";
 import type { RestorePoint } from "../../../../tools/backup/restore-point.js";
 import { setsLevels } from "../../model/mapping.js";
+import { DROPPING } from "../dropping-kind.js";
 import { captureMqtt } from "./capture-mqtt.js";
 import { hasMqtt, planMqtt } from "./plan-mqtt.js";
 import { restoreMqtt } from "./restore-mqtt.js";
@@ -18,7 +24,7 @@ export const mqttPart: BackupPart = {
     if (mqtt === undefined) return undefined;
     return {
       addTo: (manifest) => ({ ...manifest, mqtt }),
-      needsLevel10: hasLargeSessions(mqtt.coordinators) || mqtt.mappings.some(setsLevels),
+      needsLevel10: mqtt.dropsDenied || hasLargeSessions(mqtt.coordinators) || mqtt.mappings.some(setsLevels),
       // A change of the mappings moves retained messages, perhaps into a partition that was already read.
       changedSince: async () =>
         mqtt.version === (await run.quire.mqtt().mappings()).version ? undefined : "the MQTT mappings",
@@ -30,8 +36,13 @@ export const mqttPart: BackupPart = {
   },
   async plan({ quire, destination, point, topics, choices, checkFile, checkLevel }) {
     const saved = savedAt(point);
-    if (saved === undefined || !hasMqtt(saved, topics)) return { leftOut: [] };
-    if (!choices.groups) return { leftOut: ["MQTT's mappings, retained messages and sessions"] };
+    if (saved === undefined) return { leftOut: [] };
+    // The choice concerns all clients of the cluster, so a restore of some topics does not make it.
+    const drops = saved.dropsDenied === true && choices.groups && choices.topics.length === 0;
+    const leftOut = saved.dropsDenied && !drops ? [DROPPING] : [];
+    if (!hasMqtt(saved, topics) && !drops) return { leftOut };
+    if (!choices.groups) return { leftOut: ["MQTT's mappings, retained messages and sessions", ...leftOut] };
+    if (drops) await checkLevel(MQTT_IMPORT_LEVEL, "the backup has an import from Mosquitto, which needs");
     await checkLevel(MQTT_LEVEL, "the backup has the state of MQTT, which needs");
     const plan = await planMqtt(quire, saved, topics);
     const [coordinators, { warnings }] = [[...plan.coordinators.values()], plan];
@@ -43,9 +54,17 @@ export const mqttPart: BackupPart = {
       for (const file of files) checkFile(mqttKey(file), file);
     const { facts, lines } = reportOf(plan.table?.mappings.length ?? 0, plan.retained, coordinators);
     return {
-      leftOut: [],
+      leftOut,
       report: { facts: { ...facts, warnings }, lines, warnings },
-      restore: { stage: "progress", run: (signal) => restoreMqtt(quire, destination, plan, signal) },
+      restore: {
+        stage: "progress",
+        async run(signal) {
+          const found = await restoreMqtt(quire, destination, plan, signal);
+          // This starts MQTT, so it follows the steps that say from which offsets the records are messages.
+          if (drops) await quire.mqtt().dropDenied();
+          return found;
+        },
+      },
     };
   },
 };

@@ -33,6 +33,8 @@ export interface MqttBackup extends MappingTable {
   readonly coordinators: readonly CoordinatorBackup[];
   /** Whether the saved scans for retained messages fit the saved mappings. From feature level 10 on. */
   readonly hasCurrentScans?: true;
+  /** See `MqttInfo.dropsDenied`. Only in a backup of all topics. */
+  readonly dropsDenied?: true;
 }
 
 export const mqttIn = (manifest: Manifest | undefined) => manifest?.mqtt as MqttBackup | undefined;

@@ -52,7 +52,7 @@ export async function importMosquitto(quire: Quire, options: MosquittoImport): P
   const all = await quire.security.rules();
   const present = new Map(all.filter(({ resource }) => resource === "mqtt").map((rule) => [labelOf(rule), rule]));
   const missing = [...wanted].flatMap(([label, rule]) => (present.has(label) ? [] : rule));
-  const created = imported.filter(({ outcome }) => outcome === "created").length;
+  const created = imported.filter(({ formerRoles }) => formerRoles.length === 0).length;
   checkRoom("users", created === 0 ? 0 : created + (await quire.security.users()).length);
   checkRoom("rules", missing.length + all.length);
 
@@ -121,8 +121,7 @@ async function apply(
     for (const add of batchesOf(chosen, accessLimits.rulesPerRequest)) await quire.security.changeRules({ add });
   };
   onProgress(0, users.length);
-  // This selects dropping, also if no user changes.
-  await quire.mqtt().importUsers({ users: [] });
+  await quire.mqtt().dropDenied();
   await addRules(true);
   let done = 0;
   for (const batch of batchesOf(users, IMPORTED_USERS_PER_REQUEST)) {
