@@ -8,6 +8,8 @@ const PAIRS_KEPT = 50_000;
 const ALLOWANCE = 1_000;
 /** One first failure is forgiven after this time. */
 const FORGIVE_MS = 10_000;
+/** A user who has not failed for this long counts as new. The allowance still bounds the quick guesses of a source. */
+const FORGET_MS = 600_000;
 
 /**
  * Tells outdated passwords from guessing. Each device behind a shared address fails for its own user, whereas a guesser
@@ -16,7 +18,8 @@ const FORGIVE_MS = 10_000;
  */
 export class FirstFailures {
   readonly #clock: Clock;
-  readonly #failedPairs = new RecentMap<true>(PAIRS_KEPT);
+  /** For each source and user, the monotonic time at which its last failure is forgotten. */
+  readonly #forgottenAtMs = new RecentMap<number>(PAIRS_KEPT);
   /** For each source, the monotonic time at which its allowance is whole again. */
   readonly #wholeAtMs = new RecentMap<number>(SOURCES_KEPT);
 
@@ -26,14 +29,13 @@ export class FirstFailures {
 
   /** Whether a failure would be the first for this user from this source, and within the allowance. */
   allows(source: string, user: string): boolean {
-    return (
-      this.#failedPairs.get(`${source} ${user}`) === undefined && this.#debtMs(source) <= (ALLOWANCE - 1) * FORGIVE_MS
-    );
+    const forgottenAtMs = this.#forgottenAtMs.get(`${source} ${user}`) ?? -Infinity;
+    return forgottenAtMs <= this.#clock.monotonicMs() && this.#debtMs(source) <= (ALLOWANCE - 1) * FORGIVE_MS;
   }
 
   add(source: string, user: string): void {
     if (this.allows(source, user)) this.#change(source, FORGIVE_MS);
-    this.#failedPairs.set(`${source} ${user}`, true);
+    this.#forgottenAtMs.set(`${source} ${user}`, this.#clock.monotonicMs() + FORGET_MS);
   }
 
   forgiveOne(source: string): void {

@@ -20,7 +20,7 @@ import {
 import { LoginReports } from "./login-reports.js";
 import { LoginThrottle, quickQueueOf } from "./login-throttle.js";
 import { LoginWatch } from "./login-watch.js";
-import { PasswordLogins } from "./password-logins.js";
+import { NowSuspected, PasswordLogins } from "./password-logins.js";
 import { verifiersFor } from "./password-verifiers.js";
 import type { ScramParameters } from "./scram.js";
 import { sourceOf } from "./source-of.js";
@@ -191,11 +191,15 @@ export class Logins {
     const isQuick = credentials.kind === "password" && !this.#passwords.isSuspected(credentials, source);
     const queue = isQuick ? quickQueueOf(source) : source;
     const delayFirstRefusal = isQuick ? this.#throttle.firstRefusalDelay(source) : undefined;
-    const check = (): Promise<Login> =>
-      this.#throttle.hold({ source, queue }, () => this.#check(credentials, connection, signal));
+    const check = async (): Promise<Login> => {
+      if (isQuick && this.#passwords.isSuspected(credentials, source)) throw new NowSuspected();
+      return await this.#throttle.hold({ source, queue }, () => this.#check(credentials, connection, signal));
+    };
     try {
       return await (connection.isOfFleet ? this.#fleets.run(credentials, queue, signal, check) : check());
     } catch (thrown) {
+      // A guess that waited in its quick place would hold up the valid logins of its source.
+      if (thrown instanceof NowSuspected) return await this.#checkInTurn(credentials, connection, signal);
       // A slow provider and a full queue are no failures of the source.
       const isUnchecked =
         isUncheckedJwt(credentials, thrown) ||

@@ -22,6 +22,9 @@ const MISTAKES_KEPT = 10_000;
 
 type Named = Pick<PasswordCredentials, "user">;
 
+/** A check has become suspected while it waited among the quick ones. It must start over among the guesses. */
+export class NowSuspected extends Error {}
+
 /** A check that concurrent calls from one source share. */
 interface Attempt {
   callers: number;
@@ -98,7 +101,7 @@ export class PasswordLogins {
   /**
    * Returns undefined for a wrong password or an unknown user, and counts the failure.
    *
-   * @throws QuireError THROTTLED, CANCELLED
+   * @throws QuireError THROTTLED, CANCELLED; NowSuspected
    */
   async attempt(credentials: PasswordCredentials, source: string, signal: AbortSignal): Promise<Login | undefined> {
     signal.throwIfAborted();
@@ -170,11 +173,11 @@ export class PasswordLogins {
   ): Promise<Result> {
     const user = this.#userKey(credentials);
     if (!this.#throttle.suspects(source, user)) {
-      const quick = await this.#turns.run(quickQueueOf(source), async () => {
+      return await this.#turns.run(quickQueueOf(source), async () => {
         throwIfCancelled();
-        return this.#throttle.suspects(source, user) ? undefined : { result: await check(user) };
+        if (this.#throttle.suspects(source, user)) throw new NowSuspected();
+        return await check(user);
       });
-      if (quick !== undefined) return quick.result;
     }
     return await this.#turns.run(source, async () => {
       throwIfCancelled();

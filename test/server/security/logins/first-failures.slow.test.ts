@@ -64,3 +64,17 @@ test("an address gets quick attempts for 1,000 names, and one more for each user
   for (let at = 0; at < 1_010; at++) await guessFor(`user-${at}`);
   assert.equal(checked, 1_001);
 });
+
+test("a device whose password was corrected gets in, and after ten minutes it waits for no guesser", async () => {
+  const fixture = await withAlice();
+  await fixture.setPassword("bob", "own secret");
+  for (const user of ["alice", "bob"]) await assert.rejects(fixture.logIn(password(user, "outdated")));
+  await fixture.setPassword("bob", "outdated");
+  assert.equal((await fixture.logIn(password("bob", "outdated"))).user, "bob");
+
+  fixture.clock.advance(600_000);
+  for (let at = 0; at < 50; at++) void startInFleet(fixture, proofOf("root"));
+  await settle();
+  // The clock stands still, so the guesses of the address never end.
+  assert.equal((await fixture.start(right, { ...connection(), isOfFleet: true })).user, "alice");
+});
