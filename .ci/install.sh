@@ -4,14 +4,25 @@ tools="${XDG_CACHE_HOME:-$HOME/.cache}/quire"
 
 lacks() { echo "skipped: the tests that need $1, which could not be installed"; }
 
-apt_install() {
-  { apt-get update -qq && DEBIAN_FRONTEND=noninteractive apt-get install -yqq --no-install-recommends "$1"; } \
-    > /dev/null || lacks "$1"
-}
+# The tests start their own servers. A policy that exits with 101 keeps Debian from starting a package's service.
+apt_install() (
+  policy=/usr/sbin/policy-rc.d
+  if [ ! -e "$policy" ] && [ -w "${policy%/*}" ]; then
+    trap 'rm -f "$policy"' EXIT
+    printf '#!/bin/sh\nexit 101\n' > "$policy"
+    chmod +x "$policy"
+  fi
+  if { apt-get update -qq && DEBIAN_FRONTEND=noninteractive apt-get install -yqq --no-install-recommends "$1"; } \
+    > /dev/null; then
+    # Otherwise the service would start at the next boot. Most packages have none.
+    update-rc.d "$1" disable > /dev/null 2>&1 || true
+  else lacks "$1"; fi
+)
 
 # Installs programs whose Debian packages have the same names.
 install_debian() {
   local program
+  export PATH="$PATH:/usr/sbin"
   for program in "$@"; do command -v "$program" > /dev/null || apt_install "$program"; done
 }
 

@@ -7,6 +7,7 @@ import { text } from "node:stream/consumers";
 import { untilComplete } from "../../src/cli/status/until-complete.js";
 import type { Quire } from "../../src/client/index.js";
 import { listeners } from "../../src/node/settings.js";
+import { freePorts } from "../../src/tools/local-cluster/free-ports.js";
 import { makeCertificates } from "./certificates.js";
 import { InProcessCluster, STEADY_LEADERS } from "./in-process-cluster.js";
 import { until, WAIT_MS_MAX } from "./until.js";
@@ -15,6 +16,9 @@ export interface Certificate {
   readonly cert: Buffer;
   readonly key: Buffer;
 }
+
+/** The brokers expect a PROXY header from this address. Only Linux has it. */
+export const BALANCER = "127.0.0.2";
 
 export const NODE_IDS = [1, 2, 3] as const;
 
@@ -31,6 +35,8 @@ export class ContractCluster implements AsyncDisposable {
   readonly admin: Quire;
   readonly ca: Buffer;
   readonly adminCertificate: Certificate;
+  /** Of broker 1. */
+  readonly managementPorts: readonly { readonly name: string; readonly path: string; readonly port: number }[];
   readonly #folder: string;
 
   private constructor(parts: {
@@ -38,22 +44,29 @@ export class ContractCluster implements AsyncDisposable {
     admin: Quire;
     ca: Buffer;
     adminCertificate: Certificate;
+    managementPorts: ContractCluster["managementPorts"];
     folder: string;
   }) {
     this.brokers = parts.brokers;
     this.admin = parts.admin;
     this.ca = parts.ca;
     this.adminCertificate = parts.adminCertificate;
+    this.managementPorts = parts.managementPorts;
     this.#folder = parts.folder;
   }
 
   static async start(): Promise<ContractCluster> {
     const folder = mkdtempSync(join(tmpdir(), "quire-test-"));
     const { caFile, broker, user } = await makeCertificates(folder, { brokers: NODE_IDS, users: ["admin"] });
+    const ports = await freePorts(listeners.length);
+    const managementPorts = listeners.flatMap(({ management }, at) =>
+      management ? { ...management, port: ports[at] ?? 0 } : [],
+    );
     const brokers = await InProcessCluster.start({
       http: true,
       flags: [
         ...STEADY_LEADERS,
+        ...["--proxy-addresses", BALANCER],
         ...[
           "--tls-ca-file",
           caFile,
@@ -73,13 +86,21 @@ export class ContractCluster implements AsyncDisposable {
         broker(id).keyFile,
         "--audit-file",
         join(folder, `audit-${id}.log`),
+        ...managementPorts.flatMap(({ name, port }) => (id === 1 ? [`--${name}-listen`, `127.0.0.1:${port}`] : [])),
       ],
     });
     try {
       const admin = await brokers.connect({ tls: { caFile, ...user("admin") }, connectTimeoutMs: WAIT_MS_MAX });
       await untilComplete(admin, { brokers: NODE_IDS.length, timeoutMs: WAIT_MS_MAX });
       const adminCertificate = { cert: readFileSync(user("admin").certFile), key: readFileSync(user("admin").keyFile) };
-      return new ContractCluster({ brokers, admin, ca: readFileSync(caFile), adminCertificate, folder });
+      return new ContractCluster({
+        brokers,
+        admin,
+        ca: readFileSync(caFile),
+        adminCertificate,
+        managementPorts,
+        folder,
+      });
     } catch (thrown) {
       await brokers[Symbol.asyncDispose]();
       rmSync(folder, { recursive: true, force: true });

@@ -1,10 +1,18 @@
 import net from "node:net";
 
+interface Balancer {
+  /** The address from which the proxy connects. */
+  readonly host: string;
+  /** Precedes the bytes of each client. */
+  readonly header: Buffer;
+}
+
 /** A TCP proxy between a client and a server, which simulates faults of the network. */
 export class TcpProxy {
   readonly #server: net.Server;
   readonly #pairs = new Set<readonly [net.Socket, net.Socket]>();
   readonly #targetPorts: readonly number[];
+  #balancer: Balancer | undefined;
   #target = 0;
   #frozen = false;
   #refusing = false;
@@ -31,6 +39,11 @@ export class TcpProxy {
 
   get connections(): number {
     return this.#pairs.size;
+  }
+
+  /** Makes the next connections begin with a header of the PROXY protocol. */
+  actAs(balancer: Balancer): void {
+    this.#balancer = balancer;
   }
 
   /** Breaks all connections. Accepts new ones. */
@@ -110,10 +123,15 @@ export class TcpProxy {
     }
     const target = this.#target;
     const server = net
-      .connect(this.#targetPorts[target] ?? 0, "127.0.0.1")
+      .connect({
+        port: this.#targetPorts[target] ?? 0,
+        host: "127.0.0.1",
+        ...(this.#balancer && { localAddress: this.#balancer.host }),
+      })
       .on("error", ({ code }: NodeJS.ErrnoException) => {
         if (code === "ECONNREFUSED") this.#target = (target + 1) % this.#targetPorts.length;
       });
+    if (this.#balancer !== undefined) server.write(this.#balancer.header);
     const pair = [client, server] as const;
     this.#pairs.add(pair);
     const end = (): void => {

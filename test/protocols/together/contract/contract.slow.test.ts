@@ -1,11 +1,15 @@
 /** What every protocol promises. See README.md. */
 import assert from "node:assert/strict";
-import { after, before, test } from "node:test";
+import { get } from "node:https";
+import { after, before, mock, test } from "node:test";
 import { KIB, limits, MIB } from "../../../../src/base/limits.js";
-import { ContractCluster } from "../../../support/contract-cluster.js";
+import { LoginThrottle } from "../../../../src/server/security/logins/login-throttle.js";
+import { BALANCER, ContractCluster } from "../../../support/contract-cluster.js";
 import { until } from "../../../support/until.js";
+import { binaryHeader, TEXT_HEADER } from "../../../wire/proxy/headers.js";
 import type { Driver, Subscription } from "./driver.js";
 import { drivers } from "./drivers.js";
+import { grpcCallsDriver } from "./grpc-drivers.js";
 import { type Outcome, outcomeOf, Scene } from "./scene.js";
 
 const LARGE = "x".repeat(MIB - KIB);
@@ -28,10 +32,10 @@ after(() => cluster?.[Symbol.asyncDispose]());
 function claim(
   text: string,
   check: (scene: Scene, driver: Driver) => Promise<void>,
-  options: Parameters<typeof Scene.create>[2] = {},
+  { skip = false, ...options }: Parameters<typeof Scene.create>[2] & { readonly skip?: string | false } = {},
 ): void {
   for (const driver of drivers) {
-    test(`${driver.name}: ${text}`, async () => {
+    test(`${driver.name}: ${text}`, { skip }, async () => {
       await using scene = await Scene.create(cluster, driver, options);
       await check(scene, driver);
     });
@@ -59,7 +63,7 @@ async function countRecords(subscription: Subscription, countMax: number): Promi
   return count;
 }
 
-const auditedIn = ({ nodeId }: Scene, fields: Readonly<Record<string, unknown>>): number =>
+const auditedIn = ({ nodeId }: Pick<Scene, "nodeId">, fields: Readonly<Record<string, unknown>>): number =>
   cluster
     .audited(nodeId)
     .filter((line) =>
@@ -117,6 +121,57 @@ claim(
     assert.ok(!log.includes(password) && !log.includes(credentials.token.slice(-20)));
   },
 );
+
+const ON_LINUX = { skip: process.platform !== "linux" && `only Linux has the address ${BALANCER}` };
+const PROXIED = [
+  { host: "192.0.2.7", header: TEXT_HEADER },
+  { host: "192.0.2.8", header: binaryHeader(0x21, 0x11, "c0000208 c0000201 1234 075b") },
+];
+
+/** Makes a wrong and a valid login with each version of the PROXY protocol. */
+async function checkProxied(
+  { nodeId, user }: Pick<Scene, "nodeId" | "user">,
+  logIn: (header: Buffer, isValid: boolean) => Promise<Outcome>,
+): Promise<void> {
+  for (const { host, header } of PROXIED) {
+    const checks = mock.method(LoginThrottle.prototype, "hold");
+    const refusal = await logIn(header, false).finally(() => checks.mock.restore());
+    assert.equal(refusal, "unauthenticated");
+    assert.deepEqual([...new Set(checks.mock.calls.map((call) => call.arguments[0].source))], [host]);
+    assert.equal(await logIn(header, true), "done");
+    for (const event of ["login-refused", "login"])
+      await until(() => auditedIn({ nodeId }, { event, user: user.name, address: `${host}:4660` }) > 0, event);
+  }
+}
+
+claim(
+  "behind a load balancer, login delays and the audit log use the address of the client",
+  async (scene, { usesAccessKeys }) => {
+    const { name: user, tokenId, credentials } = scene.user;
+    const wrong = usesAccessKeys ? { token: `${tokenId} wrong` } : { user, password: "wrong" };
+    await checkProxied(scene, async (header, isValid) => {
+      const connecting = scene.connect(isValid ? credentials : wrong, await scene.balancerWith(header));
+      return await outcomeOf(connecting.then((client) => client.write("a")));
+    });
+    assert.deepEqual(await scene.stored(), ["a", "a"]);
+  },
+  ON_LINUX,
+);
+
+test("management ports: behind a load balancer, they use the address of the client too", ON_LINUX, async () => {
+  for (const { path, port } of cluster.managementPorts) {
+    await using scene = await Scene.create(cluster, grpcCallsDriver, { through: 1 });
+    await checkProxied(scene, async (header, isValid) => {
+      const url = `https://${await scene.balancerWith(header, port)}${path}whoami`;
+      const auth = `${scene.user.name}:${isValid ? scene.user.apiToken : "wrong"}`;
+      return await new Promise((resolve, reject) => {
+        get(url, { ca: cluster.ca, agent: false, auth }, (response) =>
+          resolve(response.resume().statusCode === 401 ? "unauthenticated" : "done"),
+        ).on("error", reject);
+      });
+    });
+  }
+});
 
 claim("a revoked token ends a waiting read, and is refused on open and new connections", async (scene) => {
   const { name, tokenId, credentials } = scene.user;

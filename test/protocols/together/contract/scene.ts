@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { portOf } from "../../../../src/base/address.js";
-import { type ContractCluster, NODE_IDS } from "../../../support/contract-cluster.js";
+import { BALANCER, type ContractCluster, NODE_IDS } from "../../../support/contract-cluster.js";
 import { TcpProxy } from "../../../support/tcp-proxy.js";
 import { until } from "../../../support/until.js";
 import { type Client, type Credentials, type Driver, Refusal, type RefusalKind } from "./driver.js";
@@ -83,6 +83,14 @@ export class Scene implements AsyncDisposable {
     const proxy = await TcpProxy.start(portOf(this.#address));
     this.#proxies.push(proxy);
     return { client: await this.connect(this.user.credentials, proxy.address), proxy };
+  }
+
+  /** Returns the address of a load balancer that sends this header. */
+  async balancerWith(header: Buffer, port = portOf(this.#address)): Promise<string> {
+    const proxy = await TcpProxy.start(port);
+    this.#proxies.push(proxy);
+    proxy.actAs({ host: BALANCER, header });
+    return proxy.address;
   }
 
   /** Returns the outcome of one request on a new connection. */
