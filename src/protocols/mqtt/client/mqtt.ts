@@ -235,9 +235,16 @@ export class MqttAdmin {
   async importUsers(request: Init<ImportMqttUsersRequest>): Promise<ImportMqttUsersResponse> {
     if (!this.#options.maySendSecrets && request.users?.some(({ passwordHash }) => passwordHash))
       throw plaintextError("the hashes of passwords");
-    return await this.#calls.callUpgraded(mqttService.ImportMqttUsers, request, {
-      timeoutMs: this.#options.adminTimeoutMs,
-    });
+    return await this.#calls
+      .callUpgraded(mqttService.ImportMqttUsers, request, {
+        timeoutMs: this.#options.adminTimeoutMs,
+      })
+      .catch((error: unknown) => {
+        if (!(error instanceof QuireError) || error.reason !== "UNSUPPORTED") throw error;
+        const message =
+          "the brokers run a release without imports from Mosquitto; upgrade all, then run: quire cluster upgrade";
+        throw new QuireError("UNSUPPORTED", message, { cause: error });
+      });
   }
 
   /** Whether an import has made the cluster drop denied messages. @internal */

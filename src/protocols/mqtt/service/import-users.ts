@@ -17,12 +17,13 @@ import {
 import { keyDerivations } from "../../../server/security/logins/key-derivations.js";
 import { sourceOf } from "../../../server/security/logins/source-of.js";
 import type { ImportMqttUsersRequest, ImportMqttUsersResponse } from "../../../wire/generated/messages.js";
-import { IMPORTED_ROLE, IMPORTED_USERS_PER_REQUEST } from "../model/imported-users.js";
+import { IMPORTED_USERS_PER_REQUEST, importedRoleOf } from "../model/imported-users.js";
 import { mqttOf } from "../state/mappings/mqtt-mappings.js";
 import { dropsDenied } from "./drops-denied.js";
 import type { MqttRouting } from "./mqtt-routing.js";
 
-const CREATE_IT = `run quire user create NAME --role ${IMPORTED_ROLE}, and repeat the import for its rules`;
+const createIt = (name: string): string =>
+  `run quire user create NAME --role ${importedRoleOf(name)}, and repeat the import for its rules`;
 
 interface Decision {
   readonly outcome: ImportOutcome;
@@ -49,7 +50,7 @@ export async function importUsers(
       formerRoles: [...access.rolesOf(user.name)],
       ...(await decide(
         routing,
-        { ...user, roles: rolesField([IMPORTED_ROLE, ...user.roles], `users[${at}].roles`) },
+        { ...user, roles: rolesField([importedRoleOf(user.name), ...user.roles], `users[${at}].roles`) },
         context,
       )),
     })),
@@ -85,8 +86,8 @@ async function decide(
   if (administrators?.includes(name))
     return skipped("auth.administrators has this name, so the user could do everything; rename one of the two");
   const known = view.access.user(name);
-  if (known !== undefined && !known.roles.includes(IMPORTED_ROLE)) {
-    const reason = `it gets neither password nor rules; if it is the same user, give it the role ${IMPORTED_ROLE}, and repeat the import`;
+  if (known !== undefined && !known.roles.includes(importedRoleOf(name))) {
+    const reason = `it gets neither password nor rules; if it is the same user, give it the role ${importedRoleOf(name)}, and repeat the import`;
     return { outcome: "conflict", reason };
   }
   const all = rolesField([...new Set([...(known?.roles ?? []), ...roles])], "roles");
@@ -100,14 +101,14 @@ async function decide(
   // A restore creates users without their passwords.
   if (exists && !neverHadPassword(known)) return exists;
   const hash = readMosquittoHash(passwordHash);
-  if (hash === undefined) return exists ?? skipped(hashProblem(passwordHash));
+  if (hash === undefined) return exists ?? skipped(hashProblem(name, passwordHash));
   const derive = <Result>(work: () => Promise<Result>): Promise<Result> =>
     keyDerivations.run(sourceOf(caller.address), async () => {
       signal.throwIfAborted();
       return await work();
     });
   if (hash.digest.equals(await derive(() => digestOf("", hash))))
-    return exists ?? skipped(`its password is empty, which counts as no login; ${CREATE_IT}`);
+    return exists ?? skipped(`its password is empty, which counts as no login; ${createIt(name)}`);
   return {
     outcome: "created",
     reason: "",
@@ -121,10 +122,11 @@ async function decide(
   };
 }
 
-function hashProblem(text: string): string {
-  if (text === "") return `the password file has no hash for it; if it uses a certificate, ${CREATE_IT}`;
+function hashProblem(name: string, text: string): string {
+  if (text === "")
+    return `the password file has no hash for it, or several; if it uses a certificate, ${createIt(name)}`;
   const problem = text.startsWith("$argon2")
     ? "its hash is Argon2, which Quire cannot check"
     : `only hashes of the forms $6$ and $7$ with up to ${MOSQUITTO_ROUNDS_MAX} rounds carry over, not plain text`;
-  return `${problem}; hash its password with mosquitto_passwd -H sha512-pbkdf2, or ${CREATE_IT}`;
+  return `${problem}; hash its password with mosquitto_passwd -H sha512-pbkdf2, or ${createIt(name)}`;
 }

@@ -3,6 +3,7 @@ import { test } from "node:test";
 import { ownCall } from "../../../../src/base/call-context.js";
 import type { HostParts } from "../../../../src/protocols/mqtt/service/host/session-parts.js";
 import { SubscriptionRoom } from "../../../../src/protocols/mqtt/service/host/subscription-room.js";
+import { importUsers } from "../../../../src/protocols/mqtt/service/import-users.js";
 import { setMappings } from "../../../../src/protocols/mqtt/service/mappings/change-mappings.js";
 import type { MqttRouting } from "../../../../src/protocols/mqtt/service/mqtt-routing.js";
 
@@ -38,5 +39,17 @@ test("a mapping with levels is refused below feature level 10", async () => {
       ownCall(() => 1_000),
     ),
     { reason: "FEATURE_LEVEL_UNSUPPORTED" },
+  );
+});
+
+test("an import is refused below feature level 10, with the remedy", async () => {
+  const routing = { view: { featureLevel: 9, ready: true }, accessCatchUp: { run: async () => true } };
+  await assert.rejects(
+    importUsers(
+      routing as unknown as MqttRouting,
+      { users: [], dryRun: true },
+      ownCall(() => 1_000),
+    ),
+    /an import from Mosquitto needs feature level 10.*quire cluster upgrade/,
   );
 });

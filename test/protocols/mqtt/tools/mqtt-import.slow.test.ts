@@ -5,6 +5,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import type { ImportEntry } from "../../../../src/base/import-entry.js";
+import { importMosquitto } from "../../../../src/protocols/mqtt/tools/import/import-mosquitto.js";
+import { readAclFile, readPasswordFile } from "../../../../src/protocols/mqtt/tools/import/mosquitto-files.js";
 import { ReusedQuire } from "../../../support/reused-quire.js";
 import { sharedCluster } from "../support/mqtt-cluster.js";
 
@@ -44,6 +46,7 @@ test("devices keep their passwords and rights, and the import can be tried and r
     ]);
     assert.equal(code, 1, stderr);
     assert.doesNotMatch(stdout, /hunter2/);
+    assert.match(stdout, /its hash is Argon2/);
     return JSON.parse(stdout).entries.map(({ name, outcome }: ImportEntry) => `${name}: ${outcome}`);
   };
   const quire = await cluster().brokers.connect();
@@ -53,8 +56,8 @@ test("devices keep their passwords and rights, and the import can be tried and r
   assert.deepEqual(tried.slice(0, 13), [
     ...["seven: created", "Six: created", "newer: created", "empty: skipped", "plain: skipped", "argon: skipped"],
     ...["root: skipped", "taken: conflict", "a*: skipped", "role:mosquitto allow write dev-%u/#: created"],
-    ...["user:Six allow read dev-seven/living room: created", "5 (readwrite #): skipped"],
-    "dropping of denied messages: created",
+    ...["user:Six allow read dev-seven/living room: created", "1 (write dev-%u/#): created"],
+    "5 (readwrite #): skipped",
   ]);
   assert.deepEqual([(await quire.security.users()).length, await quire.security.rules()], [1, []]);
   assert.deepEqual(await run(), tried);
@@ -69,10 +72,37 @@ test("devices keep their passwords and rights, and the import can be tried and r
   assert.equal((await hub.receive()).topic, "dev-seven/living room");
   await assert.rejects(logIn("newer", "y"));
 
+  assert.ok(tried.includes("dropping of denied messages: created"));
   assert.deepEqual(
     await run(),
-    tried.map((line) => line.replace(/created$/, "exists")),
+    tried.map((line) => line.replace(/(?<!\)): created$/, ": exists")),
   );
   await writeFile(acl, "pattern write dev-%u/#");
   assert.ok((await run()).includes("user:Six allow read dev-seven/living room: conflict"));
+});
+
+test("an interrupted import allows nothing, and its repetition gives a name with + no pattern", async () => {
+  const quire = await cluster().brokers.connect({ allowPlaintext: true });
+  await quire.security.changeRules({
+    add: [{ principal: "user:*", operation: "read", resource: "mqtt", name: "all" }],
+  });
+  const files = {
+    passwords: readPasswordFile(`ada:${SEVEN}\nada+x:${SEVEN}`, "passwd"),
+    acl: readAclFile("pattern open/#\nuser ada\ntopic deny open/no\nuser ada+x\ntopic own", "acl"),
+    ...{ anonymousUser: undefined, dryRun: false },
+  };
+  async function allowed(username: string): Promise<string[]> {
+    const client = await cluster().raw(1, { username, password: Buffer.from("abc") });
+    const names = ["open/yes", "open/no", "own"];
+    const accepted: string[] = [];
+    for (const name of names) if ((await client.publish(name, "")) !== 0x87) accepted.push(name);
+    return accepted;
+  }
+  const interrupt = (done: number): void => assert.equal(done, 0, "interrupted");
+  await assert.rejects(importMosquitto(quire, { ...files, onProgress: interrupt }), /interrupted/);
+  assert.deepEqual([await allowed("ada"), await allowed("ada+x")], [[], []]);
+
+  const entries = await importMosquitto(quire, { ...files, onProgress() {} });
+  assert.deepEqual([await allowed("ada"), await allowed("ada+x")], [["open/yes"], ["own"]]);
+  assert.ok(entries.some(({ name, reason }) => name === "user:* allow read all" && reason !== ""));
 });

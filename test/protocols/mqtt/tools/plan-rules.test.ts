@@ -28,8 +28,8 @@ test("topics belong to their user or to anonymous clients, and patterns to all",
     ],
     ...["user:ada read living room/#", "user:ada deny a", "user:ada all read"],
   ]);
-  assert.deepEqual(notes, ["8 skipped"]);
-  assert.deepEqual(plan(lines, ["ada"]).notes, ["1 skipped"]);
+  assert.deepEqual(notes, ["4 created", "6 created", "8 skipped"]);
+  assert.deepEqual(plan(lines, ["ada"]).notes, ["4 created", "1 skipped"]);
 });
 
 test("a line that no rule can express allows nothing or denies more, and has a note", () => {
@@ -55,13 +55,32 @@ test("many users whose lines differ only in their name share a role", () => {
 });
 
 test("an invalid ACL line refuses the file, and no message repeats a password", () => {
-  for (const line of ["usr ada", "user", "topic dney a", "topic read a#", "ada:secret", "topic caf\uFFFD"])
+  for (const line of [
+    "usr ada",
+    "user",
+    "topic dney a",
+    "topic read a#",
+    "ada:secret",
+    "topic caf\uFFFD",
+    "user a\rtopic #",
+  ])
     assert.throws(() => readAclFile(`\n${line}`, "acl"), /^(?!.*secret).*line 2 of acl/s);
-  const { hashes, skipped } = readPasswordFile("a:$1\r\n#b:$2\nsecret\na:$3\nAA:01:$4 \n", "passwd");
-  assert.deepEqual(Object.fromEntries(hashes), { a: "$1", "AA:01": "$4" });
+  const { hashes, skipped } = readPasswordFile("a:$1\r\n#b:$2\nsecret\na:$1\nAA:01:$4\nc : $5:note \n", "passwd");
+  assert.deepEqual(Object.fromEntries(hashes), { a: "$1", c: "$5" });
   assert.deepEqual(
     skipped.map(({ name }) => name),
-    ["3 of passwd", "4 of passwd"],
+    ["3 of passwd", "5 of passwd"],
   );
   assert.throws(() => readPasswordFile("user ada", "acl"), /has no line of the form USER:HASH/);
+});
+
+test("a user with two different hashes gets neither, because the earlier one is usually outdated", () => {
+  const { hashes, skipped } = readPasswordFile("a:$1\na:$2\na:$1\nb:$3", "passwd");
+  assert.deepEqual(Object.fromEntries(hashes), { a: "", b: "$3" });
+  assert.match(skipped[0]?.reason ?? "", /another hash/);
+});
+
+test("a line that allows nothing in Mosquitto allows nothing here", () => {
+  const { rules, notes } = plan(["user ada", "topic write\tx", "# caf\uFFFD\rtopic #", "topic deny y\f"], ["ada"]);
+  assert.deepEqual([rules, notes], [["user:ada deny y"], ["2 skipped"]]);
 });

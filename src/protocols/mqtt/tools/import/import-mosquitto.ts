@@ -5,7 +5,7 @@ import type { ImportEntry, ImportOutcome } from "../../../../base/import-entry.j
 import { accessLimits } from "../../../../base/limits.js";
 import type { Quire } from "../../../../client/index.js";
 import type { ImportMqttUsersRequest, ImportMqttUsersResponse } from "../../../../wire/generated/messages.js";
-import { IMPORTED_ROLE, IMPORTED_USERS_PER_REQUEST } from "../../model/imported-users.js";
+import { IMPORTED_ROLE, IMPORTED_USERS_PER_REQUEST, importedRoleOf } from "../../model/imported-users.js";
 import type { AclFile, PasswordFile } from "./mosquitto-files.js";
 import { planRules } from "./plan-rules.js";
 
@@ -81,7 +81,13 @@ export async function importMosquitto(quire: Quire, options: MosquittoImport): P
     ),
     ...(passwords?.skipped ?? []),
     ...new Map(plan?.notes.map((note) => [`${note.name}\n${note.reason}`, note])).values(),
-    ...behaviours(broker, acl !== undefined),
+    ...all.flatMap((rule) =>
+      rule.principal === "user:*" && (rule.resource === "mqtt" || (rule.deny && rule.resource === "topic"))
+        ? entry("rule", labelOf(rule), "exists", "this rule of the cluster applies to the imported users too")
+        : [],
+    ),
+    ...(acl === undefined ? withoutAcl(importedNames, [...present.values()]) : []),
+    ...behaviours(broker),
   ];
 }
 
@@ -136,28 +142,35 @@ async function apply(
   onProgress(users.length, users.length);
 }
 
+function withoutAcl(users: ReadonlySet<string>, present: readonly AccessRule[]): ImportEntry[] {
+  const roles = new Set([...users].map(importedRoleOf));
+  return [...roles].map((role) =>
+    entry(
+      "behaviour",
+      "access to all topics",
+      "skipped",
+      present.some(({ principal }) => principal === `role:${role}`)
+        ? `without --acl, new users get the rules of the role ${role}, but not their own lines, not even denials`
+        : `without --acl, the users get no rules; to allow all but $SYS, run: quire rule allow role:${role} all --mqtt '#'`,
+    ),
+  );
+}
+
 /** The differences from Mosquitto that no line of the files causes. */
-function behaviours(broker: ImportMqttUsersResponse, hasAcl: boolean): ImportEntry[] {
+function behaviours(broker: ImportMqttUsersResponse): ImportEntry[] {
   const dropping = "dropping of denied messages";
   const skipped = (name: string, reason: string): ImportEntry => entry("behaviour", name, "skipped", reason);
   return [
     broker.closesDenied
       ? skipped(dropping, "the broker has mqtt.deniedPublish: close; remove that setting")
       : entry("behaviour", dropping, broker.droppedDenied ? "exists" : "created"),
-    ...(hasAcl
-      ? []
-      : [
-          skipped(
-            "access to all topics",
-            `without --acl, the users get no rules; to allow everything, run: quire rule allow role:${IMPORTED_ROLE} all --mqtt '#'`,
-          ),
-        ]),
     broker.strictSubscriptions
       ? skipped("subscriptions that are wider than their rules", "the broker has mqtt.strictSubscriptions: true")
       : skipped(
           "subscriptions without any allowed topic",
           "Mosquitto grants them and sends nothing; Quire refuses them",
         ),
+    skipped("passwords that are not UTF-8", "a hash does not show them; give such devices new passwords"),
     skipped(
       "shared subscriptions",
       "each needs a rule that covers its filter, no denial within it, and: quire rule allow USER read --group GROUP",

@@ -2,10 +2,10 @@
 import { createHash } from "node:crypto";
 import type { AccessRule } from "../../../../base/access/access.js";
 import { isShared } from "../../../../base/access/level-filters.js";
-import { ruleFilterProblem } from "../../../../base/access/rule-names.js";
+import { hasPartialPlaceholder, ruleFilterProblem } from "../../../../base/access/rule-names.js";
 import { groupBy } from "../../../../base/algorithms/group-by.js";
 import type { ImportEntry } from "../../../../base/import-entry.js";
-import { IMPORTED_ROLE } from "../../model/imported-users.js";
+import { IMPORTED_ROLE, importedRoleOf } from "../../model/imported-users.js";
 import { overlap } from "../../model/names.js";
 import type { AclFile, AclLine } from "./mosquitto-files.js";
 
@@ -42,13 +42,11 @@ export function planRules(acl: AclFile, { users, anonymousUser }: Clients): Rule
   const patterns = acl.patterns.flatMap((line) => grantOf(line, true, note));
   const grantsOf = (lines: readonly AclLine[], user: string | undefined): Grant[] => {
     const own = lines.flatMap((line) => grantOf(line, false, note));
-    noteDenials(own, patterns, user, note);
+    noteDenials(own, user === undefined || hasPatterns(user) ? patterns : [], user, note);
     return own;
   };
   noteReserved(patterns, patterns, note);
-  const unfit = [...users].filter((user) => /[/+#]|^\$/.test(user));
-  for (const { line } of patterns.filter(({ name }) => name.includes("%u")))
-    for (const user of unfit) note(line, "created", `the name ${user} is no plain level, so that user may get less`);
+  notePlaceholders(patterns, users, note);
   const rules = rulesOf(`role:${IMPORTED_ROLE}`, patterns);
   if (anonymousUser !== undefined) {
     const withoutUser = patterns.filter(({ line }) => !line.filter.includes("%u"));
@@ -74,6 +72,19 @@ export function planRules(acl: AclFile, { users, anonymousUser }: Clients): Rule
     for (const { user } of members) roleOf.set(user, role);
   }
   return { rules, roleOf, notes };
+}
+
+const hasPatterns = (user: string): boolean => importedRoleOf(user) === IMPORTED_ROLE;
+
+function notePlaceholders(patterns: readonly Grant[], users: ReadonlySet<string>, note: Note): void {
+  const unfit = [...users].filter((user) => hasPatterns(user) && /\/|^\$/.test(user));
+  for (const { line, deny, name } of patterns) {
+    for (const user of name.includes("%u") ? unfit : [])
+      note(line, "created", `the name ${user} is no plain level, so that user may get less`);
+    if (name.includes("%c")) note(line, "created", "a client whose id has a / or begins with $ may get less");
+    if (!deny && hasPartialPlaceholder({ resource: "mqtt", name }))
+      note(line, "created", "it works as in Mosquitto 2.0; 2.1.0 to 2.1.2 replace %u and %c only as a whole level");
+  }
 }
 
 const rulesOf = (principal: string, grants: readonly Grant[]): AccessRule[] =>
