@@ -65,7 +65,7 @@ test("a password and a token that one broker has created work on the next one at
         roles: { names: ["b", "a", "b"] },
         mustBeNew: true,
       });
-      assert.deepEqual(user, { name, roles: ["a", "b"], hasPassword: true, tokens: [] });
+      assert.deepEqual(user, { name, roles: ["a", "b"], hasPassword: true, tokens: [], notes: {} });
       assert.equal(await userAt(next, password), name);
       const { secret, token } = await ask(
         nodeId,

@@ -147,6 +147,7 @@ test("a mirror and an export name each omitted kind that exists, and none that d
   await worker.close();
   await topic.queue("run").pause();
   await quire.topic(SCHEMAS_TOPIC).create({ partitions: 1, settings: { cleanup: "compact" } });
+  await quire.mqtt().dropDenied();
   await quire.security.createToken({ user: "alice" });
   // Only carol has a secret in the source, and exists without one in the target.
   for (const { security } of [quire, empty])
