@@ -13,10 +13,11 @@ export class RunningProtocols {
   constructor(installed: readonly Protocol[], host: Host) {
     this.all = installed.map((protocol) => protocol.start(host));
     this.#names = installed.map(({ name }) => name);
+    for (const protocol of this.all) protocol.meet?.({ joinExchange: this.only("joinExchange") });
   }
 
   /** Returns a member that at most one protocol has. */
-  only<Key extends "kafkaGroups" | "servedQueues">(key: Key): RunningProtocol[Key] | undefined {
+  only<Key extends "kafkaGroups" | "servedQueues" | "joinExchange">(key: Key): RunningProtocol[Key] | undefined {
     const found = this.all.filter((protocol) => protocol[key] !== undefined);
     assert(found.length <= 1, "only one protocol has the member");
     return found[0]?.[key];

@@ -11,6 +11,7 @@ import type { TopicSettings } from "../core/cluster/view.js";
 import type { ReplicaManager } from "../core/replica/replica-ports.js";
 import type { Config } from "../server/config/settings.js";
 import type { GrpcPortParts, Listener, ListenerParts, ManagementParts } from "../server/listener/listener.js";
+import type { JoinExchange } from "../server/routing/crossing.js";
 import type { Routing } from "../server/routing/routing.js";
 import type { BrokerReporter } from "../server/statistics/broker-reporter.js";
 import type { FindProblems } from "../server/statistics/problems/findings.js";
@@ -72,6 +73,10 @@ export interface RunningProtocol {
   readonly servedQueues?: ServedQueueCluster;
   /** For Kafka, because GroupService has fields for its groups. */
   readonly kafkaGroups?: KafkaGroupAdmin;
+  /** For the protocol that has exchanges. */
+  readonly joinExchange?: JoinExchange;
+  /** Called when all protocols have started, with what the others offer. */
+  meet?(others: { readonly joinExchange: JoinExchange | undefined }): void;
   /** Called after the listeners have stopped, while other brokers can still be reached. */
   stop?(): void;
 }

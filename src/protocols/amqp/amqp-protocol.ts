@@ -7,6 +7,8 @@ import { amqpMethods } from "./service/amqp-methods.js";
 import { addAmqpMetrics } from "./service/amqp-metrics.js";
 import { createAmqpParts } from "./service/amqp-parts.js";
 import type { AmqpRouting } from "./service/amqp-routing.js";
+import { LocalExchange } from "./service/crossing/local-exchange.js";
+import { SubscribersTarget } from "./service/crossing/subscribers-target.js";
 import { servedQueues } from "./service/stored/served-queues.js";
 import { amqpAdmin } from "./state/amqp-admin.js";
 
@@ -25,6 +27,10 @@ export const amqpProtocol: Protocol = {
       },
       listenForManagement: (parts) => listenForManagement(host, routing, parts),
       servedQueues: servedQueues(routing),
+      joinExchange(exchange, subscribers) {
+        routing.amqp.subscribers = new SubscribersTarget(routing, exchange, subscribers);
+        return new LocalExchange(routing, exchange);
+      },
       stop: () => routing.amqp.temporary.close(),
     };
   },

@@ -1,8 +1,12 @@
 import { withParts } from "../../api/method-row.js";
 import { hostNameOf } from "../../base/address.js";
+import { QuireError } from "../../base/errors.js";
 import type { Listener, ListenerParts } from "../../server/listener/listener.js";
+import type { JoinExchange } from "../../server/routing/crossing.js";
 import type { Host, Protocol } from "../protocol.js";
 import { mqttConfig } from "./model/mqtt-settings.js";
+import { ExchangeLink } from "./service/crossing/exchange-link.js";
+import { LocalSubscribers } from "./service/crossing/local-subscribers.js";
 import { FormerExpiry } from "./service/mappings/former-expiry.js";
 import { mqttMethods } from "./service/mqtt-methods.js";
 import { addMqttMetrics } from "./service/mqtt-metrics.js";
@@ -22,6 +26,7 @@ export const mqttProtocol: Protocol = {
       routing,
       methods: withParts(routing, mqttMethods),
       listen: (parts) => listen(host, routing, parts),
+      meet: ({ joinExchange }) => linkExchange(host, routing, joinExchange),
       startJob: () => new FormerExpiry(routing),
       report: () => ({ mqtt: routing.mqtt.operator.local.report() }),
       problems: mqttProblems,
@@ -62,6 +67,17 @@ function createMqttRouting({
   };
   const mqtt = new MqttParts(routing);
   return routing;
+}
+
+function linkExchange({ config }: Host, routing: MqttRouting<MqttParts>, join: JoinExchange | undefined): void {
+  const { exchange: name, vhost } = mqttConfig(config);
+  if (name === "") return;
+  if (join === undefined)
+    throw new QuireError(
+      "INVALID_SETTING",
+      "mqtt.exchange is set, but this build has no exchanges; remove the setting",
+    );
+  routing.mqtt.exchange = new ExchangeLink(routing, join({ vhost, name }, new LocalSubscribers(routing)));
 }
 
 async function listen(

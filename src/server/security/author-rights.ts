@@ -10,6 +10,7 @@ import type { IdentityView } from "../../core/cluster/access-info.js";
 import type { ClusterView } from "../../core/cluster/view.js";
 import type { Audit } from "./audit.js";
 import { isLockedOut } from "./logins/device-login.js";
+import { deniesName, placeholdersOf } from "./name-rules.js";
 import { type RuleWaivers, WAIVER_HINT } from "./rule-waivers.js";
 import { listsAllow, ruleListsOf } from "./user-permissions.js";
 
@@ -171,6 +172,11 @@ export class AuthorRights {
     const { view, administrators } = this.#options;
     if (administrators.includes(author.user)) return undefined;
     const [lists, isGone] = [rulesOfAuthor(view.access, author), isRemoved(view.access, author)];
-    return needed.find((permission) => (isGone && permission.isImplied !== true) || !listsAllow(lists, permission));
+    return needed.find((permission) =>
+      // A route can only be denied reading an MQTT topic.
+      permission.resource === "mqtt"
+        ? deniesName(lists, "read", permission.name, placeholdersOf(author.user, ""))
+        : (isGone && permission.isImplied !== true) || !listsAllow(lists, permission),
+    );
   }
 }

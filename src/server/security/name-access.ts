@@ -18,6 +18,9 @@ interface NameTopics {
   sourcesOf(filter: string): readonly { readonly topic: string }[];
 }
 
+/** Returns the permissions that a name needs because its messages also pass through another protocol. */
+export type FurtherNeeds = (operation: "read" | "write", name: string, clientId: string) => readonly Permission[];
+
 /** The rules for names replace those of the topic that stores the messages, except for its denials. */
 const onTopicOf = (topics: NameTopics, operation: "read" | "write", name: string): Permission =>
   implied({ operation, resource: "topic", name: topics.topicOf(name) });
@@ -27,9 +30,11 @@ export class NameAccess {
   readonly #call: SessionCall;
   readonly #values: Placeholders;
   readonly #topics: NameTopics;
+  readonly #further: FurtherNeeds | undefined;
   #denials = 0;
 
-  constructor(call: SessionCall, clientId: string, topics: NameTopics) {
+  constructor(call: SessionCall, clientId: string, topics: NameTopics, further?: FurtherNeeds) {
+    this.#further = further;
     this.#topics = topics;
     this.#call = call;
     this.#values = placeholdersOf(call.caller.principal ?? "", clientId);
@@ -49,6 +54,8 @@ export class NameAccess {
     const { permissions } = this.#call;
     if (permissions === undefined) return true;
     if (hasDenials(permissions) && !permissions.allows(onTopicOf(this.#topics, operation, name))) return false;
+    if (this.#further?.(operation, name, this.#values.clientId ?? "").some((each) => !permissions.allows(each)))
+      return false;
     return allowsName(permissions.ruleLists, operation, name, this.#values);
   }
 
@@ -78,6 +85,8 @@ export class NameAccess {
       if (topics.size === 1 || isShared(nameOrFilter))
         for (const name of topics) needed.push(implied({ operation, resource: "topic", name }));
     }
+    if (this.#further !== undefined)
+      needed.push(...this.#further(operation, nameOrFilter, this.#values.clientId ?? ""));
     const missing = needed.find((permission) => !permissions.allows(permission));
     if (missing === undefined) return undefined;
     this.#denials += 1;

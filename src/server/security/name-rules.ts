@@ -112,6 +112,17 @@ export function allowsName(lists: RuleLists, operation: "read" | "write", text: 
   return isAllowed;
 }
 
+/** Whether a rule denies the operation on a name. */
+export const deniesName = (
+  lists: RuleLists,
+  operation: "read" | "write",
+  name: string,
+  values: Placeholders,
+): boolean =>
+  lists.some((rules) =>
+    covers((compiled.get(rules) ?? compile(rules))[operation].denied, name.split("/"), 0, values, true),
+  );
+
 const readTries = (rules: readonly AccessRule[]): Tries["read"] => (compiled.get(rules) ?? compile(rules)).read;
 
 /** Whether a rule denies reading any name that matches the filter. */

@@ -13,7 +13,7 @@ import { QuireError } from "../../base/errors.js";
 import { limits } from "../../base/limits.js";
 import { onAbort } from "../../base/on-abort.js";
 import type { IdentityView } from "../../core/cluster/access-info.js";
-import { allowsName, allowsPartOf, deniesPartOf, placeholdersOf } from "./name-rules.js";
+import { allowsName, allowsPartOf, deniesName, deniesPartOf, placeholdersOf } from "./name-rules.js";
 import { roleDenials } from "./role-denials.js";
 import { findRules } from "./rule-index.js";
 import { WAIVER_HINT } from "./rule-waivers.js";
@@ -90,9 +90,10 @@ export class UserPermissions implements Permissions {
     return this.#ruleLists;
   }
 
-  #allowsName({ operation, name, clientId = "", isPartial }: Permission): boolean {
+  #allowsName({ operation, name, clientId = "", isPartial, isImplied }: Permission): boolean {
     if (operation !== "read" && operation !== "write") return false;
     const values = placeholdersOf(this.#options.caller.principal, clientId);
+    if (isImplied) return !deniesName(this.ruleLists, operation, name, values);
     if (isPartial)
       return allowsName(this.ruleLists, operation, name, values) || allowsPartOf(this.ruleLists, name, values);
     if (operation === "write" || !isShared(name)) return allowsName(this.ruleLists, operation, name, values);

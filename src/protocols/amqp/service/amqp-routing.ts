@@ -1,6 +1,7 @@
 import type { Routing } from "../../../server/routing/routing.js";
 import type { AmqpAdmin } from "../state/amqp-info.js";
 import type { AmqpTransactions } from "./amqp-transactions.js";
+import type { SubscribersTarget } from "./crossing/subscribers-target.js";
 import type { RelayOptions, TemporaryQueues } from "./temporary/temporary-port.js";
 import type { AmqpCalls } from "./topology/amqp-calls.js";
 import type { ConfirmNeeds, Topology } from "./topology-port.js";
@@ -31,4 +32,6 @@ export interface AmqpParts {
   readonly temporary: TemporaryQueues;
   readonly limits: UsageLimits;
   readonly transactions: AmqpTransactions;
+  /** Present with the setting `mqtt.exchange`. */
+  subscribers?: SubscribersTarget;
 }

@@ -21,13 +21,14 @@ import { amqpQueueNotFound, preconditionFailed } from "../model/amqp-refusals.js
 import { amqpOf } from "../state/local-amqp.js";
 import type { AmqpQueue, Published } from "./amqp-queue.js";
 import type { AmqpRouting } from "./amqp-routing.js";
+import type { Target } from "./crossing/subscribers-target.js";
 import { topicCall } from "./own-call.js";
 import { publishAll } from "./publish-in-turns.js";
 import { toReach } from "./rights/route-needs.js";
 import { recordsFor } from "./topic-publish.js";
 
 /** The messages for each queue, in order. */
-export type Copies = ReadonlyMap<AmqpQueue, readonly Published[]>;
+type Copies<Queue = AmqpQueue> = ReadonlyMap<Queue, readonly Published[]>;
 
 const RETRY_DELAYS = { retryDelayMsMin: 20, retryDelayMsMax: 250 };
 
@@ -62,29 +63,34 @@ export class AmqpTransactions {
   }
 
   /**
-   * Temporary queues get their copies after the commit, and may refuse them.
+   * Temporary queues and MQTT subscribers get their copies after the commit, and may refuse them.
    *
    * @param wasBehind whether this broker may have missed a change when it routed a message. A deleted queue then fails
    *   the commit, as in `publishToTopic`
-   * @throws QuireError WRITE_OUTCOME_UNKNOWN if the transaction may be committed; PRECONDITION_FAILED if only a
-   *   temporary queue lacks its messages; any other error if it has no effect
+   * @throws QuireError WRITE_OUTCOME_UNKNOWN if the transaction may be committed; PRECONDITION_FAILED if only
+   *   these lack their messages; any other error if it has no effect
    */
-  async commit(copies: Copies, jobs: Progress["jobs"], call: SessionCall, wasBehind = false): Promise<void> {
+  async commit(copies: Copies<Target>, jobs: Progress["jobs"], call: SessionCall, wasBehind = false): Promise<void> {
+    const queues: [AmqpQueue, readonly Published[]][] = [];
     // A rule may have changed since the messages were routed.
-    if (hasDenials(call.permissions)) await call.require([...copies.keys()].flatMap(toReach));
-    const stored = [...copies].filter(([{ kind }]) => kind !== "temporary");
+    for (const [target, messages] of copies) {
+      if (target.kind === "subscribers") target.check(messages, call);
+      else queues.push([target, messages]);
+    }
+    if (hasDenials(call.permissions)) await call.require(queues.flatMap(([queue]) => toReach(queue)));
+    const stored = queues.filter(([{ kind }]) => kind !== "temporary");
     const messageCount = stored.reduce((sum, [, messages]) => sum + messages.length, 0);
     // A single message is atomic by itself, and saves the round to the coordinator. A plain ack would not report a
     // lease that a failover has lost.
     if (messageCount > 1 || jobs.length > 0 || (wasBehind && stored.length > 0))
       await this.#transact(new Map(stored), jobs, call, wasBehind);
     else for (const refusal of await this.#refusalsOf(stored, call)) throw refusal;
-    const temporary = [...copies].filter(([{ kind }]) => kind === "temporary");
-    for (const { message } of await this.#refusalsOf(temporary, call))
+    const later = [...copies].filter(([{ kind }]) => kind === "temporary" || kind === "subscribers");
+    for (const { message } of await this.#refusalsOf(later, call))
       throw preconditionFailed(`partial tx completion: ${message}`);
   }
 
-  async #refusalsOf(copies: readonly [AmqpQueue, readonly Published[]][], call: SessionCall): Promise<QuireError[]> {
+  async #refusalsOf(copies: readonly [Target, readonly Published[]][], call: SessionCall): Promise<QuireError[]> {
     const answers = await publishAll(copies, { call, lane: this.#routing.scheduler.of(call) });
     return answers.flatMap((refusals) => [...refusals.values()]);
   }

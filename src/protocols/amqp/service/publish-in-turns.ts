@@ -2,7 +2,8 @@ import { KIB } from "../../../base/limits.js";
 import type { Lane } from "../../../base/scheduler/scheduler.js";
 import type { SessionCall } from "../../../server/security/session-call.js";
 import { amqpLimits } from "../model/amqp-limits.js";
-import type { AmqpQueue, Published, Refusals } from "./amqp-queue.js";
+import type { Published, Refusals } from "./amqp-queue.js";
+import type { Target } from "./crossing/subscribers-target.js";
 
 interface Publishing {
   readonly call: SessionCall;
@@ -23,10 +24,10 @@ function workOf(copies: readonly Published[]): number {
  * Calls `publish` for each batch, in steps of the lane, and pauses while the caller's writes have a backlog. A few
  * small batches are published within the call, which then returns undefined. Batches may be added to a map meanwhile.
  */
-export function publishInTurns<Copies extends readonly Published[]>(
-  batches: Iterable<readonly [AmqpQueue, Copies]>,
+export function publishInTurns<Queue extends Target, Copies extends readonly Published[]>(
+  batches: Iterable<readonly [Queue, Copies]>,
   { call, lane }: Publishing,
-  publish: (queue: AmqpQueue, copies: Copies) => void,
+  publish: (queue: Queue, copies: Copies) => void,
 ): Promise<void> | undefined {
   const iterator = batches[Symbol.iterator]();
   let next = iterator.next();
@@ -52,7 +53,7 @@ export function publishInTurns<Copies extends readonly Published[]>(
 
 /** Publishes in turns, and returns the refusals of each batch. */
 export async function publishAll(
-  batches: Iterable<readonly [AmqpQueue, readonly Published[]]>,
+  batches: Iterable<readonly [Target, readonly Published[]]>,
   by: Publishing,
 ): Promise<Refusals[]> {
   const answers: Promise<Refusals>[] = [];

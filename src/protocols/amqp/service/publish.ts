@@ -18,16 +18,23 @@ import { withHiddenBlindCopies } from "../model/routing-keys.js";
 import { decodedBytes } from "../model/table-codec.js";
 import type { AmqpQueue, Published } from "./amqp-queue.js";
 import type { AmqpRouting } from "./amqp-routing.js";
+import type { SubscribersTarget, Target } from "./crossing/subscribers-target.js";
 import { publishAll } from "./publish-in-turns.js";
 import { mayImpersonate } from "./rights/may-impersonate.js";
 import { heldRefusal, publisherRefusal } from "./rights/publisher-refusal.js";
-import type { Route, TopologyView } from "./topology-port.js";
+import type { Origin, TopologyView } from "./topology-port.js";
 
-export interface RoutedMessage extends Route {
+export interface RoutedMessage {
+  /** Each target once. */
+  readonly queues: readonly Target[];
+  /** See `Route`. */
+  readonly delayed: ReadonlySet<Target>;
   /** Without `BCC`. */
   readonly message: AmqpMessage;
   /** Present if a rule stops the message on its way. It has no queues then. */
   readonly refusal?: QuireError;
+  /** Whether the refusal is that of a suspended route, and no fault of the publisher. */
+  readonly isHeld?: boolean;
   /** Set if the routing took several turns, and this broker may have missed a change at the first one. */
   readonly wasBehind?: boolean;
 }
@@ -40,6 +47,9 @@ export interface Publisher {
   readonly hasImpersonation: boolean;
   readonly call: SessionCall;
   readonly lane: Pick<Lane, "each">;
+  /** They get the messages that pass their exchange. Absent if the publisher is one of them. */
+  readonly subscribers?: SubscribersTarget | undefined;
+  readonly origin?: Origin;
 }
 
 const QUEUES_PER_YIELD = 128;
@@ -110,17 +120,18 @@ export class MessageRouter {
   }
 
   *#route(message: AmqpMessage, isConfirmed: boolean): Sliced<RoutedMessage | undefined> {
-    const { vhost, call } = this.#publisher;
+    const { vhost, call, subscribers, origin } = this.#publisher;
     const exchange = this.#topology.exchange({ vhost, name: message.exchange });
     if (exchange === undefined) return undefined;
     if (exchange.internal)
       throw new QuireError("PERMISSION_DENIED", `cannot publish to internal ${describeObject("exchange", exchange)}`);
     checkProperties(message);
     this.#checkUserId(message);
-    const route = yield* this.#topology.route(exchange, message);
+    const route = yield* this.#topology.route(exchange, message, origin);
     const { queues, delayed, work = 0 } = route;
     this.work += work;
     let refusal = heldRefusal(message, route, isConfirmed);
+    if (refusal !== undefined) return { queues: [], delayed, message, refusal, isHeld: true };
     if (hasDenials(call.permissions))
       yield* inParts(queues, (part) => {
         refusal ??= publisherRefusal(this.#topology, message, { ...route, queues: part }, call.permissions);
@@ -129,7 +140,12 @@ export class MessageRouter {
     const routed = { queues, delayed, message: withHiddenBlindCopies(message) };
     if (delayed.size > 0 || message.properties.priority) yield* inParts(queues, (part) => checkOptions(routed, part));
     if (queues.length > 1) checkCopies(routed);
-    return routed;
+    if (subscribers === undefined) return routed;
+    const isTaken = subscribers.takes(routed.message, route, call);
+    if (isTaken instanceof QuireError) return { queues: [], delayed, message, refusal: isTaken };
+    return isTaken
+      ? { ...routed, queues: [...queues.filter((queue) => !subscribers.isFedBy(queue)), subscribers] }
+      : routed;
   }
 
   #checkUserId({ properties: { userId } }: AmqpMessage): void {
@@ -149,7 +165,7 @@ export class MessageRouter {
  * Like RabbitMQ's plugin, this negates `x-delay`, so that a message that is published again with its headers does not
  * wait again.
  */
-export function copyFor({ message, delayed }: Pick<RoutedMessage, "message" | "delayed">, queue: AmqpQueue): Published {
+export function copyFor({ message, delayed }: Pick<RoutedMessage, "message" | "delayed">, queue: Target): Published {
   const delayMs = delayed.has(queue) ? delayMsOf(message) : 0;
   if (delayMs === 0) return { message, delayMs };
   const headers = withField(
@@ -166,14 +182,17 @@ export function copyFor({ message, delayed }: Pick<RoutedMessage, "message" | "d
  * @throws QuireError as `MessageRouter.route`, or a queue's refusal
  */
 export async function publishMessage(
-  { amqp: { topology }, scheduler, hasImpersonation }: AmqpRouting,
+  { amqp: { topology, subscribers }, scheduler, hasImpersonation }: AmqpRouting,
   message: AmqpMessage,
   publisher: Omit<Publisher, "lane" | "hasImpersonation">,
 ): Promise<boolean> {
   const { call } = publisher;
   const lane = scheduler.of(call);
   await call.turn(usageOf(message));
-  const routed = await new MessageRouter(topology, { ...publisher, hasImpersonation, lane }).route(message, true);
+  const routed = await new MessageRouter(topology, { ...publisher, hasImpersonation, lane, subscribers }).route(
+    message,
+    true,
+  );
   if (routed.refusal !== undefined) throw routed.refusal;
   const answers = await publishAll(
     routed.queues.map((queue) => [queue, [copyFor(routed, queue)]] as const),

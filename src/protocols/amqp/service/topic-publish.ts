@@ -6,6 +6,7 @@ import { KIB, queueLimits } from "../../../base/limits.js";
 import { type JobOptions, NO_JOB_OPTIONS } from "../../../base/queues/job-options.js";
 import { compactionOf } from "../../../base/topics/cleanup.js";
 import type { PlainRecord } from "../../../server/routing/plain-record.js";
+import { splitRecords } from "../../../server/routing/streams/write/split-records.js";
 import { write } from "../../../server/routing/streams/write.js";
 import { NO_QUOTA } from "../../../server/security/quotas/call-quota.js";
 import type { SessionCall } from "../../../server/security/session-call.js";
@@ -22,8 +23,6 @@ import { topicCall } from "./own-call.js";
 
 /** The size up to which messages share a write. The writer joins writes again, so larger ones would gain little. */
 const WRITE_BYTES = 256 * KIB;
-/** More than the encoding adds to a record or a header. */
-const OVERHEAD_BYTES = 16;
 
 /**
  * Implements `AmqpQueue.publish`. `queue` is undefined after its deletion.
@@ -161,25 +160,4 @@ function priorityOptions(
   return hasExactPriorities && view.featureLevel >= FINE_PRIORITIES_LEVEL && !wouldRefuse
     ? exactLevelOf(priority, rules)
     : { priority: levelOf(priority, rules.priorityMax) };
-}
-
-/** Returns parts of at most `bytesMax`, in order. A larger record is a part of its own. */
-export function splitRecords(
-  records: readonly PlainRecord[],
-  bytesMax: number,
-): { readonly first: number; readonly part: PlainRecord[] }[] {
-  const parts: { first: number; part: PlainRecord[] }[] = [];
-  let room = 0;
-  records.forEach((record, first) => {
-    // A code unit of a name takes at most three bytes.
-    let bytes = OVERHEAD_BYTES + (record.key?.length ?? 0) + (record.value?.length ?? 0);
-    for (const { key, value } of record.headers) bytes += OVERHEAD_BYTES + 3 * key.length + value.length;
-    if (bytes > room) {
-      parts.push({ first, part: [] });
-      room = bytesMax;
-    }
-    parts.at(-1)?.part.push(record);
-    room -= bytes;
-  });
-  return parts;
 }

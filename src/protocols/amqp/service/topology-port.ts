@@ -1,3 +1,4 @@
+import type { Permission } from "../../../base/access/access.js";
 import type { Authors } from "../../../base/access/authors.js";
 import type { CallContext } from "../../../base/call-context.js";
 import type { QuireError } from "../../../base/errors.js";
@@ -42,10 +43,8 @@ export interface TopologyView {
   /**
    * Follows the bindings with the routing key, `CC` and `BCC`, and the alternate exchanges. Only a route over
    * thousands of bindings yields. Each exchange then counts with the bindings that it has when the message reaches it.
-   *
-   * @param origin the queue that a dead letter has left
    */
-  route(exchange: ExchangeInfo, message: AmqpMessage, origin?: AmqpName): Sliced<Route>;
+  route(exchange: ExchangeInfo, message: AmqpMessage, origin?: Origin): Sliced<Route>;
   /**
    * Undefined if this broker has every change that was confirmed to a client, as it usually does. Otherwise the caller
    * must wait for the promise before it routes, or reports an object as missing.
@@ -69,6 +68,9 @@ export interface TopologyView {
  * looks like one that has failed.
  */
 export type ConfirmNeeds = "nothing" | "controller" | "all-brokers";
+
+/** The queue that a dead letter has left, or the permissions that the readers of a message from MQTT need. */
+export type Origin = AmqpName | { readonly toRead: readonly Permission[] };
 
 export interface Route {
   /** Each queue once. */

@@ -65,7 +65,12 @@ const CODES: Readonly<Record<"connack" | "puback" | "suback" | "disconnect", Cod
     ENCRYPTION_REQUIRED: Code.notAuthorized,
     other: Code.unavailable,
   },
-  puback: { ...REFUSALS, RECORD_TOO_LARGE: Code.quotaExceeded, other: Code.unspecified },
+  puback: {
+    ...REFUSALS,
+    RECORD_TOO_LARGE: Code.quotaExceeded,
+    QUEUE_FULL: Code.quotaExceeded,
+    other: Code.unspecified,
+  },
   // A denial is 0x80 in both versions, because clients that began with 3.1.1, and Eclipse Paho's tests, look for this
   // code alone.
   suback: { INVALID_NAME: Code.invalidFilter, QUOTA_EXCEEDED: Code.quotaExceeded, other: Code.unspecified },

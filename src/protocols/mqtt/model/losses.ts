@@ -30,6 +30,8 @@ export const DROP_REASONS = [
   "unreadable_name",
   /** A later connection with the same will has published on its MQTT topic (`mqtt.orderWills`). */
   "replaced_will",
+  /** A message has not passed between MQTT and the exchange of `mqtt.exchange`. Its publisher may have been told. */
+  "not_crossed",
 ] as const;
 export type DropReason = (typeof DROP_REASONS)[number];
 
@@ -89,6 +91,10 @@ const EXPLANATIONS: Readonly<Record<string, Explanation>> = {
     remedy: "Correct the keys of the writer; the logs show such an MQTT topic",
   },
   replaced_will: { cause: "they were the wills of devices that had connected again" },
+  not_crossed: {
+    cause: "they could not pass between MQTT and the exchange of `mqtt.exchange`",
+    remedy: "Look for `dropped MQTT messages` in the logs, which name the rule, the limit or the queue",
+  },
 } satisfies Record<DropReason, Explanation>;
 
 export const explainDrop = (reason: string): Explanation =>

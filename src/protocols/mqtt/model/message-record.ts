@@ -63,6 +63,9 @@ const RETAIN_HEADER = header(MqttHeader.retain, "true");
 /** The messages of one client arrive in runs. */
 let latest = { clientId: "", header: header(MqttHeader.clientId, "") };
 
+/** Whether a user property with this name can become a header. */
+export const mayBeHeader = (name: string): boolean => name !== "" && !RESERVED.test(name);
+
 /** The record shares the payload's memory. */
 export function recordOfMessage(
   { name, payload, qos, retain, properties }: Message,
@@ -86,7 +89,7 @@ function addProperties(
   if (responseName !== undefined) headers.push(header(MqttHeader.responseName, responseName));
   if (correlationData !== undefined) headers.push({ key: MqttHeader.correlationData, value: correlationData });
   for (const [at, [name, value]] of user.entries()) {
-    if (headers.length === limits.headersPerRecord - 1 || name === "" || RESERVED.test(name)) {
+    if (headers.length === limits.headersPerRecord - 1 || !mayBeHeader(name)) {
       headers.push(header(MqttHeader.moreProperties, JSON.stringify(user.slice(at))));
       return;
     }
@@ -214,7 +217,7 @@ const qosOf = (value: Buffer): Qos => (value.length !== 1 ? 1 : value[0] === 0x3
 
 const isTrue = (value: Buffer): boolean => value.length <= 4 && ["true", "1"].includes(value.toString());
 
-const isText = (text: unknown): boolean =>
+export const isText = (text: unknown): boolean =>
   typeof text === "string" && Buffer.byteLength(text) <= STRING_BYTES_MAX && !/\0|\p{Surrogate}/u.test(text);
 
 function textOf(bytes: Buffer): string | undefined {

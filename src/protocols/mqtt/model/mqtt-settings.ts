@@ -111,6 +111,17 @@ const settings = {
       "Admits MQTT clients without credentials, under the rules and quotas of this user. " +
       "Without it, `auth.mode` decides.",
   }),
+  exchange: text({
+    default: "",
+    lengthMax: 255,
+    doc: "AMQP exchange that gets the messages of MQTT clients and passes its own to them, usually `amq.topic`.",
+  }),
+  vhost: text({
+    default: "/",
+    lengthMin: 1,
+    lengthMax: 255,
+    doc: "Virtual host of `mqtt.exchange`.",
+  }),
   origins: origins({
     doc:
       "Web pages that may use MQTT without a password or token, " +

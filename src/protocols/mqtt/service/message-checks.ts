@@ -1,6 +1,6 @@
 /** Decides whether and where a message of a client can be stored. */
 import { QuireError } from "../../../base/errors.js";
-import { KIB } from "../../../base/limits.js";
+import { KIB, limits } from "../../../base/limits.js";
 import { metadataNotRead } from "../../../base/refusals.js";
 import { shown } from "../../../base/shown.js";
 import { LARGE_RECORD_REMEDY } from "../../../base/topics/size-limits.js";
@@ -76,7 +76,19 @@ export function storablePacketBytes(routing: MqttRouting, clientId: string): num
   return Math.max(KIB, limit - RECORD_OVERHEAD_BYTES - Buffer.byteLength(clientId));
 }
 
-export function sizeRefusal(routing: MqttRouting, { topic }: Source, bytes: number): QuireError | undefined {
+export function sizeRefusal(
+  routing: MqttRouting,
+  { topic }: Pick<Source, "topic">,
+  bytes: number,
+): QuireError | undefined {
   const limit = recordLimitOf(routing, topic);
   return bytes <= limit ? undefined : tooLarge(bytes, limit, `in topic ${topic}; ${LARGE_RECORD_REMEDY}`);
+}
+
+/** A topic with large records does not raise this limit. */
+export function propertiesRefusal(bytes: number, payload: Buffer): QuireError | undefined {
+  const limit = limits.keyAndHeadersBytes;
+  return bytes - payload.length > limit
+    ? tooLarge(bytes, limit, "without the payload; send fewer properties")
+    : undefined;
 }

@@ -5,6 +5,7 @@ import { MqttOperator } from "./admin/mqtt-operator.js";
 import { SessionBackup } from "./backup/session-backup.js";
 import { defineMqttControllerCalls, type MqttControllerCalls } from "./controller-calls.js";
 import { Coordinators } from "./coordinator/coordinators.js";
+import type { ExchangeLink } from "./crossing/exchange-link.js";
 import { DroppedMessages } from "./dropped-messages.js";
 import { MessageCache } from "./feed/message-cache.js";
 import { SourceRanges } from "./feed/source-ranges.js";
@@ -30,6 +31,7 @@ export class MqttParts {
   readonly producerIds: ProducerIds;
   /** The listener sets it before it accepts a connection, so a broker without one does not load this code. */
   sessions: Host | undefined;
+  exchange: ExchangeLink | undefined;
   readonly #stopping = new AbortController();
 
   constructor(routing: MqttRouting<MqttParts>) {

@@ -1,6 +1,7 @@
 import type { ProducerIds } from "../../../server/routing/producer-ids.js";
 import type { Routing } from "../../../server/routing/routing.js";
 import type { MqttControllerCalls } from "./controller-calls.js";
+import type { ExchangeLink } from "./crossing/exchange-link.js";
 import type { DroppedMessages } from "./dropped-messages.js";
 import type { MessageCache } from "./feed/message-cache.js";
 import type { SourceRanges } from "./feed/source-ranges.js";
@@ -19,6 +20,8 @@ export interface SharedParts {
   readonly ranges: SourceRanges;
   readonly cache: MessageCache;
   readonly producerIds: ProducerIds;
+  /** Present with the setting `mqtt.exchange`. */
+  readonly exchange?: ExchangeLink | undefined;
   readonly stopped: AbortSignal;
 }
 

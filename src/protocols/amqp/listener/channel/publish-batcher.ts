@@ -4,7 +4,8 @@ import type { SessionCall } from "../../../../server/security/session-call.js";
 import { amqpLimits } from "../../model/amqp-limits.js";
 import { amqpQueueNotFound } from "../../model/amqp-refusals.js";
 import { recordOfMessage } from "../../model/message-record.js";
-import type { AmqpQueue, Published, Refusals } from "../../service/amqp-queue.js";
+import type { Published, Refusals } from "../../service/amqp-queue.js";
+import type { Target } from "../../service/crossing/subscribers-target.js";
 import { copyFor, type RoutedMessage } from "../../service/publish.js";
 import { publishInTurns } from "../../service/publish-in-turns.js";
 import { refuseAll } from "../../service/topic-publish.js";
@@ -26,7 +27,7 @@ export interface BatcherEvents {
 }
 
 export interface Refusal {
-  readonly queue: AmqpQueue;
+  readonly queue: Target;
   readonly error: QuireError;
 }
 
@@ -56,9 +57,9 @@ export class PublishBatcher {
   readonly #port: BatcherPort;
   readonly #events: BatcherEvents;
   /** The copies that are not sent yet. A queue is never both here and in `#parked`. */
-  readonly #batches = new Map<AmqpQueue, Copy[]>();
+  readonly #batches = new Map<Target, Copy[]>();
   /** The copies that wait for disk space, with the refusal that they get if they cannot wait any longer. */
-  readonly #parked = new Map<AmqpQueue, { readonly copies: Copy[]; readonly error: QuireError }>();
+  readonly #parked = new Map<Target, { readonly copies: Copy[]; readonly error: QuireError }>();
   readonly #sending = new Set<Promise<void>>();
   /** Present while `#batches` are sent in turns. */
   #draining: Promise<void> | undefined;
@@ -129,7 +130,7 @@ export class PublishBatcher {
     if (this.#joinedBytes >= amqpLimits.joiningBytes) this.#port.hold(this.#draining);
   }
 
-  #send(queue: AmqpQueue, copies: readonly Copy[], call: SessionCall): void {
+  #send(queue: Target, copies: readonly Copy[], call: SessionCall): void {
     // The batch may have been parked while it waited for its turn.
     if (this.#batches.get(queue) !== copies) return;
     this.#batches.delete(queue);
@@ -146,14 +147,15 @@ export class PublishBatcher {
   }
 
   /** As in `publishToTopic`, a deletion that this broker may have missed when it routed does not excuse a loss. */
-  #publish(queue: AmqpQueue, copies: readonly Copy[], call: SessionCall): Promise<Refusals> {
+  #publish(queue: Target, copies: readonly Copy[], call: SessionCall): Promise<Refusals> {
+    if (queue.kind === "subscribers") return queue.publish(copies, call);
     const mayBeStale = queue.kind !== "temporary" && copies.some(({ wasBehind }) => wasBehind);
     return mayBeStale && this.#port.routing.amqp.topology.queue(queue.spec) !== queue
       ? Promise.resolve(refuseAll(copies.keys(), amqpQueueNotFound(queue.spec)))
       : queue.publish(copies, call);
   }
 
-  #answered(queue: AmqpQueue, copy: Copy, error: QuireError | undefined, call: SessionCall): void {
+  #answered(queue: Target, copy: Copy, error: QuireError | undefined, call: SessionCall): void {
     if (error?.reason === "DISK_FULL" && this.#port.isOpen) return this.#park(queue, copy, error, call);
     const parked = this.#parked.get(queue);
     // Space became free between two batches. Another attempt with the earlier messages would break the order.
@@ -164,14 +166,14 @@ export class PublishBatcher {
     this.#finish(queue, copy, error);
   }
 
-  #finish(queue: AmqpQueue, { pending }: Copy, error: QuireError | undefined): void {
+  #finish(queue: Target, { pending }: Copy, error: QuireError | undefined): void {
     if (error !== undefined) pending.refusal ??= { queue, error };
     if (--pending.open > 0) return;
     this.#port.connection.unconfirmed.remove(pending.memoryBytes);
     this.#events.finished(pending.tag, pending.refusal);
   }
 
-  #park(queue: AmqpQueue, copy: Copy, error: QuireError, call: SessionCall): void {
+  #park(queue: Target, copy: Copy, error: QuireError, call: SessionCall): void {
     const parked = this.#parked.get(queue) ?? { copies: [], error };
     this.#parked.set(queue, parked);
     parked.copies.push(copy);

@@ -134,6 +134,7 @@ export class Publishing implements PublishingPart {
         hasImpersonation: routing.hasImpersonation,
         call,
         lane: connection.lane,
+        subscribers: routing.amqp.subscribers,
       }),
     };
     return this.#batch;

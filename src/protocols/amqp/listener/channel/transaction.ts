@@ -2,7 +2,8 @@ import { amqpLimits } from "../../model/amqp-limits.js";
 import { preconditionFailed } from "../../model/amqp-refusals.js";
 import type { AmqpMessage } from "../../model/message.js";
 import { decodedBytes, tableBytes } from "../../model/table-codec.js";
-import type { AmqpQueue, Published } from "../../service/amqp-queue.js";
+import type { Published } from "../../service/amqp-queue.js";
+import type { Target } from "../../service/crossing/subscribers-target.js";
 import { copyFor, type RoutedMessage } from "../../service/publish.js";
 import type { ChannelPort } from "./channel-port.js";
 
@@ -12,7 +13,7 @@ const OBJECT_BYTES = 200;
 /** The open transaction of a channel. The consuming part keeps its acks. */
 export class Transaction {
   readonly #port: ChannelPort;
-  #copies = new Map<AmqpQueue, Published[]>();
+  #copies = new Map<Target, Published[]>();
   #returns: AmqpMessage[] = [];
   #bytes = 0;
   #wasBehind = false;

@@ -5,12 +5,12 @@ import { onQueue } from "../../../../base/access/scoped-rule-names.js";
 import type { QuireError } from "../../../../base/errors.js";
 import type { AuthoredRoute, Suspension } from "../../../../server/security/author-rights.js";
 import { describeObject } from "../../model/amqp-refusals.js";
-import type { AmqpName, AmqpQueueSpec, QueueRules } from "../../model/topology.js";
+import type { AmqpQueueSpec, QueueRules } from "../../model/topology.js";
 import { amqpOf } from "../../state/local-amqp.js";
 import type { AmqpQueue } from "../amqp-queue.js";
 import type { AmqpRouting } from "../amqp-routing.js";
 import type { Link, RouteGuard } from "../topology/router.js";
-import type { Route } from "../topology-port.js";
+import type { Origin, Route } from "../topology-port.js";
 import {
   directsDeadLetters,
   onTopicOf,
@@ -48,10 +48,15 @@ export class RouteRights implements RouteGuard {
     this.#parts = parts;
   }
 
-  refusal(link: Link, origin: AmqpName | undefined): QuireError | undefined {
+  refusal(link: Link, origin: Origin | undefined): QuireError | undefined {
     const { suspension, hasDenials } = this.#verdictOn(link);
-    if (suspension !== undefined || origin === undefined || !hasDenials) return suspension?.refuse();
+    if (suspension !== undefined || origin === undefined) return suspension?.refuse();
     const { view, authorRights } = this.#parts;
+    if ("toRead" in origin)
+      return authorRights.allows(link.authors, origin.toRead)
+        ? undefined
+        : authorRights.refusal(routeOf(link), origin.toRead);
+    if (!hasDenials) return undefined;
     // Otherwise a user who is denied a queue could collect its messages from a shared dead-letter exchange.
     return authorRights.refusal(routeOf(link), [
       ...this.#needsOf(link),

@@ -19,7 +19,7 @@ import { RouteRights } from "../rights/route-rights.js";
 import { StoredQueue } from "../stored/stored-queue.js";
 import { StreamQueue } from "../stream-queue.js";
 import type { TemporaryQueues } from "../temporary/temporary-port.js";
-import type { Route, TopologyView } from "../topology-port.js";
+import type { Origin, Route, TopologyView } from "../topology-port.js";
 import { AutoDelete } from "./auto-delete.js";
 import { MetadataLease } from "./metadata-lease.js";
 import { Router } from "./router.js";
@@ -120,7 +120,7 @@ export class KnownTopology implements TopologyView {
     return this.#stored.policies(vhost);
   }
 
-  route(exchange: ExchangeInfo, message: AmqpMessage, origin?: AmqpName): Sliced<Route> {
+  route(exchange: ExchangeInfo, message: AmqpMessage, origin?: Origin): Sliced<Route> {
     return this.router.route(exchange, message, origin);
   }
 

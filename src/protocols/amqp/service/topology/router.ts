@@ -12,7 +12,7 @@ import { routingKeysOf } from "../../model/routing-keys.js";
 import type { AmqpName, BindingSpec, ExchangeInfo } from "../../model/topology.js";
 import type { AmqpView } from "../../state/amqp-info.js";
 import type { AmqpQueue } from "../amqp-queue.js";
-import type { Route } from "../topology-port.js";
+import type { Origin, Route } from "../topology-port.js";
 import { type Binding, type BindingIndex, CREATE_INDEX } from "./binding-index.js";
 
 interface Indexed {
@@ -39,8 +39,8 @@ interface Alternate extends Authored {
 export type Link = BindingSpec | Alternate;
 
 export interface RouteGuard {
-  /** Called only for a link that has authors. @param origin the queue that a dead letter has left */
-  refusal(link: Link, origin: AmqpName | undefined): QuireError | undefined;
+  /** Called only for a link that has authors. */
+  refusal(link: Link, origin: Origin | undefined): QuireError | undefined;
   /** Whether the target of a refused link must not miss a message yet. */
   holdsBack(link: Link): boolean;
 }
@@ -52,7 +52,7 @@ interface Walk {
   readonly queues: Set<AmqpQueue>;
   /** The exchanges that were reached, in the order of their visits. */
   readonly exchanges: Set<ExchangeInfo>;
-  readonly origin: AmqpName | undefined;
+  readonly origin: Origin | undefined;
   work: number;
   /** Whether the message was passed on to another exchange, even to one that is gone. */
   isIndirect: boolean;
@@ -130,7 +130,7 @@ export class Router {
     this.#alternates = new WeakMap();
   }
 
-  *route(start: ExchangeInfo, message: AmqpMessage, origin?: AmqpName): Sliced<Route> {
+  *route(start: ExchangeInfo, message: AmqpMessage, origin?: Origin): Sliced<Route> {
     const keys = routingKeysOf(message);
     if (start.name === "") return { queues: this.#named(start.vhost, keys), delayed: NONE_DELAYED };
     for (let walks = 1, work = 0; ; walks++) {

@@ -15,6 +15,7 @@ import { MqttHeader } from "../../model/message-record.js";
 import { mqttLimits } from "../../model/mqtt-limits.js";
 import type { OutboxEntry } from "../../state/sessions/publish-outbox.js";
 import type { OutboxBatch, StepOf } from "../../state/sessions/steps.js";
+import type { ExchangeLink } from "../crossing/exchange-link.js";
 import { newestPartitionAt } from "../feed/source-ranges.js";
 import { preparedHome } from "../message-checks.js";
 import { expected, retrying } from "../retrying.js";
@@ -101,10 +102,13 @@ export class OutboxRelay {
     this.#lanes.set(source, lane);
     if (underway !== undefined) await this.#deliver(underway);
     while (lane.size > 0) {
+      const { exchange } = routing.mqtt;
+      const crossed = exchange && (await this.#crossWills(exchange, this.#takeBatch(source, lane)));
+      if (crossed?.length === 0) continue;
       await retrying(routing, signal, () => this.#ensureProducer());
       const outboxBatch = {
         source,
-        parcels: this.#takeBatch(source, lane),
+        parcels: crossed ?? this.#takeBatch(source, lane),
         producerId: this.#producer.producerId,
         epoch: ++this.#producer.epoch,
       };
@@ -112,6 +116,24 @@ export class OutboxRelay {
       await this.#deliver(outboxBatch);
     }
     this.#lanes.delete(source);
+  }
+
+  /**
+   * Returns the entries that no rule denies. Wills cross before their batch is committed, so a successor repeats them
+   * instead of missing them. The other entries have crossed at their hosts.
+   */
+  async #crossWills(exchange: ExchangeLink, serials: readonly number[]): Promise<number[]> {
+    const { routing, tables, signal } = this.#leadership;
+    const outcomes: (Promise<boolean | QuireError> | true)[] = [];
+    await routing.scheduler.of({}).each(serials, (serial) => {
+      const entry = tables.outbox.entries.get(serial);
+      outcomes.push(entry?.packetId !== 0 || exchange.sendWill(entry, signal).catch(expected));
+    });
+    const areAllowed = await Promise.all(outcomes);
+    signal.throwIfAborted();
+    const denied = serials.filter((_, at) => areAllowed[at] === false);
+    if (denied.length > 0) this.#finish({ kind: "shipped", parcels: denied, failure: "denied" });
+    return serials.filter((_, at) => areAllowed[at] !== false);
   }
 
   async #ensureProducer(): Promise<void> {

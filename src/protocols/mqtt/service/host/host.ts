@@ -66,7 +66,7 @@ export class Host implements Sessions, HostParts {
 
   async open(request: SessionRequest, client: SessionClient, signal: AbortSignal): Promise<Session> {
     const { clientId, call } = request;
-    const access = new NameAccess(call, clientId, this.routing.mqtt.mappings);
+    const access = new NameAccess(call, clientId, this.routing.mqtt.mappings, this.routing.mqtt.exchange?.needs);
     const arrivedMs = this.routing.time.now().latestMs;
     await call.turn({ requestsPerSecond: 1 });
     await this.routing.mqtt.coordinators.prepare();

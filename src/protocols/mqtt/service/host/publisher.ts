@@ -6,10 +6,12 @@ import type { Message } from "../../model/message.js";
 import { bytesOfRecord, recordOfMessage } from "../../model/message-record.js";
 import { mqttLimits } from "../../model/mqtt-limits.js";
 import { pendingPublishOf } from "../coordinator-notes.js";
+import type { ExchangeLink } from "../crossing/exchange-link.js";
 import { dropsDenied } from "../drops-denied.js";
 import type { Source } from "../mappings-port.js";
-import { nameRefusal, preparedHome, sizeRefusal, tooLarge } from "../message-checks.js";
+import { nameRefusal, preparedHome, propertiesRefusal, sizeRefusal, tooLarge } from "../message-checks.js";
 import { expected } from "../retrying.js";
+import { ExchangeLane } from "./exchange-lane.js";
 import type { LaneRecord, LaneWriter } from "./publish-lanes.js";
 import type { SessionParts } from "./session-parts.js";
 
@@ -39,6 +41,7 @@ export class Publisher implements LaneWriter {
   readonly #session: SessionParts;
   readonly #waiting = new Fifo<Publish | Release>();
   #isBlocked = false;
+  #exchangeLane: ExchangeLane | undefined;
   /**
    * The unanswered requests to the lanes and to the outbox. A message waits for those on the other way, which could
    * otherwise be stored after it.
@@ -203,14 +206,30 @@ export class Publisher implements LaneWriter {
   }
 
   #send(publish: Publish, lane: Source | undefined): void {
+    const { exchange } = this.#session.host.routing.mqtt;
+    if (publish.packetId !== 0) this.#occupy(publish.packetId);
+    if (lane === undefined) this.#inOutbox += 1;
+    else this.#inLanes += 1;
+    if (exchange === undefined) this.#store(publish, lane);
+    else this.#cross(publish, lane, exchange);
+  }
+
+  /** The queues come first, because a repeated message with QoS 2 is ignored once its id is stored. */
+  #cross(publish: Publish, lane: Source | undefined, exchange: ExchangeLink): void {
+    this.#exchangeLane ??= new ExchangeLane(this.#session, exchange, this);
+    this.#exchangeLane.add(publish.message, ({ refusal, failure }) => {
+      if ((refusal ?? failure) === undefined) return this.#store(publish, lane);
+      if (lane === undefined) this.#inOutbox -= 1;
+      else this.#inLanes -= 1;
+      publish.refusal = refusal;
+      this.#answered(publish, failure);
+    });
+  }
+
+  #store(publish: Publish, lane: Source | undefined): void {
     const { host, line, connectionId } = this.#session;
     const { packetId, message, record } = publish;
-    if (packetId !== 0) this.#occupy(packetId);
-    if (lane !== undefined) {
-      this.#inLanes += 1;
-      return host.lanes.add(lane, publish);
-    }
-    this.#inOutbox += 1;
+    if (lane !== undefined) return host.lanes.add(lane, publish);
     line.ask(connectionId, { kind: "receive", packetId, parcel: pendingPublishOf(message.name, record) }, (error) => {
       this.#inOutbox -= 1;
       this.#answered(publish, error ?? undefined);
@@ -238,7 +257,7 @@ export class Publisher implements LaneWriter {
 
   #answered(publish: Publish, error: QuireError | undefined): void {
     this.#busyIds?.delete(publish.packetId);
-    if (publish.packetId !== 0 && error === undefined) this.received(publish.packetId);
+    if (publish.packetId !== 0 && (error ?? publish.refusal) === undefined) this.received(publish.packetId);
     this.#finish(publish, error);
     this.#run();
   }
@@ -281,8 +300,5 @@ export class Publisher implements LaneWriter {
 function largeRefusal({ bytes, message: { payload } }: Publish, needsOutbox: boolean): QuireError | undefined {
   if (needsOutbox && bytes > limits.batchBytes)
     return tooLarge(bytes, limits.batchBytes, "for QoS 2 in a persistent session; use QoS 1");
-  const limit = limits.keyAndHeadersBytes;
-  return bytes - payload.length > limit
-    ? tooLarge(bytes, limit, "without the payload; send fewer properties")
-    : undefined;
+  return propertiesRefusal(bytes, payload);
 }

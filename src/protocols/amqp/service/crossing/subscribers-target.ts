@@ -1,0 +1,72 @@
+import type { QuireError } from "../../../../base/errors.js";
+import type { JoinedSubscribers } from "../../../../server/routing/crossing.js";
+import type { Routing } from "../../../../server/routing/routing.js";
+import type { SessionCall } from "../../../../server/security/session-call.js";
+import { preconditionFailed } from "../../model/amqp-refusals.js";
+import type { AmqpMessage } from "../../model/message.js";
+import { delayMsOf } from "../../model/message-delay.js";
+import type { AmqpName } from "../../model/topology.js";
+import type { AmqpQueue, Published, Refusals } from "../amqp-queue.js";
+import type { Route } from "../topology-port.js";
+import { outgoingMessage } from "./convert.js";
+
+/** A queue, or the subscribers of MQTT. */
+export type Target = AmqpQueue | SubscribersTarget;
+
+/** The subscribers of MQTT. They take the messages of their exchange like one queue that is bound with `#`. */
+export class SubscribersTarget {
+  readonly kind = "subscribers";
+  readonly wasDeletedEmpty = false;
+  readonly #routing: Pick<Routing, "dataPlane">;
+  readonly #exchange: AmqpName;
+  readonly #subscribers: JoinedSubscribers;
+
+  constructor(routing: Pick<Routing, "dataPlane">, exchange: AmqpName, subscribers: JoinedSubscribers) {
+    this.#routing = routing;
+    this.#exchange = exchange;
+    this.#subscribers = subscribers;
+  }
+
+  /**
+   * Whether a message is for the subscribers too, and otherwise the reason why its publisher may not send it.
+   *
+   * @throws QuireError PRECONDITION_FAILED
+   */
+  takes(message: AmqpMessage, { exchanges = [] }: Route, call: SessionCall): boolean | QuireError {
+    const passed = [...exchanges];
+    const at = passed.findIndex(({ vhost, name }) => name === this.#exchange.name && vhost === this.#exchange.vhost);
+    if (at < 0) return false;
+    const outgoing = outgoingMessage(message);
+    if (!this.#subscribers.admits(outgoing.name)) return false;
+    if (passed.slice(0, at + 1).some(({ type }) => type === "x-delayed-message") && delayMsOf(message) > 0)
+      throw preconditionFailed(
+        `the MQTT subscribers of exchange '${this.#exchange.name}' would ignore x-delay; leave it out`,
+      );
+    return this.#subscribers.refusalOf(outgoing, call) ?? true;
+  }
+
+  /** Whether a copy in this queue would reach the subscribers a second time, because it has adopted a topic of theirs. */
+  isFedBy({ topic }: AmqpQueue): boolean {
+    return topic !== undefined && this.#routing.dataPlane.parts.subscribers?.reads(topic) === true;
+  }
+
+  /** Repeats the checks of `takes` that depend on rules. @throws QuireError */
+  check(messages: readonly Published[], call: SessionCall): void {
+    for (const { message } of messages) {
+      const refusal = this.#subscribers.refusalOf(outgoingMessage(message), call);
+      if (refusal !== undefined) throw refusal;
+    }
+  }
+
+  /** See `AmqpQueue.publish`. */
+  publish(messages: readonly Published[], call: SessionCall): Promise<Refusals> {
+    return this.#subscribers.publish(
+      messages.map(({ message }) => outgoingMessage(message)),
+      call,
+    );
+  }
+
+  backlog(call: SessionCall): Promise<void> | undefined {
+    return this.#subscribers.backlog(call);
+  }
+}

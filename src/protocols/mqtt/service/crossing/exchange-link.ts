@@ -1,0 +1,75 @@
+import { implied, type Permission } from "../../../../base/access/access.js";
+import type { Author } from "../../../../base/access/authors.js";
+import type { QuireError } from "../../../../base/errors.js";
+import type { JoinedExchange, MessageForExchange } from "../../../../server/routing/crossing.js";
+import { authorCall } from "../../../../server/routing/streams/author-call.js";
+import type { FurtherNeeds } from "../../../../server/security/name-access.js";
+import type { SessionCall } from "../../../../server/security/session-call.js";
+import type { Message } from "../../model/message.js";
+import { mayBeHeader, messageOfRecord } from "../../model/message-record.js";
+import type { OutboxEntry } from "../../state/sessions/publish-outbox.js";
+import type { MqttRouting } from "../mqtt-routing.js";
+import { retrying } from "../retrying.js";
+
+/** Passes the messages and wills of MQTT clients to the exchange that `mqtt.exchange` names. */
+export class ExchangeLink {
+  readonly #routing: MqttRouting;
+  readonly #exchange: JoinedExchange;
+
+  constructor(routing: MqttRouting, exchange: JoinedExchange) {
+    this.#routing = routing;
+    this.#exchange = exchange;
+  }
+
+  /** `a.b` has the same routing key as `a/b`, and must not get around a denial of that. */
+  readonly needs: FurtherNeeds = (operation, name, clientId) => {
+    const needed = this.#exchange.needs[operation];
+    if (operation === "read" || !name.includes(".")) return needed;
+    return [...needed, implied({ operation, resource: "mqtt", name: name.replaceAll(".", "/"), clientId })];
+  };
+
+  /** See `JoinedExchange.publish`. */
+  publish(messages: readonly Message[], call: SessionCall): Promise<readonly (QuireError | undefined)[]> {
+    return this.#exchange.publish(
+      messages.map((message) => this.#convert(message)),
+      call,
+    );
+  }
+
+  /**
+   * Returns false if a rule denies the will. No client could repeat a will that a queue refuses, so MQTT subscribers
+   * still get that one.
+   *
+   * @throws QuireError the reason of the signal
+   */
+  async sendWill({ name, record, clientId, caller, timestampMs }: OutboxEntry, signal: AbortSignal): Promise<boolean> {
+    const routing = this.#routing;
+    const call = authorCall(routing, caller as Author | undefined);
+    if (call.permissions?.refusal(this.needs("write", name, clientId)) !== undefined) return false;
+    const { key, value, headers } = routing.mqttBroker.records.decode(Buffer.from(record, "base64"));
+    const will = messageOfRecord({ key, value, headers, timestampMs }, 0) as Message;
+    const refusal = await retrying(routing, signal, async () => {
+      const [outcome] = await this.publish([will], call);
+      if (outcome?.reason === "NOT_READY" || outcome?.reason === "SHUTTING_DOWN") throw outcome;
+      return outcome;
+    });
+    if (refusal?.reason === "PERMISSION_DENIED") return false;
+    if (refusal !== undefined) routing.mqtt.dropped.count("not_crossed", 1, { clientId, why: refusal.message });
+    return true;
+  }
+
+  #convert({ name, payload, qos, properties }: Message): MessageForExchange {
+    const { contentType, correlationData, responseName, expirySeconds, user = [] } = properties;
+    const topic = this.#routing.mqtt.mappings.topicOf(name);
+    const toRead: Permission[] = [
+      implied({ operation: "read", resource: "mqtt", name }),
+      implied({ operation: "read", resource: "topic", name: topic }),
+    ];
+    return {
+      ...{ name, payload, contentType, correlationData, responseName, toRead },
+      ttlMs: expirySeconds && expirySeconds * 1_000,
+      headers: user.filter(([key]) => mayBeHeader(key)),
+      isAcknowledged: qos > 0,
+    };
+  }
+}
