@@ -206,6 +206,9 @@ export interface QueueGroupReport {
   readonly deadLetterAgeMs?: number | undefined;
   /** In a group with `abandonAfterMs`, the time since which jobs wait while no worker asks for any. */
   readonly unusedSinceMs?: number | undefined;
+  /** The replicated totals of an AMQP queue. Undefined for other groups, and from older brokers. */
+  readonly received?: number | undefined;
+  readonly acknowledged?: number | undefined;
 }
 
 /** A partition that a broker leads. */

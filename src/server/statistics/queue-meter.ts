@@ -7,6 +7,7 @@ import type { Totals } from "../../core/broker/queues/state/group-state.js";
 import type { QueueGroupInfo } from "../../core/cluster/queue-info.js";
 import type { QueueGroupReport } from "../../core/links/broker-report.js";
 import { AgingReport } from "./aging-report.js";
+import { lifetimeCounts } from "./lifetime-counts.js";
 import { type Leadership, QueueCounters } from "./queue-counters.js";
 import { Rotation } from "./rotation.js";
 import type { RowFeed } from "./row-feed.js";
@@ -189,6 +190,7 @@ export class QueueMeter<Queue extends MeteredQueue = LocalQueue> {
           : led.reduce((most, { consumers }) => Math.max(most, consumers?.count ?? 0), 0),
       ...counters.recent(nowMs),
       ...(Number.isFinite(unusedSinceMs) && { unusedSinceMs }),
+      ...(queue.info.amqp !== undefined && jobs !== undefined && lifetimeCounts(jobs)),
     };
     return { info: queue.info, report, totals: counters.totals, unfiltered: jobs?.unfiltered ?? 0 };
   }

@@ -1,3 +1,4 @@
+import { sumOf } from "../../base/algorithms/sum-of.js";
 import type { QueueGroupInfo } from "../../core/cluster/queue-info.js";
 import type { QueueGroupReport } from "../../core/links/broker-report.js";
 
@@ -57,5 +58,9 @@ export function queueProgressOf(
   if (all.unreportedPartitions > 0) return all;
   all.donePerSecond = done;
   all.failedPerSecond = failed;
+  if (info.amqp === undefined || reports.some(({ partitions, received }) => partitions > 0 && received === undefined))
+    return all;
+  all.received = sumOf(reports, ({ received = 0 }) => received);
+  all.acknowledged = sumOf(reports, ({ acknowledged = 0 }) => acknowledged);
   return all;
 }

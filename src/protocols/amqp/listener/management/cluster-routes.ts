@@ -3,24 +3,23 @@
 import type { Permission } from "../../../../base/access/access.js";
 import { onQueue } from "../../../../base/access/scoped-rule-names.js";
 import { portOf, splitAddress } from "../../../../base/address.js";
-import { sumOf } from "../../../../base/algorithms/sum-of.js";
 import type {
   ConnectionDescription,
   ConnectionSelection,
 } from "../../../../base/connections/connection-description.js";
 import { connectionNotFound } from "../../../../base/connections/connection-id.js";
 import { type ConnectionPlace, placeOf } from "../../../../base/connections/connection-query.js";
+import { AMQP_LIMITS_LEVEL } from "../../../../base/feature-level.js";
 import { filterInTurns, mapInTurns } from "../../../../base/scheduler/long-lists.js";
 import { shown } from "../../../../base/shown.js";
 import { audited } from "../../../../server/routing/audited.js";
 import { closeConnection, listConnections } from "../../../../server/routing/connections.js";
 import { onVhost } from "../../model/amqp-permissions.js";
-import type { AmqpQueueStatus } from "../../model/descriptions.js";
-import { describeQueues } from "../../service/definitions/describe-queues.js";
 import { listObjects } from "../../service/definitions/list-objects.js";
 import type { ListedConsumer } from "../../service/listed-consumers.js";
 import { type Answer, badRequest, NO_CONTENT, ok } from "./http-problem.js";
 import { listed, listedByName, withColumns } from "./list-query.js";
+import { QueueSums, visitQueues } from "./queue-sums.js";
 import { type ApiRequest, laneOf, nodeName, type Routes } from "./route.js";
 
 export const DESCRIBE_CLUSTER: Permission = { operation: "describe", resource: "cluster", name: "" };
@@ -91,11 +90,14 @@ export const may = ({ call }: ApiRequest, permission: Permission): boolean =>
 
 /** Counts only what the user may see. */
 async function overview(request: ApiRequest): Promise<Answer> {
-  const { routing, statistics, about, call, query } = request;
-  const counting = may(request, DESCRIBE_CLUSTER) ? connectionsPage(request, {}, undefined, 1) : undefined;
-  const [queues, connections] = await Promise.all([describeQueues(routing, statistics, {}, call), counting]);
-  const total = (field: keyof AmqpQueueStatus): number => sumOf(queues, (queue) => queue[field] ?? 0);
-  const [ready, unacknowledged] = [total("ready"), total("unacknowledged")];
+  const { routing, about, call, query } = request;
+  const seesCluster = may(request, DESCRIBE_CLUSTER);
+  const sums = new QueueSums();
+  const [connections, channels] = await Promise.all([
+    seesCluster ? connectionsPage(request, {}, undefined, 1) : undefined,
+    seesCluster && routing.view.featureLevel >= AMQP_LIMITS_LEVEL ? routing.amqp.limits.channels() : undefined,
+    visitQueues(request, (queue) => sums.add(queue)),
+  ]);
   const exchanges = (await listObjects(routing, "exchange", undefined, call)).length;
   const json = {
     ...{
@@ -106,13 +108,15 @@ async function overview(request: ApiRequest): Promise<Answer> {
     },
     ...{ cluster_name: routing.view.clusterId, node: nodeName(routing.view.self), listeners: listenersOf(request) },
     disable_stats: false,
-    queue_totals: { messages: ready + unacknowledged, messages_ready: ready, messages_unacknowledged: unacknowledged },
-    object_totals: { connections: connections?.total, consumers: total("consumers"), exchanges, queues: queues.length },
-    message_stats: {
-      publish_details: { rate: total("publishedPerSecond") },
-      deliver_get_details: { rate: total("deliveredPerSecond") },
-      ack_details: { rate: total("acknowledgedPerSecond") },
+    queue_totals: sums.messages,
+    object_totals: {
+      connections: connections?.total,
+      channels,
+      consumers: sums.consumers,
+      exchanges,
+      queues: sums.queues,
     },
+    message_stats: sums.messageStats,
   };
   return withColumns(json, query);
 }

@@ -2,11 +2,11 @@ import { onQueue } from "../../../../base/access/scoped-rule-names.js";
 import { mapInTurns } from "../../../../base/scheduler/long-lists.js";
 import { audited } from "../../../../server/routing/audited.js";
 import { reportQueues } from "../../../../server/routing/queues/queue-groups.js";
+import { lifetimeCounts } from "../../../../server/statistics/lifetime-counts.js";
 import { amqpQueueNotFound } from "../../model/amqp-refusals.js";
 import { queueJson } from "../../model/definitions-json.js";
-import type { AmqpQueueDescription } from "../../model/descriptions.js";
 import { tableOfJson } from "../../model/table-json.js";
-import { describeQueues, queueDescriber } from "../../service/definitions/describe-queues.js";
+import { type CountedQueue, describeQueues, queueDescriber } from "../../service/definitions/describe-queues.js";
 import { listObjects } from "../../service/definitions/list-objects.js";
 import { amqpOf } from "../../state/local-amqp.js";
 import { type Answer, declared, NO_CONTENT } from "./http-problem.js";
@@ -27,7 +27,7 @@ export const queueRoutes: Routes = {
       countersOf(request),
     ]);
     if (routing.amqp.topology.queue(at) === undefined) throw amqpQueueNotFound(at);
-    return withColumns(statusJson({ ...describe(queue), ...counts }, request, counters), query);
+    return withColumns(statusJson({ ...describe(queue), ...counts, ...counters }, request), query);
   },
 
   async "PUT queues/:vhost/:name"(request) {
@@ -76,29 +76,21 @@ async function listQueues(request: ApiRequest): Promise<Answer> {
   );
 }
 
-interface Counters {
-  readonly publish: number;
-  readonly ack: number;
-}
-
 /** The totals of a stored queue's group, which are replicated. Undefined unless all its partitions report. */
-async function countersOf({ routing, at, call }: ApiRequest): Promise<Counters | undefined> {
+async function countersOf({ routing, at, call }: ApiRequest) {
   const id = amqpOf(routing.view).queue(at)?.group;
   const group = id === undefined ? undefined : routing.queues.view.group(id);
   if (group === undefined) return undefined;
   const [report] = await reportQueues(routing, [group], call);
   if (report === undefined || report.partitions.length !== routing.view.topic(group.topic)?.assignments.length)
     return undefined;
-  const { waiting, delayed, running, retrying, totals } = report;
-  const { done, deadLettered, expired, cancelled, duplicate, discarded, skipped, revived } = totals;
-  const finished = done + deadLettered + expired + cancelled + duplicate + discarded + skipped - revived;
-  return { publish: finished + waiting + delayed + running + retrying, ack: done };
+  return lifetimeCounts(report);
 }
 
 const rate = (perSecond: number | undefined) => (perSecond === undefined ? undefined : { rate: perSecond });
 
 /** Like RabbitMQ, leaves out the numbers that are unknown. */
-function statusJson(queue: AmqpQueueDescription, { routing }: ApiRequest, counters?: Counters) {
+function statusJson(queue: CountedQueue, { routing }: ApiRequest) {
   const { type, exclusive, policy, nodeId, ready, unacknowledged = 0, consumers } = queue;
   const known = (count: number): number | undefined => (ready === undefined ? undefined : count);
   const rules = routing.amqp.topology.queue(queue)?.rules;
@@ -117,8 +109,8 @@ function statusJson(queue: AmqpQueueDescription, { routing }: ApiRequest, counte
     messages_ready: ready,
     messages_unacknowledged: known(unacknowledged),
     message_stats: {
-      publish: counters?.publish,
-      ack: counters?.ack,
+      publish: queue.received,
+      ack: queue.acknowledged,
       publish_details: rate(queue.publishedPerSecond),
       deliver_get_details: rate(queue.deliveredPerSecond),
       ack_details: rate(queue.acknowledgedPerSecond),

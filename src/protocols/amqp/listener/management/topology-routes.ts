@@ -22,6 +22,7 @@ import { importDefinitions } from "../../service/definitions/import-definitions.
 import { listObjects } from "../../service/definitions/list-objects.js";
 import { type Answer, declared, NO_CONTENT, notFound, ok } from "./http-problem.js";
 import { listed, listedByName, withColumns } from "./list-query.js";
+import { QueueSums, visitQueues } from "./queue-sums.js";
 import { type ApiRequest, entryOf, laneOf, oneOf, type Routes } from "./route.js";
 
 const REPORTED_MAX = 10;
@@ -152,7 +153,19 @@ const visible = <Kind extends AmqpKind>({ routing, vhost, call }: ApiRequest, ki
 
 async function vhostsJson(request: ApiRequest) {
   const defaults = { description: "", tags: [], default_queue_type: "classic", tracing: false };
-  return (await visible(request, "vhost")).map((spec) => ({ ...defaults, ...vhostJson(spec) }));
+  const vhosts = await visible(request, "vhost");
+  const hasStats = request.query.get("disable_stats") !== "true";
+  const sums = new Map(hasStats ? vhosts.map(({ name }) => [name, new QueueSums()]) : []);
+  if (hasStats) await visitQueues(request, (queue) => sums.get(queue.vhost)?.add(queue));
+  return vhosts.map((spec) => {
+    const own = sums.get(spec.name);
+    return {
+      ...defaults,
+      ...vhostJson(spec),
+      ...(own?.lacksMessages === false && own.messages),
+      message_stats: own?.messageStats,
+    };
+  });
 }
 
 async function listSorted<Item extends AmqpName>(

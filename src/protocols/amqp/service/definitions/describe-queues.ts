@@ -8,7 +8,15 @@ import type { AmqpQueue, QueueCounts } from "../amqp-queue.js";
 import type { AmqpRouting } from "../amqp-routing.js";
 import { listObjects } from "./list-objects.js";
 
-interface GroupNumbers {
+/** The totals since the declaration of a stored queue. Undefined for other queues, and while they are unknown. */
+interface LifetimeCounts {
+  readonly received?: number | undefined;
+  readonly acknowledged?: number | undefined;
+}
+
+export type CountedQueue = AmqpQueueDescription & LifetimeCounts;
+
+interface GroupNumbers extends LifetimeCounts {
   readonly info: { readonly id: number };
   readonly unreportedPartitions: number;
   readonly waiting: number;
@@ -61,7 +69,7 @@ export async function describeQueues(
   statistics: QueueStatistics | undefined,
   { vhost, matches = () => true }: QueueSelection,
   context: CallContext,
-): Promise<AmqpQueueDescription[]> {
+): Promise<CountedQueue[]> {
   const lane = routing.scheduler.of(context);
   const all = await listObjects(routing, "queue", vhost, context);
   const queues = await filterInTurns(lane, all, ({ spec }) => matches(spec.name));
@@ -78,7 +86,7 @@ export async function queueDescriber(
   statistics: QueueStatistics | undefined,
   queues: readonly AmqpQueue[],
   context: CallContext,
-): Promise<(queue: AmqpQueue) => AmqpQueueDescription> {
+): Promise<(queue: AmqpQueue) => CountedQueue> {
   const statusOf =
     statistics === undefined || queues.length === 0
       ? undefined
@@ -90,8 +98,8 @@ export async function queueDescriber(
 function describe(
   { view, queues }: AmqpRouting,
   { spec, kind, rules, topic }: AmqpQueue,
-  status: Partial<AmqpQueueStatus>,
-): AmqpQueueDescription {
+  status: Partial<AmqpQueueStatus> & LifetimeCounts,
+): CountedQueue {
   const stored = kind === "temporary" ? undefined : amqpOf(view).queue(spec);
   return {
     vhost: spec.vhost,
@@ -114,6 +122,8 @@ function describe(
     publishedPerSecond: status.publishedPerSecond,
     deliveredPerSecond: status.deliveredPerSecond,
     acknowledgedPerSecond: status.acknowledgedPerSecond,
+    received: status.received,
+    acknowledged: status.acknowledged,
   };
 }
 
@@ -122,7 +132,7 @@ async function readNumbers(
   statistics: QueueStatistics,
   queues: readonly AmqpQueue[],
   context: CallContext,
-): Promise<(queue: AmqpQueue) => Partial<AmqpQueueStatus>> {
+): Promise<(queue: AmqpQueue) => Partial<AmqpQueueStatus> & LifetimeCounts> {
   const [numbers, temporary] = await Promise.all([
     clusterNumbers(routing, statistics),
     countTemporary(routing, queues, context),
@@ -155,6 +165,8 @@ async function readNumbers(
       publishedPerSecond,
       deliveredPerSecond,
       acknowledgedPerSecond,
+      received: group.received,
+      acknowledged: group.acknowledged,
     };
   };
 }

@@ -3,6 +3,7 @@ import { once } from "node:events";
 import { connect } from "node:net";
 import { text } from "node:stream/consumers";
 import { test } from "node:test";
+import { isDeepStrictEqual } from "node:util";
 import { amqpLimits } from "../../../../../src/protocols/amqp/model/amqp-limits.js";
 import { freePorts } from "../../../../../src/tools/local-cluster/free-ports.js";
 import type { Message } from "../../../../support/stubs.js";
@@ -208,6 +209,18 @@ test("a queue counts its publishes and acknowledgements, and a purge is neither"
   assert.deepEqual(await counters(), { message_stats: { publish: 5, ack: 1 } });
   await channel.purgeQueue("jobs");
   assert.deepEqual(await counters(), { message_stats: { publish: 5, ack: 1 } });
+
+  await channel.assertQueue("more");
+  channel.sendToQueue("more", Buffer.alloc(1));
+  const columns = "?columns=messages,message_stats.publish,message_stats.ack";
+  const summed = { messages: 1, message_stats: { publish: 6, ack: 1 } };
+  await until(async () => isDeepStrictEqual(await json(`GET vhosts/${vhost}${columns}`), summed));
+  assert.deepEqual(await json(`GET queues/${vhost}${columns}`), [
+    { messages: 0, message_stats: { publish: 5, ack: 1 } },
+    { messages: 1, message_stats: { publish: 1, ack: 0 } },
+  ]);
+  const { message_stats: all, object_totals: totals } = await json("GET overview");
+  assert.deepEqual([all.publish >= 6, totals.channels], [true, (await json("GET channels")).length]);
 });
 
 test("the overview and the health checks answer", async () => {
