@@ -246,7 +246,10 @@ export const LINE_CALLS_LEVEL = 10;
 /** From this level on, a broker asks the others only for the rows of their statistics that may have changed. */
 export const CHANGED_ROWS_LEVEL = 10;
 
-/** A stored user can have notes. Brokers of lower levels would drop them. */
+/** The operation `impersonate` in a rule. A broker of a lower level could not remove such a rule. */
+export const IMPERSONATE_LEVEL = 10;
+
+/** A stored user can have notes, and `change-rules` a condition. Brokers of lower levels would drop both. */
 export const USER_NOTES_LEVEL = 10;
 
 /** A virtual host of AMQP can have a description and limits, and a broker can be asked for its share of a limit. */

@@ -91,6 +91,7 @@ export function ruleField(message: ChangeRulesRequest["add"][number], path: stri
       "that means an AMQP queue, whose name has the form VHOST:NAME; for a queue group, use group",
     );
   }
+  if (operation === "impersonate") oneOf(["vhost"], resource, `${path}.resource`);
   if (resource === "mqtt") oneOf(["read", "write", "all"], operation, `${path}.operation`);
   return {
     principal,

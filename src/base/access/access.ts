@@ -1,7 +1,8 @@
 /** The terms of access control that brokers, the client and the console share. docs/security.md explains them. */
 import type { QuireError } from "../errors.js";
 
-export const OPERATIONS = ["read", "write", "create", "alter", "delete", "describe"] as const;
+/** `impersonate` is only for a virtual host of AMQP, from feature level 10 on. */
+export const OPERATIONS = ["read", "write", "create", "alter", "delete", "describe", "impersonate"] as const;
 export type Operation = (typeof OPERATIONS)[number];
 
 /** `group` covers consumer groups and queue groups. `producer` covers the names of idempotent producers. */

@@ -4,7 +4,7 @@
  */
 
 import { QuireError } from "../errors.js";
-import { AMQP_LEVEL, KAFKA_LEVEL, MQTT_IMPORT_LEVEL, MQTT_LEVEL } from "../feature-level.js";
+import { AMQP_LEVEL, IMPERSONATE_LEVEL, KAFKA_LEVEL, MQTT_IMPORT_LEVEL, MQTT_LEVEL } from "../feature-level.js";
 import { limits } from "../limits.js";
 import { levelNotReached } from "../refusals.js";
 import { type AccessRule, isCoreResource, type Resource } from "./access.js";
@@ -66,6 +66,8 @@ export function checkRuleNamesAtLevel(rules: readonly AccessRule[], featureLevel
   if (featureLevel < MQTT_IMPORT_LEVEL && rules.some(hasPartialPlaceholder)) {
     throw levelNotReached("a rule with %u or %c in a part of a level", { needed: MQTT_IMPORT_LEVEL, featureLevel });
   }
+  if (featureLevel < IMPERSONATE_LEVEL && rules.some(({ operation }) => operation === "impersonate"))
+    throw levelNotReached("the operation impersonate", { needed: IMPERSONATE_LEVEL, featureLevel });
   if (featureLevel < AMQP_LEVEL && !rules.every(({ resource }) => isCoreResource(resource)))
     throw levelNotReached("AMQP", { needed: AMQP_LEVEL, featureLevel });
   const rule = featureLevel < KAFKA_LEVEL ? rules.find(({ name }) => !BEFORE_KAFKA_LEVEL.test(name)) : undefined;

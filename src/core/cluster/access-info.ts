@@ -123,6 +123,11 @@ export interface ChangeRules {
   readonly kind: "change-rules";
   readonly add: readonly AccessRule[];
   readonly remove: readonly AccessRule[];
+  /**
+   * From feature level 10 on: the command is refused with CONFLICT unless this user still has this `userDigest`. It
+   * also changes the notes, like `SetUser`.
+   */
+  readonly of?: { readonly user: string; readonly digest: string } & Pick<SetUser, "notes">;
 }
 
 export interface SetQuota {

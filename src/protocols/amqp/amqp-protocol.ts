@@ -37,7 +37,7 @@ export const amqpProtocol: Protocol = {
 };
 
 function createAmqpRouting({ routing: core, config }: Host): AmqpRouting {
-  const { confirmNeeds, passiveDeclareNeeds, impersonation, suspendedRouteMs, exactPriorities } = amqpConfig(config);
+  const { confirmNeeds, passiveDeclareNeeds, suspendedRouteMs, exactPriorities } = amqpConfig(config);
   const routing: AmqpRouting = {
     ...core,
     get amqp() {
@@ -50,7 +50,6 @@ function createAmqpRouting({ routing: core, config }: Host): AmqpRouting {
     },
     amqpConfirmNeeds: confirmNeeds,
     passiveDeclareNeeds,
-    hasImpersonation: impersonation,
     suspendedRouteMs,
     hasExactPriorities: exactPriorities,
   };

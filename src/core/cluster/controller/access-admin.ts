@@ -8,7 +8,9 @@ export const accessAdmin = (leader: MetadataLeader, { view }: Pick<ControllerOpt
   changeAccess: (command) =>
     leader.confirmRefusals(() => {
       if (view.featureLevel < SECURITY_LEVEL) throw usersNotEnabled(view.featureLevel);
-      if (command.kind === "set-user" && command.notes !== undefined && view.featureLevel < USER_NOTES_LEVEL)
+      const notes =
+        command.kind === "set-user" ? command.notes : command.kind === "change-rules" ? command.of : undefined;
+      if (notes !== undefined && view.featureLevel < USER_NOTES_LEVEL)
         throw levelNotReached("a note of a user", { needed: USER_NOTES_LEVEL, featureLevel: view.featureLevel });
       return leader.propose(command);
     }),

@@ -1,4 +1,5 @@
 import type { AccessRule, Quota } from "../../../base/access/access.js";
+import { QuireError } from "../../../base/errors.js";
 import {
   type AccessChange,
   type ChangeRules,
@@ -10,6 +11,7 @@ import {
   type SetUser,
   type StoredUser,
 } from "../access-info.js";
+import { userDigest } from "../user-digest.js";
 import { type Applied, type ApplyContext, type MetadataSection, NO_CHANGE } from "./metadata-section.js";
 import { QuotaTable } from "./quota-table.js";
 import { RuleTable } from "./rule-table.js";
@@ -62,7 +64,7 @@ export class Access implements MetadataSection {
       this.#store(withToken(this.users.find(command.user), command, nowMs)),
     "delete-token": ({ user, id }: DeleteToken): Applied<AccessChange> =>
       this.#store(withoutToken(this.users.find(user), id)),
-    "change-rules": (command: ChangeRules): Applied<AccessChange> => this.#changed(this.rules.change(command)),
+    "change-rules": (command: ChangeRules): Applied<AccessChange> => this.#changed(this.#changeRules(command)),
     "set-quota": ({ quota, ifPresent }: SetQuota): Applied<AccessChange> => {
       const present = this.quotas.get(quota);
       this.quotas.set(present !== undefined && ifPresent !== undefined ? { ...present, ...ifPresent } : quota);
@@ -94,6 +96,23 @@ export class Access implements MetadataSection {
     for (const user of access.users) this.users.restore(user);
     this.rules.change({ add: access.rules, remove: [] });
     for (const quota of access.quotas) this.quotas.set(quota);
+  }
+
+  #changeRules(command: ChangeRules): Pick<AccessChange, "added" | "removed"> {
+    if (command.of === undefined) return this.rules.change(command);
+    const { user: name, digest, notes = {} } = command.of;
+    const before = this.users.find(name);
+    if (userDigest(before, this.rules.of(`user:${name}`)) !== digest)
+      throw new QuireError("CONFLICT", `the rules of user ${name} have changed during this call; try again`);
+    const after = userAfter({ kind: "set-user", user: name, notes }, before, { nextId: before.id, nowMs: 0 });
+    this.users.set(after);
+    try {
+      return this.rules.change(command);
+    } catch (thrown) {
+      this.users.delete(after);
+      this.users.restore(before);
+      throw thrown;
+    }
   }
 
   #store(user: StoredUser): Applied<AccessChange> {

@@ -56,6 +56,7 @@ function references(file: DefinitionsFile): (list: ListName, entry: Entry) => Pl
   return (list, entry) => {
     const keys = "vhost" in entry ? [keyOf("vhosts", String(entry.vhost))] : [];
     const limiting: Placed[] = [];
+    if (list === "topic_permissions") keys.push(keyOf("users", (entry as FileEntry<"topic_permissions">).user));
     if (list === "permissions") {
       const { user, vhost } = entry as FileEntry<"permissions">;
       keys.push(keyOf("users", user));

@@ -19,7 +19,7 @@ export const onVhost = (operation: Operation, vhost: string): Permission => ({
 });
 
 /** RabbitMQ's tag `impersonator`: the property `user-id` of a message may name another user. */
-export const toImpersonate = (vhost: string): Permission => onVhost("write", vhost);
+export const toImpersonate = (vhost: string): Permission => onVhost("impersonate", vhost);
 
 /** `write` publishes to the exchange or binds it to a source. `read` binds a destination to it. */
 export const onExchange = (operation: Operation, { vhost, name }: AmqpName): Permission => ({

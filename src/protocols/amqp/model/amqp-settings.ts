@@ -41,11 +41,6 @@ const settings = {
       "The rule that a passive declaration needs for its exchange or queue. nothing: only a denial refuses it, " +
       "as RabbitMQ up to 4.2.5 checks no permission. describe: any rule that allows something on the object.",
   }),
-  // Off by default, because an upgrade must not give existing rules a new power.
-  impersonation: yesOrNo({
-    default: false,
-    doc: "Whether a rule that allows write on a virtual host lets the property user-id name another user.",
-  }),
   product: text({
     default: "Quire",
     lengthMin: 1,

@@ -17,8 +17,6 @@ export interface AmqpRouting extends Routing {
   readonly amqpConfirmNeeds: ConfirmNeeds;
   /** The setting `amqp.passiveDeclareNeeds`. */
   readonly passiveDeclareNeeds: "nothing" | "describe";
-  /** The setting `amqp.impersonation`. */
-  readonly hasImpersonation: boolean;
   /** The setting `amqp.suspendedRouteMs`. */
   readonly suspendedRouteMs: number;
   /** The setting `amqp.exactPriorities`. */

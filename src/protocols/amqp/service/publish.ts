@@ -43,8 +43,6 @@ export interface Publisher {
   readonly vhost: string;
   /** The only value that the property `user-id` may have, unless the user may impersonate others. */
   readonly user: string;
-  /** The setting `amqp.impersonation`. */
-  readonly hasImpersonation: boolean;
   readonly call: SessionCall;
   readonly lane: Pick<Lane, "each">;
   /** They get the messages that pass their exchange. Absent if the publisher is one of them. */
@@ -149,9 +147,9 @@ export class MessageRouter {
   }
 
   #checkUserId({ properties: { userId } }: AmqpMessage): void {
-    const { vhost, user, hasImpersonation, call } = this.#publisher;
+    const { vhost, user, call } = this.#publisher;
     if (userId === undefined || userId === user) return;
-    this.#mayImpersonate ??= hasImpersonation && mayImpersonate(call.permissions, vhost);
+    this.#mayImpersonate ??= mayImpersonate(call.permissions, vhost);
     if (!this.#mayImpersonate)
       throw preconditionFailed(`user_id property set to '${userId}' but authenticated user was '${user}'`);
   }
@@ -182,17 +180,14 @@ export function copyFor({ message, delayed }: Pick<RoutedMessage, "message" | "d
  * @throws QuireError as `MessageRouter.route`, or a queue's refusal
  */
 export async function publishMessage(
-  { amqp: { topology, subscribers }, scheduler, hasImpersonation }: AmqpRouting,
+  { amqp: { topology, subscribers }, scheduler }: AmqpRouting,
   message: AmqpMessage,
-  publisher: Omit<Publisher, "lane" | "hasImpersonation">,
+  publisher: Omit<Publisher, "lane">,
 ): Promise<boolean> {
   const { call } = publisher;
   const lane = scheduler.of(call);
   await call.turn(usageOf(message));
-  const routed = await new MessageRouter(topology, { ...publisher, hasImpersonation, lane, subscribers }).route(
-    message,
-    true,
-  );
+  const routed = await new MessageRouter(topology, { ...publisher, lane, subscribers }).route(message, true);
   if (routed.refusal !== undefined) throw routed.refusal;
   const answers = await publishAll(
     routed.queues.map((queue) => [queue, [copyFor(routed, queue)]] as const),

@@ -19,7 +19,6 @@ function route(queues: number, values: number): unknown {
     route: () => sliced(0, { queues: Array(queues).fill({}), delayed: new Set() }),
   };
   const router = new MessageRouter(topology as unknown as TopologyView, {
-    hasImpersonation: true,
     vhost: "/",
     user: "guest",
     call: ownSessionCall(),
@@ -47,7 +46,7 @@ test("a route of several turns is not trusted more because the broker has caught
       return route;
     },
   };
-  const publisher = { vhost: "/", user: "guest", hasImpersonation: true, call: ownSessionCall(), lane: immediateLane };
+  const publisher = { vhost: "/", user: "guest", call: ownSessionCall(), lane: immediateLane };
   const router = new MessageRouter(topology as unknown as TopologyView, publisher);
   assert.equal((await router.route(messageTo("x"))).wasBehind, true);
   assert.equal((await router.route(messageTo("x"))).queues.length, 1, "an empty route is walked again");

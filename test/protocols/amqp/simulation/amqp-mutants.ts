@@ -29,6 +29,14 @@ export const amqpMutants: readonly Mutant[] = [
       "[]",
     ]),
   ),
+  leftTo(
+    "test/core/cluster/user-digest.test.ts",
+    mutant("simultaneous changes of a user's permissions add up", [
+      "core/cluster/metadata/access.js",
+      "!== digest",
+      "=== undefined",
+    ]),
+  ),
   mutant("a dead letter is finished although its target has not confirmed it", [
     "protocols/amqp/state/message-limits/exchange-letters.js",
     "refusals.get(position)",

@@ -131,7 +131,6 @@ export class Publishing implements PublishingPart {
       router: new MessageRouter(routing.amqp.topology, {
         vhost,
         user: connection.user,
-        hasImpersonation: routing.hasImpersonation,
         call,
         lane: connection.lane,
         subscribers: routing.amqp.subscribers,

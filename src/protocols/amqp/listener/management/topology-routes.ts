@@ -17,10 +17,11 @@ import { bytesOf } from "../../model/short-text.js";
 import { tableOfJson } from "../../model/table-json.js";
 import type { AmqpName, BindingSpec, ExchangeInfo, PolicySpec } from "../../model/topology.js";
 import { declareObject } from "../../service/definitions/change-objects.js";
+import { deleteVhostWithPermissions } from "../../service/definitions/change-permissions.js";
 import { exportDefinitions } from "../../service/definitions/export-definitions.js";
 import { importDefinitions } from "../../service/definitions/import-definitions.js";
 import { listObjects } from "../../service/definitions/list-objects.js";
-import { type Answer, declared, NO_CONTENT, notFound, ok } from "./http-problem.js";
+import { type Answer, badRequest, declared, NO_CONTENT, notFound, ok } from "./http-problem.js";
 import { listed, listedByName, withColumns } from "./list-query.js";
 import { QueueSums, visitQueues } from "./queue-sums.js";
 import { type ApiRequest, entryOf, laneOf, oneOf, type Routes } from "./route.js";
@@ -41,8 +42,7 @@ export const topologyRoutes: Routes = {
     await declareObject(routing, { kind: "vhost", spec }, call);
     return declared(existed);
   },
-  "DELETE vhosts/:vhost": (request) =>
-    request.routing.amqp.topology.deleteVhost(request.at.vhost, request).then(() => NO_CONTENT),
+  "DELETE vhosts/:vhost": (request) => deleteVhostWithPermissions(request, request.at.vhost).then(() => NO_CONTENT),
 
   "GET exchanges/:vhost?": async (request) =>
     await listSorted(await visible(request, "exchange"), exchangeJson, request),
@@ -122,6 +122,11 @@ export const topologyRoutes: Routes = {
     existingPolicy(request);
     await request.routing.amqp.topology.deletePolicy(request.at, request);
     return NO_CONTENT;
+  },
+
+  "GET operator-policies/:vhost?": () => ok([]),
+  "PUT operator-policies/:vhost/:name"() {
+    throw badRequest("Quire has no operator policies; add their keys to the ordinary policies of these queues");
   },
 
   "GET definitions/:vhost?": async ({ routing, vhost, call }) => ok(await exportDefinitions(routing, vhost, call)),

@@ -6,19 +6,18 @@ import { newestAccess } from "../../../../server/routing/access.js";
 import { vhostLimitsJson } from "../../model/definitions-json.js";
 import { detailsOfLimits, type NamedLimits, USER_LIMITS, VHOST_LIMITS } from "../../model/vhost-details.js";
 import {
-  accessOf,
-  changeAudited,
   clearPermission,
+  clearTopicPermissions,
   setPermission,
-  setUser,
-  setUserLimits,
-} from "../../service/definitions/change-users.js";
+  setTopicPermission,
+} from "../../service/definitions/change-permissions.js";
+import { accessOf, changeAudited, setUser, setUserLimits } from "../../service/definitions/change-users.js";
 import { listObjects } from "../../service/definitions/list-objects.js";
 import { UserAccess, vhostsByRuleName } from "../../service/definitions/user-access.js";
 import { ALTER_CLUSTER, DESCRIBE_CLUSTER } from "./cluster-routes.js";
 import { type Answer, badRequest, declared, NO_CONTENT, notFound } from "./http-problem.js";
 import { listed, listedByName, withColumns } from "./list-query.js";
-import { type ApiRequest, entryOf, laneOf, oneOf, type Routes, wholeNumber } from "./route.js";
+import { type ApiRequest, entryOf, laneOf, oneOf, type Routes, shortText, wholeNumber } from "./route.js";
 
 const routes: Routes = {
   "GET users": async (request) => await listedByName(await ofAllUsers(request, userJson), request),
@@ -37,7 +36,7 @@ const routes: Routes = {
     const existed = routing.view.access.user(name) !== undefined;
     const keepsPassword = (body["password"] ?? body["password_hash"] ?? null) === null;
     const lost = await setUser(request, entryOf("users", { ...body, name }), keepsPassword);
-    return lost.length === 0 ? declared(existed) : { status: existed ? 200 : 201, json: { warnings: lost } };
+    return warned(existed, lost);
   },
   async "DELETE users/:name"(request) {
     const { name: user } = userAt(request);
@@ -55,14 +54,37 @@ const routes: Routes = {
       at: { vhost, name: user },
       body,
     } = request;
-    const missing = ["configure", "write", "read"].find((field) => typeof body[field] !== "string");
-    if (missing !== undefined) throw badRequest(`${missing} must be a regular expression; an empty one allows nothing`);
+    checkExpressions(body, ["configure", "write", "read"]);
     const existed = userAt(request).vhosts.includes(vhost);
-    await setPermission(request, entryOf("permissions", { ...body, vhost, user }));
-    return declared(existed);
+    return warned(existed, await setPermission(request, entryOf("permissions", { ...body, vhost, user })));
   },
   async "DELETE permissions/:vhost/:name"(request) {
-    await clearPermission(request, permittedUser(request), request.at.vhost);
+    await clearPermission(request, permittedUser(request).name, request.at.vhost);
+    return NO_CONTENT;
+  },
+
+  "GET topic-permissions": listTopicPermissions,
+  "GET vhosts/:vhost/topic-permissions": listTopicPermissions,
+  "GET users/:name/topic-permissions": (request) => listed(userAt(request).topicPermissions(undefined), request),
+  "GET topic-permissions/:vhost/:name"(request) {
+    const topics = userAt(request).topicPermissions(request.vhost);
+    // Terraform reads the first element of an answer.
+    if (topics.length === 0) throw notFound(`user ${shown(request.at.name)} has no topic permissions here`);
+    return listed(topics, request);
+  },
+  async "PUT topic-permissions/:vhost/:name"(request) {
+    const { at, body } = request;
+    checkExpressions(body, ["write", "read"]);
+    const exchange = shortText("exchange", body["exchange"]);
+    const existed = userAt(request)
+      .topicPermissions(at.vhost)
+      .some((topic) => topic.exchange === exchange);
+    await setTopicPermission(request, entryOf("topic_permissions", { ...body, vhost: at.vhost, user: at.name }));
+    return declared(existed);
+  },
+  async "DELETE topic-permissions/:vhost/:name/:exchange?"(request) {
+    const { at, parameters } = request;
+    await clearTopicPermissions(request, { user: at.name, vhost: at.vhost, exchange: parameters["exchange"] });
     return NO_CONTENT;
   },
 
@@ -111,6 +133,14 @@ async function limitVhost(request: ApiRequest, value: unknown): Promise<Answer> 
   return NO_CONTENT;
 }
 
+const warned = (existed: boolean, warnings: readonly string[]): Answer =>
+  warnings.length === 0 ? declared(existed) : { status: existed ? 200 : 201, json: { warnings } };
+
+function checkExpressions(body: ApiRequest["body"], fields: readonly string[]): void {
+  const missing = fields.find((field) => typeof body[field] !== "string");
+  if (missing !== undefined) throw badRequest(`${missing} must be a regular expression; an empty one allows nothing`);
+}
+
 const userAt = ({ routing, at }: ApiRequest): UserAccess => accessOf(routing, at.name);
 
 function permittedUser(request: ApiRequest): UserAccess {
@@ -127,6 +157,10 @@ const permissionsOf = (user: UserAccess, only: string | undefined) =>
 
 async function listPermissions(request: ApiRequest): Promise<Answer> {
   return await listed((await ofAllUsers(request, (user) => permissionsOf(user, request.vhost))).flat(), request);
+}
+
+async function listTopicPermissions(request: ApiRequest): Promise<Answer> {
+  return await listed((await ofAllUsers(request, (user) => user.topicPermissions(request.vhost))).flat(), request);
 }
 
 /** In the order of the names. */

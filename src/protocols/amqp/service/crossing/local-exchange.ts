@@ -72,7 +72,7 @@ export class LocalExchange implements JoinedExchange {
   async #add(given: MessageForExchange, batch: Batch): Promise<undefined> {
     const { topology, subscribers } = this.#routing.amqp;
     const { call, lane, copies, outcomes } = batch;
-    const publisher = { vhost: this.#at.vhost, user: "", hasImpersonation: false, call, lane, origin: given };
+    const publisher = { vhost: this.#at.vhost, user: "", call, lane, origin: given };
     const message = incomingMessage(this.#at.name, given);
     const routed = await new MessageRouter(topology, publisher).route(message, given.isAcknowledged);
     // The publisher has the permission, and should keep the message.

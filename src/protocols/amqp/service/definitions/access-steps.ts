@@ -2,9 +2,11 @@
  * Imports users, their tags and their permissions. No step allows more than RabbitMQ did, or changes a password. An
  * imported user that a restore has created without its password gets it again.
  */
+
+import type { Permission } from "../../../../base/access/access.js";
 import { isRuleName } from "../../../../base/access/rule-names.js";
 import { groupBy } from "../../../../base/algorithms/group-by.js";
-import { USER_NOTES_LEVEL } from "../../../../base/feature-level.js";
+import { IMPERSONATE_LEVEL, USER_NOTES_LEVEL } from "../../../../base/feature-level.js";
 import { accessLimits } from "../../../../base/limits.js";
 import { shown } from "../../../../base/shown.js";
 import { neverHadPassword } from "../../../../core/cluster/access-info.js";
@@ -17,13 +19,13 @@ import {
 } from "../../../../server/security/logins/imported-password.js";
 import { keyDerivations } from "../../../../server/security/logins/key-derivations.js";
 import { sourceOf } from "../../../../server/security/logins/source-of.js";
-import { onExchange } from "../../model/amqp-permissions.js";
+import { listsAllow, ruleListsOf } from "../../../../server/security/user-permissions.js";
 import type { FileEntry } from "../../model/definitions-file.js";
+import { enforceable, setTopicPermission } from "./change-permissions.js";
 import { accessOf, changeAudited, setNotes, userNameProblem } from "./change-users.js";
-import { type Grant, keyOfRule, permissionGrants, rulesFor, TAGS, tagGrants } from "./grants.js";
+import { type Grant, keyOfRule, permissionGrants, rulesFor, TAGS, tagGrants, topicDenials } from "./grants.js";
 import { type Decision, type Importing, joined, type Step, skipped } from "./import-step.js";
-import { patternNames } from "./pattern-names.js";
-import { denialsOf, IMPORTED_PASSWORD_KEY, permissionNote, tagsNote } from "./user-access.js";
+import { denialsOf, IMPORTED_PASSWORD_KEY, permissionNote, type TopicPermission, tagsNote } from "./user-access.js";
 
 export const userSteps = (importing: Importing): Step[] =>
   importing.file.users.map((user) => ({
@@ -89,8 +91,38 @@ function decideTag(
     return skipped(
       "the tag applies to the virtual hosts in which the user has permissions, and the definitions have none",
     );
-  const isOff = tag === "impersonator" && !importing.routing.hasImpersonation;
-  return grant(importing, user, grants, isOff ? "it has no effect until brokers have amqp.impersonation: true" : lost);
+  if (tag === "impersonator" && importing.routing.view.featureLevel < IMPERSONATE_LEVEL)
+    return skipped(`it needs feature level ${IMPERSONATE_LEVEL}`);
+  return grant(importing, user, grants, lost);
+}
+
+export const topicPermissionSteps = (importing: Importing): Step[] =>
+  importing.file.topic_permissions.map((topic) => ({
+    kind: "topic permission",
+    vhost: topic.vhost,
+    name: `${topic.user} on ${topic.exchange}`,
+    decide: () => withoutUser(importing, topic.user) ?? decideTopicPermission(importing, topic),
+  }));
+
+const KEYS_NARROWED =
+  "rules cannot name routing keys; where it limits them, a rule denies the whole exchange, which quire rule remove undoes";
+
+function decideTopicPermission(importing: Importing, given: TopicPermission): Decision {
+  const { routing } = importing;
+  const topic = enforceable(given);
+  const isSame = ({ write, read }: TopicPermission): boolean => write === topic.write && read === topic.read;
+  // The step of the user's permission adds the denials.
+  if (routing.view.featureLevel < USER_NOTES_LEVEL) return skipped(KEYS_NARROWED);
+  const reason = isSame(given) ? "" : KEYS_NARROWED;
+  const noted = routing.view.access.user(topic.user) && accessOf(routing, topic.user).notedTopics(topic.vhost);
+  const present = noted?.find(({ exchange }) => exchange === topic.exchange);
+  if (present === undefined) return { outcome: "created", reason, create: () => setTopicPermission(importing, topic) };
+  return isSame(present)
+    ? { outcome: "exists", reason }
+    : {
+        outcome: "conflict",
+        reason: `it has write ${shown(present.write)} and read ${shown(present.read)} in the cluster`,
+      };
 }
 
 export const permissionSteps = (importing: Importing): Step[] => {
@@ -113,36 +145,37 @@ function decidePermission(
   topics: readonly FileEntry<"topic_permissions">[],
 ): Decision {
   const { vhost, user } = permission;
-  const { grants: ofExpressions, narrowed: notes } = permissionGrants(permission);
-  const ofTopics: Grant[] = [];
-  // A topic permission restricts the routing keys on one exchange. Without a denial, the rules above would allow all
-  // keys.
-  for (const topic of topics) {
-    for (const operation of ["write", "read"] as const) {
-      if (!patternNames(topic[operation]).names.includes("*"))
-        ofTopics.push({ ...onExchange(operation, { vhost, name: topic.exchange }), deny: true });
-    }
-  }
-  const grants = [...ofExpressions, ...ofTopics];
-  if (notes.length > 0)
-    return grant(
-      importing,
-      user,
-      grants,
-      joined(...notes, "rules know only names and prefixes: add others with quire rule allow"),
-    );
-  const { create, ...decision } = grant(importing, user, grants, "");
+  const { access } = importing.routing.view;
+  const { grants, narrowed } = permissionGrants(permission);
+  // The denial of `a` only limits the prefix of `a.+`. It must not take away what other rules allow.
+  const lists = ruleListsOf(access, { principal: user });
+  const spared = grants.filter((each) => each.deny && listsAllow(lists, each as Permission));
+  const ofTopics = topics.flatMap(topicDenials);
+  const { create, ...decision } = grant(
+    importing,
+    user,
+    [...grants.filter((each) => !spared.includes(each)), ...ofTopics],
+    joined(
+      ...narrowed,
+      narrowed.length > 0 && "rules know only names and prefixes: add others with quire rule allow",
+      spared.length > 0 &&
+        `the expressions exclude ${[...new Set(spared.map(({ name }) => name))].join(", ")}, which the user may use already`,
+    ),
+  );
   if (create === undefined) return decision;
   return {
     ...decision,
     async create() {
-      const denials = new Set(denialsOf(permission).map(keyOfRule));
-      const present = denials.size === 0 ? [] : accessOf(importing.routing, user).foreignDenials(permission);
-      const shared = rulesFor(user, ofTopics)
-        .map(keyOfRule)
-        .filter((key) => denials.has(key));
+      const denials = denialsOf(permission);
+      const present = denials.length === 0 ? [] : accessOf(importing.routing, user).foreignDenials(vhost, denials);
+      const own = new Set(denials.map(keyOfRule));
+      const others = rulesFor(user, [...spared, ...ofTopics]).map(keyOfRule);
       await create();
-      await setNotes(importing, user, permissionNote(vhost, permission, [...present, ...shared]));
+      await setNotes(
+        importing,
+        user,
+        permissionNote(vhost, permission, [...present, ...others.filter((key) => own.has(key))]),
+      );
     },
   };
 }

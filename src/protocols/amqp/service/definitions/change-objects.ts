@@ -25,6 +25,7 @@ import type { ExistingTopic } from "../../state/amqp-info.js";
 import type { AmqpRouting } from "../amqp-routing.js";
 import { checkShortText } from "../topology/requests.js";
 import type { QueueDeletion, TopologyCall } from "../topology-port.js";
+import { deleteVhostWithPermissions } from "./change-permissions.js";
 
 /** Checks what AMQP's frames guarantee for the requests of clients. @throws QuireError PRECONDITION_FAILED */
 export function checkNames({ kind, spec }: AmqpObject): void {
@@ -122,7 +123,7 @@ export async function deleteObject(
     case "vhost":
       return await remove(
         topology.hasVhost(spec.name),
-        () => topology.deleteVhost(spec.name, by),
+        () => deleteVhostWithPermissions({ routing, call }, spec.name),
         vhostNotFound(spec.name),
       );
     case "policy": {

@@ -1,18 +1,19 @@
 /**
- * Sets users and permissions as RabbitMQ's tools do: unlike an import, a change replaces what was there. The caller
+ * Sets users and their rules as RabbitMQ's tools do: unlike an import, a change replaces what was there. The caller
  * checks alter on the cluster, and catches up with the users first.
  */
 
 import type { AccessRule } from "../../../../base/access/access.js";
 import { isStoredName, STORED_NAMES } from "../../../../base/access/access-names.js";
 import { isRuleName } from "../../../../base/access/rule-names.js";
+import type { CallContext } from "../../../../base/call-context.js";
 import { QuireError } from "../../../../base/errors.js";
 import { USER_NOTES_LEVEL } from "../../../../base/feature-level.js";
 import { accessLimits } from "../../../../base/limits.js";
 import { levelNotReached } from "../../../../base/refusals.js";
 import { shown } from "../../../../base/shown.js";
 import type { AccessCommand, SetUser } from "../../../../core/cluster/access-info.js";
-import { changeAccess } from "../../../../server/routing/access.js";
+import { changeAccess, newestAccess } from "../../../../server/routing/access.js";
 import { audited } from "../../../../server/routing/audited.js";
 import {
   importedVerifier,
@@ -27,16 +28,19 @@ import { amqpLimits } from "../../model/amqp-limits.js";
 import type { FileEntry } from "../../model/definitions-file.js";
 import type { NamedLimits } from "../../model/vhost-details.js";
 import type { AmqpRouting } from "../amqp-routing.js";
+import { retrying } from "../topology/stored-changes.js";
 import { limitNotes } from "../user-limits.js";
-import { type Grant, isOfTag, keyOfRule, permissionGrants, rulesFor, tagGrants } from "./grants.js";
-import { permissionNote, tagsNote, UserAccess } from "./user-access.js";
+import { type Grant, isOfTag, keyOfRule, rulesFor, tagGrants } from "./grants.js";
+import { tagsNote, UserAccess } from "./user-access.js";
 
 export interface Changing {
   readonly routing: AmqpRouting;
   readonly call: SessionCall;
+  /** Takes the place of the call towards the controller, if the caller needs no permission for the change. */
+  readonly context?: CallContext;
 }
 
-const invalid = (message: string): QuireError => new QuireError("INVALID_FIELD", message);
+export const invalid = (message: string): QuireError => new QuireError("INVALID_FIELD", message);
 
 /** Returns why a user of RabbitMQ cannot have its name here, or undefined. */
 export function userNameProblem({ administrators }: AmqpRouting, name: string): string | undefined {
@@ -56,11 +60,14 @@ export function accessOf(routing: AmqpRouting, name: string): UserAccess {
 }
 
 /** @param audit the command without its secrets */
-export const changeAudited = ({ routing, call }: Changing, command: AccessCommand, audit: object): Promise<unknown> =>
-  audited(call, audit, () => changeAccess(routing, command, call));
+export const changeAudited = (
+  { routing, call, context = call }: Changing,
+  command: AccessCommand,
+  audit: object,
+): Promise<unknown> => audited(call, audit, () => changeAccess(routing, command, context));
 
 /**
- * Returns a sentence for each tag that does not carry over as a whole.
+ * Returns a sentence for each tag that does not carry over as a whole, and for a short password.
  *
  * @param keepsPassword whether the request names neither a password nor a hash
  */
@@ -75,21 +82,24 @@ export async function setUser(changing: Changing, user: FileEntry<"users">, keep
   const command: SetUser = {
     kind: "set-user",
     user: name,
-    notes: { ...tagsNote(tags), ...limitNotes(limits) },
+    notes: limitNotes(limits),
     ...(own && { ifPasswordIdMin: own.passwordIdMin }),
     ...(!keepsPassword && (await passwordOf(changing, user))),
   };
   call.signal.throwIfAborted();
   await changeAudited(changing, command, { user: name, tags, limits, setsPassword: !keepsPassword });
-  const access = accessOf(routing, name);
-  const granted = tags.map((tag) => ({ tag, ...tagGrants(tag, access.vhosts) }));
-  await replaceRules(
-    changing,
-    access,
-    access.rules.filter(isOfTag),
-    granted.flatMap(({ grants }) => grants),
-  );
-  return granted.flatMap(({ tag, lost }) => (lost === "" ? [] : `tag ${tag}: ${lost}`));
+  await replaceRules(changing, name, (access) => ({
+    former: access.rules.filter(isOfTag),
+    grants: tags.flatMap((tag) => tagGrants(tag, access.vhosts).grants),
+    notes: tagsNote(tags),
+  }));
+  const lost = tags.map((tag) => ({ tag, ...tagGrants(tag, []) })).filter(({ lost }) => lost !== "");
+  // RabbitMQ has no minimum, and a hash would evade one.
+  const isShort = user.password !== "" && [...user.password].length < accessLimits.passwordLengthMin;
+  return [
+    ...lost.map(({ tag, lost }) => `tag ${tag}: ${lost}`),
+    ...(isShort ? [`the password is easy to guess; use at least ${accessLimits.passwordLengthMin} characters`] : []),
+  ];
 }
 
 export async function setUserLimits(changing: Changing, user: string, limits: NamedLimits): Promise<void> {
@@ -102,10 +112,10 @@ async function passwordOf(
 ): Promise<Pick<SetUser, "password" | "imported">> {
   const { address } = call.caller;
   if (password !== "") {
-    const { passwordLengthMin: min, passwordBytes: max } = accessLimits;
+    const { passwordBytes: max } = accessLimits;
     if (given !== "") throw invalid("set either password or password_hash");
-    if ([...password].length < min || Buffer.byteLength(password) > max || /\p{Cc}/u.test(password))
-      throw invalid(`a password has at least ${min} characters, at most ${max} bytes, and no control character`);
+    if (Buffer.byteLength(password) > max || /\p{Cc}/u.test(password))
+      throw invalid(`a password has at most ${max} bytes, and no control character`);
     const present = routing.view.access.user(name)?.password;
     return { password: await verifiersFor({ password, present, isRotation: false, address }) };
   }
@@ -114,38 +124,6 @@ async function passwordOf(
   if (hash === undefined) throw invalid("password_hash must be a salted hash with SHA-256 or SHA-512");
   if (isOfEmptyPassword(hash)) return { password: null };
   return { imported: await keyDerivations.run(sourceOf(address), () => importedVerifier(hash)) };
-}
-
-/** Refuses an expression that rules cannot express, because tools such as Terraform show no remark of a success. */
-export async function setPermission(changing: Changing, permission: FileEntry<"permissions">): Promise<void> {
-  const { user, vhost } = permission;
-  const access = accessOf(changing.routing, user);
-  checkChangeable(changing.routing, user);
-  const { grants, narrowed } = permissionGrants(permission);
-  if (narrowed.length > 0)
-    throw invalid(
-      `nothing was changed, because rules know only names and prefixes: ${narrowed.join("; ")}; ` +
-        "begin each expression with ^ and escape its dots, as in ^(orders|jobs\\..*)$",
-    );
-  const ofTags = access.notedTags.flatMap((tag) => tagGrants(tag, [vhost]).grants);
-  await replaceRules(
-    changing,
-    access,
-    [...access.usingRulesIn(vhost), ...access.notedDenials(vhost)],
-    [...grants, ...ofTags],
-  );
-  await setNotes(changing, user, permissionNote(vhost, permission, access.foreignDenials(permission)));
-}
-
-export async function clearPermission(changing: Changing, access: UserAccess, vhost: string): Promise<void> {
-  await replaceRules(changing, access, [...access.rulesIn(vhost), ...access.notedDenials(vhost)], []);
-  // Without a virtual host, nothing shows that the rules of a tag were removed, and a new permission would restore
-  // them.
-  const { notedTags: kept, givenTags: given } = access;
-  await setNotes(changing, access.name, {
-    ...permissionNote(vhost, undefined),
-    ...(kept.length < given.length && tagsNote(kept)),
-  });
 }
 
 /** The change of the rules is in the audit log already. Does nothing below the feature level of notes. */
@@ -158,7 +136,7 @@ export async function setNotes(
   await changeAccess(routing, { kind: "set-user", user, must: "exist", notes }, call);
 }
 
-function checkChangeable(routing: AmqpRouting, name: string): void {
+export function checkChangeable(routing: AmqpRouting, name: string): void {
   const [problem, { featureLevel }] = [userNameProblem(routing, name), routing.view];
   if (problem !== undefined) throw invalid(problem);
   if (featureLevel < USER_NOTES_LEVEL)
@@ -168,13 +146,39 @@ function checkChangeable(routing: AmqpRouting, name: string): void {
     });
 }
 
-/** Rules that stay are not touched, so a repeated request interrupts no consumer. */
-async function replaceRules(
+export interface Replacement {
+  readonly former: readonly AccessRule[];
+  readonly grants: readonly Grant[];
+  readonly notes: NonNullable<SetUser["notes"]>;
+}
+
+/**
+ * Changes the rules and notes of a user together. If another request has changed them since `plan` has read them, it
+ * plans again, so the rules of two requests never add up. Rules that stay are not touched, so a repeated request
+ * interrupts no consumer.
+ */
+export async function replaceRules(
+  changing: Changing,
+  user: string,
+  plan: (access: UserAccess) => Replacement,
+): Promise<void> {
+  const { routing, call } = changing;
+  let attempts = 0;
+  const attempt = async (): Promise<boolean> => {
+    if (attempts++ > 0) await newestAccess(routing);
+    const access = accessOf(routing, user);
+    return await replaceSome(changing, access, plan(access));
+  };
+  for (let isDone = false; !isDone; )
+    isDone = await retrying(routing, call, ({ reason }) => reason === "CONFLICT", attempt);
+}
+
+/** Returns false if more rules must be removed than fit into one command. */
+async function replaceSome(
   changing: Changing,
   access: UserAccess,
-  former: readonly AccessRule[],
-  grants: readonly Grant[],
-): Promise<void> {
+  { former, grants, notes }: Replacement,
+): Promise<boolean> {
   const { rulesPerRequest: max } = accessLimits;
   const wanted = new Map(rulesFor(access.name, grants).map((rule) => [keyOfRule(rule), rule]));
   const add = [...wanted.values()].filter((rule) => !access.has(rule));
@@ -182,9 +186,13 @@ async function replaceRules(
   if (unnamed !== undefined) throw invalid(`no rule can name the ${unnamed.resource} ${shown(unnamed.name)}`);
   if (add.length > max) throw invalid(`the change needs ${add.length} rules; the limit is ${max}`);
   // The denials come last, so that no step allows more than before.
-  const left = former.filter((rule) => !wanted.has(keyOfRule(rule)));
-  const change = (rules: { add: AccessRule[]; remove: AccessRule[] }) =>
-    changeAudited(changing, { kind: "change-rules", ...rules }, rules);
-  while (left.length > max) await change({ add: [], remove: left.splice(0, max) });
-  if (add.length + left.length > 0) await change({ add, remove: left });
+  const left = former.filter((rule) => access.has(rule) && !wanted.has(keyOfRule(rule)));
+  if (add.length + left.length === 0 && access.hasNotes(notes)) return true;
+  const isLast = left.length <= max;
+  const rules = { add: isLast ? add : [], remove: left.slice(0, max) };
+  const of = changing.routing.view.featureLevel >= USER_NOTES_LEVEL && {
+    of: { user: access.name, digest: access.digest(), ...(isLast && { notes }) },
+  };
+  await changeAudited(changing, { kind: "change-rules", ...rules, ...of }, { user: access.name, ...rules });
+  return isLast;
 }

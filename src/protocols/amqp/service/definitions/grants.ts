@@ -3,11 +3,11 @@ import type { AccessRule, Operation } from "../../../../base/access/access.js";
 import { isRuleName } from "../../../../base/access/rule-names.js";
 import { ruleNameOf } from "../../../../base/access/scoped-rule-names.js";
 import { shown } from "../../../../base/shown.js";
-import { onVhost, toImpersonate } from "../../model/amqp-permissions.js";
+import { onExchange, onVhost, toImpersonate } from "../../model/amqp-permissions.js";
 import type { FileEntry } from "../../model/definitions-file.js";
-import { patternNames } from "./pattern-names.js";
+import { keepsIntent, patternNames } from "./pattern-names.js";
 
-export type Grant = Omit<AccessRule, "principal" | "deny"> & { readonly deny?: true };
+export type Grant = Omit<AccessRule, "principal" | "deny"> & { readonly deny?: boolean };
 
 export const OPERATIONS_OF = {
   configure: ["create", "delete"],
@@ -62,7 +62,7 @@ export function tagGrants(tag: string, vhosts: readonly string[]): { grants: rea
 /** Whether some tag gives such a rule, in any virtual host. */
 export function isOfTag({ deny, operation, resource, name }: AccessRule): boolean {
   if (deny) return false;
-  if (resource === "vhost" && operation === "write") return !name.endsWith("*");
+  if (operation === "impersonate") return !name.endsWith("*");
   if ((resource === "exchange" || resource === "queue") && operation === "describe" && /^[^:]*:\*$/.test(name))
     return true;
   return ADMINISTRATOR.some((each) => each.operation === operation && each.resource === resource && each.name === name);
@@ -71,11 +71,19 @@ export function isOfTag({ deny, operation, resource, name }: AccessRule): boolea
 /** No queue can have this name, and a denial of it would refuse all server-named queues. */
 const SERVER_NAMED_PREFIX = "amq.gen-";
 
-/** `narrowed` has a sentence for each expression that rules cannot express. */
-export function permissionGrants(permission: FileEntry<"permissions">): { grants: Grant[]; narrowed: string[] } {
+interface PermissionGrants {
+  readonly grants: readonly Grant[];
+  /** A sentence for each expression that rules cannot express. */
+  readonly narrowed: readonly string[];
+  /** Whether the rules allow the names that the expressions were written for: see `keepsIntent`. */
+  readonly isUsable: boolean;
+}
+
+export function permissionGrants(permission: FileEntry<"permissions">): PermissionGrants {
   const { vhost } = permission;
   const grants: Grant[] = [onVhost("describe", vhost)];
   const narrowed: string[] = [];
+  let isUsable = true;
   const fits = (name: string): boolean => isRuleName("queue", ruleNameFor(vhost, name));
   for (const access of ["configure", "write", "read"] as const) {
     const { names, except = [], isExact } = patternNames(permission[access]);
@@ -86,11 +94,27 @@ export function permissionGrants(permission: FileEntry<"permissions">): { grants
     const valid = names.filter(fits);
     const denied = except.filter((name) => fits(name) && name !== SERVER_NAMED_PREFIX);
     grants.push(...valid.flatMap(on), ...denied.flatMap(on).map((grant) => ({ ...grant, deny: true as const })));
+    isUsable &&= valid.length === names.length && (isExact || keepsIntent(permission[access]));
     if (!isExact || valid.length < names.length)
       narrowed.push(`${access} ${shown(permission[access])} is narrowed to ${valid.join(", ") || "nothing"}`);
   }
-  return { grants, narrowed };
+  return { grants, narrowed, isUsable };
 }
+
+/** Unlike a name, a routing key can be empty, which `.+` does not match. */
+export const allowsAllKeys = (pattern: string): boolean =>
+  patternNames(pattern).names.includes("*") && !pattern.includes(".+");
+
+/** Rules cannot name routing keys, so a topic permission that limits them denies the whole exchange. */
+export const topicDenials = (topic: FileEntry<"topic_permissions">): AccessRule[] =>
+  rulesFor(
+    topic.user,
+    (["write", "read"] as const).flatMap((operation) =>
+      allowsAllKeys(topic[operation])
+        ? []
+        : { ...onExchange(operation, { vhost: topic.vhost, name: topic.exchange }), deny: true as const },
+    ),
+  );
 
 const ruleNameFor = (vhost: string, name: string): string =>
   name.endsWith("*") ? `${ruleNameOf({ vhost, name: name.slice(0, -1) })}*` : ruleNameOf({ vhost, name });

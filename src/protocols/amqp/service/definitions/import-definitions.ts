@@ -9,7 +9,7 @@ import { amqpLimits } from "../../model/amqp-limits.js";
 import { amqpNotEnabled } from "../../model/amqp-refusals.js";
 import { type DefinitionsFile, readInSlices } from "../../model/definitions-file.js";
 import type { AmqpRouting } from "../amqp-routing.js";
-import { permissionSteps, tagSteps, userSteps } from "./access-steps.js";
+import { permissionSteps, tagSteps, topicPermissionSteps, userSteps } from "./access-steps.js";
 import { detailSteps } from "./detail-steps.js";
 import type { Importing, Step, Subject } from "./import-step.js";
 import { bindingSteps, exchangeSteps, policySteps, queueSteps, vhostSteps } from "./topology-steps.js";
@@ -26,6 +26,7 @@ const STAGES = [
   vhostSteps,
   userSteps,
   tagSteps,
+  topicPermissionSteps,
   permissionSteps,
   detailSteps,
   unsupportedSteps,

@@ -45,16 +45,33 @@ const NOTHING: PatternNames = { names: [], isExact: false };
 export function patternNames(pattern: string): PatternNames {
   // RabbitMQ reads an empty expression as `^$`.
   if (pattern === "") return { names: [], isExact: true };
-  if (pattern.length > PATTERN_LENGTH_MAX || CHANGES_MEANING.test(pattern)) return NOTHING;
-  const tokens = (pattern.match(TOKEN) ?? []).reverse();
-  const sequences = tokens.includes("[") ? undefined : alternatives(tokens);
-  if (sequences === undefined || tokens.length > 0) return NOTHING;
+  const sequences = sequencesOf(pattern);
+  if (sequences === undefined) return NOTHING;
   const parts = sequences.map(namesOf);
   const names = [...new Set(parts.flatMap((part) => part.names))];
   if (names.includes("*")) return { names: ["*"], isExact: true };
   const stems = new Set(parts.flatMap((part) => part.except ?? []));
   const except = [...stems].filter((stem) => !parts.some((part) => covers(part, stem)));
   return { names, ...(except.length > 0 && { except }), isExact: parts.every(({ isExact }) => isExact) };
+}
+
+/**
+ * Whether each alternative is written as a name or a prefix, although it may lack `^` or the escape of a dot, as
+ * `orders.*` does. RabbitMQ then also matches `my-orders`, which its author rarely means. A suffix is no such case.
+ */
+export const keepsIntent = (pattern: string): boolean =>
+  sequencesOf(pattern)?.every((sequence) => {
+    const { names, isExact } = namesOf(sequence);
+    const hasStart = sequence[0] === START;
+    if (isExact) return true;
+    return names.length > 0 && sequence[Number(hasStart)] !== REST && (hasStart || names[0]?.endsWith("*") === true);
+  }) ?? false;
+
+function sequencesOf(pattern: string): Sequence[] | undefined {
+  if (pattern.length > PATTERN_LENGTH_MAX || CHANGES_MEANING.test(pattern)) return undefined;
+  const tokens = (pattern.match(TOKEN) ?? []).reverse();
+  const sequences = tokens.includes("[") ? undefined : alternatives(tokens);
+  return tokens.length > 0 ? undefined : sequences;
 }
 
 const covers = ({ names, except }: PatternNames, text: string): boolean =>

@@ -22,14 +22,7 @@ const COMPONENTS: ReadonlyMap<string, readonly [kind: string, reason: string]> =
 /** Every export has these, and they configure nothing. */
 const BOOKKEEPING = ["internal_cluster_id", "cluster_name", "cluster_tags", "imported_definition_hash"];
 
-const TOPIC_PERMISSION =
-  "rules cannot name routing keys; " +
-  "where it limits them, a rule denies the whole exchange, which quire rule remove undoes";
-
 export const unsupportedSteps = ({ file }: Importing): Step[] => [
-  ...file.topic_permissions.map(({ vhost, user, exchange }) =>
-    step("topic permission", vhost, `${user} on ${exchange}`, TOPIC_PERMISSION),
-  ),
   ...file.parameters.flatMap(({ vhost, name, component }) => {
     if (component === "vhost-limits") return [];
     const [kind, reason] = COMPONENTS.get(component) ?? [`parameter ${component}`, "Quire has no plugins"];

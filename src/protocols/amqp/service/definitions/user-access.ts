@@ -6,13 +6,24 @@
 import type { AccessRule, Operation } from "../../../../base/access/access.js";
 import { ruleNameOfVhost } from "../../../../base/access/scoped-rule-names.js";
 import type { StoredUser } from "../../../../core/cluster/access-info.js";
+import { userDigest } from "../../../../core/cluster/user-digest.js";
 import type { FileEntry } from "../../model/definitions-file.js";
 import type { NamedLimits } from "../../model/vhost-details.js";
 import type { AmqpRouting } from "../amqp-routing.js";
 import { limitsOfUser } from "../user-limits.js";
-import { type Grant, keyOfRule, OPERATIONS_OF, permissionGrants, rulesFor, tagGrants, VIEWER_TAGS } from "./grants.js";
+import {
+  type Grant,
+  keyOfRule,
+  OPERATIONS_OF,
+  permissionGrants,
+  rulesFor,
+  tagGrants,
+  topicDenials,
+  VIEWER_TAGS,
+} from "./grants.js";
 
 type VhostPermission = FileEntry<"permissions">;
+export type TopicPermission = FileEntry<"topic_permissions">;
 
 const TAGS_KEY = "amqp tags";
 const permissionKey = (vhost: string): string => `amqp permission ${vhost}`;
@@ -29,6 +40,24 @@ function textsOf(note = "[]"): string[] {
     return [];
   }
 }
+
+const TOPIC_KEY = "amqp topic permission ";
+const topicKey = ({ vhost, exchange }: Pick<TopicPermission, "vhost" | "exchange">): string =>
+  `${TOPIC_KEY}${JSON.stringify([vhost, exchange])}`;
+
+/** Whether the user has got permissions in the virtual host from an import or the management API. */
+export const hasNoteOn = (user: StoredUser, vhost: string): boolean =>
+  Object.keys(user.notes ?? {}).some((key) => key === permissionKey(vhost) || placeOfTopic(key)?.vhost === vhost);
+
+function placeOfTopic(key: string): Pick<TopicPermission, "vhost" | "exchange"> | undefined {
+  const [vhost, exchange] = key.startsWith(TOPIC_KEY) ? textsOf(key.slice(TOPIC_KEY.length)) : [];
+  return vhost === undefined || exchange === undefined ? undefined : { vhost, exchange };
+}
+
+/** @param foreign as for `permissionNote`; undefined removes the note */
+export const topicNote = (topic: TopicPermission, foreign: readonly string[] | undefined) => ({
+  [topicKey(topic)]: foreign === undefined ? null : JSON.stringify([topic.write, topic.read, ...foreign]),
+});
 
 export const tagsNote = (tags: readonly string[]) => ({ [TAGS_KEY]: tags.length === 0 ? null : JSON.stringify(tags) });
 
@@ -50,10 +79,13 @@ export class UserAccess {
   readonly rules: readonly AccessRule[];
   /** The virtual hosts that an allowing rule of the user names. */
   readonly vhosts: readonly string[];
+  readonly digest: () => string;
   readonly #notes: Readonly<Record<string, string>>;
   readonly #keys: ReadonlySet<string>;
 
-  constructor(routing: AmqpRouting, { name, notes = {} }: StoredUser, known = vhostsByRuleName(routing)) {
+  constructor(routing: AmqpRouting, user: StoredUser, known = vhostsByRuleName(routing)) {
+    const { name, notes = {} } = user;
+    this.digest = () => userDigest(user, this.rules);
     this.name = name;
     this.rules = routing.view.access.rulesOf(`user:${name}`);
     const named = this.rules.filter(({ deny, resource }) => !deny && resource === "vhost");
@@ -68,6 +100,10 @@ export class UserAccess {
 
   get limits(): NamedLimits {
     return limitsOfUser({ notes: this.#notes });
+  }
+
+  hasNotes(notes: Readonly<Record<string, string | null>>): boolean {
+    return Object.entries(notes).every(([key, text]) => (this.#notes[key] ?? null) === text);
   }
 
   get givenTags(): string[] {
@@ -109,28 +145,58 @@ export class UserAccess {
     return this.rulesIn(vhost).filter(({ resource, operation }) => resource !== "vhost" && operation !== "describe");
   }
 
-  /** The denials that the noted expressions have brought. All others are an operator's, or a topic permission's. */
+  /** The denials that end with the noted expressions. All others are an operator's, or a topic permission's. */
   notedDenials(vhost: string): AccessRule[] {
-    const noted = this.#noted(vhost);
-    if (noted === undefined) return [];
-    const foreign = new Set(this.#noteOf(vhost).slice(3));
-    return denialsOf(noted).filter((rule) => !foreign.has(keyOfRule(rule)));
+    return without(this.#expressionDenials(vhost), this.notedTopics(vhost).flatMap(topicDenials).map(keyOfRule));
   }
 
-  /** The keys of those denials of new expressions that the user already has from elsewhere. */
-  foreignDenials(permission: VhostPermission): string[] {
-    const own = new Set(this.notedDenials(permission.vhost).map(keyOfRule));
-    return denialsOf(permission)
-      .map(keyOfRule)
-      .filter((key) => this.#keys.has(key) && !own.has(key));
+  /** The denials that end with these noted topic permissions of one virtual host. */
+  notedTopicDenials(vhost: string, topics: readonly TopicPermission[]): AccessRule[] {
+    const noted = this.#noted(vhost);
+    return without(this.#topicDenials(topics), noted === undefined ? [] : denialsOf(noted).map(keyOfRule));
+  }
+
+  /** The denials that all notes on a virtual host have brought. */
+  ownDenials(vhost: string): AccessRule[] {
+    return [...this.#expressionDenials(vhost), ...this.#topicDenials(this.notedTopics(vhost))];
+  }
+
+  /** The keys of those new denials that the user already has from elsewhere. */
+  foreignDenials(vhost: string, denials: readonly AccessRule[]): string[] {
+    const present = denials.filter((rule) => this.has(rule));
+    return without(present, this.ownDenials(vhost).map(keyOfRule)).map(keyOfRule);
+  }
+
+  /** @param only undefined for all virtual hosts */
+  notedTopics(only: string | undefined): TopicPermission[] {
+    return Object.entries(this.#notes).flatMap(([key, note]) => {
+      const place = placeOfTopic(key);
+      if (place === undefined || place.vhost !== (only ?? place.vhost)) return [];
+      const [write = "", read = ""] = textsOf(note);
+      return { user: this.name, ...place, write, read };
+    });
+  }
+
+  /** The noted topic permissions whose denials the user still has. */
+  topicPermissions(only: string | undefined): TopicPermission[] {
+    return this.notedTopics(only).filter((topic) => this.#hasAll(topicDenials(topic)));
+  }
+
+  #expressionDenials(vhost: string): AccessRule[] {
+    const noted = this.#noted(vhost);
+    return noted === undefined ? [] : without(denialsOf(noted), this.#noteOf(vhost).slice(3));
+  }
+
+  #topicDenials(topics: readonly TopicPermission[]): AccessRule[] {
+    return topics.flatMap((topic) => without(topicDenials(topic), textsOf(this.#notes[topicKey(topic)]).slice(2)));
   }
 
   permission(vhost: string): VhostPermission {
     const [noted, using] = [this.#noted(vhost), this.usingRulesIn(vhost)];
     if (noted !== undefined) {
-      const { grants } = permissionGrants(noted);
+      const { grants, isUsable } = permissionGrants(noted);
       const given = new Set(rulesFor(this.name, grants).map(keyOfRule));
-      if (this.#hasAll(grants) && using.every((rule) => given.has(keyOfRule(rule)))) return noted;
+      if (isUsable && this.#hasAll(grants) && using.every((rule) => given.has(keyOfRule(rule)))) return noted;
     }
     const { configure, write, read } = OPERATIONS_OF;
     return {
@@ -154,6 +220,11 @@ export class UserAccess {
   #hasAll(grants: readonly Grant[]): boolean {
     return rulesFor(this.name, grants).every((rule) => this.has(rule));
   }
+}
+
+function without(rules: readonly AccessRule[], keys: readonly string[]): AccessRule[] {
+  const leftOut = new Set(keys);
+  return rules.filter((rule) => !leftOut.has(keyOfRule(rule)));
 }
 
 /** Matches each name on which one of the operations is allowed, so it hides no access. */

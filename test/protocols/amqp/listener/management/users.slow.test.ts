@@ -7,7 +7,7 @@ import { callApi } from "./call-api.js";
 
 const [port = 0] = await freePorts(1);
 const FLAGS: Readonly<Record<number, string[]>> = {
-  1: ["--amqp-management-listen", `127.0.0.1:${port}`, "--amqp-impersonation", "true"],
+  1: ["--amqp-management-listen", `127.0.0.1:${port}`],
   2: ["--amqp-passive-declare-needs", "describe"],
 };
 const cluster = sharedCluster({
@@ -41,7 +41,7 @@ async function importPublisher(user: string, tags: readonly string[] = []): Prom
 
 async function deny(
   user: string,
-  rule: { operation: "describe" | "write"; resource: "queue" | "exchange" | "vhost"; name: string },
+  rule: { operation: "describe" | "write" | "impersonate"; resource: "queue" | "exchange" | "vhost"; name: string },
 ) {
   const quire = await cluster().brokers.connect();
   await quire.security.changeRules({ add: [{ principal: `user:${user}`, deny: true, ...rule }] });
@@ -71,8 +71,17 @@ test("only an impersonator may name another user in user-id, and a denial wins",
       return channel.waitForConfirms();
     });
   assert.deepEqual([await publish("relay"), await publish("boss")], [200, 406]);
-  assert.equal(await publish("relay", 2), 406, "the default keeps the former meaning of the rule");
-  await deny("relay", { operation: "write", resource: "vhost", name: "*" });
+  const { security } = await cluster().brokers.connect();
+  const released = { principal: "user:boss", deny: false, resource: "vhost", name: "/" } as const;
+  await security.changeRules({ add: (["write", "all"] as const).map((operation) => ({ ...released, operation })) });
+  assert.equal(await publish("boss", 2), 406, "the rules of earlier releases gain no power");
+  assert.equal((await api("PUT users/boss", { tags: "impersonator" })).status, 204);
+  assert.equal(await publish("boss", 2), 200);
+  await assert.rejects(
+    security.changeRules({ add: [{ ...released, operation: "impersonate", resource: "topic", name: "a" }] }),
+    { reason: "INVALID_FIELD" },
+  );
+  await deny("relay", { operation: "impersonate", resource: "vhost", name: "*" });
   assert.equal(await publish("relay"), 406);
 });
 
@@ -121,7 +130,7 @@ test("rules from elsewhere show as a difference, and an operator's denial surviv
   const principal = "user:drifter";
   await security.changeRules({
     add: [{ principal, deny: false, operation: "read", resource: "queue", name: "/:a.*" }],
-    remove: [{ principal, deny: false, operation: "write", resource: "vhost", name: "/" }],
+    remove: [{ principal, deny: false, operation: "impersonate", resource: "vhost", name: "/" }],
   });
   await deny("drifter", { operation: "write", resource: "queue", name: "/:hidden" });
   assert.deepEqual([(await read(path)).read, (await read("users/drifter")).tags], ["^(a\\..*)$", []]);
@@ -152,7 +161,7 @@ test("a tag whose rule was removed does not return with a new permission", async
   await importPublisher("former", ["impersonator"]);
   const { security } = await cluster().brokers.connect();
   await security.changeRules({
-    remove: [{ principal: "user:former", deny: false, operation: "write", resource: "vhost", name: "/" }],
+    remove: [{ principal: "user:former", deny: false, operation: "impersonate", resource: "vhost", name: "/" }],
   });
   assert.equal(await status("DELETE permissions/%2F/former"), 204);
   assert.equal(await status("PUT permissions/%2F/former", { configure: "", write: ".*", read: "" }), 201);
@@ -162,7 +171,9 @@ test("a tag whose rule was removed does not return with a new permission", async
 test("setting a user keeps its rule for all virtual hosts", async () => {
   const { security } = await cluster().brokers.connect();
   const principal = "user:roamer";
-  await security.changeRules({ add: [{ principal, deny: false, operation: "write", resource: "vhost", name: "*" }] });
+  await security.changeRules({
+    add: [{ principal, deny: false, operation: "impersonate", resource: "vhost", name: "*" }],
+  });
   assert.equal(await status("PUT users/roamer", { tags: "" }), 201);
   assert.equal((await security.rules({ principal })).length, 1);
 });
@@ -171,11 +182,14 @@ test("what Quire cannot enforce is refused, and changes nothing", async () => {
   await importPublisher("steady");
   const before = [await read("users"), await read("permissions")];
   const refused: readonly (readonly [string, object])[] = [
-    ["permissions/%2F/steady", { configure: ".*", write: "orders", read: ".*" }],
+    ["permissions/%2F/steady", { configure: ".*", write: "orders$", read: ".*" }],
     ["permissions/%2F/steady", { configure: ".*" }],
+    ["topic-permissions/%2F/steady", { exchange: "amq.topic", write: "^eu", read: ".*" }],
+    ["topic-permissions/%2F/steady", { exchange: "amq.topic", write: ".+", read: ".*" }],
+    ["operator-policies/%2F/cap", { pattern: "", definition: { "max-length": 1 } }],
     ["users/root", { password: "long-secret" }],
     ["users/guest", { password: "long-secret" }],
-    ["users/steady", { password: "short", tags: "administrator" }],
+    ["users/steady", { password: "line\n", tags: "administrator" }],
     ["users/steady", { password_hash: "bm8=", tags: "administrator" }],
     ["vhost-limits/%2F/max-channels", { value: 5 }],
     ["user-limits/steady/max-connections", { value: 0.5 }],
@@ -183,4 +197,61 @@ test("what Quire cannot enforce is refused, and changes nothing", async () => {
   for (const [path, body] of refused) assert.equal(await status(`PUT ${path}`, body), 400, path);
   assert.deepEqual([await read("users"), await read("permissions")], before);
   assert.deepEqual([await read("vhost-limits/%2F"), await status("DELETE vhost-limits/%2F/max-queues")], [[], 204]);
+});
+
+const rulesOf = async (user: string): Promise<string[]> =>
+  (await (await cluster().brokers.connect()).security.rules({ principal: `user:${user}` }))
+    .map(({ deny, operation, resource, name }) => `${deny ? "deny " : ""}${operation} ${resource} ${name}`)
+    .sort();
+
+test("a prefix without its anchor is narrowed with a warning, and read back as it was set", async () => {
+  assert.equal((await api("PUT users/loose", { password: "foobar" })).json.warnings.length, 1);
+  assert.equal((await callApi({ port, auth: "loose:foobar" }, "GET whoami")).json.name, "loose");
+  const given = { configure: "", write: "", read: "orders.*" };
+  assert.match((await api("PUT permissions/%2F/loose", given)).json.warnings[0], /narrowed to orders\*/);
+  assert.deepEqual(await read("permissions/%2F/loose"), { user: "loose", vhost: "/", ...given });
+  assert.deepEqual(await rulesOf("loose"), ["describe vhost /", "read exchange /:orders*", "read queue /:orders*"]);
+});
+
+test("simultaneous changes of one permission leave the rules of one of them", async () => {
+  await api("PUT users/raced", {});
+  const path = "permissions/%2F/raced";
+  const put = (name: string) => status(`PUT ${path}`, { configure: "", write: "", read: `^${name}$` });
+  assert.ok((await Promise.all(["a", "b", "c", "d"].map(put))).every((code) => code < 300));
+  const name = (await read(path)).read.slice(1, -1);
+  assert.deepEqual(await rulesOf("raced"), ["describe vhost /", `read exchange /:${name}`, `read queue /:${name}`]);
+});
+
+test("a topic permission denies its exchange for as long as it exists, also if an expression shares the denial", async () => {
+  await api("PUT users/muted", {});
+  const [path, topic] = ["topic-permissions/%2F/muted", { exchange: "pay", write: "^$", read: ".*" }];
+  const put = (write: string) => status("PUT permissions/%2F/muted", { configure: "", write, read: "" });
+  const denials = async () => (await rulesOf("muted")).filter((rule) => rule.startsWith("deny"));
+  assert.deepEqual([await put("^pay.+"), await status(`PUT ${path}`, topic), await put(".*")], [201, 201, 204]);
+  assert.deepEqual(await read(path), [{ user: "muted", vhost: "/", ...topic }]);
+  assert.deepEqual(await denials(), ["deny write exchange /:pay"]);
+  assert.deepEqual([await status(`DELETE ${path}`), await status(`GET ${path}`), await denials()], [204, 404, []]);
+});
+
+test("the permissions in a virtual host end with it, and the rules of an operator stay", async () => {
+  const [vhost, user] = ["brief", "lodger"];
+  await api("POST definitions", {
+    vhosts: [{ name: vhost }],
+    users: [
+      { name: user, tags: ["management"] },
+      { name: "owner", password: "long-secret" },
+    ],
+    permissions: [{ vhost, user, read: "^a.+", write: "\\d" }],
+    topic_permissions: [{ vhost, user, exchange: "amq.topic" }],
+  });
+  const { security } = await cluster().brokers.connect();
+  await security.changeRules({
+    add: [{ principal: "user:owner", deny: false, operation: "all", resource: "vhost", name: vhost }],
+  });
+  assert.equal((await callApi({ port, auth: "owner:long-secret" }, `DELETE vhosts/${vhost}`)).status, 204);
+  assert.deepEqual([await rulesOf(user), await rulesOf("owner")], [[], ["all vhost brief"]]);
+  assert.deepEqual(
+    [await read("users/lodger/topic-permissions"), (await read("users/lodger")).tags],
+    [[], ["management"]],
+  );
 });

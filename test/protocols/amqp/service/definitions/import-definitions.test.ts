@@ -286,15 +286,13 @@ test("the hash of an empty password admits nobody, as in RabbitMQ", async () => 
   assert.deepEqual([hasPassword("blank"), hasPassword("filled")], [false, true]);
 });
 
-test("an import says that the tag impersonator needs its setting", async () => {
-  const entries = await importing(
-    {
-      users: [{ ...userEntry("relay", "long-secret"), tags: ["impersonator"] }],
-      permissions: [{ user: "relay", vhost: "/", configure: "", write: ".*", read: "" }],
-    },
-    true,
-  );
-  assert.match(entries.find(({ kind }) => kind === "tag")?.reason ?? "", /amqp\.impersonation: true/);
+test("an expression that needs a further character takes away no name that the user may use", async () => {
+  const permit = (read: string) => importing({ permissions: [{ user: "elder", vhost: "/", read }] });
+  await quire.security.createUser("elder");
+  await permit("^a$");
+  assert.match((await permit("^(a|b).+"))[0]?.reason ?? "", /exclude \/:a, which/);
+  const denied = (await quire.security.rules({ principal: "user:elder" })).filter(({ deny }) => deny);
+  assert.deepEqual(new Set(denied.map(({ name }) => name)), new Set(["/:b"]));
 });
 
 test("the limits and texts of a virtual host survive an export and an import, which changes none that exists", async () => {

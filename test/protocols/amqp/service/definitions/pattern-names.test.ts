@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
-import { patternNames } from "../../../../../src/protocols/amqp/service/definitions/pattern-names.js";
+import { keepsIntent, patternNames } from "../../../../../src/protocols/amqp/service/definitions/pattern-names.js";
 
 test("literals, prefixes and alternatives become names, and all else is narrowed", () => {
   const cases: readonly (readonly [pattern: string, names: string, isExact: boolean])[] = [
@@ -88,3 +88,9 @@ function compile(pattern: string): RegExp | undefined {
     return undefined;
   }
 }
+
+test("a name or prefix keeps its intent without an anchor or an escape, and a suffix or a lost alternative does not", () => {
+  const kept = ["orders", "orders.*", "^amq.gen.*|^jobs$", "(a|b)\\..+", "^a.b$"];
+  const lost = ["\\.dlq$", ".*orders.*", "^.*-x", "^a|^b\\d", "^orders-*", "^(?!amq)"];
+  assert.deepEqual([...kept, ...lost].filter(keepsIntent), kept);
+});

@@ -15,7 +15,7 @@ export interface Acl {
 export const RESOURCE_TYPES: Readonly<Record<CoreResource, number>> = { topic: 2, group: 3, cluster: 4, producer: 5 };
 export const PatternType = { match: 2, literal: 3, prefixed: 4 } as const;
 export const PermissionType = { deny: 2, allow: 3 } as const;
-export const OPERATIONS: Readonly<Record<AccessRule["operation"], number>> = {
+export const OPERATIONS: Readonly<Record<Exclude<AccessRule["operation"], "impersonate">, number>> = {
   all: 2,
   read: 3,
   write: 4,
@@ -35,7 +35,7 @@ export const CLUSTER_NAME = "kafka-cluster";
  * ACLs for AMQP objects and MQTT topics.
  */
 export function aclsOf({ principal, deny, operation, resource, name }: AccessRule): Acl[] {
-  if (!isCoreResource(resource)) return [];
+  if (!isCoreResource(resource) || operation === "impersonate") return [];
   const isPrefix = name.length > 1 && name.endsWith("*");
   const acl: Acl = {
     resourceType: RESOURCE_TYPES[resource],
