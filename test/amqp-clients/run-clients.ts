@@ -33,5 +33,6 @@ await runSuites("AMQP", import.meta.url, {
     goDriver(sourceOf("go"), "amqp091-go", "-tags", "integration", "github.com/rabbitmq/amqp091-go"),
     "amqp091-go",
   ],
+  "rabbit-hole": [goDriver(sourceOf("go-management"), "rabbit-hole"), "rabbit-hole"],
   rabbitmq: [condaPackage("rabbitmq-server", "4.2.5"), "rabbitmq"],
 });

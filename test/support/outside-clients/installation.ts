@@ -91,7 +91,7 @@ export const mavenJars = (pom: string, name: string, version: string, ...program
  */
 export function goDriver(module: string, name: string, ...tested: readonly string[]): Installation {
   const sources = [join(module, "go.mod"), join(module, name, "main.go")] as const;
-  const version = new RegExp(`/${name} v(\\S+)`).exec(readFileSync(sources[0], "utf8"))?.[1] ?? "";
+  const version = new RegExp(`/${name}(?:/v\\d+)? v(\\S+)`).exec(readFileSync(sources[0], "utf8"))?.[1] ?? "";
   const go = ["go", "-C", module];
   const commands = (folder: string) => [
     [...go, "build", "-buildvcs=false", "-o", join(folder, "driver"), `./${name}`],
