@@ -15,10 +15,10 @@ import type { AskBroker } from "../../../server/routing/peers/peer-call.js";
 import { amqpLimits } from "../model/amqp-limits.js";
 import { queueLimitReached } from "../model/amqp-refusals.js";
 import type { AmqpName } from "../model/topology.js";
+import { limitsOfUser } from "../model/user-limits.js";
 import { amqpOf } from "../state/local-amqp.js";
 import type { AmqpRouting } from "./amqp-routing.js";
 import type { ConnectionOwner } from "./listed-channels.js";
-import { limitsOfUser } from "./user-limits.js";
 
 type Counted =
   | {

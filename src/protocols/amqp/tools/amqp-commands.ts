@@ -22,6 +22,10 @@ const commands: Commands = {
   exchange: amqpGroup("exchange", "List, create and delete exchanges"),
   binding: amqpGroup("binding", "List, create and delete bindings"),
   policy: amqpGroup("policy", "List, set and delete policies"),
+  async "user-limit"() {
+    const { amqpUserLimitCommands } = await import("./commands/amqp-user-limits.js");
+    return commandGroup("amqp user-limit", "List and set the limits of users", amqpUserLimitCommands);
+  },
 };
 
 export const amqpCommands: Commands = {

@@ -94,3 +94,14 @@ test("dead letters that wait for a full target are named by the description and 
   assert.match((await quire("amqp queue delete held --yes")).stderr, /1 dead letter still waited/);
   assert.equal((await quire("amqp queue delete full --yes")).stderr, "");
 });
+
+test("the limits of a virtual host and of a user are set one by one, and none removes one", async () => {
+  await (await cluster().brokers.connect()).security.createUser("capped");
+  for (const limits of ["--max-connections 5 --max-queues 0", "--max-connections none"])
+    await succeed(`amqp vhost create capped ${limits}`);
+  for (const limits of ["--max-connections 5 --max-channels 7", "--max-connections none"])
+    await succeed(`amqp user-limit set capped ${limits}`);
+  const [{ maxConnections, maxQueues }] = JSON.parse(await succeed("amqp vhost list --vhost capped --json"));
+  assert.deepEqual([maxConnections, maxQueues], [undefined, 0]);
+  assert.match(await succeed("amqp user-limit list"), /^capped +- +7$/m);
+});

@@ -26,10 +26,10 @@ import { sourceOf } from "../../../../server/security/logins/source-of.js";
 import type { SessionCall } from "../../../../server/security/session-call.js";
 import { amqpLimits } from "../../model/amqp-limits.js";
 import type { FileEntry } from "../../model/definitions-file.js";
+import { limitNotes } from "../../model/user-limits.js";
 import type { NamedLimits } from "../../model/vhost-details.js";
 import type { AmqpRouting } from "../amqp-routing.js";
 import { retrying } from "../topology/stored-changes.js";
-import { limitNotes } from "../user-limits.js";
 import { type Grant, isOfTag, keyOfRule, rulesFor, tagGrants } from "./grants.js";
 import { tagsNote, UserAccess } from "./user-access.js";
 

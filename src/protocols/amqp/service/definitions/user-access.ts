@@ -8,9 +8,9 @@ import { ruleNameOfVhost } from "../../../../base/access/scoped-rule-names.js";
 import type { StoredUser } from "../../../../core/cluster/access-info.js";
 import { userDigest } from "../../../../core/cluster/user-digest.js";
 import type { FileEntry } from "../../model/definitions-file.js";
+import { limitsOfUser } from "../../model/user-limits.js";
 import type { NamedLimits } from "../../model/vhost-details.js";
 import type { AmqpRouting } from "../amqp-routing.js";
-import { limitsOfUser } from "../user-limits.js";
 import {
   type Grant,
   keyOfRule,

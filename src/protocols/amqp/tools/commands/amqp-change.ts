@@ -10,13 +10,11 @@ import { isConfirmed } from "../../../../cli/output/prompt.js";
 import type { AmqpAdmin, Quire } from "../../../../client/index.js";
 import { POLICY_KEYS } from "../../model/policy-definition.js";
 import { EXCHANGE_TYPES, QUEUE_TYPES } from "../../model/topology.js";
-import { nameArgument, pairsOption, parsePairs, vhostOption } from "./amqp-options.js";
+import { limitOption, nameArgument, pairsOption, parseLimit, parsePairs, vhostOption } from "./amqp-options.js";
 import { waitingDeadLetters } from "./waiting-dead-letters.js";
 
 const common = { ...jsonOption, ...connectionOptions };
 const flag = (describe: string) => ({ type: "boolean", default: false, describe }) as const;
-const limit = (things: string) =>
-  ({ type: "number", requiresArg: true, describe: `Maximum number of ${things}, or -1 for no limit` }) as const;
 const transient = flag("Not durable, to match the declaration of a client. It survives a restart anyway");
 
 interface Change {
@@ -53,8 +51,8 @@ const vhostCreate = command({
       requiresArg: true,
       describe: "Text for people. Also changes an existing virtual host",
     },
-    "max-connections": limit("AMQP connections in the whole cluster"),
-    "max-queues": limit("queues"),
+    "max-connections": limitOption("AMQP connections in the whole cluster"),
+    "max-queues": limitOption("queues"),
     ...common,
   },
   examples: [["$0 amqp vhost create shop", "clients connect to amqp://HOST/shop"]],
@@ -66,8 +64,8 @@ const vhostCreate = command({
           name,
           defaultQueueType: args["default-queue-type"],
           description: args.description,
-          maxConnections: args["max-connections"],
-          maxQueues: args["max-queues"],
+          maxConnections: parseLimit("max-connections", args["max-connections"]),
+          maxQueues: parseLimit("max-queues", args["max-queues"]),
         }),
       done: () => `Virtual host ${name} is declared.`,
     }),

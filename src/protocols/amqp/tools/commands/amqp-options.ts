@@ -42,3 +42,14 @@ function jsonOrText(text: string): unknown {
     return text;
   }
 }
+
+export const limitOption = (things: string) =>
+  ({ type: "string", requiresArg: true, describe: `Maximum number of ${things}, or none` }) as const;
+
+/** Returns -1 for `none`. @throws QuireError INVALID_FIELD */
+export function parseLimit(option: string, given: string | undefined): number | undefined {
+  if (given === undefined) return undefined;
+  if (given === "none") return -1;
+  if (/^\d{1,15}$/.test(given)) return Number(given);
+  throw new QuireError("INVALID_FIELD", `--${option} takes a whole number, or none`);
+}

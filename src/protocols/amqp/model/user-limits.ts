@@ -1,11 +1,10 @@
 /** The limits of a user are its notes, so they end with it. Each has its own, so that changes need no order. */
-import type { StoredUser } from "../../../core/cluster/access-info.js";
-import { type NamedLimits, USER_LIMITS } from "../model/vhost-details.js";
+import { type NamedLimits, USER_LIMITS } from "./vhost-details.js";
 
 const keyOf = (name: string): string => `amqp limit ${name}`;
 
 /** A note may come from a cluster file, so it need not be a number. */
-export function limitsOfUser(user: Pick<StoredUser, "notes"> | undefined): NamedLimits {
+export function limitsOfUser(user: { readonly notes?: Readonly<Record<string, string>> } | undefined): NamedLimits {
   const notes = user?.notes;
   if (notes === undefined) return {};
   const given = USER_LIMITS.filter((name) => /^\d{1,16}$/.test(notes[keyOf(name)] ?? ""));
