@@ -10,7 +10,6 @@ const client = connect(`mqtt://127.0.0.1:${port}`, {
   clean: false,
   resubscribe: false,
   reconnectPeriod: 200,
-  reconnectOnConnackError: true,
   ...(version === "5" && { protocolVersion: 5, properties: { sessionExpiryInterval: 3_600 } }),
 });
 client.on("connect", () => console.log("connected"));

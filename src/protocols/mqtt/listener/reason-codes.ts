@@ -92,6 +92,10 @@ export function codeOf(packet: keyof typeof CODES, error: unknown): number {
   return error instanceof ConnectionRefusal ? CODES[packet].other : Code.unspecified;
 }
 
+/** Whether the same CONNECT can succeed soon, without a change by anybody. A full quota may stay full. */
+export const isTransient = (error: unknown): boolean =>
+  error instanceof QuireError && error.retry !== "never" && error.reason !== "QUOTA_EXCEEDED";
+
 /** Returns the Reason String. The details of a fault stay in the log. */
 export const textOf = (error: unknown): string =>
   error instanceof ConnectionRefusal || (error instanceof QuireError && error.reason !== "INTERNAL")

@@ -64,6 +64,10 @@ const settings = {
     default: true,
     doc: "Whether CONNACK announces a smaller size than `mqtt.packetBytesMax` if no mapped topic takes such records.",
   }),
+  connackWhenUnavailable: yesOrNo({
+    default: false,
+    doc: "Whether a CONNECT that fails for a transient reason gets a CONNACK, at which some MQTT clients give up.",
+  }),
   sessionExpiryMsMax: duration({
     default: 30 * DAY_MS,
     min: 0,

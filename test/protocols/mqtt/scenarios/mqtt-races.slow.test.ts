@@ -47,7 +47,8 @@ testOnStage(
     stage.connect(device, leader);
     await stage.until(() => device.isIdle);
     scenario.network.faults.heal();
-    assert.equal((await late.next("connack")).reasonCode, 0x88);
+    await late.ended();
+    assert.equal(late.connack, undefined);
     device.publish(2);
     await stage.delivered(device);
     assert.equal(device.connections, 1);

@@ -50,7 +50,7 @@ test("a source without a leader keeps no subscriber out, and multiplies no will"
     const watcher = await mqtt.raw(host, persistent("watcher"));
     await watcher.publish("healthy", "works");
     assert.deepEqual(await mqtt.payloads(watcher), ["works"]);
-    await assert.rejects(mqtt.raw(host, withWill), /connack 0x8[89]/);
+    await assert.rejects(mqtt.raw(host, withWill), /the connection has ended/);
     mqtt.broker(frail).start();
     await mqtt.scenario.sleep(5_000);
     assert.deepEqual(await mqtt.payloads(watcher), ["gone"]);

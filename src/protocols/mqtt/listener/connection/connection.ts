@@ -5,7 +5,7 @@ import type { AcceptedSocket, ProtocolConnection } from "../../../../server/list
 import type { ListenerLimits } from "../../../../server/listener/listener-limits.js";
 import type { Delivery, Session, SessionClient, SessionClosing } from "../../service/session-port.js";
 import { type ClientPacket, type Connect, Head } from "../codec/packets.js";
-import { Code, MqttRefusal } from "../reason-codes.js";
+import { Code, isTransient, MqttRefusal } from "../reason-codes.js";
 import { closingOf, logIn, termsOf } from "./handshake.js";
 import { Input, type PacketHandler } from "./input.js";
 import type { MqttEdge } from "./mqtt-edge.js";
@@ -252,8 +252,11 @@ export class Connection implements ProtocolConnection, SessionClient, PacketHand
     // A client that has not begun a CONNECT gets no CONNACK.
     const sender =
       this.#sender ?? (error instanceof MqttRefusal ? new Sender(this.#output, this.#input.version) : undefined);
-    if (error !== undefined && this.#session === undefined) sender?.refuseConnect(error);
-    else if (error !== undefined) sender?.disconnect(error);
+    if (error !== undefined) {
+      if (this.#session !== undefined) sender?.disconnect(error);
+      // Some clients never connect again after a refusal, but all do after a closed socket.
+      else if (this.#edge.settings.connackWhenUnavailable || !isTransient(error)) sender?.refuseConnect(error);
+    }
     this.#output.flush();
     this.#transport.end();
     this.wake();

@@ -10,6 +10,7 @@ export interface MqttSettings {
   readonly receiveMax: number;
   readonly packetBytesMax: number;
   readonly announceRecordLimit: boolean;
+  readonly connackWhenUnavailable: boolean;
   readonly sessionExpiryMsMax: number;
   /** 0: no limit. */
   readonly keepAliveMsMax: number;

@@ -37,7 +37,7 @@ test("CONNACK announces the size that a record can take, unless a setting forbid
 });
 
 test("a refused CONNECT gets the code of its version, and nothing behind it is handled", async () => {
-  const scene = await ListenerScene.start();
+  const scene = await ListenerScene.start({ settings: { connackWhenUnavailable: true } });
   scene.onEvent = (_, finish) => finish(new QuireError("NOT_READY", "no leader"));
   for (const [version, first, answer] of [
     [4, connectPacket({ protocolId: "MQIsdp", protocolVersion: 4, clientId: "c" }), "connack 0x1,end"],
@@ -55,6 +55,25 @@ test("a refused CONNECT gets the code of its version, and nothing behind it is h
     assert.equal(String(await scene.exchange(scene.dial(version), first, publishPacket("a", ""))), answer);
   }
   assert.deepEqual([scene.messages, scene.listener.connections], [[], 0]);
+});
+
+test("a CONNECT that fails for a transient reason gets no CONNACK, at which a client could give up", async () => {
+  const scene = await ListenerScene.start();
+  for (const [reason, ...answers] of [
+    ["NOT_READY", "end", "end"],
+    ["LEADER_UNKNOWN", "end", "end"],
+    ["DEADLINE", "end", "end"],
+    ["THROTTLED", "end", "end"],
+    ["QUOTA_EXCEEDED", "connack 0x3,end", "connack 0x97,end"],
+    ["FEATURE_LEVEL_UNSUPPORTED", "connack 0x3,end", "connack 0x88,end"],
+    ["PERMISSION_DENIED", "connack 0x5,end", "connack 0x87,end"],
+  ] as const) {
+    scene.onEvent = (_, finish) => finish(new QuireError(reason, "refused"));
+    for (const [at, protocolVersion] of ([4, 5] as const).entries()) {
+      const answer = await scene.exchange(scene.dial(protocolVersion), connectPacket({ protocolVersion }));
+      assert.equal(String(answer), answers[at], reason);
+    }
+  }
 });
 
 test("MQTT 3.1 may set unused flags and omit announced credentials, and gets no Session Present", async () => {
@@ -148,7 +167,7 @@ test("a broker that stops answers the messages in progress, postpones wills, and
   scene.hold("nothing");
   for (const finish of held) finish();
   assert.deepEqual(await scene.exchange(client), ["puback 1", "disconnect 0x8b", "end"]);
-  assert.deepEqual(await scene.exchange(late), ["connack 0x88", "end"]);
+  assert.deepEqual(await scene.exchange(late), ["end"]);
   await stopped;
   assert.deepEqual(scene.events.slice(2), ["close postpone", "close send"]);
 });
