@@ -1,5 +1,6 @@
 import { test } from "node:test";
 import { defineAmqpCalls } from "../../../../src/protocols/amqp/service/topology/amqp-calls.js";
+import { UsageLimits } from "../../../../src/protocols/amqp/service/usage-limits.js";
 import { checkPeerTable } from "../../../support/peer-table.js";
 
 test("AMQP's requests between brokers keep their JSON, route, feature level and permissions", () =>
@@ -10,5 +11,13 @@ operations {"kind":"change-amqp","command":{}} | controller | writes | 9 | alter
 operations {"kind":"amqp-version","holder":2} | controller | reads | 9 | describe cluster
 operations {"kind":"amqp-leases","holders":[2]} | controller | reads | 10 | describe cluster
 operations {"kind":"await-amqp-version","version":3} | broker | reads | 10 | describe cluster
+`,
+  ));
+
+test("the request for a broker's share of a limit keeps them too", () =>
+  checkPeerTable(
+    (routing) => new UsageLimits(routing),
+    `
+operations {"kind":"amqp-usage","counted":{"of":"user channels","name":"ann"}} | broker | reads | 10 | describe cluster
 `,
   ));
