@@ -12,6 +12,9 @@ import { planRules } from "./plan-rules.js";
 /** Longer than every valid hash and name, so a damaged line cannot exceed the size of a request. */
 const SENT_LENGTH_MAX = 1_024;
 
+/** About two seconds of CPU time. `mosquitto_passwd -I` can choose far more than the usual 101 or 1,000 rounds. */
+const ROUNDS_PER_REQUEST = 2_000_000;
+
 type Users = ImportMqttUsersRequest["users"];
 
 interface MosquittoImport {
@@ -34,9 +37,19 @@ const labelOf = ({ principal, deny, operation, name }: AccessRule): string =>
 const batchesOf = <Item>(items: readonly Item[], size: number): Item[][] =>
   Array.from({ length: Math.ceil(items.length / size) }, (_, at) => items.slice(at * size, (at + 1) * size));
 
+/** A broker computes the hashes of a request one after the other, and must end within the request's deadline. */
+function usersPerRequest(passwords: PasswordFile | undefined): number {
+  let size = IMPORTED_USERS_PER_REQUEST;
+  for (const hash of passwords?.hashes.values() ?? []) {
+    const rounds = Number(/^\$7\$(\d+)\$/.exec(hash)?.[1] ?? 1);
+    size = Math.min(size, Math.max(1, Math.floor(ROUNDS_PER_REQUEST / rounds)));
+  }
+  return size;
+}
+
 /** @throws QuireError QUOTA_EXCEEDED or INVALID_FIELD before any change; FEATURE_LEVEL_UNSUPPORTED */
 export async function importMosquitto(quire: Quire, options: MosquittoImport): Promise<ImportEntry[]> {
-  const { passwords, acl, anonymousUser, dryRun, onProgress } = options;
+  const { passwords, acl, anonymousUser, dryRun } = options;
   const mqtt = quire.mqtt();
   const names = new Set([...(passwords?.hashes.keys() ?? []), ...(acl?.users.keys() ?? [])]);
   if (anonymousUser !== undefined && names.has(anonymousUser)) {
@@ -61,7 +74,7 @@ export async function importMosquitto(quire: Quire, options: MosquittoImport): P
     const roles = role === undefined || formerRoles.includes(role) ? [] : [role];
     return outcome === "created" || roles.length > 0 ? [{ name, passwordHash, roles }] : [];
   });
-  if (!dryRun) await apply(quire, { users: changed, rules: missing }, onProgress);
+  if (!dryRun) await apply(quire, { users: changed, rules: missing }, options);
 
   const owners = new Set([
     `role:${IMPORTED_ROLE}`,
@@ -94,7 +107,7 @@ export async function importMosquitto(quire: Quire, options: MosquittoImport): P
 /** Asks the brokers what would become of each user. */
 async function checkUsers(quire: Quire, names: readonly string[], passwords: PasswordFile | undefined) {
   const checked = [];
-  for (const batch of batchesOf(names, IMPORTED_USERS_PER_REQUEST)) {
+  for (const batch of batchesOf(names, usersPerRequest(passwords))) {
     const users = batch.map((name) => ({
       name: name.slice(0, SENT_LENGTH_MAX),
       passwordHash: passwords?.hashes.get(name)?.slice(0, SENT_LENGTH_MAX) ?? "",
@@ -120,7 +133,7 @@ function checkRoom(what: "users" | "rules", count: number): void {
 async function apply(
   quire: Quire,
   { users, rules }: { readonly users: Users; readonly rules: readonly AccessRule[] },
-  onProgress: MosquittoImport["onProgress"],
+  { passwords, onProgress }: MosquittoImport,
 ): Promise<void> {
   const addRules = async (denies: boolean): Promise<void> => {
     const chosen = rules.filter(({ deny }) => deny === denies);
@@ -130,7 +143,7 @@ async function apply(
   await quire.mqtt().dropDenied();
   await addRules(true);
   let done = 0;
-  for (const batch of batchesOf(users, IMPORTED_USERS_PER_REQUEST)) {
+  for (const batch of batchesOf(users, usersPerRequest(passwords))) {
     const answer = await quire.mqtt().importUsers({ users: batch });
     const taken = batch.find((_, at) => !["created", "exists"].includes(answer.users[at]?.outcome ?? ""));
     if (taken !== undefined)
