@@ -1,14 +1,56 @@
 /** The command `npm run test:mqtt`. The README of this folder describes it. */
-import { condaPackage, mavenJars, ownDependency, pythonPackages } from "../support/outside-clients/installation.js";
+import {
+  installation,
+  mavenJars,
+  nodePackages,
+  ownDependency,
+  pythonPackages,
+} from "../support/outside-clients/installation.js";
 import { runSuites } from "../support/outside-clients/run-suites.js";
+import { MOSQUITTO, withMosquitto } from "./mosquitto.js";
 import { sourceOf } from "./source-of.js";
+
+const HOME_ASSISTANT = "2026.12.4";
+
+/** Home Assistant needs the newest Python, and would install the libraries of its integrations when it starts. */
+const homeAssistant = installation({
+  name: "homeassistant",
+  version: HOME_ASSISTANT,
+  tools: ["micromamba"],
+  commands: (folder) => [
+    [
+      "micromamba",
+      "create",
+      "-y",
+      "-q",
+      "-p",
+      `${folder}/python`,
+      "--override-channels",
+      "-c",
+      "conda-forge",
+      "python=3.14",
+      "pip",
+    ],
+    [
+      ...[`${folder}/python/bin/python`, "-m", "pip", "install", "-q", "--no-compile"],
+      ...[`homeassistant==${HOME_ASSISTANT}`, "paho-mqtt==2.1.0", "aiohasupervisor==0.11.0"],
+    ],
+    // This compiles only the needed modules, of many thousands.
+    [`${folder}/python/bin/python`, "-Ic", "import homeassistant.bootstrap, homeassistant.components.mqtt.config_flow"],
+  ],
+});
 
 await runSuites("MQTT", import.meta.url, {
   mqttjs: [ownDependency("mqtt"), "mqttjs"],
   paho: [pythonPackages("paho-mqtt==2.2.0"), "paho"],
-  mosquitto: [condaPackage("mosquitto", "2.0.20"), "mosquitto"],
+  mosquitto: [MOSQUITTO, "mosquitto"],
   hivemq: [
     mavenJars(sourceOf("java/pom.xml"), "hivemq-mqtt-client", "1.4.2", sourceOf("java/HiveDriver.java")),
     "hivemq",
   ],
+  bridge: [MOSQUITTO, "bridge"],
+  "node-red": [withMosquitto(nodePackages("node-red@4.1.18")), "node-red"],
+  homeassistant: [withMosquitto(homeAssistant), "home-assistant"],
+  sparkplug: [withMosquitto(nodePackages("sparkplug-client@3.2.4")), "sparkplug"],
+  exporter: [withMosquitto(pythonPackages("mqtt-exporter==1.12.1")), "exporter"],
 });

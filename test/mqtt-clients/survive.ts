@@ -1,10 +1,10 @@
 /** The scenario of all clients. The README of this folder describes it. */
 import { splitAddress } from "../../src/base/address.js";
 import { DEFAULT_MQTT_TOPIC } from "../../src/protocols/mqtt/model/mapping.js";
-import { ClientStage, stageTests } from "../support/outside-clients/client-stage.js";
+import type { ClientStage } from "../support/outside-clients/client-stage.js";
 import type { Program } from "../support/outside-clients/program.js";
-import { TcpProxy } from "../support/tcp-proxy.js";
 import { Ledger, type Role } from "./ledger.js";
+import { balancer, stageTest } from "./mqtt-stage.js";
 
 const MESSAGES_PER_STEP = 30;
 const SEND_INTERVAL_MS = 10;
@@ -13,16 +13,12 @@ const SEND_INTERVAL_MS = 10;
 type Arguments = readonly [role: Role, port: string, version: string, qos: string, name: string, clientId: string];
 type Driver = (stage: ClientStage, title: string, args: Arguments) => Program;
 
-const stageTest = stageTests("mqtt", (secured, addresses) => Object.assign(new ClientStage(secured), { addresses }));
-
 export function survivalTest(driver: Driver): void {
   stageTest(
     "QoS 1 arrives at least once and QoS 2 exactly once, in both versions, while each broker is killed",
     async (stage) => {
-      const balance = (...nodeIds: number[]) =>
-        TcpProxy.start(...nodeIds.map((nodeId) => splitAddress(stage.addresses[nodeId - 1] ?? "").port));
       // In these orders, a client loses its host twice, and stays connected while another broker dies once.
-      const balancers = { publish: await balance(2, 3, 1), subscribe: await balance(1, 3, 2) };
+      const balancers = { publish: await balancer(stage, 2, 3, 1), subscribe: await balancer(stage, 1, 3, 2) };
       const open = (version: number, qos: number): Ledger => {
         const name = `ledger/v${version}/qos${qos}`;
         return new Ledger(name, qos, (role) => {
@@ -42,7 +38,7 @@ export function survivalTest(driver: Driver): void {
         await killWhileFlowing(stage, ledgers);
         await audit(stage, ledgers);
       } finally {
-        for (const balancer of Object.values(balancers)) await balancer.close();
+        for (const each of Object.values(balancers)) await each.close();
       }
     },
   );
