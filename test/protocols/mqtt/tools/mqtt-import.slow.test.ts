@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import type { ImportEntry } from "../../../../src/base/import-entry.js";
-import { MqttAdmin } from "../../../../src/protocols/mqtt/client/mqtt.js";
+import type { MqttAdmin } from "../../../../src/protocols/mqtt/client/mqtt.js";
 import { importMosquitto } from "../../../../src/protocols/mqtt/tools/import/import-mosquitto.js";
 import { readAclFile, readPasswordFile } from "../../../../src/protocols/mqtt/tools/import/mosquitto-files.js";
 import { ReusedQuire } from "../../../support/reused-quire.js";
@@ -110,7 +110,7 @@ test("an interrupted import allows nothing, and its repetition gives a name with
 
 test("hashes with many rounds are sent in smaller requests", async (t) => {
   const quire = await cluster().brokers.connect({ allowPlaintext: true });
-  const requests = t.mock.method(MqttAdmin.prototype, "importUsers");
+  const requests = t.mock.method(Object.getPrototypeOf(quire.mqtt()) as MqttAdmin, "importUsers");
   // The brokers compute no hash that is incomplete.
   const passwords = readPasswordFile(
     Array.from({ length: 12 }, (_, at) => `slow-${at}:$7$200000$`).join("\n"),
