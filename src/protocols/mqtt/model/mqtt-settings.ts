@@ -62,7 +62,7 @@ const settings = {
   }),
   announceRecordLimit: yesOrNo({
     default: true,
-    doc: "Whether CONNACK announces a smaller size than `mqtt.packetBytesMax` if no mapped topic takes such records.",
+    doc: "Whether CONNACK announces a smaller size than `mqtt.packetBytesMax` if a mapped topic takes no such records.",
   }),
   connackWhenUnavailable: yesOrNo({
     default: false,

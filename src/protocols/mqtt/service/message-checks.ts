@@ -7,6 +7,7 @@ import { LARGE_RECORD_REMEDY } from "../../../base/topics/size-limits.js";
 import { sizeLimitsFor } from "../../../server/routing/encode-batch.js";
 import { UNWANTED_CHARACTER } from "../model/deliverable.js";
 import { DEFAULT_MQTT_TOPIC } from "../model/mapping.js";
+import { mqttLimits } from "../model/mqtt-limits.js";
 import { sizeProblem } from "../model/names.js";
 import { mqttOf } from "../state/mappings/mqtt-mappings.js";
 import type { Source } from "./mappings-port.js";
@@ -63,16 +64,21 @@ function recordLimitOf({ view, writer }: MqttRouting, topic: string): number {
   return Math.min(recordBytesMax, batchBytesMax);
 }
 
-/** By this much and the client id, a record with all its headers can be larger than its PUBLISH. */
-const RECORD_OVERHEAD_BYTES = KIB;
+/**
+ * By this much and the client id, a record can be larger than its PUBLISH: by its headers, and by an MQTT topic that an
+ * alias replaces.
+ */
+const RECORD_OVERHEAD_BYTES = KIB + mqttLimits.nameBytes;
 
 /**
- * The topic with the largest records decides. Clients obey the announced size, so a lower one would keep them from
- * sending messages that this topic takes.
+ * The topic with the smallest records decides, because CONNACK has one size for all MQTT topics.
+ *
+ * @param mayBeStored whether QoS 2 may pass the outbox of a coordinator
  */
-export function storablePacketBytes(routing: MqttRouting, clientId: string): number {
+export function storablePacketBytes(routing: MqttRouting, clientId: string, mayBeStored: boolean): number {
   let limit = recordLimitOf(routing, DEFAULT_MQTT_TOPIC);
-  for (const { topic } of mqttOf(routing.view).mappings) limit = Math.max(limit, recordLimitOf(routing, topic));
+  for (const { topic } of mqttOf(routing.view).mappings) limit = Math.min(limit, recordLimitOf(routing, topic));
+  if (mayBeStored) limit = Math.min(limit, limits.batchBytes);
   return Math.max(KIB, limit - RECORD_OVERHEAD_BYTES - Buffer.byteLength(clientId));
 }
 

@@ -87,8 +87,14 @@ export interface Session {
   /**
    * Send SUBACK in `done`; the messages of the subscriptions follow it. Until then, pass on no PUBLISH, SUBSCRIBE or
    * UNSUBSCRIBE, but do pass on acknowledgements. An error is PERMISSION_DENIED, INVALID_NAME or QUOTA_EXCEEDED.
+   *
+   * @param packets the number of joined packets, which a quota counts. Default: 1
    */
-  subscribe(requests: readonly SubscriptionRequest[], done: (outcomes: readonly (Qos | QuireError)[]) => void): void;
+  subscribe(
+    requests: readonly SubscriptionRequest[],
+    done: (outcomes: readonly (Qos | QuireError)[]) => void,
+    packets?: number,
+  ): void;
   /** Like `subscribe`. */
   unsubscribe(filters: readonly string[], done: (haveExisted: readonly boolean[]) => void): void;
   /** Call it for each PINGREQ. */
@@ -108,8 +114,8 @@ export type WireTraffic = Record<"packetsIn" | "packetsOut" | "bytesIn" | "bytes
 export interface Sessions {
   /** The listener counts here. */
   readonly wire: WireTraffic;
-  /** Returns the size up to which a PUBLISH of this client fits into a record of at least one mapped topic. */
-  storablePacketBytes(clientId: string): number;
+  /** Returns the size up to which a PUBLISH of this client fits into a record of every mapped topic. */
+  storablePacketBytes(request: Pick<SessionRequest, "clientId" | "cleanStart" | "expiryMs">): number;
   /**
    * Handles CONNECT. Abort the signal if the client goes meanwhile, and close a session that is returned nevertheless.
    *

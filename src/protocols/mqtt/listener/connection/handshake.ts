@@ -51,7 +51,10 @@ export function termsOf(connect: Connect, version: Version, { settings, sessions
       // Only the announcement is lower: a larger packet is still read, and its message is stored if it fits.
       packetBytesMax:
         version === 5 && settings.announceRecordLimit
-          ? Math.min(packetBytesMax, sessions.storablePacketBytes(clientId))
+          ? Math.min(
+              packetBytesMax,
+              sessions.storablePacketBytes({ clientId, cleanStart, expiryMs: expirySeconds * 1_000 }),
+            )
           : packetBytesMax,
       aliasMax: packetLimits.aliases,
       assignedClientId: ifChanged(clientId, connect.clientId),

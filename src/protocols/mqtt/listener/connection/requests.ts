@@ -1,6 +1,7 @@
 import { Fifo } from "../../../../base/algorithms/fifo.js";
 import type { QuireError } from "../../../../base/errors.js";
 import { shown } from "../../../../base/shown.js";
+import { mqttLimits } from "../../model/mqtt-limits.js";
 import { sizeProblem } from "../../model/names.js";
 import type { Session } from "../../service/session-port.js";
 import { type Ack, Head, type Publish, type Subscribe, type Unsubscribe } from "../codec/packets.js";
@@ -80,16 +81,38 @@ export class Requests {
 
   proceed(): void {
     while (!this.#isBlocked) {
-      const next = this.#held?.shift();
+      const next = this.#takeHeld();
       if (next === undefined) return;
-      if (this.#held?.length === 0) this.#held = undefined;
-      this.#heldBytes -= next.bytes;
-      this.#start(next.request);
+      if (next.kind === "subscribe") this.#subscribe(this.#joinedWith(next));
+      else this.#start(next);
     }
   }
 
   dropHeld(): void {
     this.#held = undefined;
+  }
+
+  #takeHeld(): Request | undefined {
+    const next = this.#held?.shift();
+    if (this.#held?.length === 0) this.#held = undefined;
+    this.#heldBytes -= next?.bytes ?? 0;
+    return next?.request;
+  }
+
+  /**
+   * Takes the SUBSCRIBEs that wait directly behind one, so that they share its commit. A repeated filter ends the run,
+   * because it gets its retained messages again.
+   */
+  #joinedWith(first: Subscribe): Subscribe[] {
+    const packets = [first];
+    const filters = new Set(first.requests.map(({ filter }) => filter));
+    for (let next = this.#held?.[0]?.request; next?.kind === "subscribe"; next = this.#held?.[0]?.request) {
+      if (filters.size + next.requests.length > mqttLimits.smallSession.subscriptions) break;
+      if (next.requests.some(({ filter }) => filters.has(filter))) break;
+      for (const { filter } of next.requests) filters.add(filter);
+      packets.push(this.#takeHeld() as Subscribe);
+    }
+    return packets;
   }
 
   #admit(request: Request): Request {
@@ -150,7 +173,8 @@ export class Requests {
 
   #start(request: Request): void {
     if (request.kind === "publish") this.#publish(request);
-    else if (request.kind === "subscribe" || request.kind === "unsubscribe") this.#change(request);
+    else if (request.kind === "subscribe") this.#subscribe([request]);
+    else if (request.kind === "unsubscribe") this.#unsubscribe(request);
     else if (request.kind === "pubrel") this.#release(request.packetId);
     else {
       const kind = request.kind === "pubrec" && request.code >= Code.unspecified ? "refusal" : request.kind;
@@ -203,19 +227,26 @@ export class Requests {
     }
   }
 
-  #change(request: Subscribe | Unsubscribe): void {
+  #subscribe(packets: readonly Subscribe[]): void {
     this.#awaited = "subscriptions";
-    if (request.kind === "subscribe") {
-      this.#session.subscribe(request.requests, (outcomes) => {
-        this.#sender.suback(request.packetId, outcomes);
-        this.#unblock();
-      });
-    } else {
-      this.#session.unsubscribe(request.filters, (haveExisted) => {
-        this.#sender.unsuback(request.packetId, haveExisted);
-        this.#unblock();
-      });
-    }
+    const done: Parameters<Session["subscribe"]>[1] = (outcomes) => {
+      const rest = [...outcomes];
+      for (const { packetId, requests } of packets) this.#sender.suback(packetId, rest.splice(0, requests.length));
+      this.#unblock();
+    };
+    this.#session.subscribe(
+      packets.flatMap(({ requests }) => requests),
+      done,
+      packets.length,
+    );
+  }
+
+  #unsubscribe({ packetId, filters }: Unsubscribe): void {
+    this.#awaited = "subscriptions";
+    this.#session.unsubscribe(filters, (haveExisted) => {
+      this.#sender.unsuback(packetId, haveExisted);
+      this.#unblock();
+    });
   }
 
   #unblock(): void {

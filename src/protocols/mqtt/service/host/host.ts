@@ -60,8 +60,8 @@ export class Host implements Sessions, HostParts {
     return this.#shortenedDeliveries;
   }
 
-  storablePacketBytes(clientId: string): number {
-    return storablePacketBytes(this.routing, clientId);
+  storablePacketBytes(request: Parameters<Sessions["storablePacketBytes"]>[0]): number {
+    return storablePacketBytes(this.routing, request.clientId, request.expiryMs > 0 || !request.cleanStart);
   }
 
   async open(request: SessionRequest, client: SessionClient, signal: AbortSignal): Promise<Session> {

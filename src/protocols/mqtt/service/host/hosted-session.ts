@@ -126,8 +126,12 @@ export class HostedSession implements Session, SessionParts, ConnectionHandler {
     return isKnown;
   }
 
-  subscribe(requests: readonly SubscriptionRequest[], done: (outcomes: readonly (Qos | QuireError)[]) => void): void {
-    void this.#change((subscriptions) =>
+  subscribe(
+    requests: readonly SubscriptionRequest[],
+    done: (outcomes: readonly (Qos | QuireError)[]) => void,
+    packets = 1,
+  ): void {
+    void this.#change(packets, (subscriptions) =>
       subscriptions.subscribe(requests, (outcomes) => {
         done(outcomes);
         for (const [at, request] of requests.entries())
@@ -137,7 +141,7 @@ export class HostedSession implements Session, SessionParts, ConnectionHandler {
   }
 
   unsubscribe(filters: readonly string[], done: (haveExisted: readonly boolean[]) => void): void {
-    void this.#change(async (subscriptions) => {
+    void this.#change(1, async (subscriptions) => {
       for (const filter of filters) this.#sys?.remove(filter);
       done(await subscriptions.unsubscribe(filters));
     });
@@ -205,10 +209,11 @@ export class HostedSession implements Session, SessionParts, ConnectionHandler {
   }
 
   /** The client's earlier messages come first, so that a subscription finds the retained ones among them. */
-  async #change(run: (subscriptions: Subscriptions) => Promise<void>): Promise<void> {
+  async #change(packets: number, run: (subscriptions: Subscriptions) => Promise<void>): Promise<void> {
     try {
-      await this.call.turn({ requestsPerSecond: 1 });
+      await this.call.turn({ requestsPerSecond: packets });
       await this.#publisher?.settled();
+      await this.#subscriptions?.giveWay();
       await inWindow(this.host.routing, this, async () => {
         if (!this.hasEnded) await run(this.#subscribed());
       });

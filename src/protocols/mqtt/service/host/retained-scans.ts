@@ -1,4 +1,5 @@
 import { sumOf } from "../../../../base/algorithms/sum-of.js";
+import { countdown } from "../../../../base/call-context.js";
 import { QuireError } from "../../../../base/errors.js";
 import type { ReplicaSetId } from "../../../../base/ids.js";
 import { KIB } from "../../../../base/limits.js";
@@ -26,8 +27,14 @@ const PAGE_MESSAGES = 256;
  * A hub has a scan for each of its names, and each page costs a round trip. A round therefore grows to this many scans
  * while their pages are small. At most one of them has wildcards, and the others find one message each.
  */
-const ROUND_SCANS = 64;
-const ROUND_BYTES = 64 * KIB;
+const ROUND_SCANS = 256;
+const ROUND_BYTES = 128 * KIB;
+/** Up to this many scans run one after the other. */
+const SERIAL_SCANS = 64;
+/** Once live messages have waited this long, further subscriptions wait for them. */
+const HOLD_MS = 200;
+/** That wait ends when no round has begun for this long. */
+const STALLED_MS = 2_000;
 
 /**
  * Sends the retained messages of new subscriptions, one round of pages at a time. Live messages wait meanwhile, so that
@@ -38,6 +45,9 @@ export class RetainedScans {
   readonly #sender: Sender;
   /** By filter. Undefined while there is none. */
   #owed: Map<string, OwedScan> | undefined;
+  /** The present run, until a SUBSCRIBE has waited for it. */
+  #running: { readonly remainingMs: () => number; readonly ended: Promise<void> } | undefined;
+  #rounds = 0;
 
   constructor(session: SessionParts, sender: Sender) {
     this.#session = session;
@@ -48,7 +58,26 @@ export class RetainedScans {
   add(owed: OwedScan): void {
     if (owed.scan.cut.length === 0 || this.#owed?.set(owed.scan.filter, owed) !== undefined) return;
     this.#owed = new Map([[owed.scan.filter, owed]]);
-    this.#run(this.#owed).catch((thrown: unknown) => this.#session.end(expected(thrown)));
+    const ended = this.#run(this.#owed).catch((thrown: unknown) => this.#session.end(expected(thrown)));
+    this.#running = { remainingMs: countdown(this.#session.host.routing.clock, HOLD_MS), ended };
+  }
+
+  /**
+   * Call it before a SUBSCRIBE. A hub that keeps subscribing would otherwise hold its live messages back until it ends.
+   * Stalled scans end the wait, because a client may acknowledge nothing before its SUBACK.
+   */
+  giveWay(): Promise<void> | undefined {
+    const running = this.#running;
+    if (running === undefined || running.remainingMs() > 0) return undefined;
+    this.#running = undefined;
+    return new Promise((resolve) => {
+      let rounds = this.#rounds;
+      const timer = this.#session.host.routing.clock.every(STALLED_MS, () => {
+        if (rounds === this.#rounds) resolve(timer.cancel());
+        rounds = this.#rounds;
+      });
+      void running.ended.then(() => this.#sender.turn()).then(() => resolve(timer.cancel()));
+    });
   }
 
   delete(filter: string): void {
@@ -63,21 +92,32 @@ export class RetainedScans {
     while (all.size > 0) {
       await this.#sender.turn();
       if (this.#session.hasEnded) return;
+      this.#rounds += 1;
       const open = new Set(round.map(({ scan }) => scan.filter).filter((filter) => all.has(filter)));
-      while (open.size < Math.min(width, all.size) && ![...open].some(hasWildcard))
-        open.add(filters.next().value as string);
+      for (let isWide = [...open].some(hasWildcard); !isWide && open.size < Math.min(width, all.size); ) {
+        const filter = filters.next().value as string;
+        open.add(filter);
+        isWide = hasWildcard(filter);
+      }
       round = Array.from(open, (filter) => all.get(filter) as OwedScan);
       const bytes = await this.#sendPages(round);
-      width = bytes < ROUND_BYTES && all.size > ROUND_SCANS ? Math.min(2 * width, ROUND_SCANS) : 1;
+      if (bytes >= ROUND_BYTES) width = Math.ceil(width / 4);
+      else if (width > 1 || all.size > SERIAL_SCANS) width = Math.min(4 * width, ROUND_SCANS);
     }
-    this.#owed = undefined;
+    [this.#owed, this.#running] = [undefined, undefined];
     this.#sender.resume();
   }
 
   /** Sends the next page of each scan, and returns the size of their payloads. */
   async #sendPages(round: readonly OwedScan[]): Promise<number> {
     const read = await Promise.all(round.map(async (owed) => ({ owed, ...(await this.#nextPage(owed.scan)) })));
-    const pages = read.filter(({ owed }) => this.#owed?.get(owed.scan.filter) === owed && !this.#session.hasEnded);
+    const pages = read.filter(
+      ({ owed, source, page }) =>
+        this.#owed?.get(owed.scan.filter) === owed &&
+        !this.#session.hasEnded &&
+        // A page without progress is asked for again in the next round.
+        (page.messages.length > 0 || page.next !== owed.scan.after || source !== owed.scan.cut[0]?.[0]),
+    );
     const messages = pages.flatMap(({ page }) => page.messages);
     if (this.#session.isStored) {
       this.#sender.page = messages;

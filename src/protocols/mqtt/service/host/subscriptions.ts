@@ -4,6 +4,7 @@ import { QuireError } from "../../../../base/errors.js";
 import type { Lane } from "../../../../base/scheduler/scheduler.js";
 import { scan, startSliced } from "../../../../base/scheduler/sliced.js";
 import type { Qos } from "../../model/message.js";
+import { mqttLimits } from "../../model/mqtt-limits.js";
 import { isShared } from "../../model/names.js";
 import { type Grant, type SubscriptionRequest, toGrant } from "../../model/subscription.js";
 import { mqttOf } from "../../state/mappings/mqtt-mappings.js";
@@ -46,6 +47,11 @@ export class Subscriptions {
 
   get grants(): ReadonlyMap<string, Grant> {
     return this.#grants;
+  }
+
+  /** See `RetainedScans.giveWay`. */
+  giveWay(): Promise<void> | undefined {
+    return this.#grants.size > mqttLimits.smallSession.subscriptions ? this.#scans.giveWay() : undefined;
   }
 
   /** Continues the subscriptions of a stored session. A shared one that the rules now forbid stays offline. */

@@ -104,27 +104,38 @@ export class LedSource {
     for (const timer of this.#tasks.values()) timer.cancel();
   }
 
-  async page(request: PageRequest): Promise<PageAnswer> {
-    const { before = Number.POSITIVE_INFINITY, countMax } = request;
-    if (!(await this.#prepare(request))) return { copies: [], next: request.after };
+  async pages(requests: readonly PageRequest[]): Promise<PageAnswer[]> {
+    if (!(await this.#prepare(requests))) return requests.map(({ after }) => ({ copies: [], next: after }));
     const isShown = this.#showing();
     const entries = new Set<number>();
-    let [count, bytes] = [0, 0];
-    const { rows, next } = findRows(this.store.state.table, request, (row) => {
-      if (row.offset >= before || !isShown(row)) return "skip";
-      bytes += row.bytes;
-      const isFull =
-        entries.add(row.index).size > retainedLimits.pageEntries ||
-        bytes > retainedLimits.pageBytes ||
-        count >= countMax;
-      return count++ > 0 && isFull ? "stop" : "take";
+    let bytes = 0;
+    const found = requests.map((request) => {
+      const { before = Number.POSITIVE_INFINITY, countMax } = request;
+      let count = 0;
+      return findRows(this.store.state.table, request, (row) => {
+        if (row.offset >= before || !isShown(row)) return "skip";
+        const isFirst = entries.size === 0;
+        bytes += row.bytes;
+        const isFull =
+          entries.add(row.index).size > retainedLimits.pageEntries ||
+          bytes > retainedLimits.pageBytes ||
+          count++ >= countMax;
+        return isFull && !isFirst ? "stop" : "take";
+      });
     });
-    return { copies: (await this.store.read(rows)).filter(({ value }) => value.length > 0).map(toSent), next };
+    const copies = await this.store.read(found.flatMap(({ rows }) => rows));
+    return found.map(({ rows, next }) => ({
+      copies: copies
+        .splice(0, rows.length)
+        .filter(({ value }) => value.length > 0)
+        .map(toSent),
+      next,
+    }));
   }
 
   async delete(range: NameRange): ReturnType<RetainedCalls["delete"]> {
     const { store } = this;
-    if (!(await this.#prepare(range))) return { count: 0, next: range.after };
+    if (!(await this.#prepare([range]))) return { count: 0, next: range.after };
     return await store.exclusively(async () => {
       const isShown = this.#showing();
       const { rows, next } = findRows(store.state.table, range, (row) => (isShown(row) ? "take" : "skip"));
@@ -206,12 +217,16 @@ export class LedSource {
   }
 
   /** Waits until the table has all messages that a request must see. Returns false if some are still on their way. */
-  async #prepare({ filter, before }: Pick<PageRequest, "filter" | "before">): Promise<boolean> {
+  async #prepare(requests: readonly Pick<PageRequest, "filter" | "before">[]): Promise<boolean> {
     const { routing, arrivals } = this.#parts;
-    if (before === undefined) await this.#confirm();
-    await this.indexer.reach(before);
+    const ends = requests.flatMap(({ before }) => before ?? []);
+    const needsAll = ends.length < requests.length;
+    if (needsAll) await this.#confirm();
+    await this.indexer.reach(needsAll ? undefined : Math.max(...ends));
     const { version, former } = mqttOf(routing.view);
-    const haveArrived = former.length === 0 || (await arrivals.from(this.#others(filter)));
+    const haveArrived =
+      former.length === 0 ||
+      (await arrivals.from([...new Set(requests.flatMap(({ filter }) => this.#others(filter)))]));
     this.store.check();
     return haveArrived && version === mqttOf(routing.view).version;
   }

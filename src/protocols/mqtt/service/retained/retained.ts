@@ -1,5 +1,6 @@
 import { sumOf } from "../../../../base/algorithms/sum-of.js";
 import { QuireError } from "../../../../base/errors.js";
+import { LARGE_SESSIONS_LEVEL } from "../../../../base/feature-level.js";
 import { limits } from "../../../../base/limits.js";
 import { filterInTurns } from "../../../../base/scheduler/long-lists.js";
 import { shown } from "../../../../base/shown.js";
@@ -8,7 +9,7 @@ import { mapSome } from "../../../../server/routing/map-some.js";
 import type { CountDropped } from "../../model/losses.js";
 import type { StoredMessage } from "../../model/message.js";
 import { recordOfMessage } from "../../model/message-record.js";
-import { filterProblem, isShared, nameProblem, sizeProblem } from "../../model/names.js";
+import { filterProblem, hasWildcard, isShared, nameProblem, sizeProblem } from "../../model/names.js";
 import { mqttOf } from "../../state/mappings/mqtt-mappings.js";
 import { keyOf } from "../../state/retained/name-table.js";
 import { type Copy, copyOfMessage, messageOfValue } from "../../state/retained/retained-entry.js";
@@ -19,8 +20,9 @@ import type { RetainedMessages, RetainedPage, RetainedQuery } from "../retained-
 import { Arrivals } from "./arrivals.js";
 import type { LedSource } from "./led-source.js";
 import { LedSources } from "./led-sources.js";
+import { Lookups } from "./lookups.js";
 import { homeOfKey, inSteps } from "./mover.js";
-import { type PageRequest, type RetainedCalls, type RetainedUsage, toSent } from "./retained-calls.js";
+import { type PageAnswer, type PageRequest, type RetainedCalls, type RetainedUsage, toSent } from "./retained-calls.js";
 
 export interface RetainedListing {
   /** Absent for all names, including those that begin with `$`. */
@@ -50,6 +52,7 @@ export class Retained implements RetainedMessages {
   readonly #routing: MqttRouting;
   readonly #mappings: Mappings;
   readonly #calls: RetainedCalls;
+  readonly #lookups: Lookups;
   readonly #led: LedSources;
 
   constructor(
@@ -63,13 +66,18 @@ export class Retained implements RetainedMessages {
     this.#routing = routing;
     this.#mappings = mappings;
     this.#calls = {
-      page: this.#define(calls, "page", (led, request) => led.page(request), { copies: [], next: undefined }),
+      page: this.#define(calls, "page", async (led, request) => (await led.pages([request]))[0] as PageAnswer, {
+        copies: [],
+        next: undefined,
+      }),
+      lookup: this.#define(calls, "lookup", (led, requests) => led.pages(requests), []),
       delete: this.#define(calls, "delete", (led, range) => led.delete(range), { count: 0, next: undefined }),
       adopt: this.#define(calls, "adopt", (led, request) => led.adopt(request), "elsewhere"),
       locate: this.#define(calls, "locate", (led, records) => led.locate(records), null),
       settle: this.#define(calls, "settle", (led) => led.settle(), true),
       usage: this.#define(calls, "usage", (led) => led.usage(), { count: 0, bytes: 0 }),
     };
+    this.#lookups = new Lookups(this.#calls.lookup);
     this.#led = new LedSources({
       routing,
       mappings,
@@ -216,7 +224,10 @@ export class Retained implements RetainedMessages {
   }
 
   async #page({ id }: Source, request: PageRequest): Promise<RetainedPage> {
-    const { copies, next } = await this.#calls.page(id, request);
+    const { filter = "#", before } = request;
+    const isLookup =
+      before !== undefined && !hasWildcard(filter) && this.#routing.view.featureLevel >= LARGE_SESSIONS_LEVEL;
+    const { copies, next } = await (isLookup ? this.#lookups.page(id, request) : this.#calls.page(id, request));
     const { records } = this.#routing.mqttBroker;
     return {
       messages: copies.flatMap(

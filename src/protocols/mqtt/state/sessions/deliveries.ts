@@ -68,7 +68,7 @@ export class Deliveries {
     const retained = found.map(([retainedName, offset]) => ({ source, offset, grants, retainedName }));
     this.#bind(session, retained);
     this.setScan(session, scan.filter, rest);
-    this.fill(session);
+    this.fill(session, { followsScan: true });
     return undefined;
   }
 
@@ -95,13 +95,18 @@ export class Deliveries {
 
   /**
    * Binds the next messages of the backlog. Every replica does so by itself, which saves a commit for each delivery.
+   *
+   * @param followsScan lets a large session ignore its retained messages in flight. Those of a hub that keeps
+   *   subscribing would always fill the window
    */
-  fill(session: StoredSession): void {
+  fill(session: StoredSession, { followsScan = false } = {}): void {
     const { connection, subscriptions, inflightMessages, scans, lastInflightSerial } = session;
     if (connection === undefined || scans !== undefined) return;
     const window = this.#ledger.isCrowded ? 1 : connection.window;
-    const count = window - (inflightMessages?.size ?? 0);
     const isLarge = session.subscriptionCount > mqttLimits.smallSession.subscriptions;
+    let count = window - (inflightMessages?.size ?? 0);
+    if (isLarge && followsScan && hasIdsFor(session, window * mqttLimits.copiesPerMessage))
+      for (const { retainedName } of inflightMessages?.values() ?? []) if (retainedName !== undefined) count += 1;
     session.queue = isLarge ? (session.queue ?? new BacklogQueue(subscriptions)) : undefined;
     const taken =
       session.queue === undefined

@@ -399,3 +399,18 @@ test("the work for the backlog of a large session grows with its messages, and n
   assert.equal(tables.sessions.byClientId.get("hub")?.lastInflightSerial, 21);
   assert.ok(looks.mock.callCount() <= 200, `${looks.mock.callCount()} looks at a backlog`);
 });
+
+test("the end of a scan binds the backlog of a large session, although retained messages fill its window", () => {
+  for (const count of [1_000, 1_001]) {
+    const [tables, id] = [new Tables(), { host: "1:x", seat: 1 }];
+    tables.apply({ kind: "connect", ...id, clientId: "hub", user: "", cleanStart: false, expiryMs: 1_000, window: 1 });
+    const filters = Array.from({ length: count }, (_, at) => [`n${at}`, 1, at === 0] as const);
+    tables.apply({ kind: "subscribe", ...id, filters, cut: [[SOURCE, 1]] });
+    tables.apply({ kind: "match", source: SOURCE, part: 0, matches: [["n1", [1, 2]]], next: 3 });
+    const session = tables.sessions.byClientId.get("hub");
+    const [scan, rest] = [session?.scans?.get("n0")?.serial ?? 0, { cut: [], after: "", mappingsVersion: 0 }];
+    tables.apply({ kind: "page", ...id, filter: "n0", scan, source: SOURCE, found: [["n0", 0]], rest });
+    const offsets = Array.from(session?.inflightMessages?.values() ?? [], ({ offset }) => offset);
+    assert.deepEqual(offsets, count > 1_000 ? [0, 1] : [0]);
+  }
+});
