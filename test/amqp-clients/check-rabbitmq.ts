@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { CLIENT_FOLDER } from "../support/outside-clients/client-stage.js";
 import { compareSeed } from "./rabbitmq/compare-seed.js";
 import { RabbitmqNode } from "./rabbitmq/rabbitmq-node.js";
 import { stageTest } from "./stage.js";
@@ -12,7 +13,7 @@ stageTest(`Quire answers the random operations of the seeds ${SEEDS} like Rabbit
   assert.match(SEEDS, /^\d+(-\d+)?$/, "AMQP_SEEDS is a number or a range");
   const [first = 0, last = first] = SEEDS.split("-").map(Number);
   assert.ok(first <= last, "AMQP_SEEDS names a seed");
-  await using rabbitmq = await RabbitmqNode.start();
+  await using rabbitmq = await RabbitmqNode.start(CLIENT_FOLDER);
   const addresses = { rabbitmq: rabbitmq.address, quire: [1, 2, 3].map((nodeId) => new URL(stage.urlOf(nodeId)).host) };
   const failures: string[] = [];
   let next = first;

@@ -8,10 +8,19 @@ import {
   pythonPackages,
 } from "../support/outside-clients/installation.js";
 import { runSuites } from "../support/outside-clients/run-suites.js";
+import { RabbitmqNode } from "./rabbitmq/rabbitmq-node.js";
 import { sourceOf } from "./source-of.js";
 
 const NEST = "12.6.3";
 const POM = sourceOf("java/pom.xml");
+const RABBITMQ = condaPackage("rabbitmq-server", "4.2.5");
+
+/** RabbitMQ starts slowly, so the applications share one node. */
+let sharedNode: RabbitmqNode | undefined;
+async function withRabbitmq(): Promise<NodeJS.ProcessEnv> {
+  if (!RABBITMQ.lacks()) sharedNode ??= await RabbitmqNode.start(RABBITMQ.folder);
+  return { RABBITMQ_ADDRESS: sharedNode?.address };
+}
 
 await runSuites("AMQP", import.meta.url, {
   amqplib: [ownDependency("amqplib"), "amqplib"],
@@ -34,5 +43,10 @@ await runSuites("AMQP", import.meta.url, {
     "amqp091-go",
   ],
   "rabbit-hole": [goDriver(sourceOf("go-management"), "rabbit-hole"), "rabbit-hole"],
-  rabbitmq: [condaPackage("rabbitmq-server", "4.2.5"), "rabbitmq"],
-});
+  rabbitmq: [RABBITMQ, "rabbitmq"],
+  nameko: [pythonPackages("nameko==2.14.1", "kombu==5.7.0", "eventlet==0.41.4"), "nameko", withRabbitmq],
+  taskiq: [pythonPackages("taskiq==0.13.0", "taskiq-aio-pika==0.6.1", "aio-pika==10.2.1"), "taskiq", withRabbitmq],
+  faststream: [pythonPackages("faststream==0.7.8", "aio-pika==10.2.1"), "faststream", withRabbitmq],
+  moleculer: [nodePackages("moleculer@0.15.2", "amqplib@0.10.9"), "moleculer", withRabbitmq],
+  rascal: [nodePackages("rascal@21.0.1", "amqplib@0.10.9"), "rascal", withRabbitmq],
+}).finally(() => sharedNode?.[Symbol.asyncDispose]());

@@ -1,8 +1,12 @@
 import { delimiter } from "node:path";
 import { CLIENT_FOLDER, ClientStage, stageTests } from "../support/outside-clients/client-stage.js";
 import type { Program } from "../support/outside-clients/program.js";
+import { TcpProxy } from "../support/tcp-proxy.js";
 import type { SecuredCluster } from "../support/with-secured-cluster.js";
 import { sourceOf } from "./source-of.js";
+
+export const PYTHON = ["python3", "-u", "-B"];
+export const PYTHON_PATH = [CLIENT_FOLDER, sourceOf("python")].join(delimiter);
 
 export const stageTest = stageTests("amqp", (secured, addresses) => new Stage(secured, addresses));
 
@@ -24,8 +28,14 @@ export class Stage extends ClientStage {
     return [...this.#urls.slice(nodeId - 1), ...this.#urls.slice(0, nodeId - 1)].join(",");
   }
 
+  /** Starts a load balancer for a client that takes one URL. It uses this broker until it fails, and then the next. */
+  async balancerFrom(nodeId: number): Promise<{ readonly url: string; readonly proxy: TcpProxy } & AsyncDisposable> {
+    const urls = this.urlsFrom(nodeId).split(",");
+    const proxy = await TcpProxy.start(...urls.map((url) => Number(new URL(url).port)));
+    return { url: `amqp://guest:guest@${proxy.address}`, proxy, [Symbol.asyncDispose]: () => proxy.close() };
+  }
+
   startPython(name: string, args: readonly string[], env: Readonly<Record<string, string>> = {}): Program {
-    const path = [CLIENT_FOLDER, sourceOf("python")].join(delimiter);
-    return this.start(name, ["python3", "-u", "-B", ...args], { cwd: this.folder, env: { PYTHONPATH: path, ...env } });
+    return this.start(name, [...PYTHON, ...args], { cwd: this.folder, env: { PYTHONPATH: PYTHON_PATH, ...env } });
   }
 }

@@ -28,20 +28,35 @@ export async function survive(stage: Stage, driver: Driver): Promise<void> {
   });
 }
 
-/** `check` is called when the messages flow again without the killed broker. */
+const numbers = (program: Program, word: string): number[] => program.events(word).map(numberOf);
+
 export async function killWhileFlowing(
   stage: Stage,
   producer: Program,
   consumer: Program,
   check?: (killed: number) => void,
 ): Promise<void> {
-  const numbers = (program: Program, word: string): number[] => program.events(word).map(numberOf);
+  await killWithoutLoss(stage, QUEUE, { producer, consumer }, check);
+  const repeated = new Set(numbers(producer, "again"));
+  const firstDeliveries = consumer.events("read").filter(([, isRedelivered]) => isRedelivered !== 1);
+  const unmarked = firstDeliveries.map(numberOf).filter((number) => !repeated.has(number));
+  const doubled = unmarked.sort((a, b) => a - b).filter((number, at) => number === unmarked[at - 1]);
+  assert.deepEqual(doubled, [], "no message arrives twice without redelivered");
+}
+
+/** `check` is called when the messages flow again without the killed broker. */
+export async function killWithoutLoss(
+  stage: Stage,
+  topic: string,
+  { producer, consumer }: { readonly producer: Program; readonly consumer: Program },
+  check?: (killed: number) => void,
+): Promise<void> {
   const untilRead = (confirmed: readonly number[]): Promise<void> =>
     stage.until(`${confirmed.length} confirmed messages are read`, () => {
       const read = new Set(numbers(consumer, "read"));
       return confirmed.every((number) => read.has(number));
     });
-  await stage.killInTurn(new Set([QUEUE]), async (killed) => {
+  await stage.killInTurn(new Set([topic]), async (killed) => {
     const before = numbers(producer, "acked").length;
     await stage.until(
       "further messages are confirmed",
@@ -52,11 +67,6 @@ export async function killWhileFlowing(
   });
   await producer.kill();
   await untilRead(numbers(producer, "acked"));
-  const repeated = new Set(numbers(producer, "again"));
-  const firstDeliveries = consumer.events("read").filter(([, isRedelivered]) => isRedelivered !== 1);
-  const unmarked = firstDeliveries.map(numberOf).filter((number) => !repeated.has(number));
-  const doubled = unmarked.sort((a, b) => a - b).filter((number, at) => number === unmarked[at - 1]);
-  assert.deepEqual(doubled, [], "no message arrives twice without redelivered");
 }
 
 export const SURVIVES =

@@ -5,26 +5,45 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
 import { freePorts } from "../../../src/tools/local-cluster/free-ports.js";
-import { CLIENT_FOLDER } from "../../support/outside-clients/client-stage.js";
 import { until } from "../../support/until.js";
+
+const SCRIPTS = join("lib", "rabbitmq", "sbin");
 
 /** One RabbitMQ node on free ports of the loopback interface. All its files are in a temporary folder. */
 export class RabbitmqNode implements AsyncDisposable {
   readonly address: string;
+  /** The environment of the server, with which `rabbitmqctl` and `rabbitmq-plugins` find this node. */
+  readonly env: Readonly<Record<string, string>>;
   readonly #folder = mkdtempSync(join(tmpdir(), "quire-rabbitmq-"));
   readonly #children: ChildProcess[] = [];
   #output = "";
 
-  private constructor(port: number) {
+  private constructor(prefix: string, [port = 0, epmdPort = 0, distributionPort = 0]: readonly number[]) {
     this.address = `127.0.0.1:${port}`;
+    this.env = {
+      PATH: [join(prefix, SCRIPTS), join(prefix, "bin"), process.env["PATH"]].join(delimiter),
+      // Erlang writes its cookie into the home folder.
+      HOME: this.#folder,
+      LC_ALL: "C.UTF-8",
+      ERL_EPMD_ADDRESS: "127.0.0.1",
+      ERL_EPMD_PORT: String(epmdPort),
+      // Idle schedulers would otherwise spin, and take the CPU from the brokers.
+      ERL_AFLAGS: "-kernel inet_dist_use_interface {127,0,0,1} +sbwt none +sbwtdcpu none +sbwtdio none",
+      RABBITMQ_NODENAME: "rabbit@localhost",
+      RABBITMQ_DIST_PORT: String(distributionPort),
+      RABBITMQ_CONFIG_FILE: this.#file("rabbitmq.conf"),
+      RABBITMQ_ENABLED_PLUGINS_FILE: this.#file("plugins"),
+      RABBITMQ_MNESIA_BASE: this.#file("data"),
+      RABBITMQ_LOG_BASE: this.#file("logs"),
+    };
     process.once("exit", this.#remove);
   }
 
-  static async start(): Promise<RabbitmqNode> {
-    const [port = 0, epmdPort = 0, distributionPort = 0] = await freePorts(3);
-    const node = new RabbitmqNode(port);
+  /** @param prefix the folder in which RabbitMQ is installed */
+  static async start(prefix: string): Promise<RabbitmqNode> {
+    const node = new RabbitmqNode(prefix, await freePorts(3));
     try {
-      await node.#start(epmdPort, distributionPort);
+      await node.#start(prefix);
       return node;
     } catch (error) {
       await node[Symbol.asyncDispose]();
@@ -40,41 +59,29 @@ export class RabbitmqNode implements AsyncDisposable {
     this.#remove();
   }
 
-  async #start(epmdPort: number, distributionPort: number): Promise<void> {
-    const file = (name: string): string => join(this.#folder, name);
+  #file(name: string): string {
+    return join(this.#folder, name);
+  }
+
+  async #start(prefix: string): Promise<void> {
     const settings = [
       `listeners.tcp.1 = ${this.address}`,
       "distribution.listener.interface = 127.0.0.1",
       "log.console = true",
       "log.file = false",
     ];
-    writeFileSync(file("rabbitmq.conf"), `${settings.join("\n")}\n`);
-    writeFileSync(file("plugins"), "[].\n");
-    const env = {
-      PATH: [join(CLIENT_FOLDER, "bin"), process.env["PATH"]].join(delimiter),
-      // Erlang writes its cookie into the home folder.
-      HOME: this.#folder,
-      LC_ALL: "C.UTF-8",
-      ERL_EPMD_ADDRESS: "127.0.0.1",
-      ERL_EPMD_PORT: String(epmdPort),
-      // Idle schedulers would otherwise spin, and take the CPU from the brokers.
-      ERL_AFLAGS: "-kernel inet_dist_use_interface {127,0,0,1} +sbwt none +sbwtdcpu none +sbwtdio none",
-      RABBITMQ_NODENAME: "rabbit@localhost",
-      RABBITMQ_DIST_PORT: String(distributionPort),
-      RABBITMQ_CONFIG_FILE: file("rabbitmq.conf"),
-      RABBITMQ_ENABLED_PLUGINS_FILE: file("plugins"),
-      RABBITMQ_MNESIA_BASE: file("data"),
-      RABBITMQ_LOG_BASE: file("logs"),
-    };
+    writeFileSync(this.#file("rabbitmq.conf"), `${settings.join("\n")}\n`);
+    writeFileSync(this.#file("plugins"), "[].\n");
     // A node that finds no epmd starts one as a daemon, which would stay behind.
-    this.#spawn(join(CLIENT_FOLDER, "bin", "epmd"), ["-d"], env);
+    this.#spawn(join(prefix, "bin", "epmd"), ["-d"]);
     await this.#untilPrinted("epmd running");
-    this.#spawn(join(CLIENT_FOLDER, "lib", "rabbitmq", "sbin", "rabbitmq-server"), [], env);
+    this.#spawn(join(prefix, SCRIPTS, "rabbitmq-server"), []);
     await this.#untilPrinted("Server startup complete");
   }
 
   /** Each program gets a process group, because the server is a script that starts Erlang as its child. */
-  #spawn(program: string, args: readonly string[], env: NodeJS.ProcessEnv): void {
+  #spawn(program: string, args: readonly string[]): void {
+    const { env } = this;
     const child = spawn(program, args, { cwd: this.#folder, env, detached: true, stdio: ["ignore", "pipe", "pipe"] });
     const note = (text: unknown): void => {
       this.#output = `${this.#output.slice(-4_000)}${String(text)}`;

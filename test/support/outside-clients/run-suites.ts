@@ -10,8 +10,11 @@ import yargs from "yargs";
 import { hideBin } from "yargs/helpers";
 import type { Installation } from "./installation.js";
 
-/** The client of each suite, and the name of its file `check-NAME.ts`. */
-type Suites = Readonly<Record<string, readonly [Installation, string]>>;
+/**
+ * The client of each suite, and the name of its file `check-NAME.ts`. The function is called just before the suite
+ * runs, and returns further environment variables for it.
+ */
+type Suites = Readonly<Record<string, readonly [Installation, string, (() => Promise<NodeJS.ProcessEnv>)?]>>;
 
 interface Outcome {
   readonly verdict: "passed" | "FAILED" | "skipped";
@@ -65,11 +68,12 @@ export async function runSuites(protocol: string, besideUrl: string, suites: Sui
 
   const rows: (Outcome & { readonly title: string })[] = [];
   for (const suite of args.only ?? Object.keys(suites)) {
-    const [client, file] = suites[suite] ?? assert.fail(`there is no suite ${suite}`);
+    const [client, file, variables] = suites[suite] ?? assert.fail(`there is no suite ${suite}`);
     const run = {
       program: fileURLToPath(new URL(`check-${file}.js`, besideUrl)),
       report: join(reportFolder, "report.tap"),
       signal: stop.signal,
+      variables,
     };
     const obstacle = await prepare(client, args);
     const version = obstacle === undefined ? await client.version() : "";
@@ -99,7 +103,12 @@ async function prepare(client: Installation, args: Options): Promise<Outcome | u
 async function check(
   client: Installation,
   args: Options,
-  { program, report, signal }: { program: string; report: string; signal: AbortSignal },
+  {
+    program,
+    report,
+    signal,
+    variables,
+  }: { program: string; report: string; signal: AbortSignal; variables: Suites[string][2] },
 ): Promise<Outcome> {
   const startMs = performance.now();
   // The exit code is also 0 if no test has run, so a second report gives their number.
@@ -110,7 +119,7 @@ async function check(
     `--test-reporter-destination=${report}`,
   ];
   const flags = [...reporters, ...(args.match === undefined ? [] : [`--test-name-pattern=${args.match}`])];
-  const env = { ...process.env, CLIENT_FOLDER: client.folder, KEEP_LOGS: String(args.keep) };
+  const env = { ...process.env, ...(await variables?.()), CLIENT_FOLDER: client.folder, KEEP_LOGS: String(args.keep) };
   const [code] = await once(spawn(process.execPath, [...flags, program], { stdio: "inherit", env, signal }), "exit");
   const detail = `${Math.round((performance.now() - startMs) / 1_000)} s`;
   if (code !== 0) return { verdict: "FAILED", detail };

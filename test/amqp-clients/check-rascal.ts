@@ -1,0 +1,14 @@
+import { applicationTests } from "./application.js";
+import { sourceOf } from "./source-of.js";
+
+applicationTests({
+  driver: () => [process.execPath, sourceOf("node/rascal-driver.mjs")],
+  topic: "note",
+  results: [
+    "reply 42",
+    "return NO_ROUTE",
+    "delayed retry book expired in waiting",
+    "dead letter book from shaky after 2 retries",
+    "dead letter book from doomed after 0 retries",
+  ],
+});
