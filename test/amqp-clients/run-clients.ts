@@ -44,6 +44,7 @@ await runSuites("AMQP", import.meta.url, {
   ],
   "rabbit-hole": [goDriver(sourceOf("go-management"), "rabbit-hole"), "rabbit-hole"],
   rabbitmq: [RABBITMQ, "rabbitmq"],
+  shovel: [RABBITMQ, "shovel"],
   nameko: [pythonPackages("nameko==2.14.1", "kombu==5.7.0", "eventlet==0.41.4"), "nameko", withRabbitmq],
   taskiq: [pythonPackages("taskiq==0.13.0", "taskiq-aio-pika==0.6.1", "aio-pika==10.2.1"), "taskiq", withRabbitmq],
   faststream: [pythonPackages("faststream==0.7.8", "aio-pika==10.2.1"), "faststream", withRabbitmq],
