@@ -50,4 +50,9 @@ await runSuites("AMQP", import.meta.url, {
   faststream: [pythonPackages("faststream==0.7.8", "aio-pika==10.2.1"), "faststream", withRabbitmq],
   moleculer: [nodePackages("moleculer@0.15.2", "amqplib@0.10.9"), "moleculer", withRabbitmq],
   rascal: [nodePackages("rascal@21.0.1", "amqplib@0.10.9"), "rascal", withRabbitmq],
+  "spring-stream": [
+    mavenJars(POM, "spring-cloud-stream", "5.1.1", sourceOf("java/StreamDriver.java")),
+    "spring-stream",
+    withRabbitmq,
+  ],
 }).finally(() => sharedNode?.[Symbol.asyncDispose]());

@@ -12,6 +12,14 @@
       </dependencies>
     </profile>
     <profile>
+      <id>spring-cloud-stream</id>
+      <dependencies>
+        <dependency><groupId>org.springframework.cloud</groupId><artifactId>spring-cloud-stream-binder-rabbit</artifactId><version>${client.version}</version></dependency>
+        <!-- Without Spring Boot's parent, Maven chooses a version that Logback refuses. -->
+        <dependency><groupId>org.slf4j</groupId><artifactId>slf4j-api</artifactId><version>2.0.20</version></dependency>
+      </dependencies>
+    </profile>
+    <profile>
       <id>perf-test</id>
       <dependencies>
         <dependency><groupId>com.rabbitmq</groupId><artifactId>perf-test</artifactId><version>${client.version}</version></dependency>
