@@ -42,3 +42,11 @@ export const compressionOption = {
   readonly default: CompressionName;
   readonly describe: string;
 };
+
+export const passwordsOnlyOption = {
+  "passwords-only": {
+    type: "boolean",
+    default: false,
+    describe: "Set only the passwords that a restore has left out. Create nothing, and change no rule",
+  },
+} as const;

@@ -181,18 +181,30 @@ class Planner {
     for (const section of sections) {
       for (const [label, wanted] of ranked(section, this.#planning.wanted(section))) {
         const found = this.#planning.found(section).get(label);
-        const plain = found === undefined ? [] : differencesOf(section.shape, { wanted, found });
-        const differences =
-          found === undefined
-            ? []
-            : (section.compare?.({ wanted, found, differences: plain }, this.#planning) ?? plain);
-        if (found !== undefined && differences.length === 0) continue;
-        const action = await this.#attempt(label, () => section.set({ wanted, found, differences }, this.#planning));
-        if (action !== undefined)
-          changes.push({ ...action, kind: found === undefined ? "create" : "update", label, differences });
+        const interim = section.interim?.(wanted, found);
+        changes.push(...(await this.#set(section, label, { wanted: interim ?? wanted, found })));
+        if (interim === undefined) continue;
+        const rest = await this.#set(section, label, { wanted, found: Object.assign({}, found, interim) });
+        changes.push(...rest.map((change) => ({ ...change, isLate: true })));
       }
     }
     return changes.sort((a, b) => Number(a.isLate ?? false) - Number(b.isLate ?? false));
+  }
+
+  /** Returns at most one change. */
+  async #set(
+    section: Section,
+    label: string,
+    { wanted, found }: Record<"wanted" | "found", unknown>,
+  ): Promise<Change[]> {
+    const plain = found === undefined ? [] : differencesOf(section.shape, { wanted, found });
+    const differences =
+      found === undefined ? [] : (section.compare?.({ wanted, found, differences: plain }, this.#planning) ?? plain);
+    if (found !== undefined && differences.length === 0) return [];
+    const action = await this.#attempt(label, () => section.set({ wanted, found, differences }, this.#planning));
+    return action === undefined
+      ? []
+      : [{ ...action, kind: found === undefined ? "create" : "update", label, differences }];
   }
 
   async #deletions(sections: readonly Section[]): Promise<Change[]> {

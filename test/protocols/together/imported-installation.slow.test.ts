@@ -84,6 +84,7 @@ before(async () => {
       .join("\n"),
   );
   await writeFile(join(folder, "acl"), "pattern dev-%u/#");
+  await writeFile(join(folder, "definitions.json"), JSON.stringify(DEFINITIONS));
   await using source = await start();
   await source.importAll();
   const quire = await source.cluster.brokers.connect();
@@ -141,3 +142,19 @@ for (const [command, waiting] of [
     );
   });
 }
+
+test("--passwords-only sets the passwords, and brings back nothing that was removed", async () => {
+  await using copy = await start();
+  await copy.run("apply cluster.yaml");
+  const { security } = await copy.cluster.brokers.connect();
+  for (const name of ["newer", "00:1A:2B:3C:4D:5E"]) await security.deleteUser(name);
+  await copy.api("PUT users/Billing", { tags: [] });
+  await copy.api("PUT permissions/%2F/Billing", { configure: "", write: "", read: "^jobs$" });
+  await copy.api("DELETE queues/%2F/jobs");
+  const before = await copy.run("export");
+  await copy.run("mqtt import --passwords passwd --passwords-only");
+  await copy.run("amqp import definitions.json --passwords-only");
+  assert.equal(await copy.run("export"), before);
+  await copy.logIn("Six");
+  await copy.channelOf("Billing");
+});

@@ -1,6 +1,6 @@
 import { authorshipIn, type WithAuthorship } from "../../../base/access/authors.js";
 import { QuireError } from "../../../base/errors.js";
-import { AMQP_LIMITS_LEVEL, AMQP_RULES_LEVEL } from "../../../base/feature-level.js";
+import { AMQP_LIMITS_LEVEL, AMQP_RULES_LEVEL, USER_NOTES_LEVEL } from "../../../base/feature-level.js";
 import type { ImportEntry, ImportOutcome } from "../../../base/import-entry.js";
 import { limits } from "../../../base/limits.js";
 import { finish } from "../../../base/scheduler/sliced.js";
@@ -50,6 +50,8 @@ export interface ImportDefinitionsOptions extends CallLimits {
   readonly vhost?: string | undefined;
   /** Whether to report the outcomes without changing anything. */
   readonly dryRun?: boolean | undefined;
+  /** Whether to set only the passwords that a restore has left out. It creates nothing, and changes no rule. */
+  readonly passwordsOnly?: boolean | undefined;
   readonly onProgress?: (done: number, total: number) => void;
 }
 
@@ -179,16 +181,20 @@ export class AmqpAdmin {
    * @throws QuireError INVALID_FIELD and ENCRYPTION_REQUIRED before any change
    */
   async importDefinitions(definitions: unknown, options: ImportDefinitionsOptions = {}): Promise<ImportEntry[]> {
-    checkNames("importDefinitions", options, ["vhost", "dryRun", "onProgress", ...LIMIT_NAMES]);
-    const file = readDefinitions(definitions, options.vhost);
+    checkNames("importDefinitions", options, ["vhost", "dryRun", "passwordsOnly", "onProgress", ...LIMIT_NAMES]);
+    const { dryRun, passwordsOnly } = options;
+    const whole = readDefinitions(definitions, options.vhost);
+    const file = passwordsOnly ? readDefinitions({ users: whole.users }) : whole;
     if (!this.#options.maySendSecrets && file.users.some((user) => user.password !== "" || user.password_hash !== ""))
       throw plaintextError("a password hash");
+    // An older broker would ignore the field, and create the users.
+    if (passwordsOnly) await this.#checkLevel("an import of only passwords", USER_NOTES_LEVEL, options);
     const entries = new Map<string, ImportEntry>();
     let done = 0;
     for (const part of definitionsParts(file)) {
       const answer = await this.#change(
         amqpService.ImportDefinitions,
-        { json: part.json, dryRun: options.dryRun },
+        { json: part.json, dryRun, passwordsOnly },
         options,
       );
       for (const entry of answer.entries) {

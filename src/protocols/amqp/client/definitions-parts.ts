@@ -5,6 +5,9 @@ import { type DefinitionsFile, type FileEntry, LIST_NAMES, type ListName } from 
 type Entry = FileEntry<ListName>;
 type Placed = readonly [list: ListName, entry: Entry];
 
+/** The parameters come last, because a virtual host may have more queues than its limit. */
+const SENDING_ORDER = [...LIST_NAMES.filter((list) => list !== "parameters"), "parameters"] as const;
+
 /** @internal */
 export interface DefinitionsPart {
   readonly json: string;
@@ -25,7 +28,7 @@ export function* definitionsParts(
   const referencesOf = references(file);
   let part = new Map<Entry, ListName>();
   let [entries, bytes] = [0, 0];
-  for (const list of LIST_NAMES) {
+  for (const list of SENDING_ORDER) {
     for (const entry of file[list]) {
       for (const [of, each] of [...referencesOf(list, entry), [list, entry] as const]) {
         if (!part.has(each)) bytes += Buffer.byteLength(JSON.stringify(each));

@@ -263,13 +263,13 @@ export async function purgeAmqpQueue(
 
 export async function importDefinitions(
   edge: Edge & AmqpRouting,
-  { json, vhost, dryRun }: messages.ImportDefinitionsRequest,
+  { json, vhost, dryRun, passwordsOnly }: messages.ImportDefinitionsRequest,
   call: SessionCall,
 ): Promise<Init<messages.ImportDefinitionsResponse>> {
   const file = await runSliced(edge.scheduler.of(call), readInSlices(parseJson(json), vhost || undefined));
   if (countOf(file) > amqpLimits.importEntries)
     refuseField("json", `has ${countOf(file)} entries`, `divide it into parts of at most ${amqpLimits.importEntries}`);
-  return { entries: await importFile(edge, file, { dryRun }, call) };
+  return { entries: await importFile(edge, file, { dryRun, passwordsOnly }, call) };
 }
 
 function parseTtls(

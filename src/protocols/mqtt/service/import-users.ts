@@ -38,7 +38,7 @@ export async function importUsers(
   context: CallContext,
 ): Promise<ImportMqttUsersResponse> {
   const { view, mqtt, mqttBroker } = routing;
-  const { users, dryRun } = request;
+  const { users, dryRun, passwordsOnly } = request;
   count(users, "users", 0, IMPORTED_USERS_PER_REQUEST);
   if (new Set(users.map(({ name }) => name)).size < users.length)
     refuseField("users", "has a name twice", "send each user once");
@@ -50,14 +50,14 @@ export async function importUsers(
       formerRoles: [...access.rolesOf(user.name)],
       ...(await decide(
         routing,
-        { ...user, roles: rolesField([importedRoleOf(user.name), ...user.roles], `users[${at}].roles`) },
+        { ...user, roles: rolesField([importedRoleOf(user.name), ...user.roles], `users[${at}].roles`), passwordsOnly },
         context,
       )),
     })),
   );
   const droppedDenied = dropsDenied(routing);
   if (!dryRun) {
-    if (mqttOf(view).dropsDenied !== true) {
+    if (!passwordsOnly && mqttOf(view).dropsDenied !== true) {
       await mqtt.mappings.prepare();
       await mqtt.controllerCalls.change({ command: { kind: "drop-denied-mqtt" } }, context);
       await mqtt.mappings.catchUp();
@@ -79,18 +79,19 @@ const skipped = (reason: string): Decision => ({ outcome: "skipped", reason });
 
 async function decide(
   { view, administrators }: MqttRouting,
-  { name, passwordHash, roles }: ImportMqttUsersRequest["users"][number],
+  { name, passwordHash, roles, passwordsOnly }: ImportMqttUsersRequest["users"][number] & { passwordsOnly: boolean },
   { caller, signal }: CallContext,
 ): Promise<Decision> {
   if (!isStoredName(name)) return skipped(`the name of a user has ${STORED_NAMES}; create it under another name`);
   if (administrators?.includes(name))
     return skipped("auth.administrators has this name, so the user could do everything; rename one of the two");
   const known = view.access.user(name);
+  if (known === undefined && passwordsOnly) return skipped("the cluster does not have this user");
   if (known !== undefined && !known.roles.includes(importedRoleOf(name))) {
     const reason = `it gets neither password nor rules; if it is the same user, give it the role ${importedRoleOf(name)}, and repeat the import`;
     return { outcome: "conflict", reason };
   }
-  const all = rolesField([...new Set([...(known?.roles ?? []), ...roles])], "roles");
+  const all = rolesField([...new Set([...(known?.roles ?? []), ...(passwordsOnly ? [] : roles)])], "roles");
   const exists = known && {
     outcome: "exists" as const,
     reason: passwordHash === "" ? "" : "its password is left unchanged",
@@ -116,7 +117,7 @@ async function decide(
       kind: "set-user",
       user: name,
       ...(known ? { ifPasswordIdMin: known.passwordIdMin } : { must: "be-new" }),
-      roles: all,
+      ...(!passwordsOnly && { roles: all }),
       imported: await derive(() => importedVerifier(hash)),
     }),
   };

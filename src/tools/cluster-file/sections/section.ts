@@ -99,6 +99,8 @@ export interface Section<Entry = unknown, Found extends Entry = Entry> {
   attachedGroups?(cluster: Cluster): Promise<readonly string[]>;
   /** Corrects the differences where settings have defaults, or depend on each other. */
   compare?(comparison: Comparison<Entry, Found> & { readonly found: Found }, planning: Planning): readonly Difference[];
+  /** Returns the entry without the settings that must wait for the objects of other sections, if it has any. */
+  interim?(wanted: Entry, found: Found | undefined): Entry | undefined;
   /** Objects with a lower rank are set earlier, and deleted later. */
   rank?(entry: Entry): number;
   /** Called in the order in which the actions run. @throws QuireError if the cluster would refuse the change */

@@ -40,3 +40,11 @@ test("a default queue type makes no difference in the next run, and the durable 
   assert.match(await exported(), /defaultQueueType: quorum.*x-queue-type: quorum/s);
   assert.doesNotMatch(await exported(), /brief/);
 });
+
+test("a virtual host gets more queues than its limit, and the next run changes nothing", async (t) => {
+  const { quire, apply } = await start(t);
+  const file = "virtualHosts: [{ name: v, maxQueues: 1 }]\namqpQueues: [{ vhost: v, name: a }, { vhost: v, name: b }]";
+  await apply(file);
+  const [{ queues, maxQueues } = assert.fail()] = await quire.amqp().list("vhost", { vhost: "v" });
+  assert.deepEqual([queues, maxQueues, await apply(file)], [2, 1, []]);
+});

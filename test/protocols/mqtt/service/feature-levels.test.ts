@@ -47,7 +47,7 @@ test("an import is refused below feature level 10, with the remedy", async () =>
   await assert.rejects(
     importUsers(
       routing as unknown as MqttRouting,
-      { users: [], dryRun: true },
+      { users: [], dryRun: true, passwordsOnly: false },
       ownCall(() => 1_000),
     ),
     /an import from Mosquitto needs feature level 10.*quire cluster upgrade/,

@@ -22,14 +22,14 @@ import { sourceOf } from "../../../../server/security/logins/source-of.js";
 import { listsAllow, ruleListsOf } from "../../../../server/security/user-permissions.js";
 import type { FileEntry } from "../../model/definitions-file.js";
 import { enforceable, setTopicPermission } from "./change-permissions.js";
-import { accessOf, changeAudited, setNotes, userNameProblem } from "./change-users.js";
+import { accessOf, changeAudited, replaceRules, userNameProblem } from "./change-users.js";
 import { type Grant, keyOfRule, permissionGrants, rulesFor, TAGS, tagGrants, topicDenials } from "./grants.js";
-import { type Decision, type Importing, joined, type Step, skipped } from "./import-step.js";
-import { denialsOf, IMPORTED_PASSWORD_KEY, permissionNote, type TopicPermission, tagsNote } from "./user-access.js";
+import { type Decision, type Importing, joined, type Step, type Subject, skipped } from "./import-step.js";
+import { IMPORTED_PASSWORD_KEY, type TopicPermission, tagsNote } from "./user-access.js";
 
 export const userSteps = (importing: Importing): Step[] =>
   importing.file.users.map((user) => ({
-    kind: "user",
+    kind: importing.passwordsOnly ? "password" : "user",
     vhost: "",
     name: user.name,
     decide: () => decideUser(importing, user),
@@ -43,6 +43,7 @@ function decideUser(importing: Importing, user: FileEntry<"users">): Decision {
   const read = given === "" ? saltedHashOf(password) : readSaltedHash(given, user.hashing_algorithm);
   const hash = read === undefined || isOfEmptyPassword(read) ? undefined : read;
   const known = routing.view.access.user(name);
+  if (known === undefined && importing.passwordsOnly) return skipped("the cluster does not have this user");
   if (known !== undefined && !(hash && neverHadPassword(known) && known.notes?.[IMPORTED_PASSWORD_KEY]))
     return { outcome: "exists", reason: "its password is left unchanged" };
   const lost =
@@ -96,11 +97,16 @@ function decideTag(
   return grant(importing, user, grants, lost);
 }
 
+const subjectOf = ({ vhost, user, exchange }: TopicPermission): Subject => ({
+  kind: "topic permission",
+  vhost,
+  name: `${user} on ${exchange}`,
+});
+
 export const topicPermissionSteps = (importing: Importing): Step[] =>
   importing.file.topic_permissions.map((topic) => ({
-    kind: "topic permission",
-    vhost: topic.vhost,
-    name: `${topic.user} on ${topic.exchange}`,
+    ...subjectOf(topic),
+    user: topic.user,
     decide: () => withoutUser(importing, topic.user) ?? decideTopicPermission(importing, topic),
   }));
 
@@ -134,6 +140,7 @@ export const permissionSteps = (importing: Importing): Step[] => {
       kind: "permission",
       vhost,
       name: user,
+      user,
       decide: () => withoutUser(importing, user) ?? decidePermission(importing, permission, topics),
     };
   });
@@ -144,17 +151,19 @@ function decidePermission(
   permission: FileEntry<"permissions">,
   topics: readonly FileEntry<"topic_permissions">[],
 ): Decision {
-  const { vhost, user } = permission;
+  const { user } = permission;
   const { access } = importing.routing.view;
   const { grants, narrowed } = permissionGrants(permission);
   // The denial of `a` only limits the prefix of `a.+`. It must not take away what other rules allow.
   const lists = ruleListsOf(access, { principal: user });
   const spared = grants.filter((each) => each.deny && listsAllow(lists, each as Permission));
-  const ofTopics = topics.flatMap(topicDenials);
-  const { create, ...decision } = grant(
+  // After a conflict, the cluster keeps its own topic permission, and no note would own these denials.
+  const ofTopics = topics.filter((topic) => importing.outcomeOf(subjectOf(topic)) !== "conflict").flatMap(topicDenials);
+  const added = [...grants.filter((each) => !spared.includes(each)), ...ofTopics];
+  const decision = grant(
     importing,
     user,
-    [...grants.filter((each) => !spared.includes(each)), ...ofTopics],
+    added,
     joined(
       ...narrowed,
       narrowed.length > 0 && "rules know only names and prefixes: add others with quire rule allow",
@@ -162,21 +171,15 @@ function decidePermission(
         `the expressions exclude ${[...new Set(spared.map(({ name }) => name))].join(", ")}, which the user may use already`,
     ),
   );
-  if (create === undefined) return decision;
+  if (decision.create === undefined || importing.routing.view.featureLevel < USER_NOTES_LEVEL) return decision;
   return {
     ...decision,
-    async create() {
-      const denials = denialsOf(permission);
-      const present = denials.length === 0 ? [] : accessOf(importing.routing, user).foreignDenials(vhost, denials);
-      const own = new Set(denials.map(keyOfRule));
-      const others = rulesFor(user, [...spared, ...ofTopics]).map(keyOfRule);
-      await create();
-      await setNotes(
-        importing,
-        user,
-        permissionNote(vhost, permission, [...present, ...others.filter((key) => own.has(key))]),
-      );
-    },
+    create: () =>
+      replaceRules(importing, user, (present) => ({
+        former: [],
+        grants: added,
+        notes: present.noteOfAdded(permission, rulesFor(user, [...spared, ...ofTopics])),
+      })),
   };
 }
 

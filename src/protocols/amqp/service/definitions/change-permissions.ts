@@ -1,4 +1,5 @@
 /** Sets and clears the permissions of a user in a virtual host. change-users.ts says what the caller must do first. */
+import type { AccessRule } from "../../../../base/access/access.js";
 import { ownCall } from "../../../../base/call-context.js";
 import { toQuireError } from "../../../../base/errors.js";
 import { filterInTurns } from "../../../../base/scheduler/long-lists.js";
@@ -97,6 +98,10 @@ const topicsOn = (access: UserAccess, vhost: string, only: string | undefined): 
 const withoutTopics = (topics: readonly TopicPermission[]): Replacement["notes"] =>
   Object.fromEntries(topics.flatMap((topic) => Object.entries(topicNote(topic, undefined))));
 
+/** Only an operator gives other rules on the virtual host itself. Their user may need them to create it again. */
+const endsWithVhost = ({ resource, operation }: AccessRule): boolean =>
+  resource !== "vhost" || operation === "describe" || operation === "impersonate";
+
 /**
  * Deletes a virtual host with the permissions that an import or the management API has set in it, as RabbitMQ does.
  * The rules of other users stay, as in release 0.3.0. The permissions end first, so that a repetition finishes a
@@ -111,7 +116,7 @@ export async function deleteVhostWithPermissions({ routing, call }: Changing, vh
   const users = (await filterInTurns(lane, stored, (user) => hasNoteOn(user, vhost))).map(({ name }) => name);
   const leave = (user: string): Promise<void> =>
     replaceRules({ routing, call, context: ownCall(call.remainingMs, call.signal) }, user, (access) => ({
-      former: [...access.rulesIn(vhost), ...access.ownDenials(vhost)],
+      former: [...access.rulesIn(vhost).filter(endsWithVhost), ...access.ownDenials(vhost)],
       grants: [],
       notes: { ...withoutPermission(access, vhost).notes, ...withoutTopics(access.notedTopics(vhost)) },
     })).catch((thrown: unknown) => {

@@ -30,7 +30,7 @@ import { limitNotes } from "../../model/user-limits.js";
 import type { NamedLimits } from "../../model/vhost-details.js";
 import type { AmqpRouting } from "../amqp-routing.js";
 import { retrying } from "../topology/stored-changes.js";
-import { type Grant, isOfTag, keyOfRule, rulesFor, tagGrants } from "./grants.js";
+import { type Grant, keyOfRule, rulesFor, tagGrants, tagOfRule } from "./grants.js";
 import { tagsNote, UserAccess } from "./user-access.js";
 
 export interface Changing {
@@ -88,11 +88,20 @@ export async function setUser(changing: Changing, user: FileEntry<"users">, keep
   };
   call.signal.throwIfAborted();
   await changeAudited(changing, command, { user: name, tags, limits, setsPassword: !keepsPassword });
-  await replaceRules(changing, name, (access) => ({
-    former: access.rules.filter(isOfTag),
-    grants: tags.flatMap((tag) => tagGrants(tag, access.vhosts).grants),
-    notes: tagsNote(tags),
-  }));
+  await replaceRules(changing, name, (access) => {
+    // A tag that is only read from the rules may hold in some virtual hosts. Writing it back must not widen it.
+    const { notedTags, tags: shownTags } = access;
+    const kept = tags.filter((tag) => shownTags.includes(tag) && !notedTags.includes(tag));
+    const given = tags.filter((tag) => !kept.includes(tag));
+    return {
+      former: access.rules.filter((rule) => {
+        const tag = tagOfRule(rule);
+        return tag !== undefined && !kept.includes(tag);
+      }),
+      grants: given.flatMap((tag) => tagGrants(tag, access.vhosts).grants),
+      notes: tagsNote(given),
+    };
+  });
   const lost = tags.map((tag) => ({ tag, ...tagGrants(tag, []) })).filter(({ lost }) => lost !== "");
   // RabbitMQ has no minimum, and a hash would evade one.
   const isShort = user.password !== "" && [...user.password].length < accessLimits.passwordLengthMin;
@@ -124,16 +133,6 @@ async function passwordOf(
   if (hash === undefined) throw invalid("password_hash must be a salted hash with SHA-256 or SHA-512");
   if (isOfEmptyPassword(hash)) return { password: null };
   return { imported: await keyDerivations.run(sourceOf(address), () => importedVerifier(hash)) };
-}
-
-/** The change of the rules is in the audit log already. Does nothing below the feature level of notes. */
-export async function setNotes(
-  { routing, call }: Changing,
-  user: string,
-  notes: NonNullable<SetUser["notes"]>,
-): Promise<void> {
-  if (routing.view.featureLevel < USER_NOTES_LEVEL) return;
-  await changeAccess(routing, { kind: "set-user", user, must: "exist", notes }, call);
 }
 
 export function checkChangeable(routing: AmqpRouting, name: string): void {

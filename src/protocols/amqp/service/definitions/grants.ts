@@ -59,13 +59,15 @@ export function tagGrants(tag: string, vhosts: readonly string[]): { grants: rea
   return { grants: vhosts.flatMap((vhost) => describing(ruleNameFor(vhost, "*"))), lost };
 }
 
-/** Whether some tag gives such a rule, in any virtual host. */
-export function isOfTag({ deny, operation, resource, name }: AccessRule): boolean {
-  if (deny) return false;
-  if (operation === "impersonate") return !name.endsWith("*");
+/** Returns the tag that gives such a rule, in any virtual host. `management` stands for all `VIEWER_TAGS`. */
+export function tagOfRule({ deny, operation, resource, name }: AccessRule): string | undefined {
+  if (deny) return undefined;
+  if (operation === "impersonate") return name.endsWith("*") ? undefined : "impersonator";
   if ((resource === "exchange" || resource === "queue") && operation === "describe" && /^[^:]*:\*$/.test(name))
-    return true;
-  return ADMINISTRATOR.some((each) => each.operation === operation && each.resource === resource && each.name === name);
+    return "management";
+  return ADMINISTRATOR.some((each) => each.operation === operation && each.resource === resource && each.name === name)
+    ? "administrator"
+    : undefined;
 }
 
 /** No queue can have this name, and a denial of it would refuse all server-named queues. */

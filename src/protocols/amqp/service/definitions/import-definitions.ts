@@ -28,12 +28,13 @@ const STAGES = [
   tagSteps,
   topicPermissionSteps,
   permissionSteps,
-  detailSteps,
   unsupportedSteps,
   policySteps,
   exchangeSteps,
   queueSteps,
   bindingSteps,
+  // A virtual host may have more queues than its limit.
+  detailSteps,
 ];
 
 /**
@@ -54,7 +55,7 @@ export const importDefinitions = async (
 export async function importFile(
   routing: AmqpRouting,
   file: DefinitionsFile,
-  { dryRun }: Pick<ImportOptions, "dryRun">,
+  { dryRun, passwordsOnly = false }: Pick<ImportOptions, "dryRun"> & { readonly passwordsOnly?: boolean },
   call: SessionCall,
 ): Promise<ImportEntry[]> {
   // Even a dry run reveals which users and objects exist.
@@ -63,7 +64,13 @@ export async function importFile(
   if (routing.view.featureLevel < AMQP_LEVEL) throw amqpNotEnabled(routing.view.featureLevel);
   await routing.amqp.topology.catchUp(call);
   const entries = new Map<string, ImportEntry>();
-  const importing: Importing = { routing, call, file, outcomeOf: (subject) => entries.get(keyOf(subject))?.outcome };
+  const importing: Importing = {
+    routing,
+    call,
+    file,
+    passwordsOnly,
+    outcomeOf: (subject) => entries.get(keyOf(subject))?.outcome,
+  };
   const failure = new AbortController();
   const lane = routing.scheduler.of(call);
   const run = (step: Step): Promise<ImportEntry> =>
@@ -74,8 +81,15 @@ export async function importFile(
         throw thrown;
       });
     });
-  for (const stepsOf of STAGES) {
-    const done = await mapSome(await stepsOf(importing), amqpLimits.importChangesAtOnce, run);
+  const lastOfUser = new Map<string, Promise<ImportEntry>>();
+  const runInTurn = (step: Step): Promise<ImportEntry> => {
+    if (step.user === undefined) return run(step);
+    const entry = lastOfUser.get(step.user)?.then(() => run(step)) ?? run(step);
+    lastOfUser.set(step.user, entry);
+    return entry;
+  };
+  for (const stepsOf of passwordsOnly ? [userSteps] : STAGES) {
+    const done = await mapSome(await stepsOf(importing), amqpLimits.importChangesAtOnce, runInTurn);
     await lane.each(done, (entry) => entries.set(keyOf(entry), entry));
   }
   return [...entries.values()];
@@ -83,7 +97,7 @@ export async function importFile(
 
 const keyOf = ({ kind, vhost, name }: Subject): string => JSON.stringify([kind, vhost, name]);
 
-async function runStep({ decide, ...subject }: Step, dryRun: boolean): Promise<ImportEntry> {
+async function runStep({ decide, user: _, ...subject }: Step, dryRun: boolean): Promise<ImportEntry> {
   try {
     const { create, ...decision } = await decide();
     if (!dryRun) await create?.();

@@ -12,6 +12,8 @@ export interface Decision extends Pick<ImportEntry, "outcome" | "reason"> {
 
 /** One object of the definitions. */
 export interface Step extends Subject {
+  /** The user whose rules and notes it replaces. Such steps of one user would overtake each other side by side. */
+  readonly user?: string;
   /** Compares it with the cluster, and changes nothing. @throws QuireError the refusal that its creation would get */
   decide(): Decision | Promise<Decision>;
 }
@@ -20,6 +22,7 @@ export interface Importing {
   readonly routing: AmqpRouting;
   readonly call: SessionCall;
   readonly file: DefinitionsFile;
+  readonly passwordsOnly: boolean;
   /** Returns the outcome of an object of an earlier stage. Undefined if the definitions lack it. */
   outcomeOf(subject: Subject): ImportEntry["outcome"] | undefined;
 }

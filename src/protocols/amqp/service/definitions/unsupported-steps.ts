@@ -3,6 +3,9 @@ import { type Importing, type Step, skipped } from "./import-step.js";
 
 const FEDERATION = "Quire has no federation; quire mirror copies topics between clusters";
 
+const NO_LIMITS =
+  "the request names no limit; clients of release 0.3.0 send none, also for users, so repeat the import with a newer one";
+
 const COMPONENTS: ReadonlyMap<string, readonly [kind: string, reason: string]> = new Map([
   [
     "shovel",
@@ -23,8 +26,9 @@ const COMPONENTS: ReadonlyMap<string, readonly [kind: string, reason: string]> =
 const BOOKKEEPING = ["internal_cluster_id", "cluster_name", "cluster_tags", "imported_definition_hash"];
 
 export const unsupportedSteps = ({ file }: Importing): Step[] => [
-  ...file.parameters.flatMap(({ vhost, name, component }) => {
-    if (component === "vhost-limits") return [];
+  ...file.parameters.flatMap(({ vhost, name, component, value }) => {
+    if (component === "vhost-limits")
+      return Object.keys(value).length > 0 ? [] : step("vhost limits", "", vhost, NO_LIMITS);
     const [kind, reason] = COMPONENTS.get(component) ?? [`parameter ${component}`, "Quire has no plugins"];
     return step(kind, vhost, name, reason);
   }),

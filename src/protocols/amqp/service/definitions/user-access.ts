@@ -67,6 +67,9 @@ export const permissionNote = (vhost: string, given: VhostPermission | undefined
     given === undefined ? null : JSON.stringify([given.configure, given.write, given.read, ...foreign]),
 });
 
+/** In a note, precedes the key of a denial from earlier expressions, to which an import has added others. */
+const INHERITED = "inherited ";
+
 export const denialsOf = (permission: VhostPermission): AccessRule[] =>
   rulesFor(permission.user, permissionGrants(permission).grants).filter(({ deny }) => deny);
 
@@ -153,7 +156,8 @@ export class UserAccess {
   /** The denials that end with these noted topic permissions of one virtual host. */
   notedTopicDenials(vhost: string, topics: readonly TopicPermission[]): AccessRule[] {
     const noted = this.#noted(vhost);
-    return without(this.#topicDenials(topics), noted === undefined ? [] : denialsOf(noted).map(keyOfRule));
+    const needed = noted === undefined ? [] : [...denialsOf(noted), ...this.#expressionDenials(vhost)];
+    return without(this.#topicDenials(topics), needed.map(keyOfRule));
   }
 
   /** The denials that all notes on a virtual host have brought. */
@@ -165,6 +169,24 @@ export class UserAccess {
   foreignDenials(vhost: string, denials: readonly AccessRule[]): string[] {
     const present = denials.filter((rule) => this.has(rule));
     return without(present, this.ownDenials(vhost).map(keyOfRule)).map(keyOfRule);
+  }
+
+  /**
+   * The note for expressions whose rules are added to the present ones. It takes over the denials of the former note,
+   * which must last as long as the prefixes that they limit.
+   *
+   * @param others denials that do not end with these expressions, unless a note has brought them
+   */
+  noteOfAdded(permission: VhostPermission, others: readonly AccessRule[]): Record<string, string | null> {
+    const { vhost } = permission;
+    const denials = denialsOf(permission);
+    const keys = denials.map(keyOfRule);
+    const unowned = without(others, this.ownDenials(vhost).map(keyOfRule)).map(keyOfRule);
+    return permissionNote(vhost, permission, [
+      ...this.foreignDenials(vhost, denials),
+      ...unowned.filter((key) => keys.includes(key)),
+      ...without(this.#expressionDenials(vhost), keys).map((rule) => INHERITED + keyOfRule(rule)),
+    ]);
   }
 
   /** @param only undefined for all virtual hosts */
@@ -184,7 +206,10 @@ export class UserAccess {
 
   #expressionDenials(vhost: string): AccessRule[] {
     const noted = this.#noted(vhost);
-    return noted === undefined ? [] : without(denialsOf(noted), this.#noteOf(vhost).slice(3));
+    if (noted === undefined) return [];
+    const keys = this.#noteOf(vhost).slice(3);
+    const inherited = this.rules.filter((rule) => rule.deny && keys.includes(INHERITED + keyOfRule(rule)));
+    return [...without(denialsOf(noted), keys), ...inherited];
   }
 
   #topicDenials(topics: readonly TopicPermission[]): AccessRule[] {

@@ -127,6 +127,9 @@ export const virtualHosts: Section<ValueOf<typeof vhostShape>> = {
   hasOwnSettings: (vhost) => vhost.defaultQueueType !== undefined || hasDetails(vhost),
   compare: ({ wanted, found }) =>
     differencesOf(vhostShape, { wanted, found: { defaultQueueType: "classic", ...NO_DETAILS, ...found } }),
+  // A virtual host may have more queues than its limit, so a new or lower limit follows them.
+  interim: ({ maxQueues = -1, ...others }, found) =>
+    maxQueues >= 0 && maxQueues < (found?.maxQueues ?? Number.POSITIVE_INFINITY) ? others : undefined,
   set({ wanted, found }, { quire, featureLevel }) {
     if ((wanted.defaultQueueType ?? "classic") !== "classic" && featureLevel < AMQP_RULES_LEVEL)
       throw amqpNotEnabled(featureLevel, "defaultQueueType", AMQP_RULES_LEVEL);

@@ -2,7 +2,7 @@ import { formatCount } from "../../../../base/text/format.js";
 import { command } from "../../../../cli/command-line/command.js";
 import { ExitCode } from "../../../../cli/command-line/exit-codes.js";
 import { connectionOptions, withQuire } from "../../../../cli/options/connection.js";
-import { dryRunOption, jsonOption } from "../../../../cli/options/shared-options.js";
+import { dryRunOption, jsonOption, passwordsOnlyOption } from "../../../../cli/options/shared-options.js";
 import { importText } from "../../../../cli/output/import-text.js";
 import { print, printJson, printMessage } from "../../../../cli/output/print.js";
 import { showProgressBar } from "../../../../cli/output/progress-bar.js";
@@ -19,6 +19,7 @@ export const amqpImportCommand = command({
       requiresArg: true,
       describe: "Only this virtual host and its users. The file of a single virtual host is imported into it",
     },
+    ...passwordsOnlyOption,
     ...dryRunOption,
     verbose: { type: "boolean", default: false, describe: "List every object that is created or left out" },
     ...jsonOption,
@@ -47,7 +48,7 @@ export const amqpImportCommand = command({
       try {
         return await quire
           .amqp()
-          .importDefinitions(file, { dryRun, onProgress })
+          .importDefinitions(file, { dryRun, passwordsOnly: args["passwords-only"], onProgress })
           .finally(() => bar.stop());
       } catch (thrown) {
         if (isBegun && !dryRun && !args.json)

@@ -6,11 +6,11 @@ import { command } from "../../../../cli/command-line/command.js";
 import { ExitCode } from "../../../../cli/command-line/exit-codes.js";
 import { connectionOptions, withQuire } from "../../../../cli/options/connection.js";
 import { readTextFile } from "../../../../cli/options/read-text-file.js";
-import { dryRunOption, jsonOption } from "../../../../cli/options/shared-options.js";
+import { dryRunOption, jsonOption, passwordsOnlyOption } from "../../../../cli/options/shared-options.js";
 import { importText } from "../../../../cli/output/import-text.js";
 import { print, printJson, printMessage } from "../../../../cli/output/print.js";
 import { showProgressBar } from "../../../../cli/output/progress-bar.js";
-import { importMosquitto } from "../import/import-mosquitto.js";
+import { importMosquitto, importPasswords } from "../import/import-mosquitto.js";
 import { readAclFile, readPasswordFile } from "../import/mosquitto-files.js";
 
 const read = async <File>(
@@ -31,6 +31,7 @@ export const mqttImportCommand = command({
       requiresArg: true,
       describe: "The user in mqtt.anonymousUser, which gets the rules for clients without a login",
     },
+    ...passwordsOnlyOption,
     ...dryRunOption,
     verbose: { type: "boolean", default: false, describe: "List every object that is created or left out" },
     ...jsonOption,
@@ -44,7 +45,9 @@ export const mqttImportCommand = command({
   async run(args) {
     if (args.passwords === undefined && args.acl === undefined)
       throw new QuireError("INVALID_FIELD", "there is nothing to import; give --passwords FILE, --acl FILE or both");
-    const { "dry-run": dryRun, "anonymous-user": anonymousUser } = args;
+    const { "dry-run": dryRun, "anonymous-user": anonymousUser, "passwords-only": passwordsOnly } = args;
+    if (passwordsOnly && (args.acl ?? anonymousUser) !== undefined)
+      throw new QuireError("INVALID_FIELD", "--passwords-only changes no rule; leave out --acl and --anonymous-user");
     // A wrong file is reported without a cluster.
     if (anonymousUser !== undefined && !isStoredName(anonymousUser))
       throw new QuireError("INVALID_NAME", `--anonymous-user is not the name of a user; use ${STORED_NAMES}`);
@@ -58,9 +61,8 @@ export const mqttImportCommand = command({
         bar.update(done / (total || 1), () => `${formatCount(done)} of ${formatCount(total)}`);
       };
       try {
-        return await importMosquitto(quire, { passwords, acl, anonymousUser, dryRun, onProgress }).finally(() =>
-          bar.stop(),
-        );
+        const run = passwordsOnly ? importPasswords : importMosquitto;
+        return await run(quire, { passwords, acl, anonymousUser, dryRun, onProgress }).finally(() => bar.stop());
       } catch (thrown) {
         if (isBegun && !args.json) printMessage("The import is not complete. To continue it, run the command again.");
         throw thrown;

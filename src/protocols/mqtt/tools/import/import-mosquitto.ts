@@ -104,14 +104,33 @@ export async function importMosquitto(quire: Quire, options: MosquittoImport): P
   ];
 }
 
+/** Sets the passwords that a restore has left out. It creates no user, and changes no role or rule. */
+export async function importPasswords(quire: Quire, options: MosquittoImport): Promise<ImportEntry[]> {
+  const { passwords, dryRun, onProgress } = options;
+  const names = [...(passwords?.hashes.keys() ?? [])];
+  const entries: ImportEntry[] = [];
+  for (const batch of batchesOf(names, usersPerRequest(passwords))) {
+    const users = batch.map((name) => sentUser(name, passwords));
+    const answer = await quire.mqtt().importUsers({ users, dryRun, passwordsOnly: true });
+    for (const [at, { name }] of users.entries()) {
+      const { outcome = "failed", reason = "" } = answer.users[at] ?? {};
+      entries.push(entry("password", name, outcome as ImportOutcome, reason));
+    }
+    if (!dryRun) onProgress(entries.length, names.length);
+  }
+  return [...entries, ...(passwords?.skipped ?? [])];
+}
+
+const sentUser = (name: string, passwords: PasswordFile | undefined) => ({
+  name: name.slice(0, SENT_LENGTH_MAX),
+  passwordHash: passwords?.hashes.get(name)?.slice(0, SENT_LENGTH_MAX) ?? "",
+});
+
 /** Asks the brokers what would become of each user. */
 async function checkUsers(quire: Quire, names: readonly string[], passwords: PasswordFile | undefined) {
   const checked = [];
   for (const batch of batchesOf(names, usersPerRequest(passwords))) {
-    const users = batch.map((name) => ({
-      name: name.slice(0, SENT_LENGTH_MAX),
-      passwordHash: passwords?.hashes.get(name)?.slice(0, SENT_LENGTH_MAX) ?? "",
-    }));
+    const users = batch.map((name) => sentUser(name, passwords));
     const answer = await quire.mqtt().importUsers({ users, dryRun: true });
     for (const [at, user] of users.entries()) {
       const { outcome = "failed", reason = "", formerRoles = [] } = answer.users[at] ?? {};

@@ -255,3 +255,69 @@ test("the permissions in a virtual host end with it, and the rules of an operato
     [[], ["management"]],
   );
 });
+
+test("a user who has deleted its virtual host may create it again", async () => {
+  const [vhost, user] = ["build", "ci"];
+  await api("POST definitions", {
+    vhosts: [{ name: vhost }],
+    users: [{ name: user, password: "long-secret", tags: ["impersonator"] }],
+    permissions: [{ vhost, user, read: ".*" }],
+  });
+  const { security } = await cluster().brokers.connect();
+  await security.changeRules({
+    add: [{ principal: "user:ci", deny: false, operation: "all", resource: "vhost", name: vhost }],
+  });
+  const own = async (method: string) =>
+    (await callApi({ port, auth: "ci:long-secret" }, `${method} vhosts/${vhost}`)).status;
+  assert.deepEqual([await own("DELETE"), await rulesOf(user), await own("PUT")], [204, ["all vhost build"], 201]);
+});
+
+test("a repeated import adds no denial to a topic permission that was repaired", async () => {
+  const access = { user: "repaired", vhost: "/" };
+  const definitions = {
+    users: [{ name: access.user }],
+    permissions: [{ ...access, write: ".*" }],
+    topic_permissions: [{ ...access, exchange: "pay", write: "^eu", read: ".*" }],
+  };
+  await api("POST definitions", definitions);
+  await api("PUT topic-permissions/%2F/repaired", { exchange: "pay", write: ".*", read: ".*" });
+  await api("POST definitions", definitions);
+  assert.deepEqual(await rulesOf(access.user), ["describe vhost /", "write exchange /:*", "write queue /:*"]);
+});
+
+test("the denials of several imports stay with their prefixes, and end with the permission", async () => {
+  const access = { user: "layered", vhost: "/" };
+  for (const write of ["^a.+", "^b.+", "^c.+"])
+    await api("POST definitions", {
+      users: [{ name: access.user }],
+      permissions: [{ ...access, write }],
+      topic_permissions: [{ ...access, exchange: "c", write: "^$", read: ".*" }],
+    });
+  await api("DELETE topic-permissions/%2F/layered");
+  assert.equal((await rulesOf(access.user)).filter((rule) => rule.startsWith("deny")).length, 6);
+  await api("DELETE permissions/%2F/layered");
+  assert.deepEqual(await rulesOf(access.user), []);
+});
+
+test("tags that are read and written back reach no further virtual host", async () => {
+  const user = "partial";
+  await api("POST definitions", {
+    vhosts: [{ name: "far" }],
+    users: [{ name: user }],
+    permissions: ["/", "far"].map((vhost) => ({ user, vhost })),
+  });
+  const { security } = await cluster().brokers.connect();
+  const rule = { principal: "user:partial", deny: false };
+  await security.changeRules({
+    add: [
+      { ...rule, operation: "impersonate", resource: "vhost", name: "/" },
+      { ...rule, operation: "describe", resource: "exchange", name: "/:*" },
+      { ...rule, operation: "describe", resource: "queue", name: "/:*" },
+    ],
+  });
+  const [before, { tags }] = [await rulesOf(user), await read("users/partial")];
+  assert.deepEqual(tags, ["management", "impersonator"]);
+  assert.deepEqual([await status("PUT users/partial", { tags }), await rulesOf(user)], [204, before]);
+  await api("PUT users/partial", { tags: [] });
+  assert.deepEqual(await rulesOf(user), ["describe vhost /", "describe vhost far"]);
+});

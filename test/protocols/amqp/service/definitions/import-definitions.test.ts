@@ -311,3 +311,31 @@ test("the limits and texts of a virtual host survive an export and an import, wh
     "conflict vhost limits capped",
   ]);
 });
+
+test("a virtual host is imported with more queues than its limit, also in several requests", async () => {
+  const vhost = "crowded";
+  const entries = await importing({
+    vhosts: [{ name: vhost }],
+    global_parameters: Array.from({ length: amqpLimits.importEntriesAtOnce - 2 }, (_, at) => ({ name: `${at}` })),
+    parameters: [{ vhost, component: "vhost-limits", name: "limits", value: { "max-queues": 1 } }],
+    queues: ["a", "b", "c"].map((name) => ({ vhost, name })),
+  });
+  const [{ queues, maxQueues } = assert.fail()] = await quire.amqp().list("vhost", { vhost });
+  assert.deepEqual([queues, maxQueues, entries.filter(({ outcome }) => outcome === "failed")], [3, 1, []]);
+});
+
+test("limits without their value, as a client of release 0.3.0 sends them, are reported", async () => {
+  const entries = await importing({ parameters: [{ vhost: "/", component: "vhost-limits", name: "limits" }] });
+  assert.deepEqual(lines(entries), ["skipped vhost limits /"]);
+});
+
+test("the permissions of one user in many virtual hosts do not overtake each other", async () => {
+  const vhosts = Array.from({ length: 8 }, (_, at) => ({ name: `site${at}` }));
+  const entries = await importing({
+    vhosts,
+    users: [{ name: "everywhere" }],
+    permissions: vhosts.map(({ name }) => ({ vhost: name, user: "everywhere" })),
+  });
+  assert.deepEqual(new Set(entries.map(({ outcome }) => outcome)), new Set(["created"]));
+  assert.equal((await quire.security.rules({ principal: "user:everywhere" })).length, vhosts.length);
+});
