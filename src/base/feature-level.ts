@@ -257,3 +257,6 @@ export const AMQP_LIMITS_LEVEL = 10;
 
 /** A broker can be asked for its AMQP channels. */
 export const LISTED_CHANNELS_LEVEL = 10;
+
+/** Messages cross between MQTT and an exchange. A broker of a lower level passes no will on, and drops their mark. */
+export const CROSSING_LEVEL = 10;

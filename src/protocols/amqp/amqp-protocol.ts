@@ -28,7 +28,7 @@ export const amqpProtocol: Protocol = {
       listenForManagement: (parts) => listenForManagement(host, routing, parts),
       servedQueues: servedQueues(routing),
       joinExchange(exchange, subscribers) {
-        routing.amqp.subscribers = new SubscribersTarget(routing, exchange, subscribers);
+        routing.amqp.subscribers = new SubscribersTarget(exchange, subscribers);
         return new LocalExchange(routing, exchange);
       },
       stop: () => routing.amqp.temporary.close(),

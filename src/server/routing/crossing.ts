@@ -33,6 +33,7 @@ export interface JoinedExchange {
   /**
    * Publishes at least the first message, and returns the outcome of each that it has handled: undefined once all its
    * stored queues have it. After PERMISSION_DENIED, no queue has it. Wait for the result before the next call.
+   * The call's `remainingMs` limits each wait. No copy leaves after its deadline or its signal.
    */
   publish(messages: readonly MessageForExchange[], call: SessionCall): Promise<readonly (QuireError | undefined)[]>;
 }
@@ -40,6 +41,10 @@ export interface JoinedExchange {
 export interface JoinedSubscribers {
   /** Whether subscribers can get a message with this name. Counts a message that they cannot get. */
   admits(name: string): boolean;
+  /** Returns the topic that stores the messages with this name. */
+  topicOf(name: string): string;
+  /** Checks only the caller's denials. The names need not be valid. */
+  denialOf(names: readonly string[], call: SessionCall): QuireError | undefined;
   /** Checks the caller's permissions and the size. */
   refusalOf(message: CrossingMessage, call: SessionCall): QuireError | undefined;
   /**

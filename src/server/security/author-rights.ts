@@ -143,6 +143,23 @@ export class AuthorRights {
     return reported;
   }
 
+  /**
+   * For a route that works, but skips a message that `allows` has refused. Each call writes an audit line, so the caller
+   * remembers the result for the further messages of the route.
+   */
+  skipping({ kind, title, authors }: AuthoredRoute, needed: readonly Permission[]): Suspension | undefined {
+    const [author] = authors ?? [];
+    const lacking = author && this.#missing(author, needed);
+    if (author === undefined || lacking === undefined) return undefined;
+    const [{ user }, { operation, resource, name }] = [author, lacking];
+    const fields = { method: kind, route: title, operation, resource, name };
+    this.#options.audit?.({ event: "denied", caller: { principal: user, address: "" }, fields });
+    return this.#counting(
+      kind,
+      new QuireError("PERMISSION_DENIED", `${title} skips the messages that its author ${user} may not read`),
+    );
+  }
+
   #counting(route: RouteKind, error: QuireError): Reported {
     const { metrics, clock } = this.#options;
     const counter = metrics.counter("quire_denied_moves_total", { route });

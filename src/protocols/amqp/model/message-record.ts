@@ -32,6 +32,7 @@ const EXCHANGE = "amqp-exchange";
 const ROUTING_KEY = "amqp-routing-key";
 const TYPES = "amqp-types";
 const DEAD_LETTER = "amqp-dead-letter";
+const CROSSED = "amqp-crossed";
 const COPIES = "amqp-copies";
 const TRUE = Buffer.from("true");
 /** The header in which AMQP consumers get the key of a record of another protocol. */
@@ -56,13 +57,12 @@ const PROPERTIES: ReadonlyMap<string, Property> = new Map([
   ["amqp-cluster-id", "clusterId"],
 ]);
 
-export function recordOfMessage({ exchange, routingKey, properties, body, isDeadLetter, copies }: AmqpMessage): {
-  readonly value: Buffer;
-  readonly headers: RecordHeader[];
-} {
+export function recordOfMessage(message: AmqpMessage): { readonly value: Buffer; readonly headers: RecordHeader[] } {
+  const { exchange, routingKey, properties, body, isDeadLetter, hasCrossed, copies } = message;
   const headers: RecordHeader[] = [{ key: ROUTING_KEY, value: bytesOf(routingKey) }];
   if (exchange !== "") headers.push({ key: EXCHANGE, value: bytesOf(exchange) });
   if (isDeadLetter === true) headers.push({ key: DEAD_LETTER, value: TRUE });
+  if (hasCrossed === true) headers.push({ key: CROSSED, value: TRUE });
   if (copies !== undefined) headers.push({ key: COPIES, value: encodeTable(copies) });
   for (const [key, property] of PROPERTIES) {
     const value = properties[property];
@@ -102,6 +102,7 @@ export function messageOfRecord({ key, value, headers }: MessageRecord, queue: s
   let typed: FieldTable | undefined;
   let copies: FieldTable | undefined;
   let isDeadLetter = false;
+  let hasCrossed = false;
   let isShortened = false;
   for (const header of headers) {
     const isShort = header.value.length <= amqpLimits.nameBytes;
@@ -111,6 +112,7 @@ export function messageOfRecord({ key, value, headers }: MessageRecord, queue: s
     else if (isShort && header.key === ROUTING_KEY) routingKey = textOf(header.value);
     else if (isShort && header.key === EXCHANGE) exchange = textOf(header.value);
     else if (header.key === DEAD_LETTER) isDeadLetter = true;
+    else if (header.key === CROSSED) hasCrossed = true;
     else if (!(isShort && setProperty(properties, header))) {
       const name = shortName(header.key);
       isShortened ||= name.length < header.key.length;
@@ -123,10 +125,11 @@ export function messageOfRecord({ key, value, headers }: MessageRecord, queue: s
   } else isShortened ||= key !== undefined && !key.equals(bytesOf(routingKey));
   if (typed !== undefined || plain.length > 0) properties.headers = merged(plain, typed ?? []);
   const message = { exchange, routingKey: routingKey ?? queue, properties, body: value ?? Buffer.alloc(0) };
-  if (!(isDeadLetter || copies || isShortened)) return message;
+  if (!(isDeadLetter || hasCrossed || copies || isShortened)) return message;
   return {
     ...message,
     ...(isDeadLetter && { isDeadLetter }),
+    ...(hasCrossed && { hasCrossed }),
     ...(copies && { copies }),
     ...(isShortened && { isShortened }),
   };

@@ -31,6 +31,8 @@ export interface AmqpMessage {
   readonly body: Buffer;
   /** Whether a broker has written the header `x-death`, and not a client. */
   readonly isDeadLetter?: boolean;
+  /** Whether the message has come from MQTT or gone to it, through `mqtt.exchange`. Consumers do not see this. */
+  readonly hasCrossed?: boolean;
   /**
    * The `CC` and `BCC` that route a dead letter of the message, if they differ from its headers. Consumers do not get
    * them.

@@ -18,6 +18,7 @@ import { withHiddenBlindCopies } from "../model/routing-keys.js";
 import { decodedBytes } from "../model/table-codec.js";
 import type { AmqpQueue, Published } from "./amqp-queue.js";
 import type { AmqpRouting } from "./amqp-routing.js";
+import { nameOf } from "./crossing/convert.js";
 import type { SubscribersTarget, Target } from "./crossing/subscribers-target.js";
 import { publishAll } from "./publish-in-turns.js";
 import { mayImpersonate } from "./rights/may-impersonate.js";
@@ -98,6 +99,9 @@ export class MessageRouter {
 
   #routeOrCatchUp(message: AmqpMessage, isConfirmed: boolean): RoutedMessage | Promise<RoutedMessage> {
     const routed = this.#routeInTurns(message, isConfirmed);
+    // Most messages of devices may have no queue, and those with QoS 0 must not each wait for a missing controller.
+    if (this.#publisher.origin !== undefined && !isConfirmed)
+      return Promise.resolve(routed).then((found) => found ?? this.#refuse(message));
     if (!(routed instanceof Promise) && routed !== undefined && routed.queues.length > 0) return routed;
     const catchUp = () => this.#topology.catchUp(this.#publisher.call, isConfirmed);
     const again = async () => (await this.#routeInTurns(message, isConfirmed)) ?? this.#refuse(message);
@@ -135,15 +139,15 @@ export class MessageRouter {
         refusal ??= publisherRefusal(this.#topology, message, { ...route, queues: part }, call.permissions);
       });
     if (refusal !== undefined) return { queues: [], delayed, message, refusal };
-    const routed = { queues, delayed, message: withHiddenBlindCopies(message) };
+    const visible = withHiddenBlindCopies(message);
+    const isTaken = subscribers?.takes(visible, route, call) ?? false;
+    if (isTaken instanceof QuireError) return { queues: [], delayed, message, refusal: isTaken };
+    const routed = { queues, delayed, message: isTaken ? { ...visible, hasCrossed: true } : visible };
     if (delayed.size > 0 || message.properties.priority) yield* inParts(queues, (part) => checkOptions(routed, part));
     if (queues.length > 1) checkCopies(routed);
-    if (subscribers === undefined) return routed;
-    const isTaken = subscribers.takes(routed.message, route, call);
-    if (isTaken instanceof QuireError) return { queues: [], delayed, message, refusal: isTaken };
-    return isTaken
-      ? { ...routed, queues: [...queues.filter((queue) => !subscribers.isFedBy(queue)), subscribers] }
-      : routed;
+    if (subscribers === undefined || !isTaken) return routed;
+    const name = nameOf(message.routingKey);
+    return { ...routed, queues: [...queues.filter((queue) => !subscribers.feeds(queue, name)), subscribers] };
   }
 
   #checkUserId({ properties: { userId } }: AmqpMessage): void {

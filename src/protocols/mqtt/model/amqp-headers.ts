@@ -14,6 +14,7 @@ const ENVELOPE = new Set([
   "amqp-exchange",
   "amqp-routing-key",
   "amqp-dead-letter",
+  "amqp-crossed",
   "amqp-copies",
   "amqp-delivery-mode",
   "amqp-priority",

@@ -57,6 +57,10 @@ export const mqttLimits = {
   graceMs: 10_000,
   /** How long a CONNECT waits for the last messages and acknowledgements of the connection that it replaces. */
   takeoverMs: 2_000,
+  /** How long a will waits for the queues of `mqtt.exchange`. It outlasts an election. */
+  willCrossingMs: 5_000,
+  /** The same for messages with QoS 0. */
+  qos0CrossingMs: 3_000,
   /** The time limit of a CONNECT, a SUBSCRIBE, and a request to a leader. */
   requestMs: 20_000,
 
@@ -83,4 +87,9 @@ assert(
   mqttLimits.inflight * mqttLimits.copiesPerMessage <= mqttLimits.storedPacketIdMax,
   "all copies of a window of messages have packet ids",
 );
+assert(
+  2 * mqttLimits.qos0CrossingMs < mqttLimits.graceMs,
+  "a closed connection outlasts the batch that is crossing, and the one behind it",
+);
+assert(2 * mqttLimits.willCrossingMs < mqttLimits.requestMs, "a CONNECT outlasts two batches of wills");
 assert(mqttLimits.takeoverMs < mqttLimits.requestMs, "a CONNECT outlasts its takeover");

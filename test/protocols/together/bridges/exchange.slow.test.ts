@@ -2,12 +2,17 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { QuireError } from "../../../../src/base/errors.js";
+import { LocalView } from "../../../../src/core/cluster/local-view.js";
 import type { MessageProperties } from "../../../../src/protocols/amqp/model/message.js";
 import { jsonOfTable, tableOfJson } from "../../../../src/protocols/amqp/model/table-json.js";
+import { KnownTopology } from "../../../../src/protocols/amqp/service/topology/known-topology.js";
+import { ExchangeLink } from "../../../../src/protocols/mqtt/service/crossing/exchange-link.js";
+import { AuthorRights } from "../../../../src/server/security/author-rights.js";
 import { hostOf } from "../../../../src/testing/broker-configs.js";
 import { persistent } from "../../mqtt/support/mqtt-scenario.js";
 import { Closed, RawClient as MqttClient, publishPacket } from "../../mqtt/support/raw-client.js";
-import { type Stage, startStage } from "../permissions/stage.js";
+import { expiringTo, type Stage, startStage } from "../permissions/stage.js";
 
 type User = Stage["admin"];
 
@@ -282,3 +287,126 @@ for (const victim of [1, 2]) {
     }
   });
 }
+
+const droppedBy = async ({ quire }: User) => (await quire.mqtt().summary()).dropped;
+
+test("a queue on another topic of MQTT gets its copy, and subscribers get no second one", async () => {
+  await using stage = await startStage([], 1, ON);
+  const { admin } = stage;
+  await admin.quire.mqtt().map("to/#", "to");
+  const device = await watch(admin);
+  await bound(admin, "mapped", "alarms.#", { "x-quire-topic": "to" });
+  await bound(admin, "default", "to.#", { "x-quire-topic": "mqtt" });
+  for (const level of ["alarms", "to"]) {
+    await device.publish(`${level}/1`, `${level} up`);
+    await send(admin, `${level}.2`, `${level} down`);
+  }
+  await stage.settle();
+  const bodies = ["alarms down", "alarms up", "to down", "to up"];
+  for (const queue of ["mapped", "default"]) assert.deepEqual((await bodiesIn(admin, queue)).sort(), bodies, queue);
+  assert.deepEqual(seenBy(device).sort(), ["alarms/1 alarms up", "alarms/2 alarms down", "to/1 to up", "to/2 to down"]);
+});
+
+test("the dead letter of a crossed message does not reach subscribers under another name", async () => {
+  await using stage = await startStage([], 1, ON);
+  const { admin } = stage;
+  const device = await watch(admin);
+  await admin.queue("adopted", { "x-quire-topic": "mqtt" });
+  await admin.bind("amq.fanout", "adopted");
+  await bound(admin, "stored", "#", expiringTo("amq.fanout"));
+  await bound(admin, "temporary", "#", expiringTo("amq.fanout"), true);
+  await device.publish("secret/x", "up");
+  await send(admin, "secret.y", "down");
+  await stage.settle();
+  assert.deepEqual(seenBy(device), ["secret/x up", "secret/y down"]);
+  assert.deepEqual((await bodiesIn(admin, "adopted")).sort(), ["down", "down", "down", "up", "up", "up"]);
+});
+
+test("a denial holds for every routing key, even one that is no MQTT topic", async () => {
+  const rules = [WRITE, "write mqtt #", "deny write mqtt sensors/#", "deny write mqtt +/heat"];
+  await using stage = await startStage(rules, 1, ON);
+  const { admin, shop } = stage;
+  await bound(admin, "all", "#");
+  for (const key of ["sensors.7.heat.+", "#.heat"]) assert.equal(await send(shop, key, "denied"), false, key);
+  for (const key of ["", "a"])
+    for (const name of ["CC", "BCC"])
+      assert.equal(await send(shop, key, "denied", { headers: tableOfJson({ [name]: ["b", "sensors.7"] }) }), false);
+  await send(shop, "", "allowed", { headers: tableOfJson({ BCC: ["b"] }) });
+  assert.deepEqual(await bodiesIn(admin, "all"), ["allowed"]);
+});
+
+test("a binding that skips denied MQTT topics is reported once, and not as suspended", async (t) => {
+  const rules = [`read exchange /:${exchange}`, "all queue /:*", "deny read mqtt secret/#"];
+  await using stage = await startStage(rules, 1, ON);
+  await bound(stage.shop, "all", "#");
+  const reports = t.mock.method(AuthorRights.prototype, "skipping");
+  const device = await stage.admin.mqtt();
+  for (const name of ["secret/1", "secret/2", "open"]) await device.publish(name, name);
+  await stage.settle(10_000);
+  assert.deepEqual(await bodiesIn(stage.shop, "all"), ["open"]);
+  assert.deepEqual([reports.mock.callCount(), await stage.suspended()], [1, []]);
+});
+
+test("below feature level 10 nothing crosses, and each message is counted", async (t) => {
+  await using stage = await startStage([], 1, ON);
+  const { admin } = stage;
+  await bound(admin, "all", "#");
+  const device = await watch(admin);
+  const level = t.mock.getter(LocalView.prototype, "featureLevel", () => 9);
+  await device.publish("a/b", "up");
+  await send(admin, "c.d", "down");
+  level.mock.restore();
+  await stage.settle();
+  assert.deepEqual([await bodiesIn(admin, "all"), seenBy(device)], [["down"], ["a/b up"]]);
+  assert.deepEqual(await droppedBy(admin), [{ reason: "not_crossed", count: 2 }]);
+});
+
+test("a coordinator that is deposed while it routes a will sends no copy", async (t) => {
+  await using stage = await startStage([], 1, ON);
+  const { admin } = stage;
+  await bound(admin, "all", "#");
+  const { sendWill } = ExchangeLink.prototype;
+  const deposed: typeof sendWill = function (this: ExchangeLink, entry) {
+    const leadership = new AbortController();
+    const sent = sendWill.call(this, entry, leadership.signal);
+    leadership.abort(new QuireError("NOT_READY", "deposed"));
+    return sent;
+  };
+  const wills = t.mock.method(ExchangeLink.prototype, "sendWill", deposed);
+  (await admin.mqtt(willOf("a/will"))).close();
+  await stage.settle();
+  assert.deepEqual([wills.mock.callCount(), await bodiesIn(admin, "all")], [1, []]);
+});
+
+for (const needs of ["controller", "all-brokers"]) {
+  test(`subscribers get wills and QoS 0 while a queue has no quorum, and confirms need ${needs}`, async () => {
+    await using stage = await startStage([], 3, { ...ON, "amqp.confirmNeeds": needs });
+    const { admin } = stage;
+    const single = admin.quire.topic("single");
+    await single.create({ partitions: 1, replicas: 1 });
+    await bound(admin, "stalled", "#", { "x-quire-topic": "single" });
+    const victim = (await single.describe()).partitionStates[0]?.leader as number;
+    const user = await stage.addUser("kept", ["all exchange /:*", "all mqtt #"], (victim % 3) + 1);
+    const watcher = await watch(user);
+    stage.cluster.kill(victim);
+    const { clock } = stage.cluster.startClient();
+    await stage.settle();
+    const device = await user.mqtt(willOf("a/will"));
+    const startMs = clock.monotonicMs();
+    device.send(publishPacket("a/b", "last", { qos: 0 }));
+    await device.ping();
+    device.close();
+    assert.deepEqual([(await watcher.receive()).topic, (await watcher.receive()).topic], ["a/b", "a/will"]);
+    assert.ok(clock.monotonicMs() - startMs < 10_000);
+    assert.deepEqual(await droppedBy(admin), [{ reason: "not_crossed", count: 2 }]);
+  });
+}
+
+test("a message with QoS 0 and without a queue does not wait for the controller", async (t) => {
+  await using stage = await startStage([], 1, ON);
+  const device = await watch(stage.admin);
+  t.mock.method(KnownTopology.prototype, "catchUp", () => new Promise(() => {}));
+  await device.publish("a/b", "up", { qos: 0 });
+  await stage.settle(500);
+  assert.deepEqual(seenBy(device), ["a/b up"]);
+});

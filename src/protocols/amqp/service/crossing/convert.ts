@@ -13,7 +13,7 @@ const RESPONSE_HEADER = "x-reply-to-topic";
 const CORRELATION_HEADER = "x-correlation-id";
 
 const keyOf = (name: string): string => name.replaceAll("/", ".");
-const nameOf = (key: string): string => key.replaceAll(".", "/");
+export const nameOf = (key: string): string => key.replaceAll(".", "/");
 
 export const isShort = (text: string): boolean => byteLengthOf(text) <= amqpLimits.nameBytes;
 
@@ -34,7 +34,7 @@ export function incomingMessage(exchange: string, message: MessageForExchange): 
   for (const [key, value] of message.headers)
     if (!headers.has(key) && isShort(key) && key !== "CC" && key !== "BCC") headers.set(key, textField(value));
   if (headers.size > 0) properties.headers = [...headers];
-  return { exchange, routingKey: keyOf(name), properties, body: payload };
+  return { exchange, routingKey: keyOf(name), properties, body: payload, hasCrossed: true };
 }
 
 export function outgoingMessage({ routingKey, properties, body }: AmqpMessage): CrossingMessage {

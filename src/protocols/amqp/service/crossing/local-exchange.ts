@@ -15,6 +15,7 @@ import type { AmqpQueue, Published } from "../amqp-queue.js";
 import type { AmqpRouting } from "../amqp-routing.js";
 import { copyFor, MessageRouter } from "../publish.js";
 import { publishInTurns } from "../publish-in-turns.js";
+import { within } from "../temporary/retries.js";
 import { refuseAll } from "../topic-publish.js";
 import { incomingMessage, isShort } from "./convert.js";
 
@@ -35,6 +36,12 @@ interface Batch {
 
 /** A call routes no further message after this many copies. */
 const COPIES_MAX = 65_536;
+
+/** A late will could follow the first messages of the next connection. */
+const lateRefusal = ({ signal, remainingMs }: SessionCall): QuireError | undefined =>
+  signal.aborted || remainingMs() === 0
+    ? new QuireError("NOT_READY", "the queues of the message were not found in time; check that all brokers are up")
+    : undefined;
 
 /** Takes the messages of MQTT clients to the queues of an exchange, with the checks of an AMQP publisher. */
 export class LocalExchange implements JoinedExchange {
@@ -62,9 +69,15 @@ export class LocalExchange implements JoinedExchange {
       if (batch.copyCount >= COPIES_MAX) break;
       await lane.pace();
     }
-    const answers: Promise<void>[] = [];
-    await publishInTurns(batch.copies, batch, (queue, copies) => answers.push(this.#send(queue, copies, batch)));
-    await Promise.all(answers);
+    const stored: Promise<void>[] = [];
+    const temporary: Promise<void>[] = [];
+    await publishInTurns(batch.copies, batch, (queue, copies) =>
+      (queue.kind === "temporary" ? temporary : stored).push(this.#send(queue, copies, batch)),
+    );
+    // A temporary queue on another broker ignores the deadline of the call.
+    const [all, waitMs] = [Promise.all(temporary), call.remainingMs()];
+    const needsTimer = temporary.length > 0 && Number.isFinite(waitMs);
+    await Promise.all([...stored, needsTimer ? within(this.#routing.clock, waitMs, all) : all]);
     return outcomes;
   }
 
@@ -78,7 +91,7 @@ export class LocalExchange implements JoinedExchange {
     // The publisher has the permission, and should keep the message.
     if (routed.refusal !== undefined) throw routed.isHeld ? preconditionFailed(routed.refusal.message) : routed.refusal;
     const queues = routed.queues.filter(
-      (queue): queue is AmqpQueue => queue.kind !== "subscribers" && subscribers?.isFedBy(queue) !== true,
+      (queue): queue is AmqpQueue => queue.kind !== "subscribers" && subscribers?.feeds(queue, given.name) !== true,
     );
     if (queues.length === 0) return undefined;
     if (!isShort(message.routingKey))
@@ -101,10 +114,9 @@ export class LocalExchange implements JoinedExchange {
   async #send(queue: AmqpQueue, copies: readonly Copy[], { call, outcomes, wasBehind }: Batch): Promise<void> {
     const isTemporary = queue.kind === "temporary";
     // As in `publishToTopic`, a deletion that this broker may have missed when it routed does not excuse a loss.
-    const refusals =
-      wasBehind && !isTemporary && this.#routing.amqp.topology.queue(queue.spec) !== queue
-        ? refuseAll(copies.keys(), amqpQueueNotFound(queue.spec))
-        : await queue.publish(copies, call);
+    const isGone = wasBehind && !isTemporary && this.#routing.amqp.topology.queue(queue.spec) !== queue;
+    const refusal = isGone ? amqpQueueNotFound(queue.spec) : lateRefusal(call);
+    const refusals = refusal === undefined ? await queue.publish(copies, call) : refuseAll(copies.keys(), refusal);
     for (const [at, error] of refusals) {
       const { position } = copies[at] as Copy;
       if (outcomes[position] !== undefined) continue;

@@ -1,14 +1,14 @@
 import type { QuireError } from "../../../../base/errors.js";
 import type { JoinedSubscribers } from "../../../../server/routing/crossing.js";
-import type { Routing } from "../../../../server/routing/routing.js";
 import type { SessionCall } from "../../../../server/security/session-call.js";
 import { preconditionFailed } from "../../model/amqp-refusals.js";
 import type { AmqpMessage } from "../../model/message.js";
 import { delayMsOf } from "../../model/message-delay.js";
+import { routingKeysOf } from "../../model/routing-keys.js";
 import type { AmqpName } from "../../model/topology.js";
 import type { AmqpQueue, Published, Refusals } from "../amqp-queue.js";
 import type { Route } from "../topology-port.js";
-import { outgoingMessage } from "./convert.js";
+import { nameOf, outgoingMessage } from "./convert.js";
 
 /** A queue, or the subscribers of MQTT. */
 export type Target = AmqpQueue | SubscribersTarget;
@@ -17,12 +17,10 @@ export type Target = AmqpQueue | SubscribersTarget;
 export class SubscribersTarget {
   readonly kind = "subscribers";
   readonly wasDeletedEmpty = false;
-  readonly #routing: Pick<Routing, "dataPlane">;
   readonly #exchange: AmqpName;
   readonly #subscribers: JoinedSubscribers;
 
-  constructor(routing: Pick<Routing, "dataPlane">, exchange: AmqpName, subscribers: JoinedSubscribers) {
-    this.#routing = routing;
+  constructor(exchange: AmqpName, subscribers: JoinedSubscribers) {
     this.#exchange = exchange;
     this.#subscribers = subscribers;
   }
@@ -36,6 +34,8 @@ export class SubscribersTarget {
     const passed = [...exchanges];
     const at = passed.findIndex(({ vhost, name }) => name === this.#exchange.name && vhost === this.#exchange.vhost);
     if (at < 0) return false;
+    const denial = this.#denialOf(message, call);
+    if (denial !== undefined) return denial;
     const outgoing = outgoingMessage(message);
     if (!this.#subscribers.admits(outgoing.name)) return false;
     if (passed.slice(0, at + 1).some(({ type }) => type === "x-delayed-message") && delayMsOf(message) > 0)
@@ -45,15 +45,20 @@ export class SubscribersTarget {
     return this.#subscribers.refusalOf(outgoing, call) ?? true;
   }
 
-  /** Whether a copy in this queue would reach the subscribers a second time, because it has adopted a topic of theirs. */
-  isFedBy({ topic }: AmqpQueue): boolean {
-    return topic !== undefined && this.#routing.dataPlane.parts.subscribers?.reads(topic) === true;
+  /** Each routing key reaches the queues that get the messages of devices, even one that is no MQTT topic. */
+  #denialOf(message: AmqpMessage, call: SessionCall): QuireError | undefined {
+    return call.permissions && this.#subscribers.denialOf(routingKeysOf(message).map(nameOf), call);
+  }
+
+  /** Whether the queue needs no copy, because it has adopted the topic that stores this name for the subscribers. */
+  feeds({ topic }: AmqpQueue, name: string): boolean {
+    return topic !== undefined && topic === this.#subscribers.topicOf(name);
   }
 
   /** Repeats the checks of `takes` that depend on rules. @throws QuireError */
   check(messages: readonly Published[], call: SessionCall): void {
     for (const { message } of messages) {
-      const refusal = this.#subscribers.refusalOf(outgoingMessage(message), call);
+      const refusal = this.#denialOf(message, call) ?? this.#subscribers.refusalOf(outgoingMessage(message), call);
       if (refusal !== undefined) throw refusal;
     }
   }

@@ -50,6 +50,7 @@ export function deadLetterOf(message: AmqpMessage, death: Death): AmqpMessage {
     properties: { ...properties, headers: [...(properties.headers ?? []).filter(isKept), ...added] },
     body: message.body,
     isDeadLetter: true,
+    ...(message.hasCrossed === true && { hasCrossed: true }),
     ...(copies && { copies }),
   };
 }

@@ -8,14 +8,15 @@ import { queuesOfDeaths } from "./dead-letter-of.js";
 const QOS_HEADER = "mqtt-qos";
 
 /**
- * Whether a message is the dead letter of a record in a topic of MQTT. Such a letter must get no MQTT name: a new name
- * would escape the rules for the original one, and the original one would repeat the message to its subscribers.
+ * Whether a message has crossed, or is the dead letter of a record in a topic of MQTT. It must get no MQTT name: a new
+ * name would escape the rules for the original one, and the original one would repeat the message to its subscribers.
  */
 export function hasLeftMqtt(
   { view, dataPlane }: Pick<Routing, "view" | "dataPlane">,
   vhost: string,
   message: AmqpMessage,
 ): boolean {
+  if (message.hasCrossed === true) return true;
   if (message.isDeadLetter !== true) return false;
   // The header outlasts the deletion of the first queue.
   if (fieldOf(message.properties.headers, QOS_HEADER) !== undefined) return true;

@@ -29,6 +29,8 @@ interface Verdict {
   readonly authors: Authors;
   readonly suspension: Suspension | undefined;
   readonly hasDenials: boolean;
+  /** Set by the first MQTT message that the authors are denied. */
+  skipping?: Suspension | undefined;
 }
 
 /** The router replaces the object of an alternate exchange whenever a policy changes. */
@@ -49,13 +51,15 @@ export class RouteRights implements RouteGuard {
   }
 
   refusal(link: Link, origin: Origin | undefined): QuireError | undefined {
-    const { suspension, hasDenials } = this.#verdictOn(link);
+    const verdict = this.#verdictOn(link);
+    const { suspension, hasDenials } = verdict;
     if (suspension !== undefined || origin === undefined) return suspension?.refuse();
     const { view, authorRights } = this.#parts;
-    if ("toRead" in origin)
-      return authorRights.allows(link.authors, origin.toRead)
-        ? undefined
-        : authorRights.refusal(routeOf(link), origin.toRead);
+    if ("toRead" in origin) {
+      if (authorRights.allows(link.authors, origin.toRead)) return undefined;
+      verdict.skipping ??= authorRights.skipping(routeOf(link), origin.toRead);
+      return verdict.skipping?.refuse();
+    }
     if (!hasDenials) return undefined;
     // Otherwise a user who is denied a queue could collect its messages from a shared dead-letter exchange.
     return authorRights.refusal(routeOf(link), [

@@ -1,15 +1,19 @@
 import { implied, type Permission } from "../../../../base/access/access.js";
 import type { Author } from "../../../../base/access/authors.js";
+import { countdown } from "../../../../base/call-context.js";
 import type { QuireError } from "../../../../base/errors.js";
+import { withAnySignal } from "../../../../base/waiting.js";
 import type { JoinedExchange, MessageForExchange } from "../../../../server/routing/crossing.js";
 import { authorCall } from "../../../../server/routing/streams/author-call.js";
 import type { FurtherNeeds } from "../../../../server/security/name-access.js";
 import type { SessionCall } from "../../../../server/security/session-call.js";
 import type { Message } from "../../model/message.js";
 import { mayBeHeader, messageOfRecord } from "../../model/message-record.js";
+import { mqttLimits } from "../../model/mqtt-limits.js";
 import type { OutboxEntry } from "../../state/sessions/publish-outbox.js";
 import type { MqttRouting } from "../mqtt-routing.js";
 import { retrying } from "../retrying.js";
+import { levelProblem } from "./level-problem.js";
 
 /** Passes the messages and wills of MQTT clients to the exchange that `mqtt.exchange` names. */
 export class ExchangeLink {
@@ -30,6 +34,11 @@ export class ExchangeLink {
 
   /** See `JoinedExchange.publish`. */
   publish(messages: readonly Message[], call: SessionCall): Promise<readonly (QuireError | undefined)[]> {
+    const why = levelProblem(this.#routing);
+    if (why !== undefined) {
+      this.#routing.mqtt.dropped.count("not_crossed", messages.length, { why });
+      return Promise.resolve(messages.map(() => undefined));
+    }
     return this.#exchange.publish(
       messages.map((message) => this.#convert(message)),
       call,
@@ -38,7 +47,7 @@ export class ExchangeLink {
 
   /**
    * Returns false if a rule denies the will. No client could repeat a will that a queue refuses, so MQTT subscribers
-   * still get that one.
+   * still get that one. The wait has a deadline, because it holds up the outbox and the CONNECT of the device.
    *
    * @throws QuireError the reason of the signal
    */
@@ -48,11 +57,16 @@ export class ExchangeLink {
     if (call.permissions?.refusal(this.needs("write", name, clientId)) !== undefined) return false;
     const { key, value, headers } = routing.mqttBroker.records.decode(Buffer.from(record, "base64"));
     const will = messageOfRecord({ key, value, headers, timestampMs }, 0) as Message;
+    const remainingMs = countdown(routing.clock, mqttLimits.willCrossingMs);
     const refusal = await retrying(routing, signal, async () => {
-      const [outcome] = await this.publish([will], call);
-      if (outcome?.reason === "NOT_READY" || outcome?.reason === "SHUTTING_DOWN") throw outcome;
+      // Writes with the same signal would wait for each other's queues.
+      const [outcome] = await withAnySignal([signal], (own) =>
+        this.publish([will], { ...call, signal: own, remainingMs }),
+      );
+      if ((outcome?.reason === "NOT_READY" || outcome?.reason === "SHUTTING_DOWN") && remainingMs() > 0) throw outcome;
       return outcome;
     });
+    signal.throwIfAborted();
     if (refusal?.reason === "PERMISSION_DENIED") return false;
     if (refusal !== undefined) routing.mqtt.dropped.count("not_crossed", 1, { clientId, why: refusal.message });
     return true;

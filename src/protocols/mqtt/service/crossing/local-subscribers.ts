@@ -16,6 +16,7 @@ import type { Source } from "../mappings-port.js";
 import { nameRefusal, propertiesRefusal, sizeRefusal } from "../message-checks.js";
 import type { MqttRouting } from "../mqtt-routing.js";
 import { expected } from "../retrying.js";
+import { levelProblem } from "./level-problem.js";
 
 /** The size up to which messages share a write. */
 const WRITE_BYTES = 256 * KIB;
@@ -42,9 +43,30 @@ export class LocalSubscribers implements JoinedSubscribers {
 
   admits(name: string): boolean {
     const problem = isText(name) ? nameProblem(name) : "is not valid text";
-    const why = problem === undefined ? nameRefusal(this.#routing, name)?.message : `the routing key ${problem}`;
+    const why =
+      levelProblem(this.#routing) ??
+      (problem === undefined ? nameRefusal(this.#routing, name)?.message : `the routing key ${problem}`);
     if (why !== undefined) this.#routing.mqtt.dropped.count("not_crossed", 1, { why });
     return why === undefined;
+  }
+
+  topicOf(name: string): string {
+    return this.#routing.mqtt.mappings.topicOf(name);
+  }
+
+  denialOf(names: readonly string[], { permissions }: SessionCall): QuireError | undefined {
+    const denial = permissions?.refusal(
+      names.flatMap((given) => {
+        // A binding takes `#` for an ordinary word, but the `+` of a rule does not cover it.
+        const name = given.replaceAll("#", "+");
+        return [
+          implied({ operation: "write", resource: "mqtt", name }),
+          implied({ operation: "write", resource: "topic", name: this.topicOf(name) }),
+        ];
+      }),
+    );
+    if (denial !== undefined) this.#routing.mqtt.dropped.count("not_crossed", 1, { why: denial.message });
+    return denial;
   }
 
   refusalOf(message: CrossingMessage, { permissions }: SessionCall): QuireError | undefined {

@@ -2,6 +2,7 @@ import type { QuireError, Reason } from "../../../../base/errors.js";
 import { ownSessionCall } from "../../../../server/routing/streams/own-session-call.js";
 import type { SessionCall } from "../../../../server/security/session-call.js";
 import type { Message } from "../../model/message.js";
+import { mqttLimits } from "../../model/mqtt-limits.js";
 import type { ExchangeLink } from "../crossing/exchange-link.js";
 import type { LaneWriter } from "./publish-lanes.js";
 import type { SessionParts } from "./session-parts.js";
@@ -51,13 +52,26 @@ export class ExchangeLane {
     const { caller, permissions, lane, require } = this.#session.call;
     // The session's own signal would end the waits of its last messages.
     const call: SessionCall = { ...ownSessionCall(), caller, lane, require, ...(permissions && { permissions }) };
+    // The limit applies to each wait, so that a batch with many copies loses none for the time of its own work.
+    const brief: SessionCall = { ...call, remainingMs: () => mqttLimits.qos0CrossingMs };
     while (this.#waiting.length > 0) {
-      const messages = this.#waiting.map(({ message }) => message);
-      const errors = this.#writer.failure === undefined ? await this.#link.publish(messages, call) : undefined;
+      const messages = this.#nextBatch();
+      const batchCall = messages[0]?.qos === 0 ? brief : call;
+      const errors = this.#writer.failure === undefined ? await this.#link.publish(messages, batchCall) : undefined;
       for (const [at, { message, done }] of this.#waiting.splice(0, (errors ?? messages).length).entries())
         done(this.#outcomeOf(message, errors?.[at]));
     }
     this.#isRunning = false;
+  }
+
+  /**
+   * Leading messages with QoS 0 form a batch of their own, because no client repeats them after a long wait. Those
+   * behind another QoS must keep their place, and wait with it.
+   */
+  #nextBatch(): Message[] {
+    const messages = this.#waiting.map(({ message }) => message);
+    const end = messages.findIndex(({ qos }) => qos > 0);
+    return end > 0 ? messages.slice(0, end) : messages;
   }
 
   #outcomeOf({ qos }: Message, error: QuireError | undefined): Crossed {

@@ -28,6 +28,7 @@ export function packMessage({
   exchange,
   routingKey,
   isDeadLetter,
+  hasCrossed,
   copies,
 }: AmqpMessage): PackedMessage {
   const envelope = {
@@ -36,6 +37,7 @@ export function packMessage({
     properties,
     timestamp: timestamp?.toString(),
     ...(isDeadLetter === true && { isDeadLetter }),
+    ...(hasCrossed === true && { hasCrossed }),
     ...(copies && { copies: encodeTable(copies).toString("base64") }),
   };
   return { envelope, headers: headers && encodeTable(headers), body };
