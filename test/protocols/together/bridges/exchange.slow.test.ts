@@ -386,7 +386,11 @@ for (const needs of ["controller", "all-brokers"]) {
     await single.create({ partitions: 1, replicas: 1 });
     await bound(admin, "stalled", "#", { "x-quire-topic": "single" });
     const victim = (await single.describe()).partitionStates[0]?.leader as number;
-    const user = await stage.addUser("kept", ["all exchange /:*", "all mqtt #"], (victim % 3) + 1);
+    const user = await stage.addUser(
+      "kept",
+      ["all exchange /:*", "all mqtt #", "write topic single"],
+      (victim % 3) + 1,
+    );
     const watcher = await watch(user);
     stage.cluster.kill(victim);
     const { clock } = stage.cluster.startClient();
