@@ -179,6 +179,9 @@ export const MQTT_IMPORT_LEVEL = 10;
 /** What RocketMQ clients need: half messages, deadlines of single jobs, and access keys. */
 export const ROCKETMQ_LEVEL = 9;
 
+/** What the Remoting clients of RocketMQ need: groups that a protocol coordinates, and delayed appends. */
+export const REMOTING_LEVEL = 10;
+
 /** The settings of Kafka's share groups, and queue groups that begin at given offsets. */
 export const SHARE_GROUPS_LEVEL = 9;
 

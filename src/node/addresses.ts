@@ -38,8 +38,8 @@ export async function resolveAddresses(
   const listen = await freeAddress("listen", config.listen, held);
   const peerListen = await freeAddress("peerListen", config.peerListen, held);
   const listeners: ListenerAddresses[] = [];
-  for (const { name, listen: wanted, advertise } of listenersOn(config)) {
-    const free = await freeAddress(`${name}.listen`, wanted, held);
+  for (const { name, settingNames, listen: wanted, advertise } of listenersOn(config)) {
+    const free = await freeAddress(settingNames.listen, wanted, held);
     listeners.push({ name, listen: free, advertise: advertisedAddress(config, { listen: free, advertise }) });
   }
   for (const port of managementPortsOn(config)) await freeAddress(port.setting, port.listen);

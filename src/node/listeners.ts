@@ -1,6 +1,7 @@
 /** Starts and stops the listeners of the protocols. */
 import type { PublicServer } from "../api/server.js";
 import { assert } from "../base/assert.js";
+import { listenersOf } from "../server/config/listeners.js";
 import type { ClientGuards } from "../server/listener/client-guards.js";
 import { ClientSession } from "../server/listener/client-session.js";
 import type { Listener, OpenSession } from "../server/listener/listener.js";
@@ -51,11 +52,15 @@ export class Listeners {
     const shared = { routing, logger, metrics, sockets, guards, grpcServerOf: transport.listenerServer };
     for (const addresses of context.listeners) {
       const { name } = addresses;
-      const row = context.config.protocols.find((each) => each.name === name);
+      const row = listenersOf(context.config).find((each) => each.name === name);
       assert(row !== undefined, "a listener has a row in the table");
       const listener = await protocols
-        .named(name)
-        .listen({ ...shared, port: { ...row, ...addresses }, logger: logger.child({ part: name }) });
+        .named(row.protocol)
+        .listen({
+          ...shared,
+          port: { ...row, ...addresses, setting: row.settingNames.listen },
+          logger: logger.child({ part: name }),
+        });
       context.heldPorts.release(addresses.listen);
       await this.#start(listener);
       byProtocol.set(name, listener);

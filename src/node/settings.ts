@@ -1,13 +1,15 @@
 /** The settings of a broker with all installed protocols. */
 import { assert } from "../base/assert.js";
-import type { ListenerRow } from "../base/settings/protocol-settings.js";
+import { type ListenerRow, type NamedListener, namedListeners } from "../base/settings/protocol-settings.js";
 import { protocolSettings } from "../installed/settings.js";
 import { checkVariables, resolveSettings, type Sources, settingValue } from "../server/config/resolve.js";
 import { type Config, type Resolved, settingTable } from "../server/config/settings.js";
 
 const table = settingTable(protocolSettings);
 
+/** The first listener of each protocol. */
 export const listeners: readonly ListenerRow[] = protocolSettings;
+export const allListeners: readonly NamedListener[] = listeners.flatMap(namedListeners);
 export const settings = table.settings;
 export const settingNames: readonly string[] = Object.keys(settings);
 

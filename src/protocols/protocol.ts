@@ -50,8 +50,8 @@ export interface RunningProtocol {
   /** Its RPCs. */
   readonly methods?: readonly MethodRow[];
   /**
-   * Called only if the protocol's port is on. Load the listener with `import()`, so that other brokers do not pay for
-   * it.
+   * Called for each of the protocol's listeners that is on; `port.name` tells which. Load the listener with `import()`,
+   * so that other brokers do not pay for it.
    */
   listen(parts: ListenerParts & GrpcPortParts): Promise<Listener>;
   /** Returns the listener of a second port, which is not advertised to clients, or undefined if that port is off. */

@@ -1,5 +1,5 @@
 import { refuse } from "../client/options/option-checks.js";
-import { listeners, resolve } from "../node/settings.js";
+import { allListeners, listeners, resolve } from "../node/settings.js";
 import { isListenerAddress } from "../server/config/listeners.js";
 import { type Config, flagOf, type SettingName } from "../server/config/settings.js";
 
@@ -28,9 +28,9 @@ export const hostOf = (nodeId: number): string => `broker-${nodeId}.invalid`;
 /** Returns the flags that turn listeners on at their usual ports. */
 export const listenerFlags = (host: string, protocols: readonly string[]): Record<string, string> =>
   Object.fromEntries(
-    listeners
+    allListeners
       .filter(({ name }) => protocols.includes(name))
-      .map(({ name, usualPort }) => [`${name}-listen`, `${host}:${usualPort}`]),
+      .map(({ option, usualPort }) => [`${option}-listen`, `${host}:${usualPort}`]),
   );
 
 /** Returns the configuration of each broker. @throws QuireError INVALID_SETTING */

@@ -27,6 +27,47 @@ export interface ListenerRow {
   /** Settings of the protocol's section that `quire dev` changes, and their effect for the example in its help. */
   readonly dev?: { readonly settings: Readonly<Record<string, string>>; readonly effect: string };
   readonly management?: ManagementPort;
+  /**
+   * Listeners for the protocol's other wire formats. Each has the settings `NAMEListen` and `NAMEAdvertise` in the
+   * protocol's section, and is on or off by itself. Their names differ from those of all other listeners.
+   */
+  readonly further?: readonly FurtherListener[];
+}
+
+export type FurtherListener = Omit<ListenerRow, "dev" | "management" | "further">;
+
+/** The first or a further listener of a protocol, with the names that follow from that. */
+export interface NamedListener extends ListenerRow {
+  readonly protocol: string;
+  /** Its option of `quire dev` and `quire init`, with which the flags of its settings begin too. */
+  readonly option: string;
+  /** The keys of its addresses among the protocol's settings. */
+  readonly keys: AddressNames;
+  /** The full names of those settings. */
+  readonly settingNames: AddressNames;
+}
+
+interface AddressNames {
+  readonly listen: string;
+  readonly advertise: string;
+}
+
+/** Returns the first listener of a protocol, and then its further ones. */
+export function namedListeners(first: ListenerRow): NamedListener[] {
+  const protocol = first.name;
+  const named = (row: ListenerRow, option: string, keys: AddressNames): NamedListener => ({
+    ...row,
+    protocol,
+    option,
+    keys,
+    settingNames: { listen: `${protocol}.${keys.listen}`, advertise: `${protocol}.${keys.advertise}` },
+  });
+  return [
+    named(first, protocol, { listen: "listen", advertise: "advertise" }),
+    ...(first.further ?? []).map((row) =>
+      named(row, `${protocol}-${row.name}`, { listen: `${row.name}Listen`, advertise: `${row.name}Advertise` }),
+    ),
+  ];
 }
 
 /** A second port of a protocol, for an HTTP API. Its address is not advertised. */

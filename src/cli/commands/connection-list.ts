@@ -16,7 +16,7 @@ import {
   sortedSubscriptions,
   subscriptionName,
 } from "../../console/web/model/connections.js";
-import { listeners } from "../../node/settings.js";
+import { allListeners } from "../../node/settings.js";
 import { command } from "../command-line/command.js";
 import { showReport, watchOption } from "../live/show-report.js";
 import { connectionOptions } from "../options/connection.js";
@@ -30,7 +30,7 @@ const ORDERS = {
   out: "bytesOut",
   requests: "requests",
 } as const satisfies Record<string, ConnectionOrder>;
-const PROTOCOLS = ["grpc", ...listeners.map(({ name }) => name)];
+const PROTOCOLS = ["grpc", ...allListeners.map(({ name }) => name)];
 const NAME_COLUMNS = 32;
 const SUBSCRIPTIONS_SHOWN = 2;
 

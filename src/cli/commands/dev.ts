@@ -1,6 +1,6 @@
 import { resolve } from "node:path";
-import { addressFields } from "../../base/cluster/listener-addresses.js";
-import type { ListenerRow } from "../../base/settings/protocol-settings.js";
+import { type AddressByProtocol, addressFields } from "../../base/cluster/listener-addresses.js";
+import type { NamedListener } from "../../base/settings/protocol-settings.js";
 import { systemClock } from "../../base/system-ports.js";
 import { listeners } from "../../node/settings.js";
 import { clientsOf } from "../../server/config/listeners.js";
@@ -11,7 +11,7 @@ import { readProfile } from "../access/profile.js";
 import { command } from "../command-line/command.js";
 import { onStopSignal, surviveClosedOutput } from "../command-line/signals.js";
 import { type DevConsole, startDevConsole } from "../local/dev-console.js";
-import { devListeners, managementOptions, servedListeners } from "../local/dev-listeners.js";
+import { avoidTakenPorts, devListeners, managementOptions, servedListeners } from "../local/dev-listeners.js";
 import { prepareDevTiers, tiersHint } from "../local/dev-tiers.js";
 import { warningText } from "../local/warning-text.js";
 import { listenerOptions } from "../options/listener-options.js";
@@ -94,14 +94,20 @@ export const devCommand = command({
     printMessage(`Starting ${BROKERS} brokers …`);
     const tiers = prepareDevTiers(folder, args.tiered, process.env);
     const listening = devListeners(served, process.env, args);
+    const { listenerPortBases, warnings } = await avoidTakenPorts(listening.listenerPortBases, {
+      args,
+      portBase,
+      brokers: BROKERS,
+    });
+    for (const warning of warnings) printMessage(warning);
     let devConsole: DevConsole | undefined;
     const cluster = await LocalCluster.start({
       folder,
       brokers: BROKERS,
       portBase,
       http: true,
-      ...listening,
-      flags: [...(listening.flags ?? []), ...tiers.flags],
+      listenerPortBases,
+      flags: [...listening.flags, ...tiers.flags],
       onLine: (nodeId, line) => {
         const text = args.verbose ? line : warningText(line);
         if (text !== undefined) printMessage(`broker ${nodeId}: ${text}`);
@@ -157,21 +163,29 @@ function stopRequest(): { readonly signal: AbortSignal; readonly requested: Prom
 
 interface Ready {
   readonly cluster: LocalCluster;
-  readonly served: readonly ListenerRow[];
+  readonly served: readonly NamedListener[];
   readonly folder: string;
   readonly tookMs: number;
   readonly consoleUrl: string;
 }
 
+const byName = (served: readonly NamedListener[], byOption: AddressByProtocol): AddressByProtocol =>
+  Object.fromEntries(
+    Object.entries(byOption).map(([key, address]) => [
+      served.find(({ option }) => option === key)?.name ?? key,
+      address,
+    ]),
+  );
+
 /** Scripts depend on the names of the fields. */
-const printReady = ({ cluster, folder, consoleUrl }: Ready): void =>
+const printReady = ({ cluster, served, folder, consoleUrl }: Ready): void =>
   printJson({
     consoleUrl,
     folder,
     brokers: cluster.brokers.map(({ nodeId, address, pid }) => ({
       nodeId,
       address,
-      ...addressFields(cluster.listenersOf(nodeId)),
+      ...addressFields(byName(served, cluster.listenersOf(nodeId))),
       pid,
     })),
   });
@@ -196,7 +210,7 @@ function reportReady(
 `);
   if (store !== undefined) print(tiersHint(store, flag));
   for (const listener of served)
-    print(`${clientsOf(listener)} connect with ${listener.connectWith(cluster.listenerAddresses(listener.name))}\n`);
+    print(`${clientsOf(listener)} connect with ${listener.connectWith(cluster.listenerAddresses(listener.option))}\n`);
   for (const { name, fullTitle, path } of served.flatMap(({ management }) => management ?? [])) {
     const urls = cluster.listenerAddresses(name).map((each) => `http://${each}${path}`);
     if (urls.length > 0) print(`${fullTitle} is at ${urls.join(" ")}\n`);
@@ -207,7 +221,7 @@ function reportReady(
       cluster.brokers.map(({ nodeId, address, pid }) => [
         nodeId,
         address,
-        ...served.map(({ name }) => cluster.listenersOf(nodeId)[name] ?? ""),
+        ...served.map(({ option }) => cluster.listenersOf(nodeId)[option] ?? ""),
         pid,
       ]),
     ),

@@ -3,7 +3,7 @@ import { isIP } from "node:net";
 import { join, resolve } from "node:path";
 import { isLoopbackHost } from "../../base/address.js";
 import { QuireError } from "../../base/errors.js";
-import type { ListenerRow } from "../../base/settings/protocol-settings.js";
+import type { NamedListener } from "../../base/settings/protocol-settings.js";
 import { PORT_DISTANCE } from "../../tools/local-cluster/port-base.js";
 import type { Holder } from "../certs/certificate.js";
 import { holderFiles } from "../certs/certificate-folder.js";
@@ -24,7 +24,7 @@ export interface BrokerPlan {
   /** The host on which the broker listens. */
   readonly listenHost: string;
   readonly ports: { readonly client: number; readonly peer: number; readonly http: number };
-  readonly listeners: readonly (ListenerRow & { readonly port: number })[];
+  readonly listeners: readonly (NamedListener & { readonly port: number })[];
   /** The folder into which `quire init` writes the broker's files. */
   readonly folder: string;
   /** The folder in which the running broker finds them. */

@@ -12,11 +12,13 @@ const scalar = (value: string): string => stringify(value, { lineWidth: 0, block
 export function settingsText(broker: BrokerPlan, { brokers }: ClusterPlan, administrator: string): string {
   const { nodeId, host, listenHost, ports, listeners, settingsFolder, dataFolder, auditFile } = broker;
   const file = (name: string): string => scalar(`${settingsFolder}/${name}`);
-  const section = (listener: BrokerPlan["listeners"][number]): string => `
-# The port for ${clientsOf(listener)}, with the same certificate and logins.
-${listener.name}:
-  listen: ${scalar(`${listenHost}:${listener.port}`)}
-`;
+  const section = (protocol: string): string => {
+    const own = listeners.filter((listener) => listener.protocol === protocol);
+    return `
+# The ${own.length === 1 ? "port" : "ports"} for ${own.map(clientsOf).join(" and ")}, with the same certificate and logins.
+${protocol}:
+${own.map(({ keys, port }) => `  ${keys.listen}: ${scalar(`${listenHost}:${port}`)}\n`).join("")}`;
+  };
   return `# Settings of broker ${nodeId}; \`quire config --config quire.yaml\` checks them and lists all others.
 nodeId: ${nodeId} # never changes
 dataFolder: ${scalar(dataFolder)}
@@ -32,7 +34,7 @@ ${brokers.map((peer) => `  - ${scalar(`${peer.nodeId}@${peer.host}:${peer.ports.
 # The console, metrics and probes, over HTTPS. Only the probes need no login.
 http:
   listen: ${scalar(`${listenHost}:${ports.http}`)}
-${listeners.map(section).join("")}
+${[...new Set(listeners.map(({ protocol }) => protocol))].map(section).join("")}
 # The broker reloads these files when they change. \`quire certs renew\` makes new ones.
 tls:
   certFile: ${file("broker.crt")}

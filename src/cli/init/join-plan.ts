@@ -136,8 +136,8 @@ function addressesAt(
       listeningAddresses(model).map(([setting, address]) => [setting, moved(address, listenHost(address))]),
     ),
     ...Object.fromEntries(
-      listenersOn(model).flatMap(({ name, advertise }) =>
-        advertise === "" ? [] : [[`${name}.advertise`, moved(advertise)]],
+      listenersOn(model).flatMap(({ settingNames, advertise }) =>
+        advertise === "" ? [] : [[settingNames.advertise, moved(advertise)]],
       ),
     ),
     advertise: moved(clientAddressOf(model)),

@@ -1,9 +1,12 @@
 import type { Options } from "yargs";
 import { assert } from "../../base/assert.js";
-import { listeners, settings } from "../../node/settings.js";
+import type { ListenerRow } from "../../base/settings/protocol-settings.js";
+import { allListeners, listeners, settings } from "../../node/settings.js";
+import { clientsOf } from "../../server/config/listeners.js";
 import { flagOf, variableOf } from "../../server/config/settings.js";
+import { isFree } from "../../tools/local-cluster/free-ports.js";
 import type { LocalClusterOptions } from "../../tools/local-cluster/local-cluster.js";
-import { checkPortBase } from "../../tools/local-cluster/port-base.js";
+import { checkPortBase, PORT_DISTANCE } from "../../tools/local-cluster/port-base.js";
 import { type ChosenListener, chosenListeners } from "../options/listener-options.js";
 import { openFlags } from "./open-settings.js";
 
@@ -20,12 +23,22 @@ export const managementOptions: Readonly<Record<string, Options>> = Object.fromE
 
 type Args = Readonly<Record<string, unknown>>;
 
-/** Returns the listeners that `quire dev` serves. @throws QuireError INVALID_FIELD */
+/**
+ * Returns the listeners that `quire dev` serves. The first listener of a protocol brings the further ones along.
+ *
+ * @throws QuireError INVALID_FIELD
+ */
 export function servedListeners(args: Args): ChosenListener[] {
   const implied = listeners.filter(
     ({ management }) => management !== undefined && args[`${management.name}-port-base`] !== undefined,
   );
-  return chosenListeners({ ...args, ...Object.fromEntries(implied.map(({ name }) => [name, true])) });
+  const further = allListeners.filter(({ protocol, option }) => option !== protocol && isAskedFor(protocol, args));
+  const options = [...implied.map(({ name }) => name), ...further.map(({ option }) => option)];
+  return chosenListeners({ ...args, ...Object.fromEntries(options.map((option) => [option, true])) });
+}
+
+function isAskedFor(option: string, args: Args): boolean {
+  return args[option] === true || args[`${option}-port-base`] !== undefined;
 }
 
 /** Returns the options with which the brokers of `quire dev` serve the chosen listeners, and no others. */
@@ -33,13 +46,57 @@ export const devListeners = (
   chosen: readonly ChosenListener[],
   environment: NodeJS.ProcessEnv,
   args: Args = {},
-): Pick<LocalClusterOptions, "listenerPortBases" | "flags"> => ({
+): Required<Pick<LocalClusterOptions, "listenerPortBases" | "flags">> => ({
   listenerPortBases: Object.fromEntries([
-    ...chosen.map(({ name, portBase }) => [name, portBase]),
+    ...chosen.map(({ option, portBase }) => [option, portBase]),
     ...chosen.flatMap((row) => managementPorts(row, args)),
   ]),
-  flags: [...openFlags(environment, chosen), ...chosen.flatMap((listener) => devFlags(listener, environment))],
+  flags: [
+    ...openFlags(environment, chosen),
+    ...listeners
+      .filter(({ name }) => chosen.some(({ protocol }) => protocol === name))
+      .flatMap((row) => devFlags(row, environment)),
+  ],
 });
+
+type PortBases = NonNullable<LocalClusterOptions["listenerPortBases"]>;
+
+/**
+ * Replaces the usual ports of a listener that nobody has asked for by free ones, if they are taken or likely meant for
+ * another cluster. Such a port must not stop the command.
+ *
+ * @param portBase the first port for Quire's own clients
+ */
+export async function avoidTakenPorts(
+  wanted: PortBases,
+  { args, portBase, brokers }: { readonly args: Args; readonly portBase: number; readonly brokers: number },
+): Promise<{ readonly listenerPortBases: PortBases; readonly warnings: readonly string[] }> {
+  const portsFrom = (first: number | "free"): number[] =>
+    first === "free" ? [] : Array.from({ length: brokers }, (_, at) => first + at);
+  const extras = allListeners.flatMap(({ management, ...row }) => [
+    ...(row.option === row.protocol ? [] : [{ ...row, users: clientsOf(row) }]),
+    ...(management === undefined ? [] : [{ ...row, option: management.name, users: management.fullTitle }]),
+  ]);
+  const listenerPortBases = { ...wanted };
+  const warnings: string[] = [];
+  for (const { protocol, option, users } of extras) {
+    const first = wanted[option];
+    if (typeof first !== "number" || isAskedFor(option, args)) continue;
+    const others = Object.entries(wanted).flatMap(([name, base]) => (name === option ? [] : [base]));
+    const own = [portBase - PORT_DISTANCE, portBase, portBase + PORT_DISTANCE, ...others].flatMap(portsFrom);
+    const isUsable = await Promise.all(portsFrom(first).map((port) => !own.includes(port) && isFree(port)));
+    const isFirstMoved = wanted[protocol] !== listeners.find(({ name }) => name === protocol)?.usualPort;
+    if (isUsable.every(Boolean) && !isFirstMoved) continue;
+    // Two clusters that start at the same time would both find the usual ports free.
+    const why = isFirstMoved ? `--${protocol}-port-base is given` : `port ${first + isUsable.indexOf(false)} is in use`;
+    listenerPortBases[option] = "free";
+    warnings.push(
+      `Warning: ${why}, so the ports for ${users} are not ${first} to ${first + brokers - 1}, ` +
+        `and change with each start. Choose them with --${option}-port-base.`,
+    );
+  }
+  return { listenerPortBases, warnings };
+}
 
 /**
  * A management port comes with its listener. If the listener does not use its usual ports, it takes free ones, so that
@@ -53,7 +110,7 @@ function managementPorts({ management, portBase, usualPort }: ChosenListener, ar
 }
 
 /** A variable of the user wins over the table. */
-const devFlags = ({ name, dev }: ChosenListener, environment: NodeJS.ProcessEnv): string[] =>
+const devFlags = ({ name, dev }: ListenerRow, environment: NodeJS.ProcessEnv): string[] =>
   Object.entries(dev?.settings ?? {}).flatMap(([key, value]) => {
     const setting = `${name}.${key}`;
     assert(Object.hasOwn(settings, setting), () => `${setting} in the table of listeners is a setting`);

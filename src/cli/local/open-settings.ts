@@ -3,7 +3,7 @@
  * production.
  */
 import type { Setting } from "../../base/settings/kinds.js";
-import type { ListenerRow } from "../../base/settings/protocol-settings.js";
+import type { NamedListener } from "../../base/settings/protocol-settings.js";
 import { listeners, settings } from "../../node/settings.js";
 import { isListenerAddress } from "../../server/config/listeners.js";
 import { flagOf, variableOf } from "../../server/config/settings.js";
@@ -15,11 +15,11 @@ const OVERRIDDEN = /^((tls|auth|jwt|audit|security)\.|(advertise|peerAdvertise|j
  * Returns flags that undo the settings of security and of advertised addresses that `environment` may contain, and turn
  * off all listeners but `served`.
  */
-export function openFlags(environment: NodeJS.ProcessEnv, served: readonly ListenerRow[] = []): string[] {
+export function openFlags(environment: NodeJS.ProcessEnv, served: readonly NamedListener[] = []): string[] {
   const mayBeSet = (name: string): boolean =>
     environment["QUIRE_CONFIG"] !== undefined || environment[variableOf(name)] !== undefined;
-  const kept = served.flatMap(({ name, management }) => [
-    `${name}.listen`,
+  const kept = served.flatMap(({ name, settingNames, management }) => [
+    settingNames.listen,
     ...(management === undefined ? [] : [`${name}.${management.key}`]),
   ]);
   return Object.entries(settings)

@@ -1,11 +1,11 @@
 /** The options `--NAME` and `--NAME-port-base` with which `quire dev` and `quire init` turn a listener on. */
 import type { Options } from "yargs";
-import type { ListenerRow } from "../../base/settings/protocol-settings.js";
-import { listeners } from "../../node/settings.js";
+import type { NamedListener } from "../../base/settings/protocol-settings.js";
+import { allListeners } from "../../node/settings.js";
 import { clientsOf } from "../../server/config/listeners.js";
 import { checkPortBase } from "../../tools/local-cluster/port-base.js";
 
-export interface ChosenListener extends ListenerRow {
+export interface ChosenListener extends NamedListener {
   readonly portBase: number;
 }
 
@@ -17,11 +17,14 @@ interface PortTexts {
 }
 
 export function listenerOptions({ usual, other }: PortTexts): Readonly<Record<string, Options>> {
-  const options = listeners.flatMap((row): [string, Options][] => [
-    [row.name, { type: "boolean", default: false, describe: `Also serve ${clientsOf(row)}, ${usual(row.usualPort)}` }],
+  const options = allListeners.flatMap((row): [string, Options][] => [
     [
-      `${row.name}-port-base`,
-      { type: "number", requiresArg: true, describe: `${other} for ${clientsOf(row)}; implies --${row.name}` },
+      row.option,
+      { type: "boolean", default: false, describe: `Also serve ${clientsOf(row)}, ${usual(row.usualPort)}` },
+    ],
+    [
+      `${row.option}-port-base`,
+      { type: "number", requiresArg: true, describe: `${other} for ${clientsOf(row)}; implies --${row.option}` },
     ],
   ]);
   return Object.fromEntries(options);
@@ -29,8 +32,8 @@ export function listenerOptions({ usual, other }: PortTexts): Readonly<Record<st
 
 /** @throws QuireError INVALID_FIELD */
 export const chosenListeners = (args: Readonly<Record<string, unknown>>): ChosenListener[] =>
-  listeners.flatMap((row) => {
-    const option = `${row.name}-port-base`;
-    const portBase = args[option] ?? (args[row.name] === true ? row.usualPort : undefined);
+  allListeners.flatMap((row) => {
+    const option = `${row.option}-port-base`;
+    const portBase = args[option] ?? (args[row.option] === true ? row.usualPort : undefined);
     return portBase === undefined ? [] : [{ ...row, portBase: checkPortBase(Number(portBase), `--${option}`) }];
   });

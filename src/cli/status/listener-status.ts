@@ -1,8 +1,8 @@
 /** What `quire cluster status` says about the listeners of the brokers. */
 
-import type { ListenerRow } from "../../base/settings/protocol-settings.js";
+import type { NamedListener } from "../../base/settings/protocol-settings.js";
 import type { ClusterDescription } from "../../client/index.js";
-import { listeners } from "../../node/settings.js";
+import { allListeners } from "../../node/settings.js";
 import { clientsOf } from "../../server/config/listeners.js";
 
 type Broker = Pick<ClusterDescription["brokers"][number], "nodeId" | "listeners">;
@@ -20,7 +20,7 @@ export function listenerAdvice({
   readonly featureLevel: number;
 }): string[] {
   const served = servedProtocols(brokers);
-  return listeners.flatMap((row) => {
+  return allListeners.flatMap((row) => {
     if (!served.includes(row.name)) return [];
     if (featureLevel < row.featureLevel)
       return [
@@ -31,7 +31,7 @@ export function listenerAdvice({
   });
 }
 
-function unreachableLeaders(row: ListenerRow, brokers: readonly Broker[]): string[] {
+function unreachableLeaders(row: NamedListener, brokers: readonly Broker[]): string[] {
   const addressOf = (broker: Broker): string | undefined => broker.listeners?.[row.name];
   return [...new Set(brokers.map(addressOf))].flatMap((address) => {
     const ids = brokers.filter((broker) => addressOf(broker) === address).map(({ nodeId }) => nodeId);
@@ -39,12 +39,12 @@ function unreachableLeaders(row: ListenerRow, brokers: readonly Broker[]): strin
     if (address === undefined)
       return [
         `${clientsOf(row)} cannot reach the partitions that these brokers lead: ${named}. ` +
-          `Set ${row.name}.listen on them too.`,
+          `Set ${row.settingNames.listen} on them too.`,
       ];
     if (ids.length === 1) return [];
     return [
       `${clientsOf(row)} reach only one of the brokers ${named}, which all advertise ${address}. ` +
-        `Give each its own ${row.name}.advertise.`,
+        `Give each its own ${row.settingNames.advertise}.`,
     ];
   });
 }

@@ -109,9 +109,11 @@ function listenerAddressing({ config }: Resolved): string[] {
       .filter(([, other], at) => isListenerAddress(config.protocols, setting) && at < place && collide(listen, other))
       .map(([other]) => `${setting} and ${other} are both port ${portOf(listen)}; set different ports`),
   );
-  const wildcards = listenersOn(config).flatMap(({ name, listen, advertise, usualPort }) => {
+  const wildcards = listenersOn(config).flatMap(({ settingNames, listen, advertise, usualPort }) => {
     const remedy = `set it to this machine's name, such as broker-1.example:${portOf(listen) || usualPort}`;
-    return isWildcard(advertise) ? `${name}.advertise is ${advertise}, which no client can dial; ${remedy}` : [];
+    return isWildcard(advertise)
+      ? `${settingNames.advertise} is ${advertise}, which no client can dial; ${remedy}`
+      : [];
   });
   return [...collisions, ...wildcards];
 }

@@ -1,33 +1,38 @@
 import { address, type Setting } from "../../base/settings/kinds.js";
-import type { ListenerRow, ProtocolSettings, SettingsByName } from "../../base/settings/protocol-settings.js";
+import {
+  type NamedListener,
+  namedListeners,
+  type ProtocolSettings,
+  type SettingsByName,
+} from "../../base/settings/protocol-settings.js";
 
 /**
- * Returns the settings of the protocols by their full names. Those of each protocol begin with `NAME.listen` and
- * `NAME.advertise`.
+ * Returns the settings of the protocols by their full names. Those of each protocol begin with the addresses of its
+ * listeners.
  */
 export const listenerSettings = (protocols: readonly ProtocolSettings[]): SettingsByName =>
   Object.fromEntries(
     protocols.flatMap((row) =>
-      Object.entries({ ...addressSettings(row), ...row.settings }).map(([key, setting]) => [
-        `${row.name}.${key}`,
-        setting,
-      ]),
+      [
+        ...namedListeners(row).flatMap((listener) => Object.entries(addressSettings(listener))),
+        ...Object.entries(row.settings),
+      ].map(([key, setting]) => [`${row.name}.${key}`, setting]),
     ),
   );
 
-const addressSettings = ({ name, title }: ListenerRow): Record<string, Setting<string>> => ({
-  listen: address({
+const addressSettings = ({ title, keys, settingNames }: NamedListener): Record<string, Setting<string>> => ({
+  [keys.listen]: address({
     default: "off",
     portMin: 0,
     canBeOff: true,
     doc: `Address on which this broker listens for ${title} clients. off: disabled.`,
   }),
-  advertise: address({
+  [keys.advertise]: address({
     default: "",
     portMin: 1,
     optional: true,
     doc:
       `Address at which ${title} clients reach this broker. ` +
-      `Defaults to \`${name}.listen\`, with the host of \`advertise\` in place of 0.0.0.0.`,
+      `Defaults to \`${settingNames.listen}\`, with the host of \`advertise\` in place of 0.0.0.0.`,
   }),
 });

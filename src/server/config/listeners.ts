@@ -3,6 +3,8 @@ import {
   type HasProtocols,
   type ListenerRow,
   type ManagementPort,
+  type NamedListener,
+  namedListeners,
   type ProtocolSettings,
   sectionOf,
 } from "../../base/settings/protocol-settings.js";
@@ -10,13 +12,12 @@ import {
 export const clientsOf = ({ title }: ListenerRow): string => `${title}'s clients`;
 
 /** Returns the keys of a protocol's settings that are addresses of the broker. */
-export const addressKeysOf = ({ management }: ListenerRow): string[] => [
-  "listen",
-  "advertise",
-  ...(management === undefined ? [] : [management.key]),
+export const addressKeysOf = (row: ListenerRow): string[] => [
+  ...namedListeners(row).flatMap(({ keys }) => [keys.listen, keys.advertise]),
+  ...(row.management === undefined ? [] : [row.management.key]),
 ];
 
-/** Whether a setting is `NAME.listen` or `NAME.advertise` of a listener, or the address of its management port. */
+/** Whether a setting is an address of one of these protocols, such as `NAME.listen`. */
 export const isListenerAddress = (listeners: readonly ListenerRow[], setting: string): boolean =>
   listeners.some((row) => addressKeysOf(row).some((key) => setting === `${row.name}.${key}`));
 
@@ -25,14 +26,16 @@ export const addressOf = (config: HasProtocols, protocol: ProtocolSettings, key:
   String(sectionOf(config, protocol)[key]);
 
 /** A row with the values of its two settings. */
-export type ConfiguredListener = ListenerRow & { readonly listen: string; readonly advertise: string };
+export type ConfiguredListener = NamedListener & { readonly listen: string; readonly advertise: string };
 
 export const listenersOf = (config: HasProtocols): ConfiguredListener[] =>
-  config.protocols.map((row) => ({
-    ...row,
-    listen: sectionOf(config, row).listen,
-    advertise: sectionOf(config, row).advertise,
-  }));
+  config.protocols.flatMap((protocol) =>
+    namedListeners(protocol).map((row) => ({
+      ...row,
+      listen: addressOf(config, protocol, row.keys.listen),
+      advertise: addressOf(config, protocol, row.keys.advertise),
+    })),
+  );
 
 export const listenersOn = (config: HasProtocols): ConfiguredListener[] =>
   listenersOf(config).filter(({ listen }) => listen !== "off");

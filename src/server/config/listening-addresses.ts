@@ -9,5 +9,5 @@ export const listeningAddresses = (config: Config): NamedAddress[] => [
   ["peerListen", config.peerListen],
   ...(config.http.listen === "off" ? [] : [["http.listen", config.http.listen] as const]),
   ...managementPortsOn(config).map(({ setting, listen }): NamedAddress => [setting, listen]),
-  ...listenersOn(config).map(({ name, listen }): NamedAddress => [`${name}.listen`, listen]),
+  ...listenersOn(config).map(({ settingNames, listen }): NamedAddress => [settingNames.listen, listen]),
 ];

@@ -30,7 +30,7 @@ function portProblems(config: Config): string[] {
   const hasPort = ([, address]: NamedAddress): boolean => portOf(address) > 0;
   const listening = listeningAddresses(config).filter(hasPort);
   const founder = peers.find((peer) => peer.nodeId === nodeId)?.address ?? "";
-  const ofListeners = Object.fromEntries(listenersOf(config).map((row) => [`${row.name}.advertise`, row.advertise]));
+  const ofListeners = Object.fromEntries(listenersOf(config).map((row) => [row.settingNames.advertise, row.advertise]));
   const advertised = Object.entries({ advertise, peerAdvertise, ...ofListeners, peers: founder }).filter(hasPort);
   const ports = ([name, address]: NamedAddress): string =>
     `${portOf(address)} to ${portOf(address) + processes - 1} (${name})`;

@@ -23,9 +23,9 @@ export const portsOf = (config: Config): PortDirectory => ({
     managementPortsOf(config).map(({ name, fullTitle, setting, listen }) => [name, entry(fullTitle, setting, listen)]),
   ),
   ...Object.fromEntries(
-    listenersOf(config).map(({ name, title, listen, advertise }) => [
+    listenersOf(config).map(({ name, title, settingNames, listen, advertise }) => [
       name,
-      entry(`${title} clients`, `${name}.listen`, listen, advertise),
+      entry(`${title} clients`, settingNames.listen, listen, advertise),
     ]),
   ),
 });

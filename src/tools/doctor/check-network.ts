@@ -44,8 +44,7 @@ export async function checkOwnAddresses(config: Config, isRunning: boolean): Pro
     ["Clients", clientAddressOf(config), "listen and advertise"],
     ["Other brokers", peerAddressOf(config), "peerListen, peerAdvertise and peers"],
     ...listenersOn(config).map(
-      (one) =>
-        [clientsOf(one), advertisedAddress(config, one), `${one.name}.listen and ${one.name}.advertise`] as const,
+      (one) => [clientsOf(one), advertisedAddress(config, one), Object.values(one.settingNames).join(" and ")] as const,
     ),
   ] as const;
   for (const [who, address, settings] of advertised.filter(([, address]) => !address.endsWith(":0"))) {

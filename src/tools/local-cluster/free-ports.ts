@@ -3,7 +3,7 @@ import { assert } from "../../base/assert.js";
 import { QuireError } from "../../base/errors.js";
 
 /** Whether a server can listen on a port of the loopback interface now. */
-const isFree = (port: number): Promise<boolean> =>
+export const isFree = (port: number): Promise<boolean> =>
   new Promise((resolve) => {
     const server = createServer();
     server.once("error", () => resolve(false));

@@ -8,6 +8,7 @@ import type { Socket } from "node:net";
 const TEXT = "text/plain; charset=utf-8";
 const AMQP = { methodFrame: 1, frameEnd: 0xce, connection: 10, start: 10, close: 50, notAllowed: 530 } as const;
 const MQTT = { connack: 0x20, serverUnavailable: 3, useAnotherServer: 0x9c, reasonString: 0x1f } as const;
+const REMOTING = { systemError: 1, response: 1, opaqueAt: 13 } as const;
 
 const uint16 = (value: number): number[] => [value >> 8, value & 0xff];
 const sized32 = (bytes: readonly number[]): number[] => [0, 0, ...uint16(bytes.length), ...bytes];
@@ -59,6 +60,22 @@ export const answers = {
       ? [MQTT.useAnotherServer, ...mqttSized([MQTT.reasonString, ...uint16(reason.length), ...reason])]
       : [MQTT.serverUnavailable];
     socket.end(Buffer.from([MQTT.connack, ...mqttSized([0, ...result])]));
+  },
+  /** Clients read a JSON header whichever format they have sent. `opaque` is the number of their request. */
+  remoting(socket, remark, greeting) {
+    const opaque =
+      greeting[4] === 0
+        ? Number(/"opaque":(-?\d{1,10})/.exec(greeting.toString("latin1"))?.[1] ?? 0)
+        : Buffer.concat([greeting], REMOTING.opaqueAt + 4).readInt32BE(REMOTING.opaqueAt);
+    const header = {
+      code: REMOTING.systemError,
+      flag: REMOTING.response,
+      language: "JAVA",
+      opaque,
+      remark,
+      version: 0,
+    };
+    socket.end(Buffer.from(sized32(sized32([...Buffer.from(JSON.stringify(header))]))));
   },
   /** ApiVersions has no room for a text, and every error code would name another cause. */
   kafka(socket) {

@@ -91,7 +91,7 @@ test("each listener that is on gets a port of the brokers and the services, with
   skip,
 }, async () => {
   const flags = [
-    "--set=settings.kafka.listen=0.0.0.0:9092,settings.pigeon.listen=[::]:7070,settings.owl.listen=off,settings.amqp.managementListen=0.0.0.0:15672,settings.http.listen=0.0.0.0:80,settings.newCluster=true",
+    "--set=settings.kafka.listen=0.0.0.0:9092,settings.pigeon.listen=[::]:7070,settings.owl.listen=off,settings.owl.nightListen=0.0.0.0:7071,settings.owl.dayListen=off,settings.amqp.managementListen=0.0.0.0:15672,settings.http.listen=0.0.0.0:80,settings.newCluster=true",
   ];
   const objects = parseAllDocuments(await run(template(IMAGE, ...flags))).map((document) => document.toJS());
   const ports: { name: string; port?: number; containerPort?: number }[][] = [
@@ -103,7 +103,7 @@ test("each listener that is on gets a port of the brokers and the services, with
       .map(({ name, port, containerPort }) => `${name} ${port ?? containerPort}`)
       .filter((port) => !/ 9[678]01$/.test(port)),
   );
-  assert.deepEqual(added, Array(3).fill(["amqp-management 15672", "kafka 9092", "pigeon 7070"]));
+  assert.deepEqual(added, Array(3).fill(["amqp-management 15672", "kafka 9092", "night 7071", "pigeon 7070"]));
 });
 
 test("further settings add to those of the chart, and cannot turn logins off", { skip }, async () => {

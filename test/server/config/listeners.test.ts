@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { PROTOCOL_NAME } from "../../../src/base/cluster/listener-addresses.js";
-import { listeners, settingNames } from "../../../src/node/settings.js";
+import { allListeners, listeners, settingNames } from "../../../src/node/settings.js";
 
 test("a new row is enough for the settings, their checks, the doctor, and the commands dev, init and cluster status", async () => {
   const claims = fileURLToPath(new URL("invented-listener/claims-program.js", import.meta.url));
@@ -20,6 +20,8 @@ test("the rule by which the Helm chart finds listeners gives the rows of the tab
     found,
     listeners.map(({ name }) => name),
   );
-  for (const name of found)
+  const further = settingNames.flatMap((setting) => /^\w+\.(?!management)(\w+)Listen$/.exec(setting)?.[1] ?? []);
+  assert.deepEqual([...found, ...further].sort(), [...new Set(allListeners.map(({ name }) => name))].sort());
+  for (const name of [...found, ...further])
     assert.ok(PROTOCOL_NAME.test(name) && !["clients", "brokers", "console"].includes(name), name);
 });

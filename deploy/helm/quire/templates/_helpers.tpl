@@ -108,13 +108,16 @@ securityContext:
 {{- mergeOverwrite (deepCopy .Values.settings) $own | toYaml -}}
 {{- end }}
 
-{{/* The port of each listener that is on, by its name, as JSON. Apart from http, every section of the settings that has `listen` is a listener, and `managementListen` adds a port. */}}
+{{/* The port of each listener that is on, by its name, as JSON. Apart from http, every section of the settings that has `listen` is a listener, and each `NAMEListen` in it adds a port. */}}
 {{- define "quire.listenerPorts" -}}
 {{- $ports := dict -}}
 {{- range $name, $section := omit .Values.settings "http" -}}
 {{- if kindIs "map" $section -}}
 {{- with regexFind "[0-9]+$" (get $section "listen" | toString) }}{{ $_ := set $ports $name . }}{{ end -}}
 {{- with regexFind "[0-9]+$" (get $section "managementListen" | toString) }}{{ $_ := set $ports (printf "%s-management" $name) . }}{{ end -}}
+{{- range $key, $address := omit $section "managementListen" -}}
+{{- if hasSuffix "Listen" $key }}{{ with regexFind "[0-9]+$" (toString $address) }}{{ $_ := set $ports (trimSuffix "Listen" $key) . }}{{ end }}{{ end -}}
+{{- end -}}
 {{- end -}}
 {{- end -}}
 {{- toJson $ports -}}

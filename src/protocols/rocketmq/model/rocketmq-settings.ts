@@ -1,7 +1,8 @@
-/** The listener and the settings of RocketMQ. */
-import { ROCKETMQ_LEVEL } from "../../../base/feature-level.js";
+/** The listeners and the settings of RocketMQ. */
+import { REMOTING_LEVEL, ROCKETMQ_LEVEL } from "../../../base/feature-level.js";
 import { duration, integer, yesOrNo } from "../../../base/settings/kinds.js";
 import {
+  type FurtherListener,
   type HasProtocols,
   type ProtocolSettings,
   type SectionOf,
@@ -10,6 +11,16 @@ import {
 
 const SECOND_MS = 1000;
 const DAY_MS = 86_400_000;
+
+/** The port of the Remoting protocol, which clients use as their name server and as their broker. */
+export const ROCKETMQ_REMOTING: FurtherListener = {
+  name: "remoting",
+  title: "RocketMQ Remoting",
+  usualPort: 9876,
+  featureLevel: REMOTING_LEVEL,
+  clientsFindLeaders: false,
+  connectWith: (addresses) => `NAMESRV_ADDR="${addresses.join(";")}"`,
+};
 
 const settings = {
   autoCreateTopics: yesOrNo({
@@ -45,6 +56,7 @@ export const rocketmqSettings: ProtocolSettings = {
   connectWith: (addresses) => `endpoints=${addresses.join(";")}`,
   // RocketMQ's clients have no call that creates a topic.
   dev: { settings: { autoCreateTopics: "true" }, effect: "missing topics are created for them" },
+  further: [ROCKETMQ_REMOTING],
   settings,
 };
 
