@@ -12,6 +12,10 @@ export const RocketmqHeader = {
   traceContext: "rocketmq-trace-context",
   deliveryMs: "rocketmq-delivery-ms",
   priority: "rocketmq-priority",
+  /** The number that a Remoting producer may attach. Absent if it is 0. */
+  flag: "rocketmq-flag",
+  /** How often a Remoting consumer has returned the message. Absent if it is 0. */
+  reconsumeTimes: "rocketmq-reconsume-times",
   /** The user properties that have no header of their own, as a JSON object. */
   moreProperties: "rocketmq-properties",
   /** Marks the record of a recall, and has the id of the recalled message. */

@@ -1,10 +1,6 @@
 /** Converts between RocketMQ messages and records. docs/rocketmq.md lists the headers. */
-import { isUtf8 } from "node:buffer";
-import { hash } from "node:crypto";
 import { unzipSync } from "node:zlib";
-import { isJsonObject } from "../../../base/is-json-object.js";
-import { limits, queueLimits } from "../../../base/limits.js";
-import { DEAD_LETTER_HEADER } from "../../../base/queues/dead-letter-headers.js";
+import { queueLimits } from "../../../base/limits.js";
 import { type JobOptions, NO_JOB_OPTIONS } from "../../../base/queues/job-options.js";
 import type { PlainRecord } from "../../../server/routing/plain-record.js";
 import { checkMessage } from "./check-message.js";
@@ -22,17 +18,20 @@ import {
 } from "./messages.js";
 import { clientNameOf, topicOf } from "./names.js";
 import { recallableJob } from "./recall.js";
+import {
+  addHeader,
+  addUserProperties,
+  type Header,
+  keysOf,
+  keysText,
+  md5Of,
+  numberOf,
+  type ReadRecord,
+  readHeaders,
+  TIME_MS_MAX,
+  textOf,
+} from "./record-headers.js";
 import { Code, Refusal } from "./status.js";
-
-type Header = PlainRecord["headers"][number];
-
-/** A record of any protocol. */
-interface ReadRecord {
-  readonly key?: Buffer | undefined;
-  readonly value?: Buffer | undefined;
-  readonly headers: readonly (Header & { readonly isNull?: boolean | undefined })[];
-  readonly timestampMs: number;
-}
 
 interface Place {
   readonly topic: Resource;
@@ -40,16 +39,6 @@ interface Place {
   readonly offset: number;
 }
 
-/** Leaves room for the system properties and for the headers of a dead letter, which would displace others. */
-const PROPERTY_HEADERS_MAX = limits.headersPerRecord - 20;
-/**
- * Brokers and clients act on headers with these prefixes, so a user property must not set them. Not all protocols can
- * carry an empty name.
- */
-const RESERVED = /^(rocketmq|mqtt|amqp|quire)-|^$/;
-const OWN_HEADERS: ReadonlySet<string> = new Set(Object.values(RocketmqHeader));
-/** The end of the year 9999. A later time makes the Java client fail the whole receive. */
-const TIME_MS_MAX = 253_402_300_799_999;
 const INT32_MAX = 0x7fff_ffff;
 const EMPTY = Buffer.alloc(0);
 
@@ -65,24 +54,15 @@ export function recordOf(
   const system = checkMessage(message, nowMs);
   const { keys, bornTimestamp, deliveryTimestamp, messageGroup } = system;
   const headers: Header[] = [];
-  const add = (key: string, value: string | number | null | undefined): void => {
-    if (value != null && value !== "") headers.push({ key, value: Buffer.from(String(value)) });
-  };
-  add(RocketmqHeader.id, system.messageId);
-  add(RocketmqHeader.tag, system.tag);
-  add(RocketmqHeader.keys, keys.some((key) => /^$|^\[| /.test(key)) ? JSON.stringify(keys) : keys.join(" "));
-  add(RocketmqHeader.bornMs, bornTimestamp && msOf(bornTimestamp));
-  add(RocketmqHeader.bornHost, system.bornHost);
-  add(RocketmqHeader.traceContext, system.traceContext);
-  add(RocketmqHeader.deliveryMs, deliveryTimestamp && msOf(deliveryTimestamp));
-  add(RocketmqHeader.priority, system.priority);
-  const headersMax = headers.length + PROPERTY_HEADERS_MAX;
-  const more: [string, string][] = [];
-  for (const [key, text] of Object.entries(message.userProperties)) {
-    if (headers.length === headersMax || RESERVED.test(key)) more.push([key, text]);
-    else headers.push({ key, value: Buffer.from(text) });
-  }
-  if (more.length > 0) add(RocketmqHeader.moreProperties, JSON.stringify(Object.fromEntries(more)));
+  addHeader(headers, RocketmqHeader.id, system.messageId);
+  addHeader(headers, RocketmqHeader.tag, system.tag);
+  addHeader(headers, RocketmqHeader.keys, keysText(keys));
+  addHeader(headers, RocketmqHeader.bornMs, bornTimestamp && msOf(bornTimestamp));
+  addHeader(headers, RocketmqHeader.bornHost, system.bornHost);
+  addHeader(headers, RocketmqHeader.traceContext, system.traceContext);
+  addHeader(headers, RocketmqHeader.deliveryMs, deliveryTimestamp && msOf(deliveryTimestamp));
+  addHeader(headers, RocketmqHeader.priority, system.priority);
+  addUserProperties(headers, Object.entries(message.userProperties));
   const value = plainBody(message.body, system.bodyEncoding, bodyBytesMax);
   const record = { value, headers, job: jobOf(system, value, nowMs) };
   return messageGroup ? { key: Buffer.from(messageGroup), ...record } : record;
@@ -134,40 +114,23 @@ const tooLarge = (size: string, bytesMax: number): Refusal =>
  * @param onShortened called if a header is left out, because it is null, has no valid value, or has the name of a later
  *   one
  */
-export function messageOf(
-  { key, value: body = EMPTY, headers, timestampMs }: ReadRecord,
-  { topic, partition, offset }: Place,
-  onShortened?: () => void,
-) {
-  const own = new Map<string, string>();
-  const userProperties: Record<string, string> = Object.create(null);
-  for (const { key: name, value, isNull } of headers) {
-    if (isNull === true) continue;
-    if (OWN_HEADERS.has(name)) own.set(name, textOf(value));
-    else userProperties[wellFormed(name)] = textOf(value);
-  }
-  let isShortened = own.size + Object.keys(userProperties).length < headers.length;
-  // Read before the remaining properties are added, with which a producer could pose as a dead letter.
-  const originTopic = userProperties[`${DEAD_LETTER_HEADER}topic`];
-  const origin =
-    originTopic &&
-    ["topic", "partition", "offset", "timestamp-ms"].map((name) => userProperties[DEAD_LETTER_HEADER + name]);
-  const messageId =
-    own.get(RocketmqHeader.id) || md5Of((origin || [topicOf(topic), partition, offset, timestampMs]).join());
-  const more = jsonOf(own.get(RocketmqHeader.moreProperties));
-  for (const [name, text] of Object.entries(isJsonObject(more) ? more : {})) {
-    if (typeof text === "string" && userProperties[wellFormed(name)] === undefined)
-      userProperties[wellFormed(name)] = wellFormed(text);
-    else isShortened = true;
-  }
-  const storeMs = Math.min(Math.max(timestampMs, 0), TIME_MS_MAX);
+export function messageOf(record: ReadRecord, { topic, partition, offset }: Place, onShortened?: () => void) {
+  const { key, value: body = EMPTY } = record;
+  const { own, userProperties, messageId, originTopic, storeMs, isShortened } = readHeaders(record, () => [
+    topicOf(topic),
+    partition,
+    offset,
+  ]);
   const deliveryMs = numberOf(own.get(RocketmqHeader.deliveryMs), TIME_MS_MAX);
   const priority = numberOf(own.get(RocketmqHeader.priority), INT32_MAX);
   const bornMs = numberOf(own.get(RocketmqHeader.bornMs), TIME_MS_MAX);
-  const isInvalid = (name: string, parsed: unknown): boolean => !parsed && parsed !== 0 && own.has(name);
-  isShortened ||=
-    isInvalid(RocketmqHeader.moreProperties, isJsonObject(more)) || isInvalid(RocketmqHeader.bornMs, bornMs);
-  if (isShortened || isInvalid(RocketmqHeader.deliveryMs, deliveryMs) || isInvalid(RocketmqHeader.priority, priority))
+  const isInvalid = (name: string, parsed: unknown): boolean => parsed === undefined && own.has(name);
+  if (
+    isShortened ||
+    isInvalid(RocketmqHeader.bornMs, bornMs) ||
+    isInvalid(RocketmqHeader.deliveryMs, deliveryMs) ||
+    isInvalid(RocketmqHeader.priority, priority)
+  )
     onShortened?.();
   const messageGroup = key?.length ? textOf(key) : undefined;
   const systemProperties: Init<SystemProperties> = {
@@ -196,27 +159,4 @@ export function messageOf(
     deadLetterQueue: originTopic ? { topic: clientNameOf(originTopic, topic), messageId } : undefined,
   };
   return { topic, userProperties, systemProperties, body } satisfies Init<Message>;
-}
-
-const md5Of = (data: string | Buffer): string => hash("md5", data).toUpperCase();
-
-/** Clients cannot decode a response with invalid UTF-8 in a string. */
-const textOf = (bytes: Buffer): string => (isUtf8(bytes) ? bytes.toString() : `base64:${bytes.toString("base64")}`);
-const wellFormed = (text: string): string => text.replace(/\p{Surrogate}/gu, "\ufffd");
-
-const numberOf = (text: string | undefined, max: number): number | undefined =>
-  text && /^\d+$/.test(text) && Number(text) <= max ? Number(text) : undefined;
-
-function keysOf(text: string | undefined): string[] {
-  if (!text) return [];
-  const list = text.startsWith("[") ? jsonOf(text) : undefined;
-  return Array.isArray(list) && list.every((key) => typeof key === "string") ? list.map(wellFormed) : text.split(" ");
-}
-
-function jsonOf(text: string | undefined): unknown {
-  try {
-    return text && JSON.parse(text);
-  } catch {
-    return undefined;
-  }
 }

@@ -13,7 +13,7 @@ type Given = Resource | null | undefined;
 
 const DEAD_LETTERS = "%DLQ%";
 
-const escaped = (name: string): string => name.replaceAll("%", ".").replaceAll("|", "_7C");
+export const escaped = (name: string): string => name.replaceAll("%", ".").replaceAll("|", "_7C");
 const prefixOf = (resource: Given): string =>
   resource?.resourceNamespace ? `${escaped(resource.resourceNamespace)}.` : "";
 

@@ -1,0 +1,76 @@
+/** What the handlers of Remoting requests get from the listener. */
+import type { Logger, Metrics } from "../../../../base/ports.js";
+import type { SessionCall } from "../../../../server/security/session-call.js";
+import type { RocketmqRouting } from "../../service/rocketmq-routing.js";
+import type { RocketmqSettings } from "../edge.js";
+import type { Answer, Command, Fields } from "./command.js";
+
+/** One object for each broker. */
+export interface RemotingEdge {
+  readonly routing: RocketmqRouting;
+  readonly logger: Logger;
+  readonly metrics: Metrics;
+  readonly settings: RocketmqSettings;
+  /** The advertised `host:port`. */
+  readonly address: string;
+  /** That address in the 8 bytes that messages and their ids have for it. */
+  readonly storeHost: Buffer;
+  /** Aborted when the listener has stopped. */
+  readonly stopped: AbortSignal;
+}
+
+/** The connection of a client. A client uses one for all its producers and consumers. */
+export interface Peer {
+  /** The client's `host:port`. */
+  readonly address: string;
+  /** Those of the latest request. */
+  readonly version: number;
+  readonly language: string;
+  /** Aborted when the connection is closed and all its handlers have ended. */
+  readonly closed: AbortSignal;
+  /** Sends a one-way command. Drops it and returns false if the client lags or has gone. */
+  send(code: number, fields: Fields, body?: Buffer): boolean;
+  /** Closes the connection at once, for a client that would take any answer for a success. */
+  close(why: Error): void;
+  /**
+   * Calls `closed` once, when the connection is closed and all its handlers have ended. `isByClient` is false if the
+   * broker has closed it, for example because it stops. Returns a function that cancels the call.
+   */
+  onClose(closed: (isByClient: boolean) => void): () => void;
+  /** Returns this connection's value of a factory, which is called at the first use. */
+  state<State>(create: (peer: Peer) => State): State;
+  /**
+   * Begins a call without a deadline, for work that spans requests. The default signal ends with the connection.
+   *
+   * @throws QuireError if the login has ended
+   */
+  openCall(name: string, signal?: AbortSignal): SessionCall;
+}
+
+/**
+ * The call has passed the login, and the handler checks permissions. The handlers of a connection start in the order of
+ * its requests, unless one waits for its quota, and run concurrently. The call's signal is that of the connection, and
+ * no timer ends the call: a handler that waits observes `remainingMs`.
+ *
+ * @throws RemotingRefusal, QuireError
+ */
+export type Handler = (edge: RemotingEdge, command: Command, call: SessionCall, peer: Peer) => Promise<Answer>;
+
+export interface HandlerRow {
+  /** The method in metrics and in the audit log. */
+  readonly name: string;
+  readonly handle: Handler;
+  /**
+   * By default, a request waits for the quota of requests. With `counts`, it is only counted, because a client that
+   * waits would lose its membership or its locks. With `own`, the handler charges the quotas.
+   */
+  readonly quota?: "counts" | "own";
+  /** Whether the call's signal outlasts the connection, because clients send the request one-way and then close. */
+  readonly outlivesClient?: boolean;
+  /** Whether a transient error gets no answer, because clients would take the answer for a fact. */
+  readonly failsSilently?: boolean;
+  /** Whether the request waits for messages. Such requests have a limit of their own, and delay no others. */
+  readonly isLongPoll?: boolean;
+  /** Default: 30 s. */
+  readonly timeoutMs?: number;
+}

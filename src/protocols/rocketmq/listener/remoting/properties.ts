@@ -1,0 +1,40 @@
+/** The properties of a message travel as one text: `name \u0001 value \u0002`, repeated. */
+
+export const VALUE_SEPARATOR = "\u0001";
+export const PROPERTY_SEPARATOR = "\u0002";
+/** Their length in a stored message is a signed number of 16 bits. */
+export const PROPERTIES_BYTES_MAX = 0x7fff;
+
+/** The properties that the broker reads or sets. */
+export const Property = {
+  id: "UNIQ_KEY",
+  tag: "TAGS",
+  keys: "KEYS",
+  messageGroup: "__SHARDINGKEY",
+  bornHost: "__BORNHOST",
+  traceContext: "TRACE_CONTEXT",
+  deliveryMs: "TIMER_DELIVER_MS",
+  delayLevel: "DELAY",
+  delaySeconds: "TIMER_DELAY_SEC",
+  delayMs: "TIMER_DELAY_MS",
+  isPrepared: "TRAN_MSG",
+  producerGroup: "PGROUP",
+  retryTopic: "RETRY_TOPIC",
+  originId: "ORIGIN_MESSAGE_ID",
+  /** Quire's own: the size of a body that is too large for a client. */
+  omittedBytes: "QUIRE_OMITTED_BODY_BYTES",
+} as const;
+
+/** Skips a property without a name or a value, as clients do. */
+export function parseProperties(text: string): Map<string, string> {
+  const properties = new Map<string, string>();
+  for (let start = 0, middle = -1; start < text.length; ) {
+    if (middle < start) middle = text.indexOf(VALUE_SEPARATOR, start);
+    if (middle < 0) break;
+    const found = text.indexOf(PROPERTY_SEPARATOR, start);
+    const end = found < 0 ? text.length : found;
+    if (middle > start && middle < end - 1) properties.set(text.slice(start, middle), text.slice(middle + 1, end));
+    start = end + 1;
+  }
+  return properties;
+}

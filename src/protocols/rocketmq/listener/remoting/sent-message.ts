@@ -1,0 +1,84 @@
+/** A message as a producer sends it, and its record. That is the record which a gRPC producer would have written. */
+import type { PlainRecord } from "../../../../server/routing/plain-record.js";
+import type { SessionCall } from "../../../../server/security/session-call.js";
+import { RocketmqHeader } from "../headers.js";
+import { addHeader, addUserProperties, type Header, keysText } from "../record-headers.js";
+import type { Answer, Fields } from "./command.js";
+import type { Peer, RemotingEdge } from "./edge.js";
+import { offsetMessageId, type Place, positionOf } from "./position.js";
+import { Property } from "./properties.js";
+
+export interface SentMessage {
+  readonly properties: Map<string, string>;
+  /** Uncompressed. */
+  readonly body: Buffer;
+  readonly flag: number;
+  readonly reconsumeTimes: number;
+  readonly bornMs: number;
+  /** The producer's `host:port`, or the name that a gRPC producer has stated. */
+  readonly bornHost: string;
+}
+
+/** A request with one message. */
+export interface Send {
+  /** Quire's name. */
+  readonly topic: string;
+  readonly clientTopic: string;
+  /** Undefined if the producer leaves the choice to the broker. */
+  readonly partition: number | undefined;
+  readonly producerGroup: string;
+  readonly sysFlag: number;
+  readonly maxReconsumeTimes: number | undefined;
+  readonly message: SentMessage;
+}
+
+/** Handles a message that is not simply appended to its topic. It charges the quotas. */
+export type SpecialSend = (edge: RemotingEdge, send: Send, call: SessionCall, peer: Peer) => Promise<Answer>;
+
+/** These properties have a header of their own, are instructions for the broker, or describe an earlier pull. */
+const NOT_USER_PROPERTIES: ReadonlySet<string> = new Set([
+  Property.id,
+  Property.tag,
+  Property.keys,
+  Property.messageGroup,
+  Property.bornHost,
+  Property.traceContext,
+  Property.deliveryMs,
+  Property.delayLevel,
+  Property.delaySeconds,
+  Property.delayMs,
+  Property.isPrepared,
+  "WAIT",
+  "MIN_OFFSET",
+  "MAX_OFFSET",
+]);
+
+/** The record gets the broker's time, so that a wrong clock of a client cannot affect searches by time. */
+export function recordOf({ properties, body, flag, reconsumeTimes, bornMs, bornHost }: SentMessage): PlainRecord {
+  const headers: Header[] = [];
+  const keys = properties.get(Property.keys);
+  addHeader(headers, RocketmqHeader.id, properties.get(Property.id));
+  addHeader(headers, RocketmqHeader.tag, properties.get(Property.tag));
+  addHeader(headers, RocketmqHeader.keys, keys?.startsWith("[") ? keysText(keys.split(" ")) : keys);
+  addHeader(headers, RocketmqHeader.bornMs, bornMs);
+  addHeader(headers, RocketmqHeader.bornHost, properties.get(Property.bornHost) ?? bornHost);
+  addHeader(headers, RocketmqHeader.traceContext, properties.get(Property.traceContext));
+  addHeader(headers, RocketmqHeader.deliveryMs, properties.get(Property.deliveryMs));
+  if (flag !== 0) addHeader(headers, RocketmqHeader.flag, flag);
+  if (reconsumeTimes !== 0) addHeader(headers, RocketmqHeader.reconsumeTimes, reconsumeTimes);
+  const others: [string, string][] = [];
+  for (const property of properties) if (!NOT_USER_PROPERTIES.has(property[0])) others.push(property);
+  if (others.length > 0) addUserProperties(headers, others);
+  const messageGroup = properties.get(Property.messageGroup);
+  return messageGroup ? { key: Buffer.from(messageGroup), value: body, headers } : { value: body, headers };
+}
+
+/** Returns the answer to a send whose message is stored at this place. */
+export const sendAnswer = ({ storeHost }: Pick<RemotingEdge, "storeHost">, place: Place, more?: Fields): Answer => ({
+  fields: {
+    msgId: offsetMessageId(storeHost, positionOf(place)),
+    queueId: place.partition,
+    queueOffset: place.offset,
+    ...more,
+  },
+});
