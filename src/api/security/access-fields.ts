@@ -107,6 +107,8 @@ function resourceName(resource: AccessRule["resource"], name: string, field: str
   if (resource === "cluster") return refuseField(field, shown(name), "leave it empty, because the cluster has no name");
   if (resource === "mqtt")
     return refuseField(field, shown(name), `it ${ruleFilterProblem(name)}; use a filter such as sensors/%u/#`);
+  if (resource === "vhost" && name.includes(":"))
+    return refuseField(field, shown(name), "write a colon in the name of a virtual host as %3A");
   if (resource === "exchange" || resource === "queue")
     return refuseField(field, shown(name), "use VHOST:NAME such as /:orders, with a final * for a prefix, or * alone");
   return refuseField(

@@ -139,5 +139,5 @@ export function allows(rules: Iterable<AccessRule>, { operation, resource, name,
   return isAllowed;
 }
 
-const matchesName = (pattern: string, name: string): boolean =>
+export const matchesName = (pattern: string, name: string): boolean =>
   pattern.endsWith("*") ? name.startsWith(pattern.slice(0, -1)) : pattern === name;

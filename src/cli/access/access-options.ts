@@ -31,7 +31,7 @@ export const resourceOptions = {
   topic: names("On this topic. A final * matches any rest of a name. Can be given several times, like the next six"),
   group: names("On this consumer group or queue group"),
   producer: names("On this producer name"),
-  vhost: names("On this virtual host of AMQP"),
+  vhost: names("On this virtual host of AMQP. Here and in VHOST below, write its colons as %3A, and % as %25"),
   exchange: names("On this AMQP exchange, as VHOST:NAME, such as /:events"),
   queue: names("On this AMQP queue, as VHOST:NAME, such as /:orders"),
   mqtt: names("On the MQTT topics that match this filter. %u stands for the user, and %c for the client id"),

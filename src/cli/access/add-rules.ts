@@ -1,9 +1,13 @@
 import { isStoredName } from "../../base/access/access-names.js";
+import { QuireError } from "../../base/errors.js";
+import { printable } from "../../base/text/fit-text.js";
 import { shellWord } from "../../base/text/shell-word.js";
 import type { AccessRule, Quire } from "../../client/index.js";
+import { protocolRuleChecks } from "../../installed/commands.js";
 import { type ConnectionArgs, withQuire } from "../options/connection.js";
 import { plural, print, printJson, printMessage } from "../output/print.js";
 import { rulesTable } from "./access-output.js";
+import { changeRules } from "./change-rules.js";
 
 /** The work of `rule allow` and `rule deny`. */
 export async function addRules(
@@ -13,9 +17,10 @@ export async function addRules(
   const { added } = await withQuire(args, async (quire) => {
     // Before the change, which may take the right to list users from the caller.
     const unknown = await unknownUser(quire, rules[0]?.principal ?? "");
-    const result = await quire.security.changeRules({ add: rules });
+    const result = await changeRules(quire, "add", rules);
     if (unknown !== undefined)
       printMessage(`There is no user ${unknown} yet. Check the name, or run: quire user create ${shellWord(unknown)}`);
+    for (const warning of await warningsAbout(quire, rules)) printMessage(printable(`Warning: ${warning}`));
     return result;
   });
   if (args.json) return printJson({ added, rules });
@@ -23,6 +28,17 @@ export async function addRules(
     `${rulesTable(rules)}\n\n` +
       `Added ${plural(added, "rule")}${added < rules.length ? `; ${rules.length - added} existed already` : ""}.`,
   );
+}
+
+/** The rules are stored, so a check that fails does not fail the command. */
+async function warningsAbout(quire: Quire, rules: readonly AccessRule[]): Promise<Set<string>> {
+  const found = protocolRuleChecks.map((check) =>
+    check(quire, rules).catch((thrown: unknown) => {
+      if (thrown instanceof QuireError) return [];
+      throw thrown;
+    }),
+  );
+  return new Set((await Promise.all(found)).flat());
 }
 
 /**

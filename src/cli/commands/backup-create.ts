@@ -42,7 +42,7 @@ export const backupCreateCommand = command({
     const { stateKinds } = await import("../../installed/state-kinds.js");
     const destination = new Destination(await openStore(args));
     const signal = interruption();
-    const bar = showProgressBar("Backing up");
+    const bar = showProgressBar("Backing up", { orLines: !args.json });
     const onProgress = (share: number, bytes: number): void => bar.update(share, () => `${formatBytes(bytes)} written`);
     const result = await withQuire(
       args,

@@ -27,7 +27,7 @@ export const backupVerifyCommand = command({
     const destination = new Destination(await openStore(args));
     const ids =
       args.backup === undefined ? (await destination.someIds()).slice(args.all === true ? 0 : -1) : [args.backup];
-    const bar = showProgressBar("Verifying");
+    const bar = showProgressBar("Verifying", { orLines: !args.json });
     const backups = await verifyBackups(destination, ids, (id, share) => bar.update(share, () => id)).finally(() =>
       bar.stop(),
     );

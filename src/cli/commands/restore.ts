@@ -1,6 +1,6 @@
 import { QuireError } from "../../base/errors.js";
 import { systemClock } from "../../base/system-ports.js";
-import { formatBytes } from "../../base/text/format.js";
+import { formatBytes, formatCount } from "../../base/text/format.js";
 import type { Quire } from "../../client/index.js";
 import type { RestoreChoices } from "../../tools/backup/restore-plan.js";
 import { destinationArgument, openStore, storeOptions } from "../backup/open-store.js";
@@ -132,13 +132,17 @@ export const restoreCommand = command({
       )
         return;
       const signal = interruption();
-      const bar = showProgressBar("Restoring");
+      const bar = showProgressBar("Restoring", { orLines: !args.json });
       const again = [`--backup ${point.backup}`, `--time @${point.timeMs}`][Number(point.laterBackup !== undefined)];
       const warnings: string[] = [];
       const usersWithoutSecrets = await runRestore(quire, destination, plan, {
         signal,
         onWarning: (warning) => warnings.push(warning),
-        onProgress: (share, bytes) => bar.update(share, () => formatBytes(bytes)),
+        onProgress: (share, bytes, topics) =>
+          bar.update(
+            share,
+            () => `${formatBytes(bytes)}, ${formatCount(topics)} of ${plural(plan.topics.length, "topic")} set up`,
+          ),
       })
         .finally(() => bar.stop())
         .catch((thrown: unknown) => {

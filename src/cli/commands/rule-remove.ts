@@ -1,4 +1,5 @@
 import { resourceOptions, ruleArguments, rulesOf } from "../access/access-options.js";
+import { changeRules } from "../access/change-rules.js";
 import { command } from "../command-line/command.js";
 import { ExitCode } from "../command-line/exit-codes.js";
 import { connectionOptions, withQuire } from "../options/connection.js";
@@ -18,7 +19,7 @@ export const ruleRemoveCommand = command({
   examples: [["$0 rule remove shop write --topic orders", "exit code 4 if one of the rules does not exist"]],
   async run(args) {
     const rules = rulesOf(args, args.deny);
-    const { removed } = await withQuire(args, (quire) => quire.security.changeRules({ remove: rules }));
+    const { removed } = await withQuire(args, (quire) => changeRules(quire, "remove", rules));
     const missing = rules.length - removed;
     // The user may still have the right, for example through a rule with `all` or `*`.
     if (missing > 0) process.exitCode = ExitCode.notFound;

@@ -26,7 +26,8 @@ import { consumerGroupsOf, type PlannedTopic, type RestorePlan } from "./restore
 
 export interface RestoreOptions {
   readonly signal: AbortSignal;
-  readonly onProgress?: (share: number, bytes: number) => void;
+  /** `topics` counts those that are set up, which takes most of the time if there are many small ones. */
+  readonly onProgress?: (share: number, bytes: number, topics: number) => void;
   readonly onWarning?: (warning: string) => void;
 }
 
@@ -49,9 +50,10 @@ export async function runRestore(
   const isWhole = calls.featureLevel >= WHOLE_COPIES_LEVEL;
   const totalBytes = sumOf(plan.topics, ({ bytes }) => bytes);
   let doneBytes = 0;
+  let begunTopics = 0;
   const advance = (bytes: number): void => {
     doneBytes += bytes;
-    onProgress?.(doneBytes / totalBytes, doneBytes);
+    onProgress?.(doneBytes / (totalBytes || 1), doneBytes, begunTopics);
   };
   const names = new Map(plan.topics.map(({ source, name }) => [source.name, name]));
   const topics = plan.topics.map(
@@ -61,7 +63,11 @@ export async function runRestore(
   await forEachLimited(plan.shareGroups ?? [], CALLS_AT_ONCE, (group) => calls.restoreShareConfigs(group, signal));
   for (const stage of deadLetterTopicsFirst(topics)) {
     await forEachLimited(stage, PARTITIONS_AT_ONCE, (topic) => topic.chooseJobs({ destination, signal }));
-    await forEachLimited(stage, CALLS_AT_ONCE, (topic) => topic.begin(signal));
+    await forEachLimited(stage, CALLS_AT_ONCE, async (topic) => {
+      await topic.begin(signal);
+      begunTopics += 1;
+      advance(0);
+    });
     const partitions = stage.flatMap((topic) => topic.planned.source.partitions.map((_, at) => [topic, at] as const));
     await forEachLimited(partitions, PARTITIONS_AT_ONCE, ([topic, at]) =>
       topic.fill({ destination, point: plan.point, signal, advance, dropsHidden: !isWhole }, at),

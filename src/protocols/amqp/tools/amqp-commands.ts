@@ -2,6 +2,7 @@
  * The commands of AMQP. Every run of `quire` loads this table, so it imports its commands only when they are needed.
  */
 import type { CommandModule } from "yargs";
+import type { RuleCheck } from "../../../cli/access/rule-warnings.js";
 import { commandGroup } from "../../../cli/command-line/command.js";
 import { type Commands, lazyGroup } from "../../../cli/command-line/command-table.js";
 import type { AmqpKind } from "../model/descriptions.js";
@@ -27,6 +28,9 @@ const commands: Commands = {
     return commandGroup("amqp user-limit", "List and set the limits of users", amqpUserLimitCommands);
   },
 };
+
+export const amqpRuleCheck: RuleCheck = async (quire, added) =>
+  (await import("./check-rules.js")).checkRules(quire, added);
 
 export const amqpCommands: Commands = {
   amqp: lazyGroup("amqp", "Import RabbitMQ's definitions; show and change exchanges and queues", commands),

@@ -72,6 +72,7 @@ export async function importUsers(
     droppedDenied,
     closesDenied: mqttBroker.deniedPublish === "close",
     strictSubscriptions: mqttBroker.strictSubscriptions,
+    exchange: mqtt.exchange?.needs("write", "", "").find(({ resource }) => resource === "exchange")?.name ?? "",
   };
 }
 

@@ -1,6 +1,7 @@
 /**
  * The commands of MQTT. Every run of `quire` loads this table, so it imports its commands only when they are needed.
  */
+import type { RuleCheck } from "../../../cli/access/rule-warnings.js";
 import { type Commands, lazyGroup } from "../../../cli/command-line/command-table.js";
 
 const commands: Commands = {
@@ -18,6 +19,9 @@ const commands: Commands = {
   unmap: async () => (await import("./commands/mqtt-mappings.js")).mqttUnmapCommand,
   import: async () => (await import("./commands/mqtt-import.js")).mqttImportCommand,
 };
+
+export const mqttRuleCheck: RuleCheck = async (quire, added) =>
+  (await import("./check-rules.js")).checkRules(quire, added);
 
 export const mqttCommands: Commands = {
   mqtt: lazyGroup("mqtt", "Manage MQTT sessions, retained messages and mappings", commands),

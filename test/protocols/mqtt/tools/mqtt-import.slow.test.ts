@@ -76,7 +76,7 @@ test("devices keep their passwords and rights, and the import can be tried and r
   assert.ok(tried.includes("dropping of denied messages: created"));
   assert.deepEqual(
     await run(),
-    tried.map((line) => line.replace(/(?<!\)): created$/, ": exists")),
+    tried.map((line) => line.replace(/: created$/, ": exists")),
   );
   await writeFile(acl, "pattern write dev-%u/#");
   assert.ok((await run()).includes("user:Six allow read dev-seven/living room: conflict"));

@@ -16,6 +16,7 @@ import { audited } from "../../../../server/routing/audited.js";
 import { closeConnection, listConnections } from "../../../../server/routing/connections.js";
 import { onVhost } from "../../model/amqp-permissions.js";
 import { listObjects } from "../../service/definitions/list-objects.js";
+import { UserAccess } from "../../service/definitions/user-access.js";
 import type { ListedConsumer } from "../../service/listed-consumers.js";
 import { type Answer, badRequest, NO_CONTENT, ok } from "./http-problem.js";
 import { listed, listedByName, withColumns } from "./list-query.js";
@@ -44,13 +45,7 @@ export const clusterRoutes: Routes = {
     if (FEATURE_FLAGS.some(({ name }) => name === at.name)) return NO_CONTENT;
     throw badRequest(`Quire does not have the feature ${shown(at.name)}`);
   },
-  "GET whoami": (request) =>
-    ok({
-      name: request.user,
-      tags: [
-        may(request, ALTER_CLUSTER) ? "administrator" : may(request, DESCRIBE_CLUSTER) ? "monitoring" : "management",
-      ],
-    }),
+  "GET whoami": (request) => ok({ name: request.user, tags: tagsOfCaller(request) }),
 
   "GET health/checks/alarms": (request) => checkDisks(request, undefined),
   "GET health/checks/local-alarms": (request) => checkDisks(request, request.routing.view.self),
@@ -87,6 +82,15 @@ export const clusterRoutes: Routes = {
 
 export const may = ({ call }: ApiRequest, permission: Permission): boolean =>
   call.permissions?.allows(permission) ?? true;
+
+/** The tags of the stored user, and the tag for its rights on the cluster, which can also come from a role. */
+function tagsOfCaller(request: ApiRequest): string[] {
+  const { routing, user } = request;
+  const stored = routing.view.access.user(user);
+  const tags = stored && new UserAccess(routing, stored).tags;
+  if (!may(request, DESCRIBE_CLUSTER) && !may(request, ALTER_CLUSTER)) return tags ?? ["management"];
+  return [...new Set([...(tags ?? []), may(request, ALTER_CLUSTER) ? "administrator" : "monitoring"])];
+}
 
 /** Counts only what the user may see. */
 async function overview(request: ApiRequest): Promise<Answer> {

@@ -39,7 +39,7 @@ export const amqpImportCommand = command({
     const file = readDefinitions(await readDefinitionsFile(args.file), args.vhost);
     const dryRun = args["dry-run"];
     const entries = await withQuire(args, async (quire) => {
-      const bar = showProgressBar(dryRun ? "Checking" : "Importing");
+      const bar = showProgressBar(dryRun ? "Checking" : "Importing", { orLines: !args.json });
       let isBegun = false;
       const onProgress = (done: number, total: number): void => {
         isBegun = true;

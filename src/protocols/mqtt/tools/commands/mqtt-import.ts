@@ -54,7 +54,7 @@ export const mqttImportCommand = command({
     const passwords = await read(args.passwords, "Mosquitto's passwords", readPasswordFile);
     const acl = await read(args.acl, "Mosquitto's ACL", readAclFile);
     const entries = await withQuire(args, async (quire) => {
-      const bar = showProgressBar(dryRun ? "Checking" : "Importing");
+      const bar = showProgressBar(dryRun ? "Checking" : "Importing", { orLines: !args.json });
       let isBegun = false;
       const onProgress = (done: number, total: number): void => {
         isBegun = true;

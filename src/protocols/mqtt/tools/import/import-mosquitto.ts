@@ -1,13 +1,15 @@
 /** Imports Mosquitto's users and rules. It only adds, so it can be repeated, also after a failure. */
-import type { AccessRule } from "../../../../base/access/access.js";
+
+import { type AccessRule, allows } from "../../../../base/access/access.js";
 import { QuireError } from "../../../../base/errors.js";
 import type { ImportEntry, ImportOutcome } from "../../../../base/import-entry.js";
 import { accessLimits } from "../../../../base/limits.js";
+import { shellWord } from "../../../../base/text/shell-word.js";
 import type { Quire } from "../../../../client/index.js";
 import type { ImportMqttUsersRequest, ImportMqttUsersResponse } from "../../../../wire/generated/messages.js";
 import { IMPORTED_ROLE, IMPORTED_USERS_PER_REQUEST, importedRoleOf } from "../../model/imported-users.js";
 import type { AclFile, PasswordFile } from "./mosquitto-files.js";
-import { planRules } from "./plan-rules.js";
+import { type Clients, planRules } from "./plan-rules.js";
 
 /** Longer than every valid hash and name, so a damaged line cannot exceed the size of a request. */
 const SENT_LENGTH_MAX = 1_024;
@@ -60,10 +62,10 @@ export async function importMosquitto(quire: Quire, options: MosquittoImport): P
   const users = await checkUsers(quire, [...names], passwords);
   const imported = users.filter(({ outcome }) => outcome === "created" || outcome === "exists");
   const importedNames = new Set(imported.map(({ name }) => name));
-  const plan = acl && planRules(acl, { users: importedNames, anonymousUser });
-  const wanted = new Map(plan?.rules.map((rule) => [labelOf(rule), rule]));
   const all = await quire.security.rules();
   const present = new Map(all.filter(({ resource }) => resource === "mqtt").map((rule) => [labelOf(rule), rule]));
+  const plan = acl && planRules(acl, { users: importedNames, anonymousUser }, (rule) => present.has(labelOf(rule)));
+  const wanted = new Map(plan?.rules.map((rule) => [labelOf(rule), rule]));
   const missing = [...wanted].flatMap(([label, rule]) => (present.has(label) ? [] : rule));
   const created = imported.filter(({ formerRoles }) => formerRoles.length === 0).length;
   checkRoom("users", created === 0 ? 0 : created + (await quire.security.users()).length);
@@ -100,6 +102,7 @@ export async function importMosquitto(quire: Quire, options: MosquittoImport): P
         : [],
     ),
     ...(acl === undefined ? withoutAcl(importedNames, [...present.values()]) : []),
+    ...withoutExchange(broker.exchange, all, { users: importedNames, anonymousUser }),
     ...behaviours(broker),
   ];
 }
@@ -186,6 +189,20 @@ function withoutAcl(users: ReadonlySet<string>, present: readonly AccessRule[]):
         : `without --acl, the users get no rules; to allow all but $SYS, run: quire rule allow role:${role} all --mqtt '#'`,
     ),
   );
+}
+
+/** The import adds no such rule itself, because it would also let the devices publish with AMQP. */
+function withoutExchange(name: string, rules: readonly AccessRule[], { users, anonymousUser }: Clients): ImportEntry[] {
+  if (name === "") return [];
+  const principals = new Set([...users].map((user) => `role:${importedRoleOf(user)}`));
+  if (anonymousUser !== undefined) principals.add(`user:${anonymousUser}`);
+  return [...principals].flatMap((who) => {
+    const own = rules.filter(({ principal }) => principal === who || principal === "user:*");
+    if (allows(own, { operation: "write", resource: "exchange", name })) return [];
+    const command = `quire rule allow ${shellWord(who)} write --exchange ${shellWord(name)}`;
+    const reason = `the broker has mqtt.exchange, so every message is denied until you run: ${command}`;
+    return entry("behaviour", `publishing by ${who}`, "skipped", reason);
+  });
 }
 
 /** The differences from Mosquitto that no line of the files causes. */

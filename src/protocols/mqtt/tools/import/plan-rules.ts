@@ -27,7 +27,7 @@ export interface RulePlan {
   readonly notes: readonly ImportEntry[];
 }
 
-interface Clients {
+export interface Clients {
   /** The users that are imported. A rule for another name would apply to a stranger. */
   readonly users: ReadonlySet<string>;
   readonly anonymousUser: string | undefined;
@@ -35,10 +35,21 @@ interface Clients {
 
 type Note = (line: AclLine, outcome: "created" | "skipped", reason: string) => void;
 
-export function planRules(acl: AclFile, { users, anonymousUser }: Clients): RulePlan {
-  const notes: ImportEntry[] = [];
-  const note: Note = ({ number, access, filter }, outcome, reason) =>
-    void notes.push({ kind: "line", vhost: "", name: `${number} (${access} ${filter})`, outcome, reason });
+/** @param isPresent whether the cluster has a rule. A line whose rules are all present is noted as existing. */
+export function planRules(
+  acl: AclFile,
+  { users, anonymousUser }: Clients,
+  isPresent: (rule: AccessRule) => boolean = () => false,
+): RulePlan {
+  const noted: Parameters<Note>[] = [];
+  const note: Note = (...parts) => void noted.push(parts);
+  const newLines = new Set<AclLine>();
+  const rulesOf = (principal: string, grants: readonly Grant[]): AccessRule[] =>
+    grants.map(({ line, deny, operation, name }) => {
+      const rule = { principal, deny, operation, resource: "mqtt", name } as const;
+      if (!isPresent(rule)) newLines.add(line);
+      return rule;
+    });
   const patterns = acl.patterns.flatMap((line) => grantOf(line, true, note));
   const grantsOf = (lines: readonly AclLine[], user: string | undefined): Grant[] => {
     const own = lines.flatMap((line) => grantOf(line, false, note));
@@ -68,9 +79,19 @@ export function planRules(acl: AclFile, { users, anonymousUser }: Clients): Rule
     }
     // The name depends only on the rules, so the members of an earlier import gain nothing from a changed file.
     const role = `${IMPORTED_ROLE}-${createHash("sha256").update(key).digest("hex").slice(0, 16)}`;
-    for (const rule of rulesOf(`role:${role}`, members[0]?.general ?? [])) rules.push(rule);
+    const [shared = []] = members.map(({ general }) => rulesOf(`role:${role}`, general));
+    for (const rule of shared) rules.push(rule);
     for (const { user } of members) roleOf.set(user, role);
   }
+  const notes = noted.map(
+    ([line, outcome, reason]): ImportEntry => ({
+      kind: "line",
+      vhost: "",
+      name: `${line.number} (${line.access} ${line.filter})`,
+      outcome: outcome === "created" && !newLines.has(line) ? "exists" : outcome,
+      reason,
+    }),
+  );
   return { rules, roleOf, notes };
 }
 
@@ -86,9 +107,6 @@ function notePlaceholders(patterns: readonly Grant[], users: ReadonlySet<string>
       note(line, "created", "it works as in Mosquitto 2.0; 2.1.0 to 2.1.2 replace %u and %c only as a whole level");
   }
 }
-
-const rulesOf = (principal: string, grants: readonly Grant[]): AccessRule[] =>
-  grants.map(({ deny, operation, name }) => ({ principal, deny, operation, resource: "mqtt", name }));
 
 const keyOf = (grants: readonly Grant[]): string =>
   [...new Set(grants.map(({ deny, operation, name }) => `${deny} ${operation} ${name}`))].sort().join("\n");

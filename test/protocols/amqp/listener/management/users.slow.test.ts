@@ -204,6 +204,15 @@ const rulesOf = async (user: string): Promise<string[]> =>
     .map(({ deny, operation, resource, name }) => `${deny ? "deny " : ""}${operation} ${resource} ${name}`)
     .sort();
 
+test("whoami has the tags of the user", async () => {
+  for (const tags of [[], ["impersonator"], ["monitoring"], ["administrator"]]) {
+    await api("PUT users/who:ami", { password: "long enough", tags });
+    const { json } = await callApi({ port, auth: "who%3Aami:long enough" }, "GET whoami");
+    assert.deepEqual(json, { name: "who:ami", tags });
+  }
+  await api("DELETE users/who:ami");
+});
+
 test("a prefix without its anchor is narrowed with a warning, and read back as it was set", async () => {
   assert.equal((await api("PUT users/loose", { password: "foobar" })).json.warnings.length, 1);
   assert.equal((await callApi({ port, auth: "loose:foobar" }, "GET whoami")).json.name, "loose");
