@@ -1,0 +1,27 @@
+import { KIB, MIB } from "../../../../../base/limits.js";
+
+export const pullLimits = {
+  /** The messages and bytes of one answer. Its first message may be larger. */
+  messages: 1_024,
+  bytes: MIB,
+  /** RocketMQ's own limit, for clients that name none. */
+  defaultBytes: 256 * KIB,
+  /** Clients give up on a pull after 30 s. */
+  waitMsMax: 20_000,
+  /** The wait of a pull that does not suspend, for records that are known to exist. */
+  readMs: 2_000,
+  /** A pull that finds only filtered records ends after this time, so that its group's offset passes them. */
+  progressMs: 1_000,
+  /** The age at which a cursor looks up the first offset of its queue again. */
+  earliestMs: 10_000,
+  /** An unused cursor ends after one to two of these periods. */
+  idleMs: 30_000,
+  /** What a cursor reads at once. It reads less when memory is short. */
+  portionBytesMax: MIB,
+  portionBytesMin: 16 * KIB,
+  /** The cursors, and the records that they hold between two pulls. */
+  connection: { cursors: 10_000, bytes: 32 * MIB },
+  broker: { cursors: 50_000, bytes: 128 * MIB },
+  /** Above this number in the cluster, a retry topic needs a rule that allows its creation. */
+  impliedRetryTopics: 1_000,
+} as const;

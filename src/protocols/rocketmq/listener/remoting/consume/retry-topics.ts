@@ -1,0 +1,137 @@
+/**
+ * The retry topic and the dead-letter topic of a consumer group. A reader of the group needs no rule for what its
+ * client does with them by itself, but denials hold.
+ */
+import { implied, type Permission, type Permissions } from "../../../../../base/access/access.js";
+import { ownCall } from "../../../../../base/call-context.js";
+import { QuireError, toQuireError } from "../../../../../base/errors.js";
+import { limits } from "../../../../../base/limits.js";
+import { metadataBehind } from "../../../../../base/refusals.js";
+import type { TopicInfo } from "../../../../../core/cluster/view.js";
+import { audited } from "../../../../../server/routing/audited.js";
+import { awaitView } from "../../../../../server/routing/await-view.js";
+import { onGroup, onTopic } from "../../../../../server/routing/needs.js";
+import { createTopic } from "../../../../../server/routing/topics.js";
+import type { SessionCall } from "../../../../../server/security/session-call.js";
+import type { RemotingEdge } from "../edge.js";
+import { deadLetterTopicOf, groupOfRetryTopic, retryTopicOf } from "../names.js";
+import { pullLimits } from "./pull-limits.js";
+
+type Edge = Pick<RemotingEdge, "routing">;
+
+const VISIBLE_MS_MAX = 2_000;
+
+export const hasRule = ({ permissions }: SessionCall, permission: Permission): boolean =>
+  permissions?.allows(permission) ?? true;
+
+export const toRead = (group: string, topic: string): Permission[] => [
+  onGroup("read", group),
+  groupOfRetryTopic(topic) === group ? implied(onTopic("read", topic)) : onTopic("read", topic),
+];
+
+/**
+ * For a message of a retry topic. Otherwise a user could read any topic through the messages that another member of the
+ * group has returned. A rule for the retry topic itself leaves only the denials of the source.
+ */
+export function toReadSource(call: SessionCall, retryTopic: string, source: string | undefined): Permission[] {
+  if (source === undefined) return [];
+  const permission = { ...onTopic("read", source), why: `a message in ${retryTopic} comes from it` };
+  return [hasRule(call, onTopic("read", retryTopic)) ? implied(permission) : permission];
+}
+
+/** For a request that names no group. A retry topic names it. */
+export function toUse(operation: "describe" | "write", topic: string, call: SessionCall): Permission[] {
+  const [group, permission] = [groupOfRetryTopic(topic), onTopic(operation, topic)];
+  return group === undefined || hasRule(call, permission)
+    ? [permission]
+    : [onGroup("read", group), implied(permission)];
+}
+
+/** Returns a call that needs no rule to use this topic. Check the permission that implies it first. */
+export function withImplied(call: SessionCall, topic: string): SessionCall {
+  const { permissions: rules } = call;
+  if (rules === undefined) return call;
+  const eased = (permission: Permission): Permission =>
+    permission.resource === "topic" && permission.name === topic ? implied(permission) : permission;
+  const permissions: Permissions = {
+    get rules() {
+      return rules.rules;
+    },
+    get ruleLists() {
+      return rules.ruleLists;
+    },
+    allows: (permission) => rules.allows(eased(permission)),
+    refusal: (needed) => rules.refusal(needed.map(eased)),
+    watch: (changed) => rules.watch(changed),
+  };
+  return {
+    ...call,
+    permissions,
+    require: (needed) => call.require(needed.map(eased)),
+    whenWithdrawn: (needed, withdrawn) => call.whenWithdrawn(needed.map(eased), withdrawn),
+  };
+}
+
+/**
+ * Returns the number of queues of a retry topic, or undefined for any other topic. A missing one counts as empty: a
+ * client asks before its first heartbeat, and would ask again only after 30 s. A route creates nothing, because any
+ * name can be asked for.
+ */
+export async function retryRoute({ routing }: Edge, topic: string, call: SessionCall): Promise<number | undefined> {
+  if (groupOfRetryTopic(topic) === undefined) return undefined;
+  await call.require(toUse("describe", topic, call));
+  return routing.view.topic(topic)?.partitions ?? 1;
+}
+
+/**
+ * The caller checks that the user may read as the group.
+ *
+ * @throws QuireError GROUP_NOT_FOUND, PERMISSION_DENIED, and the errors of creating a topic
+ */
+export async function ensureRetryTopic(edge: Edge, group: string, call: SessionCall): Promise<TopicInfo> {
+  const name = retryTopicOf(group);
+  return edge.routing.view.topic(name) ?? (await create(edge, { name, group }, call));
+}
+
+/** Like `ensureRetryTopic`. */
+export async function ensureDeadLetterTopic(edge: Edge, group: string, call: SessionCall): Promise<TopicInfo> {
+  const name = deadLetterTopicOf(group);
+  const known = edge.routing.view.topic(name);
+  if (known !== undefined) return known;
+  // The limit of retry topics then covers these too.
+  await ensureRetryTopic(edge, group, call);
+  return await create(edge, { name, group }, call);
+}
+
+async function create(
+  { routing }: Edge,
+  { name, group }: { readonly name: string; readonly group: string },
+  call: SessionCall,
+): Promise<TopicInfo> {
+  const { view, groups } = routing;
+  const toCreate = onTopic("create", name);
+  const isBeyondLimit =
+    !hasRule(call, toCreate) &&
+    groupOfRetryTopic(name) !== undefined &&
+    view.topics().filter((topic) => groupOfRetryTopic(topic.name) !== undefined).length >=
+      pullLimits.impliedRetryTopics;
+  const why = `the cluster already has ${pullLimits.impliedRetryTopics} retry topics`;
+  await call.require([isBeyondLimit ? { ...toCreate, why } : implied(toCreate)]);
+  if (groups.group(group) === undefined) {
+    throw new QuireError("GROUP_NOT_FOUND", `group ${group} is not known here; start one of its consumers first`, {
+      details: { group },
+    });
+  }
+  // A failed message may come from any topic, and has more headers than its original.
+  const request = { name, settings: { recordBytesMax: limits.largeRecordBytes } };
+  try {
+    await audited(call, request, () => createTopic(routing, request, ownCall(call.remainingMs, call.signal)));
+  } catch (thrown) {
+    if (toQuireError(thrown).reason !== "TOPIC_ALREADY_EXISTS") throw thrown;
+  }
+  const exists = (): boolean => view.topic(name) !== undefined;
+  if (!exists()) await awaitView(routing, VISIBLE_MS_MAX, call.signal, exists);
+  const topic = view.topic(name);
+  if (topic === undefined) throw metadataBehind(view.self, name);
+  return topic;
+}
