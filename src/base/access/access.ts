@@ -1,5 +1,6 @@
 /** The terms of access control that brokers, the client and the console share. docs/security.md explains them. */
 import type { QuireError } from "../errors.js";
+import { targetOf } from "../topics/companion-topic.js";
 
 /** `impersonate` is only for a virtual host of AMQP, from feature level 10 on. */
 export const OPERATIONS = ["read", "write", "create", "alter", "delete", "describe", "impersonate"] as const;
@@ -126,7 +127,9 @@ export const principalsOf = (user: string, roles: readonly string[]): string[] =
  * Whether `rules`, which all apply to one user, allow `permission`. Allowing any operation also allows `describe`. A
  * denial implies nothing.
  */
-export function allows(rules: Iterable<AccessRule>, { operation, resource, name, isImplied }: Permission): boolean {
+export function allows(rules: Iterable<AccessRule>, permission: Permission): boolean {
+  const { operation, resource, isImplied } = permission;
+  const name = ruledName(permission);
   let isAllowed = isImplied === true;
   for (const rule of rules) {
     if (rule.resource !== resource) continue;
@@ -138,6 +141,9 @@ export function allows(rules: Iterable<AccessRule>, { operation, resource, name,
   }
   return isAllowed;
 }
+
+/** Returns the name that rules are matched with. A companion topic has the rules of its target. */
+export const ruledName = ({ resource, name }: Permission): string => (resource === "topic" ? targetOf(name) : name);
 
 export const matchesName = (pattern: string, name: string): boolean =>
   pattern.endsWith("*") ? name.startsWith(pattern.slice(0, -1)) : pattern === name;

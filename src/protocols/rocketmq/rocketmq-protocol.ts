@@ -11,6 +11,11 @@ import { defineHalfCalls } from "./service/half-requests.js";
 import { LiveProducers } from "./service/live-producers.js";
 import type { RocketmqRouting } from "./service/rocketmq-routing.js";
 import { LocalHalfMessages } from "./state/local-half-messages.js";
+import { Companions } from "./service/delays/companions.js";
+import { Mover } from "./service/delays/mover.js";
+import { definePromotion } from "./service/delays/promotion.js";
+import { delayProblems } from "./service/delays/delay-problems.js";
+import { followTargets } from "./service/delays/follow-targets.js";
 
 export const rocketmqProtocol: Protocol = {
   name: "rocketmq",
@@ -18,6 +23,7 @@ export const rocketmqProtocol: Protocol = {
     const routing: RocketmqRouting = {
       ...host.routing,
       liveProducers: new LiveProducers(),
+      companions: new Companions(host.routing),
       get halfCalls() {
         return halfCalls;
       },
@@ -26,11 +32,19 @@ export const rocketmqProtocol: Protocol = {
     const halfMessages = routing.dataPlane.parts.add(new LocalHalfMessages(host.leaderServices));
     halfMessages.ask = (at, messages) => askProducers(routing, at, messages);
     addHalfMessageMetrics(host.metrics, halfMessages);
+    const mover = new Mover(routing, definePromotion(routing, host.leaderServices));
     return {
       methods: withParts(routing, halfMessageMethods),
       listen: (parts) => listen(host, routing, parts),
-      report: () => ({ halfMessages: countsByTopic(halfMessages.report()) }),
-      problems: halfMessageProblems,
+      report: () => ({ halfMessages: countsByTopic(halfMessages.report()), stuckDelays: mover.report() }),
+      *problems(findings) {
+        yield* halfMessageProblems(findings);
+        yield* delayProblems(findings);
+      },
+      startJob() {
+        const jobs = [mover.start(), followTargets(routing, host.logger)];
+        return { stop: () => jobs.forEach((job) => void job.stop()) };
+      },
     };
   },
 };

@@ -1,4 +1,4 @@
-import type { AccessRule, Permission } from "../../base/access/access.js";
+import { type AccessRule, type Permission, ruledName } from "../../base/access/access.js";
 
 /** Up to this many rules, reading all of them is as fast as an index, and needs no memory. */
 const UNINDEXED_MAX = 8;
@@ -16,7 +16,8 @@ const indexes = new WeakMap<readonly AccessRule[], RuleIndex>();
  * Adds to `found` the rules that may concern `permission`. The time does not grow with the number of rules, except for
  * a permission whose name is a prefix. `rules` must not change, because its index is kept.
  */
-export function findRules(rules: readonly AccessRule[], { name }: Permission, found: AccessRule[]): void {
+export function findRules(rules: readonly AccessRule[], permission: Permission, found: AccessRule[]): void {
+  const name = ruledName(permission);
   if (rules.length <= UNINDEXED_MAX || name.endsWith("*")) {
     for (const rule of rules) found.push(rule);
     return;

@@ -1,8 +1,9 @@
 import { matcher } from "../../base/algorithms/matcher.js";
 import { QuireError } from "../../base/errors.js";
+import { targetOf } from "../../base/topics/companion-topic.js";
 
 export interface NamePatterns {
-  /** Without patterns, every name matches. */
+  /** Without patterns, every name matches. A companion topic matches if its target does. */
   readonly matches: (name: string) => boolean;
   /** A misspelt name must not pass for an empty choice. @throws QuireError TOPIC_NOT_FOUND */
   checkAllMatch(names: readonly string[], where: string): void;
@@ -12,7 +13,7 @@ export interface NamePatterns {
 export function namePatterns(patterns: readonly string[]): NamePatterns {
   const matchers = patterns.map(matcher);
   return {
-    matches: (name) => patterns.length === 0 || matchers.some((matches) => matches(name)),
+    matches: (name) => patterns.length === 0 || matchers.some((matches) => matches(targetOf(name))),
     checkAllMatch(names, where) {
       const unmatched = patterns.find((_, at) => !names.some((name) => matchers[at]?.(name)));
       if (unmatched !== undefined)

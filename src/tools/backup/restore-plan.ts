@@ -14,6 +14,7 @@ import { checkTopicName } from "../../base/names.js";
 import { settingsForCopy } from "../../base/queues/copy-settings.js";
 import { RESTORE_ORIGIN_PREFIX } from "../../base/records/copied-batch.js";
 import { jobFeaturesNotEnabled } from "../../base/refusals.js";
+import { isCompanion } from "../../base/topics/companion-topic.js";
 import { isTieringRefused, withActiveTiering, withoutTiering } from "../../base/topics/tiering.js";
 import type { CreateTopicOptions, Quire, TopicDescription } from "../../client/index.js";
 import type { WithStateKinds } from "../state-kinds/state-kind.js";
@@ -32,6 +33,8 @@ import { accessNeedsLevel10 } from "./restore-access.js";
 import type { PartitionPoint, PointChunk, RestorePoint, TopicPoint } from "./restore-point.js";
 import { shareGroupsOf } from "./share-groups-of.js";
 import { levelWarnings, topicAtLevel } from "./topic-at-level.js";
+import { withCompanions } from "./with-companions.js";
+import { withoutGroups } from "./without-groups.js";
 
 export interface RestoreChoices extends WithStateKinds {
   /** Names in the backup, in which `*` matches any text. Empty for all topics. */
@@ -100,8 +103,9 @@ export async function planRestore(
   quire: Quire,
   destination: Destination,
   point: RestorePoint,
-  choices: RestoreChoices,
+  given: RestoreChoices,
 ): Promise<RestorePlan> {
+  const choices = { ...given, renames: withCompanions(given.renames, point) };
   const { featureLevel } = await quire.backupCalls();
   const saved = chooseTopics(point, choices);
   const sources = saved.map((topic) => topicAtLevel(topic, featureLevel));
@@ -128,7 +132,9 @@ export async function planRestore(
     const whole = attached?.source ?? chosen;
     const { action, ends, milestones } =
       found === undefined ? MISSING : await inspect(quire, found, whole, origin, attached);
-    const source = choices.groups && !milestones.includes(Milestone.groups) ? whole : withoutGroups(whole);
+    // Without its group, a companion would deliver its finished jobs again.
+    const hasGroups = choices.groups || isCompanion(name);
+    const source = hasGroups && !milestones.includes(Milestone.groups) ? whole : withoutGroups(whole);
     if (ends.some((end, n) => end > (attached?.partitions[n]?.endOffset ?? 0)))
       await checkQueues(quire, name, source, attached);
     if (attached !== undefined && action === "fill") await checkNoQueues(quire, name, source);
@@ -241,20 +247,6 @@ function chooseTopics({ topics }: RestorePoint, { topics: wanted, renames }: Res
   }
   return chosen;
 }
-
-const withoutGroups = (topic: TopicPoint): TopicPoint => ({
-  ...topic,
-  queues: [],
-  amqpQueues: [],
-  schedules: [],
-  partitions: topic.partitions.map((partition) => ({
-    ...partition,
-    groups: [],
-    kafkaGroups: [],
-    details: [],
-    halfMessages: [],
-  })),
-});
 
 /** With fewer replicas, the quorums become majorities. */
 function topicOptions(

@@ -2,6 +2,7 @@
 
 import { matcher } from "../../base/algorithms/matcher.js";
 import { QuireError } from "../../base/errors.js";
+import { COMPANION_GROUP, targetOf } from "../../base/topics/companion-topic.js";
 
 export interface ChoiceFlags {
   /** Names, or patterns in which `*` matches any characters. */
@@ -18,6 +19,7 @@ export interface TopicChoice {
   /** The topics that are named without a `*`. */
   readonly named: readonly string[];
   readonly prefix: string;
+  /** A companion topic is chosen with its target. */
   hasTopic(name: string): boolean;
   hasGroup(name: string): boolean;
 }
@@ -33,13 +35,15 @@ export function topicChoice({ topics, exclude, groups, prefix }: ChoiceFlags): T
       `--prefix ${JSON.stringify(prefix)} is invalid; use characters from A-Z a-z 0-9 . _ -`,
     );
   const [isIncluded, isExcluded] = [anyOf(topics), anyOf(exclude)];
-  const hasTopic = (name: string): boolean => isIncluded(name) && !isExcluded(name);
+  const hasTopic = (name: string): boolean => isIncluded(targetOf(name)) && !isExcluded(targetOf(name));
+  const isChosenGroup = anyOf(groups);
   return {
     patterns: topics,
     named: topics.filter((name) => !name.includes("*") && hasTopic(name)),
     prefix,
     hasTopic,
-    hasGroup: anyOf(groups),
+    // Without its group, a companion would deliver its finished jobs again.
+    hasGroup: (name) => name === COMPANION_GROUP || isChosenGroup(name),
   };
 }
 

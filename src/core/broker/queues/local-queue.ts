@@ -17,6 +17,8 @@ import { WorkerShare } from "./worker-share.js";
 /** The number of jobs after which a round of deliveries lets other work run. */
 const JOBS_PER_ROUND = 10_000;
 
+type OnJobs = (dispatcher: Dispatcher) => void;
+
 const hasJobs = ({ available, partition }: Dispatcher, among: Taker["partitions"]): boolean =>
   available > 0 && (among?.has(partition.partition) ?? true);
 
@@ -34,6 +36,7 @@ export class LocalQueue implements DispatcherOwner, DistributedGroup {
   /** The partitions that may have jobs, in the order of their turns. */
   readonly ready = new Set<Dispatcher>();
   readonly #services: QueueServices;
+  readonly #onJobs: OnJobs | undefined;
   readonly #requester: LimitRequester;
   #tenantRequester: TenantRequester | undefined;
   readonly #share = new PriorityShare();
@@ -54,7 +57,9 @@ export class LocalQueue implements DispatcherOwner, DistributedGroup {
   #isScheduled = false;
   #isPolled = false;
 
-  constructor(info: QueueGroupInfo, policy: QueuePolicy, services: QueueServices) {
+  /** @param onJobs stands in for the workers of a group whose jobs the broker runs itself */
+  constructor(info: QueueGroupInfo, policy: QueuePolicy, services: QueueServices, onJobs?: OnJobs) {
+    this.#onJobs = onJobs;
     this.info = info;
     this.#services = services;
     this.#policy = policy;
@@ -231,6 +236,8 @@ export class LocalQueue implements DispatcherOwner, DistributedGroup {
     const isCut = this.#distribution?.deliver(this.#services.clock.monotonicMs(), JOBS_PER_ROUND) === false;
     if (isCut) this.#schedule();
     for (const dispatcher of woken) dispatcher.offered(isCut);
+    if (this.#onJobs !== undefined)
+      for (const dispatcher of woken) if (dispatcher.backlog + dispatcher.leases.running > 0) this.#onJobs(dispatcher);
     const highest = highestOf(this.priorities);
     this.#tellWaiting(highest);
     if (highest >= 0) this.#callWaiters();

@@ -29,7 +29,7 @@ import type { JobIntake } from "./leader/job-intake.js";
 import { QueuePartition, type QueuePartitionOwner } from "./leader/queue-partition.js";
 import { LimitAllocator } from "./limit-allocator.js";
 import { LocalQueue } from "./local-queue.js";
-import { ordinaryPolicy, policyMissing, type QueuePolicies, type QueuePolicy } from "./queue-policy.js";
+import { companionPolicy, ordinaryPolicy, policyMissing, type QueuePolicies, type QueuePolicy } from "./queue-policy.js";
 import { type QueueOptions, type QueueServices, queueTime } from "./queue-services.js";
 import { queuesModule } from "./queues-module.js";
 import type { Allocation, Demand, HeldSchedule, Reservation } from "./queues-port.js";
@@ -37,6 +37,7 @@ import { Pollers } from "./receipts/pollers.js";
 import { Rounds } from "./rounds.js";
 import { signatureOf, type TenantAnswer, type TenantReport } from "./tenants/permit-messages.js";
 import { TenantAllocator } from "./tenants/tenant-allocator.js";
+import { isCompanionGroup } from "../../../base/topics/companion-topic.js";
 
 export interface LocalQueuesOptions extends QueueOptions {
   readonly queuePolicies: QueuePolicies;
@@ -57,6 +58,8 @@ const TICK_MS = 1_000;
 /** The queue groups and schedules of the partitions that this broker leads. Other partitions cost nothing here. */
 export class LocalQueues implements QueuePartitionOwner {
   readonly pollers: Pollers;
+  /** Called in each round in which the group of a companion topic has due or leased jobs. */
+  onCompanionJobs: (dispatcher: Dispatcher) => void = () => {};
   readonly #options: LocalQueuesOptions;
   readonly #services: QueueServices;
   readonly #led = new Map<Replica, QueuePartition>();
@@ -215,7 +218,7 @@ export class LocalQueues implements QueuePartitionOwner {
     if (!this.#uses(replica)) return offset(end);
     const partition = this.#partitionOf(replica);
     await partition.releaseAbandoned(Math.max(end, replica.logStartOffset));
-    const isQueue = this.view.groupsOf(partition.topic).some(ownsTopic);
+    const isQueue = this.view.groupsOf(partition.topic).some((info) => ownsTopic(info) || isCompanionGroup(info));
     return offset(await carryForward(partition, expired, isQueue));
   }
 
@@ -273,14 +276,15 @@ export class LocalQueues implements QueuePartitionOwner {
     return allocator.allocate(view.topic(topic)?.partitions ?? 0, reports);
   }
 
-  policyOf(isServed: boolean): QueuePolicy | undefined {
-    return isServed ? this.#options.queuePolicies.served : ordinaryPolicy;
+  policyOf(info: QueueGroupInfo, isServed = info.amqp !== undefined): QueuePolicy | undefined {
+    if (isServed) return this.#options.queuePolicies.served;
+    return isCompanionGroup(info) ? companionPolicy : ordinaryPolicy;
   }
 
   /** @throws QuireError UNSUPPORTED */
   groupOf(info: QueueGroupInfo): LocalQueue {
     const policy = this.#requiredPolicy(info);
-    const queue = this.#queues.get(info.id) ?? new LocalQueue(info, policy, this.#services);
+    const queue = this.#queues.get(info.id) ?? new LocalQueue(info, policy, this.#services, isCompanionGroup(info) ? this.#offerCompanionJobs : undefined);
     this.#queues.set(info.id, queue);
     queue.update(info, policy);
     return queue;
@@ -309,8 +313,10 @@ export class LocalQueues implements QueuePartitionOwner {
     for (const queue of this.all) queue.close(error);
   }
 
+  readonly #offerCompanionJobs = (dispatcher: Dispatcher): void => this.onCompanionJobs(dispatcher);
+
   #requiredPolicy(info: QueueGroupInfo): QueuePolicy {
-    const policy = this.policyOf(info.amqp !== undefined);
+    const policy = this.policyOf(info);
     if (policy === undefined) throw policyMissing(info);
     return policy;
   }
@@ -424,7 +430,7 @@ export class LocalQueues implements QueuePartitionOwner {
     // Partitions do not report while a group has no limits, so the accounts of its allocator are out of date.
     if (!isLimited(queue.info.settings)) this.#allocators.byGroup.delete(id);
     if (info === undefined || !hasTenantLimits(info.settings)) this.#tenantAllocators.delete(id);
-    const policy = this.policyOf(info?.amqp !== undefined);
+    const policy = info && this.policyOf(info);
     if (info !== undefined && policy !== undefined) return queue.update(info, policy);
     this.#queues.delete(id);
     this.#allocators.byGroup.delete(id);

@@ -39,6 +39,9 @@ export const ordinaryPolicy: QueuePolicy = {
   retries: ordinaryRetries,
 };
 
+/** For the group of a companion topic, whose jobs must reach their target in order. */
+export const companionPolicy: QueuePolicy = { ...ordinaryPolicy, lanes: "fifo" };
+
 /** The policies that the protocols of a build supply. */
 export interface QueuePolicies {
   /** For the groups with `QueueGroupInfo.amqp`. */

@@ -1,6 +1,6 @@
 import { assert } from "../../../base/assert.js";
 import { QuireError } from "../../../base/errors.js";
-import { ROCKETMQ_LEVEL } from "../../../base/feature-level.js";
+import { REMOTING_LEVEL, ROCKETMQ_LEVEL } from "../../../base/feature-level.js";
 import type { NodeId, ReplicaSetId } from "../../../base/ids.js";
 import { limits } from "../../../base/limits.js";
 import { topicNotFound } from "../../../base/refusals.js";
@@ -24,6 +24,7 @@ import { ReplicaCounts } from "./replica-counts.js";
 import type { ReplicaIds } from "./replica-ids.js";
 import { SavedRows } from "./saved-rows.js";
 import type { StagedSeeds } from "./store-section.js";
+import { companionOf } from "../../../base/topics/companion-topic.js";
 
 export interface StoredTopic extends TopicInfo {
   readonly assignments: readonly StoredPartition[];
@@ -100,7 +101,7 @@ export class Topics implements MetadataSection {
     "update-topic": (command: UpdateTopic, context: ApplyContext): Applied<StoredTopic> =>
       this.#update(command, context),
     "delete-topic": (command: DeleteTopic, { sections }: ApplyContext): Applied<undefined> =>
-      this.#delete(command, sections),
+      this.#deleteWithCompanion(command, sections),
   };
 
   get all(): ReadonlyMap<string, StoredTopic> {
@@ -261,6 +262,25 @@ export class Topics implements MetadataSection {
     };
     this.#set(updated);
     return { result: updated, change: changeOf(updated) };
+  }
+
+  /** One command deletes both, so that a new topic of the same name gets none of the waiting records. */
+  #deleteWithCompanion(command: DeleteTopic, sections: MetadataSections): Applied<undefined> {
+    const deleted = this.#delete(command, sections);
+    const name = companionOf(command.name);
+    if (!this.#topics.has(name) || sections.featureLevel.level < REMOTING_LEVEL) return deleted;
+    // The queue of a protocol can have such a name by chance.
+    if (sections.queues.groupsOf(name).some(({ amqp }) => amqp) || sections.protocols.deletionRefusal(name))
+      return deleted;
+    const [own, other] = [deleted.change, this.#delete({ kind: "delete-topic", name }, sections).change];
+    const change = {
+      ...other,
+      ...own,
+      topics: [...own.topics, ...other.topics],
+      replicaSets: [...own.replicaSets, ...other.replicaSets],
+      groups: [...new Set([...own.groups, ...other.groups])],
+    };
+    return { result: undefined, change };
   }
 
   /**

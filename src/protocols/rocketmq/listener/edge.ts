@@ -15,6 +15,7 @@ import type {
 
 export interface RocketmqSettings {
   readonly autoCreateTopics: boolean;
+  readonly delayLevels: readonly number[];
   readonly transactionCheckAfterMs: number;
   readonly transactionCheckIntervalMs: number;
   readonly transactionChecksMax: number;

@@ -6,6 +6,7 @@
 import { limits } from "../../../base/limits.js";
 import { isTopicName } from "../../../base/names.js";
 import { shown } from "../../../base/shown.js";
+import { COMPANION_SUFFIX, isCompanion } from "../../../base/topics/companion-topic.js";
 import type { Resource } from "./messages.js";
 import { Code, Refusal } from "./status.js";
 
@@ -39,11 +40,16 @@ export function clientNameOf(topic: string, neighbour: Resource): string {
     .replaceAll(".", "%");
 }
 
+/** A group with such a name could otherwise reach the companion of another group's retry or dead-letter topic. */
+export const reservedName = (name: string): string =>
+  `the name ${shown(name)} is reserved for delayed messages; choose one that does not end with ${COMPANION_SUFFIX}`;
+
 function nameOf(resource: Given, what: string, code: Code): string {
   if (!resource?.name) throw new Refusal(code, `the request names no ${what}`);
   const { name, resourceNamespace } = resource;
   const isShort = name.length + (resourceNamespace?.length ?? 0) <= limits.topicNameLength + 1;
   const mapped = isShort ? prefixOf(resource) + escaped(name.startsWith(DEAD_LETTERS) ? name.slice(1) : name) : "";
+  if (isCompanion(mapped)) throw new Refusal(code, reservedName(mapped));
   if (isTopicName(mapped)) return mapped;
   const given = shown(name) + (resourceNamespace ? ` in the namespace ${shown(resourceNamespace)}` : "");
   throw new Refusal(

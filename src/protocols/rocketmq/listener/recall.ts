@@ -1,7 +1,8 @@
 /**
  * A delayed message has a job id, which its partition keeps until the delivery time. A recall appends a record that
  * cancels the job with this id. The id has a prefix and the delivery time, so an invented handle reaches only messages
- * that still wait. A handle has no topic id, so it also works in a copy.
+ * that still wait. A handle has no topic id, so it also works in a copy. It begins with the partition, or with `held`
+ * for a message that waits in the companion of its topic.
  */
 import { crc32 } from "../../../base/algorithms/crc32.js";
 import { QuireError } from "../../../base/errors.js";
@@ -10,12 +11,13 @@ import { IdMode, type JobOptions, NO_JOB_OPTIONS } from "../../../base/queues/jo
 import { shown } from "../../../base/shown.js";
 import { compactionOf } from "../../../base/topics/cleanup.js";
 import { write } from "../../../server/routing/streams/write.js";
+import { recallHeld } from "../service/delays/hold.js";
 import type { UnaryHandler } from "./edge.js";
 import { RocketmqHeader } from "./headers.js";
 import { topicOf } from "./names.js";
 import { Code, Refusal } from "./status.js";
 
-const HANDLE = /^(\d{1,5}):(rocketmq:([1-9]\d{0,14}):[0-9a-f]{1,8}:(.+))$/s;
+const HANDLE = /^(\d{1,5}|held):(rocketmq:([1-9]\d{0,14}):[0-9a-f]{1,8}:(.+))$/s;
 /** Covers the retries of a send, and differences between the clocks of brokers. */
 const MARGIN_MS = 30_000;
 
@@ -34,8 +36,14 @@ export const recallableJob = (
   deduplicateMs: Math.min(Math.max(0, Math.ceil(deliverAtMs - nowMs)) + MARGIN_MS, queueLimits.delayMs),
 });
 
-export const recallHandleOf = (partition: number, job: JobOptions | null | undefined): string =>
+export const recallHandleOf = (partition: number | "held", job: JobOptions | null | undefined): string =>
   job?.jobId ? `${partition}:${job.jobId}` : "";
+
+/** The leader checks the time, because the record may wait for an election. */
+export const recallRecordOf = ({ jobId, messageId, dueMs }: { jobId: string; messageId: string; dueMs: number }) => ({
+  headers: [{ key: RocketmqHeader.recalls, value: Buffer.from(messageId) }],
+  job: { ...NO_JOB_OPTIONS, jobId, idMode: IdMode.recall, expiresAtMs: dueMs },
+});
 
 export const recallMessage: UnaryHandler<"RecallMessage"> = async (
   { routing },
@@ -50,13 +58,13 @@ export const recallMessage: UnaryHandler<"RecallMessage"> = async (
       `${shown(recallHandle)} is no recall handle; use the one in the receipt of a delayed message`,
     );
   }
+  const recall = recallRecordOf({ jobId, messageId, dueMs: Number(deliverAtMs) });
+  if (partition === "held") {
+    await recallHeld(routing, topic, recall, call);
+    return { messageId };
+  }
   const settings = routing.view.topic(topic)?.settings;
-  const record = {
-    ...(settings && compactionOf(settings) && { key: Buffer.from(jobId) }),
-    headers: [{ key: RocketmqHeader.recalls, value: Buffer.from(messageId) }],
-    // The leader checks the time, because the record may wait for an election.
-    job: { ...NO_JOB_OPTIONS, jobId, idMode: IdMode.recall, expiresAtMs: Number(deliverAtMs) },
-  };
+  const record = { ...(settings && compactionOf(settings) && { key: Buffer.from(jobId) }), ...recall };
   const [part] = await write(routing, topic, [record], call, { partition: Number(partition) });
   if (part?.outcome instanceof QuireError) throw part.outcome;
   return { messageId };

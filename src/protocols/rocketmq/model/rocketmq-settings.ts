@@ -8,6 +8,7 @@ import {
   type SectionOf,
   sectionOf,
 } from "../../../base/settings/protocol-settings.js";
+import { delayLevels } from "./delay-levels.js";
 
 const SECOND_MS = 1000;
 const DAY_MS = 86_400_000;
@@ -27,6 +28,7 @@ const settings = {
     default: false,
     doc: "Whether a missing topic is created when a RocketMQ client asks for its route.",
   }),
+  delayLevels,
   transactionCheckAfterMs: duration({
     default: 60 * SECOND_MS,
     min: 0,

@@ -30,6 +30,7 @@ export const severities = {
   QUEUE_KEYS_HELD: "warning",
   QUEUE_BEHIND: "warning",
   QUEUE_DEAD_LETTERS: "warning",
+  DELAYED_MESSAGES_STUCK: "warning",
   HALF_MESSAGES_DEAD: "warning",
   MQTT_OUTBOX_STUCK: "warning",
   MQTT_COORDINATOR_FULL: "warning",

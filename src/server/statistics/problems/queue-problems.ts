@@ -7,6 +7,7 @@ import { formatDuration, plural } from "../../../base/text/format.js";
 import type { QueueProgress } from "../queue-progress.js";
 import type { Findings } from "./findings.js";
 import type { Problem } from "./problem.js";
+import { isCompanionGroup } from "../../../base/topics/companion-topic.js";
 
 /** Applications stop and start workers, for example for a new release. */
 const NO_WORKER_MS = 60_000;
@@ -50,6 +51,8 @@ export function* queueProblems(findings: Findings): Sliced<Problem[]> {
 function mayHaveProblem(queue: QueueProgress): boolean {
   if (queue.dead + queue.fullPartitions > 0) return true;
   const { info, waiting, workers, heldKeys, donePerSecond = 0, unusedSinceMs = 0 } = queue;
+  // Brokers run these jobs, and report them as DELAYED_MESSAGES_STUCK.
+  if (isCompanionGroup(info)) return false;
   return waiting > 0 && (info.amqp?.ownsTopic !== true || workers + heldKeys + donePerSecond + unusedSinceMs > 0);
 }
 

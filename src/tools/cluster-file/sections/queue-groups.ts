@@ -15,6 +15,7 @@ import { choice, count, duration, flag, record, type Shape, size, text, type Val
 import { queueLosses } from "../risks/queue-losses.js";
 import { may, refuseSetting, type Section } from "./section.js";
 import { topicLabel, topics } from "./topics.js";
+import { isCompanionGroup } from "../../../base/topics/companion-topic.js";
 
 const limitsOf = (whom: string) =>
   record(
@@ -110,7 +111,7 @@ export const queueGroups: Section<Entry, Found> = {
         !attached.has(queueGroups.label({ name: summary.group, topic: summary.topic })),
     }));
   },
-  isInternal: ({ isInternal }) => isInternal,
+  isInternal: (group) => group.isInternal || isCompanionGroup(group),
   uses: ({ topic }) => [topicLabel(topic)],
   keeps: ({ topic, name, deadLetterTopic = defaultQueueSettings(topic, name).deadLetterTopic }) => [
     topicLabel(deadLetterTopic),

@@ -1,6 +1,6 @@
 /**
- * Decides when a dispatcher needs no ticks. Only served queues rest, because they come in thousands. `lanes` is
- * undefined while the dispatcher has not looked for jobs.
+ * Decides when a dispatcher needs no ticks. Only served queues and companion topics rest, because they come in
+ * thousands. `lanes` is undefined while the dispatcher has not looked for jobs.
  */
 import { hasTenantLimits, isLimited, type QueueSettings } from "../../../../base/queues/queue-settings.js";
 import type { LedQueuePartition } from "../leader/led-partition.js";
@@ -9,6 +9,7 @@ import type { GroupState } from "../state/group-state.js";
 import { UNDELAYED_MARKS_MAX } from "../state/note-jobs.js";
 import type { DispatcherGroup } from "./dispatcher-group.js";
 import type { JobLanes } from "./job-lanes.js";
+import { isCompanionGroup } from "../../../../base/topics/companion-topic.js";
 
 interface Resting {
   readonly partition: LedQueuePartition;
@@ -29,8 +30,8 @@ export function mayRest(dispatcher: Resting, lanes: JobLanes | undefined): boole
   if (isDormant(dispatcher, lanes)) return true;
   const { group, state, partition, consumers } = dispatcher;
   const { settings } = group.info;
-  if (consumers === undefined || state.tried.dying > 0 || state.unusedSinceMs !== 0 || needsTicks(settings))
-    return false;
+  if (consumers === undefined && !isCompanionGroup(group.info)) return false;
+  if (state.tried.dying > 0 || state.unusedSinceMs !== 0 || needsTicks(settings)) return false;
   const hasTimes = isAbandonable(settings) || (lanes?.nextDueMs ?? 0) < Number.POSITIVE_INFINITY;
   return !hasTimes || state.nextUnfinished(0) >= partition.replica.highWatermark;
 }

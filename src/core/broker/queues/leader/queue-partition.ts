@@ -25,7 +25,7 @@ import { Sweeper } from "./sweeper.js";
 
 export interface QueuePartitionOwner {
   /** Returns undefined if this build lacks the policy. */
-  policyOf(isServed: boolean): QueuePolicy | undefined;
+  policyOf(info: QueueGroupInfo, isServed: boolean): QueuePolicy | undefined;
   /** Returns the group as this broker serves it across partitions. */
   groupOf(info: QueueGroupInfo): DispatcherOwner;
   /** Starts or stops the calls to `tick`. */
@@ -207,7 +207,7 @@ export class QueuePartition implements LedQueuePartition {
 
   /** Without its policy, a group keeps its state and its records, and hands out nothing. */
   #dispatch(info: QueueGroupInfo, state: GroupState): void {
-    const policy = this.#owner.policyOf(state.served !== undefined);
+    const policy = this.#owner.policyOf(info, state.served !== undefined);
     if (policy !== undefined)
       this.dispatchers.set(info.id, new Dispatcher(this, this.#owner.groupOf(info), state, policy));
   }

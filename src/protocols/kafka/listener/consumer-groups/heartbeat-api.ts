@@ -18,6 +18,7 @@ import type { Refusal } from "../../state/groups/kafka-groups-port.js";
 import { kafkaGroupsOf } from "../../state/groups/local-kafka-groups.js";
 import type { KafkaCall } from "../server/api.js";
 import { checkPattern, type TopicPatterns } from "./topic-patterns.js";
+import { isCompanion } from "../../../../base/topics/companion-topic.js";
 
 const TOPICS_MAX = 10_000;
 /** A group with more partitions would exceed `kafkaGroupLimits.memberBytesPerGroup`. */
@@ -41,7 +42,7 @@ export async function answerHeartbeat(
   const membership = membershipOf(routing, request);
   if ("refusal" in membership) return refuse(membership.refusal, membership.message);
   function* match(pattern: string): Sliced<readonly string[]> {
-    return (yield* patterns.match(pattern, routing.view.topics())).filter((name) => maySee(call, "topic", name));
+    return (yield* patterns.match(pattern, routing.view.topics())).filter((name) => !isCompanion(name) && maySee(call, "topic", name));
   }
   const memberId = request.memberId === "" ? routing.random.uuid() : request.memberId;
   const listed = request.topicPartitions ?? (request.memberEpoch === JOIN ? [] : undefined);

@@ -1,6 +1,7 @@
 /** Metadata and DescribeCluster: the brokers, the topics and their leaders. */
 import { maySee } from "../../../../base/call-context.js";
 import type { NodeId } from "../../../../base/ids.js";
+import { isCompanion } from "../../../../base/topics/companion-topic.js";
 import type { PartitionInfo, TopicInfo } from "../../../../core/cluster/view.js";
 import { checkReady } from "../../../../server/routing/topics.js";
 import { ZERO_UUID } from "../../protocol/empty-values.js";
@@ -56,7 +57,9 @@ async function metadata(edge: KafkaEdge, request: MetadataRequest, call: KafkaCa
     topics.push(typeof found === "number" ? { name, errorCode: found } : describe(found));
   });
   await lane.each(asked === null || ids.size > 0 ? view.topics() : [], (topic) => {
-    if ((asked !== null && !ids.has(topic.topicId)) || !maySee(call, "topic", topic.name)) return;
+    // Clients match their patterns with this list, and would get the records of a companion early and twice.
+    if ((asked === null ? isCompanion(topic.name) : !ids.has(topic.topicId)) || !maySee(call, "topic", topic.name))
+      return;
     ids.delete(topic.topicId);
     topics.push(describe(topic));
   });

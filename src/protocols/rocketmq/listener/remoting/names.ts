@@ -6,7 +6,8 @@
 import { limits } from "../../../../base/limits.js";
 import { isTopicName } from "../../../../base/names.js";
 import { shown } from "../../../../base/shown.js";
-import { escaped } from "../names.js";
+import { isCompanion } from "../../../../base/topics/companion-topic.js";
+import { escaped, reservedName } from "../names.js";
 import { ResponseCode } from "./command.js";
 import { RemotingRefusal } from "./refusal.js";
 
@@ -56,6 +57,7 @@ function topicOfGroup(kind: string, group: string): string {
 
 function nameOf(given: string, what: string): string {
   const name = given.length <= limits.topicNameLength ? escaped(given) : "";
+  if (isCompanion(name)) throw new RemotingRefusal(ResponseCode.INVALID_PARAMETER, reservedName(name));
   if (isTopicName(name)) return name;
   throw new RemotingRefusal(
     ResponseCode.INVALID_PARAMETER,

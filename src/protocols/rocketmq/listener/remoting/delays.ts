@@ -1,0 +1,86 @@
+/** Sends with a delay level or a timer, and their recalls. */
+import { crc32 } from "../../../../base/algorithms/crc32.js";
+import { QuireError } from "../../../../base/errors.js";
+import { queueLimits } from "../../../../base/limits.js";
+import { shown } from "../../../../base/shown.js";
+import { delayOfLevel } from "../../model/delay-levels.js";
+import { appendLater, dueTimeOf, recallHeld } from "../../service/delays/hold.js";
+import { recallRecordOf } from "../recall.js";
+import { ResponseCode } from "./command.js";
+import type { Handler, RemotingEdge } from "./edge.js";
+import { textIn } from "./fields.js";
+import { BROKER_NAME, topicOf } from "./names.js";
+import { Property } from "./properties.js";
+import { RemotingRefusal } from "./refusal.js";
+import { recordOf, type SentMessage, type SpecialSend, sendAnswer } from "./sent-message.js";
+
+/**
+ * The time in which the same message counts as a retry. A client gives all its attempts 3 s by default. A longer time
+ * would drop more of the messages that a program sends again on purpose.
+ */
+const RETRIES_MS = 15_000;
+/** The Java client reads the first five words, and sends the handle to the broker with the third. */
+const HANDLE = /^v1 (\S+) \S+ ([1-9]\d{0,14}) (.*) ([\w-]{27})$/s;
+
+function numberIn({ properties }: SentMessage, name: string): number | undefined {
+  const text = properties.get(name);
+  if (text === undefined || /^-?\d{1,19}$/.test(text)) return text === undefined ? undefined : Number(text);
+  throw new RemotingRefusal(ResponseCode.MESSAGE_ILLEGAL, `the property ${name} is ${shown(text)}; use a whole number`);
+}
+
+/** As in RocketMQ, a level comes first, and then the timers in this order. Only a timer can be recalled. */
+function delayOf({ settings }: RemotingEdge, message: SentMessage, nowMs: number) {
+  const level = numberIn(message, Property.delayLevel) ?? 0;
+  if (level > 0) return { dueMs: nowMs + delayOfLevel(settings.delayLevels, level), isTimer: false };
+  const seconds = numberIn(message, Property.delaySeconds);
+  const delayMs = seconds === undefined ? numberIn(message, Property.delayMs) : seconds * 1_000;
+  if (delayMs !== undefined) return delayMs > 0 ? { dueMs: nowMs + delayMs, isTimer: true } : undefined;
+  const dueMs = numberIn(message, Property.deliveryMs) ?? 0;
+  // The retry of a send may arrive after the time.
+  return dueMs > nowMs - RETRIES_MS ? { dueMs, isTimer: true } : undefined;
+}
+
+/** Returns undefined for a message without a delay. @throws RemotingRefusal MESSAGE_ILLEGAL */
+export function delayedSendOf(edge: RemotingEdge, message: SentMessage): SpecialSend | undefined {
+  const { routing } = edge;
+  const nowMs = Math.ceil(routing.time.now().latestMs);
+  const delay = delayOf(edge, message, nowMs);
+  if (delay === undefined) return undefined;
+  const { dueMs, isTimer } = delay;
+  if (dueMs > nowMs + queueLimits.delayMs)
+    throw new RemotingRefusal(ResponseCode.MESSAGE_ILLEGAL, "the delivery time must be at most 366 days from now");
+  return async (_edge, { topic, clientTopic, partition }, call) => {
+    const messageId = message.properties.get(Property.id);
+    // A consumer that sends a received message again keeps its id, but its client has added properties.
+    const id = `${crc32(message.body)} ${[...message.properties].join()} ${messageId ?? routing.random.uuid()}`;
+    const properties = new Map(message.properties);
+    if (isTimer) properties.set(Property.deliveryMs, String(dueMs));
+    else properties.delete(Property.deliveryMs);
+    const record = recordOf({ ...message, properties });
+    const held = await appendLater(routing, { topic, partition, record, dueMs, id, deduplicateMs: RETRIES_MS }, call);
+    if (!isTimer) return sendAnswer(edge, held);
+    // The first attempt is due earlier, and a recall must fail from then on.
+    const untilMs = held.isRepetition ? ((await dueTimeOf(routing, topic, held.offset, call)) ?? 1) : dueMs;
+    const words = ["v1", clientTopic, BROKER_NAME, untilMs, messageId ?? "-", held.jobId];
+    return sendAnswer(edge, held, { recallHandle: Buffer.from(words.join(" ")).toString("base64url") });
+  };
+}
+
+export const recallMessage: Handler = async ({ routing }, command, call) => {
+  const topic = topicOf(textIn(command, "topic"));
+  const handle = textIn(command, "recallHandle");
+  const [, owner, dueMs, messageId = "", jobId = ""] = HANDLE.exec(Buffer.from(handle, "base64url").toString()) ?? [];
+  if (owner === undefined || topicOf(owner) !== topic) {
+    throw new RemotingRefusal(
+      ResponseCode.ILLEGAL_OPERATION,
+      `${shown(handle)} is no recall handle of topic ${topic}; use the one in the result of a send with a timer`,
+    );
+  }
+  try {
+    await recallHeld(routing, topic, recallRecordOf({ jobId, messageId, dueMs: Number(dueMs) }), call);
+  } catch (thrown) {
+    const isRefused = thrown instanceof QuireError && thrown.reason === "INVALID_FIELD";
+    throw isRefused ? new RemotingRefusal(ResponseCode.ILLEGAL_OPERATION, thrown.message) : thrown;
+  }
+  return { fields: { msgId: messageId } };
+};

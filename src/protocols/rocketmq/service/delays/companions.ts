@@ -1,0 +1,99 @@
+import { countdown, ownCall } from "../../../../base/call-context.js";
+import { QuireError } from "../../../../base/errors.js";
+import { limits, MIB } from "../../../../base/limits.js";
+import { QUEUE_NUMBERS } from "../../../../base/queues/queue-settings.js";
+import { COMPANION_GROUP, COMPANION_SUFFIX, companionOf, isCompanionGroup } from "../../../../base/topics/companion-topic.js";
+import type { TopicInfo } from "../../../../core/cluster/view.js";
+import { configureQueue } from "../../../../server/routing/queues/queue-groups.js";
+import type { Routing } from "../../../../server/routing/routing.js";
+import { createTopic, deleteTopic, findTopic } from "../../../../server/routing/topics.js";
+
+const CREATE_MS_MAX = 5_000;
+const TARGET_NAME_LENGTH_MAX = limits.topicNameLength - COMPANION_SUFFIX.length;
+
+/**
+ * Retention never deletes a waiting job, and leaves a mirror an hour to copy the others. The record limit of the target
+ * is checked before a write and before a move, so this one only has to leave room for the added header.
+ */
+const SETTINGS = {
+  retentionMs: 3_600_000,
+  retentionBytes: 0,
+  segmentAgeMs: 600_000,
+  segmentBytes: 32 * MIB,
+  recordBytesMax: limits.largeRecordBytes,
+  tiered: false,
+} as const;
+
+/** Returns the properties that a companion has in common with its target. */
+export const durabilityOf = ({ replicas, writeQuorum, readQuorum, settings }: TopicInfo) => ({
+  replicas,
+  writeQuorum,
+  readQuorum,
+  settings: { flush: settings.flush, flushIntervalMs: settings.flushIntervalMs },
+});
+
+/**
+ * A queue of another protocol can take any free topic name, and has rules of its own.
+ *
+ * @throws QuireError PRECONDITION_FAILED
+ */
+export function checkNotQueue({ view }: Routing, companion: string): void {
+  if (view.queuesOfTopic(companion).length === 0) return;
+  throw new QuireError(
+    "PRECONDITION_FAILED",
+    `delayed messages need the topic ${companion}, which an AMQP queue uses; delete that queue`,
+  );
+}
+
+/** Creates companions at their first use. */
+export class Companions {
+  readonly #routing: Routing;
+  /** By the name of the target. */
+  readonly #creating = new Map<string, Promise<void>>();
+
+  constructor(routing: Routing) {
+    this.#routing = routing;
+  }
+
+  /**
+   * Returns undefined if the companion and its group exist. Otherwise all callers get the same promise, and so keep
+   * their order.
+   *
+   * @throws QuireError INVALID_NAME, PRECONDITION_FAILED, and the errors of creating a topic or a queue group
+   */
+  ensure(target: TopicInfo): Promise<void> | undefined {
+    const { name } = target;
+    const known = this.#creating.get(name);
+    if (known !== undefined) return known;
+    checkNotQueue(this.#routing, companionOf(name));
+    if (this.#routing.queues.view.groupsOf(companionOf(name)).some(isCompanionGroup)) return undefined;
+    if (name.length > TARGET_NAME_LENGTH_MAX) {
+      throw new QuireError(
+        "INVALID_NAME",
+        `the name of topic ${name} has ${name.length} characters; ` +
+          `delayed messages need a name of at most ${TARGET_NAME_LENGTH_MAX}`,
+      );
+    }
+    const creating = this.#create(target).finally(() => this.#creating.delete(name));
+    this.#creating.set(name, creating);
+    return creating;
+  }
+
+  async #create(target: TopicInfo): Promise<void> {
+    const routing = this.#routing;
+    const context = ownCall(countdown(routing.clock, CREATE_MS_MAX));
+    const name = companionOf(target.name);
+    const { settings, ...quorums } = durabilityOf(target);
+    try {
+      if (routing.view.topic(name) === undefined)
+        await createTopic(routing, { name, partitions: 1, ...quorums, settings: { ...SETTINGS, ...settings } }, context);
+    } catch (thrown) {
+      if (!(thrown instanceof QuireError && thrown.reason === "TOPIC_ALREADY_EXISTS")) throw thrown;
+    }
+    const group = { topic: name, name: COMPANION_GROUP, create: "earliest" } as const;
+    await configureQueue(routing, { ...group, settings: { lostLeasesMax: QUEUE_NUMBERS.lostLeasesMax.max } }, context);
+    // The view shows the group now, so it also shows a deletion of the target that came too early for the companion.
+    if (routing.view.topic(target.name) === undefined) await deleteTopic(routing, name, context);
+    await findTopic(routing, target.name, context);
+  }
+}

@@ -1,0 +1,70 @@
+import { isDeepStrictEqual } from "node:util";
+import { toQuireError } from "../../../../base/errors.js";
+import { REMOTING_LEVEL } from "../../../../base/feature-level.js";
+import type { Logger, Timer } from "../../../../base/ports.js";
+import { companionOf, isCompanion, targetOf } from "../../../../base/topics/companion-topic.js";
+import type { Routing } from "../../../../server/routing/routing.js";
+import { durabilityOf } from "./companions.js";
+
+const RETRY_MS = 30_000;
+
+/** While this broker is the controller, gives each companion the changed durability of its target. */
+export function followTargets({ view, admin, clock, scheduler }: Routing, logger: Logger): { stop(): void } {
+  const lane = scheduler.background("housekeeping");
+  /** The names of targets. */
+  const [changed, failed] = [new Set<string>(), new Set<string>()];
+  let wasInCharge = false;
+  let isRunning = false;
+  let isStopped = false;
+  let retry: Timer | undefined;
+  const isInCharge = (): boolean =>
+    !isStopped && view.ready && view.controller === view.self && view.featureLevel >= REMOTING_LEVEL;
+
+  async function follow(name: string): Promise<void> {
+    const [target, companion] = [view.topic(name), view.topic(companionOf(name))];
+    if (!isInCharge() || target === undefined || companion === undefined) return;
+    if (isDeepStrictEqual(durabilityOf(target), durabilityOf(companion))) return;
+    try {
+      await admin.updateTopic(companion.name, { ...durabilityOf(target), ifVersion: companion.version });
+    } catch (thrown) {
+      const { message } = toQuireError(thrown);
+      logger.warn({ topic: companion.name, why: message }, "a companion lacks the durability of its target");
+      failed.add(name);
+      if (!isStopped) retry ??= clock.after(RETRY_MS, retryFailed);
+    }
+  }
+
+  function retryFailed(): void {
+    retry = undefined;
+    for (const name of failed) changed.add(name);
+    failed.clear();
+    void run();
+  }
+
+  async function run(): Promise<void> {
+    if (isRunning) return;
+    isRunning = true;
+    for (const name of changed) {
+      changed.delete(name);
+      await lane.pace();
+      await follow(name);
+    }
+    isRunning = false;
+  }
+
+  const unwatch = view.watch(({ all, topics }) => {
+    const needsAll = all || !wasInCharge;
+    wasInCharge = isInCharge();
+    if (!wasInCharge) return;
+    for (const name of needsAll ? view.topics().map((topic) => topic.name) : topics)
+      if (isCompanion(name) || (!needsAll && view.topic(companionOf(name)))) changed.add(targetOf(name));
+    if (changed.size > 0) void run();
+  });
+  return {
+    stop() {
+      isStopped = true;
+      unwatch();
+      retry?.cancel();
+    },
+  };
+}

@@ -1,0 +1,143 @@
+/** Stores records in the companion of their topic, and recalls them. */
+import { hash } from "node:crypto";
+import { ownCall } from "../../../../base/call-context.js";
+import { QuireError } from "../../../../base/errors.js";
+import { REMOTING_LEVEL } from "../../../../base/feature-level.js";
+import { queueLimits } from "../../../../base/limits.js";
+import { NO_JOB_OPTIONS } from "../../../../base/queues/job-options.js";
+import { topicNotFound } from "../../../../base/refusals.js";
+import { companionOf, isCompanionGroup } from "../../../../base/topics/companion-topic.js";
+import { distributeRecords } from "../../../../server/routing/append.js";
+import { onTopic } from "../../../../server/routing/needs.js";
+import type { PlainRecord, WrittenRecords } from "../../../../server/routing/plain-record.js";
+import { allAnswered, askPartitions } from "../../../../server/routing/queues/ask-partitions.js";
+import { write } from "../../../../server/routing/streams/write.js";
+import { findTopic } from "../../../../server/routing/topics.js";
+import type { SessionCall } from "../../../../server/security/session-call.js";
+import type { RocketmqRouting } from "../rocketmq-routing.js";
+import { checkFits, heldRecordOf } from "./held-record.js";
+
+/** Covers the retries of a request, and differences between the clocks of brokers. */
+const MARGIN_MS = 30_000;
+
+export interface LaterAppend {
+  readonly topic: string;
+  /** Default: the key or the id chooses it. */
+  readonly partition?: number | undefined;
+  readonly record: PlainRecord;
+  readonly dueMs: number;
+  /** A further record with this id is dropped, whatever its partition. */
+  readonly id: string;
+  /** The time for which that applies. Default: until shortly after `dueMs`. */
+  readonly deduplicateMs?: number;
+}
+
+export interface HeldRecord {
+  /** The partition of the target. */
+  readonly partition: number;
+  /** The offset in the companion. After a repetition, that of the first record. */
+  readonly offset: number;
+  readonly jobId: string;
+  readonly isRepetition: boolean;
+}
+
+/**
+ * Resolves when the record is stored. It is appended to the topic exactly once, at `dueMs` or later.
+ *
+ * @throws QuireError like `hold`
+ */
+export async function appendLater(
+  routing: RocketmqRouting,
+  { topic, partition, record, dueMs, id, deduplicateMs }: LaterAppend,
+  call: SessionCall,
+): Promise<HeldRecord> {
+  const jobId = hash("sha256", id, "base64url").slice(0, 27);
+  const untilDueMs = Math.max(0, Math.ceil(dueMs - routing.time.now().latestMs));
+  const job = {
+    ...NO_JOB_OPTIONS,
+    jobId,
+    deliverAtMs: Math.ceil(dueMs),
+    deduplicateMs: deduplicateMs ?? Math.min(untilDueMs + MARGIN_MS, queueLimits.delayMs),
+  };
+  const { partitions, baseOffset, duplicates } = await hold(routing, topic, [{ ...record, job }], call, partition);
+  const originalOffset = duplicates?.[0]?.originalOffset;
+  const offset = originalOffset ?? baseOffset;
+  return { partition: partitions[0] as number, offset, jobId, isRepetition: originalOffset !== undefined };
+}
+
+/**
+ * Stores jobs with an id and a due time in one batch, and returns their partitions in the target. The caller needs only
+ * `write` on the target, and its quotas are charged.
+ *
+ * @throws QuireError the errors of `write`, `checkFits` and `Companions.ensure`
+ */
+export async function hold(
+  routing: RocketmqRouting,
+  topic: string,
+  records: readonly PlainRecord[],
+  call: SessionCall,
+  partition?: number,
+): Promise<WrittenRecords & { readonly partitions: readonly number[] }> {
+  const { view } = routing;
+  await call.require([onTopic("write", topic)]);
+  const target = (view.ready ? view.topic(topic) : undefined) ?? (await findTopic(routing, topic, call));
+  checkLevel(view.featureLevel);
+  const partitions = records.map(() => partition ?? 0);
+  for (const part of partition === undefined ? distributeRecords(routing, topic, records) : [])
+    for (const position of part.positions) partitions[position] = part.partition;
+  const placed = records.map((record, at) => ({ partition: partitions[at] as number, record }));
+  for (const each of placed) checkFits(routing, target, each);
+  await routing.companions.ensure(target);
+  if (view.topic(topic)?.topicId !== target.topicId) throw topicNotFound(topic);
+  return { ...(await writeToCompanion(routing, topic, placed.map(heldRecordOf), call)), partitions };
+}
+
+/** Writes the record of a recall. @throws QuireError INVALID_FIELD if it is too late; the errors of `write` */
+export async function recallHeld(
+  routing: RocketmqRouting,
+  topic: string,
+  recall: PlainRecord,
+  call: SessionCall,
+): Promise<void> {
+  await call.require([onTopic("write", topic)]);
+  await writeToCompanion(routing, topic, [recall], call);
+}
+
+/** The caller has checked `write` on the target, possibly as an implied permission. */
+async function writeToCompanion(
+  routing: RocketmqRouting,
+  target: string,
+  records: readonly PlainRecord[],
+  call: SessionCall,
+): Promise<WrittenRecords> {
+  const name = companionOf(target);
+  const options = { partition: 0, topicId: routing.view.topic(name)?.topicId };
+  const parts = await write(routing, name, records, { ...call, require: () => undefined }, options);
+  return allAnswered(parts.map(({ outcome }) => outcome))[0] as WrittenRecords;
+}
+
+/** Returns the due time of the record at an offset of the companion; undefined if it no longer waits for it. */
+export async function dueTimeOf(
+  routing: RocketmqRouting,
+  target: string,
+  offset: number,
+  call: SessionCall,
+): Promise<number | undefined> {
+  const topic = companionOf(target);
+  const group = routing.queues.view.groupsOf(topic).find(isCompanionGroup);
+  if (group === undefined) return undefined;
+  const request = { kind: "inspect", topic, group: group.id, partition: 0, offset } as const;
+  const [found] = allAnswered(await askPartitions(routing, [request], ownCall(call.remainingMs, call.signal)));
+  return found?.state === "delayed" ? found.job.timeMs : undefined;
+}
+
+/** An older broker would neither move the records nor apply the rules of their target. */
+function checkLevel(featureLevel: number): void {
+  if (featureLevel >= REMOTING_LEVEL) return;
+  throw new QuireError(
+    "FEATURE_LEVEL_UNSUPPORTED",
+    `delays need feature level ${REMOTING_LEVEL}, and the cluster has level ${featureLevel}; ` +
+      "upgrade all brokers, then run: quire cluster upgrade",
+    { details: { featureLevel: REMOTING_LEVEL } },
+  );
+}

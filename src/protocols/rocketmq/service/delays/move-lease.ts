@@ -1,0 +1,133 @@
+/** Moves the jobs of one lease from a companion to its target. */
+import { countdown, ownCall } from "../../../../base/call-context.js";
+import { QuireError, toQuireError } from "../../../../base/errors.js";
+import { transactionLimits } from "../../../../base/limits.js";
+import { NO_JOB_OPTIONS } from "../../../../base/queues/job-options.js";
+import { topicNotFound } from "../../../../base/refusals.js";
+import { targetOf } from "../../../../base/topics/companion-topic.js";
+import { filledBatchBytesOf } from "../../../../base/topics/size-limits.js";
+import type { Dispatcher } from "../../../../core/broker/queues/dispatch/dispatcher.js";
+import type { LeaseDelivery } from "../../../../core/broker/queues/queues-port.js";
+import type { TopicInfo } from "../../../../core/cluster/view.js";
+import { encodeRecords } from "../../../../server/routing/encode-batch.js";
+import type { PlainRecord } from "../../../../server/routing/plain-record.js";
+import type { Routing } from "../../../../server/routing/routing.js";
+import type { WholeTransactions } from "../../../../server/routing/transactions/whole-transactions.js";
+import { checkNotQueue } from "./companions.js";
+import { checkFits, type PlacedRecord, placedRecordOf } from "./held-record.js";
+
+/** Below the timeout of a whole transaction. */
+const TRANSACTION_MS_MAX = 4_000;
+/** The time after which a record that its target would refuse is checked again. */
+const UNFIT_PAUSE_MS = 30_000;
+/** The companion is a participant too. */
+const PARTITIONS_MAX = transactionLimits.participants - 1;
+
+/** The jobs of one transaction, and their records by the partition of the target. */
+interface Move {
+  readonly offsets: number[];
+  readonly records: Map<number, PlainRecord[]>;
+  bytes: number;
+}
+
+/** @throws QuireError TOPIC_NOT_FOUND, PRECONDITION_FAILED */
+export function targetOfCompanion(routing: Routing, { partition }: Dispatcher): TopicInfo {
+  const name = targetOf(partition.topic);
+  const target = routing.view.topic(name);
+  // After the deletion of the companion, a topic with the name of its target is a new one.
+  if (target === undefined || routing.view.partitionOf(partition.replica.replicaSetId) === undefined)
+    throw topicNotFound(name);
+  checkNotQueue(routing, partition.topic);
+  return target;
+}
+
+/**
+ * Postpones the records that the target would refuse, and returns the reason for one of them.
+ *
+ * @throws QuireError if a transaction fails. The lease then still has the later jobs
+ */
+export async function moveLease(
+  routing: Routing,
+  transactions: WholeTransactions,
+  dispatcher: Dispatcher,
+  lease: LeaseDelivery,
+): Promise<QuireError | undefined> {
+  const { partition, leaseId } = lease;
+  const target = targetOfCompanion(routing, dispatcher);
+  const { moves, unfit, refusal } = planMoves(routing, target, lease, placedRecordsOf(dispatcher, lease));
+  if (unfit.length > 0) {
+    const pause = { outcome: "retry", error: "", delayMs: UNFIT_PAUSE_MS, progress: undefined } as const;
+    await new Promise<void>((resolve, reject) => {
+      const settlement = { partition, leaseId, offsets: unfit.sort(ascending), ...pause };
+      dispatcher.leases.settle(settlement, (outcome) => (outcome instanceof Error ? reject(outcome) : resolve()), true);
+    });
+  }
+  for (const { offsets, records: byPartition } of moves) {
+    const nowMs = routing.time.now().latestMs;
+    const appends = [...byPartition].map(([to, records]) => {
+      const at = { topic: target.name, topicId: target.topicId, partition: to };
+      return { ...at, acks: "quorum", records, batch: encodeRecords(records, nowMs) } as const;
+    });
+    const jobs = [{ group: dispatcher.group.info.id, partition, lease: leaseId, offsets: offsets.sort(ascending) }];
+    await transactions.run(appends, { offsets: [], jobs }, ownCall(countdown(routing.clock, TRANSACTION_MS_MAX)));
+  }
+  return refusal;
+}
+
+const ascending = (a: number, b: number): number => a - b;
+
+/**
+ * Returns undefined for a job that was not written as a held record. Brokers write dead letters without asking for a
+ * rule, but never with a job id.
+ */
+function placedRecordsOf({ partition }: Dispatcher, lease: LeaseDelivery): (PlacedRecord | undefined)[] {
+  const codec = partition.services.records;
+  const { ends } = codec.layout(lease.records, lease.offsets.length, lease.records.length);
+  return lease.offsets.map((_, at) => {
+    if (!lease.jobIds[at]) return undefined;
+    const { key, value, headers } = codec.decode(lease.records.subarray(ends[at - 1] ?? 0, ends[at]));
+    const priority = lease.priorities[at] ?? 0;
+    const job = priority === 0 ? null : { ...NO_JOB_OPTIONS, priority };
+    return placedRecordOf({ ...(key && { key }), ...(value && { value }), headers, job });
+  });
+}
+
+/** Usually plans one transaction. A job without a record is only finished. */
+function planMoves(
+  routing: Routing,
+  target: TopicInfo,
+  { offsets }: LeaseDelivery,
+  records: readonly (PlacedRecord | undefined)[],
+) {
+  const bytesMax = filledBatchBytesOf(routing.writer.limits, target.settings);
+  const moves: Move[] = [];
+  const unfit: number[] = [];
+  let refusal: QuireError | undefined;
+  for (const [at, offset] of offsets.entries()) {
+    const placed = records[at];
+    const bytes = placed === undefined ? 0 : sizeOrRefusal(routing, target, placed);
+    if (bytes instanceof QuireError) {
+      refusal = bytes;
+      unfit.push(offset);
+      continue;
+    }
+    let move = moves.at(-1);
+    if (move === undefined || move.bytes + bytes > bytesMax || move.records.size >= PARTITIONS_MAX) {
+      move = { offsets: [], records: new Map(), bytes: 0 };
+      moves.push(move);
+    }
+    move.offsets.push(offset);
+    move.bytes += bytes;
+    if (placed !== undefined && move.records.get(placed.partition)?.push(placed.record) === undefined)
+      move.records.set(placed.partition, [placed.record]);
+  }
+  return { moves, unfit, refusal };
+}
+
+function sizeOrRefusal(routing: Routing, target: TopicInfo, placed: PlacedRecord): number | QuireError {
+  try {
+    return checkFits(routing, target, placed);
+  } catch (thrown) {
+    return toQuireError(thrown);
+  }
+}

@@ -1,0 +1,15 @@
+import type { TopicPoint } from "./restore-point.js";
+
+export const withoutGroups = (topic: TopicPoint): TopicPoint => ({
+  ...topic,
+  queues: [],
+  amqpQueues: [],
+  schedules: [],
+  partitions: topic.partitions.map((partition) => ({
+    ...partition,
+    groups: [],
+    kafkaGroups: [],
+    details: [],
+    halfMessages: [],
+  })),
+});
