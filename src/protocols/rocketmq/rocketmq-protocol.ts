@@ -1,7 +1,7 @@
 import { withParts } from "../../api/method-row.js";
 import type { GrpcPortParts, Listener, ListenerParts } from "../../server/listener/listener.js";
 import type { Host, Protocol } from "../protocol.js";
-import { rocketmqConfig } from "./model/rocketmq-settings.js";
+import { ROCKETMQ_REMOTING, rocketmqConfig } from "./model/rocketmq-settings.js";
 import { askProducers } from "./service/ask-producers.js";
 import { countsByTopic } from "./service/half-message-counts.js";
 import { halfMessageMethods } from "./service/half-message-methods.js";
@@ -54,8 +54,12 @@ async function listen(
   routing: RocketmqRouting,
   parts: ListenerParts & GrpcPortParts,
 ): Promise<Listener> {
+  const settings = { ...rocketmqConfig(config), recordBytesMax: config.produce.recordBytesMax };
+  if (parts.port.name === ROCKETMQ_REMOTING.name) {
+    const { remotingListener } = await import("./listener/remoting/remoting-listener.js");
+    return remotingListener({ ...parts, routing }, settings);
+  }
   const { rocketmqListener } = await import("./listener/rocketmq-listener.js");
   const limits = { streamsMax: config.streams.perBrokerMax, unaryCallsMax: config.streams.perBrokerMax };
-  const settings = { ...rocketmqConfig(config), recordBytesMax: config.produce.recordBytesMax };
   return rocketmqListener({ ...parts, routing, limits, createServer: parts.grpcServerOf(parts.port.name) }, settings);
 }

@@ -3,6 +3,7 @@ import { metadataBehind, topicNotFound } from "../../../base/refusals.js";
 import type { TopicInfo } from "../../../core/cluster/view.js";
 import { audited } from "../../../server/routing/audited.js";
 import { createTopic } from "../../../server/routing/topics.js";
+import type { SessionCall } from "../../../server/security/session-call.js";
 import type { RocketmqCall, RocketmqEdge, UnaryHandler } from "./edge.js";
 import { type Endpoints, type Init, type MessageQueue, MessageType, Permission, type Resource } from "./messages.js";
 import { topicOf } from "./names.js";
@@ -62,9 +63,9 @@ export function queueOf(
  * @throws QuireError PERMISSION_DENIED, TOPIC_NOT_FOUND
  */
 export async function findTopic(
-  { routing, settings }: RocketmqEdge,
+  { routing, settings }: Pick<RocketmqEdge, "routing" | "settings">,
   name: string,
-  call: RocketmqCall,
+  call: SessionCall,
 ): Promise<TopicInfo> {
   const { view, topicLookup } = routing;
   await call.require([{ operation: "describe", resource: "topic", name }]);

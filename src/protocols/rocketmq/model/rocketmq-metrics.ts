@@ -33,6 +33,13 @@ export const rocketmqMetrics = {
       "Receives of RocketMQ consumers that were refused, " +
       "because another consumer of their group uses another filter.",
   },
+  quire_rocketmq_remoting_requests_total: {
+    type: "counter",
+    labels: ["method", "code"],
+    help:
+      "Requests of RocketMQ's Remoting clients, by method and by the code of their outcome, such as SUCCESS or " +
+      "TOPIC_NOT_EXIST. The method Unsupported counts those that Quire does not serve.",
+  },
   quire_rocketmq_requests_total: {
     type: "counter",
     labels: ["method", "code"],

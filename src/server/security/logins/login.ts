@@ -22,8 +22,8 @@ export interface SignedCredentials {
   readonly kind: "token";
   /** Unchecked, and never logged, because it may be the secret in the wrong field. */
   readonly id: string;
-  /** The time that the client has signed. It may be local time. */
-  readonly signedMs: number;
+  /** The time that the client has signed. It may be local time. Undefined in a protocol that signs none. */
+  readonly signedMs: number | undefined;
   isSignedWith(secret: string): boolean;
 }
 

@@ -76,8 +76,8 @@ export function accessKeyLogin(
 ): Login | undefined {
   const login = storedTokenLogin(identities, id, ({ secret }) => secret !== undefined && isSignedWith(secret));
   const nowMs = identities.nowMs();
-  if (login === undefined || (signedMs >= nowMs - SIGNED_BEHIND_MS_MAX && signedMs <= nowMs + SIGNED_AHEAD_MS_MAX))
-    return login;
+  if (login === undefined || signedMs === undefined) return login;
+  if (signedMs >= nowMs - SIGNED_BEHIND_MS_MAX && signedMs <= nowMs + SIGNED_AHEAD_MS_MAX) return login;
   const [signed, now] = [signedMs, nowMs].map((ms) => new Date(ms).toISOString());
   const message =
     `the call was signed at ${signed}, which is further from the cluster's time ${now} than any time zone; ` +

@@ -3,6 +3,7 @@ import { MemoryCluster } from "../../../../src/testing/memory-cluster.js";
 import { clientChannelOptions } from "../../../../src/wire/channel-options.js";
 import { until } from "../../../support/until.js";
 import { RawClient, type RawOptions } from "./raw-client.js";
+import { RemotingClient, type RemotingOptions } from "./remoting-client.js";
 
 const STEP_MS = 250;
 
@@ -19,7 +20,7 @@ export async function startRocketmqCluster({
   const cluster = new MemoryCluster({
     seed,
     dateMs: Date.UTC(2030, 0),
-    configs: brokerConfigs(brokers, settings, ["rocketmq"]),
+    configs: brokerConfigs(brokers, settings, ["rocketmq", "remoting"]),
   });
   await cluster.start();
   let clients = 0;
@@ -34,6 +35,9 @@ export async function startRocketmqCluster({
         ...options,
       });
     },
+    /** Returns a Remoting client on a machine of its own. */
+    remoting: (nodeId = 1, options: RemotingOptions = {}): RemotingClient =>
+      new RemotingClient(cluster.startClient().connectSocket(`${hostOf(nodeId)}:9876`), options),
     /** Advances the clock before each check. */
     until: (what: string, condition: () => boolean | Promise<boolean>) =>
       until(() => cluster.clock.advance(STEP_MS).then(condition), what),

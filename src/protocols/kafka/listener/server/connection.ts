@@ -7,9 +7,9 @@ import { ConnectionRefusal } from "../../../../server/listener/connection-refusa
 import type { AcceptedSocket, ProtocolConnection } from "../../../../server/listener/listener.js";
 import { type ListenerLimits, SMALL_REQUEST_BYTES } from "../../../../server/listener/listener-limits.js";
 import type { RequestBudget } from "../../../../server/listener/request-budget.js";
+import { RequestReader } from "../../../../server/listener/request-reader.js";
 import { ResponseWriter } from "../../../../server/listener/response-writer.js";
 import type { ByteSocket } from "../../../../server/listener/socket-port.js";
-import { RequestReader } from "./request-reader.js";
 
 /** The socket is read this far ahead, so that its end is noticed during a long request. */
 const UNREAD_BYTES_MAX = 64 * KIB;

@@ -3,6 +3,8 @@
 /** A request of a client. */
 export interface Command {
   readonly code: number;
+  /** The client's number of the request, which rises with each one and wraps around. */
+  readonly opaque: number;
   /** The header's `extFields`. */
   readonly fields: Readonly<Record<string, string | undefined>>;
   /** A slice of the socket's bytes, so copy what outlives the request. Empty if there is none. */
@@ -49,7 +51,6 @@ export const RequestCode = {
   UNLOCK_BATCH_MQ: 42,
   CHECK_CLIENT_CONFIG: 46,
   GET_ROUTEINFO_BY_TOPIC: 105,
-  GET_BROKER_CLUSTER_INFO: 106,
   SEND_MESSAGE_V2: 310,
   SEND_BATCH_MESSAGE: 320,
   LITE_PULL_MESSAGE: 361,

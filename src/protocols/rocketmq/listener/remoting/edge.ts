@@ -26,6 +26,12 @@ export interface Peer {
   /** Those of the latest request. */
   readonly version: number;
   readonly language: string;
+  /** The name in the list of connections and for quotas. Empty until a heartbeat has set it. */
+  clientId: string;
+  /** Whether many answers are unsent. A long poll should then answer without messages. */
+  readonly isLagging: boolean;
+  /** Starts no further request of this connection until the promise settles. */
+  hold(until: Promise<unknown> | undefined): void;
   /** Aborted when the connection is closed and all its handlers have ended. */
   readonly closed: AbortSignal;
   /** Sends a one-way command. Drops it and returns false if the client lags or has gone. */
@@ -67,7 +73,7 @@ export interface HandlerRow {
   readonly quota?: "counts" | "own";
   /** Whether the call's signal outlasts the connection, because clients send the request one-way and then close. */
   readonly outlivesClient?: boolean;
-  /** Whether a transient error gets no answer, because clients would take the answer for a fact. */
+  /** Whether an error is only logged and gets no answer, because clients would take the answer for a fact. */
   readonly failsSilently?: boolean;
   /** Whether the request waits for messages. Such requests have a limit of their own, and delay no others. */
   readonly isLongPoll?: boolean;

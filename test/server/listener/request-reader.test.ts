@@ -2,9 +2,9 @@ import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { test } from "node:test";
 import fc from "fast-check";
-import { KIB, MIB } from "../../../../../src/base/limits.js";
-import { RequestReader } from "../../../../../src/protocols/kafka/listener/server/request-reader.js";
-import { RequestBudget } from "../../../../../src/server/listener/request-budget.js";
+import { KIB, MIB } from "../../../src/base/limits.js";
+import { RequestBudget } from "../../../src/server/listener/request-budget.js";
+import { RequestReader } from "../../../src/server/listener/request-reader.js";
 
 function framed(body: Buffer): Buffer {
   const length = Buffer.alloc(4);

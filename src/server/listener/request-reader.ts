@@ -1,24 +1,26 @@
-import { Fifo } from "../../../../base/algorithms/fifo.js";
-import { SMALL_REQUEST_BYTES } from "../../../../server/listener/listener-limits.js";
-import type { RequestBudget } from "../../../../server/listener/request-budget.js";
-import { LENGTH_BYTES } from "../../protocol/headers.js";
+import { Fifo } from "../../base/algorithms/fifo.js";
+import { SMALL_REQUEST_BYTES } from "./listener-limits.js";
+import type { RequestBudget } from "./request-budget.js";
 
-const API_KEY_BYTES = 2;
+const LENGTH_BYTES = 4;
+const HEAD_BYTES = 2;
 
 export interface RequestReaderOptions {
-  readonly budget: RequestBudget;
+  readonly budget: Pick<RequestBudget, "take" | "cancel" | "release">;
   /**
    * Throws if a request of this length is not accepted. Gets every length that is not that of a small request, before
    * any memory is allocated.
+   *
+   * @param head the first two bytes of the request, such as Kafka's API key
    */
-  checkLength(length: number, apiKey: number): void;
+  checkLength(length: number, head: number): void;
   /** Called when memory has become free for a request that `next` could not read. */
   resume(): void;
 }
 
 /**
- * Cuts the bytes of a connection into requests. A request inside one chunk is a slice of it, and any other is copied
- * once.
+ * Cuts the bytes of a connection into requests that each follow their length of four bytes. A request inside one chunk
+ * is a slice of it, and any other is copied once.
  */
 export class RequestReader {
   readonly #options: RequestReaderOptions;
@@ -110,9 +112,9 @@ export class RequestReader {
     if (this.#unreadBytes < LENGTH_BYTES) return false;
     const length = this.#peek(LENGTH_BYTES).readInt32BE(this.#at);
     if (length < 0 || length > SMALL_REQUEST_BYTES) {
-      if (this.#unreadBytes < LENGTH_BYTES + API_KEY_BYTES) return false;
-      const apiKey = this.#peek(LENGTH_BYTES + API_KEY_BYTES).readInt16BE(this.#at + LENGTH_BYTES);
-      this.#options.checkLength(length, apiKey);
+      if (this.#unreadBytes < LENGTH_BYTES + HEAD_BYTES) return false;
+      const head = this.#peek(LENGTH_BYTES + HEAD_BYTES).readInt16BE(this.#at + LENGTH_BYTES);
+      this.#options.checkLength(length, head);
     }
     this.#skip(LENGTH_BYTES);
     this.#length = length;

@@ -1,0 +1,304 @@
+import { QuireError } from "../../../../base/errors.js";
+import { KIB, MIB } from "../../../../base/limits.js";
+import { ConnectionRefusal } from "../../../../server/listener/connection-refusal.js";
+import type { AcceptedSocket, ProtocolConnection } from "../../../../server/listener/listener.js";
+import { type ListenerLimits, SMALL_REQUEST_BYTES } from "../../../../server/listener/listener-limits.js";
+import type { RequestBudget } from "../../../../server/listener/request-budget.js";
+import { RequestReader } from "../../../../server/listener/request-reader.js";
+import { ResponseWriter } from "../../../../server/listener/response-writer.js";
+import { checkFrameLength } from "./frame.js";
+
+/** The socket is read this far ahead, so that its end is noticed while requests wait. */
+const UNREAD_BYTES_MAX = 64 * KIB;
+/** The requests in progress, without long polls. Further ones wait in the socket. */
+const REQUESTS_MAX = 1_024;
+/** The total size of the long polls. Each counts at least `POLL_BYTES_MIN`, which allows 16,384. */
+const POLLS_BYTES_MAX = 8 * MIB;
+const POLL_BYTES_MIN = 512;
+const LAGGING_BYTES = 4 * MIB;
+/** For this long after a client has gone, its sends may still wait for their quota. */
+const LINGER_MS = 30_000;
+
+/** The memory of a request in progress. */
+export interface Running {
+  readonly bytes: number;
+  readonly budget: RequestBudget;
+  state: "counted" | "aside" | "polling";
+}
+
+export interface ConnectionOptions extends AcceptedSocket {
+  readonly budget: RequestBudget;
+  /**
+   * For requests before a login. A signature covers the body, so a first request of any size must be read. With a
+   * budget of their own, unauthenticated clients delay only each other.
+   */
+  readonly strangersBudget: RequestBudget;
+  /** Begins a request, and calls `finish` later or at once. An error closes the connection. */
+  start(frame: Buffer, running: Running): void;
+}
+
+/** Moves the frames of one socket. Requests start in their order, run concurrently, and are answered in any order. */
+export class Connection implements ProtocolConnection {
+  readonly #options: ConnectionOptions;
+  readonly #reader: RequestReader;
+  readonly #writer: ResponseWriter;
+  readonly #abandoned = new AbortController();
+  readonly #large = new Set<Running>();
+  /** That of the request that is being read, or is next. */
+  #budget: RequestBudget;
+  /** A complete request that has not started. */
+  #next: Buffer | undefined;
+  #requests = 0;
+  #pollsBytes = 0;
+  #holds = 0;
+  #isInLane = false;
+  #isAdvancing = false;
+  #hasInputEnded = false;
+  /** Whether no further request starts. */
+  #isClosing = false;
+  #closedBy: "client" | "broker" | undefined;
+  #hasFailed = false;
+  #hasEnded = false;
+  /** The time in each state, as `inspect` has observed it. Progress resets it. */
+  #idleMs = 0;
+  #incompleteMs = 0;
+  #silentMs = 0;
+  #stalledMs = 0;
+  #crowdingMs = 0;
+  #lingeringMs = 0;
+
+  constructor(options: ConnectionOptions) {
+    const { socket, session } = options;
+    this.#options = options;
+    this.#budget = options.budget;
+    this.#writer = new ResponseWriter(socket);
+    this.#reader = new RequestReader({
+      budget: {
+        take: (bytes, granted) => {
+          this.#budget = session.login.isStranger ? options.strangersBudget : options.budget;
+          return this.#budget.take(bytes, granted);
+        },
+        cancel: (granted) => this.#budget.cancel(granted),
+        release: (bytes) => this.#budget.release(bytes),
+      },
+      checkLength: checkFrameLength,
+      // Another connection releases the memory, or this one in the middle of a step.
+      resume: () => queueMicrotask(() => this.#advance()),
+    });
+    socket.on("data", (chunk: Buffer) => {
+      if (this.#isClosing) return;
+      this.#silentMs = 0;
+      this.#reader.add(chunk);
+      this.#advance();
+    });
+    socket.on("drain", () => {
+      this.#stalledMs = 0;
+      this.#writer.step();
+      this.#advance();
+    });
+    socket.on("end", () => this.#inputEnded()).on("close", () => this.#inputEnded());
+    socket.resume();
+  }
+
+  get unsentBytes(): number {
+    return this.#options.socket.writableLength + this.#writer.waitingBytes;
+  }
+
+  get isLagging(): boolean {
+    return this.unsentBytes > LAGGING_BYTES;
+  }
+
+  get isOpen(): boolean {
+    return this.#closedBy === undefined;
+  }
+
+  get isClosedByClient(): boolean {
+    return this.#closedBy === "client";
+  }
+
+  /** For requests that outlive their client. Aborted when the broker gives them up, and after the last of them. */
+  get abandoned(): AbortSignal {
+    return this.#abandoned.signal;
+  }
+
+  write(parts: readonly Buffer[]): void {
+    if (this.#options.socket.writable) this.#writer.write(parts);
+  }
+
+  /** Starts no further request until the promise settles. */
+  hold(until: Promise<unknown>): void {
+    const release = (): void => {
+      this.#holds -= 1;
+      this.#advance();
+    };
+    this.#holds += 1;
+    until.then(release, release);
+  }
+
+  /** Counts a request as a long poll, which delays no other request. Returns false if there are too many. */
+  beginPoll(running: Running): boolean {
+    const bytes = Math.max(running.bytes, POLL_BYTES_MIN);
+    if (this.#pollsBytes + bytes > POLLS_BYTES_MAX) return false;
+    this.#release(running);
+    this.#pollsBytes += bytes;
+    running.state = "polling";
+    return true;
+  }
+
+  finish(running: Running): void {
+    if (running.state === "polling") this.#pollsBytes -= Math.max(running.bytes, POLL_BYTES_MIN);
+    else this.#release(running);
+    this.#advance();
+  }
+
+  inspect(elapsedMs: number, { idleMs, requestMs, stalledMs }: ListenerLimits, hasTooMuchUnsent: boolean): void {
+    const { socket, session } = this.#options;
+    // The client is not to blame for the time that it waits for the scheduler.
+    if (session.lane.isBehind) return;
+    const { isIncomplete, isWaitingForMemory } = this.#reader;
+    const isStalled = socket.writableLength > 0;
+    const isNeeded = this.#budget.hasWaiters;
+    this.#stalledMs = isStalled ? this.#stalledMs + elapsedMs : 0;
+    this.#incompleteMs = isIncomplete ? this.#incompleteMs + elapsedMs : 0;
+    this.#silentMs = isIncomplete ? this.#silentMs + elapsedMs : 0;
+    this.#idleMs = this.#isBusy || isWaitingForMemory || isStalled ? 0 : this.#idleMs + elapsedMs;
+    this.#crowdingMs = isNeeded && !this.#makeRoom() ? this.#crowdingMs + elapsedMs : 0;
+    if (this.#hasInputEnded) this.#lingeringMs += elapsedMs;
+    const stalledMsMax = hasTooMuchUnsent ? stalledMs : idleMs;
+    const tooSlow = (why: string): void => this.close(new ConnectionRefusal("too_slow", why));
+    if (this.#stalledMs > stalledMsMax) tooSlow(`the client has not read its responses for ${stalledMsMax} ms`);
+    else if (this.#incompleteMs > requestMs) tooSlow(`a request was not complete after ${requestMs} ms`);
+    else if (isNeeded && this.#silentMs > stalledMs)
+      tooSlow(`a request made no progress for ${stalledMs} ms, and other clients need its memory`);
+    else if (this.#crowdingMs > stalledMs)
+      tooSlow(`a large request has waited for ${stalledMs} ms, and other clients need its memory`);
+    else if (this.#lingeringMs > LINGER_MS)
+      tooSlow(`requests still waited ${LINGER_MS} ms after their client had gone`);
+    else if (this.#idleMs > idleMs)
+      this.close(new ConnectionRefusal("idle", `the connection was idle for ${idleMs} ms`));
+  }
+
+  drain(why: QuireError): void {
+    this.#closedBy ??= "broker";
+    this.#stopReading();
+    this.#options.session.cancel(why);
+    this.#advance();
+  }
+
+  close(error?: Error): void {
+    if (error !== undefined && !this.#hasFailed) {
+      this.#hasFailed = true;
+      this.#options.failed(error);
+    }
+    this.#closedBy ??= "broker";
+    this.#stopReading();
+    this.#options.socket.destroy();
+    this.#abandoned.abort(connectionClosed);
+    this.#inputEnded();
+  }
+
+  get #isBusy(): boolean {
+    return this.#requests > 0 || this.#pollsBytes > 0 || this.#holds > 0 || this.#isInLane;
+  }
+
+  get #isBlocked(): boolean {
+    const requests = this.#requests;
+    return (
+      this.#holds > 0 ||
+      requests >= REQUESTS_MAX ||
+      this.#options.socket.writableNeedDrain ||
+      (requests > 0 && this.#options.budget.isExhausted)
+    );
+  }
+
+  /** Sets the large requests aside. Returns false if one of them still takes memory from other clients. */
+  #makeRoom(): boolean {
+    let hasRoom = (this.#next?.length ?? 0) <= SMALL_REQUEST_BYTES;
+    for (const running of this.#large) {
+      if (running.state === "aside" || running.budget.setAside(running.bytes)) running.state = "aside";
+      else hasRoom = false;
+    }
+    return hasRoom;
+  }
+
+  #release(running: Running): void {
+    const { bytes, budget } = running;
+    this.#requests -= 1;
+    if (bytes > SMALL_REQUEST_BYTES) this.#large.delete(running);
+    if (running.state === "aside") budget.takeBack(bytes);
+    budget.release(bytes);
+  }
+
+  /** The requests that have arrived are still handled, because clients close directly after a one-way request. */
+  #inputEnded(): void {
+    this.#closedBy ??= "client";
+    this.#hasInputEnded = true;
+    this.#options.session.cancel(connectionClosed);
+    this.#advance();
+  }
+
+  #advance(): void {
+    if (this.#isAdvancing) return;
+    const { socket, session } = this.#options;
+    this.#isAdvancing = true;
+    try {
+      // A request that has its memory is read to its end in any case.
+      while (!this.#isClosing && !this.#isInLane && (!this.#isBlocked || this.#reader.isIncomplete)) {
+        this.#next ??= this.#reader.next();
+        if (this.#next === undefined || this.#isBlocked) break;
+        this.#isInLane = true;
+        session.lane.run(this.#startNext);
+      }
+    } catch (error) {
+      this.close(error as Error);
+    }
+    this.#isAdvancing = false;
+    if (this.#reader.unreadBytes > UNREAD_BYTES_MAX) socket.pause();
+    else if (socket.isPaused()) socket.resume();
+    if (this.#isBusy || !(this.#isClosing || this.#hasInputEnded)) return;
+    if (this.#isClosing || !(this.#reader.isWaitingForMemory || socket.writableNeedDrain)) this.#end();
+  }
+
+  readonly #startNext = (): void => {
+    const frame = this.#next;
+    this.#next = undefined;
+    this.#isInLane = false;
+    if (frame !== undefined) this.#start(frame);
+    this.#advance();
+  };
+
+  #start(frame: Buffer): void {
+    const running: Running = { bytes: frame.length, budget: this.#budget, state: "counted" };
+    this.#requests += 1;
+    this.#incompleteMs = this.#idleMs = this.#stalledMs = 0;
+    if (frame.length > SMALL_REQUEST_BYTES) this.#large.add(running);
+    try {
+      this.#options.start(frame, running);
+    } catch (error) {
+      this.#release(running);
+      this.close(error as Error);
+    }
+  }
+
+  #stopReading(): void {
+    const unstarted = this.#next;
+    this.#isClosing = true;
+    this.#next = undefined;
+    this.#reader.discard();
+    if (unstarted !== undefined) this.#budget.release(unstarted.length);
+  }
+
+  #end(): void {
+    const { socket, ended } = this.#options;
+    this.#stopReading();
+    if (!socket.destroyed) {
+      if (!socket.writableEnded && this.#writer.waitingBytes === 0) socket.destroySoon();
+    } else if (!this.#hasEnded) {
+      this.#hasEnded = true;
+      this.#abandoned.abort(connectionClosed);
+      ended();
+    }
+  }
+}
+
+const connectionClosed = new QuireError("CANCELLED", "the connection is closed");

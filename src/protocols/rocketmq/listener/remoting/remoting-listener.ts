@@ -1,0 +1,39 @@
+import { setMaxListeners } from "node:events";
+import { MIB } from "../../../../base/limits.js";
+import type { Listener, ListenerParts } from "../../../../server/listener/listener.js";
+import { RequestBudget } from "../../../../server/listener/request-budget.js";
+import { stopping } from "../../../../server/listener/socket-server.js";
+import type { RocketmqRouting } from "../../service/rocketmq-routing.js";
+import { LOGIN_MESSAGES } from "../credentials.js";
+import type { RocketmqSettings } from "../edge.js";
+import { createEdge } from "./create-edge.js";
+import { handlers as allHandlers } from "./handlers.js";
+import { Reports } from "./reports.js";
+import { Session } from "./session.js";
+
+/** Twice the largest frame. */
+const STRANGERS_BYTES_MAX = 32 * MIB;
+
+/** Serves the table of handlers on a port, as name server and as broker. */
+export function remotingListener(
+  { port, sockets, routing, logger, metrics }: ListenerParts & { readonly routing: RocketmqRouting },
+  settings: RocketmqSettings,
+  handlers = allHandlers,
+): Listener {
+  const stopped = new AbortController();
+  setMaxListeners(0, stopped.signal);
+  const edge = createEdge({ routing, logger, metrics, settings, address: port.advertise, stopped: stopped.signal });
+  const parts = { edge, handlers, reports: new Reports(edge) };
+  const budgets = { budget: sockets.budget, strangersBudget: new RequestBudget(STRANGERS_BYTES_MAX) };
+  const listener = sockets.serve(port, {
+    messages: LOGIN_MESSAGES,
+    accept: (accepted) => new Session(parts, { ...accepted, ...budgets }).connection,
+  });
+  return {
+    start: () => listener.start(),
+    async stop(graceMs) {
+      await listener.stop(graceMs);
+      stopped.abort(stopping());
+    },
+  };
+}

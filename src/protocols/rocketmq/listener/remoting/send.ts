@@ -1,0 +1,107 @@
+import { QuireError } from "../../../../base/errors.js";
+import { sizeLimitsFor } from "../../../../server/routing/encode-batch.js";
+import type { PlainRecord } from "../../../../server/routing/plain-record.js";
+import { type WrittenPart, write, writeBacklog } from "../../../../server/routing/streams/write.js";
+import type { SessionCall } from "../../../../server/security/session-call.js";
+import { findTopic } from "../route.js";
+import type { Answer, Command } from "./command.js";
+import { delayedSendOf } from "./delays.js";
+import type { Handler, Peer, RemotingEdge } from "./edge.js";
+import { plainBody } from "./plain-body.js";
+import { offsetMessageId, positionOf } from "./position.js";
+import { isBatch, readBatch, readSend } from "./read-send.js";
+import { recordOf, type Send, type SpecialSend, sendAnswer } from "./sent-message.js";
+
+/** Returns the handler of a message that checks its permissions itself, and creates its topic. */
+function ownTopicSendOf(_send: Send): SpecialSend | undefined {
+  return undefined;
+}
+
+/** Returns the handler of a message that is not appended at once. Its topic exists, and the caller may write it. */
+function specialSendOf(edge: RemotingEdge, { message }: Send): SpecialSend | undefined {
+  return delayedSendOf(edge, message);
+}
+
+interface Sending {
+  readonly edge: RemotingEdge;
+  readonly command: Command;
+  readonly call: SessionCall;
+  readonly peer: Peer;
+}
+
+/**
+ * The sends of a connection reach each queue in their order. The usual one is queued within this call, and any other
+ * holds the connection until it is queued.
+ */
+export const sendMessage: Handler = (edge, command, call, peer) => {
+  const sending = { edge, command, call, peer };
+  try {
+    const send = readSend(command, peer.address);
+    const own = isBatch(command) ? undefined : ownTopicSendOf(send);
+    const admitted = own === undefined ? admit(sending, send.topic) : undefined;
+    const body = admitted?.then(() => bodyOf(sending, send)) ?? bodyOf(sending, send);
+    if (!(body instanceof Promise)) return begin(sending, send, body, own);
+    // The object keeps the promise from waiting for the answer.
+    const begun = body
+      .then((plain) => ({ answer: begin(sending, send, plain, own) }))
+      .catch((thrown: unknown) => ({ answer: refuse(sending, thrown) }));
+    peer.hold(begun);
+    return begun.then(({ answer }) => answer);
+  } catch (thrown) {
+    return refuse(sending, thrown);
+  }
+};
+
+/** Only a writer may make the broker decompress, and only up to the limits of its topic. */
+function admit({ edge, call }: Sending, topic: string): Promise<unknown> | undefined {
+  const permitted = call.require([{ operation: "write", resource: "topic", name: topic }]);
+  if (permitted !== undefined) return permitted.then(() => findTopic(edge, topic, call));
+  return edge.routing.view.topic(topic) === undefined ? findTopic(edge, topic, call) : undefined;
+}
+
+function bodyOf({ edge, command }: Sending, { topic, sysFlag }: Send): Buffer | Promise<Buffer> {
+  if (sysFlag === 0) return command.body;
+  const { view, writer } = edge.routing;
+  const { recordBytesMax, batchBytesMax } = sizeLimitsFor({ limits: writer.limits, view }, topic);
+  return plainBody(command.body, sysFlag, isBatch(command) ? batchBytesMax : recordBytesMax);
+}
+
+/** A refused send counts for the quota too. */
+async function refuse({ call, peer }: Sending, thrown: unknown): Promise<never> {
+  const turn = call.turn({ requestsPerSecond: 1 });
+  peer.hold(turn);
+  await turn;
+  throw thrown;
+}
+
+function begin(sending: Sending, given: Send, body: Buffer, own: SpecialSend | undefined): Promise<Answer> {
+  const { edge, command, call, peer } = sending;
+  const send = body === command.body ? given : { ...given, message: { ...given.message, body } };
+  let answer: Promise<Answer>;
+  if (isBatch(command)) {
+    // A batch is atomic, and its answer names one queue.
+    const partitions = edge.routing.view.topic(send.topic)?.partitions ?? 1;
+    const partition = send.partition ?? Math.abs(send.message.bornMs) % partitions;
+    answer = append(sending, send.topic, partition, readBatch(send.message).map(recordOf));
+  } else {
+    const special = own ?? specialSendOf(edge, send);
+    answer = special?.(edge, send, call, peer) ?? append(sending, send.topic, send.partition, [recordOf(send.message)]);
+  }
+  peer.hold(writeBacklog(edge.routing, call));
+  return answer;
+}
+
+async function append(
+  { edge, call }: Sending,
+  topic: string,
+  chosen: number | undefined,
+  records: readonly PlainRecord[],
+): Promise<Answer> {
+  const parts = await write(edge.routing, topic, records, call, { partition: chosen });
+  const { partition, outcome } = parts[0] as WrittenPart;
+  if (outcome instanceof QuireError) throw outcome;
+  const offset = outcome.baseOffset;
+  if (records.length === 1) return sendAnswer(edge, { partition, offset });
+  const ids = records.map((_, at) => offsetMessageId(edge.storeHost, positionOf({ partition, offset: offset + at })));
+  return sendAnswer(edge, { partition, offset }, { msgId: ids.join() });
+}
