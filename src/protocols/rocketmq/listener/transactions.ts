@@ -5,7 +5,7 @@ import type { TopicPartition } from "../../../core/cluster/view.js";
 import type { PlainRecord } from "../../../server/routing/plain-record.js";
 import { bytesOfRecords } from "../../../server/security/quotas/bytes-of-records.js";
 import { decideHalfMessage, storeHalfMessage } from "../service/half-messages.js";
-import { userOf } from "../service/live-producers.js";
+import { type Sender, userOf } from "../service/live-producers.js";
 import { type HalfMessage, halfLimits, partitionOfTransaction } from "../state/half-messages-port.js";
 import { LocalHalfMessages } from "../state/local-half-messages.js";
 import type { RocketmqCall, RocketmqEdge, SendCommand, UnaryHandler } from "./edge.js";
@@ -41,11 +41,12 @@ export async function sendHalf(
     checkIntervalMs: settings.transactionCheckIntervalMs,
     checksMax: settings.transactionChecksMax,
   };
-  return await storeHalfMessage(
+  const { transactionId } = await storeHalfMessage(
     routing,
     { topic, record, messageId, clientId: call.clientId, sentTo: message.topic?.name ?? "", ...checks },
     call,
   );
+  return transactionId;
 }
 
 export const endTransaction: UnaryHandler<"EndTransaction"> = async (
@@ -105,5 +106,8 @@ export function attachProducer(
     const message = { ...plain, systemProperties: { ...plain.systemProperties, messageType: MessageType.TRANSACTION } };
     return send({ recoverOrphanedTransactionCommand: { message, transactionId: half.transactionId } });
   };
-  return routing.liveProducers.add({ clientId: call.clientId, call, topics, ask });
+  const { clientId } = call;
+  const knows = (topic: string, sender: Sender): boolean =>
+    sender.producerGroup === undefined && (topics.has(topic) || clientId === sender.clientId);
+  return routing.liveProducers.add({ clientId, call, knows, ask });
 }

@@ -26,7 +26,7 @@ export async function askProducers(
   const remainingMs = countdown(routing.clock, ROUND_MS);
   const bySender = new Map<string, readonly Candidate[]>();
   for (const [position, message] of messages.entries()) {
-    const sender = { user: message.user, clientId: message.clientId };
+    const sender = { user: message.user, clientId: message.clientId, producerGroup: message.producerGroup };
     const key = JSON.stringify(sender);
     const candidates = bySender.get(key) ?? (await findCandidates(routing, at, sender));
     bySender.set(key, candidates);

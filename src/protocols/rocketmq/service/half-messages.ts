@@ -25,10 +25,19 @@ import { userOf } from "./live-producers.js";
 import type { RocketmqRouting } from "./rocketmq-routing.js";
 
 export interface NewHalfMessage
-  extends Pick<HalfMessage, "messageId" | "clientId" | "sentTo" | "checksMax" | "checkIntervalMs"> {
+  extends Pick<HalfMessage, "messageId" | "clientId" | "producerGroup" | "sentTo" | "checksMax" | "checkIntervalMs"> {
   readonly topic: string;
   readonly record: Pick<PlainRecord, "value" | "headers">;
   readonly checkAfterMs: number;
+  /** The id of an earlier transaction with the same message. This send is then no repetition of that one. */
+  readonly follows?: string | undefined;
+}
+
+interface StoredHalfMessage {
+  readonly transactionId: string;
+  readonly partition: number;
+  /** Whether the send has repeated a message that is discarded already. */
+  readonly isDiscarded: boolean;
 }
 
 export interface HalfPage {
@@ -38,15 +47,15 @@ export interface HalfPage {
 }
 
 /**
- * Returns the transaction id. A repetition, with the same user, message id and value, stores nothing.
+ * A repetition, with the same user, message id and value, stores nothing.
  *
  * @throws QuireError
  */
 export async function storeHalfMessage(
   routing: RocketmqRouting,
-  { topic, record, checkAfterMs, ...about }: NewHalfMessage,
+  { topic, record, checkAfterMs, follows, ...about }: NewHalfMessage,
   context: CallContext,
-): Promise<string> {
+): Promise<StoredHalfMessage> {
   const info = await findTopic(routing, topic, context);
   if (compactionOf(info.settings) !== undefined)
     throw invalidField("topic", `${topic} is compacted, and half messages have no key; use another topic`);
@@ -54,6 +63,7 @@ export async function storeHalfMessage(
   for (const [field, { length }] of Object.entries({
     "the message id": about.messageId,
     "the client id": about.clientId,
+    "the producer group": about.producerGroup ?? "",
     "the user": user,
   })) {
     if (length > halfLimits.textLength)
@@ -62,7 +72,7 @@ export async function storeHalfMessage(
   // Clients in containers can generate equal message ids, so the value counts too. The headers do not, because a
   // repetition has a new born time.
   const hash = createHash("sha256")
-    .update(JSON.stringify([user, about.messageId]))
+    .update(JSON.stringify([user, about.messageId, ...(follows === undefined ? [] : [follows])]))
     .update(record.value ?? "")
     .digest();
   const partition = hash.readUInt32BE(0) % (info.originalPartitions ?? info.partitions);
@@ -81,11 +91,11 @@ export async function storeHalfMessage(
   };
   routing.forwardedBytes.take(body.length);
   try {
-    await askHalfLeader(routing, { kind: "store", topic, partition, message }, context);
+    const outcome = await askHalfLeader(routing, { kind: "store", topic, partition, message }, context);
+    return { transactionId, partition, isDiscarded: outcome === "discarded" };
   } finally {
     routing.forwardedBytes.give(body.length);
   }
-  return transactionId;
 }
 
 /**

@@ -9,14 +9,20 @@ import type { NodeId } from "../../../base/ids.js";
 import type { TopicPartition } from "../../../core/cluster/view.js";
 import { brokersOnly, onTopic } from "../../../server/routing/needs.js";
 import type { Ask } from "../../../server/routing/peers/peer-call.js";
-import type { HalfDecision, HalfMessage, HalfSelection, ListedHalfMessage } from "../state/half-messages-port.js";
+import type {
+  HalfDecision,
+  HalfMessage,
+  HalfOutcome,
+  HalfSelection,
+  ListedHalfMessage,
+} from "../state/half-messages-port.js";
 import { LocalHalfMessages } from "../state/local-half-messages.js";
 import type { Sender } from "./live-producers.js";
 import type { RocketmqRouting } from "./rocketmq-routing.js";
 
 interface HalfRequests {
-  /** For the leader of the partition. */
-  store(request: { readonly message: HalfMessage }): null;
+  /** For the leader of the partition. Returns the outcome of a repeated message, which release 0.3.0 does not. */
+  store(request: { readonly message: HalfMessage }): HalfOutcome | null;
   decide(request: HalfDecision): null;
   list(request: HalfSelection): readonly ListedHalfMessage[];
   /** For any broker, about its own producers. Returns client ids. */
@@ -54,8 +60,7 @@ async function answer({ dataPlane, liveProducers }: RocketmqRouting, request: Ha
   const halfMessages = dataPlane.parts.get(LocalHalfMessages);
   switch (request.kind) {
     case "store":
-      await halfMessages.at(request).store(request.message);
-      return null;
+      return (await halfMessages.at(request).store(request.message)) ?? null;
     case "decide":
       await halfMessages.at(request).decide(request);
       return null;

@@ -2,14 +2,14 @@ import type { CallContext } from "../../../base/call-context.js";
 import type { TopicPartition } from "../../../core/cluster/view.js";
 import { belongsTo, type HalfMessage } from "../state/half-messages-port.js";
 
-export type Sender = Pick<HalfMessage, "user" | "clientId">;
+export type Sender = Pick<HalfMessage, "user" | "clientId" | "producerGroup">;
 
 /** A connected client that can be asked for the outcome of a half message. */
 export interface LiveProducer {
   readonly clientId: string;
   readonly call: CallContext;
-  /** The topics that it has announced. */
-  readonly topics: { has(topic: string): boolean };
+  /** Whether it may know the transactions of this sender, judging by the topics or groups that it has announced. */
+  knows(topic: string, sender: Sender): boolean;
   /** Returns false if the question could not be sent. */
   ask(at: TopicPartition, message: HalfMessage): boolean;
 }
@@ -18,7 +18,7 @@ const CANDIDATES_MAX = 100;
 
 export const userOf = ({ caller }: CallContext): string => caller.principal ?? "";
 
-/** The producers that are connected to this broker. Each has a stream, whose limits bound their number. */
+/** The producers that are connected to this broker. Each has a stream or a connection, whose limits bound their number. */
 export class LiveProducers {
   readonly #producers = new Set<LiveProducer>();
 
@@ -49,7 +49,7 @@ export class LiveProducers {
   }
 }
 
-const mayAsk = ({ clientId, call, topics }: LiveProducer, topic: string, sender: Sender): boolean =>
-  (topics.has(topic) || clientId === sender.clientId) &&
+const mayAsk = ({ call, knows }: LiveProducer, topic: string, sender: Sender): boolean =>
+  knows(topic, sender) &&
   belongsTo(sender, userOf(call)) &&
   call.permissions?.allows({ operation: "write", resource: "topic", name: topic }) !== false;

@@ -83,9 +83,17 @@ export class HalfLeader {
     );
   }
 
-  /** Can be repeated. @throws QuireError QUOTA_EXCEEDED, DISK_FULL, DEADLINE, WRITE_OUTCOME_UNKNOWN */
-  async store(message: HalfMessage): Promise<void> {
-    if (this.state.knows(message.transactionId)) return;
+  /**
+   * Can be repeated. Returns the outcome if the message already has one.
+   *
+   * @throws QuireError QUOTA_EXCEEDED, DISK_FULL, DEADLINE, WRITE_OUTCOME_UNKNOWN
+   */
+  async store(message: HalfMessage): Promise<HalfOutcome | undefined> {
+    if (!this.state.knows(message.transactionId)) await this.#storeNew(message);
+    return this.state.outcomes.get(message.transactionId)?.[0];
+  }
+
+  async #storeNew(message: HalfMessage): Promise<void> {
     const ageMs = this.#services.time.now().earliestMs - message.storedMs;
     // A repetition may have overtaken this request, and its outcome may be forgotten.
     if (ageMs > halfLimits.rememberedMsMin)

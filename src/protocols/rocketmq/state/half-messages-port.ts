@@ -38,6 +38,8 @@ export interface HalfMessage {
   /** The sender. Empty without a login. */
   readonly user: string;
   readonly clientId: string;
+  /** Only Remoting producers have one, so it appears from `REMOTING_LEVEL` on. Only its producers are asked. */
+  readonly producerGroup?: string | undefined;
   /** The sender's name for the topic. */
   readonly sentTo: string;
   readonly storedMs: number;

@@ -27,8 +27,14 @@ interface Saved {
 const MESSAGE_BYTES = 256;
 const OUTCOME_BYTES = 192;
 
-export const bytesOf = ({ record, messageId, user, clientId, sentTo }: HalfMessage): number =>
-  MESSAGE_BYTES + record.length + messageId.length + user.length + clientId.length + sentTo.length;
+export const bytesOf = ({ record, messageId, user, clientId, sentTo, producerGroup = "" }: HalfMessage): number =>
+  MESSAGE_BYTES +
+  record.length +
+  messageId.length +
+  user.length +
+  clientId.length +
+  sentTo.length +
+  producerGroup.length;
 
 /** The half messages of a partition, and the recent outcomes. Both are keyed by transaction id, in log order. */
 export class HalfState implements ModuleState {

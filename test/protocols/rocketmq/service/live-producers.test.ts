@@ -8,7 +8,7 @@ test("only a connected producer of the sender's user is asked, and only while it
   const producers = new LiveProducers();
   const add = (clientId: string, principal: string, mayWrite = true) => {
     const call = { caller: { principal }, permissions: { allows: () => mayWrite } } as unknown as CallContext;
-    return producers.add({ clientId, call, topics: new Set(["orders"]), ask: () => true });
+    return producers.add({ clientId, call, knows: (topic) => topic === "orders", ask: () => true });
   };
   add("colleague", "shop");
   add("sender", "impostor");

@@ -19,6 +19,10 @@ export const Property = {
   delayMs: "TIMER_DELAY_MS",
   isPrepared: "TRAN_MSG",
   producerGroup: "PGROUP",
+  checkAfterSeconds: "CHECK_IMMUNITY_TIME_IN_SECONDS",
+  checks: "TRANSACTION_CHECK_TIMES",
+  /** A producer adds it to its own message object after a prepared send. */
+  transactionId: "__transactionId__",
   retryTopic: "RETRY_TOPIC",
   originId: "ORIGIN_MESSAGE_ID",
   /** Quire's own: the size of a body that is too large for a client. */

@@ -11,6 +11,7 @@ import { plainBody } from "./plain-body.js";
 import { offsetMessageId, positionOf } from "./position.js";
 import { isBatch, readBatch, readSend } from "./read-send.js";
 import { recordOf, type Send, type SpecialSend, sendAnswer } from "./sent-message.js";
+import { isPrepared, sendHalf } from "./transactions.js";
 
 /** Returns the handler of a message that checks its permissions itself, and creates its topic. */
 function ownTopicSendOf(_send: Send): SpecialSend | undefined {
@@ -19,6 +20,7 @@ function ownTopicSendOf(_send: Send): SpecialSend | undefined {
 
 /** Returns the handler of a message that is not appended at once. Its topic exists, and the caller may write it. */
 function specialSendOf(edge: RemotingEdge, { message }: Send): SpecialSend | undefined {
+  if (isPrepared(message)) return sendHalf;
   return delayedSendOf(edge, message);
 }
 
