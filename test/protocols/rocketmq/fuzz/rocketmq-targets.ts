@@ -1,4 +1,4 @@
-/** The parsers for RocketMQ's logins, saved half messages and filters. */
+/** The parsers for RocketMQ's logins, frames, saved half messages and filters. */
 
 import { Metadata } from "@grpc/grpc-js";
 import { recordCodec } from "../../../../src/node/record-codec.js";
@@ -10,6 +10,7 @@ import { parser, WHERE } from "../../../fuzz/filter-targets.js";
 import type { Target } from "../../../fuzz/target.js";
 import { halfMessage } from "../support/half-message.js";
 import { signedHeaders } from "../support/signed-headers.js";
+import { remotingTargets } from "./remoting-targets.js";
 
 const KEY = { id: "5f1c9a7e20b4d836//Rocketmq", secret: "secret" };
 
@@ -35,6 +36,7 @@ export const rocketmqTargets: readonly Target[] = [
     parse: (bytes) => decodeHalfPage(bytes, 0, recordCodec),
     refusals: ["INVALID_FIELD"],
   },
+  ...remotingTargets,
 ];
 
 export const rocketmqFilterTargets: readonly Target[] = [

@@ -7,7 +7,7 @@ import type { RocketmqRouting } from "../../service/rocketmq-routing.js";
 import { LOGIN_MESSAGES } from "../credentials.js";
 import type { RocketmqSettings } from "../edge.js";
 import { createEdge } from "./create-edge.js";
-import { handlers as allHandlers } from "./handlers.js";
+import { handlers } from "./handlers.js";
 import { Reports } from "./reports.js";
 import { Session } from "./session.js";
 
@@ -18,7 +18,6 @@ const STRANGERS_BYTES_MAX = 32 * MIB;
 export function remotingListener(
   { port, sockets, routing, logger, metrics }: ListenerParts & { readonly routing: RocketmqRouting },
   settings: RocketmqSettings,
-  handlers = allHandlers,
 ): Listener {
   const stopped = new AbortController();
   setMaxListeners(0, stopped.signal);

@@ -5,7 +5,7 @@ import type { Command } from "./command.js";
 const SIGNATURE = "Signature";
 
 /** The HMAC-SHA1 of the values of all other fields, in the order of their names, and of the body. */
-export function signatureOf({ fields, body }: Pick<Command, "fields" | "body">, secret: string): Buffer {
+function signatureOf({ fields, body }: Pick<Command, "fields" | "body">, secret: string): Buffer {
   let text = "";
   for (const name of Object.keys(fields).sort()) if (name !== SIGNATURE) text += fields[name] ?? "";
   return createHmac("sha1", secret).update(text).update(body).digest();

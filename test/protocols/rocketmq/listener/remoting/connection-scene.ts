@@ -1,0 +1,78 @@
+import type { Answer, Command } from "../../../../../src/protocols/rocketmq/listener/remoting/command.js";
+import type { HandlerRow, Peer, RemotingEdge } from "../../../../../src/protocols/rocketmq/listener/remoting/edge.js";
+import { Reports } from "../../../../../src/protocols/rocketmq/listener/remoting/reports.js";
+import { Session } from "../../../../../src/protocols/rocketmq/listener/remoting/session.js";
+import type { ClientGuards } from "../../../../../src/server/listener/client-guards.js";
+import { ClientSession } from "../../../../../src/server/listener/client-session.js";
+import type { ListenerLimits } from "../../../../../src/server/listener/listener-limits.js";
+import { RequestBudget } from "../../../../../src/server/listener/request-budget.js";
+import { SocketServer } from "../../../../../src/server/listener/socket-server.js";
+import type { SessionCall } from "../../../../../src/server/security/session-call.js";
+import { guardsFixture, MESSAGES } from "../../../../server/listener/guards-fixture.js";
+import { TestNetwork } from "../../../../simulation/network/test-network.js";
+import { immediateLane } from "../../../../support/immediate-lane.js";
+import { recordingLogger } from "../../../../support/recording-logger.js";
+import { RemotingClient, type RemotingOptions } from "../../support/remoting-client.js";
+
+/** The codes of the scene's handlers. All but ECHO wait for the test. */
+export const Code = { ECHO: 1, WAIT: 2, POLL: 3, SILENT: 4, SEND: 310 } as const;
+
+interface Started {
+  readonly command: Command;
+  readonly call: SessionCall;
+  readonly peer: Peer;
+  answer(answer?: Answer): void;
+  fail(error: Error): void;
+}
+
+/** Sessions on the simulated network, with a clock that the test moves. Default: no authentication. */
+export async function connectionScene(
+  options: { guards?: Partial<ClientGuards>; limits?: Partial<ListenerLimits> } = {},
+) {
+  const net = new TestNetwork();
+  const { fixture, guards } = guardsFixture(options.guards ?? { logins: undefined });
+  const { clock, metrics } = fixture;
+  clock.soon = (run) => net.server.process.clock.soon(run);
+  const [started, lines]: [Started[], string[]] = [[], []];
+  const logger = recordingLogger(lines);
+  const handle: HandlerRow["handle"] = (_edge, command, call, peer) =>
+    new Promise((resolve, fail) => {
+      started.push({ command, call, peer, answer: (answer = {}) => resolve(answer), fail });
+    });
+  const handlers: Record<number, HandlerRow> = {
+    [Code.ECHO]: { name: "Echo", handle: async (_edge, { fields, body }) => ({ fields, body, remark: "é" }) },
+    [Code.WAIT]: { name: "Wait", handle },
+    [Code.POLL]: { name: "Poll", handle, isLongPoll: true },
+    [Code.SILENT]: { name: "Silent", handle, failsSilently: true },
+    [Code.SEND]: { name: "Send", handle, quota: "own", outlivesClient: true },
+  };
+  const sockets = new SocketServer({
+    ...{ lane: immediateLane, listenSockets: net.server.ports.listenSockets, tls: undefined, clock, metrics, logger },
+    view: { ready: true, featureLevel: 1 },
+    limits: options.limits ?? {},
+    openSession: (session) => new ClientSession(guards, clock, session),
+  });
+  const edge = { routing: { clock }, logger, metrics } as unknown as RemotingEdge;
+  const parts = { edge, handlers, reports: new Reports(edge) };
+  const budgets = { budget: sockets.budget, strangersBudget: new RequestBudget(200_000) };
+  const listener = sockets.serve(
+    { name: "remoting", title: "Remoting", featureLevel: 1, listen: "server:1", advertise: "" },
+    { messages: MESSAGES, accept: (accepted) => new Session(parts, { ...accepted, ...budgets }).connection },
+  );
+  await listener.start();
+  return {
+    ...{ net, fixture, started, lines, listener, ...budgets },
+    connect: (client?: RemotingOptions) => new RemotingClient(net.client.ports.connectSocket("server:1"), client),
+    /** Delivers the bytes that are on their way. */
+    settle: () => net.pass(2_000),
+    async passSeconds(seconds: number): Promise<void> {
+      for (let passed = 0; passed < seconds; passed++) {
+        clock.advance(1_000);
+        await net.pass(10);
+      }
+    },
+    closes: (reason: string) => metrics.count("quire_connections_closed_total", { protocol: "remoting", reason }),
+    requests: (method: string, code: string) =>
+      metrics.count("quire_rocketmq_remoting_requests_total", { method, code }),
+  };
+}
