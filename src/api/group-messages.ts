@@ -48,6 +48,7 @@ export const summaryMessage = ({
   coordinator,
   strategy,
   filter,
+  protocol,
   kafka,
 }: GroupSummary): GroupSummaryMessage => ({
   name,
@@ -57,6 +58,7 @@ export const summaryMessage = ({
   coordinatorNodeId: coordinator ?? 0,
   strategy: strategy === undefined ? AssignmentStrategyCode.unspecified : strategyCode(strategy),
   kafka: kafka ?? null,
+  ...(protocol !== undefined && { protocol }),
   ...(filter !== undefined && { filter: { key: "", separator: "", where: "", ...filter } }),
 });
 
@@ -89,6 +91,7 @@ function summaryFrom({
   topics,
   coordinatorNodeId,
   strategy,
+  protocol,
   filter: message,
 }: GroupSummaryMessage): GroupSummary {
   const filter = normalFilter(message);
@@ -98,7 +101,9 @@ function summaryFrom({
     members,
     topics,
     coordinator: coordinatorNodeId === 0 ? undefined : nodeId(coordinatorNodeId),
-    strategy: strategies.find((each) => strategyCode(each) === strategy) ?? "uniform",
+    strategy:
+      protocol === undefined ? (strategies.find((each) => strategyCode(each) === strategy) ?? "uniform") : undefined,
+    ...(protocol !== undefined && { protocol }),
     ...(filter !== undefined && { filter }),
   };
 }

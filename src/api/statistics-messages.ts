@@ -117,6 +117,7 @@ export function groupMessage(
     group: group.info.name,
     kafka: group.info.kafka !== undefined,
     ...(group.info.filter !== undefined && { isFiltered: true }),
+    ...(group.info.protocol !== undefined && { protocol: group.info.protocol }),
     members: group.info.members.size,
     topics: listedTopics(progress),
     lagRecords,

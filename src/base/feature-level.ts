@@ -182,6 +182,9 @@ export const ROCKETMQ_LEVEL = 9;
 /** What the Remoting clients of RocketMQ need: groups that a protocol coordinates, and delayed appends. */
 export const REMOTING_LEVEL = 10;
 
+/** Consumer groups whose members a protocol coordinates, and capitals in the names of consumer groups. */
+export const PROTOCOL_GROUPS_LEVEL = 10;
+
 /** The settings of Kafka's share groups, and queue groups that begin at given offsets. */
 export const SHARE_GROUPS_LEVEL = 9;
 

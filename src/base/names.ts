@@ -1,5 +1,5 @@
 import { QuireError } from "./errors.js";
-import { KAFKA_LEVEL, ROCKETMQ_LEVEL } from "./feature-level.js";
+import { KAFKA_LEVEL, PROTOCOL_GROUPS_LEVEL, ROCKETMQ_LEVEL } from "./feature-level.js";
 import { limits } from "./limits.js";
 
 const SMALL_LETTERS = { pattern: /^[a-z0-9._-]+$/, text: "a-z 0-9 . _ -" };
@@ -45,8 +45,12 @@ function checkCapitals(what: string, name: string, featureLevel: number, neededL
 /** Checks the name of a producer like a topic name without capitals. @throws QuireError INVALID_NAME */
 export const checkProducerName = (name: string): void => checkName("producer", name);
 
-/** Checks the name of a consumer group like a topic name without capitals. @throws QuireError INVALID_NAME */
-export const checkGroupName = (name: string): void => checkName("group", name);
+/** Checks the name of a consumer group like a topic name. @throws QuireError INVALID_NAME */
+export const checkGroupName = (name: string): void => checkName("group", name, BOTH_CASES);
+
+/** Like `checkTopicNameAtLevel`. @throws QuireError FEATURE_LEVEL_UNSUPPORTED */
+export const checkGroupNameAtLevel = (name: string, featureLevel: number): void =>
+  checkCapitals("group", name, featureLevel, PROTOCOL_GROUPS_LEVEL);
 
 /** Checks the name of a schedule like a topic name without capitals. @throws QuireError INVALID_NAME */
 export const checkScheduleName = (name: string): void => checkName("schedule", name);

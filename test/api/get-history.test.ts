@@ -55,6 +55,6 @@ test("a request for a history names one subject and a duration of up to a day", 
   ];
   for (const request of invalid)
     await refusal("INVALID_FIELD", () => stubs.ask("StatisticsService.GetHistory", request));
-  for (const name of [{ topic: "bad!" }, { group: "Bad" }])
+  for (const name of [{ topic: "bad!" }, { group: "bad!" }])
     await refusal("INVALID_NAME", () => stubs.ask("StatisticsService.GetHistory", name));
 });

@@ -81,7 +81,7 @@ test("an invalid reset is refused with its reason", async (context) => {
   await refusal("INVALID_FIELD", ask({ topics: [] }));
   await refusal("INVALID_FIELD", ask({ topics: [{ topic: "orders" }, { topic: "orders" }] }));
   await refusal("INVALID_FIELD", ask({ position: null }));
-  await refusal("INVALID_NAME", ask({ group: "No" }));
+  await refusal("INVALID_NAME", ask({ group: "No!" }));
   await begin(groups, "billing", 2, { entered: [member("a")] });
   await refusal("GROUP_NOT_EMPTY", ask({}));
 });

@@ -103,7 +103,7 @@ test("every invalid field is refused by name, and changes nothing", async (conte
     [{ topics: ["none"] }, "TOPIC_NOT_FOUND", /none/],
     [{ topics: [], pattern: "O?" }, "INVALID_FIELD", /pattern/],
     [{ topics: [""] }, "INVALID_NAME", /empty/],
-    [{ group: "Billing" }, "INVALID_NAME", /group/],
+    [{ group: "Billing!" }, "INVALID_NAME", /group/],
     [{ group: "" }, "INVALID_NAME", /group/],
     [{ memberId: "" }, "INVALID_FIELD", /member_id/],
     [{ memberId: "x".repeat(65) }, "INVALID_FIELD", /member_id/],

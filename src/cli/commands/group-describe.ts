@@ -3,7 +3,7 @@ import { describeFilter } from "../../base/filters/filter.js";
 import { systemClock } from "../../base/system-ports.js";
 import { printable } from "../../base/text/fit-text.js";
 import { lagBound } from "../../base/text/format.js";
-import type { GroupDescription, GroupMemberDescription, GroupPartitionDescription, Quire } from "../../client/index.js";
+import type { GroupDescription, GroupPartitionDescription, Quire } from "../../client/index.js";
 import { formatAbout, formatClock, formatDuration } from "../../console/web/model/format.js";
 import { command } from "../command-line/command.js";
 import { showReport, watchOption } from "../live/show-report.js";
@@ -70,7 +70,7 @@ function textOf(group: GroupDescription): string {
   return [
     summaryOf(group),
     ...problemsOf(group),
-    ...(group.memberList.length > 0 ? [memberTable(group.memberList)] : []),
+    ...(group.memberList.length > 0 ? [memberTable(group)] : []),
     ...(group.partitions.length > 0 ? [partitionTable(group)] : []),
   ].join("\n\n");
 }
@@ -95,14 +95,14 @@ function jsonOf(group: GroupDescription): object {
 }
 
 function summaryOf(group: GroupDescription): string {
-  const { name, state, kafka, filter, coordinator, partitions } = group;
+  const { name, state, filter, coordinator, partitions } = group;
   const known = partitions.filter(({ lag }) => lag !== undefined);
   const total = known.reduce((sum, { lag = 0 }) => sum + lag, 0);
   const oldestMs = known.reduce((most, { lagMs = 0 }) => Math.max(most, lagMs), 0);
   const rate = known.reduce((sum, { recordsPerSecond = 0 }) => sum + recordsPerSecond, 0);
   return properties([
     ["group", printable(name)],
-    ...(kafka === undefined ? [] : [["kind", kindOf(group)] as const]),
+    ...(kindOf(group) === "quire" ? [] : [["kind", kindOf(group)] as const]),
     ["state", state],
     ["strategy", printable(strategyOf(group))],
     ...(filter === undefined
@@ -125,16 +125,17 @@ function summaryOf(group: GroupDescription): string {
   ]);
 }
 
-const memberTable = (members: readonly GroupMemberDescription[]): string =>
+/** Only its protocol knows the connections of such a group's members. */
+const memberTable = ({ memberList, protocol }: GroupDescription): string =>
   table(
     ["MEMBER", "INSTANCE", "CLIENT", "ADDRESS", "PARTITIONS", "LAST HEARTBEAT", "SUBSCRIBES"],
-    members.map(({ memberId, instance, clientId, address, partitions, silentMs, topics, pattern }) => [
+    memberList.map(({ memberId, instance, clientId, address, partitions, silentMs, topics, pattern }) => [
       memberId,
       instance ?? "-",
       clientId === "" ? "-" : clientId,
-      address ?? "not connected",
+      address ?? (protocol === undefined ? "not connected" : "-"),
       partitions,
-      `${formatDuration(silentMs)} ago`,
+      protocol === undefined ? `${formatDuration(silentMs)} ago` : "-",
       pattern === "" ? topics.join(",") : pattern,
     ]),
   );

@@ -22,8 +22,8 @@ export const groupListCommand = command({
 
 function textOf(groups: readonly GroupSummary[]): string {
   if (groups.length === 0) return "No consumer groups. To create one: quire consume TOPIC --group NAME";
-  const hasKafka = groups.some(({ kafka }) => kafka !== undefined);
-  const ifMixed = (cell: string): string[] => (hasKafka ? [cell] : []);
+  const isMixed = groups.some((group) => kindOf(group) !== "quire");
+  const ifMixed = (cell: string): string[] => (isMixed ? [cell] : []);
   return table(
     ["GROUP", ...ifMixed("KIND"), "STATE", "MEMBERS", "STRATEGY", "COORDINATOR", "TOPICS"],
     groups.map((group) => {

@@ -8,7 +8,8 @@ export const kafkaOption = {
   kafka: { type: "boolean", default: false, describe: "The group is one of Kafka's clients" },
 } as const;
 
-export const kindOf = ({ kafka }: GroupSummary): string => (kafka === undefined ? "quire" : `kafka ${kafka.protocol}`);
+export const kindOf = ({ kafka, protocol = "quire" }: GroupSummary): string =>
+  kafka === undefined ? protocol : `kafka ${kafka.protocol}`;
 export const strategyOf = ({ kafka, strategy }: GroupSummary): string => kafka?.assignor || (strategy ?? "-");
 
 /** False also if the answer is unknown, because it only serves as a hint. */

@@ -31,6 +31,11 @@ export interface GroupSummary {
   readonly strategy: Strategy | undefined;
   /** Present if the group has a filter. Its lag and rate also count the records that do not match. */
   readonly filter?: Filter;
+  /**
+   * Present if the clients of another protocol form the group, for example `rocketmq`. They divide the partitions
+   * themselves, so only locked partitions have an owner.
+   */
+  readonly protocol?: string;
   /** Present for a group of Kafka's clients. A Quire group can have the same name. */
   readonly kafka?: KafkaGroupDetails;
 }
@@ -122,6 +127,7 @@ export function groupSummary({
   coordinatorNodeId,
   strategy,
   kafka,
+  protocol,
   filter: message,
 }: GroupSummaryMessage): GroupSummary {
   const filter = normalFilter(message);
@@ -135,6 +141,7 @@ export function groupSummary({
     coordinator: coordinatorNodeId === 0 ? undefined : coordinatorNodeId,
     strategy: strategyName === "unspecified" ? undefined : strategyName,
     ...(filter !== undefined && { filter }),
+    ...(protocol !== undefined && { protocol }),
     ...(kafka !== null && {
       kafka: { protocol: kafka.protocol, protocolType: kafka.protocolType, assignor: kafka.assignor },
     }),

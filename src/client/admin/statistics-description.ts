@@ -198,6 +198,8 @@ export interface GroupStatistics {
   readonly group: string;
   /** Present for a group of Kafka's clients. A Quire group can have the same name. */
   readonly kafka?: true;
+  /** Present if the clients of another protocol form the group, for example `rocketmq`. */
+  readonly protocol?: string;
   /** Present if the group has a filter. Its lag and rate also count the records that do not match. */
   readonly isFiltered?: true;
   /** The number of members. */
@@ -409,6 +411,7 @@ export function groupStatistics(message: GroupStatisticsMessage): GroupStatistic
   return {
     group,
     ...(kafka && { kafka }),
+    ...(message.protocol !== undefined && { protocol: message.protocol }),
     ...(isFiltered === true && { isFiltered }),
     members,
     topics,

@@ -3,6 +3,7 @@
  * another broker needs to become a group's coordinator immediately. Committed offsets are stored in the partitions,
  * because they change too often for the metadata.
  */
+import { QuireError } from "../../base/errors.js";
 import type { Filter } from "../../base/filters/filter.js";
 import type { NodeId, ReplicaSetId } from "../../base/ids.js";
 
@@ -22,6 +23,8 @@ export interface GroupMemberInfo extends GroupSubscription {
   readonly instanceId: string;
   readonly clientId: string;
   readonly sessionTimeoutMs: number;
+  /** Only in the group of a protocol, which defines this text and limits its length. */
+  readonly details?: string;
 }
 
 export interface GroupOwner {
@@ -49,6 +52,11 @@ export interface GroupInfo {
   readonly strategy: AssignmentStrategy;
   /** The filter that all members apply, in normal form. From feature level 9 on. */
   readonly filter?: Filter;
+  /**
+   * The protocol that coordinates the members and owners, in place of the `GroupCoordinator`. It stays while the group
+   * is empty, until members of another kind enter. From `PROTOCOL_GROUPS_LEVEL` on.
+   */
+  readonly protocol?: string;
   readonly members: ReadonlyMap<string, GroupMemberInfo>;
   /**
    * The owner of each assigned partition. The key is the partition's replica set, because a topic's name can be used
@@ -86,6 +94,8 @@ export interface GroupChange {
   readonly nowMs: number;
   /** The new filter of a group without members; null removes it. Absent if it stays. From feature level 9 on. */
   readonly filter?: Filter | null;
+  /** The protocol that makes the change. Its caller checks the feature level. */
+  readonly protocol?: string;
   /** Ids of members that leave. Their partitions are released. */
   readonly left?: readonly string[];
   readonly released?: readonly ReplicaSetId[];
@@ -100,9 +110,21 @@ export interface GroupChange {
   readonly topics?: readonly string[];
   /**
    * Whether the group gets a new generation even if no partition is assigned. Used to commit offsets for a group
-   * without members. A change with `newGeneration` is refused if the group has members.
+   * without members. Unless a protocol makes the change, it is refused if the group has members.
    */
   readonly newGeneration?: boolean;
+}
+
+/** Returns the refusal of members that cannot share a group with its present ones. Undefined if they can. */
+export function protocolRefusal(group: GroupInfo | undefined, protocol: string | undefined): QuireError | undefined {
+  if (group === undefined || group.members.size === 0 || group.protocol === protocol) return undefined;
+  const inForce = group.protocol ?? "quire";
+  return new QuireError(
+    "INCONSISTENT_GROUP",
+    `group ${group.name} has ${inForce} consumers, which cannot share partitions with ${protocol ?? "quire"} ` +
+      "consumers; use another group, or stop them all to continue at their offsets",
+    { details: { group: group.name, inForce } },
+  );
 }
 
 export interface GroupsView {
@@ -143,7 +165,8 @@ export interface GroupsAdmin {
    * Creates or changes a consumer group, and returns the changed group.
    * @param before the group at `change.version`; undefined if the change creates it
    * @throws QuireError INVALID_NAME, CONFLICT (the group has another version, or a partition cannot be assigned),
-   *   GROUP_NOT_EMPTY (a new generation for a group with members), QUOTA_EXCEEDED
+   *   GROUP_NOT_EMPTY (a new generation for a group with members), INCONSISTENT_GROUP (members of another kind),
+   *   QUOTA_EXCEEDED
    */
   changeGroup(change: GroupChange, before: GroupInfo | undefined): Promise<GroupInfo>;
   /**

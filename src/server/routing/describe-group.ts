@@ -94,7 +94,8 @@ export function summarizeGroup({ coordinator }: Routing, group: GroupInfo): Grou
     members: group.members.size,
     topics: topicsOf(group),
     coordinator: isEmpty ? undefined : group.coordinator,
-    strategy: group.strategy,
+    strategy: group.protocol === undefined ? group.strategy : undefined,
+    ...(group.protocol !== undefined && { protocol: group.protocol }),
     ...(group.filter !== undefined && { filter: group.filter }),
   };
 }
@@ -123,7 +124,7 @@ function describeMembers({ clock }: Routing, group: GroupInfo, runner: GroupRunn
   for (const { memberId } of group.owners.values()) owned.set(memberId, (owned.get(memberId) ?? 0) + 1);
   return [...group.members.values()]
     .sort((a, b) => (a.memberId < b.memberId ? -1 : 1))
-    .map((member): DescribedMember => {
+    .map(({ details: _, ...member }): DescribedMember => {
       const session = runner?.session(member.memberId);
       return {
         ...member,

@@ -6,7 +6,7 @@ import type { Position } from "../../core/broker/data-plane-port.js";
 import type { MemberRequest } from "../../core/broker/groups/group-coordinator.js";
 import { filterRefusal } from "../../core/broker/groups/group-filter.js";
 import type { Owned } from "../../core/broker/groups/member-session.js";
-import type { GroupsView } from "../../core/cluster/group-info.js";
+import { type GroupsView, protocolRefusal } from "../../core/cluster/group-info.js";
 import type { ClusterView, TopicPartition } from "../../core/cluster/view.js";
 import { newestGroup } from "./newest-group.js";
 import type { Routing } from "./routing.js";
@@ -48,8 +48,10 @@ export async function prepareEntry(
 ): Promise<PreparedEntry> {
   const { view, groups, coordinator, topicLookup } = routing;
   const { group, member, strategy, filter, begin } = entry;
-  // The view may still have the members that were stopped to change the filter.
-  if (filterRefusal(group, filter, groups.group(group)) !== undefined) await newestGroup(routing, group, context);
+  // The view may still have the members that were stopped to change the filter, or the kind of consumers.
+  const known = groups.group(group);
+  if ((filterRefusal(group, filter, known) ?? protocolRefusal(known, undefined)) !== undefined)
+    await newestGroup(routing, group, context);
   const request = await topicLookup.withNewest(member.topics, context, (): MemberRequest => {
     checkReady(view);
     checkGenerations(view, groups, entry.holding);

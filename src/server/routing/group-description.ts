@@ -17,9 +17,11 @@ export interface GroupSummary {
   readonly topics: readonly string[];
   /** Undefined for a group without members. */
   readonly coordinator: NodeId | undefined;
-  /** Undefined for a Kafka group. */
+  /** Undefined for a Kafka group, and for the group of a protocol. */
   readonly strategy: AssignmentStrategy | undefined;
   readonly filter?: Filter;
+  /** See `GroupInfo.protocol`. */
+  readonly protocol?: string;
   /** Present for a group of Kafka's clients. `KafkaGroup` in group.proto describes the fields. */
   readonly kafka?: { readonly protocol: string; readonly protocolType: string; readonly assignor: string };
 }

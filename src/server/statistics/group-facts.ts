@@ -5,11 +5,22 @@ import type { KafkaGroupReport } from "../../core/links/broker-report.js";
 import type { Placement } from "./placements.js";
 
 /** A `GroupInfo` has these too. Of a Kafka group, only the owners of stalled partitions are known. */
-export interface GroupFacts extends Pick<GroupInfo, "name" | "begunAfter" | "topics" | "filter"> {
-  readonly members: { readonly size: number; get(memberId: string): { readonly clientId: string } | undefined };
+export interface GroupFacts extends Pick<GroupInfo, "name" | "begunAfter" | "topics" | "filter" | "protocol"> {
+  readonly members: {
+    readonly size: number;
+    get(memberId: string): { readonly clientId: string } | undefined;
+    values?(): Iterable<{ readonly topics: readonly string[] }>;
+  };
   readonly owners: { get(id: ReplicaSetId): { readonly memberId: string } | undefined };
   /** Present for a Kafka group. `isComplete` is false while its lag in a partition is unknown. */
   readonly kafka?: { readonly isComplete: boolean };
+}
+
+/** Whether members read the topic without owning its partitions, as those of a protocol may. */
+export function readsWithoutOwners({ protocol, members }: GroupFacts, topic: string): boolean {
+  if (protocol === undefined) return false;
+  for (const { topics } of members.values?.() ?? []) if (topics.includes(topic)) return true;
+  return false;
 }
 
 /** Returns a key that tells a Kafka group from a Quire group with the same name, and sorts right after it. */

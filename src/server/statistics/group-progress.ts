@@ -1,4 +1,5 @@
 import { type GroupReport, OTHER_TOPICS } from "../../core/links/broker-report.js";
+import { readsWithoutOwners } from "./group-facts.js";
 import type { GroupState, Snapshot } from "./snapshot.js";
 
 export interface StalledAt {
@@ -54,7 +55,10 @@ export const isUnread = (
   group: GroupState,
   { topic, stalledPartition: partition }: GroupReport,
   snapshot: Pick<Snapshot, "topics">,
-): boolean => partition !== undefined && ownerOf(group, { topic, partition }, snapshot) === undefined;
+): boolean =>
+  partition !== undefined &&
+  ownerOf(group, { topic, partition }, snapshot) === undefined &&
+  !readsWithoutOwners(group.info, topic);
 
 /** Returns the partition in which the group has made no progress for the longest time. */
 export const longestStalled = (reports: readonly GroupReport[]): StalledAt | undefined =>

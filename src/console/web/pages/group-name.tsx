@@ -17,9 +17,12 @@ export const groupPath = ({ group, kafka }: GroupId, ...action: readonly string[
 
 export const KafkaTag = () => <span class="tag">Kafka</span>;
 
-export const GroupName = ({ group, kafka }: GroupId) => (
+export const ProtocolTag = ({ protocol }: { readonly protocol: string }) => <span class="tag">{protocol}</span>;
+
+export const GroupName = ({ group, kafka, protocol }: GroupId & { readonly protocol?: string }) => (
   <>
-    {kafka ? <bdi>{group} </bdi> : group}
+    {kafka || protocol !== undefined ? <bdi>{group} </bdi> : group}
     {kafka && <KafkaTag />}
+    {protocol !== undefined && <ProtocolTag protocol={protocol} />}
   </>
 );

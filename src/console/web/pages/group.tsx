@@ -28,7 +28,7 @@ import { links } from "../shell/route.js";
 import { deleteGroup } from "./delete-group.js";
 import { Trend } from "./group-columns.js";
 import { MemberName, Members, memberName } from "./group-members.js";
-import { groupPath, KafkaTag } from "./group-name.js";
+import { groupPath, KafkaTag, ProtocolTag } from "./group-name.js";
 import { Problems } from "./problems.js";
 import { resetGroup } from "./reset-group.js";
 
@@ -61,13 +61,19 @@ export function GroupPage({ name, kafka = false }: { readonly name: string; read
       actions={offersChanges() && answer !== undefined && <Actions group={answer} stalled={statistics?.stalled} />}
     >
       {answer?.kafka !== undefined && <KafkaDetails {...answer.kafka} />}
+      {answer?.protocol !== undefined && (
+        <p class="muted">
+          <ProtocolTag protocol={answer.protocol} /> The consumers divide the partitions themselves, so only locked
+          partitions show a member.
+        </p>
+      )}
       {answer?.filter !== undefined && (
         <p class="muted">
           Filter: <code>{describeFilter(answer.filter)}</code>. The numbers on this page also count the records that do
           not match.
         </p>
       )}
-      {statistics?.stalled !== undefined && <Stalled stalled={statistics.stalled} members={answer?.memberList ?? []} />}
+      {statistics?.stalled !== undefined && <Stalled stalled={statistics.stalled} group={answer} />}
       {statistics?.stalled === undefined && <Problems problems={problems} isLinked={false} />}
       <Loaded polled={list} rows={2}>
         {() => statistics !== undefined && <GroupFigures group={statistics} />}
@@ -114,12 +120,17 @@ const KafkaDetails = ({ protocol, protocolType, assignor }: KafkaGroupDetails) =
 /** Where the group is stuck: since when, on which record, and whose work it is. */
 function Stalled({
   stalled: { topic, partition, offset, sinceMs, memberId, clientId },
-  members,
+  group,
 }: {
   readonly stalled: StalledPartition;
-  readonly members: readonly GroupMemberDescription[];
+  readonly group: GroupDescription | undefined;
 }) {
   const now = measuredMs();
+  const members = group?.memberList ?? [];
+  const isRead = group?.protocol !== undefined && members.some(({ topics }) => topics.includes(topic));
+  const withoutOwner = isRead
+    ? "Its consumer makes no progress: look into the logs of the consumers. "
+    : "No consumer of this group reads the partition: start one. ";
   const member = members.find((other) => other.memberId === memberId);
   return (
     <div class="problems">
@@ -132,7 +143,7 @@ function Stalled({
           </strong>
           <span class="remedy">
             {memberId === undefined
-              ? "No consumer of this group reads the partition: start one. "
+              ? withoutOwner
               : `Its consumer is ${member === undefined ? (clientId ?? memberId) : memberName(member)}: ` +
                 "look into its log, or restart it. To skip the record, stop the consumers and reset the offsets. "}
             <b>Open the record</b>

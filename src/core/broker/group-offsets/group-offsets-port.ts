@@ -19,6 +19,11 @@ export interface OffsetCommit extends TopicPartition {
    * allowed while the group has members, if none of them owns the partition.
    */
   readonly ifNone?: boolean;
+  /**
+   * Present if the protocol that coordinates the group commits, which the public API cannot do. Such a commit needs no
+   * member in a partition without an owner, and `any` lets it move the offset back.
+   */
+  readonly direction?: "forward" | "any";
 }
 
 export interface CommittedOffsetQuery extends TopicPartition {

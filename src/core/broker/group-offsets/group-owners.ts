@@ -13,6 +13,8 @@ export interface OwnerRequest extends TopicPartition {
   readonly generation: number;
   /** If true, a reset has an effect only if the group has no committed offset in the partition. */
   readonly ifNone?: boolean;
+  /** Present if a protocol commits. See `OffsetCommit`. */
+  readonly direction?: "forward" | "any";
 }
 
 /**
@@ -53,8 +55,9 @@ export class GroupOwners {
     if (request.generation > newestGeneration) throw unknownGeneration(request, newestGeneration);
     const group = this.#groups.group(request.group);
     if (group === undefined) throw refusal("GROUP_NOT_FOUND", request, "the group does not exist");
-    if (request.memberId === "") checkReset(request, group);
-    else checkOwner(request, group);
+    if (request.memberId !== "") checkOwner(request, group);
+    else if (request.direction === undefined) checkReset(request, group);
+    else checkUnowned(request, group);
     return group;
   }
 
@@ -107,6 +110,14 @@ function checkOwner(request: OwnerRequest, { owners, begunAfter }: GroupInfo): v
     request,
     owner === undefined ? "no member owns it at the moment" : "another member owns it",
   );
+}
+
+/** Checks a commit that a protocol makes without an owner. */
+function checkUnowned(request: OwnerRequest, { protocol, owners, begunAfter, generation }: GroupInfo): void {
+  if (request.generation <= begunAfter) throw staleGeneration(request, begunAfter + 1);
+  if (protocol === undefined || request.generation > generation)
+    throw refusal("PARTITION_NOT_OWNED", request, "other consumers have taken the group over");
+  if (owners.has(request.replicaSetId)) throw refusal("PARTITION_NOT_OWNED", request, "a member owns it");
 }
 
 function checkReset(request: OwnerRequest, { members, owners, generation }: GroupInfo): void {

@@ -52,16 +52,18 @@ export class LocalGroupOffsets implements GroupOffsets {
     if (commit.ifNone === true && known?.offset !== undefined && known.generation > info.begunAfter)
       return { offset: known.offset, term: replica.term };
     if (known !== undefined && known.generation > generation) throw staleGeneration(commit, known.generation);
+    const isReset = commit.direction === undefined ? memberId === "" : commit.direction === "any";
+    // Clients of protocols repeat their offsets every few seconds, and every new owner in the group raises the generation.
+    const isRepeated =
+      commit.direction !== undefined && known?.offset === commit.offset && known.generation > info.begunAfter;
+    if (isRepeated) return { offset: commit.offset, term: replica.term };
     const isCommitted =
-      memberId !== "" &&
-      known?.offset !== undefined &&
-      known.generation === generation &&
-      commit.offset <= known.offset;
+      !isReset && known?.offset !== undefined && known.generation === generation && commit.offset <= known.offset;
     // W replicas already have the offset on disk. Another entry would only make the log longer.
     if (isCommitted) return { offset: known.offset, term: replica.term };
     const claim: GroupOffsetChange = { kind: "claim", group, generation, since: info.begunAfter };
     const change: GroupOffsetChange = {
-      kind: memberId === "" ? "reset" : "commit",
+      kind: isReset ? "reset" : "commit",
       group,
       generation,
       offset: commit.offset,

@@ -2,12 +2,13 @@ import type { ReplicaSetId } from "../../../base/ids.js";
 import type { Clock, ClusterTime, Counter, Logger, Metrics, Timer } from "../../../base/ports.js";
 import { leaderUnknown, metadataNotRead } from "../../../base/refusals.js";
 import type { Lane } from "../../../base/scheduler/scheduler.js";
-import type {
-  AssignmentStrategy,
-  GroupInfo,
-  GroupMemberInfo,
-  GroupsAdmin,
-  GroupsView,
+import {
+  type AssignmentStrategy,
+  type GroupInfo,
+  type GroupMemberInfo,
+  type GroupsAdmin,
+  type GroupsView,
+  protocolRefusal,
 } from "../../cluster/group-info.js";
 import type { ClusterView, TopicInfo, ViewChange } from "../../cluster/view.js";
 import { subscribesTo } from "./assignment-input.js";
@@ -71,6 +72,7 @@ const CUT_OFF_MS = 5_000;
 export class GroupCoordinator {
   readonly #options: CoordinatorOptions;
   readonly #runners = new Map<string, GroupRunner>();
+  readonly #protocols = new Set<string>();
   readonly #sessions: SessionTimer;
   readonly #rebalances: Counter;
   readonly #unwatch: readonly (() => void)[];
@@ -102,6 +104,11 @@ export class GroupCoordinator {
     this.#viewChanged();
   }
 
+  /** Declares that this build coordinates the groups of a protocol. Must be called before the metadata is read. */
+  addProtocol(protocol: string): void {
+    this.#protocols.add(protocol);
+  }
+
   /** Returns the runner of a group. Undefined while this broker does not coordinate the group. */
   runner(name: string): GroupRunner | undefined {
     return this.#runners.get(name);
@@ -110,12 +117,14 @@ export class GroupCoordinator {
   /**
    * Checks that this broker may coordinate the group.
    *
-   * @throws QuireError NOT_COORDINATOR, NOT_READY, LEADER_UNKNOWN, SHUTTING_DOWN
+   * @throws QuireError NOT_COORDINATOR, NOT_READY, LEADER_UNKNOWN, SHUTTING_DOWN, INCONSISTENT_GROUP
    */
   check(name: string): void {
     const { view, groups } = this.#options;
     if (!view.ready) throw metadataNotRead(view.self);
     if (this.#isCutOff) throw leaderUnknown(view.self, "the cluster's metadata");
+    const refusal = protocolRefusal(groups.group(name), undefined);
+    if (refusal !== undefined) throw refusal;
     if (this.#closed) throw notCoordinator(view, name, chooseCoordinator(view, name, groups.group(name), view.self));
     const coordinator = chooseCoordinator(view, name, this.#runners.get(name)?.group ?? groups.group(name));
     if (coordinator !== view.self) throw notCoordinator(view, name, coordinator);
@@ -124,7 +133,7 @@ export class GroupCoordinator {
   /**
    * Adds a member that asks to enter its group.
    *
-   * @throws QuireError as `check`, INCONSISTENT_GROUP, MEMBER_FENCED; later refusals end the stream
+   * @throws QuireError as `check`, MEMBER_FENCED; later refusals end the stream
    */
   enter({ group: name, member, strategy, filter, holding }: MemberRequest, stream: MemberStream): MemberHandle {
     this.check(name);
@@ -288,7 +297,21 @@ export class GroupCoordinator {
   #takeOverOrphans(): void {
     const { view, groups } = this.#options;
     if (this.#closed || view.controller !== view.self) return;
-    for (const group of groups.groups()) if (isOrphan(group, view)) this.#run(group.name);
+    for (const group of groups.groups()) {
+      if (isOrphan(group, view)) this.#run(group.name);
+      else if (group.protocol !== undefined && !this.#protocols.has(group.protocol)) this.#evict(group);
+    }
+  }
+
+  /** Removes the members of a protocol that this build lacks. Nothing else would, and they would block their group. */
+  #evict(group: GroupInfo): void {
+    const { admin, time } = this.#options;
+    const { name, version, coordinator, strategy, members } = group;
+    if (members.size === 0) return;
+    const left = [...members.keys()];
+    admin
+      .changeGroup({ group: name, version, coordinator, strategy, nowMs: time.now().latestMs, left }, group)
+      .catch(() => this.#takeOverSoon());
   }
 
   /** Notifies the groups whose members subscribe to a topic that was created, deleted or given more partitions. */
@@ -312,12 +335,15 @@ export class GroupCoordinator {
   }
 }
 
-/** Whether this broker must coordinate the group. A group without members needs no coordination. */
+/** A group without members needs no coordination, and a protocol coordinates its own groups. */
+const isCoordinated = ({ members, protocol }: GroupInfo): boolean => members.size > 0 && protocol === undefined;
+
+/** Whether this broker must coordinate the group. */
 const isOwn = (group: GroupInfo | undefined, view: ClusterView): boolean =>
-  group !== undefined && group.coordinator === view.self && group.members.size > 0;
+  group !== undefined && group.coordinator === view.self && isCoordinated(group);
 
 const isOrphan = (group: GroupInfo, view: ClusterView): boolean =>
-  group.members.size > 0 && !view.isAlive(group.coordinator);
+  isCoordinated(group) && !view.isAlive(group.coordinator);
 
 /** Whether a member subscribes to one of the topics. Equal subscriptions are checked only once. */
 function isSubscribed(group: GroupInfo | undefined, topics: readonly string[]): boolean {

@@ -4,13 +4,14 @@ import type { Clock, ClusterTime, Counter, Logger } from "../../../base/ports.js
 import type { Lane } from "../../../base/scheduler/scheduler.js";
 import { runSliced } from "../../../base/scheduler/sliced.js";
 import { delay } from "../../../base/waiting.js";
-import type {
-  AssignmentStrategy,
-  GroupChange,
-  GroupInfo,
-  GroupMemberInfo,
-  GroupsAdmin,
-  GroupsView,
+import {
+  type AssignmentStrategy,
+  type GroupChange,
+  type GroupInfo,
+  type GroupMemberInfo,
+  type GroupsAdmin,
+  type GroupsView,
+  protocolRefusal,
 } from "../../cluster/group-info.js";
 import type { ClusterView } from "../../cluster/view.js";
 import { assign, type TargetAssignment } from "./assignment.js";
@@ -354,6 +355,12 @@ export class GroupRunner {
   #adopt(group: GroupInfo | undefined): void {
     const before = this.#group;
     this.#group = group;
+    const refusal = protocolRefusal(group, undefined);
+    if (refusal !== undefined) {
+      this.#members.end(refusal);
+      this.end(undefined);
+      return;
+    }
     if (group !== undefined && isOthers(group, before, this.#parts.view)) return this.end(group.coordinator);
     if (group !== undefined && group.members.size > 0) this.#strategy = group.strategy;
     const hasJoined = [...(group?.members.values() ?? [])].some(

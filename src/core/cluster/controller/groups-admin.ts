@@ -1,4 +1,4 @@
-import { checkGroupName } from "../../../base/names.js";
+import { checkGroupName, checkGroupNameAtLevel } from "../../../base/names.js";
 import type { GroupChange, GroupInfo, GroupsAdmin, GroupVersionAdmin } from "../group-info.js";
 import type { ControllerOptions } from "./controller.js";
 import type { MetadataLeader } from "./metadata-leader.js";
@@ -18,6 +18,7 @@ export const groupsAdmin = (
   async changeGroup(change) {
     leader.check();
     checkGroupName(change.group);
+    checkGroupNameAtLevel(change.group, machine.state.sections.featureLevel.level);
     return await leader.propose({ kind: "change-group", change });
   },
   async deleteGroup(name, version) {

@@ -195,6 +195,7 @@ function bytesOfMember(member: GroupMemberInfo): number {
   if (bytes !== undefined) return bytes;
   bytes =
     MEMBER_BYTES + member.memberId.length + member.instanceId.length + member.clientId.length + member.pattern.length;
+  bytes += Buffer.byteLength(member.details ?? "");
   for (const topic of member.topics) bytes += topic.length + 3;
   memberBytes.set(member, bytes);
   return bytes;

@@ -2,7 +2,13 @@ import { QuireError } from "../../../base/errors.js";
 import type { ReplicaSetId } from "../../../base/ids.js";
 import { limits } from "../../../base/limits.js";
 import { plural } from "../../../base/text/format.js";
-import type { GroupChange, GroupInfo, GroupMemberInfo, GroupOwner } from "../group-info.js";
+import {
+  type GroupChange,
+  type GroupInfo,
+  type GroupMemberInfo,
+  type GroupOwner,
+  protocolRefusal,
+} from "../group-info.js";
 
 export interface GroupChangeContext {
   /**
@@ -21,7 +27,7 @@ export interface GroupChangeContext {
  * released, or when a member with the same instance id replaces its owner.
  *
  * @throws QuireError CONFLICT (the group has another version, or a partition cannot be assigned), GROUP_NOT_EMPTY,
- *   QUOTA_EXCEEDED
+ *   INCONSISTENT_GROUP, QUOTA_EXCEEDED
  */
 export function applyGroupChange(
   before: GroupInfo | undefined,
@@ -30,6 +36,7 @@ export function applyGroupChange(
 ): GroupInfo {
   const version = before?.version ?? 0;
   if (change.version !== version) throw conflict(change, `has version ${version} by now, not ${change.version}`);
+  const protocol = protocolAfter(before, change);
   const members = new Map(before?.members);
   const owners = new Map(before?.owners);
   for (const memberId of change.left ?? []) members.delete(memberId);
@@ -39,7 +46,9 @@ export function applyGroupChange(
   const hasSuccessor = enter(members, owners, change.entered ?? [], context.generation);
   if (members.size > limits.membersPerGroup) throw tooManyMembers(change.group, members.size);
   const hasAssigned = assign(members, owners, change, context);
-  if (change.newGeneration === true && members.size > 0) throw groupNotEmpty(change.group, members.size);
+  if (change.protocol === undefined) {
+    if (change.newGeneration === true && members.size > 0) throw groupNotEmpty(change.group, members.size);
+  }
   const isNewGeneration = hasAssigned || hasSuccessor || change.newGeneration === true;
   const filter = change.filter === undefined ? before?.filter : (change.filter ?? undefined);
   return {
@@ -50,11 +59,20 @@ export function applyGroupChange(
     coordinator: change.coordinator,
     strategy: change.strategy,
     ...(filter !== undefined && { filter }),
+    ...(protocol !== undefined && { protocol }),
     members,
     owners,
     topics: topicsOf(before, change),
     emptySinceMs: emptySince(before, members.size, change),
   };
+}
+
+/** A change that neither names a protocol nor adds members, such as a reset of offsets, keeps the group's kind. */
+function protocolAfter(before: GroupInfo | undefined, { protocol, entered = [] }: GroupChange): string | undefined {
+  if (protocol === undefined && entered.length === 0) return before?.protocol;
+  const refusal = protocolRefusal(before, protocol);
+  if (refusal !== undefined) throw refusal;
+  return protocol;
 }
 
 /**

@@ -9,6 +9,7 @@ type MemberRow = readonly [
   clientId: string,
   sessionTimeoutMs: number,
   subscription: number,
+  details?: string,
 ];
 
 /** A consumer group in a snapshot of the metadata. */
@@ -20,6 +21,7 @@ export interface GroupRow {
   readonly coordinator: NodeId;
   readonly strategy: AssignmentStrategy;
   readonly filter?: Filter;
+  readonly protocol?: string;
   readonly emptySinceMs: number;
   readonly topics: readonly string[];
   /**
@@ -39,7 +41,7 @@ export function rowOf({ members, owners, ...group }: GroupInfo): GroupRow {
   >();
   const places = new Map<string, number>();
   const memberRows = [...members.values()].map(
-    ({ memberId, instanceId, clientId, sessionTimeoutMs, topics, pattern }, at): MemberRow => {
+    ({ memberId, instanceId, clientId, sessionTimeoutMs, topics, pattern, details }, at): MemberRow => {
       places.set(memberId, at);
       const key = `${pattern}:${topics.join(",")}`;
       let subscription = subscriptions.get(key);
@@ -47,7 +49,8 @@ export function rowOf({ members, owners, ...group }: GroupInfo): GroupRow {
         subscription = { place: subscriptions.size, row: [topics, pattern] };
         subscriptions.set(key, subscription);
       }
-      return [memberId, instanceId, clientId, sessionTimeoutMs, subscription.place];
+      const row = [memberId, instanceId, clientId, sessionTimeoutMs, subscription.place] as const;
+      return details === undefined ? row : [...row, details];
     },
   );
   const ownerRows: number[] = [];
@@ -62,10 +65,17 @@ export function rowOf({ members, owners, ...group }: GroupInfo): GroupRow {
 
 export function groupOf({ subscriptions, members: memberRows, owners: ownerRows, ...group }: GroupRow): GroupInfo {
   const shared = subscriptions.map(([topics, pattern]): GroupSubscription => ({ topics, pattern }));
-  const list = memberRows.map(([memberId, instanceId, clientId, sessionTimeoutMs, at]): GroupMemberInfo => {
+  const list = memberRows.map(([memberId, instanceId, clientId, sessionTimeoutMs, at, details]): GroupMemberInfo => {
     const subscription = shared[at];
     assert(subscription !== undefined, "a member's subscription is in the table");
-    return { memberId, instanceId, clientId, sessionTimeoutMs, ...subscription };
+    return {
+      memberId,
+      instanceId,
+      clientId,
+      sessionTimeoutMs,
+      ...subscription,
+      ...(details !== undefined && { details }),
+    };
   });
   const owners = new Map<ReplicaSetId, GroupOwner>();
   for (let at = 0; at + 2 < ownerRows.length; at += 3) {

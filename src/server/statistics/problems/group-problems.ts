@@ -1,6 +1,6 @@
 import { formatCount, formatDuration, plural } from "../../../base/text/format.js";
 import { shellWord } from "../../../base/text/shell-word.js";
-import { groupKeyOf } from "../group-facts.js";
+import { groupKeyOf, readsWithoutOwners } from "../group-facts.js";
 import {
   type GroupProgress,
   isUnread,
@@ -66,17 +66,19 @@ function stuck(group: GroupState, stalled: StalledAt, { now, seen }: Findings): 
   const { topic, partition, offset, sinceMs } = stalled;
   const owner = ownerOf(group, stalled, now);
   if (
-    owner === undefined ||
+    (owner === undefined && !readsWithoutOwners(group.info, topic)) ||
     seen.ongoingSince(`group ${key} is stuck`, RESUME_MS) === undefined ||
     now.measuredMs - sinceMs < STUCK_MS
   )
     return undefined;
-  const clientId = members.get(owner)?.clientId ?? "";
+  const clientId = members.get(owner ?? "")?.clientId ?? "";
+  const consumer =
+    owner === undefined ? "its consumer" : `consumer ${clientId === "" ? owner : `${clientId} (${owner})`}`;
   return {
     kind: "GROUP_STUCK",
     summary:
       `${title} is stuck at record ${formatCount(offset)} of topic ${topic}, partition ${partition}: ` +
-      `consumer ${clientId === "" ? owner : `${clientId} (${owner})`} does not finish it`,
+      `${consumer} does not finish it`,
     remedy:
       "Look at the log of this consumer, " +
       `and read the record with \`quire consume ${topic} --partition ${partition} --from ${offset} --count 1\``,

@@ -155,6 +155,15 @@ export class Coordinators {
     this.#apply({ kind: "delete-group", name });
   }
 
+  /** Changes the group like the coordinator of a protocol. */
+  changeAs(protocol: string, rest: Partial<GroupChange>): void {
+    const version = this.machine.state.sections.groups.all.get("billing")?.version ?? 0;
+    this.#apply({
+      kind: "change-group",
+      change: { group: "billing", version, coordinator: node(1), strategy: "uniform", nowMs: 0, protocol, ...rest },
+    });
+  }
+
   group(name = "billing"): GroupInfo {
     const group = this.machine.state.sections.groups.all.get(name);
     assert.ok(group, "the group exists");

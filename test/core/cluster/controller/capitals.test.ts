@@ -1,9 +1,15 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { checkRuleNamesAtLevel, isRuleName } from "../../../../src/base/access/rule-names.js";
-import { KAFKA_LEVEL, OPERATIONS_LEVEL, ROCKETMQ_LEVEL } from "../../../../src/base/feature-level.js";
+import {
+  KAFKA_LEVEL,
+  OPERATIONS_LEVEL,
+  PROTOCOL_GROUPS_LEVEL,
+  ROCKETMQ_LEVEL,
+} from "../../../../src/base/feature-level.js";
 import { founding, node } from "../examples.js";
 import { clusterOfThree } from "../fake-cluster.js";
+import { change } from "../group-examples.js";
 
 async function controllerAt(featureLevel: number) {
   const broker = (await clusterOfThree({ ...founding(1, 2, 3), featureLevel })).brokers.get(node(1));
@@ -53,4 +59,12 @@ test("a queue group may have capitals only from the level of RocketMQ on", async
     (await controller.changeQueues(command)).id,
     (await controller.changeQueues({ ...command, name: "mail" })).id,
   );
+});
+
+test("a consumer group may have capitals only from the level of protocol groups on", async () => {
+  const created = change(undefined, { group: "Billing" });
+  await assert.rejects((await controllerAt(PROTOCOL_GROUPS_LEVEL - 1)).changeGroup(created), {
+    reason: "FEATURE_LEVEL_UNSUPPORTED",
+  });
+  assert.equal((await (await controllerAt(PROTOCOL_GROUPS_LEVEL)).changeGroup(created)).name, "Billing");
 });

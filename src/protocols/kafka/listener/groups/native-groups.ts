@@ -98,7 +98,7 @@ export class NativeGroups {
       groupId,
       groupState: members.length > 0 ? "Stable" : "Empty",
       protocolType: "consumer",
-      protocolData: group?.strategy ?? "queue",
+      protocolData: group?.protocol ?? group?.strategy ?? "queue",
       members,
     };
   }
