@@ -3,6 +3,14 @@ import type { GrpcPortParts, Listener, ListenerParts } from "../../server/listen
 import type { Host, Protocol } from "../protocol.js";
 import { ROCKETMQ_REMOTING, rocketmqConfig } from "./model/rocketmq-settings.js";
 import { askProducers } from "./service/ask-producers.js";
+import { Companions } from "./service/delays/companions.js";
+import { delayProblems } from "./service/delays/delay-problems.js";
+import { followTargets } from "./service/delays/follow-targets.js";
+import { Mover } from "./service/delays/mover.js";
+import { definePromotion } from "./service/delays/promotion.js";
+import { defineGroupCalls } from "./service/groups/group-calls.js";
+import { RemotingCoordinator } from "./service/groups/remoting-coordinator.js";
+import { RemotingTopics } from "./service/groups/remoting-topics.js";
 import { countsByTopic } from "./service/half-message-counts.js";
 import { halfMessageMethods } from "./service/half-message-methods.js";
 import { addHalfMessageMetrics } from "./service/half-message-metrics.js";
@@ -11,19 +19,17 @@ import { defineHalfCalls } from "./service/half-requests.js";
 import { LiveProducers } from "./service/live-producers.js";
 import type { RocketmqRouting } from "./service/rocketmq-routing.js";
 import { LocalHalfMessages } from "./state/local-half-messages.js";
-import { Companions } from "./service/delays/companions.js";
-import { Mover } from "./service/delays/mover.js";
-import { definePromotion } from "./service/delays/promotion.js";
-import { delayProblems } from "./service/delays/delay-problems.js";
-import { followTargets } from "./service/delays/follow-targets.js";
 
 export const rocketmqProtocol: Protocol = {
   name: "rocketmq",
   start(host) {
+    const remotingCoordinator = new RemotingCoordinator(host.routing);
     const routing: RocketmqRouting = {
       ...host.routing,
       liveProducers: new LiveProducers(),
       companions: new Companions(host.routing),
+      groupCalls: defineGroupCalls(host.routing, remotingCoordinator),
+      remotingTopics: new RemotingTopics(host.routing.groups),
       get halfCalls() {
         return halfCalls;
       },
@@ -45,6 +51,7 @@ export const rocketmqProtocol: Protocol = {
         const jobs = [mover.start(), followTargets(routing, host.logger)];
         return { stop: () => jobs.forEach((job) => void job.stop()) };
       },
+      stop: () => remotingCoordinator.stop(),
     };
   },
 };

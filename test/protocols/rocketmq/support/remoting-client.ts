@@ -8,6 +8,8 @@ export interface RemotingOptions {
   readonly isBinary?: boolean;
   /** Default: that of Java 5.3.2. */
   readonly version?: number;
+  /** Real clients number their requests through all connections. Default: a counter for this connection. */
+  readonly nextOpaque?: () => number;
 }
 
 export type RawFields = Readonly<Record<string, string | number | bigint | boolean | undefined>>;
@@ -107,7 +109,7 @@ export class RemotingClient {
       Object.entries(given).flatMap(([name, value]) => (value === undefined ? [] : [[name, String(value)]])),
     );
     const fields = key === undefined ? texts : signedFields(texts, body, key);
-    const opaque = ++this.#opaque;
+    const opaque = this.#options.nextOpaque?.() ?? ++this.#opaque;
     if (this.socket.writable)
       this.socket.write(frameBytes({ code, opaque, flag, version, remark: "", fields, body, isBinary }));
     return opaque;

@@ -9,6 +9,7 @@ import { audited } from "../../../../server/routing/audited.js";
 import { askAll, liveAmong } from "../../../../server/routing/queues/live-pollers.js";
 import { configureQueue } from "../../../../server/routing/queues/queue-groups.js";
 import { rocketmqMetrics } from "../../model/rocketmq-metrics.js";
+import { isRemotingGroup } from "../../service/groups/members.js";
 import type { RocketmqRouting } from "../../service/rocketmq-routing.js";
 import type { RocketmqCall, RocketmqEdge } from "../edge.js";
 import type { Resource } from "../messages.js";
@@ -62,6 +63,12 @@ async function createGroup(
   call: RocketmqCall,
 ): Promise<QueueGroupInfo> {
   const [name, deadLetterTopic] = [groupOf(group), deadLetterTopicOf(group)];
+  if (isRemotingGroup(routing.groups.group(name)))
+    throw new Refusal(
+      Code.ILLEGAL_CONSUMER_GROUP,
+      `group ${name} is one of Remoting consumers, whose offsets gRPC consumers cannot share; ` +
+        `use another consumer group, or stop them and run "quire group delete ${name}"`,
+    );
   const defaults = {
     ...GROUP_DEFAULTS,
     ...(deadLetterTopic !== topic && { deadLetterTopic }),

@@ -1,3 +1,5 @@
+import { MemberNotices } from "./consume/member-notices.js";
+import { StartOffsets } from "./consume/start-offsets.js";
 import type { RemotingEdge } from "./edge.js";
 import { hostBytesOf } from "./host-bytes.js";
 
@@ -7,6 +9,8 @@ export function createEdge(
 ): RemotingEdge {
   return {
     ...parts,
+    memberNotices: new MemberNotices(parts.routing),
+    startOffsets: new StartOffsets(parts.routing),
     storeHost: hostBytesOf(parts.address) ?? Buffer.alloc(8),
   };
 }

@@ -4,6 +4,8 @@ import type { SessionCall } from "../../../../server/security/session-call.js";
 import type { RocketmqRouting } from "../../service/rocketmq-routing.js";
 import type { RocketmqSettings } from "../edge.js";
 import type { Answer, Command, Fields } from "./command.js";
+import type { MemberNotices } from "./consume/member-notices.js";
+import type { StartOffsets } from "./consume/start-offsets.js";
 
 /** One object for each broker. */
 export interface RemotingEdge {
@@ -17,6 +19,8 @@ export interface RemotingEdge {
   readonly storeHost: Buffer;
   /** Aborted when the listener has stopped. */
   readonly stopped: AbortSignal;
+  readonly memberNotices: MemberNotices;
+  readonly startOffsets: StartOffsets;
 }
 
 /** The connection of a client. A client uses one for all its producers and consumers. */

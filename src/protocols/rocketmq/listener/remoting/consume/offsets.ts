@@ -1,0 +1,109 @@
+/** Reads and stores the offsets of consumer groups. */
+import { QuireError, type Reason, toRefusal } from "../../../../../base/errors.js";
+import { type Offset, offset as toOffset } from "../../../../../base/ids.js";
+import { committedOffsets } from "../../../../../server/routing/group-offsets.js";
+import { newestGroup } from "../../../../../server/routing/newest-group.js";
+import type { GroupOffset } from "../../../../../server/routing/request-types.js";
+import { isMissing } from "../../../../../server/routing/topic-lookup.js";
+import { type Consumer, consumersOf } from "../../../service/groups/members.js";
+import { type Command, ResponseCode } from "../command.js";
+import type { Handler, Peer, RemotingEdge } from "../edge.js";
+import { integerIn, textIn } from "../fields.js";
+import { groupOf, groupOfRetryTopic, topicOf } from "../names.js";
+import { RemotingRefusal } from "../refusal.js";
+import { brokerCall, hasBegun } from "./ask-coordinator.js";
+import { groupConnectionOf } from "./group-connection.js";
+import type { GroupQueue } from "./offset-writer.js";
+import { toRead } from "./retry-topics.js";
+import { isYoung } from "./start-offsets.js";
+
+/** Owners and generations change while a group starts, which refuses claims and start offsets. */
+const OUTDATED: readonly Reason[] = ["PARTITION_NOT_OWNED", "STALE_GENERATION"];
+const ATTEMPTS_MAX = 5;
+
+export const updateOffset: Handler = async (edge, command, call, peer) => {
+  const at = queueIn(command);
+  const offset = toOffset(naturalIn(command, "commitOffset"));
+  const allowed = call.require(toRead(at.group, at.topic));
+  // Without a wait, the update is noted before the connection's next request starts.
+  if (allowed !== undefined) await allowed;
+  const outcome = groupConnectionOf(edge, peer).offsets.update(at, offset);
+  const error = command.isOneWay ? undefined : await outcome;
+  if (error !== undefined) throw error;
+  return {};
+};
+
+/** Notes the offset inside a pull. The caller has checked `toRead`. */
+export function commitInPull(edge: RemotingEdge, peer: Peer, at: GroupQueue & { readonly offset: number }): void {
+  if (at.offset >= 0) groupConnectionOf(edge, peer).offsets.updateFromPull(at, toOffset(at.offset));
+}
+
+/** A failure gets no answer. Clients 4.x take every error for "no offset", and then skip to the end of the queue. */
+export const queryOffset: Handler = async (edge, command, call, peer) => {
+  const at = queueIn(command);
+  await call.require(toRead(at.group, at.topic));
+  await groupConnectionOf(edge, peer).offsets.flushQueues([at]);
+  const mayStart = command.fields["setZeroIfNotFound"] !== "false";
+  for (let attempt = 1; ; attempt++) {
+    const offset = await offsetOf(edge, peer, at, mayStart).catch(toRefusal);
+    if (offset === undefined) return { code: ResponseCode.QUERY_NOT_FOUND, remark: "the group has no offset here" };
+    if (!(offset instanceof QuireError)) return { fields: { offset } };
+    if (isMissing(offset) && isRetryQueue(at)) return { fields: { offset: 0 } };
+    if (!OUTDATED.includes(offset.reason) || attempt === ATTEMPTS_MAX) throw offset;
+    await newestGroup(edge.routing, at.group, brokerCall(edge.routing));
+  }
+};
+
+/** Returns undefined if the client chooses its start. */
+async function offsetOf(
+  edge: RemotingEdge,
+  peer: Peer,
+  at: GroupQueue,
+  mayStart: boolean,
+): Promise<Offset | undefined> {
+  const { routing } = edge;
+  // A start offset that is stored after the read must not make the queue look like a later one.
+  const before = routing.groups.group(at.group);
+  const found = await read(edge, peer, at);
+  if (found.offset !== undefined || !mayStart) return found.offset;
+  if (isRetryQueue(at)) return found.logStartOffset;
+  const own = groupConnectionOf(edge, peer).consumerIn(at.group);
+  const isReader = ({ subscriptions }: Consumer): boolean => subscriptions.some(({ topic }) => topic === at.topic);
+  const consumers = own
+    ? [own]
+    : consumersOf(await newestGroup(routing, at.group, brokerCall(routing))).filter(isReader);
+  if (consumers.some(({ from }) => from === "first")) return found.logStartOffset;
+  if (consumers.some(({ from }) => from === "time")) return undefined;
+  if (!consumers.some(({ kind, from }) => kind === "push" && from === "last"))
+    return isYoung(found) ? found.logStartOffset : undefined;
+  if (before !== undefined && hasBegun(before, at.topic)) return found.logStartOffset;
+  const group = routing.groups.group(at.group);
+  if (group === undefined || !hasBegun(group, at.topic)) await edge.startOffsets.store(at.group, at.topic);
+  const started = await read(edge, peer, at);
+  return started.offset ?? started.logStartOffset;
+}
+
+/** The query of a lock's owner also fences the commits of former owners. */
+async function read(edge: RemotingEdge, peer: Peer, at: GroupQueue): Promise<GroupOffset> {
+  const { routing } = edge;
+  const id = routing.view.partition(at)?.replicaSetId;
+  const owner = id === undefined ? undefined : routing.groups.group(at.group)?.owners.get(id);
+  const isOwner = owner?.memberId === groupConnectionOf(edge, peer).client?.memberId;
+  const [found] = await committedOffsets(routing, [{ ...at, owner: isOwner ? owner : undefined }], brokerCall(routing));
+  if (found instanceof QuireError) throw found;
+  return found as GroupOffset;
+}
+
+const isRetryQueue = ({ group, topic }: GroupQueue): boolean => groupOfRetryTopic(topic) === group;
+
+const queueIn = (command: Command): GroupQueue => ({
+  group: groupOf(textIn(command, "consumerGroup")),
+  topic: topicOf(textIn(command, "topic")),
+  partition: Math.min(naturalIn(command, "queueId"), 2 ** 31 - 1),
+});
+
+function naturalIn(command: Command, name: string): number {
+  const value = integerIn(command, name);
+  if (value >= 0) return value;
+  throw new RemotingRefusal(ResponseCode.INVALID_PARAMETER, `the field ${name} is ${value}; send at least 0`);
+}

@@ -1,0 +1,35 @@
+/** The requests about Remoting groups that brokers send each other. The listener has checked the permissions. */
+import { REMOTING_LEVEL } from "../../../../base/feature-level.js";
+import type { Offset } from "../../../../base/ids.js";
+import { limits } from "../../../../base/limits.js";
+import type { OffsetCommit } from "../../../../core/broker/group-offsets/group-offsets-port.js";
+import { brokersOnly } from "../../../../server/routing/needs.js";
+import type { Ask, AskPartitions } from "../../../../server/routing/peers/peer-call.js";
+import type { Routing } from "../../../../server/routing/routing.js";
+import type { GroupAnswer, GroupRequest } from "./group-request.js";
+import type { RemotingCoordinator } from "./remoting-coordinator.js";
+
+export interface GroupCalls {
+  readonly coordinate: Ask<{ readonly group: string; readonly request: GroupRequest }, GroupAnswer>;
+  /** Returns the committed offset. The public RPC has no `direction`. */
+  readonly commit: AskPartitions<OffsetCommit, Offset>;
+}
+
+export const defineGroupCalls = ({ peers, dataPlane }: Routing, coordinator: RemotingCoordinator): GroupCalls => ({
+  coordinate: peers.define({
+    kind: "remoting-group",
+    featureLevel: REMOTING_LEVEL,
+    to: "controller",
+    writes: false,
+    needs: brokersOnly,
+    answer: ({ group, request }) => coordinator.ask(group, request),
+  }),
+  commit: peers.defineForPartitions<OffsetCommit, Offset>({
+    kind: "remoting-offsets",
+    featureLevel: REMOTING_LEVEL,
+    writes: true,
+    requestsPerCall: () => limits.offsetsPerRequest,
+    needs: brokersOnly,
+    answer: async (commit) => (await dataPlane.commitOffset(commit)).offset,
+  }),
+});
