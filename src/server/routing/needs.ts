@@ -9,7 +9,7 @@ import { queueLimits } from "../../base/limits.js";
 import { defaultQueueSettings, keepingOf, type QueueSettings } from "../../base/queues/queue-settings.js";
 import { TENANT_DEFAULTS } from "../../base/queues/tenant-limits.js";
 import type { ConfigureQueue } from "../../core/cluster/queue-info.js";
-import { toChangeOwnedGroup, toDrainOwnedGroup, toUseOwnedGroup } from "./owner-permissions.js";
+import { toChangeOwnedGroup, toDrainOwnedGroup, toTouchCompanionGroup, toUseOwnedGroup } from "./owner-permissions.js";
 import type { Routing } from "./routing.js";
 
 /** Resolves the ids in requests to names, and the kinds of requests between brokers to their rows. */
@@ -38,6 +38,7 @@ export interface QueueName {
 export const onQueue = (operation: Operation, { topic, group, via }: QueueName): Permission[] => [
   { ...onGroup(operation, group), via },
   { ...onTopic(operation === "read" ? "read" : "describe", topic), via },
+  ...(operation === "describe" ? [] : toTouchCompanionGroup({ topic, name: group })),
 ];
 
 /** Like `onQueue`, for a request that takes, changes or discards jobs. They may be the messages of an AMQP queue. */

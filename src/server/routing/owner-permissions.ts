@@ -11,6 +11,7 @@ import type { QueueSettings } from "../../base/queues/queue-settings.js";
 import type { ScopedName } from "../../base/queues/served-queue.js";
 import { droppingSetting, servedQueueCommand, servesQueue } from "../../base/queues/served-queue-guards.js";
 import { shortensRetention } from "../../base/topics/cleanup.js";
+import { isCompanionGroup, targetOf } from "../../base/topics/companion-topic.js";
 import type { QueueGroupInfo } from "../../core/cluster/queue-info.js";
 import type { ClusterView, TopicChange } from "../../core/cluster/view.js";
 
@@ -45,6 +46,19 @@ export function toUpdateOwnedTopic(view: ClusterView, topic: string, { settings 
 
 export const toDrainOwnedGroup = (group: QueueGroupInfo | undefined): Permission[] =>
   group?.amqp === undefined ? [] : [like("purge", `queue group ${group.name}`, group.amqp)];
+
+/** The jobs of a companion are the future records of its target, which a mere reader must not take away. */
+export const toTouchCompanionGroup = (group: { readonly topic: string; readonly name: string }): Permission[] =>
+  isCompanionGroup(group)
+    ? [
+        {
+          operation: "alter",
+          resource: "topic",
+          name: targetOf(group.topic),
+          why: "the group has its delayed messages",
+        },
+      ]
+    : [];
 
 /** Workers and operators of other protocols need no rule for the queue, but a denial holds for them too. */
 export const toUseOwnedGroup = (

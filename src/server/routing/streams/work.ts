@@ -17,7 +17,7 @@ import type {
 import type { QueueGroupInfo } from "../../../core/cluster/queue-info.js";
 import type { ViewChange } from "../../../core/cluster/view.js";
 import type { CallOutflow, SessionCall } from "../../security/session-call.js";
-import { toUseOwnedGroup } from "../owner-permissions.js";
+import { toTouchCompanionGroup, toUseOwnedGroup } from "../owner-permissions.js";
 import { checkRelayLevel } from "./relay-level.js";
 import { HeldJobs } from "./work/held-jobs.js";
 import { type Answer, Settlements } from "./work/settlements.js";
@@ -86,6 +86,7 @@ export interface Work {
 export const toWork = (topic: string, group: string): Permission[] => [
   { operation: "read", resource: "group", name: group },
   { operation: "read", resource: "topic", name: topic },
+  ...toTouchCompanionGroup({ topic, name: group }),
 ];
 
 /**

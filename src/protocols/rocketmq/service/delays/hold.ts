@@ -15,7 +15,7 @@ import { write } from "../../../../server/routing/streams/write.js";
 import { findTopic } from "../../../../server/routing/topics.js";
 import type { SessionCall } from "../../../../server/security/session-call.js";
 import type { RocketmqRouting } from "../rocketmq-routing.js";
-import { checkFits, heldRecordOf } from "./held-record.js";
+import { checkFits, heldRecordOf, type PlacedRecord } from "./held-record.js";
 
 /** Covers the retries of a request, and differences between the clocks of brokers. */
 const MARGIN_MS = 30_000;
@@ -79,17 +79,36 @@ export async function hold(
   partition?: number,
 ): Promise<WrittenRecords & { readonly partitions: readonly number[] }> {
   const { view } = routing;
-  await call.require([onTopic("write", topic)]);
-  const target = (view.ready ? view.topic(topic) : undefined) ?? (await findTopic(routing, topic, call));
-  checkLevel(view.featureLevel);
-  const partitions = records.map(() => partition ?? 0);
-  for (const part of partition === undefined ? distributeRecords(routing, topic, records) : [])
-    for (const position of part.positions) partitions[position] = part.partition;
-  const placed = records.map((record, at) => ({ partition: partitions[at] as number, record }));
-  for (const each of placed) checkFits(routing, target, each);
-  await routing.companions.ensure(target);
-  if (view.topic(topic)?.topicId !== target.topicId) throw topicNotFound(topic);
-  return { ...(await writeToCompanion(routing, topic, placed.map(heldRecordOf), call)), partitions };
+  let placed: PlacedRecord[];
+  try {
+    // The usual write is queued before this function returns, so that `writeBacklog` counts it.
+    const admitted = call.require([onTopic("write", topic)]);
+    if (admitted !== undefined) await admitted;
+    const target = (view.ready ? view.topic(topic) : undefined) ?? (await findTopic(routing, topic, call));
+    checkLevel(view.featureLevel);
+    placed = place(routing, topic, records, partition);
+    for (const each of placed) checkFits(routing, target, each);
+    const created = routing.companions.ensure(target);
+    if (created !== undefined) await created;
+    if (view.topic(topic)?.topicId !== target.topicId) throw topicNotFound(topic);
+  } catch (thrown) {
+    await call.turn({ requestsPerSecond: 1 });
+    throw thrown;
+  }
+  const name = companionOf(topic);
+  // The permission on the target may be an implied one.
+  const permitted = { ...call, require: () => undefined };
+  const options = { partition: 0, topicId: view.topic(name)?.topicId };
+  const parts = await write(routing, name, placed.map(heldRecordOf), permitted, options);
+  const written = allAnswered(parts.map(({ outcome }) => outcome))[0] as WrittenRecords;
+  return { ...written, partitions: placed.map((each) => each.partition) };
+}
+
+function place(routing: RocketmqRouting, topic: string, records: readonly PlainRecord[], chosen: number | undefined) {
+  const partitions = records.map(() => chosen ?? 0);
+  for (const { partition, positions } of chosen === undefined ? distributeRecords(routing, topic, records) : [])
+    for (const position of positions) partitions[position] = partition;
+  return records.map((record, at) => ({ partition: partitions[at] as number, record }));
 }
 
 /** Writes the record of a recall. @throws QuireError INVALID_FIELD if it is too late; the errors of `write` */
@@ -99,21 +118,9 @@ export async function recallHeld(
   recall: PlainRecord,
   call: SessionCall,
 ): Promise<void> {
-  await call.require([onTopic("write", topic)]);
-  await writeToCompanion(routing, topic, [recall], call);
-}
-
-/** The caller has checked `write` on the target, possibly as an implied permission. */
-async function writeToCompanion(
-  routing: RocketmqRouting,
-  target: string,
-  records: readonly PlainRecord[],
-  call: SessionCall,
-): Promise<WrittenRecords> {
-  const name = companionOf(target);
-  const options = { partition: 0, topicId: routing.view.topic(name)?.topicId };
-  const parts = await write(routing, name, records, { ...call, require: () => undefined }, options);
-  return allAnswered(parts.map(({ outcome }) => outcome))[0] as WrittenRecords;
+  // The rules of the topic decide on its companion.
+  const parts = await write(routing, companionOf(topic), [recall], call, { partition: 0 });
+  allAnswered(parts.map(({ outcome }) => outcome));
 }
 
 /** Returns the due time of the record at an offset of the companion; undefined if it no longer waits for it. */

@@ -1,12 +1,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { companionOf } from "../../../../../src/base/topics/companion-topic.js";
+import { QueuePartition } from "../../../../../src/core/broker/queues/leader/queue-partition.js";
 import { Companions } from "../../../../../src/protocols/rocketmq/service/delays/companions.js";
 import { appendLater } from "../../../../../src/protocols/rocketmq/service/delays/hold.js";
 import type { RocketmqRouting } from "../../../../../src/protocols/rocketmq/service/rocketmq-routing.js";
 import { ownSessionCall } from "../../../../../src/server/routing/streams/own-session-call.js";
 import type { SimBroker } from "../../../../simulation/run/sim-broker.js";
-import { numbers, Scenario, type ScenarioClient, SECOND_MS } from "../../../../simulation/scenarios/scenario.js";
+import { numbers, Scenario, SECOND_MS } from "../../../../simulation/scenarios/scenario.js";
+import { recordsOf } from "./delay-stage.js";
 
 /** The brokers of these tests have no RocketMQ port. Each value goes to the partition `value % partitions`. */
 function hold(broker: SimBroker | undefined, topic: string, values: readonly number[], dueMs: number, partitions = 1) {
@@ -19,12 +21,6 @@ function hold(broker: SimBroker | undefined, topic: string, values: readonly num
       return appendLater(routing, { topic, partition: value % partitions, record, dueMs, id: String(value) }, call);
     }),
   );
-}
-
-async function recordsOf({ quire }: ScenarioClient, topic: string) {
-  const records = [];
-  for await (const record of quire.topic<number>(topic).read({ from: "earliest", to: "latest" })) records.push(record);
-  return records;
 }
 
 const leaderOf = ({ brokers }: Scenario, topic: string): SimBroker | undefined =>
@@ -68,7 +64,7 @@ test("each message arrives once and in order, whichever broker dies at whichever
         await scenario.sleep(3 * SECOND_MS);
       }
       await scenario.sleep(10 * SECOND_MS);
-      const records = await recordsOf(client, name);
+      const records = await recordsOf(client.quire, name);
       for (const partition of [0, 1]) {
         assert.deepEqual(
           records.filter((record) => record.partition === partition).map(({ value }) => value),
@@ -105,14 +101,27 @@ test("a topic without a quorum holds up only its own messages, loses none, and i
         (await problems()).map((problem) => problem.topic),
         ["fragile"],
       );
-      assert.equal((await recordsOf(client, topic.name)).length, 3);
+      assert.equal((await recordsOf(client.quire, topic.name)).length, 3);
       victim?.start();
       await scenario.until(async () => (await problems()).length === 0);
       assert.deepEqual(
-        (await recordsOf(client, "fragile")).map(({ value }) => value),
+        (await recordsOf(client.quire, "fragile")).map(({ value }) => value),
         numbers(3),
       );
     },
     {},
     { measures: true },
   ));
+
+test("an empty companion needs no periodic work, and wakes up for the next message", (context) =>
+  Scenario.run(async (scenario, client) => {
+    const { name } = client.topic;
+    await hold(scenario.brokers[0], name, [1], scenario.nowMs + SECOND_MS);
+    await scenario.sleep(45 * SECOND_MS);
+    const { mock } = context.mock.method(QueuePartition.prototype, "tick");
+    await scenario.sleep(5 * SECOND_MS);
+    assert.equal(mock.callCount(), 0);
+    await hold(scenario.brokers[0], name, [2], scenario.nowMs + 8 * SECOND_MS);
+    await scenario.sleep(9 * SECOND_MS);
+    assert.equal((await recordsOf(client.quire, name)).length, 2);
+  }));
