@@ -1,7 +1,9 @@
-import { QuireError } from "../../../base/errors.js";
+import { QuireError, toQuireError } from "../../../base/errors.js";
 import { sizeLimitsFor } from "../../../server/routing/encode-batch.js";
 import type { PlainRecord } from "../../../server/routing/plain-record.js";
 import { type WrittenPart, write } from "../../../server/routing/streams/write.js";
+import type { SessionCall } from "../../../server/security/session-call.js";
+import { hold } from "../service/delays/hold.js";
 import type { RocketmqRouting } from "../service/rocketmq-routing.js";
 import type { UnaryHandler } from "./edge.js";
 import { recordOf } from "./message-record.js";
@@ -15,6 +17,9 @@ import { sendHalf } from "./transactions.js";
 /** The response has an entry for each message, and must fit into the 4 MiB of gRPC even if all have an error. */
 const MESSAGES_MAX = 4_096;
 
+type StoredPart = Omit<WrittenPart, "partition"> & { readonly partition: number | "held" };
+
+const isDelayed = ({ job }: PlainRecord): boolean => (job?.deliverAtMs ?? 0) > 0;
 const isHalf = ({ systemProperties }: Message): boolean => systemProperties?.messageType === MessageType.TRANSACTION;
 
 /**
@@ -36,10 +41,33 @@ export const sendMessage: UnaryHandler<"SendMessage"> = async (edge, { messages 
     throw thrown;
   }
   const half = messages.find(isHalf);
-  if (half === undefined) return responseOf(await write(routing, topic, records, call), messages, records);
+  if (half === undefined) return responseOf(await store(routing, topic, records, call), messages, records);
   const transactionId = await sendHalf(edge, topic, records[0] as PlainRecord, half, call);
   return { entries: [{ status: OK, messageId: half.systemProperties?.messageId, transactionId }] };
 };
+
+/** Remoting consumers would get a delayed job at once, so it waits in the companion while the topic has any. */
+function store(
+  routing: RocketmqRouting,
+  topic: string,
+  records: readonly PlainRecord[],
+  call: SessionCall,
+): Promise<readonly StoredPart[]> {
+  if (!routing.remotingTopics.has(topic) || !records.some(isDelayed)) return write(routing, topic, records, call);
+  const storeSome = async (areDelayed: boolean): Promise<StoredPart[]> => {
+    const positions = records.flatMap((record, position) => (isDelayed(record) === areDelayed ? position : []));
+    const some = records.filter((record) => isDelayed(record) === areDelayed);
+    if (some.length === 0) return [];
+    try {
+      if (areDelayed) return [{ partition: "held", positions, outcome: await hold(routing, topic, some, call) }];
+      const parts = await write(routing, topic, some, call);
+      return parts.map((part) => ({ ...part, positions: part.positions.map((at) => positions[at] as number) }));
+    } catch (thrown) {
+      return [{ partition: "held", positions, outcome: toQuireError(thrown) }];
+    }
+  };
+  return Promise.all([storeSome(true), storeSome(false)]).then((parts) => parts.flat());
+}
 
 function commonTopic(messages: readonly Message[]): string {
   const { length } = messages;
@@ -81,7 +109,7 @@ function recordsOf(
 }
 
 function responseOf(
-  parts: readonly WrittenPart[],
+  parts: readonly StoredPart[],
   messages: readonly Message[],
   records: readonly PlainRecord[],
 ): SendMessageResponse {

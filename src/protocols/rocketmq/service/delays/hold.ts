@@ -20,7 +20,7 @@ import { checkFits, heldRecordOf, type PlacedRecord } from "./held-record.js";
 /** Covers the retries of a request, and differences between the clocks of brokers. */
 const MARGIN_MS = 30_000;
 
-export interface LaterAppend {
+interface LaterAppend {
   readonly topic: string;
   /** Default: the key or the id chooses it. */
   readonly partition?: number | undefined;
@@ -32,7 +32,7 @@ export interface LaterAppend {
   readonly deduplicateMs?: number;
 }
 
-export interface HeldRecord {
+interface HeldRecord {
   /** The partition of the target. */
   readonly partition: number;
   /** The offset in the companion. After a repetition, that of the first record. */

@@ -1,8 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { KIB } from "../../../../../src/base/limits.js";
-import { ResponseCode } from "../../../../../src/protocols/rocketmq/listener/remoting/command.js";
+import { protoTimeOf } from "../../../../../src/protocols/rocketmq/listener/messages.js";
+import { RequestCode, ResponseCode } from "../../../../../src/protocols/rocketmq/listener/remoting/command.js";
 import { numbers } from "../../../../simulation/scenarios/scenario.js";
+import { consumerData } from "../../support/group-consumer.js";
 import { delayProducer, recordsOf, startDelayStage } from "./delay-stage.js";
 
 test("levels and timers deliver at their time, in the chosen queue, with RocketMQ's precedence", async () => {
@@ -112,4 +114,34 @@ test("the companion is deleted with its topic, and a new topic of that name gets
   await mq.send(2, { DELAY: "5" });
   await mq.clock.advance("2 minutes");
   assert.deepEqual(await mq.values(), [2]);
+});
+
+test("the delayed messages of gRPC producers are held while the topic has a Remoting group, and all handles stay valid", async () => {
+  await using mq = await startDelayStage();
+  const [client, topic] = [mq.raw(), { name: "orders" }];
+  const deliveryTimestamp = protoTimeOf(mq.clock.now() + 60_000);
+  /** Only odd numbers have a delay. Returns the recall handles. */
+  async function send(...values: number[]) {
+    const messages = values.map((value) => ({
+      topic,
+      body: Buffer.from(String(value)),
+      systemProperties: { messageId: `ID${value}`, ...(value % 2 === 1 && { deliveryTimestamp }) },
+    }));
+    return (await client.ok("SendMessage", { messages })).entries.map(({ recallHandle }) => recallHandle);
+  }
+  const [before] = await send(1);
+  const consumerDataSet = [consumerData("Billing", "orders")];
+  const consumer = mq.remoting();
+  await consumer.request(RequestCode.HEART_BEAT, {}, { clientID: "a", consumerDataSet });
+  const [held, plain] = await send(3, 4, 5);
+  await send(5);
+  assert.deepEqual([plain, await mq.values()], ["", [1, 4]]);
+  await client.ok("RecallMessage", { topic, recallHandle: before });
+  await consumer.request(RequestCode.UNREGISTER_CLIENT, { clientID: "a", consumerGroup: "Billing" });
+  await mq.quire.groups().delete("Billing");
+  await client.ok("RecallMessage", { topic, recallHandle: held });
+  await send(7);
+  await mq.clock.advance("2 minutes");
+  // The record of the first recall has no value.
+  assert.deepEqual((await mq.values()).filter(Boolean), [1, 4, 7, 5]);
 });
