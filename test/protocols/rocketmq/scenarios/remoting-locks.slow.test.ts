@@ -130,6 +130,23 @@ test("an unlock and an offset that a frozen broker delivers late do not affect t
     assert.deepEqual([await b.lock(0), await a.lock(0), await a.offset(0)], [[], [0], 5]);
   }));
 
+test("a new coordinator keeps a lock of its predecessor despite a late request and its unlock", () =>
+  runGroupScenario(async ({ scenario, consumer, controller, edges }) => {
+    const [a, b] = [await consumer("a").join(), await consumer("b", edges[1]).join()];
+    // The network delays these two requests until the client has locked the queue again, and the controller has died.
+    const slow = a.client.socket;
+    slow.cork();
+    const late = [a.lock(0), a.unlock(0)];
+    a.moveTo(edges[1].nodeId);
+    assert.deepEqual(await a.lock(0), [0]);
+    controller.process?.die();
+    await scenario.sleep(5 * SECOND_MS);
+    slow.uncork();
+    await Promise.all(late);
+    await scenario.sleep(25 * SECOND_MS);
+    assert.deepEqual(await b.lock(0), []);
+  }));
+
 test("members, locks and offsets outlast a restart of all brokers, after which an unlock only shortens its lock", () =>
   runGroupScenario(async (scene) => {
     const { scenario, consumer, fill } = scene;

@@ -129,22 +129,27 @@ export class GroupDraft {
     if (owner === undefined ? full !== undefined : owner !== memberId) return false;
     if (this.#memberOf(memberId) === undefined) this.#members.set(memberId, hiddenMember(request));
     if (owner === undefined) this.#owners.set(id, memberId);
-    const latest = owner === undefined ? undefined : this.#leaseOf(id).sequence;
+    const { sequence: latest, isInherited = false } = owner === undefined ? {} : this.#leaseOf(id);
     const sequence = latest === undefined || isAfter(request.sequence, latest) ? request.sequence : latest;
-    this.leases.set(id, { renewedMs: nowMs, durationMs: groupLimits.lockMs, sequence });
+    this.leases.set(id, { renewedMs: nowMs, durationMs: groupLimits.lockMs, sequence, isInherited });
     return true;
   }
 
   /**
    * A slow broker can deliver an unlock after its client has locked the queue again through another broker. An unlock
-   * that is not known to be the newer request therefore only shortens the lock.
+   * that may be the older request therefore only shortens the lock, to the time for which the client may trust it.
    */
   #unlock({ memberId, sequence }: LockRequest, queue: TopicPartition): void {
-    const id = this.#input.idOf(queue);
+    const { idOf, times, nowMs } = this.#input;
+    const id = idOf(queue);
     if (id === undefined || this.#ownerOf(id) !== memberId) return;
     const lease = this.#leaseOf(id);
-    if (lease.sequence !== undefined && isAfter(sequence, lease.sequence)) this.#owners.set(id, undefined);
-    else this.leases.set(id, { ...lease, durationMs: groupLimits.doubtedLockMs });
+    const durationMs = groupLimits.doubtedLockMs;
+    if (lease.sequence !== undefined && !isAfter(sequence, lease.sequence))
+      this.leases.set(id, { ...lease, durationMs });
+    else if (lease.isInherited && nowMs < times.sinceMs + durationMs)
+      this.leases.set(id, { ...lease, renewedMs: times.sinceMs, durationMs });
+    else this.#owners.set(id, undefined);
   }
 
   #open(topics: readonly string[]): QuireError | undefined {
