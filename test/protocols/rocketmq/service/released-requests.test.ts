@@ -1,4 +1,6 @@
 import { test } from "node:test";
+import { defineGroupCalls } from "../../../../src/protocols/rocketmq/service/groups/group-calls.js";
+import type { RemotingCoordinator } from "../../../../src/protocols/rocketmq/service/groups/remoting-coordinator.js";
 import { defineHalfCalls } from "../../../../src/protocols/rocketmq/service/half-requests.js";
 import { checkPeerTable } from "../../../support/peer-table.js";
 
@@ -12,5 +14,14 @@ transactions {"kind":"half-messages","request":{"kind":"decide","topic":"t","par
 transactions {"kind":"half-messages","request":{"kind":"list","topic":"t","partition":1}} | t/1 | reads | 9 | read topic t
 transactions {"kind":"half-messages","request":{"kind":"producers","topic":"t","partition":1}} | t/1 | writes | 9 | alter cluster
 transactions {"kind":"half-messages","request":{"kind":"check","topic":"t","partition":1}} | t/1 | writes | 9 | alter cluster
+`,
+  ));
+
+test("the requests about Remoting groups keep their JSON, route, feature level and permissions", () =>
+  checkPeerTable(
+    (routing) => defineGroupCalls(routing, {} as RemotingCoordinator),
+    `
+operations {"kind":"remoting-group","group":"g","request":{"type":"open","topics":[]}} | controller | reads | 10 | alter cluster
+operations {"kind":"remoting-offsets","requests":[{"topic":"t","partition":1}]} | t/1 | writes | 10 | alter cluster
 `,
   ));

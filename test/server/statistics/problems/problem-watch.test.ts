@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { COORDINATOR_TOPIC, KAFKA_GROUPS_TOPIC } from "../../../../src/base/topics/coordinator-topic.js";
+import { change, member } from "../../../core/cluster/group-examples.js";
 import { ObservedCluster, sized } from "./observed-cluster.js";
 
 const GB = 1e9;
@@ -289,6 +290,16 @@ const cases: readonly Case[] = [
     },
     seconds: 90,
     problems: [["GROUP_UNCONSUMED", /No consumer of group billing reads partition 4 of topic orders/]],
+  },
+  {
+    name: "a stuck consumer of a protocol, which owns no partitions",
+    given: (cluster, second) => {
+      if (second === 0)
+        void cluster.groups.changeGroup(change(undefined, { protocol: "other", entered: [member("m-7")] }));
+      stalled(cluster, second);
+    },
+    seconds: 90,
+    problems: [["GROUP_STUCK", /partition 4: its consumer does not finish it/]],
   },
   {
     name: "consumers that restart",
