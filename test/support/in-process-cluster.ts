@@ -27,6 +27,8 @@ export interface ClusterOptions {
   readonly mqtt?: boolean;
   /** Whether brokers in this process listen for RocketMQ clients. Default: false. */
   readonly rocketmq?: boolean;
+  /** The same for its Remoting clients. */
+  readonly remoting?: boolean;
 }
 
 /**
@@ -35,7 +37,9 @@ export interface ClusterOptions {
  */
 export const STEADY_LEADERS: readonly string[] = ["--timing-election-timeout-ms", "60s"];
 
-type Addresses = Readonly<Record<"client" | "peer" | "http" | "kafka" | "amqp" | "mqtt" | "rocketmq", string>>;
+type Addresses = Readonly<
+  Record<"client" | "peer" | "http" | "kafka" | "amqp" | "mqtt" | "rocketmq" | "remoting", string>
+>;
 
 /**
  * Brokers in the test's own process, with real ports on the loopback interface and real folders. They share their
@@ -97,6 +101,11 @@ export class InProcessCluster implements AsyncDisposable {
     return this.#options.mqtt ? this.#addresses.map(({ mqtt }) => mqtt) : [];
   }
 
+  /** Like `rocketmqAddresses`. Empty without `remoting`. */
+  get remotingAddresses(): readonly string[] {
+    return this.#options.remoting ? this.#addresses.map(({ remoting }) => remoting) : [];
+  }
+
   /** The addresses for RocketMQ clients, in the order of the node ids. Empty without `rocketmq`. */
   get rocketmqAddresses(): readonly string[] {
     return this.#options.rocketmq ? this.#addresses.map(({ rocketmq }) => rocketmq) : [];
@@ -147,7 +156,7 @@ export class InProcessCluster implements AsyncDisposable {
 
   /** @param clusterFlags the flags with which the broker finds its cluster */
   #add(addresses: Addresses, clusterFlags: readonly string[]): InProcessBroker {
-    const { flags = [], flagsOf, http, kafka, amqp, mqtt, rocketmq } = this.#options;
+    const { flags = [], flagsOf, http, kafka, amqp, mqtt, rocketmq, remoting } = this.#options;
     const nodeId = this.#addresses.push(addresses);
     const broker = new InProcessBroker({
       nodeId,
@@ -159,6 +168,7 @@ export class InProcessCluster implements AsyncDisposable {
         ...(amqp ? ["--amqp-listen", addresses.amqp] : []),
         ...(mqtt ? ["--mqtt-listen", addresses.mqtt] : []),
         ...(rocketmq ? ["--rocketmq-listen", addresses.rocketmq] : []),
+        ...(remoting ? ["--rocketmq-remoting-listen", addresses.remoting] : []),
         ...flags,
         ...(flagsOf?.(nodeId) ?? []),
       ],
@@ -169,8 +179,8 @@ export class InProcessCluster implements AsyncDisposable {
 }
 
 async function freeAddresses(): Promise<Addresses> {
-  const [client = "", peer = "", http = "", kafka = "", amqp = "", mqtt = "", rocketmq = ""] = (await freePorts(7)).map(
-    (port) => `127.0.0.1:${port}`,
-  );
-  return { client, peer, http, kafka, amqp, mqtt, rocketmq };
+  const [client = "", peer = "", http = "", kafka = "", amqp = "", mqtt = "", rocketmq = "", remoting = ""] = (
+    await freePorts(8)
+  ).map((port) => `127.0.0.1:${port}`);
+  return { client, peer, http, kafka, amqp, mqtt, rocketmq, remoting };
 }

@@ -24,6 +24,7 @@ import { MemoryStore } from "../../core/object-store/memory-store.js";
 import { until, WAIT_MS_MAX } from "../../support/until.js";
 import { ShareClient } from "../kafka/listener/share-groups/share-client.js";
 import { MqttCluster } from "../mqtt/support/mqtt-cluster.js";
+import { pullMessages, remotingOverTcp, sendBack, subscribe } from "../rocketmq/support/remoting-pulls.js";
 
 const topic = "history";
 const VALUES = Array.from({ length: 24 }, (_, at) => `${at} `.padEnd(128 * KIB, "x"));
@@ -37,7 +38,7 @@ let quire: Quire;
 before(async () => {
   folder = mkdtempSync(join(tmpdir(), "quire-store-"));
   const flags = ["--tiering-store", folder, "--tiering-upload-after-ms", "100", "--retention-check-ms", "100"];
-  cluster = await MqttCluster.start({ brokers: 1, kafka: true, amqp: true, rocketmq: true, flags });
+  cluster = await MqttCluster.start({ brokers: 1, kafka: true, amqp: true, rocketmq: true, remoting: true, flags });
   quire = await cluster.brokers.connect();
   await quire.topic(topic).create({ partitions: 1, settings: { segmentBytes: MIB, localRetentionMs: 1_000 } });
   await quire.mqtt().map("old/#", topic);
@@ -143,6 +144,15 @@ test("a RocketMQ consumer gets them", async (t) => {
   while (bodies.length < VALUES.length)
     bodies.push(...(await consumer.receive(8, WAIT_MS_MAX)).map(({ body }) => String(body)));
   await assertArrive(bodies.sort((a, b) => VALUES.indexOf(a) - VALUES.indexOf(b)));
+});
+
+test("a Remoting consumer gets them, and can return one", async (t) => {
+  const client = remotingOverTcp(cluster.brokers.remotingAddresses[0]);
+  t.after(() => client.close());
+  const messages = await pullMessages(client, topic, VALUES.length);
+  await assertArrive(messages.map(({ body }) => body));
+  await subscribe(client, "Pullers", { topic });
+  assert.equal((await sendBack(client, "Pullers", messages[0], { delayLevel: -1 })).code, 0);
 });
 
 test("a table has them", async () => {

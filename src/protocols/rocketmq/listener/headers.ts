@@ -18,6 +18,8 @@ export const RocketmqHeader = {
   reconsumeTimes: "rocketmq-reconsume-times",
   /** The user properties that have no header of their own, as a JSON object. */
   moreProperties: "rocketmq-properties",
+  /** The place at which a retried message has first failed: `partition:offset:timestampMs`. */
+  retryOf: "rocketmq-retry-of",
   /** Marks the record of a recall, and has the id of the recalled message. */
   recalls: "rocketmq-recalls",
 } as const;

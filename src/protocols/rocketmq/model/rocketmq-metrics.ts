@@ -47,4 +47,9 @@ export const rocketmqMetrics = {
       "Answered calls of RocketMQ clients, by method and by the code of their status, " +
       "such as OK or TOPIC_NOT_FOUND.",
   },
+  quire_rocketmq_skipped_total: {
+    type: "counter",
+    labels: [],
+    help: "Records that Remoting consumers have skipped, because their compressed batch is damaged or too large.",
+  },
 } as const;

@@ -6,6 +6,8 @@ export interface RemotingOptions {
   /** Signs every request. */
   readonly key?: { readonly id: string; readonly secret: string } | undefined;
   readonly isBinary?: boolean;
+  /** Only in JSON headers. Default: JAVA. */
+  readonly language?: string;
   /** Default: that of Java 5.3.2. */
   readonly version?: number;
   /** Real clients number their requests through all connections. Default: a counter for this connection. */
@@ -111,7 +113,9 @@ export class RemotingClient {
     const fields = key === undefined ? texts : signedFields(texts, body, key);
     const opaque = this.#options.nextOpaque?.() ?? ++this.#opaque;
     if (this.socket.writable)
-      this.socket.write(frameBytes({ code, opaque, flag, version, remark: "", fields, body, isBinary }));
+      this.socket.write(
+        frameBytes({ code, opaque, flag, version, remark: "", fields, body, isBinary }, this.#options.language),
+      );
     return opaque;
   }
 

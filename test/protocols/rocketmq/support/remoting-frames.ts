@@ -29,9 +29,12 @@ const sized = (content: string | Buffer, bytes = 4): Buffer =>
 export const framed = (header: Buffer, { form = 0, body = Buffer.alloc(0) as Buffer } = {}): Buffer =>
   sized(Buffer.concat([int(form, 1), sized(header, 3), body]));
 
-export function frameBytes({ code, opaque, flag, version, remark, fields, body, isBinary }: RawFrame): Buffer {
+export function frameBytes(
+  { code, opaque, flag, version, remark, fields, body, isBinary }: RawFrame,
+  language = "JAVA",
+): Buffer {
   if (!isBinary) {
-    const header = { code, extFields: fields, flag, language: "JAVA", opaque, remark, version };
+    const header = { code, extFields: fields, flag, language, opaque, remark, version };
     return framed(Buffer.from(JSON.stringify(header)), { body });
   }
   const list = Buffer.concat(Object.entries(fields).flatMap(([name, value]) => [sized(name, 2), sized(value)]));

@@ -54,6 +54,7 @@ export class FiveClients implements AsyncDisposable {
       kafka: true,
       amqp: true,
       rocketmq: true,
+      remoting: true,
       http: true,
       flags: STEADY_LEADERS,
     });

@@ -4,6 +4,7 @@ import { FetchClient } from "../../../../src/protocols/kafka/tools/wire-client/g
 import { succeeded } from "../../../../src/protocols/kafka/tools/wire-client/kafka-error.js";
 import { protoTimeOf } from "../../../../src/protocols/rocketmq/listener/messages.js";
 import { serveApi } from "../../../console/api/harness.js";
+import { pullFrom, sendBack, subscribe } from "../../rocketmq/support/remoting-pulls.js";
 import type { Path } from "./paths.js";
 import { SECRET, type Stage } from "./stage.js";
 
@@ -97,6 +98,24 @@ export const readerPaths: Readonly<Record<string, Path>> = {
     const received = (await shop.rocketmq()).receive(request, { timeoutMs: 30_000 });
     return { done: received.then(({ messages }) => got(String(messages[0]?.body).includes(SECRET) && SECRET)) };
   }),
+  "Consumer or worker: of Remoting": receiving(["read topic from", "read group g"], async ({ shop }, got) => {
+    const pulled = pullFrom(await shop.remoting(), "from", 0, { group: "g", waitMs: 20_000 });
+    return { done: pulled.then(({ bodies }) => got(bodies.join().includes(SECRET) && SECRET)) };
+  }),
+  "Retry of a Remoting consumer": {
+    needs: ["read topic from", "read group g"],
+    implied: ["write topic RETRY.g", "read topic RETRY.g"],
+    async open({ admin, shop }) {
+      await admin.from.send(SECRET);
+      const client = await shop.remoting();
+      await subscribe(client, "g", { topic: "from" });
+      const [message] = (await pullFrom(client, "from", 0, { group: "g" })).messages;
+      return {
+        send: () => sendBack(client, "g", message, { delayLevel: 1 }),
+        arrived: async () => (await pullFrom(client, "%RETRY%g", 0, { group: "g" })).bodies.join().includes(SECRET),
+      };
+    },
+  },
   "Console: a record": inConsole(["read topic from"], "/topics/from/records/0/0", sendRecord),
   "Console: a download": inConsole(["read topic from"], "/topics/from/records/0/0/value", sendRecord),
   "Console: a search": inConsole(["read topic from"], "/topics/from/records", sendRecord),

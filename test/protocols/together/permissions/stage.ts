@@ -8,6 +8,7 @@ import { RawClient as AmqpClient } from "../../amqp/support/raw-client.js";
 import { ShareClient } from "../../kafka/listener/share-groups/share-client.js";
 import { type ConnectOptions, RawClient as MqttClient } from "../../mqtt/support/raw-client.js";
 import { RawClient as RocketmqClient } from "../../rocketmq/support/raw-client.js";
+import { RemotingClient } from "../../rocketmq/support/remoting-client.js";
 import { signedHeaders } from "../../rocketmq/support/signed-headers.js";
 
 export const SECRET = "salary";
@@ -56,7 +57,7 @@ export async function startStage(rules: readonly string[], brokers = 1, more: ob
   const cluster = new MemoryCluster({
     seed: 1,
     dateMs,
-    configs: brokerConfigs(brokers, settings, ["amqp", "kafka", "mqtt", "rocketmq"]),
+    configs: brokerConfigs(brokers, settings, ["amqp", "kafka", "mqtt", "rocketmq", "remoting"]),
   });
   const clusters = [cluster];
   const deferred: (() => unknown)[] = [];
@@ -97,6 +98,10 @@ export async function startStage(rules: readonly string[], brokers = 1, more: ob
         new ShareClient({ brokers: [`${host}:9092`], clock, connectSocket }, "from", {
           login: { mechanism: "PLAIN", user, password: secret },
         }),
+      async remoting() {
+        const key = await security.createToken({ user, accessKey: true });
+        return new RemotingClient(connectSocket(`${host}:9876`), { key });
+      },
       async rocketmq() {
         const headers = signedHeaders(await security.createToken({ user, accessKey: true }), clock.wallMs());
         return new RocketmqClient(dial(`${host}:8081`, clientChannelOptions), clock, { headers });

@@ -1,3 +1,4 @@
+import { Cursors } from "./consume/cursors.js";
 import { MemberNotices } from "./consume/member-notices.js";
 import { StartOffsets } from "./consume/start-offsets.js";
 import type { RemotingEdge } from "./edge.js";
@@ -9,6 +10,7 @@ export function createEdge(
 ): RemotingEdge {
   return {
     ...parts,
+    cursors: new Cursors(parts.routing.clock),
     memberNotices: new MemberNotices(parts.routing),
     startOffsets: new StartOffsets(parts.routing),
     storeHost: hostBytesOf(parts.address) ?? Buffer.alloc(8),

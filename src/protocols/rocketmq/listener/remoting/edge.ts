@@ -4,6 +4,7 @@ import type { SessionCall } from "../../../../server/security/session-call.js";
 import type { RocketmqRouting } from "../../service/rocketmq-routing.js";
 import type { RocketmqSettings } from "../edge.js";
 import type { Answer, Command, Fields } from "./command.js";
+import type { Cursors } from "./consume/cursors.js";
 import type { MemberNotices } from "./consume/member-notices.js";
 import type { StartOffsets } from "./consume/start-offsets.js";
 
@@ -19,6 +20,7 @@ export interface RemotingEdge {
   readonly storeHost: Buffer;
   /** Aborted when the listener has stopped. */
   readonly stopped: AbortSignal;
+  readonly cursors: Cursors;
   readonly memberNotices: MemberNotices;
   readonly startOffsets: StartOffsets;
 }
@@ -40,8 +42,6 @@ export interface Peer {
   readonly closed: AbortSignal;
   /** Sends a one-way command. Drops it and returns false if the client lags or has gone. */
   send(code: number, fields: Fields, body?: Buffer): boolean;
-  /** Closes the connection at once, for a client that would take any answer for a success. */
-  close(why: Error): void;
   /**
    * Calls `closed` once, when the connection is closed and all its handlers have ended. `isByClient` is false if the
    * broker has closed it, for example because it stops. Returns a function that cancels the call.
@@ -77,8 +77,11 @@ export interface HandlerRow {
   readonly quota?: "counts" | "own";
   /** Whether the call's signal outlasts the connection, because clients send the request one-way and then close. */
   readonly outlivesClient?: boolean;
-  /** Whether an error is only logged and gets no answer, because clients would take the answer for a fact. */
-  readonly failsSilently?: boolean;
+  /**
+   * Whether an error is only logged and gets no answer, because clients would take the answer for a fact. A text limits
+   * this to the clients of one language.
+   */
+  readonly failsSilently?: boolean | "GO";
   /** Whether the request waits for messages. Such requests have a limit of their own, and delay no others. */
   readonly isLongPoll?: boolean;
   /** Default: 30 s. */

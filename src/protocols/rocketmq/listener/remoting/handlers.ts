@@ -1,7 +1,11 @@
 import { RequestCode } from "./command.js";
+import { sendBack } from "./consume/failed-messages.js";
 import { heartbeat, listConsumers, unregisterClient } from "./consume/heartbeats.js";
 import { lockQueues, unlockQueues } from "./consume/locks.js";
+import { earliestStoreTime, maxOffset, minOffset, searchOffset } from "./consume/offset-lookups.js";
 import { queryOffset, updateOffset } from "./consume/offsets.js";
+import { pull } from "./consume/pull.js";
+import { checkClientConfig } from "./consume/pull-filter.js";
 import { recallMessage } from "./delays.js";
 import type { HandlerRow } from "./edge.js";
 import { getRoute } from "./route.js";
@@ -31,4 +35,13 @@ export const handlers: Readonly<Record<number, HandlerRow>> = {
   [RequestCode.QUERY_CONSUMER_OFFSET]: { name: "QueryOffset", handle: queryOffset, failsSilently: true },
   [RequestCode.UPDATE_CONSUMER_OFFSET]: { name: "UpdateOffset", handle: updateOffset, ...whileStopping },
   // Pulls and failed messages.
+  [RequestCode.PULL_MESSAGE]: { name: "Pull", handle: pull, isLongPoll: true },
+  [RequestCode.LITE_PULL_MESSAGE]: { name: "Pull", handle: pull, isLongPoll: true },
+  [RequestCode.CHECK_CLIENT_CONFIG]: { name: "CheckFilter", handle: checkClientConfig },
+  [RequestCode.SEARCH_OFFSET_BY_TIMESTAMP]: { name: "SearchOffset", handle: searchOffset },
+  [RequestCode.GET_MAX_OFFSET]: { name: "GetMaxOffset", handle: maxOffset },
+  [RequestCode.GET_MIN_OFFSET]: { name: "GetMinOffset", handle: minOffset },
+  [RequestCode.GET_EARLIEST_MSG_STORETIME]: { name: "GetEarliestTime", handle: earliestStoreTime },
+  // The Go client ignores the code of this answer, and would store its offset past a message that is not kept.
+  [RequestCode.CONSUMER_SEND_MSG_BACK]: { name: "SendBack", handle: sendBack, failsSilently: "GO" },
 };

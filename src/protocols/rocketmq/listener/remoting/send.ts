@@ -5,6 +5,8 @@ import { type WrittenPart, write, writeBacklog } from "../../../../server/routin
 import type { SessionCall } from "../../../../server/security/session-call.js";
 import { findTopic } from "../route.js";
 import type { Answer, Command } from "./command.js";
+import { retrySendOf } from "./consume/failed-messages.js";
+import { toUse } from "./consume/retry-topics.js";
 import { delayedSendOf } from "./delays.js";
 import type { Handler, Peer, RemotingEdge } from "./edge.js";
 import { plainBody } from "./plain-body.js";
@@ -12,11 +14,6 @@ import { offsetMessageId, positionOf } from "./position.js";
 import { isBatch, readBatch, readSend } from "./read-send.js";
 import { recordOf, type Send, type SpecialSend, sendAnswer } from "./sent-message.js";
 import { isPrepared, sendHalf } from "./transactions.js";
-
-/** Returns the handler of a message that checks its permissions itself, and creates its topic. */
-function ownTopicSendOf(_send: Send): SpecialSend | undefined {
-  return undefined;
-}
 
 /** Returns the handler of a message that is not appended at once. Its topic exists, and the caller may write it. */
 function specialSendOf(edge: RemotingEdge, { message }: Send): SpecialSend | undefined {
@@ -39,8 +36,8 @@ export const sendMessage: Handler = (edge, command, call, peer) => {
   const sending = { edge, command, call, peer };
   try {
     const send = readSend(command, peer.address);
-    const own = isBatch(command) ? undefined : ownTopicSendOf(send);
-    const admitted = own === undefined ? admit(sending, send.topic) : undefined;
+    const own = isBatch(command) ? undefined : retrySendOf(send.topic);
+    const admitted = own === undefined ? admit(sending, send.topic) : call.require(toUse("write", send.topic, call));
     const body = admitted?.then(() => bodyOf(sending, send)) ?? bodyOf(sending, send);
     if (!(body instanceof Promise)) return begin(sending, send, body, own);
     // The object keeps the promise from waiting for the answer.

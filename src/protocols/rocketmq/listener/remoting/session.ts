@@ -140,7 +140,7 @@ export class Session implements Peer {
     const { reports } = this.#parts;
     const error = toQuireError(thrown);
     const refusal = refusalOf(error);
-    const isSilent = row.failsSilently === true;
+    const isSilent = row.failsSilently === true || row.failsSilently === frame.language;
     if (error.cause instanceof InvariantError) this.close(error);
     reports.log(hostOf(this.address), row.name, error, frame.isOneWay || isSilent || row === unsupported);
     if (isSilent) reports.count(row.name, refusal.code);

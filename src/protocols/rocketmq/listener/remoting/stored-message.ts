@@ -126,7 +126,7 @@ function propertiesText(properties: ReadonlyMap<string, string>, first: StoredAt
 }
 
 /** A separator in a value would end it, and let the rest pose as another property. */
-const withoutSeparators = (text: string): string =>
+export const withoutSeparators = (text: string): string =>
   text.includes(VALUE_SEPARATOR) || text.includes(PROPERTY_SEPARATOR)
     ? `base64:${Buffer.from(text).toString("base64")}`
     : text;

@@ -10,6 +10,8 @@ export const pullLimits = {
   waitMsMax: 20_000,
   /** The wait of a pull that does not suspend, for records that are known to exist. */
   readMs: 2_000,
+  /** The wait for the rest of an answer, if its records are known to exist. */
+  fillMs: 50,
   /** A pull that finds only filtered records ends after this time, so that its group's offset passes them. */
   progressMs: 1_000,
   /** The age at which a cursor looks up the first offset of its queue again. */

@@ -1,0 +1,138 @@
+/** Takes back the messages that consumers have failed to handle, for a later attempt or as dead letters. */
+import { QuireError } from "../../../../../base/errors.js";
+import { shown } from "../../../../../base/shown.js";
+import { onTopic } from "../../../../../server/routing/needs.js";
+import type { PlainRecord } from "../../../../../server/routing/plain-record.js";
+import { write } from "../../../../../server/routing/streams/write.js";
+import type { SessionCall } from "../../../../../server/security/session-call.js";
+import { delayOfLevel } from "../../../model/delay-levels.js";
+import { appendLater } from "../../../service/delays/hold.js";
+import { RocketmqHeader } from "../../headers.js";
+import { ResponseCode } from "../command.js";
+import type { Handler, RemotingEdge } from "../edge.js";
+import { integerIn, textIn } from "../fields.js";
+import { clientNameOf, deadLetterTopicOf, groupOf, groupOfRetryTopic, retryTopicOf, topicOf } from "../names.js";
+import { type Place, placeOf, positionOf } from "../position.js";
+import { Property } from "../properties.js";
+import { RemotingRefusal } from "../refusal.js";
+import { recordOf, type SpecialSend, sendAnswer } from "../sent-message.js";
+import { sentMessageOf, withoutSeparators } from "../stored-message.js";
+import { deadLetter, type Failure, headerOf, retryRecord, sourceTopicOf, validTopic } from "./failed-record.js";
+import { findRecord } from "./queue-reads.js";
+import { ensureDeadLetterTopic, ensureRetryTopic, toRead, toReadSource, toUse, withImplied } from "./retry-topics.js";
+
+/** RocketMQ's defaults. The first retry has level 3, and each further one the next level. */
+const RETRIES_MAX = 16;
+const FIRST_LEVEL = 3;
+
+/** The request has a position but no message. A client sends the message itself if this fails: see `retrySendOf`. */
+export const sendBack: Handler = async (edge, command, call) => {
+  const group = groupOf(textIn(command, "group"));
+  const place = placeOf(textIn(command, "offset"));
+  const topic = place.isRetry ? retryTopicOf(group) : topicOf(textIn(command, "originTopic"));
+  const meantId = textIn(command, "originMsgId");
+  const level = integerIn(command, "delayLevel", 0);
+  const retriesMax = integerIn(command, "maxReconsumeTimes", RETRIES_MAX);
+  await call.require(toRead(group, topic));
+  const isRetry = groupOfRetryTopic(topic) === group;
+  const at = { topic, partition: place.partition, offset: place.offset };
+  const record = await findRecord(edge.routing, at, call);
+  if (record?.offset !== at.offset) throw notStored(at, meantId);
+  const { properties, reconsumeTimes } = sentMessageOf(record, at);
+  const id = properties.get(Property.id) ?? "";
+  // A topic that was deleted and created again has other messages at the same offsets.
+  if (meantId !== withoutSeparators(id) && !isOffsetIdOf(place, meantId)) throw notStored(at, meantId);
+  if (isRetry) await call.require(toReadSource(call, topic, sourceTopicOf(record)));
+  const failure: Failure = {
+    group,
+    // Only a retry is trusted with its source, because permissions depend on it and any producer can set properties.
+    clientTopic: isRetry ? headerOf(record, Property.retryTopic) : clientNameOf(topic),
+    place: isRetry ? headerOf(record, RocketmqHeader.retryOf) : `${at.partition}:${at.offset}:${record.timestampMs}`,
+    id,
+    originId: properties.get(Property.originId) ?? id,
+    attempts: reconsumeTimes + 1,
+  };
+  if (level < 0 || reconsumeTimes >= retriesMax) {
+    await bury(edge, group, deadLetter(record, failure, level < 0 ? "rejected" : "failed"), call);
+  } else {
+    const retry = { group, record: retryRecord(record, failure), level: level || FIRST_LEVEL + reconsumeTimes };
+    await retryLater(edge, { ...retry, id: `retry ${topic} ${at.partition} ${at.offset} ${id}` }, call);
+  }
+  return {};
+};
+
+/** A client that has got no id with a message derives one from its position. */
+const isOffsetIdOf = (place: Place, id: string): boolean =>
+  /^[0-9A-F]{32}$/.test(id) && BigInt(`0x${id.slice(16)}`) === positionOf(place);
+
+const notStored = ({ topic, partition, offset }: Place & { readonly topic: string }, id: string): RemotingRefusal =>
+  new RemotingRefusal(
+    ResponseCode.SYSTEM_ERROR,
+    `${topic}/${partition} no longer has the message ${shown(id)} at offset ${offset}; send it to the retry topic`,
+  );
+
+/**
+ * Returns the handler of a send to a retry topic, or undefined for any other topic. Clients send there when `sendBack`
+ * has failed, and when an orderly consumer has used up its attempts.
+ */
+export function retrySendOf(topic: string): SpecialSend | undefined {
+  const group = groupOfRetryTopic(topic);
+  if (group === undefined) return undefined;
+  return async (edge, { message, maxReconsumeTimes = RETRIES_MAX }, call) => {
+    const { routing } = edge;
+    const { properties, reconsumeTimes } = message;
+    const clientTopic = properties.get(Property.retryTopic);
+    // A message from a topic that the group may not read would hold up its other retries.
+    await call.require([...toUse("write", topic, call), ...toReadSource(call, topic, validTopic(clientTopic))]);
+    const failure: Failure = {
+      group,
+      clientTopic,
+      place: undefined,
+      id: properties.get(Property.id),
+      originId: properties.get(Property.originId),
+      attempts: Math.max(0, reconsumeTimes),
+    };
+    // The orderly consumers of some releases do not count their last attempt. Only they take locks.
+    const isOrderly = (routing.groups.group(group)?.owners.size ?? 0) > 0;
+    if (isOrderly || reconsumeTimes > maxReconsumeTimes)
+      return sendAnswer(edge, await bury(edge, group, deadLetter(recordOf(message), failure, "failed"), call));
+    const retry = { group, record: retryRecord(recordOf(message), failure), id: `retry ${routing.random.uuid()}` };
+    const level = Math.trunc(Number(properties.get(Property.delayLevel))) || 0;
+    return sendAnswer(edge, await retryLater(edge, { ...retry, level }, call));
+  };
+}
+
+interface Retry {
+  readonly group: string;
+  readonly record: PlainRecord;
+  readonly level: number;
+  /**
+   * A repetition is dropped in the first half of the delay, so that a lost answer does not double the retries. A later
+   * one may follow the retry's delivery, and is a new failure.
+   */
+  readonly id: string;
+}
+
+async function retryLater(edge: RemotingEdge, { group, record, level, id }: Retry, call: SessionCall): Promise<Place> {
+  const { routing, settings } = edge;
+  const { name: topic } = await ensureRetryTopic(edge, group, call);
+  const asGroup = withImplied(call, topic);
+  if (level <= 0) return await writeOne(edge, topic, record, asGroup);
+  const delayMs = delayOfLevel(settings.delayLevels, level);
+  const dueMs = routing.time.now().latestMs + delayMs;
+  return await appendLater(routing, { topic, record, dueMs, id, deduplicateMs: delayMs / 2 }, asGroup);
+}
+
+async function bury(edge: RemotingEdge, group: string, letter: PlainRecord, call: SessionCall): Promise<Place> {
+  const topic = deadLetterTopicOf(group);
+  const asGroup = withImplied(call, topic);
+  await asGroup.require([onTopic("write", topic)]);
+  await ensureDeadLetterTopic(edge, group, call);
+  return await writeOne(edge, topic, letter, asGroup);
+}
+
+async function writeOne({ routing }: RemotingEdge, topic: string, record: PlainRecord, call: SessionCall) {
+  const [part] = await write(routing, topic, [record], call);
+  if (part === undefined || part.outcome instanceof QuireError) throw part?.outcome;
+  return { partition: part.partition, offset: part.outcome.baseOffset };
+}

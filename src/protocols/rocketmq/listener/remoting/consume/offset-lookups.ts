@@ -1,0 +1,48 @@
+/** The offsets at which consumers start, and to which they seek. */
+import { limits } from "../../../../../base/limits.js";
+import type { TopicPartition } from "../../../../../core/cluster/view.js";
+import type { Routing } from "../../../../../server/routing/routing.js";
+import type { SessionCall } from "../../../../../server/security/session-call.js";
+import type { Command } from "../command.js";
+import type { Handler } from "../edge.js";
+import { integerIn, textIn } from "../fields.js";
+import { groupOfRetryTopic, topicOf } from "../names.js";
+import { findQueue, findRecord, offsetAt } from "./queue-reads.js";
+import { toUse } from "./retry-topics.js";
+
+type Lookup = (routing: Routing, at: TopicPartition, call: SessionCall, command: Command) => Promise<number>;
+
+/** @param ofEmpty the answer for a retry topic that does not exist yet */
+const answering =
+  (field: string, ofEmpty: number, lookUp: Lookup): Handler =>
+  async ({ routing }, command, call) => {
+    const at = { topic: topicOf(textIn(command, "topic")), partition: integerIn(command, "queueId") };
+    await call.require(toUse("describe", at.topic, call));
+    if (groupOfRetryTopic(at.topic) !== undefined && routing.view.topic(at.topic) === undefined)
+      return { fields: { [field]: ofEmpty } };
+    await findQueue(routing, at, call);
+    return { fields: { [field]: await lookUp(routing, at, call, command) } };
+  };
+
+const earliest = (routing: Routing, at: TopicPartition, call: SessionCall): Promise<number> =>
+  offsetAt(routing, at, { kind: "earliest" }, call);
+
+export const minOffset = answering("offset", 0, earliest);
+
+export const maxOffset = answering("offset", 0, (routing, at, call) => offsetAt(routing, at, { kind: "latest" }, call));
+
+/** The first message from a time on, or with the upper boundary the last one up to it. */
+export const searchOffset = answering("offset", 0, async (routing, at, call, command) => {
+  const isUpper = command.fields["boundaryType"]?.toUpperCase() === "UPPER";
+  const timestampMs = Math.max(0, Math.min(integerIn(command, "timestamp") + Number(isUpper), limits.timestampMsMax));
+  // The leader finds only the batch.
+  const offset = await offsetAt(routing, at, { kind: "timestamp", timestampMs }, call);
+  const first = await findRecord(routing, { ...at, offset }, call, (record) => record.timestampMs >= timestampMs);
+  const found = first?.offset ?? offset;
+  return isUpper ? Math.max(found - 1, await earliest(routing, at, call)) : found;
+});
+
+export const earliestStoreTime = answering("timestamp", -1, async (routing, at, call) => {
+  const first = await findRecord(routing, { ...at, offset: await earliest(routing, at, call) }, call);
+  return first?.timestampMs ?? -1;
+});

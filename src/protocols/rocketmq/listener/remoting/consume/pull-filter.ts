@@ -1,0 +1,71 @@
+/** Finds the filter of a pull, and checks filters for clients that start. */
+import { compileFilter, type RecordMatcher } from "../../../../../base/filters/compile-filter.js";
+import type { Filter } from "../../../../../base/filters/filter.js";
+import { isJsonObject } from "../../../../../base/is-json-object.js";
+import { shown } from "../../../../../base/shown.js";
+import { filterOf } from "../../filter.js";
+import { FilterType } from "../../messages.js";
+import { Refusal } from "../../status.js";
+import { ResponseCode } from "../command.js";
+import type { Handler, Peer, RemotingEdge } from "../edge.js";
+import { jsonIn } from "../fields.js";
+import { RemotingRefusal } from "../refusal.js";
+import type { PullRequest } from "./pull-request.js";
+import { EVERYTHING } from "./queue-reads.js";
+import { subscriptionOf } from "./subscriptions.js";
+
+const TAG = "TAG";
+const TYPES: ReadonlyMap<string, FilterType> = new Map([
+  [TAG, FilterType.TAG],
+  ["SQL92", FilterType.SQL],
+]);
+
+const matchers = new WeakMap<Filter, RecordMatcher>();
+
+/**
+ * Returns the filter that the pull names, or else that of the heartbeat. A skipped message never returns, so a filter
+ * that may be outdated is not used.
+ *
+ * @throws RemotingRefusal SUBSCRIPTION_PARSE_FAILED, SUBSCRIPTION_NOT_EXIST, SUBSCRIPTION_NOT_LATEST
+ */
+export function filterOfPull(edge: RemotingEdge, peer: Peer, request: PullRequest): RecordMatcher {
+  const { group, topic, version, expression, expressionType } = request;
+  if (request.isRetry) return EVERYTHING;
+  if (expression !== undefined) return matcherOf(expressionType, expression);
+  const known = subscriptionOf(edge, peer, { group, topic, version });
+  if (known !== undefined && known.version >= version) return matcherOf(known.type, known.expression);
+  // Each rebalance raises the version, and a refusal would pause the queue for 3 s. Clients check tags again, because
+  // RocketMQ compares only their hashes. The Go client sends no version, and calls every filter a tag filter.
+  if (expressionType === TAG && version > 0) return EVERYTHING;
+  throw new RemotingRefusal(
+    known === undefined ? ResponseCode.SUBSCRIPTION_NOT_EXIST : ResponseCode.SUBSCRIPTION_NOT_LATEST,
+    `no heartbeat has told the present filter of group ${group} for ${topic} yet; pull again after the next one`,
+  );
+}
+
+export const isSameMatcher = (a: RecordMatcher, b: RecordMatcher): boolean => a.filter.where === b.filter.where;
+
+/** A Java consumer with an SQL filter does not start unless this request succeeds. */
+export const checkClientConfig: Handler = async (_edge, command) => {
+  const { subscriptionData } = jsonIn(command);
+  const { expressionType, subString } = isJsonObject(subscriptionData) ? subscriptionData : {};
+  matcherOf(typeof expressionType === "string" ? expressionType : TAG, typeof subString === "string" ? subString : "");
+  return {};
+};
+
+function matcherOf(typeName: string, expression: string): RecordMatcher {
+  const type = TYPES.get(typeName);
+  if (type === undefined) throw parseFailed(`the filter has the type ${shown(typeName)}; use TAG or SQL92`);
+  try {
+    const filter = filterOf({ type, expression });
+    if (filter === undefined) return EVERYTHING;
+    const matcher = matchers.get(filter) ?? compileFilter(filter);
+    matchers.set(filter, matcher);
+    return matcher;
+  } catch (thrown) {
+    throw thrown instanceof Refusal ? parseFailed(thrown.message) : thrown;
+  }
+}
+
+const parseFailed = (message: string): RemotingRefusal =>
+  new RemotingRefusal(ResponseCode.SUBSCRIPTION_PARSE_FAILED, message);

@@ -1,0 +1,130 @@
+import type { CallContext } from "../../../../../base/call-context.js";
+import { type QuireError, toQuireError } from "../../../../../base/errors.js";
+import type { RecordMatcher } from "../../../../../base/filters/compile-filter.js";
+import { offset } from "../../../../../base/ids.js";
+import type { TopicPartition } from "../../../../../core/cluster/view.js";
+import type { Routing } from "../../../../../server/routing/routing.js";
+import type { FollowedBatches } from "../../../../../server/routing/streams/follow/feed-reader.js";
+import { bodyBytesOf } from "../../../../../server/routing/streams/follow/partition-read.js";
+import { follow } from "../../../../../server/routing/streams/follow.js";
+import type { SessionCall } from "../../../../../server/security/session-call.js";
+import { pullLimits } from "./pull-limits.js";
+import { offsetAt, type QueueRecord, recordsOf } from "./queue-reads.js";
+
+export interface CursorStart extends TopicPartition {
+  readonly topicId: string;
+  readonly filter: RecordMatcher;
+  readonly offset: number;
+  readonly earliest: number;
+  readonly latest: number;
+}
+
+/**
+ * A consumer's place in a queue. A pull takes 32 messages and a batch can have thousands, so the cursor keeps the rest
+ * of what it has read for the next pull.
+ */
+export class QueueCursor {
+  readonly start: CursorStart;
+  /** The range of the queue, as far as it is known. */
+  earliest: number;
+  latest: number;
+  /** Why nothing more can be read. */
+  failure: QuireError | undefined;
+  /** The size of the portion that is not used up yet. */
+  heldBytes = 0;
+  /** Called when a read ends. It may outlast the pull that has begun it. */
+  onRead = (): void => {};
+  readonly #routing: Routing;
+  readonly #reader: ReturnType<typeof follow>;
+  #records: Iterator<QueueRecord, undefined> | undefined;
+  #next: QueueRecord | undefined;
+  /** The offset after the last record that was taken. */
+  #takenTo: number;
+  #readTo: number;
+  #isReading = false;
+  #earliestSinceMs: number;
+
+  /** The call lasts as long as the connection. Its permissions and quotas apply to all reads. */
+  constructor(routing: Routing, start: CursorStart, call: SessionCall) {
+    const { topic, topicId, partition, filter } = start;
+    this.start = start;
+    this.earliest = start.earliest;
+    this.latest = start.latest;
+    this.#routing = routing;
+    this.#takenTo = start.offset;
+    this.#readTo = start.offset;
+    this.#earliestSinceMs = routing.clock.monotonicMs();
+    const from = { kind: "offset", offset: offset(start.offset) } as const;
+    this.#reader = follow(routing, { topic, topicId, partition, filter }, from, call);
+  }
+
+  /** Undefined if the cursor must read first. */
+  get next(): QueueRecord | undefined {
+    return this.#next;
+  }
+
+  /** The offset of `next`, or else the first one that is not read yet. It passes gaps and filtered records. */
+  get position(): number {
+    return this.#next?.offset ?? this.#readTo;
+  }
+
+  /** Whether a pull from this offset would begin with `next`. */
+  isAt(offset: number): boolean {
+    return offset >= this.#takenTo && offset <= this.position;
+  }
+
+  advance(): void {
+    if (this.#next !== undefined) this.#takenTo = this.#next.offset + 1;
+    this.#next = this.#records?.next().value;
+    if (this.#next !== undefined) return;
+    this.#records = undefined;
+    this.heldBytes = 0;
+  }
+
+  /** Resolves when a read has ended, with or without records, or after `waitMs`. Only if there is no `next`. */
+  read({ bytesMax, waitMs }: { readonly bytesMax: number; readonly waitMs: number }): Promise<void> {
+    if (!this.#isReading) void this.#read(bytesMax);
+    return new Promise((resolve) => {
+      const timer = this.#routing.clock.after(waitMs, resolve);
+      this.onRead = () => {
+        timer.cancel();
+        resolve();
+      };
+    });
+  }
+
+  /** Reads do not tell the first offset. Clients only show it, so no pull waits for it, and a failure keeps it. */
+  refreshEarliest(call: CallContext): void {
+    const nowMs = this.#routing.clock.monotonicMs();
+    if (nowMs - this.#earliestSinceMs < pullLimits.earliestMs) return;
+    this.#earliestSinceMs = nowMs;
+    offsetAt(this.#routing, this.start, { kind: "earliest" }, call).then(
+      (earliest) => (this.earliest = earliest),
+      () => undefined,
+    );
+  }
+
+  close(): void {
+    this.onRead = () => {};
+    this.#reader.close();
+  }
+
+  async #read(bytesMax: number): Promise<void> {
+    this.#isReading = true;
+    try {
+      this.#hold(await this.#reader.next(bytesMax));
+    } catch (thrown) {
+      this.failure = toQuireError(thrown);
+    }
+    this.#isReading = false;
+    this.onRead();
+  }
+
+  #hold({ batches, nextOffset, readableOffset }: FollowedBatches): void {
+    this.#records = recordsOf(batches);
+    this.heldBytes = bodyBytesOf(batches);
+    this.advance();
+    this.#readTo = nextOffset;
+    this.latest = Math.max(this.latest, readableOffset, nextOffset);
+  }
+}

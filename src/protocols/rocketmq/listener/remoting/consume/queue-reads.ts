@@ -1,0 +1,87 @@
+/** Single reads of a queue. They are the broker's own, so their callers check permissions and charge quotas. */
+import { type CallContext, ownCall } from "../../../../../base/call-context.js";
+import { QuireError } from "../../../../../base/errors.js";
+import { compileFilter } from "../../../../../base/filters/compile-filter.js";
+import { offset } from "../../../../../base/ids.js";
+import { partitionNotFound, topicNotFound } from "../../../../../base/refusals.js";
+import { servedBytesMaxOf } from "../../../../../base/topics/size-limits.js";
+import type { Position } from "../../../../../core/broker/data-plane-port.js";
+import type { TopicInfo, TopicPartition } from "../../../../../core/cluster/view.js";
+import { fetch } from "../../../../../server/routing/fetch.js";
+import type { FetchedBatch } from "../../../../../server/routing/fetched-batch.js";
+import { listOffsets } from "../../../../../server/routing/list-offsets.js";
+import type { Routing } from "../../../../../server/routing/routing.js";
+import { selectBatches } from "../../../../../server/routing/streams/follow/select-batches.js";
+import { RecordsCursor } from "../../../../../wire/codecs/records-codec.js";
+import type { ReadRecord } from "../../record-headers.js";
+import { pullLimits } from "./pull-limits.js";
+
+export interface QueueRecord extends ReadRecord {
+  readonly offset: number;
+}
+
+/** A filter that matches everything turns batches of any compression into plain records. */
+export const EVERYTHING = compileFilter({});
+
+export const ownCallFor = ({ remainingMs, signal }: CallContext): CallContext => ownCall(remainingMs, signal);
+
+/** Takes the batches that a filter has selected. Keys and values are slices of them. */
+export function* recordsOf(batches: readonly FetchedBatch[]): Generator<QueueRecord, undefined> {
+  for (const { baseOffset, baseTimestampMs, body } of batches) {
+    const cursor = new RecordsCursor(body);
+    for (let at = baseOffset; cursor.next(); at++) {
+      const timestampMs = baseTimestampMs + cursor.timestampDeltaMs;
+      yield { offset: at, key: cursor.key, value: cursor.value, headers: cursor.headers(), timestampMs };
+    }
+  }
+}
+
+/** Returns the topic of a queue. @throws QuireError TOPIC_NOT_FOUND, PARTITION_NOT_FOUND, NOT_READY */
+export function findQueue({ view, topicLookup }: Routing, at: TopicPartition, call: CallContext): Promise<TopicInfo> {
+  return topicLookup.withNewest([at.topic], ownCallFor(call), () => {
+    const topic = view.topic(at.topic);
+    if (topic === undefined) throw topicNotFound(at.topic);
+    if (topic.assignments[at.partition] === undefined)
+      throw partitionNotFound(at.topic, at.partition, topic.partitions);
+    return topic;
+  });
+}
+
+/** The answer for `latest` or a time comes from a leader that its replicas have confirmed. */
+export async function offsetAt(
+  routing: Routing,
+  { topic, partition }: TopicPartition,
+  position: Position,
+  call: CallContext,
+): Promise<number> {
+  const [listed] = await listOffsets(routing, [{ topic, partition, position }], ownCallFor(call));
+  if (listed === undefined || listed instanceof QuireError) throw listed;
+  return listed.offset;
+}
+
+/**
+ * Returns the first wanted record from an offset to the end of the next batch.
+ *
+ * @throws QuireError OFFSET_OUT_OF_RANGE, CORRUPT_BATCH, and the errors of `findQueue`
+ */
+export async function findRecord(
+  routing: Routing,
+  { topic, partition, offset: start }: TopicPartition & { readonly offset: number },
+  call: CallContext,
+  isWanted: (record: QueueRecord) => boolean = () => true,
+): Promise<QueueRecord | undefined> {
+  const { topicId, assignments, settings } = await findQueue(routing, { topic, partition }, call);
+  const request = { topic, partition, offset: offset(start), bytesMax: 1, bytesMin: 0, waitMsMax: 0 };
+  const fetched = await fetch(routing, { ...request, kafkaCompressions: 0 }, ownCallFor(call));
+  const replicaSetId = assignments[partition]?.replicaSetId;
+  if (replicaSetId === undefined || routing.view.topic(topic)?.topicId !== topicId) throw topicNotFound(topic);
+  const selection = { replicaSetId, matcher: EVERYTHING, recordBytesMax: servedBytesMaxOf(settings), lane: call.lane };
+  // The first record is usually the wanted one, so it is copied alone.
+  for (let from = request.offset, bytesMax = 1; from < fetched.nextOffset; bytesMax = pullLimits.portionBytesMax) {
+    const read = { ...fetched, partition, fromOffset: from };
+    const { batches, nextOffset } = await selectBatches(routing.dataPlane.selector, { ...selection, read, bytesMax });
+    for (const record of recordsOf(batches)) if (isWanted(record)) return record;
+    from = nextOffset;
+  }
+  return undefined;
+}
