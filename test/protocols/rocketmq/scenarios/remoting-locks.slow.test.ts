@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import type { OffsetCommit } from "../../../../src/core/broker/group-offsets/group-offsets-port.js";
 import { assertBetween, SECOND_MS } from "../../../simulation/scenarios/scenario.js";
 import type { GroupConsumer } from "../support/group-consumer.js";
 import { type GroupScene, runGroupScenario } from "./group-scenario.js";
@@ -14,7 +15,7 @@ async function secondsUntilLocked({ scenario }: GroupScene, consumer: GroupConsu
   return (scenario.nowMs - startMs) / SECOND_MS;
 }
 
-test("a queue has one owner, a renewal writes nothing, and the next owner continues after the one-way offsets", () =>
+test("a queue has one owner, a renewal writes nothing, and the next owner continues after the one-way offsets", (context) =>
   runGroupScenario(async ({ scenario, consumer, edges, group, fill }) => {
     await fill(0, 9);
     const [a, b] = [await consumer("a").join(), await consumer("b", { nodeId: edges[1].nodeId }).join()];
@@ -27,6 +28,11 @@ test("a queue has one owner, a renewal writes nothing, and the next owner contin
     assert.deepEqual([await owner.lock(0), await next.lock(0), group()?.version], [[0], [], version]);
     await next.unlock(0);
     assert.notEqual(await next.commit(0, 9), 0);
+    const { dataPlane } = scenario.leader?.routing ?? assert.fail();
+    const commit = dataPlane.commitOffset.bind(dataPlane);
+    context.mock.method(dataPlane, "commitOffset", (given: OffsetCommit) =>
+      scenario.sleep(200).then(() => commit(given)),
+    );
     for (const offset of [1, 2, 3, 4]) owner.update(0, offset);
     await owner.unlock(0);
     assert.deepEqual([await next.lock(0), await next.offset(0)], [[0], 4]);
