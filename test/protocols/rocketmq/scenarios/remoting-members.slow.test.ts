@@ -6,6 +6,7 @@ import { clientChannelOptions } from "../../../../src/wire/channel-options.js";
 import { numbers, SECOND_MS } from "../../../simulation/scenarios/scenario.js";
 import { consumerData } from "../support/group-consumer.js";
 import { RawClient } from "../support/raw-client.js";
+import { pullFrom } from "../support/remoting-pulls.js";
 import { runGroupScenario } from "./group-scenario.js";
 
 test("every broker lists the same members and announces their changes, and an unchanged heartbeat writes nothing", () =>
@@ -117,4 +118,20 @@ test("in a full group, new members are refused while renewals in the same batch 
     const refused = others.map((other) => other.heartbeat());
     assert.deepEqual(await Promise.all(others.map(() => a.lock(0))), Array(5).fill([0]));
     for (const { remark } of await Promise.all(refused)) assert.match(remark, /the limit is 1/);
+  }));
+
+test("a pull without a heartbeat on its connection gets the filter of its version, or else the newest", () =>
+  runGroupScenario(async ({ scenario, consumer, edges }) => {
+    const tagged = (subString: string, subVersion: number) => ({
+      data: { subscriptionDataSet: [{ topic: "jobs", subString, subVersion }] },
+    });
+    const a = await consumer("a", tagged("Old", 1)).join();
+    await consumer("b", tagged("New", 2)).join();
+    for (const TAGS of ["Old", "New"]) await a.client.send("jobs", TAGS, { properties: { TAGS } });
+    await scenario.sleep(SECOND_MS);
+    const pull = async (subVersion: number) =>
+      (await pullFrom(a.client, "jobs", 0, { group: "Billing", filter: null, fields: { subVersion } })).bodies;
+    assert.deepEqual(await pull(0), ["Old"]);
+    a.moveTo(edges[1].nodeId);
+    assert.deepEqual([await pull(1), await pull(0)], [["Old"], ["New"]]);
   }));

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { DAY_MS, numbers, SECOND_MS } from "../../../simulation/scenarios/scenario.js";
+import { pullFrom } from "../support/remoting-pulls.js";
 import { runGroupScenario } from "./group-scenario.js";
 
 const LITE_PULL = { consumeType: "CONSUME_ACTIVELY", subscriptionDataSet: [] };
@@ -93,4 +94,21 @@ test("a reset needs the consumers to stop, and they continue from it", () =>
       [await a.offset(0, { setZeroIfNotFound: false }), await a.commit(0, 4), await a.offset(0)],
       ["none", 0, 4],
     );
+  }));
+
+test("the offsets inside pulls are written about once a second, only forward, and before their consumer leaves", () =>
+  runGroupScenario(async ({ scenario, consumer, fill, edges }) => {
+    await fill(0, 50);
+    const [a, b] = [await consumer("a").join(), consumer("b", edges[1])];
+    const pull = (commitOffset: number) => pullFrom(a.client, "jobs", 50, { group: "Billing", commitOffset });
+    for (const offset of [1, 2, 3]) await pull(offset);
+    await scenario.sleep(SECOND_MS);
+    assert.equal(await b.offset(0), 1);
+    await pull(4);
+    await scenario.until(async () => (await b.offset(0)) === 4, SECOND_MS / 2);
+    await pull(2);
+    assert.equal(await a.offset(0), 4);
+    await pull(9);
+    await a.leave();
+    assert.equal(await b.offset(0), 9);
   }));
