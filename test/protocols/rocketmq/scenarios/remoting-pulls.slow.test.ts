@@ -125,6 +125,23 @@ sceneTest("a consumer of a deleted topic reads its successor from the beginning"
   assert.deepEqual((await pullFrom(client, "replaced", 0)).bodies, numbers(3));
 });
 
+sceneTest(
+  "the waiting pulls of a client that does not read get few messages",
+  async ({ scenario, filled, remoting }) => {
+    const { topic, follower } = await filled("unread");
+    const client = remoting(follower);
+    const waiting = numbers(24).map(() => pullFrom(client, "unread", 0, { waitMs: 15_000 }));
+    await scenario.sleep(500);
+    client.socket.pause();
+    await topic.send("x".repeat(512 * KIB));
+    await scenario.sleep(500);
+    client.socket.resume();
+    const empty = (await Promise.all(waiting)).filter(({ code }) => code !== SUCCESS);
+    assertBetween(empty.length, 8, 23);
+    for (const answer of empty) assert.deepEqual(outcomeOf(answer), [PULL_RETRY_IMMEDIATELY, 0, []]);
+  },
+);
+
 sceneTest("a large message travels alone", async ({ filled, remoting }) => {
   const values = ["a", "b".repeat(3 * MIB), "c".repeat(200 * KIB), "d".repeat(200 * KIB)];
   const { follower } = await filled("large", values, { recordBytesMax: 4 * MIB });

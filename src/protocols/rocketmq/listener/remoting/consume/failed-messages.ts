@@ -88,7 +88,7 @@ export function retrySendOf(topic: string): SpecialSend | undefined {
       group,
       clientTopic,
       place: undefined,
-      id: properties.get(Property.id),
+      id: properties.get(Property.id) ?? routing.random.uuid(),
       originId: properties.get(Property.originId),
       attempts: Math.max(0, reconsumeTimes),
     };

@@ -1,8 +1,8 @@
 import { KIB, MIB } from "../../../../../base/limits.js";
 
 export const pullLimits = {
-  /** The messages and bytes of one answer. Its first message may be larger. */
-  messages: 1_024,
+  /** The messages and bytes of one answer, which is encoded in one step. Its first message may be larger. */
+  messages: 256,
   bytes: MIB,
   /** RocketMQ's own limit, for clients that name none. */
   defaultBytes: 256 * KIB,
@@ -10,7 +10,8 @@ export const pullLimits = {
   waitMsMax: 20_000,
   /** The wait of a pull that does not suspend, for records that are known to exist. */
   readMs: 2_000,
-  /** The wait for the rest of an answer, if its records are known to exist. */
+  /** An answer below this size waits this long for further records that are known to exist. */
+  fillBytes: 16 * KIB,
   fillMs: 50,
   /** A pull that finds only filtered records ends after this time, so that its group's offset passes them. */
   progressMs: 1_000,

@@ -147,7 +147,8 @@ async function awaitMessages(pull: Pull, cursor: QueueCursor): Promise<Buffer[]>
   for (;;) {
     // The connection starts the next pull only when its client has read the earlier answers.
     if (cursor.next !== undefined && !peer.isLagging) await takeMessages(pull, cursor, taken);
-    const isFull = cursor.next !== undefined || messages.length === request.messagesMax;
+    const isFull =
+      cursor.next !== undefined || messages.length === request.messagesMax || taken.bytes >= pullLimits.fillBytes;
     const needsMore = request.waitMs > 0 && messages.length === 0;
     if (isFull || cursor.failure !== undefined || (!needsMore && cursor.position >= cursor.latest)) return messages;
     if (cursor.position > request.offset) progressMs ??= countdown(clock, pullLimits.progressMs);
@@ -158,14 +159,18 @@ async function awaitMessages(pull: Pull, cursor: QueueCursor): Promise<Buffer[]>
   }
 }
 
-/** Encodes records that the cursor holds, up to the limits of the pull. */
+/**
+ * Encodes records that the cursor holds, up to the limits of the pull. It does not yield to other pulls: thousands can
+ * wake at once, and each must see whether the answers before its own have filled the connection.
+ */
 async function takeMessages({ edge, request, call }: Pull, cursor: QueueCursor, taken: Taken): Promise<void> {
   const { topic, clientTopic, partition, isRetry, messagesMax, bytesMax } = request;
   const { storeHost } = edge;
-  const lane = edge.routing.scheduler.of(call);
   const checksSources = isRetry && call.permissions !== undefined;
   const { messages } = taken;
-  for (let record = cursor.next; record !== undefined && messages.length < messagesMax; record = cursor.next) {
+  for (let count = 0; count < pullLimits.messages && messages.length < messagesMax; count++) {
+    const record = cursor.next;
+    if (record === undefined) break;
     const needed = checksSources ? toReadSource(call, topic, sourceTopicOf(record)) : undefined;
     if (needed?.some((permission) => !hasRule(call, permission))) {
       if (messages.length > 0) break;
@@ -182,8 +187,6 @@ async function takeMessages({ edge, request, call }: Pull, cursor: QueueCursor, 
       messages.push(message);
     }
     cursor.advance();
-    const turn = lane.pace();
-    if (turn !== undefined) await turn;
   }
 }
 
