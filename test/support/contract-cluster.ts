@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { untilComplete } from "../../src/cli/status/until-complete.js";
 import type { Quire } from "../../src/client/index.js";
-import { listeners } from "../../src/node/settings.js";
+import { allListeners, listeners } from "../../src/node/settings.js";
 import { freePorts } from "../../src/tools/local-cluster/free-ports.js";
 import { makeCertificates } from "./certificates.js";
 import { InProcessCluster, STEADY_LEADERS } from "./in-process-cluster.js";
@@ -77,7 +77,11 @@ export class ContractCluster implements AsyncDisposable {
           "--auth-administrators",
           "admin",
         ],
-        ...["--http-open-metrics", "true", ...listeners.flatMap(({ name }) => [`--${name}-listen`, "127.0.0.1:0"])],
+        ...[
+          "--http-open-metrics",
+          "true",
+          ...allListeners.flatMap(({ option }) => [`--${option}-listen`, "127.0.0.1:0"]),
+        ],
       ],
       flagsOf: (id) => [
         "--tls-cert-file",

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { listeners } from "../../../../src/node/settings.js";
+import { allListeners } from "../../../../src/node/settings.js";
 import { drivers } from "./drivers.js";
 
 test("each row of the table of listeners has a driver for the contract suite, which needs a leader only if the row says so", () => {
-  for (const { name, clientsFindLeaders } of listeners) {
+  for (const { name, clientsFindLeaders } of allListeners) {
     assert.ok(
       drivers.some(({ protocol, needsLeader }) => protocol === name && needsLeader === clientsFindLeaders),
       `add a driver for ${name} to drivers.ts`,

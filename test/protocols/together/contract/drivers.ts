@@ -3,6 +3,7 @@ import type { Driver } from "./driver.js";
 import { grpcAnyBrokerDriver, grpcCallsDriver, grpcLeaderDriver } from "./grpc-drivers.js";
 import { kafkaDriver } from "./kafka-driver.js";
 import { mqttDriver } from "./mqtt-driver.js";
+import { remotingDriver } from "./remoting-driver.js";
 import { rocketmqDriver } from "./rocketmq-driver.js";
 
 export const drivers: readonly Driver[] = [
@@ -13,4 +14,5 @@ export const drivers: readonly Driver[] = [
   amqpDriver,
   mqttDriver,
   rocketmqDriver,
+  remotingDriver,
 ];

@@ -176,6 +176,7 @@ export class Connection implements ProtocolConnection {
       tooSlow(`requests still waited ${LINGER_MS} ms after their client had gone`);
     else if (this.#idleMs > idleMs)
       this.close(new ConnectionRefusal("idle", `the connection was idle for ${idleMs} ms`));
+    else if (isNeeded) this.#advance();
   }
 
   drain(why: QuireError): void {
@@ -224,6 +225,7 @@ export class Connection implements ProtocolConnection {
   #release(running: Running): void {
     const { bytes, budget } = running;
     this.#requests -= 1;
+    this.#crowdingMs = 0;
     if (bytes > SMALL_REQUEST_BYTES) this.#large.delete(running);
     if (running.state === "aside") budget.takeBack(bytes);
     budget.release(bytes);

@@ -16,6 +16,8 @@ export interface StoredAt extends Place {
   readonly storeHost: Buffer;
   /** Default: that of the place. */
   readonly position?: bigint | undefined;
+  /** That of the client. */
+  readonly language?: string | undefined;
   readonly sysFlag?: number | undefined;
   /** They replace the record's properties of the same names. */
   readonly properties?: Readonly<Record<string, string>> | undefined;
@@ -75,7 +77,8 @@ export function storedMessage(record: ReadRecord, at: StoredAt): Buffer {
   const propertiesBytes = Buffer.byteLength(properties);
   const topic = topicFor(at, message);
   const topicBytes = Buffer.byteLength(topic);
-  const isLong = topicBytes > SHORT_TOPIC_BYTES_MAX;
+  // The Go client knows only one byte of length, and reads it without a sign.
+  const isLong = topicBytes > (at.language === "GO" ? 0xff : SHORT_TOPIC_BYTES_MAX);
   const bytes = Buffer.allocUnsafe(BODY_AT + body.length + (isLong ? 2 : 1) + topicBytes + 2 + propertiesBytes);
   bytes.writeInt32BE(bytes.length, 0);
   bytes.writeUInt32BE(isLong ? MAGIC_OF_LONG_TOPIC : MAGIC, 4);
@@ -114,9 +117,13 @@ function propertiesText(properties: ReadonlyMap<string, string>, first: StoredAt
   const all =
     first === undefined ? properties : new Map([...Object.entries(first), ...properties, ...Object.entries(first)]);
   let text = "";
+  for (const [name, value] of all) text += propertyText(name, value);
+  // A character has at most three bytes.
+  if (3 * text.length <= PROPERTIES_BYTES_MAX) return text;
+  text = "";
   let room = PROPERTIES_BYTES_MAX;
   for (const [name, value] of all) {
-    const property = withoutSeparators(name) + VALUE_SEPARATOR + withoutSeparators(value) + PROPERTY_SEPARATOR;
+    const property = propertyText(name, value);
     const bytes = Buffer.byteLength(property);
     if (bytes > room) continue;
     room -= bytes;
@@ -124,6 +131,9 @@ function propertiesText(properties: ReadonlyMap<string, string>, first: StoredAt
   }
   return text;
 }
+
+const propertyText = (name: string, value: string): string =>
+  withoutSeparators(name) + VALUE_SEPARATOR + withoutSeparators(value) + PROPERTY_SEPARATOR;
 
 /** A separator in a value would end it, and let the rest pose as another property. */
 export const withoutSeparators = (text: string): string =>

@@ -96,6 +96,9 @@ test("neither a body above the frames of clients nor a long retry topic stops a 
   const clientTopic = `%RETRY%${"g".repeat(200)}`;
   assert.equal(read(recordWith({ RETRY_TOPIC: "orders" }), { clientTopic, isRetry: true }).topic, "orders");
   assert.equal(read(recordWith({}), { clientTopic }).topic, clientTopic);
+  const forGo = storedMessage(recordWith({}), { ...AT, clientTopic, language: "GO" });
+  assert.equal(forGo[forGo.indexOf(clientTopic) - 1], clientTopic.length);
+  assert.equal(forGo.toString("hex", 4, 8), "daa320a7");
 });
 
 test("a position has the largest place, and is never negative", () => {

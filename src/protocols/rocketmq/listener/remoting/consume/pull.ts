@@ -163,7 +163,7 @@ async function awaitMessages(pull: Pull, cursor: QueueCursor): Promise<Buffer[]>
  * Encodes records that the cursor holds, up to the limits of the pull. It does not yield to other pulls: thousands can
  * wake at once, and each must see whether the answers before its own have filled the connection.
  */
-async function takeMessages({ edge, request, call }: Pull, cursor: QueueCursor, taken: Taken): Promise<void> {
+async function takeMessages({ edge, request, call, peer }: Pull, cursor: QueueCursor, taken: Taken): Promise<void> {
   const { topic, clientTopic, partition, isRetry, messagesMax, bytesMax } = request;
   const { storeHost } = edge;
   const checksSources = isRetry && call.permissions !== undefined;
@@ -180,7 +180,7 @@ async function takeMessages({ edge, request, call }: Pull, cursor: QueueCursor, 
       const { bytes } = taken;
       // The body alone usually shows that a large message does not fit, which saves encoding it twice.
       if (bytes > 0 && bytes + (record.value?.length ?? 0) > bytesMax) break;
-      const at = { topic, clientTopic, partition, offset: record.offset, isRetry, storeHost };
+      const at = { topic, clientTopic, partition, offset: record.offset, isRetry, storeHost, language: peer.language };
       const message = storedMessage(record, at);
       if (bytes > 0 && bytes + message.length > bytesMax) break;
       taken.bytes += message.length;
