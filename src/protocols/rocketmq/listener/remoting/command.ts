@@ -27,6 +27,11 @@ export interface Answer {
   readonly remark?: string;
   readonly fields?: Fields;
   readonly body?: Buffer | readonly Buffer[];
+  /**
+   * Is sent instead if many answers are unsent. Long polls that end together would all find room if each looked for
+   * itself.
+   */
+  readonly whenLagging?: Answer;
 }
 
 export const RequestCode = {

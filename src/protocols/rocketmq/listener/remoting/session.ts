@@ -130,7 +130,7 @@ export class Session implements Peer {
   }
 
   #answer({ form, opaque, isOneWay }: Frame, { name }: HandlerRow, answer: Answer): void {
-    const { code = ResponseCode.SUCCESS, remark, fields, body } = answer;
+    const { code = ResponseCode.SUCCESS, remark, fields, body } = (this.isLagging && answer.whenLagging) || answer;
     this.#parts.reports.count(name, code);
     if (isOneWay) return;
     this.connection.write(encodeFrame(form, { code, opaque, flag: FrameFlag.response, remark, fields, body }));

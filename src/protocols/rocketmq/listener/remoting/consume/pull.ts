@@ -77,7 +77,10 @@ async function answerPull(pull: Pull): Promise<Answer> {
   if (filter !== EVERYTHING && !isSameMatcher(filter, filterOfPull(edge, peer, request)))
     return answerOf(ResponseCode.PULL_RETRY_IMMEDIATELY, offset, cursor);
   cursor.refreshEarliest(call);
-  if (messages.length > 0) return answerOf(ResponseCode.SUCCESS, cursor.position, cursor, messages);
+  if (messages.length > 0) {
+    const whenLagging = answerOf(ResponseCode.PULL_RETRY_IMMEDIATELY, offset, cursor);
+    return { ...answerOf(ResponseCode.SUCCESS, cursor.position, cursor, messages), whenLagging };
+  }
   if (cursor.position > offset || cursor.next !== undefined)
     return answerOf(ResponseCode.PULL_RETRY_IMMEDIATELY, cursor.position, cursor);
   if (cursor.failure !== undefined) return await answerFailure(pull, cursor, cursor.failure);
