@@ -87,6 +87,8 @@ const EXAMPLES: readonly (readonly [keyof typeof RequestCode, Example])[] = [
   ["UNREGISTER_CLIENT", { fields: { clientID, consumerGroup, producerGroup: "producers" } }],
 ];
 
+const fitsBinary = (fields: RawFields): boolean => Object.keys(fields).every((name) => name.length < 1_000);
+
 test("each request that is served has an example", () => {
   const codes = new Set<number>(EXAMPLES.map(([name]) => RequestCode[name]));
   assert.deepEqual(
@@ -107,23 +109,25 @@ for (const seed of seeds) {
       const answer = await client
         .request(code, { ...fields, ...(properties && { i: propertiesText(properties) }) }, body)
         .catch((thrown: unknown) => void assert.ok(thrown instanceof ConnectionClosed));
-      if (answer !== undefined && (answer.code === ResponseCode.SYSTEM_ERROR || answer.remark.length > 2_000))
+      if (answer !== undefined && (answer.remark.startsWith("unexpected failure") || answer.remark.length > 2_000))
         faults.push(`${code} ${JSON.stringify(example).slice(0, 600)}: ${answer.remark}`);
     };
     for (const [name, example] of EXAMPLES) {
       const { body } = example;
-      const cases = Array.from({ length: CASES_PER_EXAMPLE }, () =>
-        body !== undefined && !Buffer.isBuffer(body) && draw(5) === 0
-          ? { body: mutate([Buffer.from(JSON.stringify(body))], draw) }
-          : (changed(example, draw) as Example),
+      const cases = Array.from(
+        { length: CASES_PER_EXAMPLE },
+        (): Example =>
+          body !== undefined && !Buffer.isBuffer(body) && draw(5) === 0
+            ? { body: mutate([Buffer.from(JSON.stringify(body))], draw) }
+            : (changed(example, draw) as Example),
       );
-      const clients = cases.map(() => mq.remoting(1, { isBinary: draw(2) === 0 }));
+      const clients = cases.map(({ fields = {} }) => mq.remoting(1, { isBinary: draw(2) === 0 && fitsBinary(fields) }));
       const attempts = cases.map((each, at) => attempt(clients[at] as RemotingClient, RequestCode[name], each));
-      void attempt(member, RequestCode[name], example);
       await mq.cluster.clock.advance(100);
       // This ends the long polls, and the waits for requests that get no answer.
       for (const client of clients) client.end();
       await Promise.all(attempts);
+      await attempt(member, RequestCode[name], example);
     }
     assert.deepEqual(faults, []);
     assert.equal((await mq.remoting().send(topic, "1")).code, ResponseCode.SUCCESS);

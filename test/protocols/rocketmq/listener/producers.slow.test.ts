@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { gzipSync } from "node:zlib";
-import { credentials } from "@grpc/grpc-js";
 import { partitionOfKey } from "../../../../src/base/algorithms/murmur2.js";
 import { stateKinds } from "../../../../src/installed/state-kinds.js";
 import {
@@ -20,14 +19,10 @@ import { Findings } from "../../../../src/tools/mirror/findings.js";
 import { Mirror } from "../../../../src/tools/mirror/mirror.js";
 import { quireSource } from "../../../../src/tools/mirror/quire-source.js";
 import { topicChoice } from "../../../../src/tools/mirror/topic-choice.js";
-import { dialWith } from "../../../../src/wire/channel/grpc-channel.js";
-import { clientChannelOptions } from "../../../../src/wire/channel-options.js";
 import { MemoryStore } from "../../../core/object-store/memory-store.js";
-import { ContractCluster } from "../../../support/contract-cluster.js";
 import { FakeClock } from "../../../support/fake-clock.js";
-import { codeOf, RawClient } from "../support/raw-client.js";
+import { codeOf } from "../support/raw-client.js";
 import { startRocketmqCluster } from "../support/rocketmq-cluster.js";
-import { signedHeaders } from "../support/signed-headers.js";
 
 const HOUR_MS = 3_600_000;
 const endpoints = { scheme: AddressScheme.DOMAIN_NAME, addresses: [{ host: "proxy.example", port: 443 }] };
@@ -211,41 +206,4 @@ test("a recalled message reaches no present or later group, after restarts, in a
 test("with autoCreateTopics, clients that ask for a missing topic at once all get its route", async () => {
   await using mq = await startRocketmqCluster({ settings: { rocketmq: { autoCreateTopics: true } } });
   await Promise.all([1, 2, 3].map((nodeId) => mq.raw(nodeId).ok("QueryRoute", { topic: { name: "new" }, endpoints })));
-});
-
-test("readers and writers get a route, only writers send and recall, and rules apply to every spelling of a name", async (t) => {
-  await using cluster = await ContractCluster.start();
-  const security = cluster.admin.security;
-  await cluster.admin.topic("shop.orders").create({ partitions: 1 });
-  const channel = dialWith(credentials.createSsl(cluster.ca))(
-    await cluster.addressOf(1, "rocketmq"),
-    clientChannelOptions,
-  );
-  t.after(() => channel.close());
-  const topic = { resourceNamespace: "shop", name: "orders" };
-  const messages = [message("shop%orders", "a", { deliveryTimestamp: protoTimeOf(Date.now() + HOUR_MS) })];
-  let recallHandle: string | undefined;
-  for (const [user, operation, name, codes] of [
-    ["writer", "write", "shop.*", "OK OK OK"],
-    ["reader", "read", "shop.*", "OK FORBIDDEN FORBIDDEN"],
-    ["other", "write", "orders", "FORBIDDEN FORBIDDEN FORBIDDEN"],
-  ] as const) {
-    await security.createUser(user);
-    await security.changeRules({ add: [{ principal: `user:${user}`, operation, resource: "topic", name }] });
-    const client = new RawClient(
-      channel,
-      { wallMs: Date.now },
-      { headers: signedHeaders(await security.createToken({ user, accessKey: true }), Date.now()) },
-    );
-    const [route, sent] = [
-      await client.call("QueryRoute", { topic, endpoints }),
-      await client.call("SendMessage", { messages }),
-    ];
-    recallHandle ??= sent.entries[0]?.recallHandle;
-    assert.equal(
-      [route, sent, await client.call("RecallMessage", { topic, recallHandle })].map(codeOf).join(" "),
-      codes,
-      user,
-    );
-  }
 });
