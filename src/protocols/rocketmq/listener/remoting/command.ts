@@ -81,7 +81,6 @@ export const ResponseCode = {
   SUBSCRIPTION_NOT_LATEST: 25,
   SUBSCRIPTION_GROUP_NOT_EXIST: 26,
   INVALID_PARAMETER: 29,
-  CONSUMER_NOT_ONLINE: 206,
   ILLEGAL_OPERATION: 604,
 } as const;
 export type ResponseCode = (typeof ResponseCode)[keyof typeof ResponseCode];
