@@ -34,7 +34,7 @@ export const remotingTargets: readonly Target[] = [
     parse(bytes) {
       const frame = frameOf(bytes);
       const { message } = readSend(frame, "10.0.0.1:1");
-      return (isBatch(frame) ? readBatch(message) : [message]).map(recordOf);
+      return (isBatch(frame) ? readBatch(message, BODY_BYTES_MAX) : [message]).map(recordOf);
     },
     refusals: ["malformed", "INVALID_FIELD"],
   },

@@ -51,8 +51,10 @@ export function delayedSendOf(edge: RemotingEdge, message: SentMessage): Special
     throw new RemotingRefusal(ResponseCode.MESSAGE_ILLEGAL, "the delivery time must be at most 366 days from now");
   return async (_edge, { topic, clientTopic, partition }, call) => {
     const messageId = message.properties.get(Property.id);
-    // A consumer that sends a received message again keeps its id, but its client has added properties.
-    const id = `${crc32(message.body)} ${[...message.properties].join()} ${messageId ?? routing.random.uuid()}`;
+    // A consumer that sends a received message again keeps its id, but its client has added properties. The Go
+    // client sends them in another order with each attempt.
+    const sorted = [...message.properties].map(String).sort();
+    const id = `${crc32(message.body)} ${sorted.join()} ${messageId ?? routing.random.uuid()}`;
     const properties = new Map(message.properties);
     if (isTimer) properties.set(Property.deliveryMs, String(dueMs));
     else properties.delete(Property.deliveryMs);

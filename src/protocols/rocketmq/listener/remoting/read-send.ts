@@ -2,7 +2,7 @@
 import { type Command, RequestCode, ResponseCode } from "./command.js";
 import { integerIn, textIn } from "./fields.js";
 import { topicOf } from "./names.js";
-import { PROPERTIES_BYTES_MAX, Property, parseProperties } from "./properties.js";
+import { PROPERTIES_BYTES_MAX, PROPERTY_SEPARATOR, Property, parseProperties } from "./properties.js";
 import { RemotingRefusal } from "./refusal.js";
 import type { Send, SentMessage } from "./sent-message.js";
 
@@ -34,6 +34,7 @@ const SHORT_NAMES: typeof LONG_NAMES = {
 const BODY_AT = 20;
 /** A batch is converted within one step of its lane. */
 const BATCH_MESSAGES_MAX = 10_000;
+const BATCH_PROPERTIES_MAX = 100_000;
 const NOT_IN_BATCHES = [Property.delaySeconds, Property.delayMs, Property.deliveryMs];
 
 const namesOf = ({ code }: Command) => (code === RequestCode.SEND_MESSAGE ? LONG_NAMES : SHORT_NAMES);
@@ -70,9 +71,13 @@ export function readSend(command: Command, bornHost: string): Send {
   };
 }
 
-/** Returns the messages in the body of a batch. Their bodies are slices of it. */
-export function readBatch(batch: SentMessage): SentMessage[] {
+/** Returns the messages in the body of a batch. Their bodies are slices of it. `bytesMax` is the topic's limit. */
+export function readBatch(batch: SentMessage, bytesMax: number): SentMessage[] {
   const { body: bytes } = batch;
+  // The write applies the exact limit, to records that lack the lengths and numbers of this format.
+  if (bytes.length > bytesMax + BATCH_MESSAGES_MAX * (BODY_AT + 2))
+    throw illegal(`the batch has ${bytes.length} bytes; the limit is ${bytesMax} (produce.batchBytesMax)`);
+  let propertyCount = 0;
   const messages: SentMessage[] = [];
   const damaged = (): RemotingRefusal => illegal(`message ${messages.length + 1} of the batch is damaged`);
   for (let at = 0; at < bytes.length || messages.length === 0; ) {
@@ -84,7 +89,12 @@ export function readBatch(batch: SentMessage): SentMessage[] {
     const propertiesBytes = bytes.readUInt16BE(bodyEnd);
     const end = bodyEnd + 2 + propertiesBytes;
     if (end > bytes.length || propertiesBytes > PROPERTIES_BYTES_MAX) throw damaged();
-    const properties = parseProperties(bytes.toString("utf8", bodyEnd + 2, end));
+    const text = bytes.toString("utf8", bodyEnd + 2, end);
+    // Repeated and empty properties cost time too.
+    propertyCount += text.split(PROPERTY_SEPARATOR).length - 1;
+    if (propertyCount > BATCH_PROPERTIES_MAX)
+      throw illegal(`the batch has more than ${BATCH_PROPERTIES_MAX} properties; send fewer messages at a time`);
+    const properties = parseProperties(text);
     if (isSpecial(properties))
       throw illegal("a batch contains a delayed or transactional message; send that message alone");
     messages.push({

@@ -1,4 +1,5 @@
 import { QuireError } from "../../../../base/errors.js";
+import { MIB } from "../../../../base/limits.js";
 import { sizeLimitsFor } from "../../../../server/routing/encode-batch.js";
 import type { PlainRecord } from "../../../../server/routing/plain-record.js";
 import { type WrittenPart, write, writeBacklog } from "../../../../server/routing/streams/write.js";
@@ -14,6 +15,8 @@ import { offsetMessageId, positionOf } from "./position.js";
 import { isBatch, readBatch, readSend } from "./read-send.js";
 import { recordOf, type Send, type SpecialSend, sendAnswer } from "./sent-message.js";
 import { isPrepared, sendHalf } from "./transactions.js";
+
+const INFLATED_BYTES_MAX = 8 * MIB;
 
 /** Returns the handler of a message that is not appended at once. Its topic exists, and the caller may write it. */
 function specialSendOf(edge: RemotingEdge, { message }: Send): SpecialSend | undefined {
@@ -58,10 +61,12 @@ function admit({ edge, call }: Sending, topic: string): Promise<unknown> | undef
   return edge.routing.view.topic(topic) === undefined ? findTopic(edge, topic, call) : undefined;
 }
 
+const limitsOf = ({ routing: { view, writer } }: RemotingEdge, topic: string) =>
+  sizeLimitsFor({ limits: writer.limits, view }, topic);
+
 function bodyOf({ edge, command }: Sending, { topic, sysFlag }: Send): Buffer | Promise<Buffer> {
   if (sysFlag === 0) return command.body;
-  const { view, writer } = edge.routing;
-  const { recordBytesMax, batchBytesMax } = sizeLimitsFor({ limits: writer.limits, view }, topic);
+  const { recordBytesMax, batchBytesMax } = limitsOf(edge, topic);
   return plainBody(command.body, sysFlag, isBatch(command) ? batchBytesMax : recordBytesMax);
 }
 
@@ -81,13 +86,30 @@ function begin(sending: Sending, given: Send, body: Buffer, own: SpecialSend | u
     // A batch is atomic, and its answer names one queue.
     const partitions = edge.routing.view.topic(send.topic)?.partitions ?? 1;
     const partition = send.partition ?? Math.abs(send.message.bornMs) % partitions;
-    answer = append(sending, send.topic, partition, readBatch(send.message).map(recordOf));
+    const messages = readBatch(send.message, limitsOf(edge, send.topic).batchBytesMax);
+    answer = append(sending, send.topic, partition, messages.map(recordOf));
   } else {
     const special = own ?? specialSendOf(edge, send);
     answer = special?.(edge, send, call, peer) ?? append(sending, send.topic, send.partition, [recordOf(send.message)]);
   }
   peer.hold(writeBacklog(edge.routing, call));
-  return answer;
+  return body === command.body ? answer : countInflated(peer, body.length, answer);
+}
+
+const newInflated = () => ({ bytes: 0 });
+
+/**
+ * The request budget counts only the compressed size, and a send can wait in many places, for example for a new topic.
+ * A connection therefore keeps at most `INFLATED_BYTES_MAX` and one more body.
+ */
+function countInflated(peer: Peer, bytes: number, answer: Promise<Answer>): Promise<Answer> {
+  const inflated = peer.state(newInflated);
+  inflated.bytes += bytes;
+  const counted = answer.finally(() => {
+    inflated.bytes -= bytes;
+  });
+  if (inflated.bytes > INFLATED_BYTES_MAX) peer.hold(counted);
+  return counted;
 }
 
 async function append(

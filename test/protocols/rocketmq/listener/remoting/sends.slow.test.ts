@@ -162,3 +162,35 @@ test("a send without a quorum gets a code after which producers try again, and n
   await own.until("the send has an answer", () => code !== undefined);
   assert.equal(code, ResponseCode.SERVICE_NOT_AVAILABLE);
 });
+
+test("a batch with too many bytes or properties is refused before it is converted, also if it is compressed", async () => {
+  await create("crowded");
+  const client = mq.remoting();
+  const send = async (body: Buffer, f = 0) =>
+    (await client.request(RequestCode.SEND_BATCH_MESSAGE, sendFields("crowded", { fields: { f } }), body)).remark;
+  assert.match(await send(Buffer.alloc(3 * MIB, 0xff)), /^the batch has 3145728 bytes/);
+  const crowded = batchBody(Array(20).fill({ body: "1", properties: { a: `b${"\u0002a\u0001b".repeat(6_000)}` } }));
+  for (const remark of [await send(crowded), await send(deflateSync(crowded), 1)])
+    assert.match(remark, /more than 100000 properties/);
+});
+
+test("decompressed bodies that wait, here for the topic of their delays, stop their connection at 8 MiB", async () => {
+  await create("inflating");
+  const client = mq.remoting();
+  const body = deflateSync(Buffer.alloc(MIB - 1_000));
+  const send = () => client.send("inflating", body, { properties: { DELAY: "18" }, fields: { f: 1 } });
+  const order: string[] = [];
+  const answers = [...Array.from({ length: 8 }, send), client.route("inflating"), send(), client.route("inflating")];
+  await Promise.all(
+    answers.map((answer, at) => answer.then(() => order.push(at === 8 || at === 10 ? "route" : "send"))),
+  );
+  assert.deepEqual(order.slice(0, 2), ["route", "send"]);
+});
+
+test("the retry of a delayed send is stored once, in whichever order it has its properties", async () => {
+  await create("retried");
+  const client = mq.remoting();
+  const first = await client.send("retried", "1", { properties: { UNIQ_KEY: "id", DELAY: "18", a: "b" } });
+  const retry = await client.send("retried", "1", { properties: { a: "b", DELAY: "18", UNIQ_KEY: "id" } });
+  assert.deepEqual([first.fields["queueOffset"], retry.fields["queueOffset"]], ["0", "0"]);
+});
