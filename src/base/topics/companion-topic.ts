@@ -4,6 +4,9 @@
  * and mirrored with the target. Only its name links the two, so the link survives every kind of copy.
  */
 
+import { matcher } from "../algorithms/matcher.js";
+import { QuireError } from "../errors.js";
+
 export const COMPANION_SUFFIX = ".quire-delayed";
 
 /** The queue group of a companion whose jobs the brokers move. */
@@ -21,4 +24,20 @@ export function targetOf(topic: string): string {
   let end = topic.length;
   while (topic.endsWith(COMPANION_SUFFIX, end)) end -= COMPANION_SUFFIX.length;
   return topic.slice(0, end);
+}
+
+/** Matches the pattern of a consumer. It omits companions, whose records the consumer would get early and twice. */
+export function subscriptionMatcher(pattern: string): (topic: string) => boolean {
+  const matches = matcher(pattern);
+  return (topic) => matches(topic) && !isCompanion(topic);
+}
+
+/** Checks a topic that is to get the messages of a queue, a mapping or dead letters. @throws QuireError INVALID_NAME */
+export function checkNotCompanion(topic: string): void {
+  if (!isCompanion(topic)) return;
+  throw new QuireError(
+    "INVALID_NAME",
+    `the topic name ${topic} is reserved for delayed messages; choose one that does not end with ${COMPANION_SUFFIX}`,
+    { details: { name: topic } },
+  );
 }

@@ -15,6 +15,7 @@ const topicCommands: Commands = {
   explain: async () => (await import("../commands/topic-explain.js")).topicExplainCommand,
   update: async () => (await import("../commands/topic-update.js")).topicUpdateCommand,
   "move-leader": async () => (await import("../commands/topic-move-leader.js")).topicMoveLeaderCommand,
+  promote: async () => (await import("../commands/topic-promote.js")).topicPromoteCommand,
   trim: async () => (await import("../commands/topic-trim.js")).topicTrimCommand,
   delete: async () => (await import("../commands/topic-delete.js")).topicDeleteCommand,
 };

@@ -2,6 +2,7 @@ import { QuireError } from "../../base/errors.js";
 import type { Filter } from "../../base/filters/filter.js";
 import { KIB, limits, MIB } from "../../base/limits.js";
 import { checkGroupName, checkTopicName } from "../../base/names.js";
+import { checkNotCompanion } from "../../base/topics/companion-topic.js";
 import { AssignmentStrategyCode } from "../../wire/messages/group-messages.js";
 import { checkFilter } from "../options/filter-option.js";
 import { checkNames, checkNumber, type NumberOption, refuse } from "../options/option-checks.js";
@@ -354,5 +355,6 @@ function checkOnFailure(given: OnFailure): OnFailure {
     refuse("onFailure", `onFailure is ${JSON.stringify(given)}; use "stop", "skip" or { deadLetter: "a-topic" }`);
   checkNames("onFailure", given, ["deadLetter"]);
   checkTopicName(String(given.deadLetter));
+  checkNotCompanion(String(given.deadLetter));
   return given;
 }

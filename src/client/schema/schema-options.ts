@@ -1,4 +1,5 @@
 import { checkTopicName } from "../../base/names.js";
+import { checkNotCompanion } from "../../base/topics/companion-topic.js";
 import { checkNames, checkNumber, type NumberOption, refuse } from "../options/option-checks.js";
 import type { Serializer } from "../shared/serializers.js";
 import type { StandardSchema } from "./standard-schema.js";
@@ -68,5 +69,6 @@ export function checkSchemaOptions(topic: string, options: Partial<SchemaTopicOp
     refuse("onInvalid", `onInvalid is ${JSON.stringify(onInvalid)}; use "refuse", "skip" or { deadLetter: "a-topic" }`);
   checkNames("onInvalid", onInvalid, ["deadLetter"]);
   checkTopicName(onInvalid.deadLetter);
+  checkNotCompanion(onInvalid.deadLetter);
   if (onInvalid.deadLetter === topic) refuse("onInvalid", `topic ${topic} cannot hold its own dead letters`);
 }

@@ -1,7 +1,7 @@
-import { matcher } from "../../base/algorithms/matcher.js";
 import { type CallContext, maySee } from "../../base/call-context.js";
 import { type QuireError, type Reason, toQuireError } from "../../base/errors.js";
 import type { ReplicaSetId } from "../../base/ids.js";
+import { subscriptionMatcher } from "../../base/topics/companion-topic.js";
 import { chooseCoordinator } from "../../core/broker/groups/choose-coordinator.js";
 import type { GroupRunner } from "../../core/broker/groups/group-runner.js";
 import { isPattern } from "../../core/broker/groups/missing-start-offsets.js";
@@ -153,7 +153,7 @@ export function partitionsOf(
   }
   const patterns = [...new Set([...group.topics, ...[...group.members.values()].map(({ pattern }) => pattern)])]
     .filter(isPattern)
-    .map(matcher);
+    .map(subscriptionMatcher);
   const topics = view
     .topics()
     .filter(({ name }) => name >= after.topic && (names.has(name) || patterns.some((matches) => matches(name))));

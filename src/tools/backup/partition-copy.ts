@@ -4,7 +4,6 @@ import { WHOLE_COPIES_LEVEL } from "../../base/feature-level.js";
 import { batchEnd, type Range } from "../../base/records/copied-batch.js";
 import { systemClock } from "../../base/system-ports.js";
 import { formatCount } from "../../base/text/format.js";
-import { isCompanion } from "../../base/topics/companion-topic.js";
 import type {
   BackupCalls,
   BackupPartition,
@@ -133,8 +132,7 @@ export class PartitionCopy {
     const { chains, sizes, warnings } = this.#run;
     const earlier = chains.get(this.#name);
     const startOffset = this.#startOffset;
-    // A companion deletes only records that its target has.
-    if (earlier !== undefined && earlier.to < startOffset && !isCompanion(this.#topic.name))
+    if (earlier !== undefined && earlier.to < startOffset)
       warnings.add(this.#lost(earlier.to, startOffset, "since the last backup"));
     if (this.#captured.hasHiddenJobs && this.#withHidden && earlier?.withHidden !== true) return this.#newChain();
     const isStored = (chunk: Chunk): boolean => sizes.get(chunkKey(this.#name, chunk)) === chunk.bytes;

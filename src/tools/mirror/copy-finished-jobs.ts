@@ -3,9 +3,11 @@
  * two mirrors cannot undo each other.
  */
 
+import { QuireError } from "../../base/errors.js";
 import { WHOLE_COPIES_LEVEL } from "../../base/feature-level.js";
 import { backupLimits } from "../../base/limits.js";
 import type { Range } from "../../base/records/copied-batch.js";
+import { isCompanionGroup } from "../../base/topics/companion-topic.js";
 import { copyHeldLetters, type MirroredPartition } from "./copy-held-letters.js";
 import { without } from "./finished-jobs.js";
 import { at, type MirrorContext } from "./mirror-context.js";
@@ -14,6 +16,8 @@ import type { PartitionMirror } from "./partition-mirror.js";
 const SKIPPED_JOBS =
   "has unfinished jobs that workers in the target would not get, " +
   "such as retried dead letters or jobs older than the retention; finish them in the source before you switch";
+const SKIPPED_MESSAGES =
+  "the copy lacks delayed messages that wait in the source; delete the copy of this topic, and start the mirror again";
 const REPLACED_JOBS =
   "has unfinished jobs that workers in the target would not get, and whose records compaction has replaced; " +
   "finish them in the source before you switch, " +
@@ -81,7 +85,7 @@ async function copyRanges(
   { copy, partition }: MirroredPartition,
   { group, from, to, known }: GroupRange,
 ): Promise<void> {
-  const { source, target, findings } = context;
+  const { source, findings } = context;
   const subject = `queue group ${group} of ${partition.source.topic}`;
   // The target is read first, because another mirror may finish further jobs there at any time.
   const { finished: present } = await at(
@@ -94,8 +98,18 @@ async function copyRanges(
     { from: to, to: Number.POSITIVE_INFINITY },
   ]);
   const skipped = await noticeOfSkipped(context, partition, without(present, finished));
-  if (skipped !== undefined) findings.notice(subject, skipped);
-  if (missing.length === 0) return;
+  const lacksMessages = skipped !== undefined && isCompanionGroup({ topic: partition.source.topic, name: group });
+  if (skipped !== undefined && !lacksMessages) findings.notice(subject, skipped);
+  if (missing.length > 0) await finishInCopy(context, partition, { subject, group, from }, missing);
+  if (lacksMessages) throw new QuireError("PRECONDITION_FAILED", SKIPPED_MESSAGES);
+}
+
+async function finishInCopy(
+  { target, findings }: MirrorContext,
+  partition: PartitionMirror,
+  { subject, group, from }: { readonly subject: string; readonly group: string; readonly from: number },
+  missing: readonly Range[],
+): Promise<void> {
   if ((await target.backupCalls()).featureLevel < WHOLE_COPIES_LEVEL) {
     // A range at the position was finished just now, and the next position passes it.
     if (missing.some((range) => range.from > from)) findings.notice(subject, REPEATED_JOBS);

@@ -3,7 +3,7 @@
 import type { QuireError } from "../../base/errors.js";
 import type { HeldDeadLetter, Range } from "../../base/records/copied-batch.js";
 import type { DetailsRequest, JobDetailsPage, ShareGroupConfigs } from "../../client/backup/backup-calls.js";
-import type { CopiedPartition, ReadCopyOptions, ReadRange } from "../../client/copy/copier.js";
+import type { CopiedPartition, CopiedRange, ReadCopyOptions, ReadRange } from "../../client/copy/copier.js";
 import type { GroupPosition } from "../../client/copy/group-positions.js";
 import type { QueueDescription, TopicDescription } from "../../client/index.js";
 import type { TopicChoice } from "./topic-choice.js";
@@ -47,6 +47,8 @@ export interface MirrorSource {
    * tell this.
    */
   hasHiddenJobs(at: CopiedPartition): Promise<boolean>;
+  /** Returns the first records in a range before the log's start that queue groups have kept. Absent without jobs. */
+  carried?(at: CopiedPartition, range: Range): Promise<CopiedRange>;
   /** Like `FinishedJobsReader.read`. */
   finishedJobs(at: QueuePartition, from: number, options?: { readonly withHeld: boolean }): Promise<JobProgress>;
   readonly groups: MirroredGroups;

@@ -1,5 +1,6 @@
 import { type QuireError, toQuireError } from "../../base/errors.js";
 import { formatCount } from "../../base/text/format.js";
+import { isCompanion } from "../../base/topics/companion-topic.js";
 import { pause } from "../../base/waiting.js";
 import type { CopiedPartition, ReadCopyOptions, ReadRange } from "../../client/copy/copier.js";
 import type { CopyWriter } from "../../client/copy/copy-writer.js";
@@ -212,6 +213,7 @@ export class PartitionMirror {
     // Another mirror may have copied what the source has deleted.
     if (range.logStartOffset > writer.endOffset) await at("target", writer.findEnd());
     const from = writer.endOffset;
+    if (isCompanion(this.source.topic)) await this.#copyCarried(range);
     await at("target", writer.write(storable));
     findings.solved(this.#subject);
     for (const { baseOffset, recordCount, records } of storable.batches) {
@@ -221,6 +223,24 @@ export class PartitionMirror {
     }
     // A new copy of an older source begins where that source begins, and lacks nothing.
     if ((from > 0 || this.#wasSourceNew) && range.logStartOffset > from) this.#reportMissed(from, range.logStartOffset);
+  }
+
+  /**
+   * Copies the delayed messages that wait for longer than the retention. Other topics lack this step, because their
+   * readers would get expired records.
+   */
+  async #copyCarried({ batches, logStartOffset }: ReadRange): Promise<void> {
+    const { source, copied } = this.#context;
+    const { writer } = this;
+    // The log may start inside a batch, which then also contains the last carried records.
+    const to = Math.min(logStartOffset, batches[0]?.baseOffset ?? logStartOffset);
+    for (let from = writer.endOffset; from < to && source.carried !== undefined; ) {
+      const page = await at("source", source.carried(this.source, { from, to }));
+      if (page.batches.length > 0) await at("target", writer.write({ ...page, logStartOffset }));
+      copied.records += page.batches.length;
+      for (const { records } of page.batches) copied.bytes += records.length;
+      from = page.nextOffset;
+    }
   }
 
   #reportMissed(from: number, to: number): void {

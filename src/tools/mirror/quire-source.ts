@@ -35,6 +35,11 @@ export function quireSource({
       const { partitions } = await (await source.backupCalls()).capture([{ topic, topicId, partition }]);
       return partitions.some(({ hasHiddenJobs }) => hasHiddenJobs);
     },
+    async carried({ topic, topicId = "", partition }, { from, to }) {
+      const range = { offset: from, endOffset: to, carried: true };
+      const { batches, nextOffset } = await (await source.backupCalls()).export({ topic, topicId, partition }, range);
+      return { batches: batches.map(({ batch }) => batch), nextOffset };
+    },
     finishedJobs: (at, from, options) => jobs.read(at, from, options),
     details: {
       async exist(places) {

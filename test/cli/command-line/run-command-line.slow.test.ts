@@ -125,7 +125,7 @@ test("the help of every command contains an example and the exit codes", async (
     ...["login", "logout", "whoami"].map((word) => [word]),
     ...["user", "token", "rule", "quota"].map((group) => [group, "list"]),
     ["bench", "produce"],
-    ...["create", "list", "describe", "explain", "update", "move-leader", "trim", "delete"].map((verb) => [
+    ...["create", "list", "describe", "explain", "update", "move-leader", "promote", "trim", "delete"].map((verb) => [
       "topic",
       verb,
     ]),

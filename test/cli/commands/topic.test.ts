@@ -87,3 +87,10 @@ test("a compacted topic is not created in a cluster whose brokers would ignore t
   assert.match(stderr, /compaction needs feature level 6/);
   assert.equal(cluster.topics.has("state"), false);
 });
+
+test("promote writes only to the companions of the chosen topics", async () => {
+  for (const name of ["late", "late.quire-delayed", "latest", "other.quire-delayed"]) cluster.createTopic(name, 1);
+  const { code, stdout } = await quire(["topic", "promote", "late*", "--json"]);
+  assert.deepEqual([code, JSON.parse(stdout)], [0, { topics: ["late"] }]);
+  assert.equal((await quire(["topic", "promote", "latest"])).stdout, "No matching topic has delayed messages.\n");
+});

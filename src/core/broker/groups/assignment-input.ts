@@ -1,7 +1,7 @@
-import { matcher } from "../../../base/algorithms/matcher.js";
 import { placeOf } from "../../../base/algorithms/sorted-names.js";
 import type { ReplicaSetId } from "../../../base/ids.js";
 import type { Sliced } from "../../../base/scheduler/sliced.js";
+import { subscriptionMatcher } from "../../../base/topics/companion-topic.js";
 import type { GroupMemberInfo, GroupSubscription } from "../../cluster/group-info.js";
 import type { TopicInfo } from "../../cluster/view.js";
 import type { AssignmentInput, MemberClass } from "./assignment.js";
@@ -75,9 +75,9 @@ function* onlySubscribed(
 function subscribedPlaces({ topics: names, pattern }: GroupSubscription, topics: readonly TopicInfo[]): number[] {
   if (pattern === "")
     return names.map((name) => placeOf(topics, name)).filter((place, at) => topics[place]?.name === names[at]);
-  const matches = matcher(pattern);
+  const matches = subscriptionMatcher(pattern);
   return topics.flatMap(({ name }, at) => (matches(name) ? [at] : []));
 }
 
 export const subscribesTo = (subscription: GroupSubscription, topic: string): boolean =>
-  subscription.pattern === "" ? subscription.topics.includes(topic) : matcher(subscription.pattern)(topic);
+  subscription.pattern === "" ? subscription.topics.includes(topic) : subscriptionMatcher(subscription.pattern)(topic);

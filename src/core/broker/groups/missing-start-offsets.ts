@@ -1,5 +1,5 @@
-import { matcher } from "../../../base/algorithms/matcher.js";
 import { limits } from "../../../base/limits.js";
+import { subscriptionMatcher } from "../../../base/topics/companion-topic.js";
 import type { GroupInfo, GroupSubscription } from "../../cluster/group-info.js";
 import type { TopicInfo } from "../../cluster/view.js";
 
@@ -27,8 +27,8 @@ export function missingStartOffsets(
   const begun = new Set(group?.topics);
   if (begun.size >= limits.topicsPerSubscription) return { topics: [], marks: [] };
   const subscribed = new Set(names);
-  const matches = pattern === "" ? (name: string): boolean => subscribed.has(name) : matcher(pattern);
-  const patterns = [...begun].filter(isPattern).map(matcher);
+  const matches = pattern === "" ? (name: string): boolean => subscribed.has(name) : subscriptionMatcher(pattern);
+  const patterns = [...begun].filter(isPattern).map(subscriptionMatcher);
   const found = topics.filter(
     ({ name }) => matches(name) && !begun.has(name) && !patterns.some((isBegun) => isBegun(name)),
   );

@@ -2,6 +2,7 @@ import { QUEUES_LEVEL } from "../../../base/feature-level.js";
 import { checkQueueGroupNameAtLevel } from "../../../base/names.js";
 import { checkOwnedGroupChange, partInUse } from "../../../base/queues/served-queue-guards.js";
 import { queuesNotEnabled } from "../../../base/refusals.js";
+import { checkNotCompanion } from "../../../base/topics/companion-topic.js";
 import type { MetadataSections } from "../metadata/metadata-sections.js";
 import type { QueueCommand, QueuesAdmin } from "../queue-info.js";
 import type { ControllerOptions } from "./controller.js";
@@ -18,7 +19,10 @@ export const queuesAdmin = (
     const { sections } = machine.state;
     if (sections.featureLevel.level < QUEUES_LEVEL) throw queuesNotEnabled(sections.featureLevel.level);
     // Not checked when the command is applied, because replicas of all releases must reach the same result.
-    if (command.kind === "configure-queue") checkQueueGroupNameAtLevel(command.name, sections.featureLevel.level);
+    if (command.kind === "configure-queue") {
+      checkQueueGroupNameAtLevel(command.name, sections.featureLevel.level);
+      checkNotCompanion(command.settings.deadLetterTopic ?? command.defaults?.deadLetterTopic ?? "");
+    }
     checkOwner(command, sections);
     const id = unchangedId(command, sections);
     if (id !== undefined) return { id, version: sections.queues.version };

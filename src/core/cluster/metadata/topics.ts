@@ -5,6 +5,7 @@ import type { NodeId, ReplicaSetId } from "../../../base/ids.js";
 import { limits } from "../../../base/limits.js";
 import { topicNotFound } from "../../../base/refusals.js";
 import { finish, type Sliced } from "../../../base/scheduler/sliced.js";
+import { companionOf } from "../../../base/topics/companion-topic.js";
 import { kafkaConfigsAfter } from "../../../base/topics/kafka-configs.js";
 import { checkQuorum } from "../../../base/topics/quorum-settings.js";
 import type { TopicInfo, TopicSettings, TopicSpec } from "../view.js";
@@ -24,7 +25,6 @@ import { ReplicaCounts } from "./replica-counts.js";
 import type { ReplicaIds } from "./replica-ids.js";
 import { SavedRows } from "./saved-rows.js";
 import type { StagedSeeds } from "./store-section.js";
-import { companionOf } from "../../../base/topics/companion-topic.js";
 
 export interface StoredTopic extends TopicInfo {
   readonly assignments: readonly StoredPartition[];
@@ -269,8 +269,9 @@ export class Topics implements MetadataSection {
     const deleted = this.#delete(command, sections);
     const name = companionOf(command.name);
     if (!this.#topics.has(name) || sections.featureLevel.level < REMOTING_LEVEL) return deleted;
-    // The queue of a protocol can have such a name by chance.
-    if (sections.queues.groupsOf(name).some(({ amqp }) => amqp) || sections.protocols.deletionRefusal(name))
+    // A queue or a mapping from an earlier feature level can have such a name by chance.
+    const { protocols } = sections;
+    if (protocols.queuesOfTopic(name).some(({ ownsTopic }) => ownsTopic) || protocols.deletionRefusal(name))
       return deleted;
     const [own, other] = [deleted.change, this.#delete({ kind: "delete-topic", name }, sections).change];
     const change = {

@@ -1,8 +1,9 @@
 /** Creates, changes and deletes the topic and the queue group of a stored queue. */
 
 import { QuireError } from "../../../base/errors.js";
-import { ADOPTED_TOPICS_LEVEL } from "../../../base/feature-level.js";
+import { ADOPTED_TOPICS_LEVEL, REMOTING_LEVEL } from "../../../base/feature-level.js";
 import { queueNotFound, topicNotFound } from "../../../base/refusals.js";
+import { isCompanion } from "../../../base/topics/companion-topic.js";
 import type { MetadataChange } from "../../../core/cluster/metadata/metadata-change.js";
 import { type ApplyContext, NO_CHANGE } from "../../../core/cluster/metadata/metadata-section.js";
 import type { MetadataSections } from "../../../core/cluster/metadata/metadata-sections.js";
@@ -44,8 +45,10 @@ export function createStorage(
   topic: NewTopic,
   context: ApplyContext,
 ): Storage & { readonly change: MetadataChange } {
-  const { topics, queues } = context.sections;
-  const name = topicNamesFor(queue, topic).find((each) => !topics.all.has(each) && each !== RESERVED_TOPIC);
+  const { topics, queues, featureLevel } = context.sections;
+  const isReserved = (name: string): boolean =>
+    name === RESERVED_TOPIC || (featureLevel.level >= REMOTING_LEVEL && isCompanion(name));
+  const name = topicNamesFor(queue, topic).find((each) => !topics.all.has(each) && !isReserved(each));
   if (name === undefined)
     throw new QuireError("CONFLICT", `the topic name for ${describeObject("queue", queue)} is taken; try again`, {
       retryAfterMs: 10,

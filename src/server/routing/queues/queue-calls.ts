@@ -1,4 +1,5 @@
 /** The requests about queue groups that brokers send each other. */
+
 import type { Permission } from "../../../base/access/access.js";
 import { unreachable } from "../../../base/assert.js";
 import type { CallContext } from "../../../base/call-context.js";
@@ -32,6 +33,7 @@ import {
   toConfigureQueue,
   toListJobs,
 } from "../needs.js";
+import { toTouchCompanionGroup } from "../owner-permissions.js";
 import type { Routing } from "../routing.js";
 import { namesAuthors, withAuthors } from "./queue-authors.js";
 
@@ -242,8 +244,11 @@ function toChange(command: QueueCommand, lookup: Lookup): Permission[] {
         ...toConfigureQueue(command, lookup),
         ...(command.restarts === true ? [onGroup("delete", command.name)] : []),
       ];
-    case "configure-share-group":
-      return [onGroup("alter", command.name)];
+    case "configure-share-group": {
+      const changesGroups = "deliveriesMax" in command.change && command.onlyAdds !== true;
+      const groups = changesGroups ? lookup.queues.view.groups().filter(({ name }) => name === command.name) : [];
+      return [onGroup("alter", command.name), ...groups.flatMap(toTouchCompanionGroup)];
+    }
     case "delete-queue":
       return onQueue("delete", { topic: command.topic, group: command.name });
     case "set-schedule":

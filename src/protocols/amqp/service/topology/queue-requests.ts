@@ -7,6 +7,7 @@ import { QuireError, toRefusal } from "../../../../base/errors.js";
 import { CLOSED_QUEUES_LEVEL } from "../../../../base/feature-level.js";
 import { queueLimits } from "../../../../base/limits.js";
 import { checkTopicName } from "../../../../base/names.js";
+import { checkNotCompanion } from "../../../../base/topics/companion-topic.js";
 import type { PartitionAnswer } from "../../../../core/broker/queues/queues-port.js";
 import { onExchange, onServerNamedQueues } from "../../model/amqp-permissions.js";
 import { amqpQueueNotFound, describeObject, preconditionFailed } from "../../model/amqp-refusals.js";
@@ -162,6 +163,7 @@ async function topicFor(
   const topic = existing?.topic ?? adoptedTopicOf(spec.arguments);
   if (topic === undefined) return { mayNameTopic: allows(onTopic(OWNING, spec.name)) };
   checkTopicName(topic);
+  checkNotCompanion(topic);
   if (existing !== undefined) {
     const onGroup: Permission[] =
       existing.group === undefined ? [] : [{ operation: "alter", resource: "group", name: existing.group }];

@@ -5,10 +5,9 @@ import { audited } from "../../../../server/routing/audited.js";
 import { changeQueues, reportQueues } from "../../../../server/routing/queues/queue-groups.js";
 import type { Routing } from "../../../../server/routing/routing.js";
 import type { DescribedGroup } from "../../protocol/generated/share-group-describe.js";
-import { need } from "../admin/admin-steps.js";
 import { refuse } from "../admin/refusal.js";
 import type { KafkaCall } from "../server/api.js";
-import { checkGroup, queueGroupsOf } from "./share-group.js";
+import { checkGroup, needJobs, queueGroupsOf } from "./share-group.js";
 import { assignmentOf } from "./share-heartbeat.js";
 import { ShareMembers } from "./share-members.js";
 
@@ -89,7 +88,7 @@ export async function deleteShareGroup(routing: Routing, name: string, call: Kaf
       `${name} was not created as a share group; use "quire queue delete"`,
       "GROUP_NOT_FOUND",
     );
-  for (const { topic } of groups) await need(call, "describe", "topic", topic);
+  for (const group of groups) await needJobs(call, "describe", group);
   await checkUnused(routing, name, call);
   for (const group of groups) await deleteQueueGroup(routing, group, call);
 }

@@ -7,6 +7,7 @@ import { answerReceipt } from "../../../../core/broker/queues/receipts/answer-re
 import { termOfLease } from "../../../../core/broker/queues/state/lease-id.js";
 import type { QueueGroupInfo } from "../../../../core/cluster/queue-info.js";
 import type { TopicInfo } from "../../../../core/cluster/view.js";
+import { toTouchCompanionGroup } from "../../../../server/routing/owner-permissions.js";
 import { shareSettingsOf } from "../../../../server/routing/queues/share-settings.js";
 import type {
   AcknowledgementBatch,
@@ -14,14 +15,14 @@ import type {
   ShareAcknowledgeResponse,
 } from "../../protocol/generated/share-acknowledge.js";
 import type { ShareFetchRequest, ShareFetchResponse } from "../../protocol/generated/share-fetch.js";
-import { checkCount, need } from "../admin/admin-steps.js";
+import { checkCount } from "../admin/admin-steps.js";
 import { type Outcome, refuse, SUCCESS } from "../admin/refusal.js";
 import type { KafkaCall, KafkaEdge } from "../server/api.js";
 import { acknowledge, returnRecords } from "./acknowledge.js";
 import { acquire, type Source } from "./acquire.js";
 import { acquiredRecordsOf } from "./acquired-records.js";
 import { partitionOutcome, ShareAnswers } from "./share-answers.js";
-import { checkGroup, queueGroupOf, workerOf } from "./share-group.js";
+import { checkGroup, needJobs, queueGroupOf, workerOf } from "./share-group.js";
 import {
   CLOSE,
   keyOfPartition,
@@ -181,7 +182,7 @@ export class ShareFetchHandler {
       const topic =
         this.#topicsById.get(topicId)?.name ??
         refuse("UNKNOWN_TOPIC_ID", "this broker knows no topic with this id; refresh the metadata");
-      await need(call, "read", "topic", topic);
+      await needJobs(call, "read", { topic, name });
       const group =
         queueGroupOf(this.#edge.routing, { topic, name }) ??
         refuse("NOT_LEADER_OR_FOLLOWER", "the group has not begun here; subscribe, and try again");
@@ -217,7 +218,8 @@ const mayStillRead = ({ signal, permissions }: KafkaCall, { topic, name }: Queue
   !signal.aborted &&
   (permissions === undefined ||
     (permissions.allows({ operation: "read", resource: "topic", name: topic }) &&
-      permissions.allows({ operation: "read", resource: "group", name })));
+      permissions.allows({ operation: "read", resource: "group", name }) &&
+      toTouchCompanionGroup({ topic, name }).every((permission) => permissions.allows(permission))));
 
 function deliver(
   { session, call, answers }: Exchange,

@@ -1,9 +1,11 @@
 /** Maps a share group to queue groups, and its members to workers. */
+
 import { groupBy } from "../../../../base/algorithms/group-by.js";
 import { QuireError } from "../../../../base/errors.js";
 import { checkQueueGroupName } from "../../../../base/names.js";
 import type { ShareSettings } from "../../../../base/queues/share-settings.js";
 import type { QueueGroupInfo, QueuesView } from "../../../../core/cluster/queue-info.js";
+import { toTouchCompanionGroup } from "../../../../server/routing/owner-permissions.js";
 import { checkShareLevel } from "../../../../server/routing/queues/share-settings.js";
 import type { Routing } from "../../../../server/routing/routing.js";
 import type { KafkaGroupCoordinator } from "../../state/groups/kafka-group-coordinator.js";
@@ -60,6 +62,16 @@ export async function checkGroup(
   await need(call, operation, "group", name);
   checkQueueGroupName(name);
   checkShareLevel(routing);
+}
+
+/**
+ * Checks the permissions on the topic for a request that takes, changes or discards the jobs of a queue group.
+ *
+ * @throws QuireError PERMISSION_DENIED
+ */
+export async function needJobs(call: KafkaCall, operation: "read" | "describe", group: QueueName): Promise<void> {
+  await need(call, operation, "topic", group.topic);
+  for (const more of toTouchCompanionGroup(group)) await need(call, more.operation, more.resource, more.name);
 }
 
 /** @throws QuireError if this broker does not coordinate the group */

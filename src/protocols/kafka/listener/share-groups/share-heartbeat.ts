@@ -16,12 +16,12 @@ import type {
   ShareGroupHeartbeatRequest as Request,
   ShareGroupHeartbeatResponse as Response,
 } from "../../protocol/generated/share-group-heartbeat.js";
-import { need } from "../admin/admin-steps.js";
 import { refuse } from "../admin/refusal.js";
 import type { KafkaCall } from "../server/api.js";
 import {
   checkGroup,
   checkNoConsumerGroup,
+  needJobs,
   type QueueName,
   queueDefaults,
   queueGroupOf,
@@ -51,7 +51,7 @@ export async function shareHeartbeat(routing: Routing, request: Request, call: K
   checkFields(request, known?.epoch);
   if (memberEpoch === JOIN) checkNoConsumerGroup(routing, name);
   const topics = [...new Set(subscribedTopicNames ?? known?.topics)].filter(isTopicName).sort();
-  for (const topic of topics) await need(call, "read", "topic", topic);
+  for (const topic of topics) await needJobs(call, "read", { topic, name });
   await createMissing(routing, name, topics, call);
 
   const topicPartitions = assignmentOf(routing, name, topics);

@@ -28,7 +28,14 @@ import { outcomeOf, refuse, SUCCESS } from "../admin/refusal.js";
 import { userTopic } from "../admin/topics/user-topic.js";
 import type { KafkaCall } from "../server/api.js";
 import { checkExists, checkUnused, deleteQueueGroup } from "./share-admin.js";
-import { checkGroup, checkNoConsumerGroup, queueDefaults, queueGroupOf, queueGroupsOf } from "./share-group.js";
+import {
+  checkGroup,
+  checkNoConsumerGroup,
+  needJobs,
+  queueDefaults,
+  queueGroupOf,
+  queueGroupsOf,
+} from "./share-group.js";
 import { assignmentOf, startOffsetsOf } from "./share-heartbeat.js";
 
 const NO_OFFSET = { startOffset: -1, leaderEpoch: -1, lag: -1 };
@@ -95,7 +102,7 @@ export async function alterOffsets(
     async ({ item: { topicName: topic, partitions }, isRepeated }) => {
       try {
         if (isRepeated) refuseRepeated(topic);
-        await need(call, "read", "topic", topic);
+        await needJobs(call, "read", { topic, name });
         const info = await userTopic(routing, topic, call);
         if (partitions.length > 0) {
           const startOffsets = await allOffsets(
@@ -173,7 +180,7 @@ export async function deleteOffsets(
   await checkUnused(routing, name, call);
   const responses = await answerEach(call, byTopic(topics), async ({ item: { topicName: topic } }) => {
     try {
-      await need(call, "read", "topic", topic);
+      await needJobs(call, "read", { topic, name });
       const group =
         queueGroupOf(routing, { topic, name }) ??
         refuse("UNKNOWN_TOPIC_OR_PARTITION", "the group has no offsets in this topic");

@@ -5,6 +5,7 @@ import { QuireError } from "../../../../base/errors.js";
 import { MQTT_LEVEL } from "../../../../base/feature-level.js";
 import { checkTopicName } from "../../../../base/names.js";
 import { topicNotFound } from "../../../../base/refusals.js";
+import { checkNotCompanion } from "../../../../base/topics/companion-topic.js";
 import { abortable } from "../../../../base/waiting.js";
 import { awaitBrokers } from "../../../../server/routing/await-brokers.js";
 import { checkReady } from "../../../../server/routing/topics.js";
@@ -43,7 +44,10 @@ export async function setMappings(
   const { view, mqtt } = routing;
   const topics = change.mappings.map(({ topic }) => topic);
   checkMappingFilters(change.mappings.map(({ filter }) => filter));
-  for (const topic of topics) checkTopicName(topic);
+  for (const topic of topics) {
+    checkTopicName(topic);
+    checkNotCompanion(topic);
+  }
   await mqtt.mappings.catchUp();
   for (const { filter, levels = [] } of change.mappings.filter(setsLevels)) {
     checkLevels(filter, levels);

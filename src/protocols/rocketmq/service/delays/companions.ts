@@ -2,7 +2,14 @@ import { countdown, ownCall } from "../../../../base/call-context.js";
 import { QuireError } from "../../../../base/errors.js";
 import { limits, MIB } from "../../../../base/limits.js";
 import { QUEUE_NUMBERS } from "../../../../base/queues/queue-settings.js";
-import { COMPANION_GROUP, COMPANION_SUFFIX, companionOf, isCompanionGroup } from "../../../../base/topics/companion-topic.js";
+import { hasRetention } from "../../../../base/topics/cleanup.js";
+import {
+  COMPANION_GROUP,
+  COMPANION_SUFFIX,
+  companionOf,
+  isCompanionGroup,
+} from "../../../../base/topics/companion-topic.js";
+import { topicBounds } from "../../../../base/topics/number-bounds.js";
 import type { TopicInfo } from "../../../../core/cluster/view.js";
 import { configureQueue } from "../../../../server/routing/queues/queue-groups.js";
 import type { Routing } from "../../../../server/routing/routing.js";
@@ -11,26 +18,35 @@ import { createTopic, deleteTopic, findTopic } from "../../../../server/routing/
 const CREATE_MS_MAX = 5_000;
 const TARGET_NAME_LENGTH_MAX = limits.topicNameLength - COMPANION_SUFFIX.length;
 
-/**
- * Retention never deletes a waiting job, and leaves a mirror an hour to copy the others. The record limit of the target
- * is checked before a write and before a move, so this one only has to leave room for the added header.
- */
-const SETTINGS = {
-  retentionMs: 3_600_000,
-  retentionBytes: 0,
-  segmentAgeMs: 600_000,
-  segmentBytes: 32 * MIB,
-  recordBytesMax: limits.largeRecordBytes,
-  tiered: false,
-} as const;
+/** Leaves a mirror time to copy the finished jobs. Retention never deletes a waiting job. */
+const RETENTION_MS_MIN = 3_600_000;
+/** Covers weekly backups. A target may keep its records for ever, or in an object store. */
+const RETENTION_MS_MAX = 14 * 86_400_000;
+const SEGMENTS_PER_RETENTION = 6;
 
-/** Returns the properties that a companion has in common with its target. */
-export const durabilityOf = ({ replicas, writeQuorum, readQuorum, settings }: TopicInfo) => ({
-  replicas,
-  writeQuorum,
-  readQuorum,
-  settings: { flush: settings.flush, flushIntervalMs: settings.flushIntervalMs },
-});
+/**
+ * The record limit of the target is checked before a write and before a move, so this one only has to leave room for
+ * the added header.
+ */
+const SETTINGS = { segmentBytes: 32 * MIB, recordBytesMax: limits.largeRecordBytes, tiered: false } as const;
+
+/**
+ * Returns the durability and the retention that a companion takes from its target. A restore to a time between the
+ * sending and the move of a message needs its job from the next backup.
+ */
+export function inheritedFrom({ replicas, writeQuorum, readQuorum, partitions, settings }: TopicInfo) {
+  const { flush, flushIntervalMs } = settings;
+  const kept = hasRetention(settings) ? settings : { retentionMs: 0, retentionBytes: 0 };
+  const retentionMs = Math.min(Math.max(kept.retentionMs || RETENTION_MS_MAX, RETENTION_MS_MIN), RETENTION_MS_MAX);
+  const retentionBytes = Math.min(kept.retentionBytes * partitions, topicBounds.retentionBytes.max);
+  const segmentAgeMs = Math.ceil(retentionMs / SEGMENTS_PER_RETENTION);
+  return {
+    replicas,
+    writeQuorum,
+    readQuorum,
+    settings: { flush, flushIntervalMs, retentionMs, retentionBytes, segmentAgeMs },
+  };
+}
 
 /**
  * A queue of another protocol can take any free topic name, and has rules of its own.
@@ -83,10 +99,14 @@ export class Companions {
     const routing = this.#routing;
     const context = ownCall(countdown(routing.clock, CREATE_MS_MAX));
     const name = companionOf(target.name);
-    const { settings, ...quorums } = durabilityOf(target);
+    const { settings, ...quorums } = inheritedFrom(target);
     try {
       if (routing.view.topic(name) === undefined)
-        await createTopic(routing, { name, partitions: 1, ...quorums, settings: { ...SETTINGS, ...settings } }, context);
+        await createTopic(
+          routing,
+          { name, partitions: 1, ...quorums, settings: { ...SETTINGS, ...settings } },
+          context,
+        );
     } catch (thrown) {
       if (!(thrown instanceof QuireError && thrown.reason === "TOPIC_ALREADY_EXISTS")) throw thrown;
     }

@@ -43,7 +43,7 @@ export function* delayProblems({ now, seen }: Findings): Iterable<Problem | unde
       summary: `Delayed messages of topic ${topic} have been due for up to ${formatDuration(oldestWaitingMs)}`,
       remedy:
         "If the topic is a mirror's copy, check the mirror, or after a failover run " +
-        `\`echo start | quire produce ${info.topic}\`. Otherwise look for an overloaded broker`,
+        `\`quire topic promote ${topic}\`, or with '*' for all topics. Otherwise look for an overloaded broker`,
       sinceMs: seen.since(`the delayed messages of ${topic} are late`),
       topic,
     };

@@ -4,11 +4,11 @@ import { REMOTING_LEVEL } from "../../../../base/feature-level.js";
 import type { Logger, Timer } from "../../../../base/ports.js";
 import { companionOf, isCompanion, targetOf } from "../../../../base/topics/companion-topic.js";
 import type { Routing } from "../../../../server/routing/routing.js";
-import { durabilityOf } from "./companions.js";
+import { inheritedFrom } from "./companions.js";
 
 const RETRY_MS = 30_000;
 
-/** While this broker is the controller, gives each companion the changed durability of its target. */
+/** While this broker is the controller, gives each companion the changed durability and retention of its target. */
 export function followTargets({ view, admin, clock, scheduler }: Routing, logger: Logger): { stop(): void } {
   const lane = scheduler.background("housekeeping");
   /** The names of targets. */
@@ -23,12 +23,14 @@ export function followTargets({ view, admin, clock, scheduler }: Routing, logger
   async function follow(name: string): Promise<void> {
     const [target, companion] = [view.topic(name), view.topic(companionOf(name))];
     if (!isInCharge() || target === undefined || companion === undefined) return;
-    if (isDeepStrictEqual(durabilityOf(target), durabilityOf(companion))) return;
+    const wanted = inheritedFrom(target);
+    const changedCompanion = { ...companion, ...wanted, settings: { ...companion.settings, ...wanted.settings } };
+    if (isDeepStrictEqual(changedCompanion, { ...companion, settings: { ...companion.settings } })) return;
     try {
-      await admin.updateTopic(companion.name, { ...durabilityOf(target), ifVersion: companion.version });
+      await admin.updateTopic(companion.name, { ...wanted, ifVersion: companion.version });
     } catch (thrown) {
       const { message } = toQuireError(thrown);
-      logger.warn({ topic: companion.name, why: message }, "a companion lacks the durability of its target");
+      logger.warn({ topic: companion.name, why: message }, "a companion lacks the settings of its target");
       failed.add(name);
       if (!isStopped) retry ??= clock.after(RETRY_MS, retryFailed);
     }

@@ -44,17 +44,25 @@ export function targetOfCompanion(routing: Routing, { partition }: Dispatcher): 
 /**
  * Postpones the records that the target would refuse, and returns the reason for one of them.
  *
- * @throws QuireError if a transaction fails. The lease then still has the later jobs
+ * @param isRetry gives each partition its own transactions, so that a failing one aborts no records in the others
+ * @throws QuireError if a transaction fails, or a partition has no leader. The lease then still has the unmoved jobs
  */
 export async function moveLease(
   routing: Routing,
   transactions: WholeTransactions,
   dispatcher: Dispatcher,
   lease: LeaseDelivery,
+  isRetry: boolean,
 ): Promise<QuireError | undefined> {
   const { partition, leaseId } = lease;
   const target = targetOfCompanion(routing, dispatcher);
-  const { moves, unfit, refusal } = planMoves(routing, target, lease, placedRecordsOf(dispatcher, lease));
+  const placed = placedRecordsOf(dispatcher, lease);
+  const lacksLeader = (to: number | undefined): boolean => {
+    const id = to === undefined ? undefined : target.assignments[to]?.replicaSetId;
+    return id !== undefined && routing.view.seekLeader(id) === undefined;
+  };
+  const isSeparate = isRetry || placed.some((each) => lacksLeader(each?.partition));
+  const { moves, unfit, refusal } = planMoves(routing, target, lease, placed, isSeparate);
   if (unfit.length > 0) {
     const pause = { outcome: "retry", error: "", delayMs: UNFIT_PAUSE_MS, progress: undefined } as const;
     await new Promise<void>((resolve, reject) => {
@@ -62,7 +70,14 @@ export async function moveLease(
       dispatcher.leases.settle(settlement, (outcome) => (outcome instanceof Error ? reject(outcome) : resolve()), true);
     });
   }
+  const skipped = new Set<number>();
   for (const { offsets, records: byPartition } of moves) {
+    // Later records must not overtake skipped ones, even if their partition has a leader by now.
+    const partitions = [...byPartition.keys()];
+    if (partitions.some((to) => skipped.has(to) || lacksLeader(to))) {
+      for (const to of partitions) skipped.add(to);
+      continue;
+    }
     const nowMs = routing.time.now().latestMs;
     const appends = [...byPartition].map(([to, records]) => {
       const at = { topic: target.name, topicId: target.topicId, partition: to };
@@ -71,7 +86,9 @@ export async function moveLease(
     const jobs = [{ group: dispatcher.group.info.id, partition, lease: leaseId, offsets: offsets.sort(ascending) }];
     await transactions.run(appends, { offsets: [], jobs }, ownCall(countdown(routing.clock, TRANSACTION_MS_MAX)));
   }
-  return refusal;
+  if (skipped.size === 0) return refusal;
+  const waiting = [...skipped].find(lacksLeader) ?? [...skipped][0];
+  throw new QuireError("NOT_READY", `partition ${waiting} of topic ${target.name} has no leader`);
 }
 
 const ascending = (a: number, b: number): number => a - b;
@@ -98,9 +115,12 @@ function planMoves(
   target: TopicInfo,
   { offsets }: LeaseDelivery,
   records: readonly (PlacedRecord | undefined)[],
+  isSeparate: boolean,
 ) {
   const bytesMax = filledBatchBytesOf(routing.writer.limits, target.settings);
   const moves: Move[] = [];
+  /** The last move of each partition, or of all. */
+  const open = new Map<number | undefined, Move>();
   const unfit: number[] = [];
   let refusal: QuireError | undefined;
   for (const [at, offset] of offsets.entries()) {
@@ -111,10 +131,12 @@ function planMoves(
       unfit.push(offset);
       continue;
     }
-    let move = moves.at(-1);
+    const key = isSeparate ? placed?.partition : undefined;
+    let move = open.get(key);
     if (move === undefined || move.bytes + bytes > bytesMax || move.records.size >= PARTITIONS_MAX) {
       move = { offsets: [], records: new Map(), bytes: 0 };
       moves.push(move);
+      open.set(key, move);
     }
     move.offsets.push(offset);
     move.bytes += bytes;

@@ -87,7 +87,7 @@ export class Mover {
   async #run(dispatcher: Dispatcher, led: Led): Promise<void> {
     try {
       if (await this.#isStandby(dispatcher, led)) await this.#sleep(COPY_PAUSE_MS);
-      else await withSlot(led.failures === 0 ? this.#slots : this.#retrySlots, () => this.#move(dispatcher));
+      else await withSlot(led.failures === 0 ? this.#slots : this.#retrySlots, () => this.#move(dispatcher, led));
       led.failures = 0;
     } catch (thrown) {
       this.#stuck.set(dispatcher, toQuireError(thrown));
@@ -110,14 +110,14 @@ export class Mover {
     return !led.isPromoted;
   }
 
-  async #move(dispatcher: Dispatcher): Promise<void> {
+  async #move(dispatcher: Dispatcher, { failures }: Led): Promise<void> {
     const routing = this.#routing;
     await routing.scheduler.background("queues").pace();
     if (!this.#hasWork(dispatcher)) return;
     targetOfCompanion(routing, dispatcher);
     const terms = { countMax: queueLimits.jobsAtOnce, leaseMs: LEASE_MS, partitions: [dispatcher.partition.partition] };
     const [lease] = await takeJobs(routing.queues.queue(dispatcher.group.info.id), terms, routing.random);
-    const refusal = lease && (await moveLease(routing, this.#transactions, dispatcher, lease));
+    const refusal = lease && (await moveLease(routing, this.#transactions, dispatcher, lease, failures > 0));
     if (refusal === undefined) this.#recover(dispatcher);
     else this.#stuck.set(dispatcher, refusal);
   }

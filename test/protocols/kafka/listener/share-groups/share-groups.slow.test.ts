@@ -12,7 +12,9 @@ import { FindCoordinatorClient } from "../../../../../src/protocols/kafka/tools/
 import { InitProducerIdClient } from "../../../../../src/protocols/kafka/tools/wire-client/generated/init-producer-id.js";
 import { ListConfigResourcesClient } from "../../../../../src/protocols/kafka/tools/wire-client/generated/list-config-resources.js";
 import { ProduceClient } from "../../../../../src/protocols/kafka/tools/wire-client/generated/produce.js";
+import { ShareFetchClient } from "../../../../../src/protocols/kafka/tools/wire-client/generated/share-fetch.js";
 import { ShareGroupDescribeClient } from "../../../../../src/protocols/kafka/tools/wire-client/generated/share-group-describe.js";
+import { ShareGroupHeartbeatClient } from "../../../../../src/protocols/kafka/tools/wire-client/generated/share-group-heartbeat.js";
 import { commitGroupOffsets } from "../../../../../src/protocols/kafka/tools/wire-client/group-offsets.js";
 import { succeeded } from "../../../../../src/protocols/kafka/tools/wire-client/kafka-error.js";
 import { brokerConfigs, hostOf } from "../../../../../src/testing/broker-configs.js";
@@ -296,4 +298,33 @@ test("the queue group of a share group cannot be deleted while a member works", 
   });
   await one.acknowledge([0, 0], Type.accept);
   await topic.queue("in-use").delete();
+});
+
+test("a reader of a topic cannot take, rewind, limit or delete its delayed messages", async () => {
+  const [groupId, topicName] = ["quire-delayed", "timers.quire-delayed"];
+  const companion = quire.topic(topicName);
+  await companion.create({ partitions: 1 });
+  await companion.queue(groupId).create();
+  const login = { mechanism: "PLAIN", user: "eve", password: "a long enough password" } as const;
+  await quire.security.createUser(login.user, { password: login.password });
+  await quire.security.changeRules({
+    add: [
+      { principal: "user:eve", operation: "all", resource: "group", name: groupId },
+      { principal: "user:eve", operation: "read", resource: "topic", name: "timers" },
+    ],
+  });
+  const eve = new ShareClient(accessTo(cluster), groupId, { login });
+  const member = { groupId, memberId: "one" };
+  const topics = [{ topicName, partitions: [{ partitionIndex: 0, startOffset: 0 }] }];
+  const fetched = [{ topicId: (await companion.describe()).topicId, partitions: [{ partitionIndex: 0 }] }];
+  const fetch = { ...member, shareSessionEpoch: 0, maxRecords: 1, maxWaitMs: 0, topics: fetched };
+  const join = { ...member, memberEpoch: 0, subscribedTopicNames: [topicName] };
+  const codes = [
+    (await eve.ask(AlterShareGroupOffsetsClient, { groupId, topics })).responses[0]?.partitions[0]?.errorCode,
+    (await eve.ask(DeleteShareGroupOffsetsClient, { groupId, topics: [{ topicName }] })).responses[0]?.errorCode,
+    (await eve.ask(ShareGroupHeartbeatClient, join)).errorCode,
+    (await eve.ask(ShareFetchClient, fetch)).responses[0]?.partitions[0]?.errorCode,
+  ];
+  assert.deepEqual(codes, Array(4).fill(ErrorCode.TOPIC_AUTHORIZATION_FAILED));
+  assert.equal(await eve.configure("share.delivery.count.limit", "1"), "TOPIC_AUTHORIZATION_FAILED");
 });

@@ -40,7 +40,7 @@ test("a message waits for up to 366 days, and leaves the companion after its mov
   assert.deepEqual(await mq.values(), []);
   await mq.clock.advance("25 hours");
   assert.deepEqual(await mq.values(), [1]);
-  for (const _ of numbers(2)) await mq.clock.advance("2 hours");
+  for (const _ of numbers(2)) await mq.clock.advance("9 days");
   assert.deepEqual(await mq.values("orders.quire-delayed"), []);
 });
 
@@ -144,4 +144,30 @@ test("the delayed messages of gRPC producers are held while the topic has a Remo
   await mq.clock.advance("2 minutes");
   // The record of the first recall has no value.
   assert.deepEqual((await mq.values()).filter(Boolean), [1, 4, 7, 5]);
+});
+
+test("the pattern of a consumer omits the companion", async () => {
+  await using mq = await startDelayStage();
+  await mq.send(1, { DELAY: "2" });
+  const topics: string[] = [];
+  await mq.quire.consume("audit", { pattern: "orders*" }, ({ topic }) => void topics.push(topic), { from: "earliest" });
+  await mq.clock.advance("10 seconds");
+  const { partitions } = await mq.quire.groups().describe("audit");
+  assert.deepEqual([topics, partitions.map(({ topic }) => topic)], [["orders"], ["orders"]]);
+});
+
+test("a companion follows the retention of its topic, within bounds", async () => {
+  await using mq = await startDelayStage({ partitions: 2 });
+  await mq.send(1, { DELAY: "1" });
+  const [hourMs, dayMs] = [3_600_000, 86_400_000];
+  for (const [settings, expected] of [
+    [{ retentionMs: 3 * dayMs, retentionBytes: 2 ** 30 }, [3 * dayMs, 2 ** 31]],
+    [{ retentionMs: 60_000, retentionBytes: 0 }, [hourMs, 0]],
+    [{ retentionMs: 0 }, [14 * dayMs, 0]],
+  ] as const) {
+    await mq.quire.topic("orders").update({ settings });
+    await mq.clock.advance("1 second");
+    const { retentionMs, retentionBytes } = (await mq.quire.topic("orders.quire-delayed").describe()).settings;
+    assert.deepEqual([retentionMs, retentionBytes], expected);
+  }
 });

@@ -125,3 +125,27 @@ test("an empty companion needs no periodic work, and wakes up for the next messa
     await scenario.sleep(9 * SECOND_MS);
     assert.equal((await recordsOf(client.quire, name)).length, 2);
   }));
+
+test("a partition without a leader causes no aborted records in the others, which get their messages", () =>
+  Scenario.run(async (scenario, { quire }) => {
+    const topic = quire.topic("split");
+    await topic.create({ partitions: 2, replicas: 1 });
+    const dueMs = scenario.nowMs + 30 * SECOND_MS;
+    await hold(scenario.brokers[0], "split", numbers(4), dueMs, 2);
+    await quire.admin.startMoves([
+      { topic: "split", partition: 0, target: [1] },
+      { topic: "split", partition: 1, target: [2] },
+      { topic: companionOf("split"), partition: 0, target: [2] },
+    ]);
+    await quire.admin.waitForMoves();
+    const [victim] = scenario.brokers;
+    victim?.process?.die();
+    await scenario.sleep(dueMs - scenario.nowMs + 15 * SECOND_MS);
+    const healthy = [];
+    for await (const { value } of topic.read({ partitions: [1], from: "earliest", to: "latest" })) healthy.push(value);
+    assert.deepEqual(healthy, [1, 3]);
+    victim?.start();
+    await scenario.sleep(10 * SECOND_MS);
+    const records = (await recordsOf(quire, "split")).map(({ partition, offset, value }) => [partition, offset, value]);
+    assert.deepEqual(records.map(String).sort(), ["0,0,0", "0,1,2", "1,0,1", "1,1,3"]);
+  }));

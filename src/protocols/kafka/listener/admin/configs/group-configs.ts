@@ -1,4 +1,5 @@
 /** The configurations of the resource type GROUP. Only share groups have any. */
+
 import { maySee } from "../../../../../base/call-context.js";
 import { checkQueueGroupName } from "../../../../../base/names.js";
 import { SHARE_CONFIGS } from "../../../../../base/queues/share-configs.js";
@@ -8,6 +9,7 @@ import { audited } from "../../../../../server/routing/audited.js";
 import { changeShareSettings, newestShareSettings } from "../../../../../server/routing/queues/share-settings.js";
 import type { Routing } from "../../../../../server/routing/routing.js";
 import type { KafkaCall } from "../../server/api.js";
+import { needJobs, queueGroupsOf } from "../../share-groups/share-group.js";
 import { need } from "../admin-steps.js";
 import { refuse, shortened, shown } from "../refusal.js";
 import { type ConfigEdit, ConfigOperation } from "./config-change.js";
@@ -72,6 +74,8 @@ export async function alterGroupConfigs(
         "the group reads topics that the user may not describe; an administrator can add a rule or an ACL",
         "PERMISSION_DENIED",
       );
+    if ("deliveriesMax" in change)
+      for (const group of queueGroupsOf(routing, name)) await needJobs(call, "describe", group);
     await changeShareSettings(routing, name, change, call);
   });
 }
