@@ -84,11 +84,10 @@ export async function avoidTakenPorts(
     if (typeof first !== "number" || isAskedFor(option, args)) continue;
     const others = Object.entries(wanted).flatMap(([name, base]) => (name === option ? [] : [base]));
     const own = [portBase - PORT_DISTANCE, portBase, portBase + PORT_DISTANCE, ...others].flatMap(portsFrom);
-    const isUsable = await Promise.all(portsFrom(first).map((port) => !own.includes(port) && isFree(port)));
-    const isFirstMoved = wanted[protocol] !== listeners.find(({ name }) => name === protocol)?.usualPort;
-    if (isUsable.every(Boolean) && !isFirstMoved) continue;
     // Two clusters that start at the same time would both find the usual ports free.
-    const why = isFirstMoved ? `--${protocol}-port-base is given` : `port ${first + isUsable.indexOf(false)} is in use`;
+    const isFirstMoved = wanted[protocol] !== listeners.find(({ name }) => name === protocol)?.usualPort;
+    const why = isFirstMoved ? `--${protocol}-port-base is given` : await whyTaken(portsFrom(first), own);
+    if (why === undefined) continue;
     listenerPortBases[option] = "free";
     warnings.push(
       `Warning: ${why}, so the ports for ${users} are not ${first} to ${first + brokers - 1}, ` +
@@ -96,6 +95,11 @@ export async function avoidTakenPorts(
     );
   }
   return { listenerPortBases, warnings };
+}
+
+async function whyTaken(ports: readonly number[], own: readonly number[]): Promise<string | undefined> {
+  for (const port of ports) if (own.includes(port) || !(await isFree(port))) return `port ${port} is in use`;
+  return undefined;
 }
 
 /**
