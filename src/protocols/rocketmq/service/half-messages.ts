@@ -29,8 +29,8 @@ export interface NewHalfMessage
   readonly topic: string;
   readonly record: Pick<PlainRecord, "value" | "headers">;
   readonly checkAfterMs: number;
-  /** The id of an earlier transaction with the same message. This send is then no repetition of that one. */
-  readonly follows?: string | undefined;
+  /** Further facts that a repetition has too. A send with other ones is another message. */
+  readonly identity?: readonly unknown[];
 }
 
 interface StoredHalfMessage {
@@ -47,13 +47,13 @@ export interface HalfPage {
 }
 
 /**
- * A repetition, with the same user, message id and value, stores nothing.
+ * A repetition, with the same user, message id, value and `identity`, stores nothing.
  *
  * @throws QuireError
  */
 export async function storeHalfMessage(
   routing: RocketmqRouting,
-  { topic, record, checkAfterMs, follows, ...about }: NewHalfMessage,
+  { topic, record, checkAfterMs, identity = [], ...about }: NewHalfMessage,
   context: CallContext,
 ): Promise<StoredHalfMessage> {
   const info = await findTopic(routing, topic, context);
@@ -72,7 +72,7 @@ export async function storeHalfMessage(
   // Clients in containers can generate equal message ids, so the value counts too. The headers do not, because a
   // repetition has a new born time.
   const hash = createHash("sha256")
-    .update(JSON.stringify([user, about.messageId, ...(follows === undefined ? [] : [follows])]))
+    .update(JSON.stringify([user, about.messageId, ...identity]))
     .update(record.value ?? "")
     .digest();
   const partition = hash.readUInt32BE(0) % (info.originalPartitions ?? info.partitions);

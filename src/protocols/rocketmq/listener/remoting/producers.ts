@@ -46,14 +46,17 @@ class ConnectedProducer implements LiveProducer {
     const record = { ...routing.dataPlane.parts.get(LocalHalfMessages).recordOf(half), timestampMs: half.storedMs };
     const place = { partition, offset: 0 };
     const position = positionOf(place);
+    const transactionId = clientTransactionId(topic, half.transactionId);
     const properties = {
+      // Go 2.1.2 does not read the header's field, and would answer with the message id.
+      [Property.transactionId]: transactionId,
       [Property.isPrepared]: "true",
       [Property.producerGroup]: half.producerGroup ?? "",
       [Property.checks]: String(half.checks + 1),
     };
     const fields = {
       topic: half.sentTo,
-      transactionId: clientTransactionId(topic, half.transactionId),
+      transactionId,
       msgId: half.messageId,
       offsetMsgId: offsetMessageId(storeHost, position),
       commitLogOffset: position,

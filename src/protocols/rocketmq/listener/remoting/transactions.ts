@@ -20,6 +20,8 @@ import { clientTransactionId, transactionOf } from "./transaction-id.js";
 const OUTCOMES: Readonly<Record<number, HalfOutcome>> = { 8: "committed", 12: "discarded" };
 /** The number of discarded transactions with the same message that a send looks past. */
 const DISCARDED_MAX = 16;
+/** Tracing hooks set these properties anew for each attempt of a send. */
+const PER_ATTEMPT: ReadonlySet<string> = new Set([Property.traceContext, "traceparent", "tracestate", "sw8"]);
 
 export const isPrepared = ({ properties }: SentMessage): boolean => properties.get(Property.isPrepared) === "true";
 
@@ -50,8 +52,11 @@ export const sendHalf: SpecialSend = async (edge, send, call, peer) => {
     checkIntervalMs: settings.transactionCheckIntervalMs,
     checksMax: settings.transactionChecksMax,
   };
+  // A consumer that forwards a message keeps its id, so id and body do not tell two services' messages apart.
+  const lasting = [...properties].filter(([name]) => !PER_ATTEMPT.has(name)).sort(([a], [b]) => (a < b ? -1 : 1));
   for (let discarded = 0; discarded <= DISCARDED_MAX; discarded++) {
-    const { transactionId, partition, isDiscarded } = await storeHalfMessage(routing, { ...half, follows }, call);
+    const identity = [producerGroup, message.flag, lasting, follows];
+    const { transactionId, partition, isDiscarded } = await storeHalfMessage(routing, { ...half, identity }, call);
     follows = clientTransactionId(topic, transactionId);
     if (!isDiscarded) return sendAnswer(edge, { partition, offset: 0 }, { transactionId: follows });
   }

@@ -85,6 +85,14 @@ suite("transactional messages of Remoting producers", () => {
     assert.deepEqual(await sortedValues(topic), [1, 2]);
   });
 
+  test("forwarded messages with one id and body are separate transactions if their group or properties differ", async () => {
+    const { at, first } = await setUp();
+    const id = await first.send(1, { a: "1", b: "2", traceparent: "first" });
+    assert.equal(await first.send(1, { traceparent: "second", b: "2", a: "1" }), id);
+    assert.notEqual(await first.send(1, { a: "1", b: "3" }), id);
+    assert.notEqual(await at(2, "Forwarders").send(1, { a: "1", b: "2" }), id);
+  });
+
   test("a check reaches only the sender's producer group, and its answer repairs a lost commit", async () => {
     const { topic, name, at, first, second } = await setUp();
     const [stranger, grpcChecks] = [at(3, "Others"), await halfProducer(mq.raw(1), topic.name).listen()];
@@ -101,9 +109,10 @@ suite("transactional messages of Remoting producers", () => {
     assert.deepEqual([fields["transactionId"], named, String(value)], [transactionId, name, "7"]);
     // Java refuses a check without these.
     assert.ok(fields["commitLogOffset"] && fields["tranStateTableOffset"]);
-    // Go would answer with the property `__transactionId__`.
+    // Go answers with the property `__transactionId__`.
     const { __BORNHOST, ...others } = properties;
     assert.deepEqual(others, {
+      __transactionId__: transactionId,
       TRAN_MSG: "true",
       PGROUP: name,
       TRANSACTION_CHECK_TIMES: "1",
