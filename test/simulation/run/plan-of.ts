@@ -5,10 +5,11 @@ import { withCompaction } from "./compaction/compaction-plan.js";
 import { withJobs } from "./jobs/jobs-plan.js";
 import { drawPlan, type Plan, type PlanOptions } from "./plan.js";
 import { withQueues } from "./queues/queue-plan.js";
+import type { SimulatedProtocol } from "./simulated-protocol.js";
 import { withTiers } from "./tiers/tiers-plan.js";
 import { withTransactions } from "./transactions/transaction-plan.js";
 
-const WITH_CLIENTS = new Map([
+const WITH_CLIENTS = new Map<string, SimulatedProtocol["withClients"]>([
   ["compaction", withCompaction],
   ["jobs", withJobs],
   ...simulatedProtocols.map(({ name, withClients }) => [name, withClients] as const),
@@ -27,7 +28,7 @@ function planOfClients(world: World, options: PlanOptions): Plan {
     const random = world.random(`${kind} plan`);
     const brokers = options.brokers ?? (random.oneIn(8) ? 4 + random.below(2) : 3);
     const withClients = WITH_CLIENTS.get(kind) ?? assert.fail(`the simulation has no clients of ${kind}`);
-    return withClients(drawPlan(world.random("plan"), { ...options, pace: 1, brokers }), random);
+    return withClients(drawPlan(world.random("plan"), { ...options, pace: 1, brokers }), random, world.seed);
   }
   if (options.queues !== true && options.transactions !== true) return drawPlan(world.random("plan"), options);
   // The timers of queue groups and transactions have no settings, so a slower pace would only add idle events.

@@ -13,10 +13,11 @@ export interface SimulatedProtocol {
   readonly name: string;
   readonly help: string;
   /** Replaces the clients of a plan, and sets `Plan.protocol`. */
-  withClients(plan: Plan, random: RandomStream): Plan;
+  withClients(plan: Plan, random: RandomStream, seed: number): Plan;
 }
 
 export interface ProtocolPlan {
+  /** The name of the listener that the clients use. */
   readonly name: string;
   /** Further settings of the brokers, by the names of their flags. */
   readonly flags?: Readonly<Record<string, string>>;

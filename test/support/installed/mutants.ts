@@ -1,6 +1,7 @@
 import { amqpMutants } from "../../protocols/amqp/simulation/amqp-mutants.js";
 import { mqttMutants } from "../../protocols/mqtt/simulation/mqtt-mutants.js";
 import { halfMessageMutants as rocketmqHalfMutants } from "../../protocols/rocketmq/simulation/half-message-mutants.js";
+import { remotingMutants as rocketmqRemotingMutants } from "../../protocols/rocketmq/simulation/remoting/remoting-mutants.js";
 import { rocketmqMutants } from "../../protocols/rocketmq/simulation/rocketmq-mutants.js";
 import type { Mutant } from "../../simulation/mutants/mutant.js";
 
@@ -10,4 +11,5 @@ export const protocolMutants: readonly Mutant[] = [
   ...mqttMutants,
   ...rocketmqMutants,
   ...rocketmqHalfMutants,
+  ...rocketmqRemotingMutants,
 ];

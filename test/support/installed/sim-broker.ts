@@ -2,6 +2,7 @@
 import "../../../src/protocols/amqp/listener/amqp-listener.js";
 import "../../../src/protocols/mqtt/listener/mqtt-listener.js";
 import "../../../src/protocols/rocketmq/listener/rocketmq-listener.js";
+import "../../../src/protocols/rocketmq/listener/remoting/remoting-listener.js";
 import type { AmqpRouting } from "../../../src/protocols/amqp/service/amqp-routing.js";
 import type { MqttParts } from "../../../src/protocols/mqtt/service/mqtt-parts.js";
 import type { MqttRouting } from "../../../src/protocols/mqtt/service/mqtt-routing.js";

@@ -16,3 +16,13 @@ test("a run with RocketMQ clients repeats too, and has redeliveries and checks o
   for (const figure of ["redeliveries", "checks"])
     assert.ok((first.tally.protocol[figure] ?? 0) > 0, JSON.stringify(first.tally));
 });
+
+test("a run with Remoting clients repeats too, and has retries, checks and contested locks", async () => {
+  const run = { ...RUN, seed: 4, minutes: 0.1, protocol: "rocketmq" };
+  const [first, again] = [await new ClusterSimulation(run).run(), await new ClusterSimulation(run).run()];
+
+  assert.equal(first.violation, undefined);
+  assert.equal(again.hash, first.hash);
+  for (const figure of ["redeliveries", "checks", "refused locks"])
+    assert.ok((first.tally.protocol[figure] ?? 0) > 0, JSON.stringify(first.tally));
+});

@@ -1,4 +1,9 @@
+import { ROCKETMQ_REMOTING } from "../../../../src/protocols/rocketmq/model/rocketmq-settings.js";
+import type { RandomStream } from "../../../../src/testing/kernel/random-stream.js";
+import type { Plan } from "../../../simulation/run/plan.js";
 import type { ProtocolPlan, SimulatedProtocol } from "../../../simulation/run/simulated-protocol.js";
+import { RemotingClients } from "./remoting/remoting-clients.js";
+import { REMOTING_FLAGS, withRemoting } from "./remoting/remoting-plan.js";
 import { RocketmqClients } from "./rocketmq-clients.js";
 import { ROCKETMQ_FLAGS, withRocketmq } from "./rocketmq-plan.js";
 
@@ -6,15 +11,28 @@ const name = "rocketmq";
 
 export const rocketmqSimulation: SimulatedProtocol = {
   name,
-  help: "Clients speak RocketMQ, with all kinds of messages and consumers",
-  withClients(general, random) {
-    const { rocketmq, ...plan } = withRocketmq(general, random);
-    const protocol: ProtocolPlan = {
-      name,
-      flags: ROCKETMQ_FLAGS,
-      writesPlannedTopics: true,
-      createClients: (surroundings) => new RocketmqClients({ ...surroundings, plan: rocketmq }),
-    };
-    return { ...plan, protocol };
-  },
+  help: "Clients speak RocketMQ, with all kinds of messages and consumers: gRPC with odd seeds, Remoting with even ones",
+  withClients: (general, random, seed) => (seed % 2 === 0 ? withRemotingClients : withGrpcClients)(general, random),
 };
+
+function withGrpcClients(general: Plan, random: RandomStream): Plan {
+  const { rocketmq, ...plan } = withRocketmq(general, random);
+  const protocol: ProtocolPlan = {
+    name,
+    flags: ROCKETMQ_FLAGS,
+    writesPlannedTopics: true,
+    createClients: (surroundings) => new RocketmqClients({ ...surroundings, plan: rocketmq }),
+  };
+  return { ...plan, protocol };
+}
+
+function withRemotingClients(general: Plan, random: RandomStream): Plan {
+  const { remoting, ...plan } = withRemoting(general, random);
+  const protocol: ProtocolPlan = {
+    name: ROCKETMQ_REMOTING.name,
+    flags: REMOTING_FLAGS,
+    writesPlannedTopics: true,
+    createClients: (surroundings) => new RemotingClients({ ...surroundings, plan: remoting }),
+  };
+  return { ...plan, protocol };
+}

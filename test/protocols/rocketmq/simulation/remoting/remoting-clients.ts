@@ -1,0 +1,188 @@
+import { bytes } from "../../../../../src/client/index.js";
+import { findState, PartitionState } from "../../../../../src/core/broker/partition/partition-state.js";
+import { QueueState } from "../../../../../src/core/broker/queues/state/queue-state.js";
+import { deadLetterTopicOf } from "../../../../../src/protocols/rocketmq/listener/remoting/names.js";
+import { ROCKETMQ_REMOTING } from "../../../../../src/protocols/rocketmq/model/rocketmq-settings.js";
+import { groupLimits } from "../../../../../src/protocols/rocketmq/service/groups/group-limits.js";
+import { HalfState } from "../../../../../src/protocols/rocketmq/state/half-state.js";
+import { type Complain, Violation } from "../../../../simulation/checkers/violation.js";
+import { moveLeader } from "../../../../simulation/run/move-leader.js";
+import { ignoreRefusal } from "../../../../simulation/run/queues/sim-worker.js";
+import type { SimBroker } from "../../../../simulation/run/sim-broker.js";
+import { type ClientLife, SimClient, type SocketLife, timingOptions } from "../../../../simulation/run/sim-client.js";
+import type { Ending, Goal, ProtocolClients, Surroundings } from "../../../../simulation/run/simulated-protocol.js";
+import { type StateOf, stateComparer } from "../../../../simulation/run/state-comparer.js";
+import type { Tally } from "../../../../simulation/run/tally.js";
+import { stateOf } from "../broker-states.js";
+import { RETRY_MS } from "../rocketmq-life.js";
+import { TOPIC } from "../rocketmq-plan.js";
+import { consume } from "./remoting-consumer.js";
+import { RemotingLedger } from "./remoting-ledger.js";
+import type { RemotingLife, RemotingRun } from "./remoting-life.js";
+import { GROUPS, type RemotingPlan, SCALED_LIMITS } from "./remoting-plan.js";
+import { produce } from "./remoting-producer.js";
+
+interface RemotingClientsOptions extends Surroundings {
+  readonly plan: RemotingPlan;
+}
+
+const PRODUCERS = ["producer1", "producer2"];
+/** Correct clocks differ from the true time by up to 50 ms. */
+const SLACK_MS = 60;
+const COMPARE_MS = 500;
+const SOME_STATE = { isEmpty: false, encode: () => Buffer.alloc(0) };
+const anyLeader: StateOf = () => SOME_STATE;
+/** It keeps the times of locks. */
+const controller: StateOf = ({ machine }) => (machine instanceof PartitionState ? undefined : SOME_STATE);
+
+/** Two producers, the consumers of two groups, and a Quire client that reads the log and the dead letters. */
+export class RemotingClients implements ProtocolClients {
+  readonly clients: readonly SimClient[];
+  /** The groups and their topics begin during the faults. */
+  readonly isReady = true;
+  readonly #options: RemotingClientsOptions;
+  readonly #run: RemotingRun;
+  readonly #compare: () => void;
+  /** The topics that the auditor is asked to read. */
+  readonly #unread = new Set<string>();
+
+  constructor(options: RemotingClientsOptions) {
+    this.#options = options;
+    const { world, network, brokers, plan } = options;
+    // Only runs with these clients have Remoting groups, so the process can keep the scale.
+    Object.assign(groupLimits, SCALED_LIMITS);
+    const slackMs = plan.isTimeCertain ? SLACK_MS : Number.POSITIVE_INFINITY;
+    this.#run = {
+      plan,
+      ledger: new RemotingLedger({ now: () => world.nowMs, slackMs, complain: this.#complain }),
+      nameServers: brokers.map(({ machine }) => `${machine.name}:${ROCKETMQ_REMOTING.usualPort}`),
+      phase: "faults",
+      sending: new Set(PRODUCERS),
+    };
+    this.#compare = stateComparer(brokers, stateOf, (text) =>
+      this.#complain("all replicas have the same delayed and half messages", text),
+    );
+    this.clients = [
+      new SimClient({
+        world,
+        network,
+        name: "auditor",
+        brokers: brokers.map(({ address }) => address),
+        connect: timingOptions(1, 30_000),
+        work: (life) => this.#audit(life),
+      }),
+      ...PRODUCERS.map((name) => this.#clientOf(name, (life) => produce(life, name))),
+      ...GROUPS.flatMap((group) =>
+        Array.from({ length: group.consumers }, (_, at) =>
+          this.#clientOf(`${group.name}${at + 1}`, (life) => consume(life, group)),
+        ),
+      ),
+    ];
+    world.after(plan.transferMs, "fault", () => this.#moveLeaders());
+  }
+
+  faultsEnded(): void {
+    this.#run.phase = "calm";
+    for (const client of this.clients) client.start();
+  }
+
+  settle(ending: Ending): Promise<void> {
+    return ending.reach(this.#goals());
+  }
+
+  addTo(tally: Tally): void {
+    Object.assign(tally.protocol, this.#run.ledger.log.figures);
+  }
+
+  /** The last messages make a run fail in which nothing works. */
+  *#goals(): Generator<Goal> {
+    const { sending, ledger } = this.#run;
+    const unread = () => [...this.#unread];
+    yield ["every send is answered", () => [...sending]];
+    this.#run.phase = "last";
+    for (const name of PRODUCERS) sending.add(name);
+    yield ["messages of all kinds are accepted", () => [...sending]];
+    yield ["no delayed or half message is left", () => waiting(this.#options.brokers)];
+    this.#unread.add(TOPIC);
+    yield ["the log can be read", unread];
+    ledger.log.checkAtEnd();
+    yield ["each group handles every message, or gives it up", () => ledger.unfinished()];
+    for (const { name } of GROUPS) this.#unread.add(deadLetterTopicOf(name));
+    yield ["the dead letters can be read", unread];
+    ledger.checkDeadLetters();
+    this.#compare();
+  }
+
+  readonly #complain: Complain = (invariant, text) => {
+    const [actual = "", ...evidence] = text.split("\n");
+    this.#options.onViolation(
+      new Violation({ invariant, subject: "RocketMQ Remoting", expected: "no exception", actual, evidence }),
+    );
+  };
+
+  #clientOf(name: string, program: (life: RemotingLife) => Promise<void>): SimClient {
+    const { world, network, isReady } = this.#options;
+    const random = world.random(`client ${name}`);
+    const fail = (error: unknown): void => world.fail(error);
+    const detach = (work: Promise<unknown>): void => void work.catch(fail);
+    const withoutQuire = async (life: SocketLife): Promise<void> => {
+      while (!isReady()) await life.pause(RETRY_MS);
+      await program({ ...life, run: this.#run, random, now: () => world.nowMs, detach }).catch(fail);
+    };
+    return new SimClient({ world, network, name, brokers: [], work: { withoutQuire } });
+  }
+
+  async #audit(life: ClientLife): Promise<void> {
+    for (; life.isOn(); await life.pause(COMPARE_MS)) {
+      this.#compare();
+      for (const topic of this.#unread) await this.#read(life, topic).catch(ignoreRefusal);
+    }
+  }
+
+  async #read({ quire }: ClientLife, topic: string): Promise<void> {
+    const { ledger } = this.#run;
+    const group = GROUPS.find(({ name }) => deadLetterTopicOf(name) === topic);
+    // A group without dead letters has no topic for them.
+    if (this.#options.brokers.some(({ routing }) => routing?.view.topic(topic) !== undefined)) {
+      for await (const record of quire.topic(topic, { serializer: bytes }).read({ from: "earliest", to: "latest" })) {
+        const sent = ledger.log.identify(Buffer.from(record.value).toString(), record.value);
+        if (sent === undefined) return;
+        if (group === undefined) ledger.logged(sent, record);
+        else ledger.deadLettered(group, sent);
+      }
+    }
+    this.#unread.delete(topic);
+  }
+
+  #moveLeaders(): void {
+    const { world, brokers, plan, isReady } = this.#options;
+    if (this.#run.phase !== "faults") return;
+    const random = world.random("remoting transfers");
+    const onMoved = (): void => this.#run.ledger.log.count("moved leaders");
+    if (isReady()) moveLeader(brokers, random, { stateOf: random.oneIn(2) ? controller : anyLeader, onMoved });
+    world.after(random.between(0, 2 * plan.transferMs), "fault", () => this.#moveLeaders());
+  }
+}
+
+/** Returns what waits in the partitions of all topics. */
+function waiting(brokers: readonly SimBroker[]): string[] {
+  const view = brokers.find(({ routing }) => routing?.view.topic(TOPIC))?.routing?.view;
+  if (view === undefined) return ["no broker knows the topic"];
+  return view.topics().flatMap(({ name: topic, partitions }) =>
+    Array.from({ length: partitions }).flatMap((_, partition) => {
+      const id = view.partition({ topic, partition })?.replicaSetId;
+      if (id === undefined) return `${topic}/${partition} is unknown`;
+      const leader = brokers.map(({ replicas }) => replicas?.get(id)).find((replica) => replica?.serving);
+      if (!leader) return `${topic}/${partition} lacks its leader`;
+      const halves = [...(findState(leader, HalfState)?.messages.values() ?? [])];
+      const groups = [...(findState(leader, QueueState)?.groups.values() ?? [])];
+      return [
+        ...halves.map(({ messageId }) => `${messageId} is undecided`),
+        ...groups.flatMap((group) => {
+          const offset = group.nextUnfinished(0);
+          return offset < leader.highWatermark ? `${topic}/${partition}/${offset} is not moved` : [];
+        }),
+      ];
+    }),
+  );
+}

@@ -1,0 +1,64 @@
+import { leftTo, type Mutant, mutantsOf } from "../../../../simulation/mutants/mutant.js";
+
+const mutant = mutantsOf("rocketmq");
+
+const DRAFT = "protocols/rocketmq/service/groups/group-draft.js";
+const COORDINATED = "protocols/rocketmq/service/groups/coordinated-group.js";
+const DELAYS = "protocols/rocketmq/service/delays/";
+const CONSUME = "protocols/rocketmq/listener/remoting/consume/";
+const TRANSACTIONS = "protocols/rocketmq/listener/remoting/transactions.js";
+const TRANSACTION_TESTS = "test/protocols/rocketmq/listener/remoting/transactions.slow.test.ts";
+
+/** Mistakes in the Remoting listener, and in the services that it uses. Only even seeds find them. */
+export const remotingMutants: readonly Mutant[] = [
+  mutant("a Remoting lock is granted although another member has it", [DRAFT, "owner !== memberId", "false"]),
+  mutant("a new coordinator ends all Remoting locks at once", [
+    COORDINATED,
+    "new GroupTimes(clock.monotonicMs())",
+    "new GroupTimes(-1e9)",
+  ]),
+  mutant("a Remoting lock ends with the connection of its member", [DRAFT, "locking.has(memberId)", "false"]),
+  mutant("a delayed Remoting message is appended without finishing its job", [
+    `${DELAYS}move-lease.js`,
+    "{ offsets: [], jobs }",
+    "{ offsets: [], jobs: [] }",
+  ]),
+  mutant("the time of a delayed Remoting message is rounded down to seconds", [
+    `${DELAYS}hold.js`,
+    "Math.ceil(dueMs)",
+    "Math.floor(dueMs / 1000) * 1000",
+  ]),
+  mutant("a repeated Remoting pull skips the messages of its lost answer", [
+    `${CONSUME}queue-cursor.js`,
+    "offset >= this.#takenTo",
+    "true",
+  ]),
+  mutant("a full Remoting pull skips to the end of its queue", [
+    `${CONSUME}pull.js`,
+    "answerOf(ResponseCode.SUCCESS, cursor.position, cursor, messages)",
+    "answerOf(ResponseCode.SUCCESS, cursor.latest, cursor, messages)",
+  ]),
+  mutant("a repeated Remoting transaction is a second message", [
+    TRANSACTIONS,
+    "{ ...half, identity }",
+    "{ ...half, identity: [routing.random.uuid()] }",
+  ]),
+  mutant("an unknown outcome commits a Remoting transaction", [TRANSACTIONS, "OUTCOMES[type]", "OUTCOMES[type || 8]"]),
+  mutant("any Remoting client is asked about a transaction", [
+    "protocols/rocketmq/listener/remoting/producers.js",
+    "this.groups.has(producerGroup)",
+    "true",
+  ]),
+  leftTo(
+    TRANSACTION_TESTS,
+    mutant("a Remoting send takes the rollback of an earlier one", [TRANSACTIONS, "!isDiscarded", "true"]),
+  ),
+  leftTo(
+    TRANSACTION_TESTS,
+    mutant("a second Remoting transaction with one message object repeats the first", [
+      TRANSACTIONS,
+      "properties.get(Property.transactionId)",
+      "undefined",
+    ]),
+  ),
+];

@@ -1,0 +1,71 @@
+import type { RandomStream } from "../../../../../src/testing/kernel/random-stream.js";
+import type { Plan } from "../../../../simulation/run/plan.js";
+import type { Sent } from "../rocketmq-history.js";
+import { ROCKETMQ_FLAGS, type RocketmqPlan, TOPIC, withRocketmq } from "../rocketmq-plan.js";
+
+export interface RemotingGroup {
+  readonly name: string;
+  readonly isOrderly: boolean;
+  readonly consumers: number;
+  readonly filter: { readonly expressionType: "TAG" | "SQL92"; readonly subString: string };
+  /** Says the same as the filter, without the broker's code. */
+  readonly wants: (sent: Sent) => boolean;
+}
+
+export type RemotingPlan = Pick<RocketmqPlan, "sendMs" | "transferMs" | "isTimeCertain">;
+
+/** A tenth of the Java client's periods, so that locks and members expire during a run. The last three are unscaled. */
+export const JAVA = {
+  routeMs: 3_000,
+  heartbeatMs: 3_000,
+  rebalanceMs: 2_000,
+  renewMs: 2_000,
+  trustMs: 3_000,
+  persistMs: 500,
+  suspendMs: 1_500,
+  pauseAfterErrorMs: 300,
+  lockAgainMs: 500,
+  lockTimeoutMs: 1_000,
+  timeoutMs: 3_000,
+} as const;
+
+/**
+ * The broker's times at the same scale. A lock in doubt is longer, because it must outlast the trust and the unscaled
+ * timeout on a clock that runs at up to 1.4 times the true rate.
+ */
+export const SCALED_LIMITS = { sessionMs: 12_000, lockMs: 6_000, doubtedLockMs: 5_700 } as const;
+
+export const REMOTING_FLAGS = {
+  ...ROCKETMQ_FLAGS,
+  // A group that expired would begin again, which would hide a lost message.
+  "groups-expire-ms": "3600000",
+};
+
+export const PRODUCER_GROUP = "Shop";
+/** Delay level 1. */
+export const LEVEL_MS = 1_000;
+export const RETRIES_MAX = 2;
+
+export const GROUPS: readonly RemotingGroup[] = [
+  {
+    name: "Billing",
+    isOrderly: false,
+    consumers: 2,
+    filter: { expressionType: "SQL92", subString: "TAGS = 'C' OR NOT (amount > 7)" },
+    wants: ({ tag, amount }) => tag === "C" || (amount !== undefined && amount <= 7),
+  },
+  {
+    name: "Shipping",
+    isOrderly: true,
+    consumers: 3,
+    filter: { expressionType: "TAG", subString: "A || B" },
+    wants: ({ tag }) => tag !== "C",
+  },
+];
+
+/** Has the faults of a run with gRPC clients. Retention is off, because it does not wait for stored offsets. */
+export function withRemoting(general: Plan, random: RandomStream): Plan & { readonly remoting: RemotingPlan } {
+  const { rocketmq, topics, ...plan } = withRocketmq(general, random);
+  const own = topics.filter(({ name }) => name === TOPIC).map((topic) => ({ ...topic, retention: undefined }));
+  return { ...plan, topics: own, remoting: rocketmq };
+}
