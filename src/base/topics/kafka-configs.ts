@@ -4,7 +4,7 @@ import { shown } from "../shown.js";
 
 /**
  * The configurations that Kafka clients have set for a topic, by name. They have no effect, and are kept only to be
- * read back. In a change, null removes one.
+ * read back. Another protocol may mark a topic here, under a name of its own. In a change, null removes one.
  */
 export type KafkaConfigs = Readonly<Record<string, string | null>>;
 

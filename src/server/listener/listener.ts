@@ -67,6 +67,8 @@ export interface Sockets {
 export interface SocketListener extends Listener {
   /** The number of open connections. */
   readonly connections: number;
+  /** Returns an IPv4 address of a host name, or undefined if it has none at present. Only after `start`. */
+  resolve(host: string): Promise<string | undefined>;
 }
 
 export interface SocketProtocol {

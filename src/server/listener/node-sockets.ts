@@ -1,3 +1,4 @@
+import { lookup } from "node:dns/promises";
 import { once } from "node:events";
 import { readFile } from "node:fs/promises";
 import { createServer, isIPv6, type Socket } from "node:net";
@@ -38,6 +39,7 @@ export const listenNodeSockets: ListenSockets = async ({
   server.on("error", failed);
   return {
     descriptorsMax,
+    resolve: async (host) => (await lookup(host, { family: 4 })).address,
     close() {
       server.close();
       proxyGate?.close();

@@ -14,7 +14,9 @@ import type { ProtocolGate } from "../../wire/wrong-port/protocol-gate.js";
  * A stream of bytes in both directions. It stays writable after the other side has ended its direction. A reset is an
  * `error`, which `close` follows.
  */
-export type ByteSocket = Duplex & Pick<Socket, "destroySoon" | "bytesRead" | "bytesWritten">;
+export type ByteSocket = Duplex &
+  Pick<Socket, "destroySoon" | "bytesRead" | "bytesWritten"> &
+  Partial<Pick<Socket, "localAddress" | "localPort">>;
 
 export interface Peer {
   readonly host: string;
@@ -43,6 +45,8 @@ export interface ListenOptions {
 export interface ListeningPort {
   /** The number of files and sockets that the process may open. Only for a fleet, and only if the system tells it. */
   readonly descriptorsMax?: number | undefined;
+  /** Returns an IPv4 address of a host name, or rejects. Only the adapter for a real network has it. */
+  resolve?(host: string): Promise<string>;
   /** Refuses new connections. The accepted ones stay open. */
   close(): void;
 }

@@ -123,6 +123,10 @@ class PortListener implements SocketListener {
     if (fleet !== undefined) this.#limitFleet(fleet.connectionsMax, this.#listening);
   }
 
+  async resolve(host: string): Promise<string | undefined> {
+    return await this.#listening?.resolve?.(host).catch(() => undefined);
+  }
+
   #limitFleet(connectionsMax: number, { descriptorsMax = Number.POSITIVE_INFINITY }: ListeningPort): void {
     const room = Math.floor(descriptorsMax * fleetLimits.descriptorShare);
     if (room >= connectionsMax)

@@ -24,7 +24,7 @@ export function follow(
   // A refusal waits for the first call of `next`.
   const opened = opening.catch(() => undefined);
   return {
-    next: async (bytesMax) => (await opening).next(bytesMax),
+    next: async (bytesMax, admit) => (await opening).next(bytesMax, admit),
     close: () => void opened.then((reader) => reader?.close()),
   };
 }

@@ -120,7 +120,7 @@ test("in a full group, new members are refused while renewals in the same batch 
     for (const { remark } of await Promise.all(refused)) assert.match(remark, /the limit is 1/);
   }));
 
-test("a pull without a heartbeat on its connection gets the filter of its version, or else the newest", () =>
+test("a pull without a heartbeat on its connection gets the filter of its version, and never that of another member", () =>
   runGroupScenario(async ({ scenario, consumer, edges }) => {
     const tagged = (subString: string, subVersion: number) => ({
       data: { subscriptionDataSet: [{ topic: "jobs", subString, subVersion }] },
@@ -133,5 +133,27 @@ test("a pull without a heartbeat on its connection gets the filter of its versio
       (await pullFrom(a.client, "jobs", 0, { group: "Billing", filter: null, fields: { subVersion } })).bodies;
     assert.deepEqual(await pull(0), ["Old"]);
     a.moveTo(edges[1].nodeId);
-    assert.deepEqual([await pull(1), await pull(0)], [["Old"], ["New"]]);
+    assert.deepEqual([await pull(1), await pull(0)], [["Old"], ["Old", "New"]]);
+  }));
+
+test("a pull of the Go client, which has no version, gets its client's newest filter, or none that may be another's", () =>
+  runGroupScenario(async ({ scenario, consumer, edges }) => {
+    const sql = (tag: string, seconds: number) => {
+      const subscription = { subString: `TAGS = '${tag}'`, expressionType: "SQL92", subVersion: 18e17 + seconds * 1e9 };
+      return { subscriptionDataSet: [{ topic: "jobs", ...subscription }] };
+    };
+    const a = await consumer("a", { data: sql("Old", 1) }).join();
+    const [first, unknown] = [a.client, consumer("unknown").client];
+    for (const TAGS of ["Old", "New"]) await first.send("jobs", TAGS, { properties: { TAGS } });
+    const pull = async (client: typeof first) => {
+      await scenario.sleep(SECOND_MS);
+      const { code, bodies } = await pullFrom(client, "jobs", 0, { group: "Billing", filter: null });
+      return code === ResponseCode.SUCCESS ? bodies : code;
+    };
+    await consumer("b", { data: sql("Old", 2) }).join();
+    assert.deepEqual(await pull(unknown), ["Old"], "all members agree");
+    a.moveTo(edges[1].nodeId);
+    await a.heartbeat([consumerData("Billing", "jobs", sql("New", 3))]);
+    assert.deepEqual(await pull(first), ["New"], "the heartbeat of this connection is outdated");
+    assert.equal(await pull(unknown), ResponseCode.SUBSCRIPTION_NOT_LATEST);
   }));

@@ -142,6 +142,25 @@ sceneTest(
   },
 );
 
+sceneTest("waiting pulls copy a large message only as far as memory allows", async ({ scenario, filled, remoting }) => {
+  const { topic, follower } = await filled("crowded");
+  const selector = scenario.brokers[follower - 1]?.routing?.dataPlane.selector ?? assert.fail("the broker runs");
+  const select = selector.select.bind(selector);
+  let [selecting, peak] = [0, 0];
+  selector.select = (request) => {
+    peak = Math.max(peak, ++selecting);
+    return select(request).finally(() => selecting--);
+  };
+  const client = remoting(follower);
+  const waiting = numbers(100).map(() => pullFrom(client, "crowded", 0, { waitMs: 15_000 }));
+  await scenario.sleep(500);
+  peak = 0;
+  await topic.send("x".repeat(MIB - KIB));
+  for (const { code } of await Promise.all(waiting)) assert.ok(code === SUCCESS || code === PULL_RETRY_IMMEDIATELY);
+  assertBetween(peak, 1, 33);
+  assert.equal((await pullFrom(client, "crowded", 0)).next, 1, "the memory is free again");
+});
+
 sceneTest("a large message travels alone", async ({ filled, remoting }) => {
   const values = ["a", "b".repeat(3 * MIB), "c".repeat(200 * KIB), "d".repeat(200 * KIB)];
   const { follower } = await filled("large", values, { recordBytesMax: 4 * MIB });

@@ -16,7 +16,7 @@ export interface RemotingEdge {
   readonly settings: RocketmqSettings;
   /** The advertised `host:port`. */
   readonly address: string;
-  /** That address in the 8 bytes that messages and their ids have for it. */
+  /** That address in the 8 bytes that messages and their ids have for it; zeros if unknown. A lookup changes them. */
   readonly storeHost: Buffer;
   /** Aborted when the listener has stopped. */
   readonly stopped: AbortSignal;
@@ -29,6 +29,8 @@ export interface RemotingEdge {
 export interface Peer {
   /** The client's `host:port`. */
   readonly address: string;
+  /** The broker's end of the connection, in the form of `storeHost`. Undefined unless it is an IPv4 address. */
+  readonly localHost: Buffer | undefined;
   /** Those of the latest request. */
   readonly version: number;
   readonly language: string;
@@ -79,7 +81,7 @@ export interface HandlerRow {
   readonly outlivesClient?: boolean;
   /**
    * Whether an error is only logged and gets no answer, because clients would take the answer for a fact. A text limits
-   * this to the clients of one language.
+   * this to the clients of one language. A `FinalRefusal` is logged and answered.
    */
   readonly failsSilently?: boolean | "GO";
   /** Whether the request waits for messages. Such requests have a limit of their own, and delay no others. */

@@ -38,12 +38,6 @@ export function groupOfRetryTopic(topic: string): string | undefined {
   return owner?.kind === "RETRY" ? owner.group : undefined;
 }
 
-/** Returns the name by which a client reaches a topic or a group. */
-export function clientNameOf(name: string): string {
-  const owner = ownerOf(name);
-  return (owner === undefined ? name : `%${owner.kind}%${owner.group}`).replaceAll(".", "%");
-}
-
 function ownerOf(topic: string): { readonly kind: string; readonly group: string } | undefined {
   const [, kind, group = "", namespace, innerKind, innerGroup] = OF_GROUP_IN_QUIRE.exec(topic) ?? [];
   if (kind !== undefined) return { kind, group };

@@ -12,6 +12,9 @@ export class RemotingRefusal extends QuireError {
   }
 }
 
+/** A refusal that no repetition of the request changes. It is answered even if other failures are not. */
+export class FinalRefusal extends RemotingRefusal {}
+
 const BY_REASON: Partial<Record<Reason, ResponseCode>> = {
   TOPIC_NOT_FOUND: ResponseCode.TOPIC_NOT_EXIST,
   GROUP_NOT_FOUND: ResponseCode.SUBSCRIPTION_GROUP_NOT_EXIST,

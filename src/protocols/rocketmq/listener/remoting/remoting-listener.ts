@@ -10,6 +10,7 @@ import { createEdge } from "./create-edge.js";
 import { handlers } from "./handlers.js";
 import { Reports } from "./reports.js";
 import { Session } from "./session.js";
+import { resolveStoreHost } from "./store-host.js";
 
 /** Twice the largest frame. */
 const STRANGERS_BYTES_MAX = 32 * MIB;
@@ -29,7 +30,10 @@ export function remotingListener(
     accept: (accepted) => new Session(parts, { ...accepted, ...budgets }).connection,
   });
   return {
-    start: () => listener.start(),
+    async start() {
+      await listener.start();
+      resolveStoreHost(edge, routing.clock, (host) => listener.resolve(host));
+    },
     async stop(graceMs) {
       await listener.stop(graceMs);
       stopped.abort(stopping());

@@ -40,7 +40,8 @@ export const sendMessage: Handler = (edge, command, call, peer) => {
   try {
     const send = readSend(command, peer.address);
     const own = isBatch(command) ? undefined : retrySendOf(send.topic);
-    const admitted = own === undefined ? admit(sending, send.topic) : call.require(toUse("write", send.topic, call));
+    const admitted =
+      own === undefined ? admit(sending, send.topic) : call.require(toUse(edge, "write", send.topic, call));
     const body = admitted?.then(() => bodyOf(sending, send)) ?? bodyOf(sending, send);
     if (!(body instanceof Promise)) return begin(sending, send, body, own);
     // The object keeps the promise from waiting for the answer.

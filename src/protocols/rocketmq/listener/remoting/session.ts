@@ -9,7 +9,8 @@ import { type Answer, type Fields, RequestCode, ResponseCode } from "./command.j
 import { Connection, type ConnectionOptions, type Running } from "./connection.js";
 import type { HandlerRow, Peer, RemotingEdge } from "./edge.js";
 import { decodeFrame, encodeFrame, type Frame, FrameFlag, type HeaderForm } from "./frame.js";
-import { RemotingRefusal, refusalOf } from "./refusal.js";
+import { hostBytesOf } from "./host-bytes.js";
+import { FinalRefusal, RemotingRefusal, refusalOf } from "./refusal.js";
 import type { Reports } from "./reports.js";
 import { SignedLogin } from "./signed-login.js";
 import { unsupported } from "./unsupported.js";
@@ -32,6 +33,7 @@ export interface SessionParts {
 /** The requests of one connection: their login, their quota, their handler and their answer. */
 export class Session implements Peer {
   readonly connection: Connection;
+  readonly localHost: Buffer | undefined;
   version = 0;
   language = "";
   clientId = "";
@@ -43,6 +45,8 @@ export class Session implements Peer {
   #opaque = 0;
 
   constructor(parts: SessionParts, options: Omit<ConnectionOptions, "start">) {
+    const { localAddress = "", localPort } = options.socket;
+    this.localHost = hostBytesOf(`${localAddress.replace(/^::ffff:/, "")}:${localPort}`);
     this.#parts = parts;
     this.#client = options.session;
     this.#login = new SignedLogin(options.session.login);
@@ -143,7 +147,7 @@ export class Session implements Peer {
     const isSilent = row.failsSilently === true || row.failsSilently === frame.language;
     if (error.cause instanceof InvariantError) this.close(error);
     reports.log(hostOf(this.address), row.name, error, frame.isOneWay || isSilent || row === unsupported);
-    if (isSilent) reports.count(row.name, refusal.code);
+    if (isSilent && !(error instanceof FinalRefusal)) reports.count(row.name, refusal.code);
     else this.#answer(frame, row, refusal);
     this.connection.finish(running);
   }

@@ -35,6 +35,14 @@ export interface TopicSelection {
   readonly filter?: RecordMatcher | undefined;
 }
 
+/**
+ * Calls `take` once, when the caller has memory for a selection, and returns its result. That shares its batches with
+ * other readers, and the selection then copies from them.
+ */
+export type AdmitRead = (
+  take: (bytesMax: number) => FollowedBatches | undefined,
+) => Promise<FollowedBatches | undefined>;
+
 export const toRead = (topic: string): Permission[] => [{ operation: "read", resource: "topic", name: topic }];
 
 export const topicReplaced = (topic: string): QuireError =>
@@ -110,16 +118,25 @@ export class TopicReader {
    * @throws QuireError PERMISSION_DENIED, TOPIC_NOT_FOUND, OFFSET_OUT_OF_RANGE, CORRUPT_BATCH; LEADER_UNKNOWN if this
    *   broker is cut off; CANCELLED after `close`
    */
-  async next(bytesMax: number): Promise<FollowedBatches> {
+  async next(bytesMax: number, admit?: AdmitRead): Promise<FollowedBatches> {
     try {
       for (;;) {
         this.signal.throwIfAborted();
-        const portionBytes = Math.min(bytesMax, this.#outflow.bytesMax);
-        const read = !this.#turns.isIdle && this.#outflow.isOpen() ? this.#turns.take(portionBytes) : undefined;
+        if (!this.#mayTake()) {
+          await this.#sleep();
+          continue;
+        }
+        let portionBytes = Math.min(bytesMax, this.#outflow.bytesMax);
+        const read =
+          admit === undefined
+            ? this.#turns.take(portionBytes)
+            : await admit((admittedBytes) => {
+                portionBytes = Math.min(portionBytes, admittedBytes);
+                return !this.signal.aborted && this.#mayTake() ? this.#turns.take(portionBytes) : undefined;
+              });
         const { filter } = this.#selection;
         if (read !== undefined)
           return this.#charge(filter === undefined ? read : await this.#select(read, filter, portionBytes));
-        await this.#sleep();
       }
     } catch (thrown) {
       this.#end(toQuireError(thrown));
@@ -129,6 +146,10 @@ export class TopicReader {
 
   close(): void {
     this.#end(new QuireError("CANCELLED", "the reader is closed"));
+  }
+
+  #mayTake(): boolean {
+    return !this.#turns.isIdle && this.#outflow.isOpen();
   }
 
   async #select(read: FollowedBatches, matcher: RecordMatcher, bytesMax: number): Promise<FollowedBatches> {

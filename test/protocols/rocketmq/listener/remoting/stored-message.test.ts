@@ -6,11 +6,7 @@ import { RocketmqHeader } from "../../../../../src/protocols/rocketmq/listener/h
 import { messageOf } from "../../../../../src/protocols/rocketmq/listener/message-record.js";
 import { deadLetterTopicOf as grpcDeadLetterTopicOf } from "../../../../../src/protocols/rocketmq/listener/names.js";
 import type { ReadRecord } from "../../../../../src/protocols/rocketmq/listener/record-headers.js";
-import {
-  clientNameOf,
-  groupOfRetryTopic,
-  topicOf,
-} from "../../../../../src/protocols/rocketmq/listener/remoting/names.js";
+import { groupOfRetryTopic, topicOf } from "../../../../../src/protocols/rocketmq/listener/remoting/names.js";
 import { placeOf, positionOf } from "../../../../../src/protocols/rocketmq/listener/remoting/position.js";
 import { recordOf } from "../../../../../src/protocols/rocketmq/listener/remoting/sent-message.js";
 import {
@@ -111,7 +107,6 @@ test("the namespace comes first in the topics of a group, as for gRPC clients", 
   const given = ["a%b", "%RETRY%G", "%RETRY%ns%G", "%DLQ%ns%G%x"];
   const names = given.map(topicOf);
   assert.deepEqual(names, ["a.b", "RETRY.G", "ns.RETRY.G", "ns.DLQ.G.x"]);
-  assert.deepEqual(names.map(clientNameOf), given);
   assert.deepEqual(names.map(groupOfRetryTopic), [undefined, "G", "ns.G", undefined]);
   assert.equal(topicOf("%DLQ%ns%G"), grpcDeadLetterTopicOf({ name: "G", resourceNamespace: "ns" } as never));
 });

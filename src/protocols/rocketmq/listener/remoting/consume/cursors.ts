@@ -3,15 +3,14 @@ import { onAbort } from "../../../../../base/on-abort.js";
 import type { Clock, Timer } from "../../../../../base/ports.js";
 import type { Peer } from "../edge.js";
 import { pullLimits } from "./pull-limits.js";
-import type { QueueCursor } from "./queue-cursor.js";
+import { type ConnectionMemory, PullMemory } from "./pull-memory.js";
+import type { QueueCursor, Room } from "./queue-cursor.js";
 
 export type KeptCursor = Pick<QueueCursor, "heldBytes" | "onRead" | "close">;
 
 /** The place of one cursor. It belongs to a pull from `take` to `release`. */
-export interface Slot<Cursor> {
+export interface Slot<Cursor> extends Room {
   cursor: Cursor | undefined;
-  /** What the cursor may read at once now. */
-  portionBytes(): number;
   release(): void;
 }
 
@@ -32,6 +31,7 @@ interface Account<Cursor> {
 }
 
 interface Connection<Cursor> extends Account<Cursor> {
+  readonly memory: ConnectionMemory;
   readonly byKey: Map<string, Idle<Cursor>>;
 }
 
@@ -42,6 +42,7 @@ interface Connection<Cursor> extends Account<Cursor> {
 export class Cursors<Cursor extends KeptCursor = QueueCursor> {
   readonly #clock: Clock;
   readonly #broker: Account<Cursor> = { limits: pullLimits.broker, idle: new Set(), pulls: 0, bytes: 0 };
+  readonly #memory = new PullMemory();
   #sweeps: Timer | undefined;
 
   constructor(clock: Clock) {
@@ -58,15 +59,21 @@ export class Cursors<Cursor extends KeptCursor = QueueCursor> {
     if (idle !== undefined) this.#remove(idle);
     for (const account of accounts) account.pulls += 1;
     this.#trim(connection);
+    const { memory } = connection;
+    const charge = memory.newCharge();
+    charge(idle?.cursor.heldBytes ?? 0);
     const slot: Slot<Cursor> = {
       cursor: idle?.cursor,
+      memory,
+      charge,
       portionBytes: () => {
-        const free = Math.min(...accounts.map(({ limits, bytes }) => limits.bytes - bytes));
+        const free = Math.min(freeBytesOf(connection, memory), freeBytesOf(this.#broker, this.#memory));
         return Math.max(pullLimits.portionBytesMin, Math.min(Math.floor(free / 16), pullLimits.portionBytesMax));
       },
       release: () => {
         for (const account of accounts) account.pulls -= 1;
         if (slot.cursor !== undefined) this.#keep(connection, key, slot.cursor);
+        charge(0);
       },
     };
     return slot;
@@ -74,7 +81,8 @@ export class Cursors<Cursor extends KeptCursor = QueueCursor> {
 
   readonly #connect = ({ closed }: Peer): Connection<Cursor> => {
     const { connection: limits } = pullLimits;
-    const connection: Connection<Cursor> = { limits, idle: new Set(), byKey: new Map(), pulls: 0, bytes: 0 };
+    const memory = this.#memory.connect();
+    const connection: Connection<Cursor> = { limits, memory, idle: new Set(), byKey: new Map(), pulls: 0, bytes: 0 };
     onAbort(closed, () => {
       for (const idle of connection.idle) this.#end(idle);
     });
@@ -134,6 +142,9 @@ export class Cursors<Cursor extends KeptCursor = QueueCursor> {
     this.#broker.idle.delete(idle);
   }
 }
+
+const freeBytesOf = <Cursor>({ limits, bytes }: Account<Cursor>, running: { readonly bytes: number }): number =>
+  limits.bytes - bytes - running.bytes;
 
 const tooManyPulls = (where: string, pulls: number): QuireError =>
   new QuireError("THROTTLED", `${pulls} pulls are in progress on this ${where}, which is the limit; try again later`, {

@@ -11,14 +11,14 @@ import { RocketmqHeader } from "../../headers.js";
 import { ResponseCode } from "../command.js";
 import type { Handler, RemotingEdge } from "../edge.js";
 import { integerIn, textIn } from "../fields.js";
-import { clientNameOf, deadLetterTopicOf, groupOf, groupOfRetryTopic, retryTopicOf, topicOf } from "../names.js";
+import { deadLetterTopicOf, groupOf, groupOfRetryTopic, retryTopicOf, topicOf } from "../names.js";
 import { type Place, placeOf, positionOf } from "../position.js";
 import { Property } from "../properties.js";
-import { RemotingRefusal } from "../refusal.js";
+import { FinalRefusal } from "../refusal.js";
 import { recordOf, type SpecialSend, sendAnswer } from "../sent-message.js";
 import { sentMessageOf, withoutSeparators } from "../stored-message.js";
 import { deadLetter, type Failure, headerOf, retryRecord, sourceTopicOf, validTopic } from "./failed-record.js";
-import { findRecord } from "./queue-reads.js";
+import { findKnownRecord, type QueueRecord } from "./queue-reads.js";
 import { ensureDeadLetterTopic, ensureRetryTopic, toRead, toReadSource, toUse, withImplied } from "./retry-topics.js";
 
 /** RocketMQ's defaults. The first retry has level 3, and each further one the next level. */
@@ -29,24 +29,27 @@ const FIRST_LEVEL = 3;
 export const sendBack: Handler = async (edge, command, call) => {
   const group = groupOf(textIn(command, "group"));
   const place = placeOf(textIn(command, "offset"));
-  const topic = place.isRetry ? retryTopicOf(group) : topicOf(textIn(command, "originTopic"));
+  const originTopic = place.isRetry ? undefined : textIn(command, "originTopic");
+  const topic = originTopic === undefined ? retryTopicOf(group) : topicOf(originTopic);
   const meantId = textIn(command, "originMsgId");
   const level = integerIn(command, "delayLevel", 0);
   const retriesMax = integerIn(command, "maxReconsumeTimes", RETRIES_MAX);
-  await call.require(toRead(group, topic));
+  await call.require(toRead(edge, group, topic));
   const isRetry = groupOfRetryTopic(topic) === group;
   const at = { topic, partition: place.partition, offset: place.offset };
-  const record = await findRecord(edge.routing, at, call);
-  if (record?.offset !== at.offset) throw notStored(at, meantId);
+  // A topic that was deleted and created again has other messages at the same offsets.
+  const isMeant = (record: QueueRecord): boolean =>
+    isOffsetIdOf(place, meantId) ||
+    meantId === withoutSeparators(sentMessageOf(record, at).properties.get(Property.id) ?? "");
+  const record = await findKnownRecord(edge.routing, at, call, isMeant);
+  if (record === undefined) throw notStored(at, meantId);
   const { properties, reconsumeTimes } = sentMessageOf(record, at);
   const id = properties.get(Property.id) ?? "";
-  // A topic that was deleted and created again has other messages at the same offsets.
-  if (meantId !== withoutSeparators(id) && !isOffsetIdOf(place, meantId)) throw notStored(at, meantId);
-  if (isRetry) await call.require(toReadSource(call, topic, sourceTopicOf(record)));
+  if (isRetry) await call.require([...toRead(edge, group, topic), ...toReadSource(call, topic, sourceTopicOf(record))]);
   const failure: Failure = {
     group,
     // Only a retry is trusted with its source, because permissions depend on it and any producer can set properties.
-    clientTopic: isRetry ? headerOf(record, Property.retryTopic) : clientNameOf(topic),
+    clientTopic: isRetry ? headerOf(record, Property.retryTopic) : originTopic,
     place: isRetry ? headerOf(record, RocketmqHeader.retryOf) : `${at.partition}:${at.offset}:${record.timestampMs}`,
     id,
     originId: properties.get(Property.originId) ?? id,
@@ -65,10 +68,10 @@ export const sendBack: Handler = async (edge, command, call) => {
 const isOffsetIdOf = (place: Place, id: string): boolean =>
   /^[0-9A-F]{32}$/.test(id) && BigInt(`0x${id.slice(16)}`) === positionOf(place);
 
-const notStored = ({ topic, partition, offset }: Place & { readonly topic: string }, id: string): RemotingRefusal =>
-  new RemotingRefusal(
+const notStored = ({ topic, partition, offset }: Place & { readonly topic: string }, id: string): FinalRefusal =>
+  new FinalRefusal(
     ResponseCode.SYSTEM_ERROR,
-    `${topic}/${partition} no longer has the message ${shown(id)} at offset ${offset}; send it to the retry topic`,
+    `${topic}/${partition} no longer has the message ${shown(id)} at offset ${offset}; a Java client retries its own copy, and a Go client drops it`,
   );
 
 /**
@@ -83,7 +86,7 @@ export function retrySendOf(topic: string): SpecialSend | undefined {
     const { properties, reconsumeTimes } = message;
     const clientTopic = properties.get(Property.retryTopic);
     // A message from a topic that the group may not read would hold up its other retries.
-    await call.require([...toUse("write", topic, call), ...toReadSource(call, topic, validTopic(clientTopic))]);
+    await call.require([...toUse(edge, "write", topic, call), ...toReadSource(call, topic, validTopic(clientTopic))]);
     const failure: Failure = {
       group,
       clientTopic,
@@ -116,7 +119,7 @@ interface Retry {
 async function retryLater(edge: RemotingEdge, { group, record, level, id }: Retry, call: SessionCall): Promise<Place> {
   const { routing, settings } = edge;
   const { name: topic } = await ensureRetryTopic(edge, group, call);
-  const asGroup = withImplied(call, topic);
+  const asGroup = withImplied(edge, call, { group, topic });
   if (level <= 0) return await writeOne(edge, topic, record, asGroup);
   const delayMs = delayOfLevel(settings.delayLevels, level);
   const dueMs = routing.time.now().latestMs + delayMs;
@@ -125,7 +128,7 @@ async function retryLater(edge: RemotingEdge, { group, record, level, id }: Retr
 
 async function bury(edge: RemotingEdge, group: string, letter: PlainRecord, call: SessionCall): Promise<Place> {
   const topic = deadLetterTopicOf(group);
-  const asGroup = withImplied(call, topic);
+  const asGroup = withImplied(edge, call, { group, topic });
   await asGroup.require([onTopic("write", topic)]);
   await ensureDeadLetterTopic(edge, group, call);
   return await writeOne(edge, topic, letter, asGroup);

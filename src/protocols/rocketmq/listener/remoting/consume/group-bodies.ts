@@ -72,8 +72,8 @@ function subscriptionFrom(json: Json): Subscription {
     topic: topicOf(textOf(json, "topic")),
     type: expressionType === "SQL92" ? "SQL92" : "TAG",
     expression: typeof subString === "string" ? subString : "*",
-    // Like the field of a pull. The Go client counts nanoseconds.
-    version: typeof subVersion === "number" ? Math.max(0, Math.min(subVersion, Number.MAX_SAFE_INTEGER)) : 0,
+    // The Go client counts nanoseconds, which exceed the safe integers. Rounding keeps their order.
+    version: typeof subVersion === "number" ? Math.max(0, Math.min(subVersion, 2 ** 63)) : 0,
   };
 }
 

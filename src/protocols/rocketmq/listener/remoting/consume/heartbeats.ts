@@ -36,7 +36,10 @@ export const heartbeat: Handler = async (edge, command, call, peer) => {
     const consumer = consumerFrom(data);
     const details = detailsOf(consumer);
     const subscribed = consumer.subscriptions.map(({ topic }) => topic);
-    const allowed = call.require([onGroup("read", group), ...subscribed.flatMap((topic) => toRead(group, topic))]);
+    const allowed = call.require([
+      onGroup("read", group),
+      ...subscribed.flatMap((topic) => toRead(edge, group, topic)),
+    ]);
     // Without a wait, the heartbeat is noted before the connection's next request starts.
     if (allowed !== undefined) await allowed;
     const topics = consumer.kind === "broadcast" ? [] : subscribed;

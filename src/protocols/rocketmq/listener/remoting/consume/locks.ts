@@ -4,7 +4,7 @@ import { onGroup } from "../../../../../server/routing/needs.js";
 import type { SessionCall } from "../../../../../server/security/session-call.js";
 import type { LockRequest } from "../../../service/groups/group-request.js";
 import type { Command } from "../command.js";
-import type { Handler } from "../edge.js";
+import type { Handler, RemotingEdge } from "../edge.js";
 import { jsonBody, jsonIn } from "../fields.js";
 import { groupOf, topicOf } from "../names.js";
 import { askCoordinator } from "./ask-coordinator.js";
@@ -15,7 +15,7 @@ import { toRead } from "./retry-topics.js";
 /** Takes and renews locks. */
 export const lockQueues: Handler = async (edge, command, call, peer) => {
   const connection = groupConnectionOf(edge, peer);
-  const { group, asked, request } = await checked(connection, command, call);
+  const { group, asked, request } = await checked(edge, connection, command, call);
   connection.noteLock(group);
   const { locked } = await askCoordinator(edge.routing, group, { ...request, type: "lock" });
   return { body: jsonBody({ lockOKMQSet: locked.map((at) => asked[at]) }) };
@@ -24,7 +24,7 @@ export const lockQueues: Handler = async (edge, command, call, peer) => {
 /** Writes the connection's offsets first, so that the next owner continues after them. */
 export const unlockQueues: Handler = async (edge, command, call, peer) => {
   const connection = groupConnectionOf(edge, peer);
-  const { group, request } = await checked(connection, command, call);
+  const { group, request } = await checked(edge, connection, command, call);
   connection.noteLock(group);
   await connection.offsets.flushQueues(request.queues.map((queue) => ({ ...queue, group })));
   await askCoordinator(edge.routing, group, { ...request, type: "unlock" });
@@ -32,6 +32,7 @@ export const unlockQueues: Handler = async (edge, command, call, peer) => {
 };
 
 async function checked(
+  edge: RemotingEdge,
   connection: GroupConnection,
   command: Command,
   call: SessionCall,
@@ -42,6 +43,6 @@ async function checked(
   const queues = asked.map(({ topic, queueId }) => ({ topic: topicOf(topic), partition: queueId }));
   const client = connection.identify(call, clientIdOf(json, "clientId"));
   const topics = [...new Set(queues.map(({ topic }) => topic))];
-  await call.require([onGroup("read", group), ...topics.flatMap((topic) => toRead(group, topic))]);
+  await call.require([onGroup("read", group), ...topics.flatMap((topic) => toRead(edge, group, topic))]);
   return { group, asked, request: { ...client, queues, sequence: command.opaque } };
 }

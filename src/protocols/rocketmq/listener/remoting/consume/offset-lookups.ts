@@ -15,9 +15,10 @@ type Lookup = (routing: Routing, at: TopicPartition, call: SessionCall, command:
 /** @param ofEmpty the answer for a retry topic that does not exist yet */
 const answering =
   (field: string, ofEmpty: number, lookUp: Lookup): Handler =>
-  async ({ routing }, command, call) => {
+  async (edge, command, call) => {
+    const { routing } = edge;
     const at = { topic: topicOf(textIn(command, "topic")), partition: integerIn(command, "queueId") };
-    await call.require(toUse("describe", at.topic, call));
+    await call.require(toUse(edge, "describe", at.topic, call));
     if (groupOfRetryTopic(at.topic) !== undefined && routing.view.topic(at.topic) === undefined)
       return { fields: { [field]: ofEmpty } };
     await findQueue(routing, at, call);

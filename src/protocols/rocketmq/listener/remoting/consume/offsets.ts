@@ -24,7 +24,7 @@ const ATTEMPTS_MAX = 5;
 export const updateOffset: Handler = async (edge, command, call, peer) => {
   const at = queueIn(command);
   const offset = toOffset(naturalIn(command, "commitOffset"));
-  const allowed = call.require(toRead(at.group, at.topic));
+  const allowed = call.require(toRead(edge, at.group, at.topic));
   // Without a wait, the update is noted before the connection's next request starts.
   if (allowed !== undefined) await allowed;
   const outcome = groupConnectionOf(edge, peer).offsets.update(at, offset);
@@ -41,7 +41,7 @@ export function commitInPull(edge: RemotingEdge, peer: Peer, at: GroupQueue & { 
 /** A failure gets no answer. Clients 4.x take every error for "no offset", and then skip to the end of the queue. */
 export const queryOffset: Handler = async (edge, command, call, peer) => {
   const at = queueIn(command);
-  await call.require(toRead(at.group, at.topic));
+  await call.require(toRead(edge, at.group, at.topic));
   await groupConnectionOf(edge, peer).offsets.flushQueues([at]);
   const mayStart = command.fields["setZeroIfNotFound"] !== "false";
   for (let attempt = 1; ; attempt++) {

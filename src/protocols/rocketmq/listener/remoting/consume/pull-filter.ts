@@ -12,7 +12,7 @@ import { jsonIn } from "../fields.js";
 import { RemotingRefusal } from "../refusal.js";
 import type { PullRequest } from "./pull-request.js";
 import { EVERYTHING } from "./queue-reads.js";
-import { subscriptionOf } from "./subscriptions.js";
+import { subscriptionsOf } from "./subscriptions.js";
 
 const TAG = "TAG";
 const TYPES: ReadonlyMap<string, FilterType> = new Map([
@@ -24,7 +24,7 @@ const matchers = new WeakMap<Filter, RecordMatcher>();
 
 /**
  * Returns the filter that the pull names, or else that of the heartbeat. A skipped message never returns, so a filter
- * that may be outdated is not used.
+ * that may be outdated, or that of another member, is not used.
  *
  * @throws RemotingRefusal SUBSCRIPTION_PARSE_FAILED, SUBSCRIPTION_NOT_EXIST, SUBSCRIPTION_NOT_LATEST
  */
@@ -32,13 +32,19 @@ export function filterOfPull(edge: RemotingEdge, peer: Peer, request: PullReques
   const { group, topic, version, expression, expressionType } = request;
   if (request.isRetry) return EVERYTHING;
   if (expression !== undefined) return matcherOf(expressionType, expression);
-  const known = subscriptionOf(edge, peer, { group, topic, version });
-  if (known !== undefined && known.version >= version) return matcherOf(known.type, known.expression);
+  const known = subscriptionsOf(edge, peer, { group, topic, version });
+  const current = known.find((subscription) => subscription.version >= version);
+  if (
+    current !== undefined &&
+    known.every((each) => each.type === current.type && each.expression === current.expression)
+  )
+    return matcherOf(current.type, current.expression);
   // Each rebalance raises the version, and a refusal would pause the queue for 3 s. Clients check tags again, because
   // RocketMQ compares only their hashes. The Go client sends no version, and calls every filter a tag filter.
-  if (expressionType === TAG && version > 0) return EVERYTHING;
+  const hasTags = version > 0 ? expressionType === TAG : known.length > 0 && known.every(({ type }) => type === TAG);
+  if (hasTags) return EVERYTHING;
   throw new RemotingRefusal(
-    known === undefined ? ResponseCode.SUBSCRIPTION_NOT_EXIST : ResponseCode.SUBSCRIPTION_NOT_LATEST,
+    known.length === 0 ? ResponseCode.SUBSCRIPTION_NOT_EXIST : ResponseCode.SUBSCRIPTION_NOT_LATEST,
     `no heartbeat has told the present filter of group ${group} for ${topic} yet; pull again after the next one`,
   );
 }

@@ -22,7 +22,7 @@ export const pullLimits = {
   /** What a cursor reads at once. It reads less when memory is short. */
   portionBytesMax: MIB,
   portionBytesMin: 16 * KIB,
-  /** The cursors, and the records that they hold between two pulls. */
+  /** The cursors, and the records that they hold between two pulls. Running pulls may hold as many bytes again. */
   connection: { cursors: 10_000, bytes: 32 * MIB },
   broker: { cursors: 50_000, bytes: 128 * MIB },
   /** Above this number in the cluster, a retry topic needs a rule that allows its creation. */

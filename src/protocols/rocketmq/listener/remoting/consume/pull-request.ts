@@ -48,6 +48,7 @@ export function pullRequestOf(command: Command): PullRequest {
     commitOffset: commitOffset >= 0 ? commitOffset : undefined,
     expression: flags & Flag.hasExpression ? (fields["subscription"] ?? "") : undefined,
     expressionType: fields["expressionType"] || "TAG",
-    version: integerIn(command, "subVersion", 0),
+    // Rounded like that of a heartbeat, not limited to the safe integers.
+    version: integerIn(command, "subVersion", 0) > 0 ? Number(fields["subVersion"]) : 0,
   };
 }

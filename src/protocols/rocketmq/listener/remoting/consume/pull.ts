@@ -3,13 +3,13 @@ import { countdown } from "../../../../../base/call-context.js";
 import type { QuireError } from "../../../../../base/errors.js";
 import type { RecordMatcher } from "../../../../../base/filters/compile-filter.js";
 import { metricsOf } from "../../../../../base/metrics/metrics-of.js";
-import { metadataBehind } from "../../../../../base/refusals.js";
 import { awaitView } from "../../../../../server/routing/await-view.js";
 import type { SessionCall } from "../../../../../server/security/session-call.js";
 import { rocketmqMetrics } from "../../../model/rocketmq-metrics.js";
 import { RocketmqHeader } from "../../headers.js";
 import { type Answer, ResponseCode } from "../command.js";
 import type { Handler, Peer, RemotingEdge } from "../edge.js";
+import { storeHostFor } from "../store-host.js";
 import { storedMessage } from "../stored-message.js";
 import type { Slot } from "./cursors.js";
 import { sourceTopicOf } from "./failed-record.js";
@@ -18,7 +18,7 @@ import { filterOfPull, isSameMatcher } from "./pull-filter.js";
 import { pullLimits } from "./pull-limits.js";
 import { type PullRequest, pullRequestOf } from "./pull-request.js";
 import { QueueCursor } from "./queue-cursor.js";
-import { EVERYTHING, findQueue, offsetAt, ownCallFor } from "./queue-reads.js";
+import { confirmTopic, EVERYTHING, findQueue, offsetAt } from "./queue-reads.js";
 import { hasRule, toRead, toReadSource, withImplied } from "./retry-topics.js";
 
 interface Pull {
@@ -45,7 +45,7 @@ export const pull: Handler = async (edge, command, call, peer) => {
   const request = pullRequestOf(command);
   const { group, topic, partition } = request;
   const waitMs = countdown(edge.routing.clock, request.waitMs);
-  await call.require(toRead(group, topic));
+  await call.require(toRead(edge, group, topic));
   const slot = edge.cursors.take(peer, `${call.caller.principal} ${group} ${topic} ${partition}`);
   try {
     return await answerPull({ edge, request, call, peer, slot, waitMs });
@@ -73,7 +73,7 @@ async function answerPull(pull: Pull): Promise<Answer> {
     cursor.latest = Math.max(cursor.latest, await offsetAt(edge.routing, request, { kind: "latest" }, call));
   const messages = await awaitMessages(pull, cursor);
   // The rules and the subscription may have changed during the wait.
-  await call.require(toRead(group, topic));
+  await call.require(toRead(edge, group, topic));
   if (filter !== EVERYTHING && !isSameMatcher(filter, filterOfPull(edge, peer, request)))
     return answerOf(ResponseCode.PULL_RETRY_IMMEDIATELY, offset, cursor);
   cursor.refreshEarliest(call);
@@ -114,9 +114,11 @@ async function open(pull: Pull, filter: RecordMatcher): Promise<QueueCursor | An
   const former = slot.cursor;
   const isOfDeletedTopic = former?.isAt(offset) === true && former.start.topicId !== topicId && offset > earliest;
   const isMoved = offset < earliest || offset > latest || isOfDeletedTopic;
-  if (isMoved) await confirmTopic(pull, topicId);
+  // A moved consumer discards its position, so the range must not be that of a topic which was replaced since.
+  if (isMoved) await confirmTopic(routing, { topic, topicId }, call);
   former?.close();
   slot.cursor = undefined;
+  slot.charge(0);
   if (isMoved) {
     // A queue that still begins at 0 is probably a new one, whose messages the consumer has not seen.
     const next = offset > latest && earliest > 0 && !isOfDeletedTopic ? latest : earliest;
@@ -124,15 +126,8 @@ async function open(pull: Pull, filter: RecordMatcher): Promise<QueueCursor | An
   }
   const lasting = peer.openCall("Pull", call.signal);
   const start = { topic, topicId, partition, filter, offset, earliest, latest };
-  slot.cursor = new QueueCursor(routing, start, request.isRetry ? withImplied(lasting, topic) : lasting);
+  slot.cursor = new QueueCursor(routing, start, request.isRetry ? withImplied(edge, lasting, request) : lasting);
   return slot.cursor;
-}
-
-/** A moved consumer discards its position, so the range must not be that of a topic which was replaced since. */
-async function confirmTopic({ edge, request: { topic }, call }: Pull, topicId: string): Promise<void> {
-  const { view, topicLookup } = edge.routing;
-  const isConfirmed = (await topicLookup.checkMissing([topic], ownCallFor(call))) || view.controller === view.self;
-  if (!isConfirmed || view.topic(topic)?.topicId !== topicId) throw metadataBehind(view.self, topic);
 }
 
 /**
@@ -158,7 +153,7 @@ async function awaitMessages(pull: Pull, cursor: QueueCursor): Promise<Buffer[]>
     if (messages.length > 0) fillMs ??= countdown(clock, pullLimits.fillMs);
     const restMs = Math.min(waitMs(), (fillMs ?? progressMs ?? waitMs)());
     if (restMs <= 0) return messages;
-    await cursor.read({ bytesMax: slot.portionBytes(), waitMs: Math.ceil(restMs) });
+    await cursor.read(slot, Math.ceil(restMs));
   }
 }
 
@@ -168,7 +163,7 @@ async function awaitMessages(pull: Pull, cursor: QueueCursor): Promise<Buffer[]>
  */
 async function takeMessages({ edge, request, call, peer }: Pull, cursor: QueueCursor, taken: Taken): Promise<void> {
   const { topic, clientTopic, partition, isRetry, messagesMax, bytesMax } = request;
-  const { storeHost } = edge;
+  const storeHost = storeHostFor(edge, peer);
   const checksSources = isRetry && call.permissions !== undefined;
   const { messages } = taken;
   for (let count = 0; count < pullLimits.messages && messages.length < messagesMax; count++) {

@@ -6,9 +6,11 @@ import type { TopicPartition } from "../../../../../core/cluster/view.js";
 import type { Routing } from "../../../../../server/routing/routing.js";
 import type { FollowedBatches } from "../../../../../server/routing/streams/follow/feed-reader.js";
 import { bodyBytesOf } from "../../../../../server/routing/streams/follow/partition-read.js";
+import type { AdmitRead } from "../../../../../server/routing/streams/follow/topic-reader.js";
 import { follow } from "../../../../../server/routing/streams/follow.js";
 import type { SessionCall } from "../../../../../server/security/session-call.js";
 import { pullLimits } from "./pull-limits.js";
+import type { Charge, ConnectionMemory } from "./pull-memory.js";
 import { offsetAt, type QueueRecord, recordsOf } from "./queue-reads.js";
 
 export interface CursorStart extends TopicPartition {
@@ -17,6 +19,15 @@ export interface CursorStart extends TopicPartition {
   readonly offset: number;
   readonly earliest: number;
   readonly latest: number;
+}
+
+/** The memory of the pull that uses a cursor. */
+export interface Room {
+  readonly memory: ConnectionMemory;
+  /** Counts the records of the cursor until the pull ends. */
+  readonly charge: Charge;
+  /** What the cursor may read at once now. */
+  portionBytes(): number;
 }
 
 /**
@@ -82,11 +93,13 @@ export class QueueCursor {
   }
 
   /** Resolves when a read has ended, with or without records, or after `waitMs`. Only if there is no `next`. */
-  read({ bytesMax, waitMs }: { readonly bytesMax: number; readonly waitMs: number }): Promise<void> {
-    if (!this.#isReading) void this.#read(bytesMax);
+  read(room: Room, waitMs: number): Promise<void> {
+    room.charge(0);
+    if (!this.#isReading) void this.#read(room);
     return new Promise((resolve) => {
       const timer = this.#routing.clock.after(waitMs, resolve);
       this.onRead = () => {
+        room.charge(this.heldBytes);
         timer.cancel();
         resolve();
       };
@@ -109,15 +122,24 @@ export class QueueCursor {
     this.#reader.close();
   }
 
-  async #read(bytesMax: number): Promise<void> {
+  /** Memory is taken only when records have arrived, because thousands of reads may wait for the same one. */
+  async #read({ memory, portionBytes }: Room): Promise<void> {
+    const charge = memory.newCharge();
+    const admit: AdmitRead = (take) =>
+      memory.whenFree(() => {
+        const read = take(portionBytes());
+        if (read !== undefined) charge(plainBytesOf(read));
+        return read;
+      });
     this.#isReading = true;
     try {
-      this.#hold(await this.#reader.next(bytesMax));
+      this.#hold(await this.#reader.next(pullLimits.portionBytesMax, admit));
     } catch (thrown) {
       this.failure = toQuireError(thrown);
     }
     this.#isReading = false;
     this.onRead();
+    charge(0);
   }
 
   #hold({ batches, nextOffset, readableOffset }: FollowedBatches): void {
@@ -127,4 +149,11 @@ export class QueueCursor {
     this.#readTo = nextOffset;
     this.latest = Math.max(this.latest, readableOffset, nextOffset);
   }
+}
+
+/** The most that a selection copies from a read. A Kafka batch need not tell its uncompressed size. */
+function plainBytesOf({ batches }: FollowedBatches): number {
+  let bytes = 0;
+  for (const { body, uncompressedBytes } of batches) bytes += Math.max(body.length, uncompressedBytes);
+  return batches.some(({ isKafkaBatch }) => isKafkaBatch) ? Math.max(bytes, pullLimits.portionBytesMax) : bytes;
 }

@@ -1,9 +1,9 @@
 /** Single reads of a queue. They are the broker's own, so their callers check permissions and charge quotas. */
 import { type CallContext, ownCall } from "../../../../../base/call-context.js";
-import { QuireError } from "../../../../../base/errors.js";
+import { QuireError, toQuireError } from "../../../../../base/errors.js";
 import { compileFilter } from "../../../../../base/filters/compile-filter.js";
 import { offset } from "../../../../../base/ids.js";
-import { partitionNotFound, topicNotFound } from "../../../../../base/refusals.js";
+import { metadataBehind, partitionNotFound, topicNotFound } from "../../../../../base/refusals.js";
 import { servedBytesMaxOf } from "../../../../../base/topics/size-limits.js";
 import type { Position } from "../../../../../core/broker/data-plane-port.js";
 import type { TopicInfo, TopicPartition } from "../../../../../core/cluster/view.js";
@@ -12,6 +12,7 @@ import type { FetchedBatch } from "../../../../../server/routing/fetched-batch.j
 import { listOffsets } from "../../../../../server/routing/list-offsets.js";
 import type { Routing } from "../../../../../server/routing/routing.js";
 import { selectBatches } from "../../../../../server/routing/streams/follow/select-batches.js";
+import { isMissing } from "../../../../../server/routing/topic-lookup.js";
 import { RecordsCursor } from "../../../../../wire/codecs/records-codec.js";
 import type { ReadRecord } from "../../record-headers.js";
 import { pullLimits } from "./pull-limits.js";
@@ -23,7 +24,7 @@ export interface QueueRecord extends ReadRecord {
 /** A filter that matches everything turns batches of any compression into plain records. */
 export const EVERYTHING = compileFilter({});
 
-export const ownCallFor = ({ remainingMs, signal }: CallContext): CallContext => ownCall(remainingMs, signal);
+const ownCallFor = ({ remainingMs, signal }: CallContext): CallContext => ownCall(remainingMs, signal);
 
 /** Takes the batches that a filter has selected. Keys and values are slices of them. */
 export function* recordsOf(batches: readonly FetchedBatch[]): Generator<QueueRecord, undefined> {
@@ -45,6 +46,16 @@ export function findQueue({ view, topicLookup }: Routing, at: TopicPartition, ca
       throw partitionNotFound(at.topic, at.partition, topic.partitions);
     return topic;
   });
+}
+
+/** @throws QuireError NOT_READY unless the controller confirms the topic's id, which is undefined for a missing one */
+export async function confirmTopic(
+  { view, topicLookup }: Routing,
+  { topic, topicId }: { readonly topic: string; readonly topicId: string | undefined },
+  call: CallContext,
+): Promise<void> {
+  const isConfirmed = (await topicLookup.checkMissing([topic], ownCallFor(call))) || view.controller === view.self;
+  if (!isConfirmed || view.topic(topic)?.topicId !== topicId) throw metadataBehind(view.self, topic);
 }
 
 /** The answer for `latest` or a time comes from a leader that its replicas have confirmed. */
@@ -84,4 +95,29 @@ export async function findRecord(
     from = nextOffset;
   }
   return undefined;
+}
+
+/** Returns a record that a client has read, or undefined if it is gone for good. Any doubt is an error. */
+export async function findKnownRecord(
+  routing: Routing,
+  at: TopicPartition & { readonly offset: number },
+  call: CallContext,
+  isMeant: (record: QueueRecord) => boolean,
+): Promise<QueueRecord | undefined> {
+  const find = async (): Promise<QueueRecord | undefined> => {
+    const record = await findRecord(routing, at, call).catch((thrown: unknown) => {
+      if (isMissing(thrown) || toQuireError(thrown).reason === "OFFSET_OUT_OF_RANGE") return undefined;
+      throw thrown;
+    });
+    return record?.offset === at.offset && isMeant(record) ? record : undefined;
+  };
+  const found = await find();
+  if (found !== undefined) return found;
+  // The first read may have reached a deposed leader, which lacks the newest records.
+  const topic = routing.view.topic(at.topic);
+  const hasQueue = topic?.assignments[at.partition] !== undefined;
+  const hasOffset = hasQueue && at.offset < (await offsetAt(routing, at, { kind: "latest" }, call));
+  const record = hasOffset ? await find() : undefined;
+  if (record === undefined) await confirmTopic(routing, { topic: at.topic, topicId: topic?.topicId }, call);
+  return record;
 }

@@ -1,6 +1,7 @@
 /**
  * The retry topic and the dead-letter topic of a consumer group. A reader of the group needs no rule for what its
- * client does with them by itself, but denials hold.
+ * client does with them by itself, but denials hold. That applies only to topics that a broker has created for the
+ * group, because a user may choose the name of the group, and with it that of any topic such as `orders.RETRY.5m`.
  */
 import { implied, type Permission, type Permissions } from "../../../../../base/access/access.js";
 import { ownCall } from "../../../../../base/call-context.js";
@@ -21,12 +22,27 @@ type Edge = Pick<RemotingEdge, "routing">;
 
 const VISIBLE_MS_MAX = 2_000;
 
+/** Names the group in `kafkaConfigs`, the only free text of a topic that backups, mirrors and cluster files keep. */
+const GROUP_MARK = "rocketmq.group";
+
+/** Whether a topic with the name of a group's topic is marked as such, or is still missing. */
+function belongsTo({ routing }: Edge, group: string, name: string): boolean {
+  const topic = routing.view.topic(name);
+  return topic === undefined || topic.settings.kafkaConfigs?.[GROUP_MARK] === group;
+}
+
+/** For a permission on a topic with the name of a group's topic. Check it again after a missing topic has appeared. */
+const asReaderOf = (edge: Edge, group: string, permission: Permission): Permission =>
+  belongsTo(edge, group, permission.name)
+    ? implied(permission)
+    : { ...permission, why: `no broker has created it for the Remoting group ${group}` };
+
 export const hasRule = ({ permissions }: SessionCall, permission: Permission): boolean =>
   permissions?.allows(permission) ?? true;
 
-export const toRead = (group: string, topic: string): Permission[] => [
+export const toRead = (edge: Edge, group: string, topic: string): Permission[] => [
   onGroup("read", group),
-  groupOfRetryTopic(topic) === group ? implied(onTopic("read", topic)) : onTopic("read", topic),
+  groupOfRetryTopic(topic) === group ? asReaderOf(edge, group, onTopic("read", topic)) : onTopic("read", topic),
 ];
 
 /**
@@ -40,19 +56,23 @@ export function toReadSource(call: SessionCall, retryTopic: string, source: stri
 }
 
 /** For a request that names no group. A retry topic names it. */
-export function toUse(operation: "describe" | "write", topic: string, call: SessionCall): Permission[] {
+export function toUse(edge: Edge, operation: "describe" | "write", topic: string, call: SessionCall): Permission[] {
   const [group, permission] = [groupOfRetryTopic(topic), onTopic(operation, topic)];
   return group === undefined || hasRule(call, permission)
     ? [permission]
-    : [onGroup("read", group), implied(permission)];
+    : [onGroup("read", group), asReaderOf(edge, group, permission)];
 }
 
-/** Returns a call that needs no rule to use this topic. Check the permission that implies it first. */
-export function withImplied(call: SessionCall, topic: string): SessionCall {
+/** Returns a call that needs no rule to use this topic of the group. Check that the user may read as the group first. */
+export function withImplied(
+  edge: Edge,
+  call: SessionCall,
+  { group, topic }: { readonly group: string; readonly topic: string },
+): SessionCall {
   const { permissions: rules } = call;
   if (rules === undefined) return call;
   const eased = (permission: Permission): Permission =>
-    permission.resource === "topic" && permission.name === topic ? implied(permission) : permission;
+    permission.resource === "topic" && permission.name === topic ? asReaderOf(edge, group, permission) : permission;
   const permissions: Permissions = {
     get rules() {
       return rules.rules;
@@ -77,10 +97,10 @@ export function withImplied(call: SessionCall, topic: string): SessionCall {
  * client asks before its first heartbeat, and would ask again only after 30 s. A route creates nothing, because any
  * name can be asked for.
  */
-export async function retryRoute({ routing }: Edge, topic: string, call: SessionCall): Promise<number | undefined> {
+export async function retryRoute(edge: Edge, topic: string, call: SessionCall): Promise<number | undefined> {
   if (groupOfRetryTopic(topic) === undefined) return undefined;
-  await call.require(toUse("describe", topic, call));
-  return routing.view.topic(topic)?.partitions ?? 1;
+  await call.require(toUse(edge, "describe", topic, call));
+  return edge.routing.view.topic(topic)?.partitions ?? 1;
 }
 
 /**
@@ -123,7 +143,10 @@ async function create(
     });
   }
   // A failed message may come from any topic, and has more headers than its original.
-  const request = { name, settings: { recordBytesMax: limits.largeRecordBytes } };
+  const request = {
+    name,
+    settings: { recordBytesMax: limits.largeRecordBytes, kafkaConfigs: { [GROUP_MARK]: group } },
+  };
   try {
     await audited(call, request, () => createTopic(routing, request, ownCall(call.remainingMs, call.signal)));
   } catch (thrown) {

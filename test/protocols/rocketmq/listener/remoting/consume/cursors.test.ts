@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { KIB, MIB } from "../../../../../../src/base/limits.js";
-import { Cursors } from "../../../../../../src/protocols/rocketmq/listener/remoting/consume/cursors.js";
+import { Cursors, type Slot } from "../../../../../../src/protocols/rocketmq/listener/remoting/consume/cursors.js";
 import { pullLimits } from "../../../../../../src/protocols/rocketmq/listener/remoting/consume/pull-limits.js";
 import type { Peer } from "../../../../../../src/protocols/rocketmq/listener/remoting/edge.js";
 import { FakeClock } from "../../../../../support/fake-clock.js";
@@ -88,4 +88,23 @@ test("at the limit of cursors, an idle one gives way, and a pull is refused only
   connect().take("another connection");
   slots[0]?.release();
   take("more");
+});
+
+test("the records of running pulls shrink the portions, and reads wait for room in their connection and broker", () => {
+  const { connect } = scene();
+  const begun: string[] = [];
+  const read = ({ memory }: Slot<FakeCursor>, name: string) => void memory.whenFree(() => begun.push(name));
+  const { take, keep } = connect();
+  keep("held", 32 * MIB);
+  const [held, waiting, other] = [take("held"), take("waiting"), connect().take("other")];
+  assert.equal(waiting.portionBytes(), 16 * KIB);
+  read(waiting, "same connection");
+  read(other, "other connection");
+  assert.deepEqual(begun, ["other connection"]);
+  other.charge(128 * MIB);
+  read(connect().take("third"), "full broker");
+  held.release();
+  assert.equal(begun.length, 1);
+  other.release();
+  assert.deepEqual(begun.slice(1), ["full broker", "same connection"]);
 });

@@ -116,13 +116,51 @@ test("another message at the same position is never copied", async () => {
 test("the Go client gets no answer after a failure, because it would take it for a success", async () => {
   const { client, message } = await failing("Go", { client: mq.remoting(1, { language: "GO" }) });
   const codes: number[] = [];
-  for (const originMsgId of ["other", message.properties["UNIQ_KEY"]])
-    sendBack(client, "Go", message, { originMsgId }).then(
+  for (const group of ["Unknown", "Go"])
+    sendBack(client, group, message).then(
       ({ code }) => codes.push(code),
       () => {},
     );
   await advance(5_000);
   assert.deepEqual(codes, [SUCCESS]);
+});
+
+test("the Go client gets an answer for a message that is gone for good, because it would return it for ever", async () => {
+  const { client, topic, message } = await failing("Gone", { client: mq.remoting(1, { language: "GO" }) });
+  const changes = [
+    () => topic.trim(1, 1),
+    () => topic.delete(),
+    () => topic.create({ partitions: 2 }),
+    () => mq.remoting().send("Gone", "another", { queueId: 1 }),
+  ];
+  for (const change of changes) {
+    await change();
+    await advance(1_000);
+    let remark = "no answer";
+    sendBack(client, "Gone", message).then(
+      (answer) => (remark = answer.remark),
+      () => {},
+    );
+    await advance(2_000);
+    assert.match(remark, /no longer has the message/);
+  }
+});
+
+test("a retry names its topic as the client does", async () => {
+  const client = mq.remoting();
+  const names = { "a|b": "a_7Cb", "orders.created": "orders.created", "shop%paid": "shop.paid" };
+  await subscribe(client, "Names");
+  for (const [given, name] of Object.entries(names)) {
+    await mq.quire.topic(name).create({ partitions: 1 });
+    await client.send(given, "x");
+    await sendBack(client, "Names", (await pullFrom(client, given, 0)).messages[0], { delayLevel: 1 });
+  }
+  await advance(3_000);
+  const { messages } = await retriesOf(client, "Names");
+  assert.deepEqual(
+    messages.map(({ properties }) => properties["RETRY_TOPIC"]),
+    Object.keys(names),
+  );
 });
 
 test("a message that a client sends to its retry topic waits, or is dead beyond the limit or if it is orderly", async () => {
@@ -204,6 +242,31 @@ test("a reader of a group needs no rule for its retries, and reaches no other to
   assert.equal((await waiting).code, NO_PERMISSION);
   for (const delayLevel of [0, -1])
     assert.equal((await sendBack(client, "Rules", message, { delayLevel })).code, NO_PERMISSION);
+});
+
+test("a topic that only has the name of a group's topic needs rules, until an operator marks it", async () => {
+  const { client, allow } = await userWith("named", "read group *", "read topic payments");
+  for (const name of ["orders.RETRY.5m", "DLQ.payments"]) await mq.quire.topic(name).create({ partitions: 1 });
+  const { message } = await failing("payments", { client });
+  const [group, topic] = ["orders%5m", "%RETRY%orders%5m"];
+  const bury = () => sendBack(client, "payments", message, { delayLevel: -1 });
+  const refused = {
+    "a heartbeat": subscribe(client, group),
+    "a pull": retriesOf(client, group),
+    "a send": client.send(topic, "x"),
+    "a route": client.route(topic),
+    "a lookup": client.request(RequestCode.GET_MAX_OFFSET, { topic, queueId: 0 }),
+    "a retry": sendBack(client, group, message),
+    "a dead letter": bury(),
+  };
+  for (const [what, answer] of Object.entries(refused)) {
+    const { code, remark } = await answer;
+    assert.deepEqual([code, /no broker has created it/.test(remark)], [NO_PERMISSION, true], what);
+  }
+  await allow("write topic DLQ.payments");
+  await (await mq.quire.backupCalls()).setKafkaConfigs("orders.RETRY.5m", { "rocketmq.group": "orders.5m" });
+  await advance(500);
+  assert.deepEqual([(await bury()).code, (await retriesOf(client, group)).code], [SUCCESS, PULL_NOT_FOUND]);
 });
 
 test("beyond the limit, a retry topic needs a rule", async (t) => {
