@@ -2,15 +2,19 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { after, test } from "node:test";
+import { after, suite, test } from "node:test";
 import { Program } from "../support/outside-clients/program.js";
 import { compare, plansOf } from "./compare.js";
 import { Driver } from "./driver.js";
 import { driverCommand } from "./languages.js";
+import { REMOTING_CLIENT_NAMES, remotingCommand } from "./remoting/clients.js";
+import { compareRemoting, remotingPlansOf } from "./remoting/compare.js";
+import { RemotingDriver } from "./remoting/driver.js";
 import { startRocketmq } from "./rocketmq-server.js";
 
 const languages = ["java", "node", "python"] as const;
 const plans = languages.flatMap(plansOf);
+const remotingPlans = REMOTING_CLIENT_NAMES.flatMap(remotingPlansOf);
 const key = { id: "application", secret: "secret-of-the-test" };
 const folder = mkdtempSync(join(tmpdir(), "quire-rocketmq-"));
 process.once("exit", () => {
@@ -25,13 +29,22 @@ const deadLetterTopics = plans
 const server = await startRocketmq({
   folder,
   key,
-  topics: [...plans.map(({ topic }) => topic), ...deadLetterTopics],
+  topics: [
+    ...plans.map(({ topic }) => topic),
+    ...deadLetterTopics,
+    ...remotingPlans.flatMap(({ topics }) => topics.map((topic) => ({ ...topic, type: "NORMAL" }) as const)),
+  ],
   groups: plans.flatMap(({ group, furtherGroups }) => [
     group,
     ...Array.from({ length: furtherGroups }, (_, index) => ({ name: `${group.name}_${index}` })),
   ]),
-  // By default, the broker refuses sends that have waited for 200 ms, which happens on a busy machine.
-  settings: { transactionCheckInterval: 10_000, brokerFastFailureEnable: false, timerFlushIntervalMs: 600_000 },
+  settings: {
+    // By default, the broker refuses sends that have waited for 200 ms, which happens on a busy machine.
+    brokerFastFailureEnable: false,
+    transactionCheckInterval: 10_000,
+    timerFlushIntervalMs: 600_000,
+    autoCreateTopicEnable: false,
+  },
   javaFlags: ["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"],
 });
 after(() => server[Symbol.asyncDispose]());
@@ -44,3 +57,16 @@ for (const language of languages) {
     await compare(language, driver, { broker: "RocketMQ", address: server.address, key });
   });
 }
+
+// These scenarios mostly wait for the timers of their clients, so the clients run side by side.
+void suite("Remoting", { concurrency: true }, () => {
+  for (const client of REMOTING_CLIENT_NAMES) {
+    void test(`the scenarios have the expected results on RocketMQ with the Remoting client ${client}`, async (t) => {
+      const command = [...server.enter, ...remotingCommand(client, folder)];
+      const log = join(folder, `${client}.log`);
+      const driver = new RemotingDriver((options) => new Program(client, command, log, options));
+      t.after(() => driver.program.kill());
+      await compareRemoting(client, driver, { broker: "RocketMQ", address: server.nameServer, key });
+    });
+  }
+});

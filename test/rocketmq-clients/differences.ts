@@ -1,6 +1,6 @@
 import type { Facts } from "./scenarios/scenario.js";
 
-interface Difference {
+export interface Difference {
   readonly scenarios: readonly string[];
   /** Replaces these facts of `expected`. */
   readonly onQuire: Facts;

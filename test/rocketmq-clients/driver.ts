@@ -1,10 +1,5 @@
-/**
- * Calls an official client in another process. Each call is a line of JSON, and its reply has the same `id`. Calls run
- * side by side. A listener or a checker asks a `question` under the id of the call that has opened its client. A `ref`
- * is the number of an object in that process.
- */
-import type { Program, ProgramOptions } from "../support/outside-clients/program.js";
-import { WAIT_MS_MAX } from "../support/until.js";
+/** The calls of a gRPC client. */
+import { type Callback, CLIENT_TIMEOUT_MS, ClientError, DriverProcess } from "./driver-process.js";
 import type { AccessKey } from "./rocketmq-server.js";
 
 export interface Outgoing {
@@ -43,42 +38,14 @@ export interface Target {
   readonly allowsCopies?: boolean;
 }
 
-type Callback<Verdict> = (message: Received) => Verdict | Promise<Verdict>;
-type Reply = { id: number; result?: unknown; error?: string } | { id: number; question: number; message: Received };
 export type SimpleConsumer = Awaited<ReturnType<Driver["simple"]>>;
 
 /** Java has no default for the wait of a simple consumer. This is RocketMQ's minimum. */
 const POLL_SECONDS = 5;
-const CLIENT_TIMEOUT_MS = 3_000;
-const OPENINGS_MAX = 5;
 
-/** An error that a client has thrown. */
-export class ClientError extends Error {
-  /** The code of the protocol's status, which each client puts into its text. */
-  readonly code = Number(/(?:code[=:] ?|Exception: )([45]\d{4})\b/.exec(this.message)?.[1]) || undefined;
-  /** Clients wait three seconds by default, and a busy machine stalls for longer. */
-  readonly isTimeout = /DEADLINE_EXCEEDED|TimeoutException|TimeoutError/.test(this.message);
-}
-
-export class Driver {
-  readonly program: Program;
-  readonly #calls = new Map<
-    number,
-    { resolve(result: unknown): void; reject(error: Error): void; callback: Callback<string> | undefined }
-  >();
-  #opening: Promise<unknown> = Promise.resolve();
-
-  constructor(start: (options: ProgramOptions) => Program) {
-    this.program = start({
-      translate: (line) => {
-        if (line.startsWith("{")) void this.#handle(JSON.parse(line));
-        return [];
-      },
-    });
-  }
-
-  async producer(target: Target, checker: Callback<"COMMIT" | "ROLLBACK" | "UNKNOWN"> = () => "UNKNOWN") {
-    const call = await this.#open("producer", target, checker);
+export class Driver extends DriverProcess<Received> {
+  async producer(target: Target, checker: Callback<Received, "COMMIT" | "ROLLBACK" | "UNKNOWN"> = () => "UNKNOWN") {
+    const call = await this.open("producer", target, checker);
     return {
       async send(message: Outgoing): Promise<Receipt> {
         const startMs = performance.now();
@@ -94,7 +61,8 @@ export class Driver {
   }
 
   async simple(target: Target) {
-    const call = await this.#open("simple", target);
+    const polling = { ...target, seconds: POLL_SECONDS };
+    const call = await this.open("simple", polling);
     return {
       receive: (invisibleSeconds: number) => call<Received[]>("receive", { seconds: invisibleSeconds }),
       ack: ({ ref }: Received) => call("ack", { ref }),
@@ -103,54 +71,7 @@ export class Driver {
     };
   }
 
-  async push(target: Target, listener: Callback<"SUCCESS" | "FAILURE">): Promise<void> {
-    await this.#open("push", target, listener);
-  }
-
-  /** Clients start one after the other, because many handshakes at once would exceed their timeouts. */
-  async #open(kind: string, target: Target, callback?: Callback<string>) {
-    const opening = this.#opening.then(() =>
-      repeatAfterTimeout(OPENINGS_MAX, () =>
-        this.#call<number>({ op: kind, filter: "*", seconds: POLL_SECONDS, ...target }, callback),
-      ),
-    );
-    this.#opening = Promise.allSettled([opening]);
-    const client = await opening;
-    return <Result>(op: string, fields: object) => this.#call<Result>({ op, client, topic: target.topic, ...fields });
-  }
-
-  #call<Result>(fields: object, callback?: Callback<string>): Promise<Result> {
-    return new Promise((resolve, reject) => {
-      const id = this.#calls.size;
-      this.#calls.set(id, { resolve, reject, callback });
-      setTimeout(() => reject(new Error(`no reply to ${JSON.stringify(fields).slice(0, 300)}`)), WAIT_MS_MAX).unref();
-      this.#write({ ...fields, id });
-    });
-  }
-
-  #write(call: object): void {
-    this.program.write(`${JSON.stringify(call)}\n`);
-  }
-
-  async #handle(reply: Reply): Promise<void> {
-    const call = this.#calls.get(reply.id);
-    if ("question" in reply)
-      this.#write({ id: -1, op: "answer", ref: reply.question, verdict: await call?.callback?.(reply.message) });
-    else if (reply.error === undefined) call?.resolve(reply.result);
-    else call?.reject(new ClientError(reply.error));
-  }
-}
-
-export async function repeatAfterTimeout<Result>(
-  roundsMax: number,
-  run: (round: number) => Promise<Result>,
-): Promise<Result> {
-  for (let round = 1; ; round++) {
-    try {
-      return await run(round);
-    } catch (error) {
-      if (!(error instanceof ClientError && error.isTimeout) || round === roundsMax) throw error;
-      console.log(`repeating after a timeout: ${error.message.slice(0, 160)}`);
-    }
+  async push(target: Target, listener: Callback<Received, "SUCCESS" | "FAILURE">): Promise<void> {
+    await this.open("push", target, listener);
   }
 }

@@ -1,6 +1,7 @@
 /** A producer and a consumer for each kind of message, and what the broker owes them. Bodies are rising numbers. */
 import assert from "node:assert/strict";
-import { ClientError, type Driver, type Target } from "./driver.js";
+import type { Driver, Target } from "./driver.js";
+import { ClientError } from "./driver-process.js";
 import { inSeconds } from "./scenarios/scenario.js";
 
 export interface Ledger {
@@ -31,7 +32,7 @@ async function attempt<Result>(call: Promise<Result>): Promise<Result | typeof F
   }
 }
 
-const ascending = (numbers: Iterable<number>): number[] => [...numbers].sort((a, b) => a - b);
+export const ascending = (numbers: Iterable<number>): number[] => [...numbers].sort((a, b) => a - b);
 const countOf = (n: number, numbers: readonly number[]): number => numbers.filter((other) => other === n).length;
 
 async function pushed(driver: Driver, target: Target): Promise<number[]> {

@@ -9,7 +9,7 @@ import { driverCommand, type Language } from "./languages.js";
 import type { AccessKey } from "./rocketmq-server.js";
 import { survive } from "./survive.js";
 
-const QUICK_CHECKS = [
+export const QUICK_CHECKS = [
   "--rocketmq-transaction-check-after-ms",
   "2000",
   "--rocketmq-transaction-check-interval-ms",
@@ -18,7 +18,7 @@ const QUICK_CHECKS = [
   "100000",
 ];
 /** The Node and Python clients use no TLS by default. */
-const PLAIN_LOGINS = ["--tls-mode", "prefer", "--auth-allow-plaintext", "true"];
+export const PLAIN_LOGINS = ["--tls-mode", "prefer", "--auth-allow-plaintext", "true"];
 
 const stageTest = stageTests("rocketmq", (secured, addresses) =>
   Object.assign(new ClientStage(secured), { addresses }),
@@ -59,7 +59,7 @@ export function quireTests(language: Language): void {
 }
 
 /** The user may only read and write. */
-async function createKey({ quire: { security } }: ClientStage): Promise<AccessKey> {
+export async function createKey({ quire: { security } }: ClientStage): Promise<AccessKey> {
   await security.createUser("application");
   const rule = { principal: "user:application", name: "*" } as const;
   await security.changeRules({

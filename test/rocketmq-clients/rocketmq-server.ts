@@ -51,6 +51,8 @@ interface ServerOptions {
 interface RocketmqServer extends AsyncDisposable {
   /** Valid inside the namespace. */
   readonly address: string;
+  /** For Remoting clients. Valid inside the namespace. */
+  readonly nameServer: string;
   /** The prefix of a command that runs inside the namespace. */
   readonly enter: readonly string[];
   readonly pid: number;
@@ -93,7 +95,13 @@ export async function startRocketmq(options: ServerOptions): Promise<RocketmqSer
   }
   const pid = Number(program.lines[0]);
   const enter = ["nsenter", `--target=${pid}`, "--user", "--net", "--preserve-credentials"];
-  return { address: "127.0.0.1:8081", enter, pid, [Symbol.asyncDispose]: () => program.kill() };
+  return {
+    address: "127.0.0.1:8081",
+    nameServer: "127.0.0.1:9876",
+    enter,
+    pid,
+    [Symbol.asyncDispose]: () => program.kill(),
+  };
 }
 
 /** Topics and groups go into the broker's own files, which saves the start of its admin tool. */

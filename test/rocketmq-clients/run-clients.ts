@@ -3,9 +3,10 @@ import { lacks } from "../deploy/artefacts/tools.js";
 import type { Installation } from "../support/outside-clients/installation.js";
 import { runSuites } from "../support/outside-clients/run-suites.js";
 import { CLIENTS } from "./languages.js";
+import { REMOTING_CLIENTS } from "./remoting/clients.js";
 import { ROCKETMQ } from "./rocketmq-server.js";
 
-const parts = [ROCKETMQ, CLIENTS.java, CLIENTS.node, CLIENTS.python];
+const parts = [ROCKETMQ, CLIENTS.java, CLIENTS.node, CLIENTS.python, ...Object.values(REMOTING_CLIENTS)];
 const brokerWithClients: Installation = {
   ...ROCKETMQ,
   lacks: () => parts.map((part) => part.lacks()).find(Boolean) ?? lacks("unshare", "nsenter", "ip"),
@@ -19,5 +20,9 @@ await runSuites("RocketMQ", import.meta.url, {
   "java-old": [CLIENTS["java-old"], "java-old"],
   node: [CLIENTS.node, "node"],
   python: [CLIENTS.python, "python"],
+  "remoting-4": [REMOTING_CLIENTS.java4, "remoting-4"],
+  "remoting-5": [REMOTING_CLIENTS.java5, "remoting-5"],
+  spring: [REMOTING_CLIENTS.spring, "spring"],
+  go: [REMOTING_CLIENTS.go, "go"],
   rocketmq: [brokerWithClients, "rocketmq"],
 });

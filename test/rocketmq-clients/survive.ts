@@ -3,7 +3,8 @@ import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { ClientStage } from "../support/outside-clients/client-stage.js";
 import { WAIT_MS_MAX } from "../support/until.js";
-import { type Driver, repeatAfterTimeout, type Target } from "./driver.js";
+import type { Driver, Target } from "./driver.js";
+import { repeatAfterTimeout } from "./driver-process.js";
 import { LEDGERS, type Ledger } from "./ledgers.js";
 import { LONG_SECONDS, next } from "./scenarios/scenario.js";
 
@@ -46,7 +47,7 @@ export async function survive(
       "all half messages are decided",
       async () => (await stage.quire.halfMessages().list("Halves")).messages.length === 0,
     );
-    for (const [topic, ledger] of ledgers) await audit(stage, topic, ledger);
+    for (const [topic, ledger] of ledgers) await audit(stage, topic, ledger, () => untilFinished(stage, topic));
   } finally {
     await Promise.all([stopSending(), stopReceiving()]);
   }
@@ -61,11 +62,11 @@ async function holdMessage(driver: Driver, target: Target) {
 }
 
 /** Runs each step in a loop of its own. Returns a function that ends the loops, and throws their first error. */
-function repeat(steps: readonly (() => Promise<void>)[]): () => Promise<void> {
+export function repeat(steps: readonly (() => Promise<void>)[], pauseMs = PAUSE_MS): () => Promise<void> {
   let isRunning = true;
   const loops = Promise.allSettled(
     steps.map(async (step) => {
-      for (; isRunning; await sleep(PAUSE_MS)) await step();
+      for (; isRunning; await sleep(pauseMs)) await step();
     }),
   );
   return async () => {
@@ -74,7 +75,7 @@ function repeat(steps: readonly (() => Promise<void>)[]): () => Promise<void> {
   };
 }
 
-function untilProgress(stage: ClientStage, topic: string, { promised, delivered }: Ledger): Promise<void> {
+export function untilProgress(stage: ClientStage, topic: string, { promised, delivered }: Ledger): Promise<void> {
   const before = promised.length;
   return stage.until(
     `new messages of ${topic} are delivered`,
@@ -92,11 +93,17 @@ const untilFinished = (stage: ClientStage, topic: string): Promise<void> =>
     return waiting + delayed + blocked + running + retrying + unreportedPartitions === 0;
   });
 
-async function audit(stage: ClientStage, topic: string, { promised, delivered, check }: Ledger): Promise<void> {
+/** Compares the ledger with the records of its topic, once `untilSettled` has resolved. */
+export async function audit(
+  stage: ClientStage,
+  topic: string,
+  { promised, delivered, check }: Ledger,
+  untilSettled: () => Promise<void>,
+): Promise<void> {
   await stage.until(`all acknowledged messages of ${topic} are delivered`, () =>
     promised.every((n) => delivered.includes(n)),
   );
-  await untilFinished(stage, topic);
+  await untilSettled();
   const stored: number[] = [];
   for await (const { value } of stage.quire.topic<number>(topic).read({ to: "latest" })) stored.push(value);
   assert.deepEqual(

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { until } from "../../support/until.js";
-import { ClientError, type Driver, type Received, type SimpleConsumer, type Target } from "../driver.js";
+import type { Driver, Received, SimpleConsumer, Target } from "../driver.js";
+import { ClientError } from "../driver-process.js";
 import type { GroupPlan, TopicPlan } from "../rocketmq-server.js";
 
 export type Facts = Readonly<Record<string, unknown>>;

@@ -2,7 +2,7 @@
 import { createHash } from "node:crypto";
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { homedir } from "node:os";
-import { join } from "node:path";
+import { delimiter, join } from "node:path";
 import { lacks, run } from "../../deploy/artefacts/tools.js";
 
 const CACHE = join(process.env["XDG_CACHE_HOME"] || join(homedir(), ".cache"), "quire", "clients");
@@ -81,7 +81,7 @@ export const mavenJars = (pom: string, name: string, version: string, ...program
         ...["mvn", "-q", "-B", "-f", pom, "dependency:copy-dependencies", `-P${name}`, `-Dclient.version=${version}`],
         ...[`-DoutputDirectory=${folder}`, `-DmarkersDirectory=${folder}`],
       ],
-      ...programs.map((program) => ["javac", "-proc:none", "-cp", "*", "-d", ".", program]),
+      ...programs.map((program) => ["javac", "-proc:none", "-cp", `.${delimiter}*`, "-d", ".", program]),
     ],
   });
 

@@ -1,0 +1,3 @@
+import { remotingTests } from "./remoting/quire-tests.js";
+
+remotingTests("java4");
