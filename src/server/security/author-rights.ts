@@ -144,8 +144,8 @@ export class AuthorRights {
   }
 
   /**
-   * For a route that works, but skips a message that `allows` has refused. Each call writes an audit line, so the caller
-   * remembers the result for the further messages of the route.
+   * For a route that works, but skips a message that `allows` has refused. Each call writes an audit line, so the
+   * caller remembers the result for the further messages of the route.
    */
   skipping({ kind, title, authors }: AuthoredRoute, needed: readonly Permission[]): Suspension | undefined {
     const [author] = authors ?? [];

@@ -21,8 +21,8 @@ export interface LocalClusterOptions {
    */
   readonly http?: boolean;
   /**
-   * The listeners that are on, by the beginning of their flag `--NAME-listen`: the first port of each, or `free` for any
-   * free ports. Default: none.
+   * The listeners that are on, by the beginning of their flag `--NAME-listen`: the first port of each, or `free` for
+   * any free ports. Default: none.
    */
   readonly listenerPortBases?: Readonly<Record<string, number | "free">>;
   /** Further flags of `quire server`, for every broker. */

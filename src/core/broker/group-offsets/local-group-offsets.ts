@@ -53,7 +53,8 @@ export class LocalGroupOffsets implements GroupOffsets {
       return { offset: known.offset, term: replica.term };
     if (known !== undefined && known.generation > generation) throw staleGeneration(commit, known.generation);
     const isReset = commit.direction === undefined ? memberId === "" : commit.direction === "any";
-    // Clients of protocols repeat their offsets every few seconds, and every new owner in the group raises the generation.
+    // Clients of protocols repeat their offsets every few seconds, and every new owner in the group raises the
+    // generation.
     const isRepeated =
       commit.direction !== undefined && known?.offset === commit.offset && known.generation > info.begunAfter;
     if (isRepeated) return { offset: commit.offset, term: replica.term };

@@ -28,8 +28,9 @@ export interface RetainedPage {
 export interface RetainedMessages {
   /**
    * A deleted source has an empty last page. While messages move into the source, a call waits for a while, and may
-   * return an empty page with `next` equal to `after`, as may one of many simultaneous calls without wildcards. If `mqttOf(view).version` changes between the choice of the
-   * sources and the last page, a message may have moved past the caller, who must begin again.
+   * return an empty page with `next` equal to `after`, as may one of many simultaneous calls without wildcards. If
+   * `mqttOf(view).version` changes between the choice of the sources and the last page, a message may have moved past
+   * the caller, who must begin again.
    *
    * @throws QuireError if no leader answers in time
    */

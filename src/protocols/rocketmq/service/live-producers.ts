@@ -18,7 +18,9 @@ const CANDIDATES_MAX = 100;
 
 export const userOf = ({ caller }: CallContext): string => caller.principal ?? "";
 
-/** The producers that are connected to this broker. Each has a stream or a connection, whose limits bound their number. */
+/**
+ * The producers that are connected to this broker. Each has a stream or a connection, whose limits bound their number.
+ */
 export class LiveProducers {
   readonly #producers = new Set<LiveProducer>();
 

@@ -131,8 +131,8 @@ async function open(pull: Pull, filter: RecordMatcher): Promise<QueueCursor | An
 }
 
 /**
- * Waits for the first message, and briefly for further ones that are known to exist. Returns none when the time is over,
- * or when the cursor has failed.
+ * Waits for the first message, and briefly for further ones that are known to exist. Returns none when the time is
+ * over, or when the cursor has failed.
  */
 async function awaitMessages(pull: Pull, cursor: QueueCursor): Promise<Buffer[]> {
   const { edge, request, peer, slot } = pull;
