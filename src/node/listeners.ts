@@ -54,13 +54,11 @@ export class Listeners {
       const { name } = addresses;
       const row = listenersOf(context.config).find((each) => each.name === name);
       assert(row !== undefined, "a listener has a row in the table");
-      const listener = await protocols
-        .named(row.protocol)
-        .listen({
-          ...shared,
-          port: { ...row, ...addresses, setting: row.settingNames.listen },
-          logger: logger.child({ part: name }),
-        });
+      const listener = await protocols.named(row.protocol).listen({
+        ...shared,
+        port: { ...row, ...addresses, setting: row.settingNames.listen },
+        logger: logger.child({ part: name }),
+      });
       context.heldPorts.release(addresses.listen);
       await this.#start(listener);
       byProtocol.set(name, listener);

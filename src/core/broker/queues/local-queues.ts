@@ -10,6 +10,7 @@ import { tenantLimitsOf } from "../../../base/queues/tenant-limits.js";
 import { metadataNotRead, queuesNotEnabled } from "../../../base/refusals.js";
 import type { Lane } from "../../../base/scheduler/scheduler.js";
 import type { Sliced } from "../../../base/scheduler/sliced.js";
+import { isCompanionGroup } from "../../../base/topics/companion-topic.js";
 import type { QueueGroupInfo, QueuesView } from "../../cluster/queue-info.js";
 import type { TopicPartition, ViewChange } from "../../cluster/view.js";
 import type { Replica } from "../../replica/replica-ports.js";
@@ -29,7 +30,13 @@ import type { JobIntake } from "./leader/job-intake.js";
 import { QueuePartition, type QueuePartitionOwner } from "./leader/queue-partition.js";
 import { LimitAllocator } from "./limit-allocator.js";
 import { LocalQueue } from "./local-queue.js";
-import { companionPolicy, ordinaryPolicy, policyMissing, type QueuePolicies, type QueuePolicy } from "./queue-policy.js";
+import {
+  companionPolicy,
+  ordinaryPolicy,
+  policyMissing,
+  type QueuePolicies,
+  type QueuePolicy,
+} from "./queue-policy.js";
 import { type QueueOptions, type QueueServices, queueTime } from "./queue-services.js";
 import { queuesModule } from "./queues-module.js";
 import type { Allocation, Demand, HeldSchedule, Reservation } from "./queues-port.js";
@@ -37,7 +44,6 @@ import { Pollers } from "./receipts/pollers.js";
 import { Rounds } from "./rounds.js";
 import { signatureOf, type TenantAnswer, type TenantReport } from "./tenants/permit-messages.js";
 import { TenantAllocator } from "./tenants/tenant-allocator.js";
-import { isCompanionGroup } from "../../../base/topics/companion-topic.js";
 
 export interface LocalQueuesOptions extends QueueOptions {
   readonly queuePolicies: QueuePolicies;
@@ -284,7 +290,9 @@ export class LocalQueues implements QueuePartitionOwner {
   /** @throws QuireError UNSUPPORTED */
   groupOf(info: QueueGroupInfo): LocalQueue {
     const policy = this.#requiredPolicy(info);
-    const queue = this.#queues.get(info.id) ?? new LocalQueue(info, policy, this.#services, isCompanionGroup(info) ? this.#offerCompanionJobs : undefined);
+    const queue =
+      this.#queues.get(info.id) ??
+      new LocalQueue(info, policy, this.#services, isCompanionGroup(info) ? this.#offerCompanionJobs : undefined);
     this.#queues.set(info.id, queue);
     queue.update(info, policy);
     return queue;

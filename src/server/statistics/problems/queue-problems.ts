@@ -4,10 +4,10 @@ import { describeQueue } from "../../../base/queues/served-queue.js";
 import { servedQueueCommand } from "../../../base/queues/served-queue-guards.js";
 import { filterSliced, type Sliced, visitEach } from "../../../base/scheduler/sliced.js";
 import { formatDuration, plural } from "../../../base/text/format.js";
+import { isCompanionGroup } from "../../../base/topics/companion-topic.js";
 import type { QueueProgress } from "../queue-progress.js";
 import type { Findings } from "./findings.js";
 import type { Problem } from "./problem.js";
-import { isCompanionGroup } from "../../../base/topics/companion-topic.js";
 
 /** Applications stop and start workers, for example for a new release. */
 const NO_WORKER_MS = 60_000;

@@ -9,13 +9,13 @@ import {
   hasTenantLimits,
 } from "../../../base/queues/queue-settings.js";
 import { jobFeaturesNotEnabled } from "../../../base/refusals.js";
+import { isCompanionGroup } from "../../../base/topics/companion-topic.js";
 import type { QueueOptions, QueueSummary, Quire } from "../../../client/index.js";
 import { rethrowWithOptionName, settingsOf } from "../../../client/queue/work-options.js";
 import { choice, count, duration, flag, record, type Shape, size, text, type ValueOf } from "../format/shapes.js";
 import { queueLosses } from "../risks/queue-losses.js";
 import { may, refuseSetting, type Section } from "./section.js";
 import { topicLabel, topics } from "./topics.js";
-import { isCompanionGroup } from "../../../base/topics/companion-topic.js";
 
 const limitsOf = (whom: string) =>
   record(

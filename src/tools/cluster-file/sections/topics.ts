@@ -5,6 +5,7 @@ import { limits } from "../../../base/limits.js";
 import { checkTopicName } from "../../../base/names.js";
 import { checkOwnedTopicChange } from "../../../base/queues/served-queue-guards.js";
 import { CLEANUPS, tombstoneRetentionOf } from "../../../base/topics/cleanup.js";
+import { isCompanion } from "../../../base/topics/companion-topic.js";
 import { kafkaConfigsAfter } from "../../../base/topics/kafka-configs.js";
 import { topicBounds as bounds } from "../../../base/topics/number-bounds.js";
 import { checkQuorum, majority } from "../../../base/topics/quorum-settings.js";
@@ -29,7 +30,6 @@ import {
 import { checkHigherQuorums } from "../risks/check-higher-quorums.js";
 import { newRemovals } from "../risks/new-removals.js";
 import { type Action, type Cluster, type Comparison, may, refuseSetting, type Section } from "./section.js";
-import { isCompanion } from "../../../base/topics/companion-topic.js";
 
 const CALLS_AT_ONCE = 16;
 /** The topic with which an outbox prevents duplicates. Its name ends at random, so a file cannot foresee it. */
@@ -99,7 +99,8 @@ export const topics: Section<Entry, Found> = {
   label: ({ name }) => topicLabel(name),
   check: ({ name }) => checkTopicName(name),
   list: listTopics,
-  isInternal: ({ name, amqpQueue }) => name === SCHEMAS_TOPIC || OUTBOX_TOPIC.test(name) || isCompanion(name) || amqpQueue !== undefined,
+  isInternal: ({ name, amqpQueue }) =>
+    name === SCHEMAS_TOPIC || OUTBOX_TOPIC.test(name) || isCompanion(name) || amqpQueue !== undefined,
   keeps: ({ name }) => [topicLabel(`${name}.replies`)],
   compare: ({ wanted, found }) =>
     differencesOf(shape, { wanted: withImplied(wanted, found), found: { ...UNSET, kafkaConfigs: {}, ...found } }),

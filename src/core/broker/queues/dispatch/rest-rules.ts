@@ -3,13 +3,13 @@
  * thousands. `lanes` is undefined while the dispatcher has not looked for jobs.
  */
 import { hasTenantLimits, isLimited, type QueueSettings } from "../../../../base/queues/queue-settings.js";
+import { isCompanionGroup } from "../../../../base/topics/companion-topic.js";
 import type { LedQueuePartition } from "../leader/led-partition.js";
 import type { ConsumerRules } from "../queue-policy.js";
 import type { GroupState } from "../state/group-state.js";
 import { UNDELAYED_MARKS_MAX } from "../state/note-jobs.js";
 import type { DispatcherGroup } from "./dispatcher-group.js";
 import type { JobLanes } from "./job-lanes.js";
-import { isCompanionGroup } from "../../../../base/topics/companion-topic.js";
 
 interface Resting {
   readonly partition: LedQueuePartition;

@@ -5,6 +5,7 @@ import { maySee } from "../../../../base/call-context.js";
 import { kafkaGroupSubscription } from "../../../../base/connections/subscription-log.js";
 import { kafkaGroupLimits, limits } from "../../../../base/limits.js";
 import type { Sliced } from "../../../../base/scheduler/sliced.js";
+import { isCompanion } from "../../../../base/topics/companion-topic.js";
 import type { Routing } from "../../../../server/routing/routing.js";
 import { ErrorCode } from "../../protocol/error-codes.js";
 import type {
@@ -18,7 +19,6 @@ import type { Refusal } from "../../state/groups/kafka-groups-port.js";
 import { kafkaGroupsOf } from "../../state/groups/local-kafka-groups.js";
 import type { KafkaCall } from "../server/api.js";
 import { checkPattern, type TopicPatterns } from "./topic-patterns.js";
-import { isCompanion } from "../../../../base/topics/companion-topic.js";
 
 const TOPICS_MAX = 10_000;
 /** A group with more partitions would exceed `kafkaGroupLimits.memberBytesPerGroup`. */
@@ -42,7 +42,9 @@ export async function answerHeartbeat(
   const membership = membershipOf(routing, request);
   if ("refusal" in membership) return refuse(membership.refusal, membership.message);
   function* match(pattern: string): Sliced<readonly string[]> {
-    return (yield* patterns.match(pattern, routing.view.topics())).filter((name) => !isCompanion(name) && maySee(call, "topic", name));
+    return (yield* patterns.match(pattern, routing.view.topics())).filter(
+      (name) => !isCompanion(name) && maySee(call, "topic", name),
+    );
   }
   const memberId = request.memberId === "" ? routing.random.uuid() : request.memberId;
   const listed = request.topicPartitions ?? (request.memberEpoch === JOIN ? [] : undefined);
