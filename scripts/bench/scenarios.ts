@@ -23,7 +23,7 @@ import {
   steady,
   throughOneAddress,
 } from "./loads/quire-bench.js";
-import { rocketmq } from "./loads/rocketmq.js";
+import { rocketmq, rocketmqRemoting } from "./loads/rocketmq.js";
 import { smallPartitions } from "./loads/small-partitions.js";
 import { startup, testClusters } from "./loads/startup.js";
 import { filteredRead, manyConnections, streams } from "./loads/streams.js";
@@ -168,8 +168,12 @@ export const SCENARIOS: ReadonlyMap<string, Scenario> = new Map(
     },
 
     rocketmq: {
-      title: "64 senders that await each 1 KiB message and a push consumer, with RocketMQ's Java client",
+      title: "64 senders that await each 1 KiB message and a push consumer, with RocketMQ's gRPC client for Java",
       ...rocketmq,
+    },
+    "rocketmq-remoting": {
+      title: "64 senders that await each 1 KiB message and a push consumer, with RocketMQ's Remoting client for Java",
+      ...rocketmqRemoting,
     },
 
     "tiered-produce": {

@@ -48,25 +48,44 @@ interface ServerOptions {
   readonly javaFlags?: readonly string[];
 }
 
-interface RocketmqServer extends AsyncDisposable {
+interface JavaProcess extends AsyncDisposable {
+  readonly pid: number;
+}
+
+interface RocketmqServer extends JavaProcess {
   /** Valid inside the namespace. */
   readonly address: string;
   /** For Remoting clients. Valid inside the namespace. */
   readonly nameServer: string;
   /** The prefix of a command that runs inside the namespace. */
   readonly enter: readonly string[];
-  readonly pid: number;
 }
 
 /** Needs `ROCKETMQ.install()`, and Linux with `unshare`, `nsenter` and `ip`. The server also ends with this process. */
 export async function startRocketmq(options: ServerOptions): Promise<RocketmqServer> {
+  const server = await startJava(["unshare", "--map-root-user", "--net"], "master", options);
+  const enter = ["nsenter", `--target=${server.pid}`, "--user", "--net", "--preserve-credentials"];
+  return { ...server, address: "127.0.0.1:8081", nameServer: "127.0.0.1:9876", enter };
+}
+
+/** Starts a second broker, which copies the log of the first. It may connect some seconds later. */
+export function startReplica({ enter }: RocketmqServer, options: ServerOptions): Promise<JavaProcess> {
+  const settings = { ...options.settings, brokerRole: "SLAVE", brokerId: 1, listenPort: 10_921 };
+  return startJava(enter, "replica", { ...options, settings });
+}
+
+async function startJava(
+  enter: readonly string[],
+  role: "master" | "replica",
+  options: ServerOptions,
+): Promise<JavaProcess> {
   const { folder, javaFlags = [] } = options;
   for (const [file, text] of Object.entries(filesOf(options))) {
     mkdirSync(dirname(join(folder, file)), { recursive: true });
     writeFileSync(join(folder, file), text);
   }
   const command = [
-    ...["unshare", "--map-root-user", "--net", "sh", "-c", 'echo $$ && ip link set lo up && exec "$@"', "sh"],
+    ...[...enter, "sh", "-c", 'echo $$ && ip link set lo up && exec "$@"', "sh"],
     ...[
       "java",
       "-Xmx2g",
@@ -76,7 +95,7 @@ export async function startRocketmq(options: ServerOptions): Promise<RocketmqSer
       `-Djdk.net.hosts.file=${join(folder, "hosts")}`,
     ],
     ...["java.nio", "sun.nio.ch", "jdk.internal.ref"].map((name) => `--add-opens=java.base/${name}=ALL-UNNAMED`),
-    ...[...javaFlags, "-cp", [ROCKETMQ.folder, join(ROCKETMQ.folder, "*")].join(delimiter), "RocketmqServer"],
+    ...[...javaFlags, "-cp", [ROCKETMQ.folder, join(ROCKETMQ.folder, "*")].join(delimiter), "RocketmqServer", role],
   ];
   const program = new Program("RocketMQ", command, join(folder, "rocketmq.log"), {
     cwd: folder,
@@ -93,15 +112,7 @@ export async function startRocketmq(options: ServerOptions): Promise<RocketmqSer
     await program.kill();
     throw error;
   }
-  const pid = Number(program.lines[0]);
-  const enter = ["nsenter", `--target=${pid}`, "--user", "--net", "--preserve-credentials"];
-  return {
-    address: "127.0.0.1:8081",
-    nameServer: "127.0.0.1:9876",
-    enter,
-    pid,
-    [Symbol.asyncDispose]: () => program.kill(),
-  };
+  return { pid: Number(program.lines[0]), [Symbol.asyncDispose]: () => program.kill() };
 }
 
 /** Topics and groups go into the broker's own files, which saves the start of its admin tool. */
