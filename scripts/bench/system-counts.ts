@@ -7,6 +7,7 @@ const EVENTS = {
   socketWrites: "sock:sock_send_length",
   fsyncs: "syscalls:sys_enter_fsync",
   fdatasyncs: "syscalls:sys_enter_fdatasync",
+  msyncs: "syscalls:sys_enter_msync",
 };
 
 export type SystemCounts = Readonly<Record<"systemCalls" | "socketWrites" | "syncs" | "wakeUps", number>>;
@@ -25,7 +26,7 @@ export async function startSystemCounts(pids: readonly number[]): Promise<() => 
     return {
       systemCalls: countOf(EVENTS.systemCalls),
       socketWrites: countOf(EVENTS.socketWrites),
-      syncs: countOf(EVENTS.fsyncs) + countOf(EVENTS.fdatasyncs),
+      syncs: countOf(EVENTS.fsyncs) + countOf(EVENTS.fdatasyncs) + countOf(EVENTS.msyncs),
       wakeUps: before.size > 0 ? wakeUps : Number.NaN,
     };
   };
