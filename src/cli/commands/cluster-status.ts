@@ -1,4 +1,5 @@
 import { QuireError } from "../../base/errors.js";
+import { systemClock } from "../../base/system-ports.js";
 import { formatBytes, formatDuration } from "../../base/text/format.js";
 import type { ClusterDescription, Quire } from "../../client/index.js";
 import { command } from "../command-line/command.js";
@@ -15,7 +16,7 @@ import { isComplete, isUnreported, metadataNote, missingInCluster } from "../sta
 import { internalPartitionsNote } from "../status/internal-partitions.js";
 import { listenerAdvice, servedProtocols } from "../status/listener-status.js";
 import { type SecurityWarning, securityWarnings, warningLine } from "../status/security-warnings.js";
-import { untilComplete } from "../status/until-complete.js";
+import { type UntilCompleteOptions, untilComplete } from "../status/until-complete.js";
 import { upgradeAdvice } from "../status/upgrade-advice.js";
 
 const TIMEOUT_DEFAULT = "10s";
@@ -70,9 +71,11 @@ export const clusterStatusCommand = command({
       };
       return showReport({ ...connection, watch: true, json: args.json }, report);
     }
+    // The time to connect counts too.
+    const limit = { ...(waitMs !== undefined && { timeoutMs: waitMs }), sinceMs: systemClock.monotonicMs() };
     const cluster = await withQuire(connection, async (quire) =>
       args.wait
-        ? { ...(await waitUntilComplete(quire, waitMs)), warnings: await securityWarnings(quire) }
+        ? { ...(await waitUntilComplete(quire, limit)), warnings: await securityWarnings(quire) }
         : await statusOf(quire),
     );
     const isUsable = cluster.leaderlessPartitions === 0 && cluster.controllerNodeId !== 0;
@@ -94,14 +97,17 @@ function printProblems(status: Status): void {
   for (const warning of status.warnings) printMessage(warningLine(warning));
 }
 
-async function waitUntilComplete(quire: Quire, timeoutMs: number | undefined): Promise<ClusterDescription> {
+async function waitUntilComplete(
+  quire: Quire,
+  limit: Pick<UntilCompleteOptions, "timeoutMs" | "sinceMs">,
+): Promise<ClusterDescription> {
   const signal = interruption();
   const progress = showProgressBar("Waiting");
   let missingBytesMax = 0;
   let isWarned = false;
   try {
     return await untilComplete(quire, {
-      ...(timeoutMs !== undefined && { timeoutMs }),
+      ...limit,
       signal,
       onIncomplete: (cluster) => {
         // If standard error is a terminal, the progress bar shows this text instead.

@@ -8,6 +8,8 @@ import { isComplete, missingInCluster } from "./incomplete-replicas.js";
 export interface UntilCompleteOptions {
   /** Default: no limit. */
   readonly timeoutMs?: number;
+  /** When `timeoutMs` has begun, on the monotonic clock. Default: now. */
+  readonly sinceMs?: number;
   readonly signal?: AbortSignal;
   /**
    * The minimum number of brokers; default 1. Without a higher number, a cluster could count as complete before all its
@@ -24,6 +26,8 @@ export interface UntilCompleteOptions {
  */
 const PAUSE_MS_MIN = 50;
 const PAUSE_MS_MAX = 1_000;
+/** The default of the client option `requestTimeoutMs`. With less time left, a request gets only that time. */
+const REQUEST_MS = 10_000;
 
 /**
  * Resolves when the cluster is complete and has at least `options.brokers` brokers. Repeats requests that fail, unless
@@ -34,28 +38,30 @@ const PAUSE_MS_MAX = 1_000;
  */
 export async function untilComplete(quire: Quire, options: UntilCompleteOptions = {}): Promise<ClusterDescription> {
   const { timeoutMs = Number.POSITIVE_INFINITY, signal, brokers = 1, onIncomplete } = options;
-  const deadlineMs = systemClock.monotonicMs() + timeoutMs;
-  let missing = "no broker answered";
-  for (
-    let pauseMs = PAUSE_MS_MIN;
-    systemClock.monotonicMs() < deadlineMs;
-    pauseMs = Math.min(2 * pauseMs, PAUSE_MS_MAX)
-  ) {
+  const deadlineMs = (options.sinceMs ?? systemClock.monotonicMs()) + timeoutMs;
+  const remainingMs = (): number => Math.max(0, Math.ceil(deadlineMs - systemClock.monotonicMs()));
+  let missing: string | undefined;
+  for (let pauseMs = PAUSE_MS_MIN; remainingMs() > 0; pauseMs = Math.min(2 * pauseMs, PAUSE_MS_MAX)) {
     signal?.throwIfAborted();
     try {
-      const cluster = await quire.cluster(signal === undefined ? {} : { signal });
+      const cluster = await quire.cluster({
+        ...(signal && { signal }),
+        ...(remainingMs() < REQUEST_MS && { timeoutMs: remainingMs() }),
+      });
       if (isComplete(cluster) && cluster.brokers.length >= brokers) return cluster;
       onIncomplete?.(cluster);
       missing =
         missingInCluster(cluster).join("\n") || `${cluster.brokers.length} of ${plural(brokers, "broker")} have joined`;
     } catch (thrown) {
       signal?.throwIfAborted();
-      const { status, retry, message } = toQuireError(thrown);
+      const { status, retry, reason, message } = toQuireError(thrown);
       if (retry === "never" && (status === "UNAUTHENTICATED" || status === "PERMISSION_DENIED")) throw thrown;
-      missing = message;
+      // A request that the deadline has cut short says less than the one before it.
+      if (missing === undefined || reason !== "DEADLINE" || remainingMs() > PAUSE_MS_MIN) missing = message;
     }
-    await delay(systemClock, pauseMs);
+    await delay(systemClock, Math.min(pauseMs, remainingMs()));
   }
+  missing ??= "no broker answered";
   throw new QuireError("NOT_READY", `the cluster is not complete after ${timeoutMs / 1_000} s:\n${missing}`);
 }
 
