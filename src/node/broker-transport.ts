@@ -31,8 +31,8 @@ export interface BrokerTransport {
   readonly protocolGate: (name: string) => ProtocolGate;
   /** Like `protocolGate`. Undefined for a port without the PROXY protocol. */
   readonly proxyGate: (name: string) => ProxyGate | undefined;
-  /** How a further port for clients uses TLS. Absent without a certificate. */
-  readonly clientTls?: PortTls;
+  /** How the port for clients with this name uses TLS. Absent without a certificate. */
+  readonly clientTls?: (name: string) => PortTls;
   /** When the loaded certificate and authorities expire. Empty without TLS. */
   certificateExpiries(): readonly CertificateExpiry[];
   close(): void;
@@ -79,21 +79,23 @@ export async function openBrokerTransport({
       ports.createServer(options, { ...security, protocolGate: protocolGate(name), proxyGate: proxyGate(name) });
   const closed = closedOf("grpc");
   const logger = parent.child({ part: "tls" });
-  const ofClient = limitFailureLog(clock, (fields) =>
-    logger.info(fields, "refused a connection on the port for clients"),
-  );
+  const ofClient = (name: string) =>
+    limitFailureLog(clock, (fields) =>
+      logger.info({ port: name, ...fields }, "refused a connection on the port for clients"),
+    );
   if (config.tls.certFile === "") {
     const guarded = config.auth.mode === "off" ? {} : { strangers };
     const createClientServer = serverWith("grpc", { ...guarded, closed });
-    const tls: PortTls = {
-      source: selfSignedSource(),
+    const source = selfSignedSource();
+    const tlsOf = (name: string): PortTls => ({
+      source,
       clock,
       acceptsPlaintext: true,
       audience: "clients",
-      onFailure: ofClient,
-    };
+      onFailure: ofClient(name),
+    });
     const listenerServer = (protocol: string): CreateServer =>
-      serverWith(protocol, { ...guarded, tls, isSelfSigned: true, closed: closedOf(protocol) });
+      serverWith(protocol, { ...guarded, tls: tlsOf(protocol), isSelfSigned: true, closed: closedOf(protocol) });
     const createPeerServer = serverWith("peer", {});
     return {
       dial,
@@ -118,12 +120,13 @@ export async function openBrokerTransport({
   const port = { source, clock, acceptsPlaintext: config.tls.mode !== "require" };
   // A failed handshake never leads to a connection without TLS, or an attacker could switch TLS off.
   const dialsTls = config.tls.mode !== "allow";
-  const clientTls: PortTls = { ...port, audience: "clients", onFailure: ofClient };
+  const clientTls = (name: string): PortTls => ({ ...port, audience: "clients", onFailure: ofClient(name) });
   return {
     dial: dialsTls ? dialWith(new BrokerCredentials({ source, clock, onFailure: ofDial })) : dial,
     verifiesNodes: dialsTls,
-    createClientServer: serverWith("grpc", { tls: clientTls, strangers, closed }),
-    listenerServer: (protocol) => serverWith(protocol, { tls: clientTls, strangers, closed: closedOf(protocol) }),
+    createClientServer: serverWith("grpc", { tls: clientTls("grpc"), strangers, closed }),
+    listenerServer: (protocol) =>
+      serverWith(protocol, { tls: clientTls(protocol), strangers, closed: closedOf(protocol) }),
     clientTls,
     protocolGate,
     proxyGate,

@@ -112,6 +112,7 @@ test("brokers in neighbouring steps of the change to TLS found a cluster, and re
     "no broker in `prefer` has tried a connection without TLS",
   );
   await assert.rejects(connect({ brokers: addresses.slice(2) }), { reason: "ENCRYPTION_REQUIRED" });
+  await until(() => lines.some((line) => /^3 refused a connection .*"port":"grpc"/.test(line)));
 });
 
 test("records are acknowledged while a burst of connections waits for handshakes, of which many break off", async (context) => {

@@ -27,7 +27,7 @@ import type { ByteSocket, ListeningPort, ListenSockets, Peer } from "./socket-po
 export interface SocketServerOptions {
   readonly listenSockets: ListenSockets;
   /** Undefined without a certificate. */
-  readonly tls: PortTls | undefined;
+  readonly tls: ((name: string) => PortTls) | undefined;
   readonly protocolGate?: (name: string) => ProtocolGate;
   readonly proxyGate?: (name: string) => ProxyGate | undefined;
   readonly view: Pick<ClusterView, "ready" | "featureLevel">;
@@ -108,7 +108,7 @@ class PortListener implements SocketListener {
     const { name, title, listen, fleet, setting = `${name}.listen` } = this.#port;
     this.#listening = await listenSockets({
       address: listen,
-      tls,
+      tls: tls?.(name),
       protocolGate: this.#options.protocolGate?.(name),
       proxyGate: this.#options.proxyGate?.(name),
       isForFleet: fleet !== undefined,
