@@ -84,6 +84,8 @@ export interface HandlerRow {
    * this to the clients of one language. A `FinalRefusal` is logged and answered.
    */
   readonly failsSilently?: boolean | "GO";
+  /** Whether a refusal is also logged, because a consumer repeats the request without telling its program. */
+  readonly logsRefusal?: (command: Command) => boolean;
   /** Whether the request waits for messages. Such requests have a limit of their own, and delay no others. */
   readonly isLongPoll?: boolean;
   /** Default: 30 s. */

@@ -8,6 +8,7 @@ import { pull } from "./consume/pull.js";
 import { checkClientConfig } from "./consume/pull-filter.js";
 import { recallMessage } from "./delays.js";
 import type { HandlerRow } from "./edge.js";
+import { isToRetryTopic } from "./read-send.js";
 import { getRoute } from "./route.js";
 import { sendMessage } from "./send.js";
 import { endTransaction } from "./transactions.js";
@@ -15,13 +16,15 @@ import { endTransaction } from "./transactions.js";
 /** The requests of a consumer that stops. They keep their order, because none waits for a quota. */
 const whileStopping = { quota: "counts", outlivesClient: true } as const;
 
+const sending = { handle: sendMessage, quota: "own", outlivesClient: true, logsRefusal: isToRetryTopic } as const;
+
 /** The requests that Quire serves, by their code. */
 export const handlers: Readonly<Record<number, HandlerRow>> = {
   // Routes and sends.
   [RequestCode.GET_ROUTEINFO_BY_TOPIC]: { name: "GetRoute", handle: getRoute },
-  [RequestCode.SEND_MESSAGE]: { name: "Send", handle: sendMessage, quota: "own", outlivesClient: true },
-  [RequestCode.SEND_MESSAGE_V2]: { name: "Send", handle: sendMessage, quota: "own", outlivesClient: true },
-  [RequestCode.SEND_BATCH_MESSAGE]: { name: "SendBatch", handle: sendMessage, quota: "own", outlivesClient: true },
+  [RequestCode.SEND_MESSAGE]: { name: "Send", ...sending },
+  [RequestCode.SEND_MESSAGE_V2]: { name: "Send", ...sending },
+  [RequestCode.SEND_BATCH_MESSAGE]: { name: "SendBatch", ...sending },
   // Transactions.
   [RequestCode.END_TRANSACTION]: { name: "EndTransaction", handle: endTransaction, outlivesClient: true },
   // Recalls.
@@ -43,5 +46,10 @@ export const handlers: Readonly<Record<number, HandlerRow>> = {
   [RequestCode.GET_MIN_OFFSET]: { name: "GetMinOffset", handle: minOffset },
   [RequestCode.GET_EARLIEST_MSG_STORETIME]: { name: "GetEarliestTime", handle: earliestStoreTime },
   // The Go client ignores the code of this answer, and would store its offset past a message that is not kept.
-  [RequestCode.CONSUMER_SEND_MSG_BACK]: { name: "SendBack", handle: sendBack, failsSilently: "GO" },
+  [RequestCode.CONSUMER_SEND_MSG_BACK]: {
+    name: "SendBack",
+    handle: sendBack,
+    failsSilently: "GO",
+    logsRefusal: () => true,
+  },
 };

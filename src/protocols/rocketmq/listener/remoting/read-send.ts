@@ -43,6 +43,9 @@ const illegal = (message: string): RemotingRefusal => new RemotingRefusal(Respon
 export const isBatch = (command: Command): boolean =>
   command.code === RequestCode.SEND_BATCH_MESSAGE || command.fields[namesOf(command).batch] === "true";
 
+export const isToRetryTopic = (command: Command): boolean =>
+  command.fields[namesOf(command).topic]?.startsWith("%RETRY%") === true;
+
 /** The body of the result may still be compressed, or be a batch. */
 export function readSend(command: Command, bornHost: string): Send {
   const names = namesOf(command);

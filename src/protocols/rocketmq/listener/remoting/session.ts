@@ -146,7 +146,8 @@ export class Session implements Peer {
     const refusal = refusalOf(error);
     const isSilent = row.failsSilently === true || row.failsSilently === frame.language;
     if (error.cause instanceof InvariantError) this.close(error);
-    reports.log(hostOf(this.address), row.name, error, frame.isOneWay || isSilent || row === unsupported);
+    const isHidden = frame.isOneWay || isSilent || row === unsupported || row.logsRefusal?.(frame) === true;
+    reports.log(hostOf(this.address), row.name, error, isHidden);
     if (isSilent && !(error instanceof FinalRefusal)) reports.count(row.name, refusal.code);
     else this.#answer(frame, row, refusal);
     this.connection.finish(running);

@@ -1,5 +1,6 @@
 import type { Answer, Command } from "../../../../../src/protocols/rocketmq/listener/remoting/command.js";
 import type { HandlerRow, Peer, RemotingEdge } from "../../../../../src/protocols/rocketmq/listener/remoting/edge.js";
+import { handlers as served } from "../../../../../src/protocols/rocketmq/listener/remoting/handlers.js";
 import { Reports } from "../../../../../src/protocols/rocketmq/listener/remoting/reports.js";
 import { Session } from "../../../../../src/protocols/rocketmq/listener/remoting/session.js";
 import type { ClientGuards } from "../../../../../src/server/listener/client-guards.js";
@@ -15,7 +16,7 @@ import { recordingLogger } from "../../../../support/recording-logger.js";
 import { RemotingClient, type RemotingOptions } from "../../support/remoting-client.js";
 
 /** The codes of the scene's handlers. All but ECHO wait for the test. */
-export const Code = { ECHO: 1, WAIT: 2, POLL: 3, SILENT: 4, SEND: 310 } as const;
+export const Code = { ECHO: 1, WAIT: 2, POLL: 3, SILENT: 4, SEND_BACK: 36, SEND: 310 } as const;
 
 interface Started {
   readonly command: Command;
@@ -44,7 +45,8 @@ export async function connectionScene(
     [Code.WAIT]: { name: "Wait", handle },
     [Code.POLL]: { name: "Poll", handle, isLongPoll: true },
     [Code.SILENT]: { name: "Silent", handle, failsSilently: true },
-    [Code.SEND]: { name: "Send", handle, quota: "own", outlivesClient: true },
+    [Code.SEND]: { ...(served[Code.SEND] as HandlerRow), handle },
+    [Code.SEND_BACK]: { ...(served[Code.SEND_BACK] as HandlerRow), handle },
   };
   const sockets = new SocketServer({
     ...{ lane: immediateLane, listenSockets: net.server.ports.listenSockets, tls: undefined, clock, metrics, logger },

@@ -56,6 +56,21 @@ test("one-way requests, responses and silent failures get no answer, and the fai
   assert.deepEqual([bytes, lines.length, client.isClosed], [0, 2, false]);
 });
 
+test("a refused retry or dead letter is logged once, and another refused send is only answered", async () => {
+  const { connect, net, settle, started, lines } = await connectionScene();
+  const client = connect();
+  const linesAfter = async (code: number, topic: string): Promise<number> => {
+    const answer = client.request(code, { b: topic });
+    await settle();
+    started.at(-1)?.fail(new QuireError("PERMISSION_DENIED", `denied for ${topic}`));
+    assert.equal((await net.until(answer)).code, 16);
+    return lines.length;
+  };
+  assert.equal(await linesAfter(Code.SEND, "Orders"), 0);
+  for (const _ of ["first", "repeated"]) assert.equal(await linesAfter(Code.SEND, "%RETRY%Ship"), 1);
+  assert.equal(await linesAfter(Code.SEND_BACK, "Orders"), 2);
+});
+
 test("a malformed or oversized frame costs its connection, no other one, and no memory", async () => {
   const { connect, net, closes, budget, listener, settle } = await connectionScene();
   const other = connect();

@@ -95,12 +95,16 @@ export function retrySendOf(topic: string): SpecialSend | undefined {
       originId: properties.get(Property.originId),
       attempts: Math.max(0, reconsumeTimes),
     };
-    // The orderly consumers of some releases do not count their last attempt. Only they take locks.
-    const isOrderly = (routing.groups.group(group)?.owners.size ?? 0) > 0;
-    if (isOrderly || reconsumeTimes > maxReconsumeTimes)
-      return sendAnswer(edge, await bury(edge, group, deadLetter(recordOf(message), failure, "failed"), call));
-    const retry = { group, record: retryRecord(recordOf(message), failure), id: `retry ${routing.random.uuid()}` };
     const level = Math.trunc(Number(properties.get(Property.delayLevel))) || 0;
+    // The orderly consumers of Java client 4 do not count their last attempt. Only orderly consumers take locks.
+    const isOrderly = (routing.groups.group(group)?.owners.size ?? 0) > 0;
+    if (isOrderly || reconsumeTimes > maxReconsumeTimes) {
+      // Every release sends the first level plus the earlier attempts, which shows whether it has counted the last one.
+      const attempts = failure.attempts + (level === FIRST_LEVEL + reconsumeTimes ? 1 : 0);
+      const letter = deadLetter(recordOf(message), { ...failure, attempts }, "failed");
+      return sendAnswer(edge, await bury(edge, group, letter, call));
+    }
+    const retry = { group, record: retryRecord(recordOf(message), failure), id: `retry ${routing.random.uuid()}` };
     return sendAnswer(edge, await retryLater(edge, { ...retry, level }, call));
   };
 }

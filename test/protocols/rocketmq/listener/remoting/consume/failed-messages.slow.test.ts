@@ -165,8 +165,8 @@ test("a retry names its topic as the client does", async () => {
 
 test("a message that a client sends to its retry topic waits, or is dead beyond the limit or if it is orderly", async () => {
   const { client } = await failing("Sent");
-  const send = async (reconsumeTimes: number) => {
-    const properties = { UNIQ_KEY: "id", RETRY_TOPIC: "Sent", DELAY: "3" };
+  const send = async (reconsumeTimes: number, level = 3) => {
+    const properties = { UNIQ_KEY: "id", RETRY_TOPIC: "Sent", DELAY: String(level) };
     assert.equal(
       (await client.send("%RETRY%Sent", "again", { properties, fields: { j: reconsumeTimes, l: 2 } })).code,
       0,
@@ -177,7 +177,9 @@ test("a message that a client sends to its retry topic waits, or is dead beyond 
   assert.equal((await retriesOf(client, "Sent")).code, PULL_NOT_FOUND);
   const mqSet = [{ topic: "Sent", brokerName: "quire", queueId: 0 }];
   await client.request(RequestCode.LOCK_BATCH_MQ, {}, { consumerGroup: "Sent", clientId: "consumer", mqSet });
-  await send(2);
+  // Clients 5 and 4 after their second attempt.
+  await send(2, 4);
+  await send(1, 4);
   await advance(12_000);
   const { messages } = await retriesOf(client, "Sent");
   assert.deepEqual(
@@ -191,7 +193,7 @@ test("a message that a client sends to its retry topic waits, or is dead beyond 
   const letters = await lettersIn("DLQ.Sent");
   assert.deepEqual(
     letters.map(({ topic, attempts }) => `${topic} ${attempts}`),
-    ["Sent 3", "Sent 2"],
+    ["Sent 3", "Sent 2", "Sent 2"],
   );
 });
 
