@@ -63,7 +63,9 @@ export function toUse(edge: Edge, operation: "describe" | "write", topic: string
     : [onGroup("read", group), asReaderOf(edge, group, permission)];
 }
 
-/** Returns a call that needs no rule to use this topic of the group. Check that the user may read as the group first. */
+/**
+ * Returns a call that needs no rule to use this topic of the group. Check that the user may read as the group first.
+ */
 export function withImplied(
   edge: Edge,
   call: SessionCall,
