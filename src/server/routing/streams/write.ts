@@ -33,6 +33,11 @@ export interface WriteOptions {
    * the others are refused with them.
    */
   readonly mayOverflow?: boolean | undefined;
+  /**
+   * For clients that spread single records over all partitions. While the topic is busy, the records wait briefly for
+   * its other partitions, and are sent together with theirs.
+   */
+  readonly sharesRounds?: boolean | undefined;
 }
 
 /** The records of a write that belong to one partition, and their common outcome. */
@@ -56,6 +61,7 @@ interface Write {
   readonly partition: number | undefined;
   readonly link: ChainLink | undefined;
   readonly mayOverflow: boolean | undefined;
+  readonly sharesRounds: boolean | undefined;
   readonly resolve: (parts: readonly WrittenPart[]) => void;
 }
 
@@ -75,7 +81,7 @@ export function write(
   topic: string,
   records: readonly PlainRecord[],
   call: SessionCall,
-  { topicId, partition, chain, mayOverflow }: WriteOptions = {},
+  { topicId, partition, chain, mayOverflow, sharesRounds }: WriteOptions = {},
 ): Promise<readonly WrittenPart[]> {
   return new Promise((resolve, reject) => {
     const link = chain?.next();
@@ -85,7 +91,8 @@ export function write(
     };
     routing.writer.lines.run(
       call.signal,
-      () => runSteps({ routing, topic, topicId, records, call, partition, link, mayOverflow, resolve }, 0),
+      () =>
+        runSteps({ routing, topic, topicId, records, call, partition, link, mayOverflow, sharesRounds, resolve }, 0),
       refuse,
     );
   });
@@ -162,7 +169,7 @@ function awaitTopic({
  * thus delays only its own writers.
  */
 function enqueue(write: Write): Promise<void> | undefined {
-  const { routing, call, link, resolve } = write;
+  const { routing, call, link, sharesRounds, resolve } = write;
   const { view, writer, time } = routing;
   if (link?.isRefused() === true) throw earlierWriteFailed(write.topic);
   const topic = view.topic(write.topic);
@@ -191,7 +198,7 @@ function enqueue(write: Write): Promise<void> | undefined {
     };
     return (queues[at] as WriteQueue).add(
       encoded[at] as EncodedPart,
-      { lane, link, timeoutMs, onOverflow: write.mayOverflow ? onOverflow : undefined },
+      { lane, link, timeoutMs, sharesRounds, onOverflow: write.mayOverflow ? onOverflow : undefined },
       (outcome) => {
         written[at] = { partition, positions, outcome };
         if (--open > 0) return;

@@ -119,7 +119,10 @@ async function append(
   chosen: number | undefined,
   records: readonly PlainRecord[],
 ): Promise<Answer> {
-  const parts = await write(edge.routing, topic, records, call, { partition: chosen });
+  const parts = await write(edge.routing, topic, records, call, {
+    partition: chosen,
+    sharesRounds: records.length === 1,
+  });
   const { partition, outcome } = parts[0] as WrittenPart;
   if (outcome instanceof QuireError) throw outcome;
   const offset = outcome.baseOffset;

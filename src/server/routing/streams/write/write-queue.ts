@@ -17,12 +17,14 @@ import { divideResult, type EncodedPart, joinParts, keptRecords } from "./shared
 import { verdictOn } from "./verdict.js";
 import { type ChainLink, earlierWriteFailed } from "./write-chain.js";
 import type { ProducerEpoch, WriteProducer } from "./write-producer.js";
+import type { WriteRounds } from "./write-rounds.js";
 import type { WriterOptions } from "./writer.js";
 
 /** What the queues of a broker share. */
 export interface QueueServices extends WriterOptions {
   readonly producer: WriteProducer;
   readonly deadlines: Deadlines;
+  readonly rounds: WriteRounds<WriteQueue>;
   /** The size of all queues. Large parts count separately, because one of them would make every queue full. */
   readonly memory: { bytes: number; largeBytes: number };
   /** Calls `send` of the queue after this turn of the event loop. */
@@ -35,6 +37,8 @@ export interface PartTerms {
   readonly lane: ClientLane;
   readonly link: ChainLink | undefined;
   readonly timeoutMs: number;
+  /** See `WriteOptions`. */
+  readonly sharesRounds?: boolean | undefined;
   /**
    * If present, the records that exceed the length of an AMQP queue leave the part, and the others are written. Gets
    * their positions in the part as it is then.
@@ -42,7 +46,7 @@ export interface PartTerms {
   readonly onOverflow?: ((positions: readonly number[], error: QuireError) => void) | undefined;
 }
 
-interface Part extends EncodedPart, Omit<PartTerms, "timeoutMs"> {
+interface Part extends EncodedPart, Omit<PartTerms, "timeoutMs" | "sharesRounds"> {
   readonly done: (outcome: Outcome) => void;
   slot: Slot | undefined;
   /** Whether the part belongs to the queue's batch. */
@@ -63,6 +67,7 @@ interface Attempt {
   readonly leader: PartitionLeader;
   /** The view has changed since the attempt began, so its refusal may be out of date. */
   isOvertaken: boolean;
+  readonly leaveRound: (() => void) | undefined;
   cancel(): void;
 }
 
@@ -107,6 +112,8 @@ export class WriteQueue {
   /** Each attempt needs it. Parts that arrive during the wait still join the batch. */
   readonly #place = new AppendPlace(() => this.#placeGranted());
   #isSending = false;
+  /** Whether all parts since the queue was last empty may wait for a round. */
+  #sharesRounds = false;
 
   constructor(services: QueueServices, at: TopicPartition, replicaSetId: ReplicaSetId) {
     this.#services = services;
@@ -132,10 +139,12 @@ export class WriteQueue {
   }
 
   /** Calls `done` once, and later. */
-  add({ batch, jobs, bytes }: EncodedPart, { lane, link, timeoutMs, onOverflow }: PartTerms, done: Part["done"]): Part {
+  add({ batch, jobs, bytes }: EncodedPart, terms: PartTerms, done: Part["done"]): Part {
+    const { lane, link, timeoutMs, onOverflow } = terms;
     const expire = (): void => this.#settle(part, part.isSent ? this.#unknown() : this.#notWritten(timeoutMs));
     const part: Part = { batch, jobs, bytes, lane, link, onOverflow, done, slot: undefined, isSent: false, expire };
     part.slot = this.#services.deadlines.add(part, timeoutMs);
+    this.#sharesRounds = terms.sharesRounds === true && (this.#sharesRounds || this.#parts.size === 0);
     this.#parts.add(part);
     this.#count(part, 1);
     this.wasUsed = true;
@@ -159,6 +168,11 @@ export class WriteQueue {
     this.#pause?.cancel();
     this.#pause = undefined;
     if (!this.isEmpty) this.#services.schedule(this);
+  }
+
+  /** Returns whether the queue waits for the next round of its topic, which schedules it again. */
+  awaitsRound(): boolean {
+    return this.#sharesRounds && this.#services.rounds.holds(this.#at.topic, this);
   }
 
   /** Begins an attempt if one is due. */
@@ -256,12 +270,14 @@ export class WriteQueue {
   }
 
   #begin(batch: Batch, leader: PartitionLeader, remote: BrokerInfo | undefined): void {
-    const { relay, dataPlane } = this.#services;
-    const attempt: Attempt = { leader, isOvertaken: false, cancel() {} };
+    const { relay, dataPlane, rounds } = this.#services;
+    const leaveRound = this.#sharesRounds ? rounds.begin(this.#at.topic, this, batch.parts.length) : undefined;
+    const attempt: Attempt = { leader, isOvertaken: false, leaveRound, cancel() {} };
     this.#attempt = attempt;
     const done = (outcome: WrittenRecords | Error): void => {
       if (this.#attempt !== attempt) return;
       this.#attempt = undefined;
+      leaveRound?.();
       this.#place.leave(!(outcome instanceof Error));
       if (outcome instanceof Error) this.#failed(batch, toQuireError(outcome), remote === undefined);
       else this.#written(batch, outcome);
@@ -357,6 +373,7 @@ export class WriteQueue {
 
   #endAttempt(): void {
     this.#attempt?.cancel();
+    this.#attempt?.leaveRound?.();
     this.#attempt = undefined;
     this.#place.leave(false);
   }

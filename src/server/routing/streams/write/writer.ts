@@ -10,6 +10,7 @@ import { WriteLines } from "./write-lines.js";
 import { WriteProducer } from "./write-producer.js";
 import { type QueueServices, WriteQueue } from "./write-queue.js";
 import type { WriteRelay } from "./write-relay.js";
+import { WriteRounds } from "./write-rounds.js";
 
 export interface WriterSettings {
   readonly relay: WriteRelay;
@@ -49,12 +50,14 @@ export class Writer {
     this.limits = options.limits;
     this.timeoutMs = options.timeoutMs;
     const producer = new WriteProducer(options.takeProducerId, () => this.#wakeAll());
+    const schedule = (queue: WriteQueue): void => this.#schedule(queue);
     this.#services = {
       ...options,
       producer,
       deadlines: new Deadlines(options.clock),
+      rounds: new WriteRounds(options.clock, schedule),
       memory: { bytes: 0, largeBytes: 0 },
-      schedule: (queue) => this.#schedule(queue),
+      schedule,
     };
   }
 
@@ -112,6 +115,8 @@ export class Writer {
   #sendDue(): void {
     const due = this.#due;
     this.#due = new Set();
+    // Asked before the first one sends, because that may begin a round.
+    for (const queue of due) if (queue.awaitsRound()) due.delete(queue);
     for (const queue of due) queue.send();
     this.#services.relay.flush();
   }
