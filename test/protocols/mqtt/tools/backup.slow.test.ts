@@ -77,7 +77,8 @@ async function restore(
 
 async function leaveSubscribed(mqtt: MqttScenario, clientId: string, ...filters: string[]): Promise<void> {
   const client = await mqtt.raw(2, persistent(clientId));
-  await Promise.all(filters.map((filter) => client.subscribe(filter)));
+  // One at a time, because the session would otherwise still owe the retained messages of most filters.
+  for (const filter of filters) await client.subscribe(filter);
   await client.disconnect();
 }
 

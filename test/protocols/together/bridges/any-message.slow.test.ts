@@ -213,7 +213,7 @@ test("a delivery counts as shortened exactly if it lacks a header", async () => 
   await producer.send({ topic: "short", messages });
   await producer.disconnect();
   for (const _ of messages) await device.receive();
-  for (const reader of ["Stored AMQP queue", "RocketMQ consumer"]) {
+  for (const reader of ["Stored AMQP queue", "RocketMQ consumer with gRPC"]) {
     const isDone = (): boolean => got.length === messages.length;
     got.length = 0;
     await clients.readers("short")[reader]?.((body) => got.push(body), isDone);

@@ -172,7 +172,7 @@ export class FiveClients implements AsyncDisposable {
           await member.acknowledge([offset, offset], Type.accept);
         }
       },
-      "RocketMQ consumer": async (receive, isDone) => {
+      "RocketMQ consumer with gRPC": async (receive, isDone) => {
         const consumer = new SimpleConsumer({
           ...this.#rocketOptions(),
           consumerGroup: "Rockets",

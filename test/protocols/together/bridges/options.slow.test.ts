@@ -5,6 +5,7 @@ import { test } from "node:test";
 import { text } from "../../../../src/client/index.js";
 import { until } from "../../../support/until.js";
 import { persistent } from "../../mqtt/support/mqtt-scenario.js";
+import { pullFrom, remotingOverTcp } from "../../rocketmq/support/remoting-pulls.js";
 import { FiveClients, type Receive } from "./five-clients.js";
 
 const [delayMs, ttlMs, priority] = [3_600_000, 1_000, 5];
@@ -30,7 +31,7 @@ function rowOf(sent: readonly string[], got: readonly string[]): string[] {
   });
 }
 
-test("delay, expiry and priority hold where the manual says so", async () => {
+test("delay, expiry and priority hold where the manual says so", async (t) => {
   await using clients = await FiveClients.start();
   const topic = "options";
   await clients.create(topic);
@@ -85,8 +86,18 @@ test("delay, expiry and priority hold where the manual says so", async () => {
   const expiredMs = Date.now() + 2 * ttlMs;
   await until(() => Date.now() > expiredMs);
 
+  const remoting = remotingOverTcp(clients.cluster.brokers.remotingAddresses[0]);
+  t.after(() => remoting.close());
   const readers: ReturnType<FiveClients["readers"]> = {
     ...clients.readers(topic),
+    "RocketMQ consumer with Remoting": async (receive, isDone) => {
+      for (let offset = 0; !isDone(); ) {
+        const { code, remark, next, bodies } = await pullFrom(remoting, topic, offset, { waitMs: 15_000 });
+        assert.equal(code, 0, remark);
+        for (const body of bodies) receive(body);
+        offset = next;
+      }
+    },
     "Temporary AMQP queue": (receive) => clients.consumeAmqp(temporary, receive),
     "Retained MQTT message": (receive) => clients.subscribe("device/#", receive),
     "MQTT subscriber": async (receive, isDone) => {

@@ -291,7 +291,7 @@ claim("[v5 3.1.3-10 3.3.2-17..18]")(
 
 claim("[v5 3.2.2-15]")("a packet above mqtt.packetBytesMax ends the connection", async (s) => {
   const client = await s.connect("c", 1);
-  assert.equal(client.connack?.properties?.maximumPacketSize, 2 ** 20 - 1_024 - `${s.name}c`.length);
+  assert.equal(client.connack?.properties?.maximumPacketSize, 2 ** 20 - 5 * 1_024 - `${s.name}c`.length);
   client.send(Buffer.of(0x30, 0xfd, 0xff, 0x7f));
   await s.ends(client, 0x95);
 });
