@@ -6,6 +6,7 @@ import type { CallContext } from "../../../base/call-context.js";
 import { JOB_FEATURES_LEVEL, QUEUES_LEVEL, ROCKETMQ_LEVEL } from "../../../base/feature-level.js";
 import type { PrioritySet } from "../../../base/queues/priority-share.js";
 import { queuesNotEnabled } from "../../../base/refusals.js";
+import { COMPANION_GROUP } from "../../../base/topics/companion-topic.js";
 import type { FlowRequest } from "../../../core/broker/queues/flows/flows-port.js";
 import { answerRequest } from "../../../core/broker/queues/partition-requests.js";
 import { reportOf } from "../../../core/broker/queues/queue-report.js";
@@ -245,8 +246,9 @@ function toChange(command: QueueCommand, lookup: Lookup): Permission[] {
         ...(command.restarts === true ? [onGroup("delete", command.name)] : []),
       ];
     case "configure-share-group": {
-      const changesGroups = "deliveriesMax" in command.change && command.onlyAdds !== true;
-      const groups = changesGroups ? lookup.queues.view.groups().filter(({ name }) => name === command.name) : [];
+      const changesCompanions =
+        command.name === COMPANION_GROUP && "deliveriesMax" in command.change && command.onlyAdds !== true;
+      const groups = changesCompanions ? lookup.queues.view.groups().filter(({ name }) => name === command.name) : [];
       return [onGroup("alter", command.name), ...groups.flatMap(toTouchCompanionGroup)];
     }
     case "delete-queue":

@@ -17,10 +17,12 @@ test("the console offers every command that a problem advises, except those that
     (source) => source.match(/(?<=^ +")[a-z -]+(?=": \()/gm) ?? [],
   );
   const unknown = new Set(remedies.filter((remedy) => adviceOf({ remedy }, ofProtocols).length === 0));
-  assert.deepEqual([...unknown].sort(), [
+  const commands = [...unknown].map((command) => command.replace(/\$\{topic\}/, "TOPIC"));
+  assert.deepEqual(commands.sort(), [
     "`quire certs renew --authority`",
     "`quire certs renew`",
     "`quire doctor`",
     "`quire restore --attach --take-over`",
+    "`quire topic promote TOPIC`",
   ]);
 });
