@@ -30,13 +30,7 @@ import type { JobIntake } from "./leader/job-intake.js";
 import { QueuePartition, type QueuePartitionOwner } from "./leader/queue-partition.js";
 import { LimitAllocator } from "./limit-allocator.js";
 import { LocalQueue } from "./local-queue.js";
-import {
-  companionPolicy,
-  ordinaryPolicy,
-  policyMissing,
-  type QueuePolicies,
-  type QueuePolicy,
-} from "./queue-policy.js";
+import { policyMissing, type QueuePolicies, type QueuePolicy, unservedPolicyOf } from "./queue-policy.js";
 import { type QueueOptions, type QueueServices, queueTime } from "./queue-services.js";
 import { queuesModule } from "./queues-module.js";
 import type { Allocation, Demand, HeldSchedule, Reservation } from "./queues-port.js";
@@ -283,8 +277,7 @@ export class LocalQueues implements QueuePartitionOwner {
   }
 
   policyOf(info: QueueGroupInfo, isServed = info.amqp !== undefined): QueuePolicy | undefined {
-    if (isServed) return this.#options.queuePolicies.served;
-    return isCompanionGroup(info) ? companionPolicy : ordinaryPolicy;
+    return isServed ? this.#options.queuePolicies.served : unservedPolicyOf(info);
   }
 
   /** @throws QuireError UNSUPPORTED */

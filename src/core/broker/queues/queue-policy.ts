@@ -2,7 +2,9 @@
  * The ways in which a group that serves a protocol's queue differs from an ordinary group. The protocol supplies the
  * policy; see the README.
  */
+
 import { QuireError } from "../../../base/errors.js";
+import { isCompanionGroup } from "../../../base/topics/companion-topic.js";
 import type { QueueGroupInfo } from "../../cluster/queue-info.js";
 import type { ProduceRequest } from "../data-plane-port.js";
 import type { Dispatcher } from "./dispatch/dispatcher.js";
@@ -40,7 +42,11 @@ export const ordinaryPolicy: QueuePolicy = {
 };
 
 /** For the group of a companion topic, whose jobs must reach their target in order. */
-export const companionPolicy: QueuePolicy = { ...ordinaryPolicy, lanes: "fifo" };
+const companionPolicy: QueuePolicy = { ...ordinaryPolicy, lanes: "fifo" };
+
+/** Returns the policy of a group that serves no queue of a protocol. */
+export const unservedPolicyOf = (info: QueueGroupInfo): QueuePolicy =>
+  isCompanionGroup(info) ? companionPolicy : ordinaryPolicy;
 
 /** The policies that the protocols of a build supply. */
 export interface QueuePolicies {

@@ -83,12 +83,15 @@ export const clusterRoutes: Routes = {
 export const may = ({ call }: ApiRequest, permission: Permission): boolean =>
   call.permissions?.allows(permission) ?? true;
 
-/** The tags of the stored user, and the tag for its rights on the cluster, which can also come from a role. */
+/**
+ * The tags of the stored user, and the tag for its rights on the cluster, which can also come from a role.
+ * A user without tags has `management`, because it can use this API.
+ */
 function tagsOfCaller(request: ApiRequest): string[] {
   const { routing, user } = request;
   const stored = routing.view.access.user(user);
   const tags = stored && new UserAccess(routing, stored).tags;
-  if (!may(request, DESCRIBE_CLUSTER) && !may(request, ALTER_CLUSTER)) return tags ?? ["management"];
+  if (!may(request, DESCRIBE_CLUSTER) && !may(request, ALTER_CLUSTER)) return tags?.length ? tags : ["management"];
   return [...new Set([...(tags ?? []), may(request, ALTER_CLUSTER) ? "administrator" : "monitoring"])];
 }
 

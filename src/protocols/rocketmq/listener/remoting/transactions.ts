@@ -20,7 +20,7 @@ import { clientTransactionId, transactionOf } from "./transaction-id.js";
 const OUTCOMES: Readonly<Record<number, HalfOutcome>> = { 8: "committed", 12: "discarded" };
 /** The number of discarded transactions with the same message that a send looks past. */
 const DISCARDED_MAX = 16;
-/** Tracing hooks set these properties anew for each attempt of a send. */
+/** Tracing libraries change these properties when a client retries a send, so they do not identify a message. */
 const PER_ATTEMPT: ReadonlySet<string> = new Set([Property.traceContext, "traceparent", "tracestate", "sw8"]);
 
 export const isPrepared = ({ properties }: SentMessage): boolean => properties.get(Property.isPrepared) === "true";

@@ -53,7 +53,7 @@ export class CoordinatedGroup {
     return outcome;
   }
 
-  /** Starts all times anew, because heartbeats and renewals may not have reached this broker. */
+  /** Restarts the timeouts of all members and locks, because this broker may have missed heartbeats and renewals. */
   restart(): void {
     this.#mustRestart = true;
   }

@@ -208,7 +208,7 @@ test("whoami has the tags of the user", async () => {
   for (const tags of [[], ["impersonator"], ["monitoring"], ["administrator"]]) {
     await api("PUT users/who:ami", { password: "long enough", tags });
     const { json } = await callApi({ port, auth: "who%3Aami:long enough" }, "GET whoami");
-    assert.deepEqual(json, { name: "who:ami", tags });
+    assert.deepEqual(json, { name: "who:ami", tags: tags.length > 0 ? tags : ["management"] });
   }
   await api("DELETE users/who:ami");
 });
