@@ -109,6 +109,7 @@ const paths = [
   "settings.tiered",
   "settings.timestamp_type",
   "settings.kafka_configs",
+  "keep_order",
 ];
 
 /** Returns the changes to the fields that the update mask names. @throws QuireError INVALID_FIELD, INVALID_NAME */
@@ -118,8 +119,17 @@ export function parseUpdateTopic(request: UpdateTopicRequest): { name: string; c
   const mask = required(request.updateMask, "update_mask").paths;
   count(mask, "update_mask.paths", 1, paths.length);
   const change: Mutable<TopicChange> & { settings: Partial<Mutable<TopicSettings>> } = { settings: {} };
-  for (const path of mask) changeOne(change, path, topic);
-  return { name, change };
+  for (const path of mask) if (path !== "keep_order") changeOne(change, path, topic);
+  return { name, change: { ...change, ...parseGrowth(request, mask) } };
+}
+
+function parseGrowth({ keepOrder, fences }: UpdateTopicRequest, mask: readonly string[]): TopicChange {
+  if (!keepOrder) return fences.length === 0 ? {} : refuseField("fences", "is set without keep_order", "set both");
+  for (const path of ["partitions", "keep_order"])
+    if (!mask.includes(path)) refuseField("update_mask.paths", `lacks ${path}`, "name it if keep_order is set");
+  count(fences, "fences", 0, limits.partitionsPerTopic);
+  for (const fence of fences) integer(fence, "fences", 0, Number.MAX_SAFE_INTEGER);
+  return { keepOrder, ...(fences.length > 0 && { fences }) };
 }
 
 function changeOne(

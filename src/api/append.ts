@@ -12,13 +12,14 @@ import type { AppendRecordMessage, AppendRequest, AppendResponse } from "../wire
 import type { Init } from "../wire/messages/messages.js";
 import { type AnsweredPart, answerByPartition, answerByRecord } from "./append-answer.js";
 import type { Edge } from "./edge.js";
-import { acksField, count, partitionNumber, refuseField, topicName } from "./validate.js";
+import { acksField, count, partitionNumber, refuseField, routedByField, topicName } from "./validate.js";
 
 interface ParsedAppend {
   readonly topic: string;
   readonly topicId: string | undefined;
   readonly acks: AcksName;
   readonly partition: number | undefined;
+  readonly routedBy: number | undefined;
   readonly records: readonly AppendRecordMessage[];
   /** The producer id is 0 if the producer is not idempotent. */
   readonly producer: Pick<OfferedBatch, "producerId" | "producerEpoch" | "baseSequence">;
@@ -70,7 +71,7 @@ export async function append(edge: Edge, request: AppendRequest, context: CallCo
 
 function appendsOf(
   edge: Edge,
-  { topic, topicId, acks, producer, isTransactional }: ParsedAppend,
+  { topic, topicId, routedBy, acks, producer, isTransactional }: ParsedAppend,
   parts: readonly PartitionRecords[],
 ): PartitionAppend[] {
   const batches = encodeBatches(parts, edge.time.now().latestMs, sizeLimitsFor(edge, topic));
@@ -78,6 +79,7 @@ function appendsOf(
     topic,
     topicId,
     partition,
+    routedBy,
     acks,
     batch: { ...(batches[at] as OfferedBatch), ...producer },
     records,
@@ -104,6 +106,7 @@ function parseAppend(request: AppendRequest, nowMs: number): ParsedAppend {
     topicId: request.topicId || undefined,
     acks: acksField(request.acks, "acks"),
     partition: request.partition === undefined ? undefined : partitionNumber(request.partition, "partition"),
+    routedBy: request.partition === undefined ? undefined : routedByField(request.routedBy),
     records: request.records,
     producer: parseProducer(request),
     isTransactional: request.transactional,

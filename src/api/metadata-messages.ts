@@ -1,4 +1,5 @@
 /** Converts the cluster view to messages. */
+
 import { limits } from "../base/limits.js";
 import type { ClusterView, PartitionInfo, TopicInfo } from "../core/cluster/view.js";
 import type {
@@ -11,6 +12,7 @@ import type {
   WatchMetadataResponse,
   WatchMetadataResponseTopicPartitions,
 } from "../wire/generated/messages.js";
+import { growthMessages } from "../wire/messages/admin-messages.js";
 import type { Init } from "../wire/messages/messages.js";
 import type { EdgeLimits } from "./edge.js";
 import { bytesOfTopic, type TopicPage } from "./metadata-pages.js";
@@ -23,6 +25,7 @@ export const topicMetadata = (view: ClusterView, topic: TopicInfo): TopicMetadat
   topicId: topic.topicId,
   partitions: topic.assignments.map((partition) => partitionMetadata(view, partition)),
   batchBytesMax: topic.settings.batchBytesMax,
+  growths: growthMessages(topic.growths),
   ...(topic.settings.recordBytesMax !== undefined && { recordBytesMax: topic.settings.recordBytesMax }),
 });
 

@@ -24,6 +24,9 @@ export interface TopicPage {
 const TOPIC_BYTES = 25;
 const PARTITION_BYTES = 20;
 const REPLICA_BYTES = 3;
+/** Likewise, of a growth without its fences, and of a fence. */
+const GROWTH_BYTES = 14;
+const FENCE_BYTES = 10;
 
 /** Returns the maximum size of a topic in a message. */
 export const bytesOfTopic = ({
@@ -31,8 +34,13 @@ export const bytesOfTopic = ({
   topicId,
   partitions,
   replicas,
-}: Pick<TopicInfo, "name" | "topicId" | "partitions" | "replicas">): number =>
-  TOPIC_BYTES + name.length + topicId.length + partitions * (PARTITION_BYTES + replicas * REPLICA_BYTES);
+  growths,
+}: Pick<TopicInfo, "name" | "topicId" | "partitions" | "replicas" | "growths">): number =>
+  TOPIC_BYTES +
+  name.length +
+  topicId.length +
+  partitions * (PARTITION_BYTES + replicas * REPLICA_BYTES) +
+  (growths?.reduce((sum, { from }) => sum + GROWTH_BYTES + from * FENCE_BYTES, 0) ?? 0);
 
 /** The maximum size of the fields that a topic has in lists and descriptions, but not in `TopicMetadata`. */
 const SETTINGS_BYTES = 130;

@@ -16,7 +16,7 @@ import { statusBytes, toStatus } from "../wire/status.js";
 import { type Edge, leaderAfter, selfAsLeader } from "./edge.js";
 import { stepRefusal } from "./security/authorize-step.js";
 import { toProduce } from "./security/needs.js";
-import { acksField, count, integerOr, partitionNumber, required, topicName } from "./validate.js";
+import { acksField, count, integerOr, partitionNumber, required, routedByField, topicName } from "./validate.js";
 
 /** The maximum number of outcomes in one response, and their approximate maximum total size. */
 const RESULTS_PER_RESPONSE = 4_096;
@@ -37,6 +37,7 @@ function parseProduceBatch(message: ProduceBatch, { forwarded, lane }: CallConte
     topic: topicName(message.topic, "topic"),
     topicId: message.topicId || undefined,
     partition: partitionNumber(message.partition, "partition"),
+    routedBy: routedByField(message.routedBy),
     acks: acksField(message.acks, "acks"),
     timeoutMs: integerOr(message.timeoutMs, "timeout_ms", 1, TIMEOUT_MS_MAX, TIMEOUT_MS_DEFAULT),
     batch: required(message.batch, "batch"),

@@ -15,6 +15,8 @@ import {
   cleanupFrom,
   cleanupNumber,
   FlushMode,
+  growthMessages,
+  growthsFrom,
   timestampTypeFrom,
   timestampTypeNumber,
 } from "../wire/messages/admin-messages.js";
@@ -50,6 +52,7 @@ export const topicMessage = (topic: TopicDescription): Init<TopicMessage> => ({
   settings: settingsMessage({ ...topic.settings, ...compactionOf(topic.settings) }),
   createdMs: topic.createdMs,
   version: topic.version,
+  growths: growthMessages(topic.growths),
   partitionStates: topic.partitionStates.map(({ partition, leader, replicas, target }) => ({
     partition,
     leaderNodeId: leader?.nodeId ?? 0,
@@ -90,6 +93,7 @@ export function topicFrom(message: TopicMessage | null): TopicDescription {
     },
     createdMs: message.createdMs,
     version: message.version,
+    ...growthsFrom(message.growths),
     partitionStates: message.partitionStates.map(
       ({ partition, leaderNodeId, term: leaderTerm, replicaNodeIds, targetNodeIds }) => ({
         partition,
@@ -128,9 +132,13 @@ export const createTopicMessage = ({
 });
 
 /** Returns a request whose update mask names the changed fields. */
-export function updateTopicMessage(name: string, { settings = {}, ...numbers }: TopicChange): Init<UpdateTopicRequest> {
+export function updateTopicMessage(
+  name: string,
+  { settings = {}, keepOrder = false, fences = [], ...numbers }: TopicChange,
+): Init<UpdateTopicRequest> {
   const paths: string[] = [];
   if (numbers.partitions !== undefined) paths.push("partitions");
+  if (keepOrder) paths.push("keep_order");
   if (numbers.replicas !== undefined) paths.push("replicas");
   if (numbers.writeQuorum !== undefined) paths.push("write_quorum");
   if (numbers.readQuorum !== undefined) paths.push("read_quorum");
@@ -141,7 +149,7 @@ export function updateTopicMessage(name: string, { settings = {}, ...numbers }: 
   if (settings.kafkaConfigs !== undefined) paths.push("settings.kafka_configs");
   for (const key of Object.keys(settingFields) as NumericSetting[])
     if (settings[key] !== undefined) paths.push(`settings.${settingFields[key]}`);
-  return { topic: { name, ...numbers, settings: settingsMessage(settings) }, updateMask: { paths } };
+  return { topic: { name, ...numbers, settings: settingsMessage(settings) }, updateMask: { paths }, keepOrder, fences };
 }
 
 const flushModes = { batch: FlushMode.batch, interval: FlushMode.interval } as const;

@@ -151,3 +151,7 @@ export function filterField(
   if (featureLevel < FILTERS_LEVEL) throw filtersNotEnabled(featureLevel);
   return compileFilter(filter, field);
 }
+
+/** Returns undefined for a batch whose partition was not chosen by keys. */
+export const routedByField = (value: number): number | undefined =>
+  value ? integer(value, "routed_by", 1, limits.partitionsPerTopic) : undefined;

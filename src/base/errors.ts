@@ -50,6 +50,8 @@ export const REASONS = {
   // The request does not match the current state of its partition, producer, consumer group or cluster.
   NOT_LEADER: row("FAILED_PRECONDITION", "refresh", "topic partition leaderNodeId leaderAddress term"),
   STALE_TERM: row("FAILED_PRECONDITION", "refresh", "topic partition term"),
+  /** The batch was placed by an outdated number of partitions. It is not written, and never will be. */
+  PARTITIONS_ADDED: row("FAILED_PRECONDITION", "never", "topic partition partitions"),
   PRODUCER_FENCED: row(
     "FAILED_PRECONDITION",
     "never",

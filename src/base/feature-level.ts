@@ -33,6 +33,9 @@ export const AUTHORS_LEVEL = 10;
 /** The names of stored users have capitals, colons and other characters that brokers of lower levels refuse. */
 export const USER_NAMES_LEVEL = 10;
 
+/** Growths of topics: their metadata commands, and the entry and the snapshot section of a fence. */
+export const GROWTH_LEVEL = 10;
+
 /** Data folders have format 3, in which small logs are in the database. */
 export const SMALL_LOGS_LEVEL = 10;
 

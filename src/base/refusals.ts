@@ -4,6 +4,7 @@ import { QuireError } from "./errors.js";
 import {
   APPEND_TIME_LEVEL,
   FILTERS_LEVEL,
+  GROWTH_LEVEL,
   JOB_FEATURES_LEVEL,
   LARGE_RECORDS_LEVEL,
   OPERATIONS_LEVEL,
@@ -157,6 +158,14 @@ export const appendTimeNotEnabled = (featureLevel: number): QuireError =>
     `timestamps of the append need feature level ${APPEND_TIME_LEVEL}, ` +
       `and the cluster has level ${featureLevel}; upgrade all brokers, then run: quire cluster upgrade`,
     { details: { featureLevel: APPEND_TIME_LEVEL } },
+  );
+
+export const growthNotEnabled = (featureLevel: number): QuireError =>
+  new QuireError(
+    "FEATURE_LEVEL_UNSUPPORTED",
+    `adding partitions with keepOrder needs feature level ${GROWTH_LEVEL}, and the cluster has level ${featureLevel}; ` +
+      "upgrade all brokers, then run: quire cluster upgrade",
+    { details: { featureLevel: GROWTH_LEVEL } },
   );
 
 export const tiersNotEnabled = (featureLevel: number): QuireError =>

@@ -88,6 +88,7 @@ export const produceRequest = record({
       run: int64,
       jobs,
       transactional: fc.boolean(),
+      routedBy: fc.nat(10_000),
       topicId: fc.string(),
     }),
     {
@@ -250,6 +251,7 @@ export const appendRequest = fc.record(
     baseSequence: int32,
     byPartition: fc.boolean(),
     transactional: fc.boolean(),
+    routedBy: fc.nat(10_000),
     topicId: fc.string(),
   },
   { requiredKeys: [] },

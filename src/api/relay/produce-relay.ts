@@ -94,14 +94,15 @@ class RelayStream {
   #nextMessage(): { batches: Init<ProduceBatch>[]; bytes: number } {
     const batches: Init<ProduceBatch>[] = [];
     let bytes = 0;
-    for (const [correlationId, { topic, topicId, partition, acks, timeoutMs, batch, jobs = [] }] of this.#unsent) {
+    for (const [correlationId, { topic, topicId, partition, routedBy, acks, timeoutMs, batch, jobs = [] }] of this
+      .#unsent) {
       const size =
         BATCH_BYTES +
         batch.body.length +
         jobs.reduce((sum, { options }) => sum + JOB_BYTES + (options == null ? 0 : jobFeaturesBytes(options)), 0);
       if (batches.length > 0 && bytes + size > limits.sharedMessageBytes) break;
       this.#unsent.delete(correlationId);
-      batches.push({ correlationId, topic, topicId, partition, acks: Acks[acks], timeoutMs, batch, jobs });
+      batches.push({ correlationId, topic, topicId, partition, routedBy, acks: Acks[acks], timeoutMs, batch, jobs });
       bytes += size;
     }
     return { batches, bytes };

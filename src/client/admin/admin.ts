@@ -1,9 +1,16 @@
 import { QuireError } from "../../base/errors.js";
-import { APPEND_TIME_LEVEL, LARGE_RECORDS_LEVEL, OPERATIONS_LEVEL, TIERS_LEVEL } from "../../base/feature-level.js";
+import {
+  APPEND_TIME_LEVEL,
+  GROWTH_LEVEL,
+  LARGE_RECORDS_LEVEL,
+  OPERATIONS_LEVEL,
+  TIERS_LEVEL,
+} from "../../base/feature-level.js";
 import { checkTopicName } from "../../base/names.js";
 import {
   appendTimeNotEnabled,
   compactionNotEnabled,
+  growthNotEnabled,
   largeRecordsNotEnabled,
   tiersNotEnabled,
 } from "../../base/refusals.js";
@@ -112,11 +119,12 @@ export class Admin {
   }
 
   async updateTopic(name: string, change: UpdateTopicOptions): Promise<TopicDescription> {
-    checkNames("update", change, [...UPDATE_NAMES, ...LIMIT_NAMES]);
+    checkNames("update", change, [...UPDATE_NAMES, "keepOrder", "fences", ...LIMIT_NAMES]);
     checkNames("settings", change.settings ?? {}, SETTING_NAMES);
     checkNumbers(change);
+    checkGrowthOptions(change);
     await this.#checkFeatureLevel(change);
-    const { partitions, replicas, writeQuorum, readQuorum, settings = {} } = change;
+    const { partitions, replicas, writeQuorum, readQuorum, settings = {}, keepOrder = false, fences = [] } = change;
     const topicPaths = UPDATE_NAMES.filter((field) => field !== "settings" && change[field] !== undefined).map(
       snakeCase,
     );
@@ -124,7 +132,8 @@ export class Admin {
       (field) => `settings.${field === "flush" ? "flush_mode" : snakeCase(field)}`,
     );
     const topic = { name, partitions, replicas, writeQuorum, readQuorum, settings: settingsMessage(settings) };
-    const request = { topic, updateMask: { paths: [...topicPaths, ...settingPaths] } };
+    const paths = [...topicPaths, ...settingPaths, ...(keepOrder ? ["keep_order"] : [])];
+    const request = { topic, updateMask: { paths }, keepOrder, fences };
     const response = await this.#metadata.calls.call(adminService.UpdateTopic, request, this.#limits(change));
     const updated = current(response.topic, "updated topic");
     this.#learn(updated);
@@ -188,6 +197,7 @@ export class Admin {
   async #checkFeatureLevel(options: UpdateTopicOptions): Promise<void> {
     const { settings } = options;
     const refusalAt = (level: number): QuireError | undefined => {
+      if (options.keepOrder === true && level < GROWTH_LEVEL) return growthNotEnabled(level);
       if (usesCompaction(settings) && level < OPERATIONS_LEVEL) return compactionNotEnabled(level);
       if (usesAppendTime(settings) && level < APPEND_TIME_LEVEL) return appendTimeNotEnabled(level);
       if (turnsTieringOn(settings) && level < TIERS_LEVEL) return tiersNotEnabled(level);
@@ -220,6 +230,7 @@ export class Admin {
       name: topic.name,
       topicId: topic.topicId,
       partitions,
+      growths: topic.growths,
       batchBytesMax,
       ...(recordBytesMax !== undefined && { recordBytesMax }),
     });
@@ -263,6 +274,15 @@ function checkNumbers(options: CreateTopicOptions): void {
       `settings.cleanup is ${JSON.stringify(settings.cleanup)}; use "delete", "compact" or "compact-delete"`,
     );
   }
+}
+
+/** @throws QuireError INVALID_SETTING */
+function checkGrowthOptions({ partitions, keepOrder = false, fences }: UpdateTopicOptions): void {
+  if (typeof keepOrder !== "boolean") refuse("keepOrder", `keepOrder is ${shown(keepOrder)}; use true or false`);
+  if (keepOrder && partitions === undefined) refuse("keepOrder", "keepOrder needs partitions, the new number");
+  if (fences === undefined) return;
+  if (!keepOrder || !Array.isArray(fences)) refuse("fences", "fences must be a list of offsets, and needs keepOrder");
+  for (const fence of fences) checkWholeNumber("fences", fence ?? Number.NaN, 0);
 }
 
 function checkWholeNumber(name: string, value: number | undefined, min: number): void {

@@ -1,10 +1,12 @@
 import type { ScopedName } from "../../base/queues/served-queue.js";
+import type { Growth } from "../../base/topics/growth.js";
 import { NUMBER_SETTINGS } from "../../base/topics/number-settings.js";
 import type { TopicMessage } from "../../wire/generated/messages.js";
 import {
   cleanupFrom,
   cleanupNumber,
   FlushMode,
+  growthsFrom,
   timestampTypeFrom,
   timestampTypeNumber,
 } from "../../wire/messages/admin-messages.js";
@@ -114,6 +116,17 @@ export interface UpdateTopicOptions extends CallLimits {
   /** The new number of partitions. It cannot be lower than before. */
   readonly partitions?: number;
   /**
+   * Whether the records of each key stay in order when the key moves to a new partition. `partitions` must then be a
+   * multiple of the present number. The call resolves when all new partitions accept records. Default: false. Needs
+   * feature level 10.
+   */
+  readonly keepOrder?: boolean;
+  /**
+   * With `keepOrder`, for the copy of a topic: the fence of each present partition, at most its end offset. Nobody may
+   * write to the topic meanwhile. Default: each leader writes a fence at the end of its partition.
+   */
+  readonly fences?: readonly number[];
+  /**
    * The new number of replicas of each partition (N). W and R then default to the majority. The replicas are added or
    * removed after the call; `Quire.admin.waitForMoves` waits for that.
    */
@@ -159,6 +172,8 @@ export interface TopicDescription {
   /** The version of the topic, which increases with every change. */
   readonly version: number;
   readonly partitionStates: readonly PartitionDescription[];
+  /** The additions of partitions with `keepOrder`, oldest first. Absent if there are none. */
+  readonly growths?: readonly Growth[];
   /** Present if the topic holds the messages of an AMQP queue, and is deleted with it. */
   readonly amqpQueue?: ScopedName;
 }
@@ -188,7 +203,7 @@ export function settingsMessage({
 
 /** @internal */
 export function topicDescription(topic: TopicMessage): TopicDescription {
-  const { partitionStates, settings, amqpQueue, ...rest } = topic;
+  const { partitionStates, settings, amqpQueue, growths, ...rest } = topic;
   const numbers: { -readonly [Name in (typeof NUMBER_SETTINGS)[number]]?: number } = {};
   for (const name of NUMBER_SETTINGS) {
     // The settings are copied by name, because the protobuf decoder adds further properties for optional fields.
@@ -200,6 +215,7 @@ export function topicDescription(topic: TopicMessage): TopicDescription {
   return {
     ...rest,
     ...(amqpQueue && { amqpQueue }),
+    ...growthsFrom(growths),
     settings: {
       ...numbers,
       flush: settings?.flushMode === FlushMode.interval ? "interval" : "batch",

@@ -1,4 +1,5 @@
 import type { Clock } from "../../base/ports.js";
+import { type Growth, mergeGrowths } from "../../base/topics/growth.js";
 import type {
   BrokerMetadataMessage,
   ClientLimitsMessage,
@@ -7,6 +8,7 @@ import type {
   TopicMetadataMessage,
   WatchMetadataResponseDelta,
 } from "../../wire/generated/messages.js";
+import { growthsFrom } from "../../wire/messages/admin-messages.js";
 import type { PartitionLeaderMessage } from "../../wire/messages/messages.js";
 
 /** The leader and the term of a partition. `nodeId` is 0 if the partition has no leader or its leader is unknown. */
@@ -28,6 +30,8 @@ export interface TopicRoute {
   readonly batchBytesMax: number;
   /** The topic's own maximum size of a record; 0 or absent if the limit of the brokers applies. */
   readonly recordBytesMax?: number | undefined;
+  /** Absent if the topic has none. Outdated metadata never takes a growth or a fence back. */
+  readonly growths?: readonly Growth[] | undefined;
 }
 
 /**
@@ -181,12 +185,17 @@ export class MetadataCache {
     );
     applyLeaders(partitions, topic.partitions);
     const { name, topicId, batchBytesMax, recordBytesMax } = topic;
+    const growths = mergeGrowths(
+      known?.topicId === topicId ? known.growths : undefined,
+      growthsFrom(topic.growths).growths,
+    );
     this.#topics.set(name, {
       name,
       topicId,
       partitions,
       batchBytesMax,
       ...(recordBytesMax !== undefined && { recordBytesMax }),
+      ...(growths !== undefined && { growths }),
     });
   }
 

@@ -41,6 +41,11 @@ export interface KafkaRecords {
 export interface ProduceRequest extends TopicPartition {
   /** The id that the topic must have; otherwise the leader refuses the batch with NOT_READY. */
   readonly topicId?: string | undefined;
+  /**
+   * The divisor with which keys or job ids have chosen the partition (`routedByOf`). If the partition has a fence for
+   * more partitions, the leader refuses a new batch with PARTITIONS_ADDED.
+   */
+  readonly routedBy?: number | undefined;
   readonly acks: AcksName;
   /**
    * The time limit in milliseconds. If an admitted batch is not confirmed within this time, the answer is

@@ -7,6 +7,7 @@
 import type { AddressByProtocol } from "../../base/cluster/listener-addresses.js";
 import type { NodeId, ReplicaId, ReplicaSetId, Term } from "../../base/ids.js";
 import type { Cleanup } from "../../base/topics/cleanup.js";
+import type { Growth } from "../../base/topics/growth.js";
 import type { KafkaConfigs } from "../../base/topics/kafka-configs.js";
 import type { TieringSettings } from "../../base/topics/tiering.js";
 import type { TimestampType } from "../../base/topics/timestamp-type.js";
@@ -131,6 +132,8 @@ export interface TopicInfo extends TopicSpec {
    * messages use only these.
    */
   readonly originalPartitions?: number;
+  /** The additions of partitions that keep the order of keys, oldest first. Absent if there are none. */
+  readonly growths?: readonly Growth[];
   /**
    * Set for a topic that was attached from the store of another cluster. It accepts no records, and changes nothing in
    * the store.
@@ -320,6 +323,10 @@ export interface TopicChange {
   /** From feature level 9 on: the change is refused with CONFLICT unless the topic has this version. */
   readonly ifVersion?: number;
   readonly partitions?: number;
+  /** Whether the added partitions are a growth, whose fences follow after the change. From feature level 10 on. */
+  readonly keepOrder?: boolean;
+  /** With `keepOrder`, for a copy: the fence of each present partition. No fence is written into the logs. */
+  readonly fences?: readonly number[];
   /** The brokers of each new partition's replicas, the preferred leader first, if the caller chooses them. */
   readonly placements?: readonly (readonly NodeId[])[];
   /** Another number of replicas starts a move of every partition. W and R then default to the majority. */

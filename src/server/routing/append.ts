@@ -89,7 +89,7 @@ export async function append(
   context: CallContext,
 ): Promise<WrittenRecords> {
   const { view, dataPlane, transactions, forwarder, forwardedBytes } = routing;
-  const { topic, topicId, partition, acks, batch, records, isTransactional } = request;
+  const { topic, topicId, partition, routedBy, acks, batch, records, isTransactional } = request;
   const hasJobs = records.some(({ job }) => job != null);
   // A leader with an older release would ignore the options.
   if (hasJobs && view.featureLevel < QUEUES_LEVEL)
@@ -108,6 +108,7 @@ export async function append(
             topic,
             topicId,
             partition,
+            routedBy,
             acks,
             timeoutMs: Math.max(1, context.remainingMs()),
             batch,

@@ -25,6 +25,8 @@ export interface PartitionRecords {
 export interface PartitionAppend extends TopicPartition {
   /** See `ProduceRequest`. Default: the id in this broker's view at each attempt. */
   readonly topicId?: string | undefined;
+  /** See `ProduceRequest`. */
+  readonly routedBy?: number | undefined;
   readonly acks: AcksName;
   readonly batch: OfferedBatch;
   /** The records of `batch` before they were encoded. A forwarded request contains them instead of the batch. */

@@ -97,12 +97,13 @@ const earlierBatchRefused = ({ topic, partition }: ProduceRequest): QuireError =
   );
 
 const inTerm = (
-  { topic, topicId, partition, acks, timeoutMs, batch, jobs, isTransactional, lane }: ProduceRequest,
+  { topic, topicId, partition, routedBy, acks, timeoutMs, batch, jobs, isTransactional, lane }: ProduceRequest,
   ifTerm: Term,
 ): Required<ProduceRequest> => ({
   topic,
   topicId,
   partition,
+  routedBy,
   acks,
   timeoutMs,
   ifTerm,

@@ -1,11 +1,18 @@
 import { checkPermissions } from "../../base/access/check-permissions.js";
 import type { CallContext } from "../../base/call-context.js";
 import { QuireError } from "../../base/errors.js";
-import { APPEND_TIME_LEVEL, LARGE_RECORDS_LEVEL, OPERATIONS_LEVEL, TIERS_LEVEL } from "../../base/feature-level.js";
+import {
+  APPEND_TIME_LEVEL,
+  GROWTH_LEVEL,
+  LARGE_RECORDS_LEVEL,
+  OPERATIONS_LEVEL,
+  TIERS_LEVEL,
+} from "../../base/feature-level.js";
 import type { NodeId, Offset } from "../../base/ids.js";
 import {
   appendTimeNotEnabled,
   compactionNotEnabled,
+  growthNotEnabled,
   largeRecordsNotEnabled,
   metadataNotRead,
   tiersNotEnabled,
@@ -79,6 +86,7 @@ export async function updateTopic(
 ): Promise<TopicDescription> {
   const { view, admin, forwarder } = routing;
   checkControllerKnows(view, change.settings);
+  if (change.keepOrder === true && !allSupport(view, GROWTH_LEVEL)) throw growthNotEnabled(view.featureLevel);
   if (context.permissions !== undefined) checkPermissions(context.permissions, toUpdateOwnedTopic(view, name, change));
   const before = view.topic(name);
   const choosesBrokers = (change.placements ?? change.targets) !== undefined;

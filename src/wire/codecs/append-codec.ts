@@ -22,6 +22,7 @@ const Append = {
   byPartition: varintField(8),
   transactional: varintField(9),
   topicId: bytesField(10),
+  routedBy: varintField(11),
 } as const;
 const Transact = { topics: bytesField(1), progress: bytesField(2) } as const;
 const Topic = { topic: bytesField(1), partition: varintField(2), records: bytesField(3) } as const;
@@ -49,6 +50,7 @@ export function decodeAppendRequest(bytes: Buffer): AppendRequest {
     byPartition: false,
     transactional: false,
     topicId: "",
+    routedBy: 0,
   };
   for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
     if (tag === Append.records) records.push(readRecord(reader.message()));
@@ -61,6 +63,7 @@ export function decodeAppendRequest(bytes: Buffer): AppendRequest {
     else if (tag === Append.byPartition) request.byPartition = reader.bool();
     else if (tag === Append.transactional) request.transactional = reader.bool();
     else if (tag === Append.topicId) request.topicId = reader.string();
+    else if (tag === Append.routedBy) request.routedBy = reader.int32();
     else reader.skip(tag);
   }
   return request;

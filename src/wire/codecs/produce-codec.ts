@@ -30,6 +30,7 @@ const Batch = {
   jobs: bytesField(8),
   transactional: varintField(9),
   topicId: bytesField(10),
+  routedBy: varintField(11),
 } as const;
 const Response = { results: bytesField(1), throttle: bytesField(2) } as const;
 const Result = {
@@ -76,6 +77,7 @@ function writeRequest(sink: Sink, request: Init<ProduceRequest>): void {
     if (item.jobs !== undefined) for (const job of item.jobs) writeBatchJob(sink, Batch.jobs, job);
     sink.bool(Batch.transactional, item.transactional);
     sink.string(Batch.topicId, item.topicId);
+    sink.integer(Batch.routedBy, item.routedBy);
     sink.end();
   }
 }
@@ -92,6 +94,7 @@ function readProduceBatch(reader: ProtoReader): ProduceBatch {
     jobs: [] as BatchJob[],
     transactional: false,
     topicId: "",
+    routedBy: 0,
   };
   for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
     if (tag === Batch.correlationId) item.correlationId = reader.integer();
@@ -103,6 +106,7 @@ function readProduceBatch(reader: ProtoReader): ProduceBatch {
     else if (tag === Batch.batch) item.batch = readBatch(reader.message());
     else if (tag === Batch.transactional) item.transactional = reader.bool();
     else if (tag === Batch.topicId) item.topicId = reader.string();
+    else if (tag === Batch.routedBy) item.routedBy = reader.int32();
     else if (tag === Batch.jobs) item.jobs.push(readBatchJob(reader.item(BytesMin.job)));
     else reader.skip(tag);
   }

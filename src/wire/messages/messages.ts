@@ -110,6 +110,7 @@ export interface ProduceBatch {
   readonly jobs: readonly BatchJob[];
   readonly transactional: boolean;
   readonly topicId: string;
+  readonly routedBy: number;
 }
 export interface ProduceResponse {
   readonly results: readonly ProduceResult[];

@@ -13,6 +13,7 @@ test("a leader with a lower term never replaces one with a higher term", () => {
           name: "t",
           topicId,
           batchBytesMax: 0,
+          growths: [],
           partitions: [{ partition: 0, leaderNodeId, term, replicaNodeIds: [1, 2, 3] }],
         },
       ],
@@ -51,7 +52,7 @@ test("a delta changes only its own partitions, and none of another topic with th
     replicaNodeIds: [1, 2],
   });
   const brokers = [1, 2].map((nodeId) => ({ nodeId, address: `b${nodeId}`, rack: "", alive: true }));
-  const topic = { name: "t", topicId: "id", batchBytesMax: 0, partitions: [led(0, 1, 1), led(1, 1, 1)] };
+  const topic = { name: "t", topicId: "id", batchBytesMax: 0, growths: [], partitions: [led(0, 1, 1), led(1, 1, 1)] };
   const unchanged = { brokers: [], topics: [], deletedTopics: [], controllerNodeId: 1, featureLevel: 0 };
   cache.applySnapshot({
     clusterId: "c",
@@ -71,7 +72,7 @@ test("a delta changes only its own partitions, and none of another topic with th
 
 test("a snapshot without a topic removes it, unless it is only known from a lookup", () => {
   const cache = new MetadataCache(new FakeClock());
-  const topic = { name: "t", topicId: "id", batchBytesMax: 0, partitions: [] };
+  const topic = { name: "t", topicId: "id", batchBytesMax: 0, growths: [], partitions: [] };
   const snapshot = (topics: (typeof topic)[]): void =>
     cache.applySnapshot({
       clusterId: "c",
@@ -93,7 +94,13 @@ test("a snapshot without a topic removes it, unless it is only known from a look
 
 test("an incomplete snapshot removes no topics that sort after its last one", () => {
   const cache = new MetadataCache(new FakeClock());
-  const topics = ["a", "b", "c"].map((name) => ({ name, topicId: name, batchBytesMax: 0, partitions: [] }));
+  const topics = ["a", "b", "c"].map((name) => ({
+    name,
+    topicId: name,
+    batchBytesMax: 0,
+    growths: [],
+    partitions: [],
+  }));
   const snapshot = {
     clusterId: "c",
     controllerNodeId: 1,
@@ -110,7 +117,7 @@ test("an incomplete snapshot removes no topics that sort after its last one", ()
 test("a snapshot removes a topic that was looked up long ago and has been in no snapshot since", () => {
   const clock = new FakeClock();
   const cache = new MetadataCache(clock);
-  cache.learn({ name: "t", topicId: "id", batchBytesMax: 0, partitions: [] });
+  cache.learn({ name: "t", topicId: "id", batchBytesMax: 0, growths: [], partitions: [] });
   clock.advance(120_000);
   cache.applySnapshot({
     clusterId: "c",

@@ -33,7 +33,7 @@ test("a client that watches all topics forgets the names of deleted ones", async
   const { clock, cache, watcher, requests, answers } = watching(context);
   const names = Array.from({ length: 10_001 }, (_, at) => `t${at}`);
   for (const name of names) {
-    cache.learn({ name, topicId: name, batchBytesMax: 0, partitions: [] });
+    cache.learn({ name, topicId: name, batchBytesMax: 0, growths: [], partitions: [] });
     watcher.addTopic(name);
   }
   void watcher.run(() => {}, assert.ifError);
@@ -42,7 +42,7 @@ test("a client that watches all topics forgets the names of deleted ones", async
   clock.advance(2_000);
 
   for (const name of names.slice(1)) cache.forgetTopic(name);
-  cache.learn({ name: "next", topicId: "next", batchBytesMax: 0, partitions: [] });
+  cache.learn({ name: "next", topicId: "next", batchBytesMax: 0, growths: [], partitions: [] });
   watcher.addTopic("next");
   clock.advance(2_000);
   assert.deepEqual(requests, [
@@ -53,7 +53,7 @@ test("a client that watches all topics forgets the names of deleted ones", async
 
 test("a topic that is deleted between its lookup and its first snapshot leaves the cache without a further snapshot", async (context) => {
   const { clock, cache, watcher, answers } = watching(context);
-  const topic = (name: string) => ({ name, topicId: name, batchBytesMax: 0, partitions: [] });
+  const topic = (name: string) => ({ name, topicId: name, batchBytesMax: 0, growths: [], partitions: [] });
   const common = { controllerNodeId: 1, featureLevel: 0, brokers: [] };
   const heartbeatAfter = (delayMs: number): void => {
     clock.advance(delayMs);

@@ -55,6 +55,7 @@ const BY_REASON: Partial<Record<Reason, ReplyName>> = {
   // These pass by themselves, although their status says otherwise.
   NOT_LEADER: "INTERNAL_ERROR",
   STALE_TERM: "INTERNAL_ERROR",
+  PARTITIONS_ADDED: "INTERNAL_ERROR",
   RECONFIGURATION_IN_PROGRESS: "INTERNAL_ERROR",
   THROTTLED: "RESOURCE_ERROR",
   DISK_FULL: "RESOURCE_ERROR",
