@@ -13,6 +13,8 @@ import { peerService } from "../core/links/peer-service.js";
 import type { LocalReplicaManager } from "../core/replica/replica-manager.js";
 import type { RunningProtocol } from "../protocols/protocol.js";
 import { exposureOf } from "../server/config/exposure.js";
+import { describeGroup } from "../server/routing/describe-group.js";
+import { examineBacklog } from "../server/routing/examine-backlog.js";
 import type { Routing } from "../server/routing/routing.js";
 import { BrokerReporter } from "../server/statistics/broker-reporter.js";
 import { GroupLags } from "../server/statistics/group-lags.js";
@@ -123,6 +125,11 @@ export function createStatistics(
     groups: view,
     queues: () => dataPlane.queues.view,
     protocolProblems: () => protocols().flatMap(({ problems }) => problems ?? []),
+    examineBacklog: ({ name, kafka }) =>
+      examineBacklog(routing, (after, call) => {
+        const ofKafka = kafka && protocols().find(({ kafkaGroups }) => kafkaGroups !== undefined)?.kafkaGroups;
+        return ofKafka?.describe(name, after, call) ?? describeGroup(routing, name, after, call);
+      }),
     ask: async (broker) => (broker === view.self ? inTime(own.report(), clock) : askOther(broker)),
     askPartitions: async (broker, query) =>
       broker === view.self

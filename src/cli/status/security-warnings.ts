@@ -1,6 +1,6 @@
 /**
- * The problems of security, placement, transactions, queues and MQTT that `quire cluster status` shows. They never
- * change its exit code, because scripts wait for it between restarts.
+ * The problems of security, placement, transactions, lag, queues and MQTT that `quire cluster status` shows. They
+ * never change its exit code, because scripts wait for it between restarts.
  */
 import type { Problem, Quire } from "../../client/index.js";
 import { blocksReadersOf } from "../../console/web/model/blocked-readers.js";
@@ -13,6 +13,7 @@ const KINDS: readonly string[] = [
   "BROKER_INSECURE",
   "REPLICAS_SHARE_MACHINE",
   "TRANSACTION_BLOCKS_READERS",
+  "GROUP_BEHIND",
   "ROUTE_SUSPENDED",
   "QUEUE_FULL",
 ];

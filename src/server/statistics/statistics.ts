@@ -5,6 +5,7 @@ import type { PartitionReport, PartitionsQuery } from "../../core/links/broker-r
 import { Collector, type CollectorOptions } from "./collector.js";
 import { History } from "./history/history.js";
 import { PartitionReports, type PartitionReportsOptions } from "./partition-reports.js";
+import { Backlogs, type ExamineBacklog } from "./problems/backlogs.js";
 import type { FindProblems } from "./problems/findings.js";
 import type { Problem } from "./problems/problem.js";
 import { ProblemWatch } from "./problems/problem-watch.js";
@@ -22,6 +23,7 @@ export interface ClusterStatistics {
 export interface StatisticsOptions extends CollectorOptions {
   readonly askPartitions: PartitionReportsOptions["ask"];
   readonly protocolProblems?: () => readonly FindProblems[];
+  readonly examineBacklog?: ExamineBacklog;
   readonly clock: Clock;
 }
 
@@ -31,7 +33,7 @@ export class Statistics {
   readonly history = new History();
   readonly #collector: Collector;
   readonly #partitions: PartitionReports;
-  readonly #problems = new ProblemWatch();
+  readonly #problems: ProblemWatch;
   readonly #protocolProblems: StatisticsOptions["protocolProblems"];
   readonly #lane: Lane;
   #newest: { readonly snapshot: Snapshot; readonly statistics: Promise<ClusterStatistics> } | undefined;
@@ -39,6 +41,7 @@ export class Statistics {
 
   constructor(options: StatisticsOptions) {
     this.#protocolProblems = options.protocolProblems;
+    this.#problems = new ProblemWatch(options.examineBacklog && new Backlogs(options.examineBacklog, options.clock));
     this.#lane = options.lane;
     this.#collector = new Collector(options);
     this.#partitions = new PartitionReports({ ...options, ask: options.askPartitions });

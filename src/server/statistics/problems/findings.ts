@@ -1,5 +1,6 @@
 import type { BrokerReport } from "../../../core/links/broker-report.js";
 import type { Snapshot } from "../snapshot.js";
+import type { Backlogs } from "./backlogs.js";
 import type { Problem } from "./problem.js";
 import type { Sightings } from "./sightings.js";
 
@@ -9,6 +10,7 @@ export interface Findings {
   /** The snapshot of a minute or two ago. In the first minute, the first one. */
   readonly earlier: Snapshot;
   readonly seen: Sightings;
+  readonly backlogs?: Pick<Backlogs, "of"> | undefined;
 }
 
 /** A long search yields undefined between its steps, so that other work can run. */

@@ -11,6 +11,7 @@ import {
 } from "../group-progress.js";
 import type { GroupState, Snapshot } from "../snapshot.js";
 import type { Findings } from "./findings.js";
+import { lagRemedy } from "./lag-remedy.js";
 import type { Problem } from "./problem.js";
 
 /** A consumer may work on one record for this time. */
@@ -122,11 +123,11 @@ function unconsumed(
 }
 
 function behind(
-  { group, lagMs, lagRecords = 0, topics }: GroupProgress,
-  { now, earlier, seen }: Findings,
+  { group, lagMs, lagRecords = 0 }: GroupProgress,
+  { now, earlier, seen, backlogs }: Findings,
 ): Problem | undefined {
-  const { members } = group.info;
-  const { title, key } = namesOf(group);
+  const { members, kafka, protocol } = group.info;
+  const { title, key, argument } = namesOf(group);
   if (lagMs === undefined || lagMs < BEHIND_MS || members.size === 0) return undefined;
   const before = earlier.groups.get(key);
   const lagMsBefore = before && progressOfConsumers(before, earlier).lagMs;
@@ -134,22 +135,19 @@ function behind(
   if (lagMsBefore === undefined || elapsedMs < GROWTH_MS_MIN) return undefined;
   const condition = `group ${key} falls behind`;
   if (lagMs - lagMsBefore < (seen.wasSeen(condition) ? 0 : GROWTH * elapsedMs)) return undefined;
+  // Asked before the problem is reported, so that its first remedy already fits.
+  const backlog = backlogs?.of(group.info);
   const sinceMs = seen.ongoingSince(condition, RESUME_MS);
   if (sinceMs === undefined) return undefined;
-  const partitions = topics.reduce((sum, topic) => sum + (now.topics.get(topic)?.topic.partitions ?? 0), 0);
-  // One consumer processes a record of each of its partitions at the same time. If its handler only waits, another
-  // consumer adds nothing.
-  return {
-    kind: "GROUP_BEHIND",
-    summary:
-      `${title} falls further and further behind: ${plural(lagRecords, "record")} wait, ` +
-      `the oldest for ${formatDuration(lagMs)}`,
-    remedy:
-      members.size < partitions
-        ? `If the consumers use their whole processor, start more: the group has ${members.size}, ` +
-          `and ${partitions} can share its partitions. ` +
-          `If they wait, for example for a database, shorten the wait or add partitions with \`quire topic update\``
-        : "Make the consumers faster, or add partitions with `quire topic update` and start more consumers",
-    sinceMs,
-  };
+  const summary =
+    `${title} falls further and further behind: ${plural(lagRecords, "record")} wait, ` +
+    `the oldest for ${formatDuration(lagMs)}`;
+  const topic = backlog && now.topics.get(backlog.worst.topic)?.topic;
+  if (backlog === undefined || topic === undefined) {
+    const remedy = `Find the partitions that lag with \`quire group describe ${argument}\``;
+    return { kind: "GROUP_BEHIND", summary, remedy, sinceMs };
+  }
+  const clients = kafka !== undefined ? "kafka" : protocol === undefined ? "quire" : "other";
+  const remedy = lagRemedy({ members: members.size, clients, topicPartitions: topic.partitions, backlog });
+  return { kind: "GROUP_BEHIND", summary, remedy, sinceMs, topic: topic.name };
 }

@@ -1,5 +1,6 @@
 import type { Sliced } from "../../../base/scheduler/sliced.js";
 import type { Snapshot } from "../snapshot.js";
+import type { Backlogs } from "./backlogs.js";
 import { findProblems } from "./find-problems.js";
 import type { FindProblems } from "./findings.js";
 import type { Problem } from "./problem.js";
@@ -14,6 +15,11 @@ export class ProblemWatch {
   #seen: Sightings | undefined;
   #earlier: Snapshot | undefined;
   #later: Snapshot | undefined;
+  readonly #backlogs: Backlogs | undefined;
+
+  constructor(backlogs?: Backlogs) {
+    this.#backlogs = backlogs;
+  }
 
   /** A call must end before the next one begins. */
   *problemsIn(now: Snapshot, ofProtocols?: readonly FindProblems[]): Sliced<readonly Problem[]> {
@@ -22,7 +28,9 @@ export class ProblemWatch {
       this.#earlier = this.#later ?? now;
       this.#later = now;
     }
-    const problems = yield* findProblems({ now, earlier: this.#earlier ?? now, seen: this.#seen }, ofProtocols);
+    this.#backlogs?.prune();
+    const findings = { now, earlier: this.#earlier ?? now, seen: this.#seen, backlogs: this.#backlogs };
+    const problems = yield* findProblems(findings, ofProtocols);
     // Without this, a single missed request would end the conditions that only this broker reports, and they would
     // lose their start times.
     if (now.brokers.some((broker) => broker.silentSinceMs !== undefined && !isSilent(broker, now)))
