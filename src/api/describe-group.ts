@@ -26,6 +26,7 @@ const PARTITIONS_BYTES_MAX = 2 * MIB;
 /** The maximum sizes of a member and of a partition in a message, without texts and errors. */
 const MEMBER_BYTES = 80;
 const PARTITION_BYTES = 100;
+const WAIT_BYTES = 30;
 
 /** Returns as much of a consumer group's description as fits into one response. */
 export async function describeGroup(
@@ -64,8 +65,10 @@ const bytesOfPartition = ({
   nextMemberId = "",
   kafkaMetadata = "",
   progress,
+  waitsFor,
 }: Init<GroupPartitionMessage>): number =>
   PARTITION_BYTES +
+  (waitsFor == null ? 0 : WAIT_BYTES) +
   (topic.length + Buffer.byteLength(memberId + kafkaMetadata) + nextMemberId.length) +
   (progress?.leader?.address?.length ?? 0) +
   (progress?.error == null ? 0 : statusBytes(progress.error));

@@ -116,6 +116,7 @@ export const groupPartitionMessage = (edge: Edge, described: DescribedPartition)
   nextMemberId: described.nextMemberId ?? "",
   progress: groupOffsetMessage(edge, described.committed, described),
   ...(described.metadata && { kafkaMetadata: described.metadata }),
+  ...(described.waitsFor && { waitsFor: described.waitsFor }),
 });
 
 function groupPartitionFrom({
@@ -125,6 +126,7 @@ function groupPartitionFrom({
   generation,
   nextMemberId,
   progress,
+  waitsFor,
 }: GroupPartitionMessage): DescribedPartition {
   return {
     topic,
@@ -135,6 +137,7 @@ function groupPartitionFrom({
       progress === null
         ? new QuireError("INTERNAL", "the group coordinator gave no offset for this partition")
         : groupOffsetFrom(progress),
+    ...(waitsFor != null && { waitsFor }),
   };
 }
 

@@ -17,6 +17,7 @@ export type { OnChildFailure } from "../base/queues/flow-link.js";
 export type { MissedOccurrences, ScheduleHolder, ScheduleOverlap } from "../base/queues/schedule-rules.js";
 export type { AcksName, CompressionName } from "../base/records/record-batch.js";
 export type { Growth } from "../base/topics/growth.js";
+export type { PartitionWait } from "../base/topics/partition-wait.js";
 export type * from "../installed/client-types.js";
 export type { ClientConnections, ConnectionPage, ListConnectionsOptions } from "./admin/client-connections.js";
 export type { ClusterDescription, IncompleteReplica, ReplicaDescription } from "./admin/cluster-description.js";

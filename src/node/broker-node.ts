@@ -15,6 +15,7 @@ import type { LogSettings } from "../core/storage/log.js";
 import type { Protocol } from "../protocols/protocol.js";
 import type { Outcome } from "../server/routing/peer-outcome.js";
 import { queueCluster } from "../server/routing/queues/queue-cluster.js";
+import { readableChildren } from "../server/routing/readable-children.js";
 import type { Routing } from "../server/routing/routing.js";
 import { answerEach, ownAskLeaders } from "../server/routing/transactions/ask-leaders.js";
 import { LoadSeries } from "../server/statistics/load/load-series.js";
@@ -114,6 +115,7 @@ function createParts(
     time: disk.time,
     logger: groupsLogger,
     metrics,
+    findReadable: readableChildren((): Routing => routing),
   });
   const peerStreams = new PeerStreams({ dial: context.transport.dial, clock, metrics, view });
   // Separate connections, so that the streams of one client cannot block or break those that this broker shares among

@@ -99,6 +99,7 @@ export function createLocalBroker(
     time,
     logger: silentLogger,
     metrics: noOpMetrics,
+    findReadable: async (_, children) => children,
   });
   context.after(async () => {
     dataPlane.close();

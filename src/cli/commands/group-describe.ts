@@ -3,6 +3,7 @@ import { describeFilter } from "../../base/filters/filter.js";
 import { systemClock } from "../../base/system-ports.js";
 import { printable } from "../../base/text/fit-text.js";
 import { lagBound } from "../../base/text/format.js";
+import { describeWait } from "../../base/topics/partition-wait.js";
 import type { GroupDescription, GroupPartitionDescription, Quire } from "../../client/index.js";
 import { formatAbout, formatClock, formatDuration } from "../../console/web/model/format.js";
 import { command } from "../command-line/command.js";
@@ -161,7 +162,8 @@ const partitionTable = ({ partitions, filter }: GroupDescription): string =>
     }),
   );
 
-const ownerOf = ({ owner, next }: GroupPartitionDescription): string => {
+const ownerOf = ({ owner, next, waitsFor }: GroupPartitionDescription): string => {
+  if (waitsFor !== undefined) return describeWait(waitsFor);
   if (next === undefined || next === owner) return owner ?? "-";
   return owner === undefined ? `next ${next}` : `${owner}, next ${next}`;
 };

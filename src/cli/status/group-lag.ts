@@ -2,7 +2,7 @@ import { formatDuration } from "../../base/text/format.js";
 import type { GroupPartitionDescription } from "../../client/index.js";
 
 export type Lag = Pick<GroupPartitionDescription, "lag" | "lagMs" | "recordsPerSecond" | "owner"> &
-  Partial<Pick<GroupPartitionDescription, "committedMs">>;
+  Partial<Pick<GroupPartitionDescription, "committedMs" | "waitsFor">>;
 
 /**
  * Returns the milliseconds until all records that wait now are processed, at the present rate. Undefined if the lag or
@@ -23,6 +23,7 @@ const STUCK_MS = 30_000;
 /** Whether a partition has an owner and a record that has waited for `STUCK_MS`, but no records are processed. */
 export const isStuck = (partition: Lag): boolean =>
   partition.owner !== undefined &&
+  partition.waitsFor === undefined &&
   catchUpMs(partition) === Number.POSITIVE_INFINITY &&
   (partition.lagMs ?? 0) >= STUCK_MS;
 
@@ -33,12 +34,13 @@ export const isStuck = (partition: Lag): boolean =>
 export const waitingSinceMs = ({ lagMs = 0, committedMs = 0 }: Lag, nowMs: number): number =>
   Math.min(nowMs, Math.max(nowMs - lagMs, committedMs));
 
-/** Formats the result of `catchUpMs`. Without a finite time, the text is `no owner`, `stuck` or `?`. */
+/** Formats the result of `catchUpMs`. Without a finite time, the text is `waits`, `no owner`, `stuck` or `?`. */
 export function catchUpText(partition: Lag): string {
   const ms = catchUpMs(partition);
   if (ms === undefined) return "?";
   if (ms === 0) return "-";
   if (ms !== Number.POSITIVE_INFINITY) return formatDuration(ms);
+  if (partition.waitsFor !== undefined) return "waits";
   if (partition.owner === undefined) return "no owner";
   return isStuck(partition) ? "stuck" : "?";
 }

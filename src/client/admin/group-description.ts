@@ -1,5 +1,6 @@
 import type { QuireError } from "../../base/errors.js";
 import { type Filter, normalFilter } from "../../base/filters/filter.js";
+import type { PartitionWait } from "../../base/topics/partition-wait.js";
 import type {
   GroupMemberMessage,
   GroupPartitionMessage,
@@ -77,6 +78,11 @@ export interface GroupPartitionDescription {
    * planned or known.
    */
   readonly next: string | undefined;
+  /**
+   * Present while the group does not get the partition, because it was added with `keepOrder` and the group has not
+   * finished the earlier records of its keys.
+   */
+  readonly waitsFor?: PartitionWait;
   readonly generation: number;
   /** The committed offset. Undefined if the group has none, or if `error` is set. */
   readonly committed: number | undefined;
@@ -163,6 +169,7 @@ export function partitionDescription({
   nextMemberId,
   generation,
   progress,
+  waitsFor,
 }: GroupPartitionMessage): GroupPartitionDescription {
   const known = progress === null || progress.error !== null ? undefined : progress;
   return {
@@ -170,6 +177,7 @@ export function partitionDescription({
     partition,
     owner: memberId === "" ? undefined : memberId,
     next: nextMemberId === "" ? undefined : nextMemberId,
+    ...(waitsFor != null && { waitsFor }),
     generation,
     committed: known?.offset,
     committedMs: known?.offset === undefined ? undefined : known.committedMs,

@@ -297,14 +297,16 @@ export class PartitionProcessor<Value> implements HandledPartition {
    * handled.
    */
   async #mayBegin(record: ReceivedRecord<Value>, batchEnd: number): Promise<boolean> {
-    const { options, commits } = this.#parts;
+    const { options, commits, reader } = this.#parts;
     // A record before the committed offset is not received again, so it is handled even if the processor is paused or
     // stopping.
     if (options.commit === "before" && record.offset < this.#committedAhead) return !this.signal.aborted;
     while (this.#isPaused && !this.#isStopping) await this.#change();
     if (this.#isStopping) return false;
     if (options.commit !== "before") return true;
-    const ahead = Math.min(record.offset + options.aheadRecords, batchEnd);
+    // The commit of a fence releases later records of the same keys, so the last record before it is committed alone.
+    const beforeFence = Math.max(record.offset + 1, reader.fenceAfter(this.partition, record.offset) - 1);
+    const ahead = Math.min(record.offset + options.aheadRecords, batchEnd, beforeFence);
     try {
       await commits.commit(ahead);
     } catch {

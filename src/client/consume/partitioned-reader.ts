@@ -1,5 +1,6 @@
 import type { QuireError, Reason } from "../../base/errors.js";
 import type { Filter } from "../../base/filters/filter.js";
+import type { Growth } from "../../base/topics/growth.js";
 import type { PositionMessage } from "../../wire/messages/messages.js";
 import type { FetchedBatch } from "../read/partition-subscription.js";
 import { ReadSession, type ReadSessionParts } from "../read/read-session.js";
@@ -28,6 +29,7 @@ export interface PartitionedReaderParts extends ReadSessionParts {
 export class PartitionedReader {
   readonly #session: ReadSession;
   readonly #buffers: PartitionBuffers;
+  readonly #growths: () => readonly Growth[] | undefined;
   readonly #onFailure: (error: QuireError) => void;
   /** Keyed by partition number. */
   readonly #partitions = new Map<number, ReadPartition>();
@@ -39,6 +41,7 @@ export class PartitionedReader {
     onFailure: (error: QuireError) => void,
   ) {
     this.#onFailure = onFailure;
+    this.#growths = () => metadata.cache.topic(topic)?.growths;
     const plan = {
       topic,
       startPositions: new Map<number, PositionMessage>(),
@@ -106,6 +109,12 @@ export class PartitionedReader {
    */
   skippedTo(partition: number): number {
     return this.#partitions.get(partition)?.skippedTo ?? -1;
+  }
+
+  /** Returns the first known fence of a partition after `offset`; infinity if there is none. */
+  fenceAfter(partition: number, offset: number): number {
+    const growth = this.#growths()?.find(({ fences }) => (fences[partition] ?? 0) > offset);
+    return growth?.fences[partition] ?? Number.POSITIVE_INFINITY;
   }
 
   /**

@@ -9,6 +9,7 @@ import type { NodeId, Offset, Term } from "../../base/ids.js";
 import type { BatchJob, Duplicate } from "../../base/queues/job-options.js";
 import type { AcksName, RecordBatchHeader } from "../../base/records/record-batch.js";
 import type { ClientLane } from "../../base/scheduler/scheduler.js";
+import type { GroupInfo } from "../cluster/group-info.js";
 import type { TopicPartition } from "../cluster/view.js";
 import type { Frame } from "../storage/log.js";
 import type { Backup } from "./backup/backup-port.js";
@@ -161,6 +162,25 @@ export interface ConfirmedRange extends OffsetRange {
   readonly tiers?: { readonly localOffset: number; readonly storedOffset: number };
 }
 
+/** A reader's position in a partition, and a fence of that partition. */
+export interface FenceQuery extends TopicPartition {
+  readonly fence: number;
+  /** The consumer group whose committed offset is the position. */
+  readonly group?: Pick<GroupInfo, "name" | "begunAfter">;
+  /** The position, if there is no group. Default: the log start offset. */
+  readonly offset?: number;
+}
+
+export interface FenceDistance {
+  /**
+   * The number of records from the position to the fence, including those of open transactions. Deleted, aborted and
+   * compacted records do not count. The number may be an estimate, but it is 0 only if there is no such record.
+   */
+  readonly remaining: number;
+  /** False if the reader has no offset in the partition. */
+  readonly hasOffset: boolean;
+}
+
 export interface FetchTarget extends TopicPartition {
   readonly offset: Offset;
   readonly bytesMax: number;
@@ -267,6 +287,8 @@ export interface DataPlane extends GroupOffsets, Copies {
   multiFetcher(): MultiFetcher;
   /** Returns the offsets of a partition. The answer is linearizable. */
   confirmedRange(at: TopicPartition): Promise<ConfirmedRange>;
+  /** Tells how far a reader is from a fence. The answer that a group has passed it is linearizable. */
+  fenceDistance(query: FenceQuery, signal: AbortSignal): Promise<FenceDistance>;
   /** @throws QuireError if this broker cannot read the partition at `start` */
   reader(at: ReadTarget, start: Offset): PartitionReader;
   /**

@@ -13,6 +13,8 @@ import { type WriteCopyOptions, writeCopy } from "./copies/write-copy.js";
 import type {
   ConfirmedRange,
   DataPlane,
+  FenceDistance,
+  FenceQuery,
   FetchRequest,
   FetchResult,
   MultiFetcher,
@@ -40,6 +42,7 @@ import { RefusedBatches } from "./producers/refused-batches.js";
 import { LocalQueues, type LocalQueuesOptions } from "./queues/local-queues.js";
 import type { QueueOptions } from "./queues/queue-services.js";
 import { Cursor } from "./read/cursor.js";
+import { fenceDistance } from "./read/fence-distance.js";
 import { type FetchOptions, fetch } from "./read/fetch.js";
 import { KafkaConversions } from "./read/kafka-conversions.js";
 import { confirmedRange, type ListedOffset, type ListOptions, listOffset } from "./read/list-offsets.js";
@@ -257,6 +260,10 @@ export class LocalDataPlane implements DataPlane {
 
   confirmedRange(at: TopicPartition): Promise<ConfirmedRange> {
     return confirmedRange(this.#confirm, at);
+  }
+
+  fenceDistance(query: FenceQuery, signal: AbortSignal): Promise<FenceDistance> {
+    return fenceDistance({ ...this.#confirm, cursor: this.services.cursor }, query, signal);
   }
 
   readCopy(request: CopyRead, signal: AbortSignal): Promise<CopyReadResult> {

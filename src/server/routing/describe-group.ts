@@ -8,6 +8,7 @@ import { isPattern } from "../../core/broker/groups/missing-start-offsets.js";
 import type { GroupInfo } from "../../core/cluster/group-info.js";
 import { groupNotFound } from "../../core/cluster/metadata/group-change.js";
 import type { TopicPartition } from "../../core/cluster/view.js";
+import { findWaits } from "./find-waits.js";
 import type {
   DescribedMember,
   DescribedPartition,
@@ -173,13 +174,19 @@ async function describePartitions(
   const queries = partitions.map(({ topic, partition }) => ({ topic, partition, group: group.name, owner: undefined }));
   // These queries are new requests. They may be forwarded to the leaders of the partitions even if another broker
   // forwarded the request for the description.
-  const offsets = await committedOffsets(routing, queries, { ...context, forwarded: false });
+  const [offsets, waits] = await Promise.all([
+    committedOffsets(routing, queries, { ...context, forwarded: false }),
+    findWaits(routing, partitions, { group }, context),
+  ]);
   return partitions.map(({ topic, partition, id }, i): DescribedPartition => {
     const owner = group.owners.get(id);
     const next = runner?.target?.get(id);
+    // A protocol's clients lock a child before they may read it.
+    const wait = owner === undefined || group.protocol !== undefined ? waits[i] : undefined;
     return {
       topic,
       partition,
+      ...(wait !== undefined && { waitsFor: wait }),
       owner,
       nextMemberId: next === owner?.memberId ? undefined : next,
       committed: offsets[i] as GroupOffset | QuireError,

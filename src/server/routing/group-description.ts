@@ -1,6 +1,7 @@
 import type { QuireError } from "../../base/errors.js";
 import type { Filter } from "../../base/filters/filter.js";
 import type { NodeId } from "../../base/ids.js";
+import type { PartitionWait } from "../../base/topics/partition-wait.js";
 import type { AssignmentStrategy, GroupMemberInfo, GroupOwner } from "../../core/cluster/group-info.js";
 import type { TopicPartition } from "../../core/cluster/view.js";
 import type { GroupOffset } from "./request-types.js";
@@ -41,6 +42,8 @@ export interface DescribedPartition extends TopicPartition {
   /** The next owner of the partition; undefined if no other owner is planned or known. */
   readonly nextMemberId: string | undefined;
   readonly committed: GroupOffset | QuireError;
+  /** Present while the partition is a child that the group may not read yet. */
+  readonly waitsFor?: PartitionWait;
   /** The text that a Kafka consumer has committed with the offset. */
   readonly metadata?: string;
 }

@@ -15,6 +15,7 @@ import type { Audit } from "../security/audit.js";
 import { AuthorRights } from "../security/author-rights.js";
 import type { RuleWaivers } from "../security/rule-waivers.js";
 import { AccessCatchUp } from "./access-catch-up.js";
+import { type AskFenceDistances, defineFenceDistances } from "./find-waits.js";
 import { Forwarder } from "./forwarder.js";
 import { type ControllerCalls, defineControllerCalls } from "./operations/controller-calls.js";
 import type { OperationsAdmin } from "./operations/operations-admin.js";
@@ -65,6 +66,7 @@ export interface Routing extends LocalBroker {
   readonly controllerCalls: ControllerCalls;
   readonly queueCalls: QueueCalls;
   readonly transactionCalls: TransactionCalls;
+  readonly fenceDistances: AskFenceDistances;
   readonly feeds: Feeds;
   readonly topicLookup: TopicLookup;
   readonly accessCatchUp: AccessCatchUp;
@@ -150,6 +152,9 @@ export function createRouting(
     get transactionCalls() {
       return transactionCalls;
     },
+    get fenceDistances() {
+      return fenceDistances;
+    },
     openWorkChannel,
     forwardedBytes: new InflightBytes(forwardedBytesMax, clock),
     get ownProducerIds() {
@@ -160,6 +165,7 @@ export function createRouting(
   const controllerCalls = defineControllerCalls(routing);
   const queueCalls = defineQueueCalls(routing);
   const transactionCalls = defineTransactionCalls(routing);
+  const fenceDistances = defineFenceDistances(routing);
   const producerIds = new ProducerIds(routing);
   return routing;
 }

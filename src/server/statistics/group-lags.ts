@@ -2,6 +2,8 @@ import { type Offset, offset } from "../../base/ids.js";
 import type { Clock } from "../../base/ports.js";
 import type { Lane } from "../../base/scheduler/scheduler.js";
 import { filterSliced, runSliced, type Sliced } from "../../base/scheduler/sliced.js";
+import { ancestorsOf } from "../../base/topics/growth.js";
+import { isLeftWaiting } from "../../base/topics/partition-wait.js";
 import type { GroupOffset } from "../../core/broker/group-offsets/group-offset-table.js";
 import { GroupOffsetWriter } from "../../core/broker/group-offsets/group-offset-writer.js";
 import { isDeletedGroup } from "../../core/broker/group-offsets/group-owners.js";
@@ -13,8 +15,8 @@ import {
   earliestOffset,
   readableOffset,
 } from "../../core/broker/readable-range.js";
-import type { GroupsView } from "../../core/cluster/group-info.js";
-import type { ClusterView } from "../../core/cluster/view.js";
+import type { GroupInfo, GroupsView } from "../../core/cluster/group-info.js";
+import type { ClusterView, PartitionInfo, TopicInfo } from "../../core/cluster/view.js";
 import type { GroupReport } from "../../core/links/broker-report.js";
 import type { Replica } from "../../core/replica/replica-ports.js";
 import { limitGroupReports } from "./limit-group-reports.js";
@@ -76,6 +78,8 @@ interface Behind {
   readonly end: Offset;
   /** The last time at which the group moved on, in milliseconds since 1970. */
   readonly movedMs: number;
+  /** Whether the partition is a child that waits, so that the group cannot be stalled in it. */
+  readonly isWaiting: boolean;
   /**
    * The time at which the leader accepted the record at `next`. Unlike its timestamp, this time does not depend on the
    * producer.
@@ -160,7 +164,10 @@ export class GroupLags {
           const row = into.rowOf(topic, group);
           row.isRead ||= groups.group(group)?.owners.has(replica.replicaSetId) === true;
           const lag: MutableLag = { group, topic, partition, lagRecords: 0, lagMs: 0 };
-          compare(committed, { replica, writer, records, row, lag, nowMs }, into.behind);
+          const isWaiting =
+            at.topic.growths !== undefined &&
+            waits(groups.group(group), at.topic, partition, (committed.offset ?? 0) <= earliestOffset(replica));
+          compare(committed, { replica, writer, records, row, lag, nowMs, isWaiting }, into.behind);
           if (into.partitions.length <= PARTITION_LAGS_MAX) into.partitions.push(lag);
         }
       }
@@ -210,7 +217,15 @@ export class GroupLags {
   }
 }
 
-interface Compared extends Pick<Behind, "writer" | "records" | "row" | "lag"> {
+/** The owners of a protocol's group tell nothing. Such a group may wait in any child that it has not begun. */
+function waits(group: GroupInfo | undefined, topic: TopicInfo, partition: number, isAtStart: boolean): boolean {
+  if (group === undefined || group.members.size === 0) return false;
+  if (group.protocol !== undefined) return isAtStart && ancestorsOf(topic, partition).length > 0;
+  const { owners } = group;
+  return isLeftWaiting(topic, partition, (each) => owners.has((topic.assignments[each] as PartitionInfo).replicaSetId));
+}
+
+interface Compared extends Pick<Behind, "writer" | "records" | "row" | "lag" | "isWaiting"> {
   readonly replica: Replica;
   readonly nowMs: number;
 }
@@ -221,7 +236,7 @@ interface Compared extends Pick<Behind, "writer" | "records" | "row" | "lag"> {
  */
 function compare(
   committed: GroupOffset,
-  { replica, writer, records, row, lag, nowMs }: Compared,
+  { replica, writer, records, row, lag, nowMs, isWaiting }: Compared,
   behind: Behind[],
 ): void {
   const { group } = row;
@@ -242,7 +257,18 @@ function compare(
   const known = isCompacted ? writer.times.known(next) : undefined;
   const acceptedMs = isCompacted ? known?.acceptedMs : records.timeOf(group, next, { end, nowMs });
   const formerMs = acceptedMs === undefined ? records.formerTimeOf(group) : undefined;
-  behind.push({ row, lag, writer, records, next: known?.offset ?? next, end, movedMs, acceptedMs, formerMs });
+  behind.push({
+    row,
+    lag,
+    writer,
+    records,
+    next: known?.offset ?? next,
+    end,
+    movedMs,
+    isWaiting,
+    acceptedMs,
+    formerMs,
+  });
 }
 
 function* addAges(behind: readonly Behind[], nowMs: number): Sliced<void> {
@@ -253,7 +279,8 @@ function* addAges(behind: readonly Behind[], nowMs: number): Sliced<void> {
 }
 
 /** Sets the age of a group's next record in one partition, also in the group's row. */
-function addAge({ row, lag, next, movedMs, formerMs, acceptedMs = formerMs }: Behind, nowMs: number): void {
+function addAge(behind: Behind, nowMs: number): void {
+  const { row, lag, next, movedMs, isWaiting, formerMs, acceptedMs = formerMs } = behind;
   if (acceptedMs === undefined) {
     row.isAgeKnown = false;
     lag.lagMs = undefined;
@@ -261,6 +288,7 @@ function addAge({ row, lag, next, movedMs, formerMs, acceptedMs = formerMs }: Be
   }
   lag.lagMs = Math.max(0, nowMs - acceptedMs);
   row.lagMs = Math.max(row.lagMs ?? 0, lag.lagMs);
+  if (isWaiting) return;
   const sinceMs = Math.max(movedMs, acceptedMs);
   if (nowMs - sinceMs < STALLED_MS || (row.stalledPartition !== undefined && row.stalledSinceMs <= sinceMs)) return;
   row.stalledPartition = lag.partition;

@@ -1,5 +1,6 @@
 import { useSignal } from "@preact/signals";
 import { describeFilter } from "../../../base/filters/filter.js";
+import { describeWait } from "../../../base/topics/partition-wait.js";
 import type {
   GroupDescription,
   GroupMemberDescription,
@@ -229,7 +230,15 @@ function Partitions({
       numeric: true,
       cell: ({ committedMs }) => (committedMs === undefined ? UNKNOWN : `${formatDuration(now - committedMs)} ago`),
     },
-    { title: "Member", cell: ({ owner }) => <Owner member={owner === undefined ? undefined : owners.get(owner)} /> },
+    {
+      title: "Member",
+      cell: ({ owner, waitsFor }) =>
+        waitsFor === undefined ? (
+          <Owner member={owner === undefined ? undefined : owners.get(owner)} />
+        ) : (
+          <span class="muted">{describeWait(waitsFor)}</span>
+        ),
+    },
   ];
   const sorted = partitions.toSorted((a, b) => (b.lagMs ?? 0) - (a.lagMs ?? 0));
   return (

@@ -30,6 +30,22 @@ export interface AssignmentInput {
 export type TargetAssignment = Map<ReplicaSetId, string>;
 
 /**
+ * Like `assign`, but gives the `waiting` partitions to nobody. They count as no member's load, because one member would
+ * otherwise get all backlogs. Only ranges keep their places, so that equal numbers still have the same owner.
+ */
+export function* assignWithout(
+  waiting: ReadonlySet<ReplicaSetId>,
+  strategy: AssignmentStrategy,
+  input: AssignmentInput,
+): Sliced<TargetAssignment> {
+  const keepsPlaces = waiting.size === 0 || strategy === "range";
+  const topics = keepsPlaces ? input.topics : input.topics.map((ids) => ids.filter((id) => !waiting.has(id)));
+  const target = yield* assign(strategy, { ...input, topics });
+  for (const id of waiting) target.delete(id);
+  return target;
+}
+
+/**
  * Computes the target assignment. Equal input gives an equal result. A group that has reached its target keeps it until
  * its members or topics change.
  */

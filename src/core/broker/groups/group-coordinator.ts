@@ -18,6 +18,7 @@ import type { MemberFilter } from "./group-filter.js";
 import { GroupRunner } from "./group-runner.js";
 import type { MemberStream } from "./member-session.js";
 import { SessionTimer } from "./session-timer.js";
+import type { FindReadable } from "./waiting-children.js";
 
 export interface CoordinatorOptions {
   readonly view: ClusterView;
@@ -29,6 +30,7 @@ export interface CoordinatorOptions {
   readonly time: ClusterTime;
   readonly logger: Logger;
   readonly metrics: Metrics;
+  readonly findReadable: FindReadable;
 }
 
 export interface MemberRequest {
@@ -186,7 +188,7 @@ export class GroupCoordinator {
   #run(name: string): GroupRunner {
     let runner = this.#runners.get(name);
     if (runner === undefined) {
-      const { view, groups, admin, clock, lane, time, logger } = this.#options;
+      const { view, groups, admin, clock, lane, time, logger, findReadable } = this.#options;
       runner = new GroupRunner(name, {
         view,
         groups,
@@ -195,6 +197,7 @@ export class GroupCoordinator {
         lane,
         time,
         logger,
+        findReadable,
         rebalances: this.#rebalances,
         ended: (ended) => {
           if (this.#runners.get(ended.name) === ended) this.#runners.delete(ended.name);

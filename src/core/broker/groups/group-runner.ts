@@ -14,7 +14,7 @@ import {
   protocolRefusal,
 } from "../../cluster/group-info.js";
 import type { ClusterView } from "../../cluster/view.js";
-import { assign, type TargetAssignment } from "./assignment.js";
+import { assignWithout, type TargetAssignment } from "./assignment.js";
 import { assignmentInput } from "./assignment-input.js";
 import { Debounce } from "./debounce.js";
 import { isNewer, isOthers, successorOf } from "./group-compare.js";
@@ -23,6 +23,7 @@ import { filterRefusal } from "./group-filter.js";
 import { type EnteringMember, GroupMembers } from "./group-members.js";
 import type { MemberSession, MemberStream } from "./member-session.js";
 import { planChange } from "./plan-change.js";
+import { type FindReadable, WaitingChildren } from "./waiting-children.js";
 
 export interface RunnerParts {
   readonly view: ClusterView;
@@ -33,6 +34,7 @@ export interface RunnerParts {
   readonly time: ClusterTime;
   readonly logger: Logger;
   readonly rebalances: Counter;
+  readonly findReadable: FindReadable;
   /**
    * Called when the runner has ended, because this broker no longer coordinates the group or the group has no members.
    */
@@ -60,6 +62,7 @@ export class GroupRunner {
   readonly name: string;
   readonly #parts: RunnerParts;
   readonly #members: GroupMembers;
+  readonly #children: WaitingChildren;
   /** The newest known state of the group, from the view or from the answer to a change. */
   #group: GroupInfo | undefined;
   #strategy: AssignmentStrategy;
@@ -75,7 +78,7 @@ export class GroupRunner {
   #wake: (() => void) | undefined;
 
   constructor(name: string, parts: RunnerParts) {
-    const { view, clock, logger, due } = parts;
+    const { view, clock, logger, due, findReadable } = parts;
     this.name = name;
     this.#parts = parts;
     this.#group = parts.groups.group(name);
@@ -94,6 +97,13 @@ export class GroupRunner {
       logger,
       due,
       leavingChanged: () => this.#recompute.now(),
+    });
+    this.#children = new WaitingChildren({
+      view,
+      clock,
+      findReadable,
+      group: () => this.#group,
+      changed: () => this.topicsChanged(),
     });
     this.#members.update(this.#group, undefined);
     this.#pump();
@@ -117,6 +127,7 @@ export class GroupRunner {
     if (
       this.#target === undefined ||
       this.#recompute.isPending ||
+      this.#children.isUndecided ||
       this.#members.isAnyEntering ||
       this.#members.leaving.size > 0
     )
@@ -227,6 +238,7 @@ export class GroupRunner {
   end(coordinator: NodeId | undefined): void {
     this.#closed = true;
     this.#recompute.cancel();
+    this.#children.clear();
     this.#wake?.();
     this.#members.end(notCoordinator(this.#parts.view, this.name, coordinator));
     this.#parts.ended(this);
@@ -270,6 +282,7 @@ export class GroupRunner {
       return;
     this.#closed = true;
     this.#recompute.cancel();
+    this.#children.clear();
     this.#parts.ended(this);
   }
 
@@ -288,7 +301,8 @@ export class GroupRunner {
       return next !== undefined && stays.has(next) ? next : group?.owners.get(id)?.memberId;
     };
     const input = await runSliced(lane, assignmentInput(members, view.topics(), owner));
-    const target = await runSliced(lane, assign(this.#strategy, input));
+    if (this.#closed) return;
+    const target = await runSliced(lane, assignWithout(this.#children.among(input.topics), this.#strategy, input));
     this.#target = target;
     if (isMoved(target, owner)) rebalances.add();
     this.#sendAssignments();
@@ -363,6 +377,8 @@ export class GroupRunner {
     }
     if (group !== undefined && isOthers(group, before, this.#parts.view)) return this.end(group.coordinator);
     if (group !== undefined && group.members.size > 0) this.#strategy = group.strategy;
+    // The offsets of an empty group can be reset.
+    else this.#children.clear();
     const hasJoined = [...(group?.members.values() ?? [])].some(
       (member) => before?.members.get(member.memberId) !== member,
     );

@@ -3,6 +3,7 @@ import { MIB } from "../../../base/limits.js";
 import type { Clock } from "../../../base/ports.js";
 import type { Lane } from "../../../base/scheduler/scheduler.js";
 import { runSliced, type Sliced } from "../../../base/scheduler/sliced.js";
+import { isLeftWaiting } from "../../../base/topics/partition-wait.js";
 import type { CommittedOffset } from "../../../core/broker/group-offsets/group-offsets-port.js";
 import type { ClusterView } from "../../../core/cluster/view.js";
 import type { GroupReport, KafkaGroupReport } from "../../../core/links/broker-report.js";
@@ -22,7 +23,7 @@ type Lag = Pick<CommittedOffset, "logStartOffset" | "readableOffset" | "abortedR
 
 export interface KafkaGroupLagsOptions {
   readonly groups: Pick<LocalKafkaGroups, "coordinators">;
-  readonly view: Pick<ClusterView, "partitionOf">;
+  readonly view: Pick<ClusterView, "partitionOf" | "topic">;
   /** Asks the leaders of the partitions, and returns one outcome for each offset. */
   readonly lagsAt: (offsets: readonly OffsetProgress[]) => Promise<readonly (Lag | QuireError)[]>;
   readonly clock: Clock;
@@ -95,7 +96,10 @@ export class KafkaGroupLags {
       const outcomes = await lagsAt(asked);
       this.#latest = await runSliced(
         lane,
-        reportsOf(groups, new Map(asked.map((offset, at) => [offset, outcomes[at]])), clock.wallMs()),
+        reportsOf(groups, new Map(asked.map((offset, at) => [offset, outcomes[at]])), {
+          view: this.#options.view,
+          nowMs: clock.wallMs(),
+        }),
       );
     } finally {
       this.#nextMs = beganMs + Math.min(INTERVAL_MS_MAX, (clock.monotonicMs() - beganMs) / SHARE_MAX);
@@ -120,11 +124,13 @@ export class KafkaGroupLags {
 type Lags = ReadonlyMap<OffsetProgress, Lag | QuireError | undefined>;
 type Row = { -readonly [Key in keyof GroupReport]: GroupReport[Key] };
 
-function* reportsOf(groups: readonly InspectedGroup[], lags: Lags, nowMs: number): Sliced<MeasuredKafkaLags> {
+type Moment = Pick<KafkaGroupLagsOptions, "view"> & { readonly nowMs: number };
+
+function* reportsOf(groups: readonly InspectedGroup[], lags: Lags, moment: Moment): Sliced<MeasuredKafkaLags> {
   const partitions: PartitionLag[] = [];
   const reports: { readonly report: KafkaGroupReport; readonly bytes: number; readonly lagMs: number }[] = [];
   for (const group of groups) {
-    const report = reportOf(group, lags, { nowMs, partitions });
+    const report = reportOf(group, lags, { ...moment, partitions });
     reports.push({
       report,
       bytes: Buffer.byteLength(JSON.stringify(report)),
@@ -146,10 +152,11 @@ function* reportsOf(groups: readonly InspectedGroup[], lags: Lags, nowMs: number
 function reportOf(
   inspected: InspectedGroup,
   lags: Lags,
-  { nowMs, partitions }: { nowMs: number; partitions: PartitionLag[] },
+  { view, nowMs, partitions }: Moment & { partitions: PartitionLag[] },
 ): KafkaGroupReport {
   const { groupId: group, members, offsets } = inspected;
   const rows = new Map<string, Row>();
+  const owners = ownersOf(inspected);
   let isComplete = true;
   for (const progress of offsets) {
     const { topic, partition, recordsPerSecond } = progress;
@@ -165,11 +172,16 @@ function reportOf(
     rows.set(topic, row);
     row.recordsPerSecond += recordsPerSecond;
     const lag = lags.get(progress);
+    const info = view.topic(topic);
+    const isWaiting =
+      info?.growths !== undefined &&
+      isLeftWaiting(info, partition, (each) => owners.has(partitionKey({ topic, partition: each })));
+    // A child that waits is not stalled.
+    const moved = isWaiting ? { ...progress, movedMs: nowMs } : progress;
     if (lag === undefined || lag instanceof QuireError) isComplete = false;
-    else partitions.push({ group, topic, partition, ...addLag(row, progress, lag, nowMs) });
+    else partitions.push({ group, topic, partition, ...addLag(row, moved, lag, nowMs) });
   }
   const topics = [...rows.values()];
-  const owners = ownersOf(inspected);
   const stalledOwners = topics.flatMap(({ topic, stalledPartition: partition }) => {
     const owner = partition === undefined ? undefined : owners.get(partitionKey({ topic, partition }));
     return owner === undefined || partition === undefined

@@ -1,5 +1,6 @@
 import { formatCount, formatDuration, plural } from "../../../base/text/format.js";
 import { shellWord } from "../../../base/text/shell-word.js";
+import { descendantsOf } from "../../../base/topics/growth.js";
 import { groupKeyOf, readsWithoutOwners } from "../group-facts.js";
 import {
   type GroupProgress,
@@ -79,13 +80,23 @@ function stuck(group: GroupState, stalled: StalledAt, { now, seen }: Findings): 
     kind: "GROUP_STUCK",
     summary:
       `${title} is stuck at record ${formatCount(offset)} of topic ${topic}, partition ${partition}: ` +
-      `${consumer} does not finish it`,
+      `${consumer} does not finish it${waitingFor(stalled, now)}`,
     remedy:
       "Look at the log of this consumer, " +
       `and read the record with \`quire consume ${topic} --partition ${partition} --from ${offset} --count 1\``,
     sinceMs,
     topic,
   };
+}
+
+/** Names the added partitions that the group gets only after this record. */
+function waitingFor({ topic, partition, offset }: StalledAt, { topics }: Snapshot): string {
+  const info = topics.get(topic)?.topic;
+  const fences = info === undefined ? [] : descendantsOf(info, partition).map(({ fence }) => fence ?? 0);
+  const ahead = fences.filter((fence) => fence > offset);
+  if (ahead.length === 0) return "";
+  const wait = `${plural(ahead.length, "added partition")} ${ahead.length === 1 ? "waits" : "wait"}`;
+  return `, and ${wait} until offset ${formatCount(ahead.reduce((a, b) => Math.max(a, b)))} is committed`;
 }
 
 function unconsumed(

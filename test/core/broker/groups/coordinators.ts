@@ -78,6 +78,7 @@ export class Coordinators {
         time: wallTime(this.clock),
         logger: silentLogger,
         metrics: this.metrics,
+        findReadable: async (_, children) => children,
       }),
     );
   }
