@@ -6,6 +6,7 @@
 import { compactionModules } from "../core/broker/compaction/compaction-module.js";
 import { copiesModule } from "../core/broker/copies/state/copies-module.js";
 import { groupOffsetsModule } from "../core/broker/group-offsets/group-offsets-module.js";
+import { fenceModule } from "../core/broker/growth/fence-state.js";
 import type { PartitionModule } from "../core/broker/partition/partition-module.js";
 import { producersModule } from "../core/broker/producers/producers-module.js";
 import { flowsModule } from "../core/broker/queues/flows/flow-state.js";
@@ -40,6 +41,7 @@ export const installedModules: readonly PartitionModule[] = [
   rocketmqHalfMessagesModule,
   tiersModule,
   ...compactionModules,
+  fenceModule,
 ];
 
 /** The sections of protocols in the cluster metadata, in their order in a snapshot. */

@@ -18,6 +18,7 @@ import { StartingBrokers } from "../core/cluster/starting-brokers.js";
 import { reportProducerUse } from "../core/links/report-producer-use.js";
 import type { LocalReplicaManager } from "../core/replica/replica-manager.js";
 import { installedModules } from "../installed/state.js";
+import { GrowthJob } from "../server/routing/growth/growth-job.js";
 import type { Routing } from "../server/routing/routing.js";
 import { transferLeader } from "../server/routing/topics.js";
 import { hasShortLog } from "../server/statistics/has-short-log.js";
@@ -60,6 +61,7 @@ export class BackgroundJobs {
     ];
     this.#jobs.push(...parts.protocols.all.flatMap((protocol) => protocol.startJob?.() ?? []));
     this.#jobs.push(parts.controlPlane.startMoveJob(parts.statistics.cluster));
+    this.#jobs.push(createGrowthJob(context, parts));
     this.#jobs.push(...createBrokerStateJobs(context, parts), createFounderCalls(context, parts));
     const balancer = createAutoBalancer(context, parts.view, parts.controlPlane.controller, parts.statistics.cluster);
     this.#jobs.push(balancer);
@@ -92,6 +94,19 @@ function createRegistration(
     onRemoved: fatal,
     clock: ports.clock,
     logger,
+  });
+}
+
+function createGrowthJob(
+  { ports, logger }: BrokerContext,
+  { view, controlPlane, routing }: BackgroundJobsParts,
+): GrowthJob {
+  return new GrowthJob({
+    view,
+    admin: controlPlane.controller,
+    askFence: routing.askFence,
+    clock: ports.clock,
+    logger: logger.child({ part: "controller" }),
   });
 }
 

@@ -286,7 +286,7 @@ export class FakeCluster {
       term,
       replicaNodeIds: [1, 2, 3],
     }));
-    return { name, topicId: topic?.topicId ?? "", partitions, batchBytesMax: topic?.batchBytesMax ?? 0 };
+    return { name, topicId: topic?.topicId ?? "", partitions, batchBytesMax: topic?.batchBytesMax ?? 0, growths: [] };
   }
 
   changed(): void {

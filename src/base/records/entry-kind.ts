@@ -44,5 +44,7 @@ export const EntryKind = {
   halfSteps: 20,
   /** Changes to what the object store has of a partition. From feature level 9 on. */
   tierSteps: 21,
+  /** The end of the keys that a growth moves to new partitions. From feature level 10 on. */
+  fence: 22,
 } as const;
 export type EntryKindCode = (typeof EntryKind)[keyof typeof EntryKind];

@@ -15,6 +15,7 @@ import type { Frame } from "../storage/log.js";
 import type { Backup } from "./backup/backup-port.js";
 import type { Copies } from "./copies/copies-port.js";
 import type { GroupOffsets } from "./group-offsets/group-offsets-port.js";
+import type { FenceAnswer, FenceRequest } from "./growth/fence-writer.js";
 import type { LeaderParts } from "./partition/leader-parts.js";
 import type { RecordSelector } from "./read/record-selector.js";
 import type { ProduceAdmission } from "./write/produce-admission.js";
@@ -260,6 +261,8 @@ export interface DataPlane extends GroupOffsets, Copies {
    * @throws QuireError THROTTLED if `inflightBytes` has reached `inflightBytesMax`; `done` is then not called
    */
   produce(request: ProduceRequest, done: (outcome: ProduceResult | Error) => void): Term | undefined;
+  /** Writes or finds the fence of a growth in a parent. */
+  fence(request: FenceRequest): Promise<FenceAnswer>;
   /** Like `produce`, for a Kafka batch in the open transaction of a transactional id. Reports THROTTLED to `done`. */
   produceInTransaction(
     request: ProduceRequest,

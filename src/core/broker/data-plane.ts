@@ -28,6 +28,7 @@ import type {
 import { RecordTimes } from "./formats/record-times.js";
 import type { CommittedOffset, CommittedOffsetQuery, OffsetCommit } from "./group-offsets/group-offsets-port.js";
 import { LocalGroupOffsets } from "./group-offsets/local-group-offsets.js";
+import { answerFence, type FenceAnswer, type FenceRequest } from "./growth/fence-writer.js";
 import type { LeaderServices } from "./leader-services.js";
 import { BatchMergers } from "./merge/batch-merger.js";
 import { type ConfirmOptions, withConfirmedRange } from "./partition/confirm-read.js";
@@ -248,6 +249,10 @@ export class LocalDataPlane implements DataPlane {
     done: (outcome: ProduceResult | Error) => void,
   ): void {
     produceInTransaction(this.#produce, this.#appendTimes, request, transactionalId, done);
+  }
+
+  fence(request: FenceRequest): Promise<FenceAnswer> {
+    return answerFence(this.#produce, request);
   }
 
   fetch(request: FetchRequest, signal: AbortSignal): Promise<FetchResult> {

@@ -17,6 +17,7 @@ import type { RuleWaivers } from "../security/rule-waivers.js";
 import { AccessCatchUp } from "./access-catch-up.js";
 import { type AskFenceDistances, defineFenceDistances } from "./find-waits.js";
 import { Forwarder } from "./forwarder.js";
+import { type AskFence, defineAskFence } from "./growth/ask-fence.js";
 import { type ControllerCalls, defineControllerCalls } from "./operations/controller-calls.js";
 import type { OperationsAdmin } from "./operations/operations-admin.js";
 import { type DialPipe, Peers } from "./peers/peers.js";
@@ -67,6 +68,7 @@ export interface Routing extends LocalBroker {
   readonly queueCalls: QueueCalls;
   readonly transactionCalls: TransactionCalls;
   readonly fenceDistances: AskFenceDistances;
+  readonly askFence: AskFence;
   readonly feeds: Feeds;
   readonly topicLookup: TopicLookup;
   readonly accessCatchUp: AccessCatchUp;
@@ -155,6 +157,9 @@ export function createRouting(
     get fenceDistances() {
       return fenceDistances;
     },
+    get askFence() {
+      return askFence;
+    },
     openWorkChannel,
     forwardedBytes: new InflightBytes(forwardedBytesMax, clock),
     get ownProducerIds() {
@@ -166,6 +171,7 @@ export function createRouting(
   const queueCalls = defineQueueCalls(routing);
   const transactionCalls = defineTransactionCalls(routing);
   const fenceDistances = defineFenceDistances(routing);
+  const askFence = defineAskFence(routing);
   const producerIds = new ProducerIds(routing);
   return routing;
 }

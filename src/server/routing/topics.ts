@@ -19,6 +19,7 @@ import {
   topicNotFound,
 } from "../../base/refusals.js";
 import { usesCompaction } from "../../base/topics/cleanup.js";
+import { growthInProgress } from "../../base/topics/growth.js";
 import { checkSchemasTrim } from "../../base/topics/schemas-topic.js";
 import { turnsTieringOn } from "../../base/topics/tiering.js";
 import { usesAppendTime } from "../../base/topics/timestamp-type.js";
@@ -32,6 +33,7 @@ import type {
 } from "../../core/cluster/view.js";
 import { awaitBrokers } from "./await-brokers.js";
 import { awaitView } from "./await-view.js";
+import { checkGivenFences, checkGrown } from "./growth/growth-checks.js";
 import { toDeleteOwnedTopic, toTrimOwnedTopic, toUpdateOwnedTopic } from "./owner-permissions.js";
 import type { TopicDescription } from "./request-types.js";
 import type { Routing } from "./routing.js";
@@ -76,7 +78,7 @@ export async function createTopic(
 /**
  * Changes a topic. Then waits for at most `VISIBLE_MS_MAX` until this broker's cluster view shows the change, and a
  * leader for each new partition. It also waits briefly for the other brokers. Unlike a missing topic, an outdated one
- * gives them no reason to ask the controller.
+ * gives them no reason to ask the controller. With `keepOrder`, it also waits for the fences.
  */
 export async function updateTopic(
   routing: Routing,
@@ -96,15 +98,23 @@ export async function updateTopic(
       : await forwarder.run(context, {
           to: "controller",
           writes: true,
-          local: async () => describeTopic(view, await admin.updateTopic(name, change)),
+          local: async () => {
+            if (change.fences !== undefined) await checkGivenFences(routing, name, change, context);
+            return describeTopic(view, await admin.updateTopic(name, change));
+          },
           remote: (broker) => (choosesBrokers ? refuseToForward("chosen brokers") : broker.updateTopic(name, change)),
         });
   if (context.forwarded) return updated;
-  const [shown] = await Promise.all([
-    awaitTopic(routing, context, updated, before?.topicId === updated.topicId ? before : undefined),
-    awaitBrokers(routing, { topic: name, topicId: updated.topicId, topicVersion: updated.version }, context),
-  ]);
-  return shown;
+  const known = before?.topicId === updated.topicId ? before : undefined;
+  const awaitOthers = ({ topicId, version }: TopicDescription): Promise<unknown> =>
+    awaitBrokers(routing, { topic: name, topicId, topicVersion: version }, context);
+  if (change.keepOrder !== true)
+    return (await Promise.all([awaitTopic(routing, context, updated, known), awaitOthers(updated)]))[0];
+  const isGrown = (topic: TopicInfo): boolean => growthInProgress(topic)?.to !== updated.partitions;
+  const grown = await awaitTopic(routing, context, updated, known, isGrown);
+  checkGrown(view, grown, updated.partitions);
+  await awaitOthers(grown);
+  return grown;
 }
 
 /**
@@ -242,6 +252,7 @@ async function awaitTopic(
   context: CallContext,
   changed: TopicDescription,
   before: TopicInfo | undefined,
+  isComplete: (topic: TopicInfo) => boolean = () => true,
 ): Promise<TopicDescription> {
   const { view } = routing;
   let wasShown = before !== undefined;
@@ -249,7 +260,11 @@ async function awaitTopic(
     const topic = view.topic(changed.name);
     if (topic?.topicId !== changed.topicId) return wasShown;
     wasShown = true;
-    return topic.version >= changed.version && hasLeaders(view, topic.assignments.slice(before?.partitions ?? 0));
+    return (
+      topic.version >= changed.version &&
+      isComplete(topic) &&
+      hasLeaders(view, topic.assignments.slice(before?.partitions ?? 0))
+    );
   });
   const topic = view.topic(changed.name);
   return topic?.topicId === changed.topicId && topic.version >= changed.version ? describeTopic(view, topic) : changed;

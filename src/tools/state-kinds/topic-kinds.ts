@@ -14,7 +14,7 @@ export const NO_DEFINITION = {
 export const topics: StateKind = {
   name: "settings of topics",
   title: "topics",
-  storedIn: { fields: ["topics"] },
+  storedIn: { modules: ["fence"], fields: ["topics"] },
   backup: {
     copied: "with their settings and Kafka configurations",
     kept: ({ plan }) =>

@@ -11,6 +11,7 @@ import type { Replica } from "../../replica/replica-ports.js";
 import { checkKeys } from "../compaction/check-keys.js";
 import type { OfferedBatch, PreparedRequest, ProduceRequest } from "../data-plane-port.js";
 import { largestTimestampMs } from "../formats/record-times.js";
+import { fenceRefusal } from "../growth/fence-refusal.js";
 import type { BatchMerger } from "../merge/batch-merger.js";
 import { Part } from "../merge/part.js";
 import type { Rounds } from "../merge/rounds.js";
@@ -72,11 +73,13 @@ export function admit(
   const { partitions } = options;
   if (request.isTransactional === true) checkTransactional(request);
   else checkNoFlows(request);
-  // Sequences and job ids can be checked only after all entries of earlier leaders are applied.
-  const { topic, replica } =
-    request.batch.producerId === 0 && request.jobs === undefined
+  // Sequences, job ids and fences can be checked only after all entries of earlier leaders are applied.
+  const { routedBy } = request;
+  const served =
+    request.batch.producerId === 0 && request.jobs === undefined && routedBy === undefined
       ? partitions.leading(request)
       : partitions.serving(request);
+  const { topic, replica } = served;
   if (request.topicId !== undefined && request.topicId !== topic.topicId) throw otherTopic(request, topic.topicId);
   if (request.ifTerm !== undefined && request.ifTerm !== replica.term) {
     throw new QuireError(
@@ -107,10 +110,13 @@ export function admit(
   const firstEpoch = transaction?.firstEpoch ?? batch.producerEpoch;
   if (transaction !== undefined) Object.assign(batch, { producerEpoch: transaction.epoch });
   const sequences = batch.producerId === 0 ? undefined : options.leaderships.of(replica, SequenceCheck);
-  const admission =
+  let admission: Admission | Refused =
     sequences === undefined
       ? ({ kind: "next" } as const)
       : admissionOf(options, request, { sequences, batch, firstEpoch });
+  const moved =
+    routedBy !== undefined && isUnwritten(admission) && fenceRefusal(options.leaderships, served, request, routedBy);
+  if (moved) admission = { kind: "refused", why: moved };
   if (admission.kind !== "next")
     return {
       replica,
@@ -142,6 +148,10 @@ export function admit(
     rounds,
   };
 }
+
+/** A batch after a gap follows one that the fence has refused. */
+const isUnwritten = (admission: Admission | Refused): boolean =>
+  admission.kind === "next" || (admission.kind === "refused" && admission.why.reason === "OUT_OF_ORDER_SEQUENCE");
 
 /** Not a permanent refusal, because this broker may be the one that has missed the new topic. */
 const otherTopic = ({ topic, partition }: ProduceRequest, knownId: string): QuireError =>

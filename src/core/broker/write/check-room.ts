@@ -1,6 +1,7 @@
 import { QuireError } from "../../../base/errors.js";
 import type { NodeId } from "../../../base/ids.js";
 import { readOnlyTopic } from "../../../base/refusals.js";
+import { isOpen } from "../../../base/topics/growth.js";
 import type { ClusterView, TopicPartition } from "../../cluster/view.js";
 import type { Replica } from "../../replica/replica-ports.js";
 
@@ -21,10 +22,12 @@ export interface RoomOptions {
  * Refuses a batch unless W replicas, including this one, have free disk space. A batch that cannot be committed would
  * also block the entries after it, such as a `trim` entry that frees space. A broker that is down counts as having
  * space, unless the disk of another replica is full. Every source of records calls this, so it also refuses those of a
- * read-only topic.
+ * read-only topic, and those of a child whose parent has no recorded fence.
  */
 export function checkRoom(options: RoomOptions, at: TopicPartition, bytes: number, { configuration }: Replica): void {
-  if (options.view.topic(at.topic)?.isReadOnly) throw readOnlyTopic(at.topic);
+  const topic = options.view.topic(at.topic);
+  if (topic?.isReadOnly) throw readOnlyTopic(at.topic);
+  if (topic?.growths !== undefined && !isOpen(topic, at.partition)) throw notOpen(at);
   checkVoters(options, at, configuration);
   if (configuration.incoming !== undefined) checkVoters(options, at, configuration.incoming);
   if (!options.hasRoom(bytes)) throw diskFull(at, [options.view.self]);
@@ -55,3 +58,10 @@ function diskFull({ topic, partition }: TopicPartition, brokers: readonly NodeId
     },
   );
 }
+
+const notOpen = ({ topic, partition }: TopicPartition): QuireError =>
+  new QuireError(
+    "NOT_READY",
+    `${topic}/${partition} is new, and accepts records when the fence of its parent is recorded; try again in a moment`,
+    { details: { topic, partition }, retryAfterMs: 10 },
+  );

@@ -22,7 +22,7 @@ import { type ProducerNamesAdmin, producersAdmin } from "./producers-admin.js";
 import { queuesAdmin } from "./queues-admin.js";
 import { type QuorumAdmin, quorumAdmin } from "./quorum-admin.js";
 import { sectionsAdmin } from "./sections-admin.js";
-import { topicsAdmin } from "./topics-admin.js";
+import { type GrowthAdmin, topicsAdmin } from "./topics-admin.js";
 import { transferLeader } from "./transfer-leader.js";
 
 export interface ControllerOptions {
@@ -50,6 +50,7 @@ export type Controller = ClusterAdmin &
   BrokersAdmin &
   EvacuationAdmin &
   MovesAdmin &
+  GrowthAdmin &
   BalanceAdmin &
   QueuesAdmin &
   AccessAdmin &

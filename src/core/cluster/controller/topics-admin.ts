@@ -1,14 +1,15 @@
 import { QuireError } from "../../../base/errors.js";
-import { OPERATIONS_LEVEL, TIERS_LEVEL } from "../../../base/feature-level.js";
+import { GROWTH_LEVEL, OPERATIONS_LEVEL, TIERS_LEVEL } from "../../../base/feature-level.js";
 import { METADATA_REPLICA_SET, type NodeId, replicaId } from "../../../base/ids.js";
 import { limits } from "../../../base/limits.js";
 import { checkTopicName, checkTopicNameAtLevel } from "../../../base/names.js";
 import { checkOwnedTopicChange, partInUse } from "../../../base/queues/served-queue-guards.js";
-import { metadataNotRead, operationsNotEnabled, topicNotFound } from "../../../base/refusals.js";
+import { growthNotEnabled, metadataNotRead, operationsNotEnabled, topicNotFound } from "../../../base/refusals.js";
 import { runSliced, type Sliced, visitEach } from "../../../base/scheduler/sliced.js";
 import { isInternalTopic } from "../../../base/topics/coordinator-topic.js";
 import { checkQuorum, majority } from "../../../base/topics/quorum-settings.js";
 import { checkSchemasChange } from "../../../base/topics/schemas-topic.js";
+import type { RecordedFence } from "../metadata/growths.js";
 import { finalBrokers } from "../metadata/partition-move.js";
 import type { CreateTopic, StoredTopic } from "../metadata/topics.js";
 import { BrokerChooser } from "../moves/choose-brokers.js";
@@ -33,10 +34,16 @@ type Options = Pick<
   | "scheduler"
 >;
 
+export interface GrowthAdmin {
+  /** Records fences, or lowers recorded ones. Does nothing if the topic was deleted. */
+  recordFences(topicId: string, fences: readonly RecordedFence[]): Promise<void>;
+}
+
 export const topicsAdmin = (
   leader: MetadataLeader,
   options: Options,
-): Pick<ClusterAdmin, "createTopic" | "updateTopic" | "deleteTopic"> => ({
+): Pick<ClusterAdmin, "createTopic" | "updateTopic" | "deleteTopic"> & GrowthAdmin => ({
+  recordFences: (topicId, fences) => leader.propose({ kind: "record-fences", topicId, fences }),
   createTopic: (request) => leader.confirmRefusals(() => create(leader, options, request)),
   updateTopic: (name, change) => leader.confirmRefusals(() => update(leader, options, name, change)),
   deleteTopic: (name, onlyId) =>
@@ -85,6 +92,8 @@ async function update(leader: MetadataLeader, options: Options, name: string, ch
     readQuorum = isResized ? majority(replicas) : undefined,
   } = change;
   checkPartitions(partitions);
+  const { featureLevel } = options.view;
+  if (change.keepOrder === true && featureLevel < GROWTH_LEVEL) throw growthNotEnabled(featureLevel);
   if (partitions < topic.partitions) {
     const description =
       `topic ${name} has ${topic.partitions} partitions and cannot be reduced to ${partitions}, ` +
@@ -111,6 +120,7 @@ async function update(leader: MetadataLeader, options: Options, name: string, ch
       partitions === topic.partitions
         ? []
         : placePartitions(options, partitions - topic.partitions, replicas, change.placements),
+    ...(change.keepOrder === true && { keepOrder: true, ...(change.fences && { fences: change.fences }) }),
     ...(targets && { resize: { replicas, targets } }),
     ...(writeQuorum !== undefined && { writeQuorum }),
     ...(readQuorum !== undefined && { readQuorum }),

@@ -9,6 +9,7 @@ import { companionOf } from "../../../base/topics/companion-topic.js";
 import { kafkaConfigsAfter } from "../../../base/topics/kafka-configs.js";
 import { checkQuorum } from "../../../base/topics/quorum-settings.js";
 import type { TopicInfo, TopicSettings, TopicSpec } from "../view.js";
+import { growthsAfter, type RecordFences, withFences } from "./growths.js";
 import type { MetadataChange } from "./metadata-change.js";
 import { type Applied, type ApplyContext, type MetadataSection, NO_CHANGE } from "./metadata-section.js";
 import type { MetadataSections } from "./metadata-sections.js";
@@ -62,6 +63,9 @@ interface UpdateTopic {
   readonly ifVersion?: number;
   /** The brokers of each new partition's replicas, starting with the preferred leader. */
   readonly added: readonly (readonly NodeId[])[];
+  /** See `TopicChange`. From feature level 10 on. */
+  readonly keepOrder?: true;
+  readonly fences?: readonly number[];
   /** Another number of replicas, and the brokers to which each existing partition moves. From feature level 6 on. */
   readonly resize?: { readonly replicas: number; readonly targets: readonly (readonly NodeId[])[] };
   readonly writeQuorum?: number;
@@ -102,6 +106,7 @@ export class Topics implements MetadataSection {
       this.#update(command, context),
     "delete-topic": (command: DeleteTopic, { sections }: ApplyContext): Applied<undefined> =>
       this.#deleteWithCompanion(command, sections),
+    "record-fences": (command: RecordFences): Applied<undefined> => this.#recordFences(command),
   };
 
   get all(): ReadonlyMap<string, StoredTopic> {
@@ -234,6 +239,7 @@ export class Topics implements MetadataSection {
     checkQuorum({ n: replicas, w: quorums.writeQuorum, r: quorums.readQuorum });
     checkPlacements(replicas, [...targets, ...command.added], sections);
     this.#checkPartitions(topic.partitions, command.added.length);
+    const growths = command.added.length > 0 && growthsAfter(topic, topic.partitions + command.added.length, command);
     const kafkaConfigs =
       command.settings?.kafkaConfigs && kafkaConfigsAfter(topic.settings.kafkaConfigs, command.settings.kafkaConfigs);
     const added = createPartitions(
@@ -253,6 +259,7 @@ export class Topics implements MetadataSection {
     const updated: StoredTopic = {
       ...topic,
       ...grown,
+      ...(growths && { growths }),
       replicas,
       ...quorums,
       settings,
@@ -262,6 +269,13 @@ export class Topics implements MetadataSection {
     };
     this.#set(updated);
     return { result: updated, change: changeOf(updated) };
+  }
+
+  #recordFences({ topicId, fences }: RecordFences): Applied<undefined> {
+    const topic = this.withId(topicId);
+    if (topic?.growths === undefined) return { result: undefined, change: NO_CHANGE };
+    this.#set({ ...topic, growths: withFences(topic.growths, fences), version: topic.version + 1 });
+    return { result: undefined, change: { ...NO_CHANGE, topics: [topic.name] } };
   }
 
   /** One command deletes both, so that a new topic of the same name gets none of the waiting records. */

@@ -4,6 +4,7 @@ import { brokersDown, controllerMissing, coordinatorsLeaderless, partitionsLeade
 import { diskProblems } from "./disk-problems.js";
 import type { Findings, FindProblems } from "./findings.js";
 import { groupProblems } from "./group-problems.js";
+import { growthProblems } from "./growth-problems.js";
 import { replicasIncomplete } from "./incomplete-replicas.js";
 import { type Problem, severities } from "./problem.js";
 import { queueProblems } from "./queue-problems.js";
@@ -22,6 +23,7 @@ const FINDERS: readonly FindProblems[] = [
   coordinatorsLeaderless,
   sharedMachines,
   storeProblems,
+  growthProblems,
   transactionProblems,
   groupProblems,
   routeProblems,

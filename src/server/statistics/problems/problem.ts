@@ -18,6 +18,7 @@ export const severities = {
   REPLICAS_INCOMPLETE: "warning",
   REPLICAS_SHARE_MACHINE: "warning",
   CERTIFICATE_EXPIRING: "warning",
+  GROWTH_STUCK: "warning",
   TRANSACTION_BLOCKS_READERS: "warning",
   GROUP_STUCK: "warning",
   GROUP_BEHIND: "warning",

@@ -1,0 +1,42 @@
+import { QuireError } from "../../../base/errors.js";
+import type { TopicPartition } from "../../cluster/view.js";
+import type { ModuleLeaderships } from "../partition/module-leaderships.js";
+import { findState } from "../partition/partition-state.js";
+import type { ServedPartition } from "../partition/served-partitions.js";
+import { FenceState } from "./fence-state.js";
+import { FenceWriter } from "./fence-writer.js";
+
+/**
+ * Returns PARTITIONS_ADDED if a new batch with this divisor may have keys that have moved. The leader must be serving,
+ * so that it has applied the fences of earlier terms.
+ *
+ * @throws QuireError NOT_READY while a fence is proposed. It may still be lost, and another leader may then append an
+ *   earlier attempt of the batch
+ */
+export function fenceRefusal(
+  leaderships: ModuleLeaderships,
+  { topic, replica }: ServedPartition,
+  at: TopicPartition,
+  routedBy: number,
+): QuireError | undefined {
+  // The log of a copy has no fences.
+  const recorded = topic.growths?.findLast(({ fences }) => typeof fences[at.partition] === "number")?.to ?? 0;
+  const partitions = Math.max(findState(replica, FenceState)?.partitions ?? 0, recorded);
+  if (routedBy < partitions) return partitionsAdded(at, partitions);
+  if (routedBy < (leaderships.ifUsed(replica, FenceWriter)?.proposed?.partitions ?? 0)) throw fenceProposed(at);
+  return undefined;
+}
+
+const partitionsAdded = ({ topic, partition }: TopicPartition, partitions: number): QuireError =>
+  new QuireError(
+    "PARTITIONS_ADDED",
+    `topic ${topic} has grown to ${partitions} partitions, and the batch for partition ${partition} is not written; ` +
+      "refresh the metadata, and place its records again",
+    { details: { topic, partition, partitions } },
+  );
+
+const fenceProposed = ({ topic, partition }: TopicPartition): QuireError =>
+  new QuireError("NOT_READY", `${topic}/${partition} is passing keys to new partitions; try again in a moment`, {
+    details: { topic, partition },
+    retryAfterMs: 5,
+  });

@@ -1,0 +1,21 @@
+import { GROWTH_LEVEL } from "../../../base/feature-level.js";
+import { growthNotEnabled } from "../../../base/refusals.js";
+import type { FenceAnswer, FenceRequest } from "../../../core/broker/growth/fence-writer.js";
+import { onCluster } from "../needs.js";
+import type { Ask } from "../peers/peer-call.js";
+import type { Routing } from "../routing.js";
+
+export type AskFence = Ask<FenceRequest, FenceAnswer>;
+
+/** Defines the request to the leader of a parent. */
+export const defineAskFence = ({ peers, dataPlane }: Pick<Routing, "peers" | "dataPlane">): AskFence =>
+  peers.define({
+    kind: "fence",
+    featureLevel: GROWTH_LEVEL,
+    notEnabled: growthNotEnabled,
+    to: (request: FenceRequest) => request,
+    writes: false,
+    isFrequent: true,
+    needs: () => [onCluster("alter")],
+    answer: (request) => dataPlane.fence(request),
+  });
