@@ -8,6 +8,7 @@ import {
   queueCondition,
   queueSettingRows,
   queueTotalRows,
+  queueWaitNotes,
 } from "../../console/web/model/queues.js";
 import { command } from "../command-line/command.js";
 import { showReport, watchOption } from "../live/show-report.js";
@@ -135,5 +136,5 @@ function notesOf(queue: QueueDescription, words: string): string[] {
       `Unwritten: topic ${deadLetterTopic} has not acknowledged ${letters} yet.`,
     ],
   ];
-  return notes.flatMap(([applies, text]) => (applies ? text : []));
+  return [...notes.flatMap(([applies, text]) => (applies ? text : [])), ...queueWaitNotes(queue)];
 }

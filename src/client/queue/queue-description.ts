@@ -2,6 +2,7 @@ import { type Filter, normalFilter } from "../../base/filters/filter.js";
 import { keepingOf } from "../../base/queues/queue-settings.js";
 import type { ScopedName } from "../../base/queues/served-queue.js";
 import { tenantLimitsOf } from "../../base/queues/tenant-limits.js";
+import type { PartitionWait } from "../../base/topics/partition-wait.js";
 import type { JobEventMessage, ListedJobMessage, QueueMessage } from "../../wire/generated/messages.js";
 import { JOB_EVENT_KINDS } from "../../wire/messages/queue-messages.js";
 import type { KeepFinished, QueueLimits, QueueOptions, QueueRetries } from "./work-options.js";
@@ -57,6 +58,11 @@ export interface QueueDescription extends QueueSummary {
   readonly unwrittenDeadLetters: number;
   /** The number of partitions that begin no new jobs, because too many run or wait for a retry. */
   readonly fullPartitions: number;
+  /**
+   * Up to 100 partitions whose jobs wait for earlier jobs of their keys, after partitions were added with `keepOrder`.
+   * Absent if there is none.
+   */
+  readonly waits?: readonly { readonly partition: number; readonly waitsFor: PartitionWait }[];
   readonly totals: QueueTotals;
   /**
    * Up to 100 workers that are connected or hold jobs, those with the most jobs first. `description` is empty if a
@@ -223,8 +229,10 @@ export function queueSummary({ topic, group, settings, amqpQueue, shareGroup }: 
 }
 
 /** @internal */
-export const queueDescription = (message: QueueMessage): QueueDescription =>
-  ({ ...queueSummary(message), ...message.status }) as QueueDescription;
+export function queueDescription(message: QueueMessage): QueueDescription {
+  const { waits = [], ...status } = message.status ?? {};
+  return { ...queueSummary(message), ...status, ...(waits.length > 0 && { waits }) } as QueueDescription;
+}
 
 /** @internal */
 export const jobDescription = (job: ListedJobMessage): JobDescription => ({

@@ -3,7 +3,14 @@
 import { describeFilter } from "../../../base/filters/filter.js";
 import { QUEUE_BEHIND_MS } from "../../../base/queues/job-states.js";
 import { formatBytes, formatDuration as formatExactly } from "../../../base/text/exact-units.js";
-import type { JobPlace, QueueSummary, QueueTotals, ScheduleDescription } from "../../../client/index.js";
+import { describeWait } from "../../../base/topics/partition-wait.js";
+import type {
+  JobPlace,
+  QueueDescription,
+  QueueSummary,
+  QueueTotals,
+  ScheduleDescription,
+} from "../../../client/index.js";
 import type { ConditionText } from "./conditions.js";
 import { formatCount, formatDuration, type Maybe, plural, UNKNOWN } from "./format.js";
 
@@ -51,6 +58,8 @@ export function formatFromNow(timeMs: number | undefined, nowMs: number): string
   return seconds > 0 ? `in ${formatDuration(seconds * 1_000)}` : `${formatDuration(-seconds * 1_000)} ago`;
 }
 
+const WAITS_SHOWN = 10;
+
 interface QueueState extends Reported {
   readonly paused: boolean;
   readonly waiting: number;
@@ -72,6 +81,14 @@ export function queueCondition(queue: QueueState): ConditionText | string {
   if (heldKeys > 0) return { severity: "warning", text: `${plural(heldKeys, "key")} held` };
   if (oldestWaitingMs >= QUEUE_BEHIND_MS) return { severity: "warning", text: "behind" };
   return waiting + running > 0 ? { severity: "good", text: "working" } : "idle";
+}
+
+/** Returns one sentence for each of the first partitions whose jobs wait for an ancestor. */
+export function queueWaitNotes({ waits = [] }: Pick<QueueDescription, "waits">): string[] {
+  const notes = waits
+    .slice(0, WAITS_SHOWN)
+    .map(({ partition, waitsFor }) => `Keeping order: partition ${partition} ${describeWait(waitsFor)}.`);
+  return waits.length > WAITS_SHOWN ? [...notes, "Keeping order: further partitions wait too."] : notes;
 }
 
 function tenantRows({ tenantLimits }: QueueSummary): (readonly [name: string, value: string])[] {

@@ -2,7 +2,14 @@ import type { ComponentChildren } from "preact";
 import type { QueueDescription, QueueStatistics, StatisticsPage } from "../../../client/index.js";
 import { blocksReadersOf } from "../model/blocked-readers.js";
 import { formatAbout, formatCount, formatRate, plural } from "../model/format.js";
-import { formatOldest, formatReported, formatWorkers, queueSettingRows, queueTotalRows } from "../model/queues.js";
+import {
+  formatOldest,
+  formatReported,
+  formatWorkers,
+  queueSettingRows,
+  queueTotalRows,
+  queueWaitNotes,
+} from "../model/queues.js";
 import { Figures } from "../parts/figures.js";
 import { HistoryChart } from "../parts/history-chart.js";
 import { Mark } from "../parts/mark.js";
@@ -122,7 +129,7 @@ const Actions = ({ queue, onChange }: QueueProps & { readonly onChange: () => vo
 
 /** The topic, and what the numbers below do not show. */
 const Notes = ({
-  queue: { topic, paused, unreportedPartitions, unfiltered, unwrittenDeadLetters, deadLetterTopic },
+  queue: { topic, paused, unreportedPartitions, unfiltered, unwrittenDeadLetters, deadLetterTopic, waits = [] },
 }: QueueProps) => (
   <div class="notes">
     <p class="muted">
@@ -134,6 +141,11 @@ const Notes = ({
         The numbers lack the jobs of {plural(unreportedPartitions, "partition")}, whose leader does not answer.
       </Note>
     )}
+    {queueWaitNotes({ waits }).map((note) => (
+      <p key={note} class="muted">
+        {note}
+      </p>
+    ))}
     {unfiltered > 0 && (
       <p class="muted">The numbers lack {plural(unfiltered, "record")} that the filter has not decided on yet.</p>
     )}

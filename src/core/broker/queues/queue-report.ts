@@ -5,6 +5,7 @@ import { noTotals } from "./state/group-state.js";
 
 /** A report names at most this many workers, those with the most jobs first. */
 const WORKERS_MAX = 100;
+const WAITS_MAX = 100;
 
 /**
  * Describes a group in the partitions that this broker leads. A partition whose log cannot be read at the moment is
@@ -21,10 +22,12 @@ export async function reportOf(queue: LocalQueue): Promise<QueueReport> {
       description: "",
       running: size,
     }));
+    const wait = dispatcher.order?.wait;
     parts.push({
       group,
       partitions: [dispatcher.partition.partition],
       fullPartitions: Number(dispatcher.isFull),
+      ...(wait && { waits: [wait] }),
       workers,
       ...counts,
     });
@@ -50,6 +53,7 @@ export function sumReports(group: number, reports: readonly QueueReport[]): Queu
       running: running + (known?.running ?? 0),
     });
   }
+  const waits = reports.flatMap((report) => report.waits ?? []).sort((a, b) => a.partition - b.partition);
   const totals = noTotals();
   for (const name of Object.keys(totals) as (keyof Totals)[]) totals[name] = sum((report) => report.totals[name]);
   return {
@@ -69,6 +73,7 @@ export function sumReports(group: number, reports: readonly QueueReport[]): Queu
       sum((report) => report.waitingByPriority[priority] ?? 0),
     ),
     oldestWaitingMs: reports.reduce((oldest, report) => Math.max(oldest, report.oldestWaitingMs), 0),
+    ...(waits.length > 0 && { waits: waits.slice(0, WAITS_MAX) }),
     totals,
     workers: [...workers.values()].sort((a, b) => b.running - a.running).slice(0, WORKERS_MAX),
   };

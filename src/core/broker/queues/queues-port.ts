@@ -8,9 +8,11 @@ import type { EncodedResults, JobOutcome } from "../../../base/queues/job-result
 import type { PrioritySet } from "../../../base/queues/priority-share.js";
 import type { ScheduleHolder } from "../../../base/queues/schedule-rules.js";
 import type { ServedQueue } from "../../../base/queues/served-queue.js";
+import type { PartitionWait } from "../../../base/topics/partition-wait.js";
 import type { QueueGroupInfo, ScheduleInfo } from "../../cluster/queue-info.js";
 import type { DecodedRecord } from "../formats/record-codec.js";
 import type { FlowAnswer, FlowKind, FlowRequest } from "./flows/flows-port.js";
+import type { RelativeAnswer, RelativeKind, RelativeRequest } from "./relatives-port.js";
 import type { Totals } from "./state/group-state.js";
 import type { Attempt } from "./state/lease-deadlines.js";
 import type { DeadReason } from "./state/queue-steps.js";
@@ -222,6 +224,12 @@ export interface LookupRequests {
   describe(request: { readonly state: EndedState; readonly offsets: readonly number[] }): readonly ListedJob[];
 }
 
+/** A partition of an ordered group with jobs that wait for an ancestor. */
+export interface QueueWait {
+  readonly partition: number;
+  readonly waitsFor: PartitionWait;
+}
+
 /** The state of a group in some of its partitions. */
 export interface QueueReport extends Readonly<Record<JobState, number>> {
   readonly group: number;
@@ -241,6 +249,8 @@ export interface QueueReport extends Readonly<Record<JobState, number>> {
   readonly unwrittenDeadLetters: number;
   /** The partitions that hand out no new jobs, because they have reached a limit for running or failed jobs. */
   readonly fullPartitions: number;
+  /** Sorted by partition. Absent if there is none. */
+  readonly waits?: readonly QueueWait[];
   readonly totals: Totals;
   readonly workers: readonly { readonly id: string; readonly description: string; readonly running: number }[];
 }
@@ -401,6 +411,9 @@ export interface QueueCluster {
   /** Returns PERMISSION_DENIED if no author of the schedule may write its topic. */
   scheduleRefusal(schedule: ScheduleInfo): QuireError | undefined;
   askFlows<Kind extends FlowKind>(request: FlowRequest<Kind> & { readonly kind: Kind }): Promise<FlowAnswer<Kind>>;
+  askRelative<Kind extends RelativeKind>(
+    request: RelativeRequest<Kind> & { readonly kind: Kind },
+  ): Promise<RelativeAnswer<Kind>>;
   /** Undefined in a build without a protocol whose queues are served by groups. */
   readonly served: ServedQueueCluster | undefined;
   /** Asks the controller for shares of the group's limits. */

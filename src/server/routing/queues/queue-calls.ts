@@ -3,7 +3,7 @@
 import type { Permission } from "../../../base/access/access.js";
 import { unreachable } from "../../../base/assert.js";
 import type { CallContext } from "../../../base/call-context.js";
-import { JOB_FEATURES_LEVEL, QUEUES_LEVEL, ROCKETMQ_LEVEL } from "../../../base/feature-level.js";
+import { GROWTH_LEVEL, JOB_FEATURES_LEVEL, QUEUES_LEVEL, ROCKETMQ_LEVEL } from "../../../base/feature-level.js";
 import type { PrioritySet } from "../../../base/queues/priority-share.js";
 import { queuesNotEnabled } from "../../../base/refusals.js";
 import { COMPANION_GROUP } from "../../../base/topics/companion-topic.js";
@@ -17,6 +17,8 @@ import type {
   PartitionRequests,
   QueueReport,
 } from "../../../core/broker/queues/queues-port.js";
+import { answerRelative } from "../../../core/broker/queues/relative-requests.js";
+import type { RelativeRequest } from "../../../core/broker/queues/relatives-port.js";
 import { type JobsWait, untilEnded } from "../../../core/broker/queues/results/until-ended.js";
 import { type TakeTerms, takeJobs } from "../../../core/broker/queues/take-jobs.js";
 import type { TenantReport } from "../../../core/broker/queues/tenants/permit-messages.js";
@@ -129,6 +131,15 @@ function leaderCalls(routing: Routing) {
       needs: ({ request }) =>
         request.kind === "view" || request.kind === "children" ? [onTopic("read", request.topic)] : brokersOnly(),
       answer: ({ request }) => queues.answerFlows(request),
+    }),
+    relatives: peers.define<{ readonly request: RelativeRequest }, unknown>({
+      kind: "relatives",
+      rpc: "queues",
+      featureLevel: GROWTH_LEVEL,
+      writes: false,
+      to: ({ request }) => request,
+      needs: brokersOnly,
+      answer: async ({ request }) => await answerRelative(queues.led(request), request),
     }),
   };
 }

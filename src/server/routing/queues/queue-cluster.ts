@@ -6,6 +6,7 @@ import { mayHaveLargeRecords } from "../../../base/topics/size-limits.js";
 import type { RecordCodec } from "../../../core/broker/formats/record-codec.js";
 import { ALLOCATION_MS } from "../../../core/broker/queues/limit-requester.js";
 import type { QueueCluster, ServedQueueCluster } from "../../../core/broker/queues/queues-port.js";
+import type { RelativeAnswer, RelativeKind, RelativeRequest } from "../../../core/broker/queues/relatives-port.js";
 import type { QueueGroupInfo } from "../../../core/cluster/queue-info.js";
 import { append } from "../append.js";
 import type { PlainRecord } from "../plain-record.js";
@@ -15,6 +16,7 @@ import { askFlows } from "./flows.js";
 import { deadLetterRefusal, scheduleRefusal } from "./queue-authors.js";
 
 const FLOWS_MS = 3_000;
+const RELATIVES_MS = 3_000;
 const WRITE_MS = 10_000;
 
 /** Lets the queue groups of this broker reach the rest of the cluster. */
@@ -51,6 +53,12 @@ export const queueCluster = (
   },
   scheduleRefusal: (schedule) => scheduleRefusal(routing, schedule),
   askFlows: (request) => askFlows(routing, request, ownCall(countdown(routing.clock, FLOWS_MS))),
+  askRelative<Kind extends RelativeKind>(typed: RelativeRequest<Kind>) {
+    const request = typed as RelativeRequest;
+    const timeoutMs = RELATIVES_MS + ("waitMs" in request ? request.waitMs : 0);
+    const answer = routing.queueCalls.relatives({ request }, ownCall(countdown(routing.clock, timeoutMs)));
+    return answer as Promise<RelativeAnswer<Kind>>;
+  },
   served,
   requestPermits: (group, reports) =>
     routing.queueCalls.permits({ group, reports }, ownCall(countdown(routing.clock, ALLOCATION_MS / 2))),

@@ -65,6 +65,7 @@ queues {"kind":"flows","request":{"kind":"view","topic":"t","partition":1}} | t/
 queues {"kind":"flows","request":{"kind":"children","topic":"t","partition":1}} | t/1 | reads | 9 | read topic t
 queues {"kind":"flows","request":{"kind":"report","topic":"t","partition":1}} | t/1 | reads | 9 | alter cluster
 queues {"kind":"flows","request":{"kind":"audit","topic":"t","partition":1}} | t/1 | reads | 9 | alter cluster
+queues {"kind":"relatives","request":{"kind":"held-keys","topic":"t","partition":1}} | t/1 | reads | 10 | alter cluster
 queues {"kind":"report","groups":[7,8]} | broker | reads | 3 | describe group q, describe topic t
 queues {"kind":"peek","group":7,"waitMs":0} | broker | reads | 3 | read group q, read topic t
 queues {"kind":"take","group":7} | broker | writes | 3 | read group q, read topic t

@@ -1,6 +1,7 @@
 import { unreachable } from "../../../../src/base/assert.js";
 import { type Finish, noTotals } from "../../../../src/core/broker/queues/state/group-state.js";
 import { termOfLease } from "../../../../src/core/broker/queues/state/lease-id.js";
+import type { OrderStep } from "../../../../src/core/broker/queues/state/order-steps.js";
 import type {
   DeadReason,
   Ending,
@@ -47,7 +48,9 @@ export class LedgerJob {
   }
 }
 
-export type LedgerStep = Exclude<GroupStep, TenantStep> | { readonly kind: "purge"; readonly before: number };
+export type LedgerStep =
+  | Exclude<GroupStep, TenantStep | OrderStep>
+  | { readonly kind: "purge"; readonly before: number };
 
 /** Called before a step changes a job. */
 export type ChangeListener = (job: LedgerJob, step: LedgerStep) => void;

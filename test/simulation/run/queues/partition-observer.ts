@@ -191,6 +191,7 @@ export class PartitionObserver {
     // No simulated group has `abandonAfterMs`, and no simulated topic is attached.
     if (step.kind === "unused" || step.kind === "abandon" || step.kind === "index-attached") return;
     if (step.kind === "pause-tenants" || step.kind === "sweep-tenants") return;
+    if (step.kind === "share-keys" || step.kind === "pass-ancestors") return;
     if (step.kind === "flow-ends" || step.kind === "flow-forget" || step.kind === "import-flows") return;
     if (
       step.kind === "flow-backlog" ||

@@ -2,6 +2,7 @@ import { queueLimits } from "../../../../base/limits.js";
 import { type PrioritySet, PriorityShare, STRICT_PRIORITIES } from "../../../../base/queues/priority-share.js";
 import { readableOffset } from "../../readable-range.js";
 import type { LedQueuePartition } from "../leader/led-partition.js";
+import { FencedOrder } from "../order/fenced-order.js";
 import type { ConsumerRules, MessageRules, QueuePolicy } from "../queue-policy.js";
 import type { Taker } from "../queues-port.js";
 import { ResultKeeper } from "../results/result-keeper.js";
@@ -47,7 +48,7 @@ export interface DispatcherOwner extends DispatcherGroup {
  * ones are unknown to it.
  */
 const FIRST_LOOK_MS = 100;
-/** The maximum number of finished jobs that one call to `pick` passes over. */
+/** The maximum number of finished or parked jobs that one call to `pick` passes over. */
 const DROPPED_MAX = 10_000;
 
 /**
@@ -63,6 +64,7 @@ export class Dispatcher implements GroupObserver {
   readonly leases: GroupLeases;
   readonly counter: JobCounter;
   readonly filter: JobFilter;
+  readonly order: FencedOrder | undefined;
   /** Present if the group serves a queue. */
   readonly consumers: ConsumerRules | undefined;
   readonly limits: MessageRules | undefined;
@@ -121,6 +123,7 @@ export class Dispatcher implements GroupObserver {
       wake: () => this.wake(),
     });
     this.counter = new JobCounter(partition, state, this.filter);
+    this.order = state.isOrdered ? new FencedOrder(this) : undefined;
     this.consumers = state.served && policy.attach?.(this, state.served, this.#loader);
     this.limits = this.consumers?.limits;
     this.#deadLetters =
@@ -260,6 +263,7 @@ export class Dispatcher implements GroupObserver {
     if (typeof next === "number" && this.#loader.outage.leavesOut(next)) next = finder.passStored();
     this.limits?.advance(nowMs, next);
     this.#keyReader.advance(lanes);
+    this.order?.advance(lanes, finder.foundTo);
     this.tenants.gate?.advance();
     this.#unfit.flush();
     this.#hasFoundAll = next === "done" && !isHeldUp && !this.filter.isBehind;
@@ -302,6 +306,7 @@ export class Dispatcher implements GroupObserver {
       if (slot === EMPTY) break;
       const outcome = this.#drafter.consider(draft, lanes, slot, nowMs);
       if (outcome === "added") lanes.begin(slot);
+      else if (outcome === "parked") dropped += 1;
       else if (outcome === "dropped") {
         lanes.drop(slot);
         dropped += 1;
@@ -354,6 +359,7 @@ export class Dispatcher implements GroupObserver {
     this.#timer.cancel();
     this.partition.services.clock.calendar?.wakeAt(Number.POSITIVE_INFINITY, this.#wakeWhenDue);
     this.filter.close();
+    this.order?.close();
     this.tenants.gate?.close();
     this.results.close();
     this.#loader.close();

@@ -8,6 +8,12 @@ import { addTried } from "./restore-lanes.js";
 import { isSuspect } from "./retry-rules.js";
 import type { UnfitJobs } from "./unfit-jobs.js";
 
+/**
+ * `unread` and `alone` jobs must be put back: they need their record, or a lease of their own. A `parked` job waits for
+ * its key in another partition.
+ */
+type Outcome = "added" | "dropped" | "parked" | "unread" | "alone";
+
 /** Adds a job from the lanes to the draft of a lease, if it may still run. */
 export class JobDrafter {
   /** The dispatcher sets this before it finds jobs, which saves a lookup for each. */
@@ -24,9 +30,8 @@ export class JobDrafter {
     this.#unfit = dispatcher.unfit;
   }
 
-  /** `unread` and `alone` jobs must be put back: they need their record, or a lease of their own. */
-  consider(draft: LeaseDraft, lanes: JobLanes, slot: number, nowMs: number): "added" | "dropped" | "unread" | "alone" {
-    const { state, leases, limits, consumers, group, partition } = this.#dispatcher;
+  consider(draft: LeaseDraft, lanes: JobLanes, slot: number, nowMs: number): Outcome {
+    const { state, leases, limits, consumers, group, partition, order } = this.#dispatcher;
     const { slots } = lanes;
     const offset = slots.offsets[slot] as number;
     const job = state.tried.get(offset);
@@ -43,6 +48,7 @@ export class JobDrafter {
     if (inFlow !== undefined && inFlow.unmet > 0) return "dropped";
     // A job in the backlog lacks its mark if that was swept before this group began.
     if (partition.state.flowEntries.isBacklogged(offset)) return "dropped";
+    if (order?.park(lanes, slot) === true) return "parked";
     const batch = this.#loader.find(offset);
     if (batch === undefined) {
       if (this.#loader.outage.leavesOut(offset)) return "dropped";

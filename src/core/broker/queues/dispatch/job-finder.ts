@@ -87,6 +87,9 @@ export class JobFinder {
     this.#isReplaying = group.isOrdered;
   }
 
+  /** In an ordered group, the jobs before this offset were examined, and have joined their keys if they were due. */
+  foundTo = 0;
+
   /** Whether the last call to `advance` has stopped because the look-ahead was full. */
   isWaitingForRoom = false;
 
@@ -119,9 +122,17 @@ export class JobFinder {
     if (this.#farFirstMs <= nowMs || !this.#lanes.admitDue(nowMs, JOBS_PER_SLICE, this.#isReplaying ? 0 : nowMs))
       return "again";
     const next = this.#examine(nowMs, loaded);
+    if (!this.#isReplaying) this.#noteFound();
     if (next !== "done" || !this.#isReplaying || (this.#filter.isBehind && !this.isWaitingForRoom)) return next;
     this.#isReplaying = false;
-    return this.#lanes.admitDue(nowMs, JOBS_PER_SLICE) ? "done" : "again";
+    if (!this.#lanes.admitDue(nowMs, JOBS_PER_SLICE)) return "again";
+    this.#noteFound();
+    return "done";
+  }
+
+  #noteFound(): void {
+    if (this.#group.isOrdered)
+      this.foundTo = Math.min(this.#plainNext, this.#partition.state.marks.offsets.next(this.#marksNext));
   }
 
   #examine(nowMs: number, loaded: JobBatch | undefined): Advance {

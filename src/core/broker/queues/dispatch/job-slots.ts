@@ -85,6 +85,14 @@ export class JobSlots {
     return count;
   }
 
+  /** Whether the offset of some job in a list passes the test. */
+  some(list: SlotList, test: (offset: number) => boolean): boolean {
+    if (list === EMPTY) return false;
+    for (let slot = this.first(list); !test(this.offsets[slot] as number); slot = this.#nexts[slot] as number)
+      if (slot === list) return false;
+    return true;
+  }
+
   withFirst(list: SlotList, slot: number): SlotList {
     if (list === EMPTY) {
       this.#nexts[slot] = slot;

@@ -81,6 +81,27 @@ export class KeyOrder {
     );
   }
 
+  /**
+   * Returns the chosen hashes for which some job passes the test, or undefined if they are more than `countMax`. With
+   * `areHolders`, waiting jobs do not count.
+   */
+  hashesWith(
+    isChosen: (hash: number) => boolean,
+    test: (offset: number) => boolean,
+    { countMax, areHolders }: { readonly countMax: number; readonly areHolders: boolean },
+  ): number[] | undefined {
+    const isInList = (list: SlotList): boolean => !areHolders && this.#slots.some(list, test);
+    const isInLine = ({ holder, waiting }: Line): boolean => (holder !== NOBODY && test(holder)) || isInList(waiting);
+    const hashes: number[] = [];
+    for (const [hash, bucket] of this.#buckets) {
+      if (!isChosen(hash)) continue;
+      const isFound =
+        isInLine(bucket) || isInList(bucket.unsorted) || [...(bucket.others?.byHolder.values() ?? [])].some(isInLine);
+      if (isFound && hashes.push(hash) > countMax) return undefined;
+    }
+    return hashes;
+  }
+
   /** Notes that a job which has begun under an earlier leader holds its key. */
   hold(hash: number, offset: number): void {
     if (hash === 0) return;

@@ -7,6 +7,7 @@ import { JobStacks, type SavedStacks } from "../results/job-stacks.js";
 import { TenantState } from "../tenants/tenant-state.js";
 import { DeadLetters, JOB_BYTES } from "./dead-letters.js";
 import { Lease, type SavedLease } from "./lease.js";
+import type { Descendant } from "./order-steps.js";
 import { type SavedServedGroup, ServedGroupState } from "./served-group-state.js";
 import { type TriedJob, TriedJobs } from "./tried-jobs.js";
 
@@ -45,6 +46,8 @@ interface SavedGroup {
   readonly filterVersion?: number;
   readonly filteredTo?: number;
   readonly amqp?: SavedServedGroup;
+  readonly descendants?: readonly Descendant[];
+  readonly hasPassedAncestors?: true;
   /** Whether a `TenantState` follows. */
   readonly hasTenants?: true;
 }
@@ -86,6 +89,9 @@ export class GroupState {
   filteredTo = 0;
   /** Present if the group serves a queue. Snapshots have it in the field `amqp`. */
   served: ServedGroupState | undefined;
+  /** The descendants that may run jobs with the keys of unfinished jobs in this partition. */
+  descendants: readonly Descendant[] | undefined;
+  hasPassedAncestors = false;
   /** Called before a range is finished. */
   onFinish: ((from: number, to: number, how: Finish) => void) | undefined;
   /** Absent until `useTenants` is called. */
@@ -202,6 +208,8 @@ export class GroupState {
       filterVersion: this.filterVersion || undefined,
       filteredTo: this.filteredTo || undefined,
       amqp: this.served?.save(),
+      descendants: this.descendants,
+      hasPassedAncestors: this.hasPassedAncestors || undefined,
       hasTenants: (this.tenants?.size ?? 0) > 0 || undefined,
     };
     writer.text(JSON.stringify({ isOrdered: this.isOrdered, next: this.#next, totals, leases, ...newer }));
@@ -219,6 +227,8 @@ export class GroupState {
     group.filterVersion = newer.filterVersion ?? 0;
     group.filteredTo = newer.filteredTo ?? 0;
     group.served = newer.amqp && new ServedGroupState(newer.amqp);
+    group.descendants = newer.descendants;
+    group.hasPassedAncestors = newer.hasPassedAncestors === true;
     Object.assign(group.totals, totals);
     for (const saved of leases) group.leases.set(saved.id, Lease.restore(saved, saved.tenants && group.useTenants()));
     for (const part of [group.#unfinished, group.leased, group.tried, group.dead]) part.read(reader);

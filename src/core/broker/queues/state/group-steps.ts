@@ -10,6 +10,7 @@ import type { GroupObserver } from "./group-observer.js";
 import type { Finish, GroupState } from "./group-state.js";
 import { Lease, someJobs } from "./lease.js";
 import { termOfLease } from "./lease-id.js";
+import { applyOrderStep } from "./order-steps.js";
 import type { FinishedJobs, FollowAttemptsStep, GrantStep, GroupStep, SettleStep } from "./queue-steps.js";
 import { skipFiltered } from "./skip-filtered.js";
 import { followsSource, type TriedJob, UNTRIED } from "./tried-jobs.js";
@@ -112,6 +113,10 @@ export class GroupSteps {
       case "pause-tenants":
       case "sweep-tenants":
         this.#result.count = this.#group.useTenants().apply(step);
+        break;
+      case "share-keys":
+      case "pass-ancestors":
+        applyOrderStep(this.#group, step);
         break;
       case "drain":
         this.#drain();

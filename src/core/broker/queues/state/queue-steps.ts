@@ -12,6 +12,7 @@ import type { BacklogStep, FlowStep, ImportFlowsStep, NameGroupStep } from "../f
 import type { FinishedStep } from "../results/finished-steps.js";
 import type { TenantStep } from "../tenants/tenant-state.js";
 import type { DeadlineStep, LeaseDeadlines } from "./lease-deadlines.js";
+import type { OrderStep } from "./order-steps.js";
 import type { OwnRetries } from "./own-retries.js";
 import type { PassScheduleStep } from "./scheduled-jobs.js";
 import type { ServedStep } from "./served-group-state.js";
@@ -208,6 +209,7 @@ export type GroupStep =
   | FollowDeadStep
   | FollowAttemptsStep
   | TenantStep
+  | OrderStep
   /**
    * Finishes jobs whose records a restore will append. From feature level 6 on. `from`, of level 10, includes the
    * attached records from that offset on.

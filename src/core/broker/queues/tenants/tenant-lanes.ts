@@ -175,6 +175,11 @@ export class TenantLanes extends JobLanes {
     this.usePermits(tenant);
   }
 
+  override setAside(slot: number): void {
+    this.#leave(slot);
+    this.usePermits(this.tenantAt(slot));
+  }
+
   override putBack(slot: number): void {
     this.#permitted.putBack(slot);
   }

@@ -1,0 +1,185 @@
+import type { Timer } from "../../../../base/ports.js";
+import type { Dispatcher } from "../dispatch/dispatcher.js";
+import type { KeyOrder } from "../dispatch/key-order.js";
+import type { Descendant } from "../state/order-steps.js";
+import { KeySet } from "./key-set.js";
+import { needsKey } from "./key-states.js";
+import type { HeldKeysAnswer, HeldKeysRequest } from "./order-port.js";
+import { relativeAt } from "./relative-at.js";
+
+/** An ancestor with more keys of one descendant holds all of them. */
+const HELD_KEYS_MAX = 50_000;
+/** While only the number of remaining jobs changes, the descendant learns it this often. */
+const PROGRESS_MS = 1_000;
+/** A job waits this long for a descendant that does not ask, before the ancestor asks why. */
+const SILENCE_MS = 5_000;
+
+interface Waiter {
+  readonly obeyed: string | undefined;
+  readonly sinceMs: number;
+  readonly timer: Timer;
+  readonly resolve: (answer: HeldKeysAnswer) => void;
+}
+
+export const hasPassedFence = ({ state }: Dispatcher, fence: number): boolean =>
+  state.nextUnfinished(0) >= fence && state.dead.offsets.next(0) >= fence;
+
+/** Tells one descendant which of its keys the jobs before its fence need, and knows which it has given up. */
+export class DescendantKeys {
+  readonly descendant: Descendant;
+  readonly #dispatcher: Dispatcher;
+  readonly #changed: () => void;
+  /** Distinguishes the versions of this object from those of earlier leaders. */
+  readonly #id: string;
+  #versions = 0;
+  /** The held keys of the newest version. */
+  #told = { keys: KeySet.ALL, text: KeySet.ALL.encode() };
+  /** The keys that the descendant has confirmed, and that were in every version since. */
+  #taken = KeySet.NONE;
+  #busy = KeySet.NONE;
+  #waiter: Waiter | undefined;
+  /** The remaining jobs at the last search, and in the last answer. */
+  #remaining: number | undefined;
+  #answeredRemaining: number | undefined;
+  #isOutdated = true;
+  /** Runs while a job waits and the descendant does not ask. */
+  #silence: Timer | undefined;
+  /** Whether the descendant has stopped asking for good. Jobs before the fence then exist only after a loss of data. */
+  #isLeft = false;
+
+  constructor(dispatcher: Dispatcher, descendant: Descendant, changed: () => void) {
+    this.#changed = changed;
+    this.descendant = descendant;
+    this.#dispatcher = dispatcher;
+    this.#id = dispatcher.partition.services.random.uuid();
+  }
+
+  get isAsked(): boolean {
+    return this.#waiter !== undefined;
+  }
+
+  /** Whether a job must wait, because the descendant may run a job with its key. */
+  holdsBack(offset: number, hash: number): boolean {
+    if (offset >= this.descendant.fence || !this.#isMoved(hash) || this.#isLeft) return false;
+    if (this.#taken.has(hash) && !this.#busy.has(hash)) return false;
+    if (this.#waiter === undefined) this.#watchSilence();
+    return true;
+  }
+
+  /** Must be called when a job with a key is found, becomes due, or is postponed. */
+  changed(offset: number): void {
+    this.#isOutdated ||= offset < this.descendant.fence;
+  }
+
+  /** Notes what the descendant has given up. The answer waits for `look`. */
+  ask({ obeyed, waitMs }: HeldKeysRequest): Promise<HeldKeysAnswer> {
+    const { clock } = this.#dispatcher.partition.services;
+    this.endWaits();
+    this.#isLeft = false;
+    if (obeyed?.version === this.#version) {
+      this.#taken = this.#told.keys;
+      this.#busy = KeySet.decode(obeyed.busy);
+    }
+    return new Promise((resolve) => {
+      const timer = clock.after(waitMs, () => this.#answer());
+      this.#waiter = { obeyed: obeyed?.version, sinceMs: clock.monotonicMs(), timer, resolve };
+    });
+  }
+
+  /**
+   * Answers if there is news. Returns the number of visited keys.
+   *
+   * @param foundTo the due jobs before this offset are in `keys`
+   */
+  look(keys: KeyOrder, foundTo: number): number {
+    const waiter = this.#waiter;
+    if (waiter === undefined) return 0;
+    const dispatcher = this.#dispatcher;
+    const { state, partition } = dispatcher;
+    const { fence } = this.descendant;
+    if (hasPassedFence(dispatcher, fence)) {
+      this.#resolve("passed");
+      this.#changed();
+      return 0;
+    }
+    const remaining = state.countUnfinished(0, fence) + state.dead.offsets.count(0, fence);
+    const isKnown = state.nextUnfinished(foundTo) >= fence;
+    const isSearched = isKnown && (this.#isOutdated || remaining !== this.#remaining);
+    this.#remaining = remaining;
+    this.#isOutdated = !isKnown;
+    if (!isKnown) this.#hold(KeySet.ALL);
+    else if (isSearched) this.#hold(this.#neededIn(keys));
+    const isProgressDue = partition.services.clock.monotonicMs() - waiter.sinceMs >= PROGRESS_MS;
+    if (waiter.obeyed !== this.#version || (remaining !== this.#answeredRemaining && isProgressDue)) this.#answer();
+    return isSearched ? keys.size : 0;
+  }
+
+  /** Answers the waiting request now. */
+  endWaits(): void {
+    this.#silence?.cancel();
+    this.#silence = undefined;
+    this.#answer();
+  }
+
+  #watchSilence(): void {
+    if (this.#silence !== undefined) return;
+    const { partition, group } = this.#dispatcher;
+    const request = { kind: "has-passed", group: group.info.id, ancestor: partition.partition } as const;
+    const check = async (): Promise<void> => {
+      // After a failure, the jobs go on waiting, and the question is repeated.
+      const hasPassed = await partition.services
+        .queueCluster()
+        .askRelative({ ...request, ...relativeAt(partition, this.descendant.partition) })
+        .catch(() => false);
+      if (this.#silence !== silence) return;
+      this.#silence = undefined;
+      this.#isLeft = hasPassed;
+      this.#changed();
+    };
+    const silence = partition.services.clock.after(SILENCE_MS, () => void check());
+    this.#silence = silence;
+  }
+
+  #answer(): void {
+    if (this.#waiter === undefined) return;
+    const { state } = this.#dispatcher;
+    const { fence } = this.descendant;
+    this.#answeredRemaining = this.#remaining;
+    this.#resolve({
+      version: this.#version,
+      ...(this.#waiter.obeyed !== this.#version && { held: this.#told.text }),
+      remaining: state.countUnfinished(0, fence),
+    });
+  }
+
+  get #version(): string {
+    return `${this.#id} ${this.#versions}`;
+  }
+
+  #isMoved(hash: number): boolean {
+    return (hash & 0x7fffffff) % this.descendant.divisor === this.descendant.partition;
+  }
+
+  #neededIn(keys: KeyOrder): KeySet {
+    const hashes = keys.hashesWith(
+      (hash) => this.#isMoved(hash),
+      (offset) => offset < this.descendant.fence && needsKey(this.#dispatcher, offset),
+      { countMax: HELD_KEYS_MAX, areHolders: false },
+    );
+    return hashes === undefined ? KeySet.ALL : KeySet.of(hashes);
+  }
+
+  #hold(keys: KeySet): void {
+    const text = keys.encode();
+    if (text === this.#told.text) return;
+    this.#versions += 1;
+    this.#told = { keys, text };
+    this.#taken = this.#taken.intersection(keys);
+  }
+
+  #resolve(answer: HeldKeysAnswer): void {
+    this.#waiter?.timer.cancel();
+    this.#waiter?.resolve(answer);
+    this.#waiter = undefined;
+  }
+}

@@ -1,0 +1,174 @@
+import type { Timer } from "../../../../base/ports.js";
+import { ancestorsOf } from "../../../../base/topics/growth.js";
+import type { Dispatcher } from "../dispatch/dispatcher.js";
+import type { JobLanes } from "../dispatch/job-lanes.js";
+import { notReady } from "../dispatch/not-ready.js";
+import type { QueueWait } from "../queues-port.js";
+import type { Descendant } from "../state/order-steps.js";
+import { AncestorKeys } from "./ancestor-keys.js";
+import { DescendantKeys, hasPassedFence } from "./descendant-keys.js";
+import { hasBegun, needsKey } from "./key-states.js";
+import type { HeldKeysAnswer, HeldKeysRequest } from "./order-port.js";
+
+/** The pause between two looks. It grows with their work, which therefore takes a few percent of the time. */
+const PAUSE_MS_MIN = 5;
+const VISITS_PER_PAUSE_MS = 250;
+
+/** Keeps the order of an ordered group's keys between this partition, its ancestors and its descendants. */
+export class FencedOrder {
+  readonly #dispatcher: Dispatcher;
+  /** Empty when all have passed their fences. */
+  #ancestors: readonly AncestorKeys[];
+  #descendants: readonly DescendantKeys[];
+  #lanes: JobLanes | undefined;
+  /** The slots of the jobs that have their key in this partition, and wait for it in another. */
+  #parked: number[] = [];
+  #mayUnpark = false;
+  #nextLookMs = 0;
+  #timer: Timer | undefined;
+
+  constructor(dispatcher: Dispatcher) {
+    const { state, partition } = dispatcher;
+    const topic = state.hasPassedAncestors ? undefined : partition.services.view.topic(partition.topic);
+    this.#dispatcher = dispatcher;
+    this.#ancestors = ancestorsOf(topic ?? {}, partition.partition).map(
+      (ancestor) => new AncestorKeys(dispatcher, ancestor.partition, this.#changed),
+    );
+    this.#descendants = state.descendants?.map((each) => new DescendantKeys(dispatcher, each, this.#changed)) ?? [];
+  }
+
+  /** Undefined unless jobs wait for an ancestor. Names the oldest, for which the others may wait too. */
+  get wait(): QueueWait | undefined {
+    const { state, partition } = this.#dispatcher;
+    const slots = this.#lanes?.slots;
+    const ancestor = this.#ancestors.findLast(({ held }) =>
+      this.#parked.some((slot) => held.has(this.#keyOf(slot)) && state.isWaiting(slots?.offsets[slot] as number)),
+    );
+    if (ancestor === undefined) return undefined;
+    const { descendant, remaining } = ancestor;
+    return {
+      partition: partition.partition,
+      waitsFor: {
+        partition: ancestor.partition,
+        ...(descendant && { offset: descendant.fence }),
+        ...(remaining !== undefined && { remaining }),
+      },
+    };
+  }
+
+  /** Sets a taken job aside if it must wait for another partition. Returns whether it has done so. */
+  park(lanes: JobLanes, slot: number): boolean {
+    if (this.#ancestors.length + this.#descendants.length === 0) return false;
+    this.#use(lanes);
+    if (!this.#mustWait(slot)) return false;
+    lanes.setAside(slot);
+    this.#parked.push(slot);
+    return true;
+  }
+
+  /** @param foundTo the due jobs before this offset are in the lanes */
+  advance(lanes: JobLanes, foundTo: number): void {
+    if (this.#ancestors.length === 0 && !this.#mayUnpark && !this.#descendants.some(({ isAsked }) => isAsked)) return;
+    const { clock } = this.#dispatcher.partition.services;
+    const nowMs = clock.monotonicMs();
+    if (nowMs < this.#nextLookMs) {
+      this.#timer ??= clock.after(this.#nextLookMs - nowMs, () => {
+        this.#timer = undefined;
+        this.#dispatcher.wake();
+      });
+      return;
+    }
+    this.#use(lanes);
+    let visits = this.#mayUnpark ? this.#unpark(lanes) : 0;
+    for (const ancestor of this.#ancestors) visits += ancestor.look(lanes.keys);
+    for (const descendant of this.#descendants) {
+      descendant.changed(lanes.firstChanged);
+      visits += descendant.look(lanes.keys, foundTo);
+    }
+    lanes.firstChanged = Number.POSITIVE_INFINITY;
+    this.#nextLookMs = nowMs + PAUSE_MS_MIN + visits / VISITS_PER_PAUSE_MS;
+  }
+
+  /** The leadership must have been confirmed since the request arrived. @throws QuireError NOT_READY */
+  async answer(request: HeldKeysRequest): Promise<HeldKeysAnswer> {
+    const dispatcher = this.#dispatcher;
+    const { descendant, group } = request;
+    if (hasPassedFence(dispatcher, descendant.fence)) {
+      this.#changed();
+      return "passed";
+    }
+    if (this.#find(descendant) === undefined)
+      await dispatcher.partition.writer.write({ kind: "share-keys", group, descendant });
+    if (dispatcher.isClosed) throw notReady(dispatcher, "has a new leader");
+    const answer = (this.#find(descendant) ?? this.#add(descendant)).ask(request);
+    this.#changed();
+    return await answer;
+  }
+
+  hasPassed(ancestor: number): boolean {
+    return this.#ancestors.every(({ partition, hasPassed }) => partition !== ancestor || hasPassed);
+  }
+
+  close(): void {
+    this.#timer?.cancel();
+    for (const ancestor of this.#ancestors) ancestor.close();
+    for (const descendant of this.#descendants) descendant.endWaits();
+  }
+
+  #find({ partition, fence }: Descendant): DescendantKeys | undefined {
+    return this.#descendants.find(({ descendant }) => descendant.partition === partition && descendant.fence === fence);
+  }
+
+  /** A fence is lowered if the log has lost its end. */
+  #add(descendant: Descendant): DescendantKeys {
+    const former = this.#descendants.find((each) => each.descendant.partition === descendant.partition);
+    const added = new DescendantKeys(this.#dispatcher, descendant, this.#changed);
+    former?.endWaits();
+    this.#descendants = [...this.#descendants.filter((each) => each !== former), added];
+    return added;
+  }
+
+  readonly #changed = (): void => {
+    const { partition, group } = this.#dispatcher;
+    if (this.#ancestors.length > 0 && this.#ancestors.every(({ hasPassed }) => hasPassed)) {
+      this.#ancestors = [];
+      partition.writer.addLater({ kind: "pass-ancestors", group: group.info.id });
+    }
+    this.#mayUnpark = true;
+    this.#dispatcher.wake();
+  };
+
+  /** Lanes that are built again have all jobs again. */
+  #use(lanes: JobLanes): void {
+    if (lanes === this.#lanes) return;
+    this.#lanes = lanes;
+    this.#parked = [];
+  }
+
+  #keyOf(slot: number): number {
+    const { keys, offsets } = (this.#lanes as JobLanes).slots;
+    return keys[slot] || (this.#dispatcher.state.tried.get(offsets[slot] as number)?.key ?? 0);
+  }
+
+  #mustWait(slot: number): boolean {
+    const offset = this.#lanes?.slots.offsets[slot] as number;
+    const hash = this.#keyOf(slot);
+    if (hash === 0) return false;
+    if (this.#descendants.some((descendant) => descendant.holdsBack(offset, hash))) return true;
+    // The ancestor waits for a job that has begun.
+    return this.#ancestors.some(({ held }) => held.has(hash)) && !hasBegun(this.#dispatcher, offset);
+  }
+
+  /** A job that was finished or postponed meanwhile returns too, and frees its key when it is dropped. */
+  #unpark(lanes: JobLanes): number {
+    const parked = this.#parked;
+    this.#mayUnpark = false;
+    this.#parked = [];
+    for (const slot of parked) {
+      if (needsKey(this.#dispatcher, lanes.slots.offsets[slot] as number) && this.#mustWait(slot))
+        this.#parked.push(slot);
+      else lanes.enter(slot);
+    }
+    return parked.length;
+  }
+}

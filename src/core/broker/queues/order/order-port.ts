@@ -1,0 +1,35 @@
+import type { Descendant } from "../state/order-steps.js";
+
+/** A descendant asks an ancestor which of its keys it must leave alone. Sets of keys are encoded as by `KeySet`. */
+export interface HeldKeysRequest {
+  readonly group: number;
+  readonly descendant: Descendant;
+  /**
+   * The last answer, which the descendant obeys. `busy` has those of its keys whose jobs have begun in the descendant.
+   */
+  readonly obeyed?: { readonly version: string; readonly busy: string } | undefined;
+  /** The ancestor waits up to this time for a change. */
+  readonly waitMs: number;
+}
+
+export type HeldKeysAnswer =
+  /** The ancestor has neither a job nor a dead letter before the fence, and never will. */
+  | "passed"
+  | {
+      readonly version: string;
+      /** Absent if the descendant obeys this version already. */
+      readonly held?: string;
+      /** The number of unfinished jobs before the fence. */
+      readonly remaining: number;
+    };
+
+export interface HasPassedRequest {
+  readonly group: number;
+  readonly ancestor: number;
+}
+
+export interface OrderRequests {
+  "held-keys"(request: HeldKeysRequest): HeldKeysAnswer;
+  /** Whether a descendant has got the answer `passed`, and therefore asks no more. */
+  "has-passed"(request: HasPassedRequest): boolean;
+}

@@ -1,0 +1,20 @@
+import { unreachable } from "../../../base/assert.js";
+import { topicNotFound } from "../../../base/refusals.js";
+import type { QueuePartition } from "./leader/queue-partition.js";
+import { answerHasPassed, answerHeldKeys } from "./order/order-requests.js";
+import type { RelativeAnswer, RelativeKind, RelativeRequest } from "./relatives-port.js";
+
+export async function answerRelative(
+  led: QueuePartition,
+  request: RelativeRequest,
+): Promise<RelativeAnswer<RelativeKind>> {
+  if (led.services.view.topic(request.topic)?.topicId !== request.topicId) throw topicNotFound(request.topic);
+  switch (request.kind) {
+    case "held-keys":
+      return await answerHeldKeys(led, request);
+    case "has-passed":
+      return await answerHasPassed(led, request);
+    default:
+      return unreachable(request);
+  }
+}

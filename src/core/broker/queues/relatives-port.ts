@@ -1,0 +1,12 @@
+/** The requests between the leaders of an ancestor and a descendant. All can be repeated. From feature level 10 on. */
+import type { TopicPartition } from "../../cluster/view.js";
+import type { OrderRequests } from "./order/order-port.js";
+
+interface RelativeRequests extends OrderRequests {}
+
+export type RelativeKind = keyof RelativeRequests;
+export type RelativeRequest<Kind extends RelativeKind = RelativeKind> = {
+  [Each in Kind]: Parameters<RelativeRequests[Each]>[0] &
+    TopicPartition & { readonly kind: Each; readonly topicId: string };
+}[Kind];
+export type RelativeAnswer<Kind extends RelativeKind> = ReturnType<RelativeRequests[Kind]>;

@@ -1,0 +1,244 @@
+/** Ordered queue groups in topics that grow. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { partitionOfKey } from "../../../src/base/algorithms/murmur2.js";
+import type { WorkOptions } from "../../../src/client/index.js";
+import { queueWaitNotes } from "../../../src/console/web/model/queues.js";
+import { FencedOrder } from "../../../src/core/broker/queues/order/fenced-order.js";
+import { callUnary } from "../../../src/wire/call.js";
+import { produceService, transactionService } from "../../../src/wire/services.js";
+import { grow } from "../../support/growth.js";
+import { cutOff } from "./cut-off.js";
+import { DAY_MS, GROUP, MINUTE_MS, numbers, Scenario, type ScenarioClient, SECOND_MS } from "./scenario.js";
+
+/** Returns keys that a topic with `partitions` puts into `partition`. */
+const keysOf = (partition: number, partitions: number): string[] =>
+  numbers(100)
+    .map((at) => `key-${at}`)
+    .filter((key) => partitionOfKey(Buffer.from(key), partitions) === partition);
+
+const [KEY = "", OTHER = "", THIRD = ""] = keysOf(1, 2);
+
+/** Runs jobs whose values are distinct. A job ends unless it is `stalled`, and fails while it is `failing`. */
+async function work(scenario: Scenario, { topic }: ScenarioClient, options: WorkOptions = {}) {
+  const run = { begun: [] as number[], done: [] as number[], stalled: new Set<number>(), failing: new Set<number>() };
+  const running = new Set<string>();
+  const handle = async (value: number, key: string): Promise<void> => {
+    if (running.has(key)) scenario.world.fail(new Error(`job ${value} runs beside another one of ${key}`));
+    running.add(key);
+    run.begun.push(value);
+    do await scenario.sleep(20);
+    while (run.stalled.has(value));
+    running.delete(key);
+    if (run.failing.has(value)) throw new Error("the test fails this job");
+    run.done.push(value);
+  };
+  await topic.work(GROUP, (value, job) => handle(value, String(job.key)), {
+    order: "key",
+    concurrency: 20,
+    leaseMs: MINUTE_MS,
+    ...options,
+  });
+  const until = (...values: number[]): Promise<void> =>
+    scenario.until(() => values.every((value) => run.done.includes(value)), 20 * SECOND_MS);
+  return { ...run, until };
+}
+
+/** Gives partitions 0 and 1 the leaders 1 and 2. */
+async function separateLeaders({ topic }: ScenarioClient): Promise<void> {
+  for (const partition of [0, 1]) await topic.transferLeader(partition, partition + 1);
+}
+
+async function restart(scenario: Scenario, nodeId: number): Promise<void> {
+  const broker = scenario.brokers[nodeId - 1];
+  broker?.process?.die();
+  await scenario.sleep(2 * SECOND_MS);
+  broker?.start();
+  await scenario.sleep(2 * SECOND_MS);
+}
+
+test("a group that begins after two growths runs the jobs of each key in order, while brokers restart", () =>
+  Scenario.run(async (scenario, client) => {
+    const { topic } = client;
+    const send = (from: number): Promise<unknown> =>
+      Promise.all(numbers(120).map((at) => topic.send(from + at, { key: `key-${at % 12}` })));
+    await send(0);
+    await grow(topic, 2);
+    await send(120);
+    await grow(topic, 6);
+    await send(240);
+    const run = await work(scenario, client, { limits: { rate: 40 } });
+    for (const nodeId of [1, 2, 3]) await restart(scenario, nodeId);
+    await run.until(...numbers(360));
+    for (const key of numbers(12)) {
+      const values = run.done.filter((value) => value % 12 === key);
+      assert.deepEqual(
+        values,
+        values.toSorted((a, b) => a - b),
+      );
+    }
+  }));
+
+for (const options of [{}, { tenantLimits: { concurrency: 5 } }]) {
+  test(`with ${JSON.stringify(options)}, a retrying key and a delayed job in the parent stop no other key, and the wait is shown`, () =>
+    Scenario.run(async (scenario, client) => {
+      const { topic, queue } = client;
+      const run = await work(scenario, client, { ...options, retries: { attempts: 1_000, delayMsMax: SECOND_MS } });
+      run.failing.add(1);
+      await topic.send(1, { key: KEY });
+      await topic.send(2, { key: OTHER, delayMs: 30 * DAY_MS });
+      await grow(topic, 2);
+      assert.equal((await topic.send(3, { key: KEY })).partition, 1);
+      await topic.send(4, { key: OTHER });
+      await run.until(4);
+      await scenario.sleep(3 * SECOND_MS);
+      assert.ok(!run.begun.includes(3));
+      assert.deepEqual(queueWaitNotes(await queue.describe()), [
+        "Keeping order: partition 1 waits for partition 0 to reach offset 2 (2 to go).",
+      ]);
+      const { problems } = await client.quire.statistics().cluster();
+      assert.equal(
+        problems.find(({ group }) => group === GROUP),
+        undefined,
+      );
+
+      run.failing.clear();
+      await run.until(3);
+      assert.deepEqual([run.done, (await queue.describe()).waits], [[4, 1, 3], undefined]);
+    }));
+}
+
+test("a dead letter in the parent holds only its own key in the child, also after elections", () =>
+  Scenario.run(async (scenario, client) => {
+    const { topic, queue } = client;
+    const run = await work(scenario, client, { retries: { attempts: 1 }, afterDeadLetter: "hold" });
+    run.failing.add(1);
+    await topic.send(1, { key: KEY });
+    await scenario.until(async () => (await queue.describe()).heldKeys === 1);
+    await grow(topic, 2);
+    await separateLeaders(client);
+    await topic.send(2, { key: KEY });
+    for (const nodeId of [1, 2]) await restart(scenario, nodeId);
+    await topic.send(3, { key: OTHER });
+    await run.until(3);
+    await queue.discardDead("all");
+    await run.until(2);
+    assert.deepEqual(run.done, [3, 2]);
+  }));
+
+for (const late of ["delayed job", "retried dead letter"]) {
+  test(`a ${late} in an ancestor waits for the running job of its key two growths later, and the next one for it`, () =>
+    Scenario.run(async (scenario, client) => {
+      const { topic, queue } = client;
+      const [key = ""] = keysOf(3, 4);
+      const run = await work(scenario, client, { retries: { attempts: 1 } });
+      run.failing.add(1);
+      await topic.send(1, { key, ...(late === "delayed job" && { delayMs: 5 * SECOND_MS }) });
+      await grow(topic, 2);
+      await grow(topic, 4);
+      await separateLeaders(client);
+      run.stalled.add(2);
+      await topic.sendAll([2, 3], { key: () => key });
+      await scenario.until(() => run.begun.includes(2));
+      run.failing.clear();
+      run.stalled.add(1);
+      await scenario.sleep(SECOND_MS);
+      await queue.retryDead("all");
+      await scenario.sleep(5 * SECOND_MS);
+      await restart(scenario, 1);
+      run.stalled.delete(2);
+      await scenario.until(() => run.begun.at(-1) === 1, SECOND_MS);
+      for (const nodeId of [2, 3]) await restart(scenario, nodeId);
+      run.stalled.delete(1);
+      await run.until(3);
+      assert.deepEqual(run.done, [2, 1, 3]);
+    }));
+}
+
+test("a late job does not begin on the word of a child's leader that is cut off", () =>
+  Scenario.run(async (scenario, client) => {
+    const { topic } = client;
+    const run = await work(scenario, client);
+    await topic.send(1, { key: KEY, delayMs: 10 * SECOND_MS });
+    await grow(topic, 2);
+    await separateLeaders(client);
+    const heal = cutOff(scenario, scenario.brokers[1] as Scenario["brokers"][number]);
+    run.stalled.add(2);
+    await topic.send(2, { key: KEY });
+    await scenario.sleep(10 * SECOND_MS);
+    heal();
+    await scenario.sleep(2 * SECOND_MS);
+    run.stalled.clear();
+    await run.until(1, 2);
+    assert.deepEqual(run.done, [2, 1]);
+  }));
+
+test("a child waits for a transaction that is open before the fence, except with jobs that have no key", () =>
+  Scenario.run(async (scenario, client) => {
+    const { topic, process } = client;
+    const run = await work(scenario, client);
+    const channel = scenario.network.portsOf(process).dial(scenario.leader?.address ?? "", {});
+    await channel.ready(process.clock.wallMs() + SECOND_MS);
+    const { producerId } = await callUnary(channel, transactionService.RegisterProducer, {});
+    const records = [{ key: Buffer.from(KEY), value: Buffer.from("1") }];
+    const batch = { topic: topic.name, partition: 0, records, producerId, transactional: true };
+    const { participant } = await callUnary(channel, produceService.Append, batch);
+    await grow(topic, 2);
+    await topic.send(2, { key: KEY, partition: 1 });
+    await topic.send(3, { partition: 1 });
+    await run.until(3);
+    await scenario.sleep(SECOND_MS);
+    await callUnary(channel, transactionService.EndTransaction, {
+      producerId,
+      commit: true,
+      participants: [participant],
+    });
+    await run.until(2);
+    assert.deepEqual(run.done, [3, 1, 2]);
+  }));
+
+test("a delayed job costs one request in 30 s, and none follow once it is cancelled, even after an election", (t) =>
+  Scenario.run(async (scenario, client) => {
+    const { topic, queue } = client;
+    const { mock } = t.mock.method(FencedOrder.prototype, "answer");
+    const run = await work(scenario, client);
+    const delayed = await topic.send(1, { key: THIRD, delayMs: 30 * DAY_MS });
+    await grow(topic, 2);
+    await scenario.sleep(SECOND_MS);
+    mock.resetCalls();
+    await scenario.sleep(30 * SECOND_MS);
+    assert.equal(mock.callCount(), 1);
+
+    await queue.cancel(delayed);
+    await scenario.sleep(3 * SECOND_MS);
+    mock.resetCalls();
+    for (const nodeId of [2, 3]) await topic.transferLeader(1, nodeId);
+    await topic.send(2, { key: THIRD });
+    await run.until(2);
+    assert.equal(mock.callCount(), 0);
+  }));
+
+test("a copy that has its fences only in the metadata keeps the order", () =>
+  Scenario.run(async (scenario, client) => {
+    const { topic } = client;
+    await topic.sendAll([1, 2], { key: () => KEY });
+    await topic.update({ partitions: 2, keepOrder: true, fences: [2] });
+    await topic.send(3, { key: KEY, partition: 1 });
+    const run = await work(scenario, client);
+    await run.until(3);
+    assert.deepEqual(run.done, [1, 2, 3]);
+  }));
+
+test("a job of a moved key that a producer puts behind the fence neither holds its key nor waits for the child", () =>
+  Scenario.run(async (scenario, client) => {
+    const { topic } = client;
+    const run = await work(scenario, client, { retries: { delayMsMin: 10 * MINUTE_MS } });
+    await topic.send(1, { key: OTHER, delayMs: DAY_MS });
+    await grow(topic, 2);
+    run.failing.add(2);
+    await topic.send(2, { key: KEY, partition: 0 });
+    await scenario.until(() => run.begun.includes(2));
+    await scenario.sleep(2 * SECOND_MS);
+    await topic.send(3, { key: KEY, partition: 1 });
+    await run.until(3);
+  }));
