@@ -2,7 +2,7 @@ import yargs, { type Options } from "yargs";
 import { hideBin } from "yargs/helpers";
 import { BUG_SEEDS } from "../../test/simulation/run/bug-seeds.js";
 import { ClusterSimulation } from "../../test/simulation/run/cluster-simulation.js";
-import { simulatedProtocols } from "../../test/support/installed/simulation.js";
+import { simulatedClients } from "../../test/simulation/run/simulated-clients.js";
 import { runSeeds, seedsFrom } from "./run-seeds.js";
 import { CLIENTS, type Mode, reportOf, summaryOf, WORKLOADS, workloadsOf } from "./seed-report.js";
 
@@ -11,7 +11,7 @@ const HELP = `Runs whole clusters with their clients in simulated time. A seed d
 For each violation, prints the seed, the command that repeats the run, the invariant and the last important events.`;
 
 const protocolOptions: Record<never, Options> = Object.fromEntries(
-  simulatedProtocols.map(({ name, help }) => [
+  simulatedClients.map(({ name, help }) => [
     name,
     { type: "boolean", default: false, describe: `${help}. The pace is then 1` },
   ]),

@@ -1,6 +1,6 @@
 import type { Mode, PlanOptions } from "../../test/simulation/run/plan.js";
+import { simulatedClients } from "../../test/simulation/run/simulated-clients.js";
 import type { Tally } from "../../test/simulation/run/tally.js";
-import { simulatedProtocols } from "../../test/support/installed/simulation.js";
 
 export type { Mode };
 
@@ -52,7 +52,7 @@ export interface Failure extends PlanOptions {
   readonly report: string;
 }
 
-const PROTOCOLS = simulatedProtocols.map(({ name }) => name);
+const PROTOCOLS = simulatedClients.map(({ name }) => name);
 const GRPC_CLIENTS = ["queues", "transactions", "compaction", "jobs"] as const;
 const SWITCHES = [...GRPC_CLIENTS, "operations", "tiers"] as const;
 /** The options of `npm run sim` that select the clients. They exclude each other. */

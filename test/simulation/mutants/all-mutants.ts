@@ -9,6 +9,7 @@ import { consensusMutants } from "./consensus-mutants.js";
 import { flowMutants } from "./flow-mutants.js";
 import { followMutants } from "./follow-mutants.js";
 import { groupMutants } from "./group-mutants.js";
+import { growthMutants } from "./growth-mutants.js";
 import { jobIdMutants } from "./job-id-mutants.js";
 import { jobsMutants } from "./jobs-mutants.js";
 import type { Mutant } from "./mutant.js";
@@ -54,5 +55,6 @@ export const ALL_MUTANTS: readonly Mutant[] = [
   ...jobsMutants,
   ...tierMutants,
   ...writeMutants,
+  ...growthMutants,
   ...consensusMutants,
 ];

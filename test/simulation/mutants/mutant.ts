@@ -33,6 +33,7 @@ export const PARTS = [
   "operations",
   "streams",
   "tiers",
+  "growth",
 ] as const;
 export type Part = (typeof PARTS)[number];
 

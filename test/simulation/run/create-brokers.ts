@@ -27,7 +27,7 @@ export function createBrokers(
         // A group that expired would process its records again.
         keepsGroups: plan.transactions !== undefined || plan.compaction !== undefined,
         compactionMemoryBytes: plan.compaction?.memoryBytes,
-        listeners: plan.protocol === undefined ? [] : [plan.protocol.name],
+        listeners: plan.protocol?.name === undefined ? [] : [plan.protocol.name],
         flags: { ...plan.protocol?.flags, ...plan.tiers?.flags },
         openTierStore: store && ((process) => store.open(process)),
         observer,

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
-import { simulatedProtocols } from "../../support/installed/simulation.js";
 import type { World } from "../kernel/world.js";
 import { withCompaction } from "./compaction/compaction-plan.js";
 import { withJobs } from "./jobs/jobs-plan.js";
 import { drawPlan, type Plan, type PlanOptions } from "./plan.js";
 import { withQueues } from "./queues/queue-plan.js";
+import { simulatedClients } from "./simulated-clients.js";
 import type { SimulatedProtocol } from "./simulated-protocol.js";
 import { withTiers } from "./tiers/tiers-plan.js";
 import { withTransactions } from "./transactions/transaction-plan.js";
@@ -12,7 +12,7 @@ import { withTransactions } from "./transactions/transaction-plan.js";
 const WITH_CLIENTS = new Map<string, SimulatedProtocol["withClients"]>([
   ["compaction", withCompaction],
   ["jobs", withJobs],
-  ...simulatedProtocols.map(({ name, withClients }) => [name, withClients] as const),
+  ...simulatedClients.map(({ name, withClients }) => [name, withClients] as const),
 ]);
 
 export function planOf(world: World, options: PlanOptions): Plan {

@@ -9,7 +9,7 @@ import type { SimClient } from "./sim-client.js";
 import type { Tally } from "./tally.js";
 
 export interface SimulatedProtocol {
-  /** The name of its listener, and of its option of `npm run sim`. */
+  /** The name of its option of `npm run sim`. */
   readonly name: string;
   readonly help: string;
   /** Replaces the clients of a plan, and sets `Plan.protocol`. */
@@ -17,8 +17,8 @@ export interface SimulatedProtocol {
 }
 
 export interface ProtocolPlan {
-  /** The name of the listener that the clients use. */
-  readonly name: string;
+  /** The name of the listener that the clients use. Absent for gRPC. */
+  readonly name?: string;
   /** Further settings of the brokers, by the names of their flags. */
   readonly flags?: Readonly<Record<string, string>>;
   /** The topics that the clients create, without tiering. */

@@ -15,7 +15,7 @@ export interface StepFault {
    * reach it.
    */
   readonly action: "kill" | "cut off";
-  readonly victim: "accepting broker" | "coordinator" | "leader";
+  readonly victim: "accepting broker" | "controller" | "coordinator" | "leader";
 }
 
 export const STEP_FAULTS: readonly StepFault[] = [
@@ -87,7 +87,8 @@ export async function runWithFault(
     const { leader, brokers, world } = scenario;
     const [accepting, coordinator] = brokers.filter((broker) => broker !== leader);
     assert.ok(leader !== undefined && accepting !== undefined && coordinator !== undefined);
-    const victim = { leader, coordinator, "accepting broker": accepting }[options.victim];
+    const { controller = leader } = scenario;
+    const victim = { leader, controller, coordinator, "accepting broker": accepting }[options.victim];
     const underFault = async <T>(work: () => Promise<T>): Promise<T> => {
       let repaired: Promise<void> | undefined;
       world.afterEvent = (_actor, kind) => {

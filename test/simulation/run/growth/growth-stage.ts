@@ -1,0 +1,126 @@
+/** What the clients of a run with `--growth` share. */
+import type { GrownTopic } from "../../../../src/base/topics/growth.js";
+import { QuireError, type Topic, type TopicSettings, text } from "../../../../src/client/index.js";
+import type { RandomStream } from "../../../../src/testing/kernel/random-stream.js";
+import { callUnary } from "../../../../src/wire/call.js";
+import type { Init } from "../../../../src/wire/messages/messages.js";
+import type { UnaryMethod } from "../../../../src/wire/method.js";
+import type { KeyLedger, Place, Sent, Stored } from "../../checkers/growth/key-ledger.js";
+import { outcomeOf } from "../history-recorder.js";
+import type { ClientLife } from "../sim-client.js";
+import type { Goal, Surroundings } from "../simulated-protocol.js";
+
+/** One topic that grows, with its clients and checks. */
+export interface GrowthWorkload {
+  readonly topic: string;
+  readonly settings?: TopicSettings;
+  begin(stage: Stage): Cast;
+}
+
+export interface Cast {
+  /** Runs before the faults, and is repeated after a refusal. */
+  prepare?(topic: Topic<string>): Promise<unknown>;
+  /** Programs by the names of their clients. Writers end soon after the last growth, and readers with the run. */
+  readonly writers: Readonly<Record<string, Program>>;
+  readonly readers: Readonly<Record<string, Program>>;
+  /** Yields what must happen after the writers have ended. */
+  goals(): Iterable<Goal>;
+  /** Checks what has happened, also if a goal was not reached. @throws Violation */
+  check(): void;
+}
+
+export interface Stage extends Surroundings {
+  readonly ledger: KeyLedger;
+  areFaultsOver: boolean;
+  /** The topic after its last growth, once all writers have ended. */
+  grown: GrownTopic | undefined;
+  count(what: string): void;
+}
+
+/** A program that fails with a QuireError begins again. */
+export type Program = (life: GrowthLife) => Promise<unknown>;
+
+export interface GrowthLife extends ClientLife {
+  readonly stage: Stage;
+  readonly topic: Topic<string>;
+  readonly random: RandomStream;
+  /** Unique for each run of a program. Keys begin with it, because only one writer's records have an order. */
+  readonly name: string;
+}
+
+export const HOUR_MS = 3_600_000;
+const CALL_MS = 2_000;
+
+export const topicOf = ({ quire }: ClientLife, name: string): Topic<string> => quire.topic(name, { serializer: text });
+
+export const drawKey = ({ name, random }: GrowthLife, keys = 8): string => `${name}-k${random.below(keys)}`;
+
+/** Never true after the faults. */
+export const happens = ({ stage, random }: GrowthLife, onceIn: number): boolean =>
+  !stage.areFaultsOver && random.oneIn(onceIn);
+
+export function acknowledge(sent: Sent, { partition, offset }: Place): void {
+  sent.outcome = "acknowledged";
+  sent.place = { partition, offset };
+}
+
+/** Notes the outcome of a send. */
+export async function noteOutcome(sent: Sent, sending: Promise<Place>): Promise<void> {
+  try {
+    acknowledge(sent, await sending);
+  } catch (thrown) {
+    noteFailure([sent], thrown);
+  }
+}
+
+export function noteFailure(all: readonly Sent[], thrown: unknown): void {
+  if (!(thrown instanceof QuireError)) throw thrown;
+  if (thrown.reason === "PARTITIONS_ADDED") throw new Error(`a program has got ${thrown.reason}: ${thrown.message}`);
+  if (outcomeOf(thrown).kind === "failed") for (const sent of all) sent.outcome = "failed";
+}
+
+/** Calls `send` in bursts, without waiting for its outcomes. */
+export async function sendInBursts(life: GrowthLife, pauseMs: number, send: () => Promise<void>): Promise<void> {
+  const open = new Set<Promise<void>>();
+  for (; life.isOn(); await life.pause(life.random.between(0, 2 * pauseMs))) {
+    for (let left = 1 + life.random.below(4); left > 0; left--) {
+      const sending: Promise<void> = send().finally(() => open.delete(sending));
+      open.add(sending);
+    }
+    if (open.size >= 60) await Promise.race(open);
+  }
+  await Promise.all(open);
+}
+
+/** Reads the committed records of each partition on its own, so that no fence holds the reading back. */
+export async function readLogs({ topic }: GrowthLife, { partitions }: GrownTopic): Promise<Stored[]> {
+  const records: Stored[] = [];
+  for (let partition = 0; partition < partitions; partition++) {
+    for await (const { key = "", valueBytes, offset } of topic.read({
+      from: "earliest",
+      to: "latest",
+      partitions: [partition],
+    }))
+      records.push({ key, value: valueBytes?.toString() ?? "", partition, offset });
+  }
+  return records;
+}
+
+export const dialAny = ({ stage, process, random }: GrowthLife) =>
+  stage.network.portsOf(process).dial(random.pick(stage.brokers.filter(({ isOff }) => !isOff))?.address ?? "", {});
+
+/** Calls any broker, like a program in another language. @throws QuireError */
+export async function callAny<Request, Response>(
+  life: GrowthLife,
+  method: UnaryMethod<Request, Response>,
+  request: Init<Request>,
+): Promise<Response> {
+  const channel = dialAny(life);
+  const deadline = life.process.clock.wallMs() + CALL_MS;
+  try {
+    await channel.ready(deadline);
+    return await callUnary(channel, method, request, { deadline });
+  } finally {
+    channel.close();
+  }
+}

@@ -1,0 +1,181 @@
+/** An ordered queue group with delayed and failing jobs, and jobs with ids. */
+import type { Job, SendOptions, WorkOptions } from "../../../../src/client/index.js";
+import { Deliveries, nameOf, type Place, type Sent, violation } from "../../checkers/growth/key-ledger.js";
+import { ignoreRefusal } from "../queues/sim-worker.js";
+import {
+  drawKey,
+  type GrowthLife,
+  type GrowthWorkload,
+  HOUR_MS,
+  happens,
+  noteOutcome,
+  type Stage,
+  sendInBursts,
+} from "./growth-stage.js";
+
+/** No job becomes a dead letter. */
+const retries = { attempts: 1_000, delayMsMin: 50, delayMsMax: 1_000, lostLeases: 1_000 };
+const ORDERED = { order: "key", retries } as const;
+const REMOTE_MS = 300 * 24 * HOUR_MS;
+
+/** A handler call whose result was accepted, so that its lease has lasted from its start to its end. */
+interface Call {
+  readonly sent: Sent;
+  readonly startMs: number;
+  readonly endMs: number;
+}
+
+export const orderedWorkload: GrowthWorkload = {
+  topic: "ordered",
+  begin(stage) {
+    const { ledger } = stage;
+    const group = new Deliveries("the ordered group");
+    const calls: Call[] = [];
+    const worker = (life: GrowthLife): Promise<void> => work(life, "ordered", ORDERED, group, calls);
+    return {
+      prepare: (topic) => topic.queue("ordered").create(ORDERED),
+      writers: { s1: sendOrdered, s2: sendOrdered },
+      readers: { w1: worker, w2: worker },
+      goals: () => [["the ordered group finishes every due job", () => ledger.missingIn(group.finished)]],
+      check() {
+        if (stage.grown !== undefined) ledger.checkPlaces(stage.grown);
+        ledger.checkDeliveries(group);
+        checkOneAtATime(calls);
+      },
+    };
+  },
+};
+
+function sendOrdered(life: GrowthLife): Promise<void> {
+  const { stage, topic, random } = life;
+  return sendInBursts(life, 200, () => {
+    const kind = random.oneIn(40) ? "remote" : random.oneIn(5) ? "delayed" : "plain";
+    const delayMs = { plain: undefined, delayed: 1 + random.below(5_000), remote: REMOTE_MS }[kind];
+    const sent = stage.ledger.begin(drawKey(life, 5), kind);
+    return noteOutcome(sent, topic.send(sent.value, { key: sent.key, delayMs }));
+  });
+}
+
+async function work(life: GrowthLife, group: string, options: WorkOptions, ran: Deliveries, calls?: Call[]) {
+  const { stage, topic, random } = life;
+  const handler = async (value: string, job: Job<string>): Promise<void> => {
+    const startMs = stage.world.nowMs;
+    ran.start(value);
+    stage.count("calls for jobs");
+    await life.pause(random.between(0, stage.areFaultsOver ? 20 : 300));
+    const call = { sent: stage.ledger.byValue.get(value) as Sent, startMs, endMs: stage.world.nowMs };
+    void job.settled.then((verdict) => verdict === "accepted" && calls?.push(call));
+    if (happens(life, 5)) throw new Error("injected by the plan");
+    ran.finish(value);
+  };
+  const worker = await topic.work(group, handler, { ...options, concurrency: 10, leaseMs: 2_000 });
+  worker.done.catch((thrown: unknown) => life.process.handleUncaught(thrown));
+  while (life.isOn() && !happens(life, 60)) await life.pause(250);
+  await worker.close({ timeoutMs: 1_000 });
+}
+
+function checkOneAtATime(calls: readonly Call[]): void {
+  const last = new Map<string, Call>();
+  for (const call of calls.toSorted((a, b) => a.startMs - b.startMs)) {
+    const before = last.get(call.sent.key);
+    if (before !== undefined && before.sent !== call.sent && before.endMs > call.startMs) {
+      const [expected, actual] = [before, call].map(
+        ({ sent, startMs, endMs }) => `${nameOf(sent)} from ${startMs} to ${endMs}`,
+      );
+      throw violation("a key runs one job at a time", call.sent.key, `only ${expected}`, `also ${actual}`);
+    }
+    last.set(call.sent.key, call);
+  }
+}
+
+/**
+ * The group `paused` begins when the senders have ended, so that exactly one job of each id is left for it. The group
+ * `live` works all the time.
+ */
+export const idsWorkload: GrowthWorkload = {
+  topic: "ids",
+  begin(stage) {
+    const [paused, live] = [new Deliveries("the paused group"), new Deliveries("the live group")];
+    let isDrained = false;
+    const drain = async (life: GrowthLife): Promise<void> => {
+      await life.pause(500);
+      if (stage.grown === undefined || isDrained) return;
+      const queue = life.topic.queue("paused");
+      await queue.resume();
+      const { waiting, delayed, running, retrying, unfiltered, unreportedPartitions } = await queue.describe();
+      isDrained = waiting + delayed + running + retrying + unfiltered + unreportedPartitions === 0;
+    };
+    return {
+      async prepare(topic) {
+        for (const group of ["live", "paused"]) await topic.queue(group).create({ retries });
+        await topic.queue("paused").pause();
+      },
+      writers: { s1: sendWithIds, s2: sendWithIds },
+      readers: {
+        w1: (life) => work(life, "live", { retries }, live),
+        w2: (life) => work(life, "paused", { retries }, paused),
+        drain,
+      },
+      *goals() {
+        yield ["one job of each id runs", () => [paused, live].flatMap((ran) => idsWithoutJob(stage, ran))];
+        yield ["the paused group becomes empty", () => (isDrained ? [] : ["it has jobs"])];
+      },
+      check() {
+        for (const [id, all] of stage.ledger.byKey) {
+          checkOneJob(id, all, paused);
+          if (id.startsWith("deduplicated")) checkOneJob(id, all, live);
+        }
+      },
+    };
+  },
+};
+
+/** Both senders share the deduplicated and the unique ids. New ids keep coming, so that some begin in a child. */
+async function sendWithIds(life: GrowthLife): Promise<void> {
+  const { stage, topic, quire, random } = life;
+  const sendInTurn = async (lane: number): Promise<void> => {
+    for (; life.isOn(); await life.pause(random.between(0, 300))) {
+      const number = random.below(4 + Math.floor(stage.world.nowMs / 1_000));
+      const options = random.pick<SendOptions>([
+        { jobId: `deduplicated-${number}`, deduplicateMs: HOUR_MS },
+        { jobId: `unique-${number}`, unique: true },
+        { jobId: `replacing-${life.name}-${lane}-${number % 4}`, debounceMs: 1 + random.below(1_000) },
+      ]) as SendOptions & { readonly jobId: string };
+      const sent = stage.ledger.begin(options.jobId);
+      const inTransaction = async (): Promise<Place> =>
+        (await quire.transaction((tx) => tx.send(topic, sent.value, options))).records[0] as Place;
+      await noteOutcome(sent, random.oneIn(5) ? inTransaction() : topic.send(sent.value, options)).catch(ignoreRefusal);
+    }
+  };
+  await Promise.all([0, 1, 2].map(sendInTurn));
+}
+
+/** Of a replacing id, only the newest acknowledged job and those with an unknown outcome may be the last one. */
+function candidatesOf(id: string, all: readonly Sent[]): Sent[] {
+  const newest = all.findLast(({ outcome }) => outcome === "acknowledged");
+  const isReplacing = id.startsWith("replacing");
+  return all.filter(
+    (sent) => sent.outcome === "unknown" || (isReplacing ? sent === newest : sent.outcome !== "failed"),
+  );
+}
+
+const idsWithoutJob = ({ ledger }: Stage, { name, finished }: Deliveries): string[] =>
+  [...ledger.byKey].flatMap(([id, all]) =>
+    all.some(({ outcome }) => outcome === "acknowledged") &&
+    !candidatesOf(id, all).some(({ value }) => finished.has(value))
+      ? `${id} in ${name}`
+      : [],
+  );
+
+function checkOneJob(id: string, all: readonly Sent[], { name, started }: Deliveries): void {
+  const ran = all.filter(({ value }) => started.has(value));
+  const candidates = candidatesOf(id, all);
+  if (ran.length <= 1 && ran.every((sent) => candidates.includes(sent))) return;
+  const expected = `one of ${candidates.map(nameOf).join(", ")}`;
+  throw violation(
+    "one job of an id runs, and no replaced one",
+    `${id} in ${name}`,
+    expected,
+    ran.map(nameOf).join(", "),
+  );
+}
