@@ -5,6 +5,7 @@ import type { AcksName } from "../base/records/record-batch.js";
 import type { OfferedBatch } from "../core/broker/data-plane-port.js";
 import { answerOf } from "../server/listener/grpc/answer-of.js";
 import * as routing from "../server/routing/append.js";
+import { awaitFence, isPartitionsAdded, stillGrowing } from "../server/routing/await-fence.js";
 import { checkRecords, encodeBatches, sizeLimitsFor } from "../server/routing/encode-batch.js";
 import type { PartitionAppend, PartitionRecords } from "../server/routing/plain-record.js";
 import { producerIdRefusal } from "../server/security/producer-id-refusal.js";
@@ -36,31 +37,18 @@ export async function append(edge: Edge, request: AppendRequest, context: CallCo
     partition === undefined
       ? await routing.partitionRecords(edge, topic, records, context)
       : [{ partition, positions: records.map((_, i) => i), records }];
-  const appends = appendsOf(edge, parsed, parts);
-  const { clock, metrics } = edge;
-  const receivedMs = clock.monotonicMs();
-  const outcomes = await routing.appendEach(appends, context, async (each) => {
-    const outcome = await routing.append(edge, each, context).catch((thrown: unknown) => answerOf(thrown, edge));
-    if (!(outcome instanceof QuireError)) metrics.produceSeconds.record((clock.monotonicMs() - receivedMs) / 1_000);
-    return outcome;
-  });
-  const answered = parts.map(
-    ({ partition, positions }, at): AnsweredPart => ({
-      partition,
-      positions,
-      outcome: outcomes[at] as AnsweredPart["outcome"],
-    }),
-  );
+  const appended = await appendParts(edge, parsed, parts, context);
+  const answered = partition === undefined ? await crossFences(edge, parsed, appended, context) : appended;
   const refusals = answered.flatMap(({ outcome }) => (outcome instanceof QuireError ? outcome : []));
   const [first] = refusals;
   // If the appends to all partitions fail for the same reason, the call itself fails.
   if (
     first !== undefined &&
-    refusals.length === parts.length &&
+    refusals.length === answered.length &&
     refusals.every(({ reason }) => reason === first.reason)
   )
     throw first;
-  for (const each of refusals) metrics.refused(each);
+  for (const each of refusals) edge.metrics.refused(each);
   const answer = (request.byPartition ? answerByPartition : answerByRecord)(answered, records.length);
   // The records of a transaction have one partition.
   const outcome = answered[0]?.outcome;
@@ -69,17 +57,70 @@ export async function append(edge: Edge, request: AppendRequest, context: CallCo
     : answer;
 }
 
+async function appendParts(
+  edge: Edge,
+  parsed: ParsedAppend,
+  parts: readonly PartitionRecords[],
+  context: CallContext,
+): Promise<AnsweredPart[]> {
+  const appends = appendsOf(edge, parsed, parts);
+  const { clock, metrics } = edge;
+  const receivedMs = clock.monotonicMs();
+  const outcomes = await routing.appendEach(appends, context, async (each) => {
+    const outcome = await routing.append(edge, each, context).catch((thrown: unknown) => answerOf(thrown, edge));
+    if (!(outcome instanceof QuireError)) metrics.produceSeconds.record((clock.monotonicMs() - receivedMs) / 1_000);
+    return outcome;
+  });
+  return parts.map(
+    ({ partition, positions }, at): AnsweredPart => ({
+      partition,
+      positions,
+      outcome: outcomes[at] as AnsweredPart["outcome"],
+    }),
+  );
+}
+
+/** Places the records of the parts that a fence has refused again, and appends them. Returns all final parts. */
+async function crossFences(
+  edge: Edge,
+  parsed: ParsedAppend,
+  parts: readonly AnsweredPart[],
+  context: CallContext,
+): Promise<readonly AnsweredPart[]> {
+  if (!parts.some(({ outcome }) => isPartitionsAdded(outcome))) return parts;
+  const used = new Set(parts.map(({ partition }) => partition));
+  const appendAgain = async ({ partition, positions }: AnsweredPart, refusal: QuireError): Promise<AnsweredPart[]> => {
+    await awaitFence(edge, refusal, context);
+    const records = positions.map((position) => parsed.records[position] as AppendRecordMessage);
+    const moved = routing
+      .distributeRecords(edge, parsed.topic, records, { keyless: partition })
+      .map((part) => ({ ...part, positions: part.positions.map((at) => positions[at] as number) }));
+    // An answer has one result for each partition. Two parts can meet only if the view also lacked a plain addition.
+    if (moved.some((part) => part.partition !== partition && used.has(part.partition))) throw stillGrowing(refusal);
+    for (const part of moved) used.add(part.partition);
+    return await appendParts(edge, parsed, moved, context);
+  };
+  const again = await Promise.all(
+    parts.map(async (part) =>
+      isPartitionsAdded(part.outcome)
+        ? await appendAgain(part, part.outcome).catch((thrown) => [{ ...part, outcome: answerOf(thrown, edge) }])
+        : [part],
+    ),
+  );
+  return await crossFences(edge, parsed, again.flat(), context);
+}
+
 function appendsOf(
   edge: Edge,
   { topic, topicId, routedBy, acks, producer, isTransactional }: ParsedAppend,
   parts: readonly PartitionRecords[],
 ): PartitionAppend[] {
   const batches = encodeBatches(parts, edge.time.now().latestMs, sizeLimitsFor(edge, topic));
-  return parts.map(({ partition, records }, at) => ({
+  return parts.map(({ partition, records, routedBy: placedBy }, at) => ({
     topic,
     topicId,
     partition,
-    routedBy,
+    routedBy: placedBy ?? routedBy,
     acks,
     batch: { ...(batches[at] as OfferedBatch), ...producer },
     records,

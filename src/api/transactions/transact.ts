@@ -2,6 +2,7 @@ import type { CallContext } from "../../base/call-context.js";
 import { QuireError } from "../../base/errors.js";
 import { queueLimits, transactionLimits } from "../../base/limits.js";
 import { partitionRecords } from "../../server/routing/append.js";
+import { placingAgain } from "../../server/routing/await-fence.js";
 import { checkRecords, encodeBatch, sizeLimitsFor } from "../../server/routing/encode-batch.js";
 import type {
   PartitionAppend,
@@ -25,6 +26,7 @@ interface Part extends PartitionRecords {
   readonly topic: string;
   readonly positions: number[];
   readonly records: PlainRecord[];
+  routedBy?: number | undefined;
 }
 
 /** Writes records and progress as one transaction. All records of a partition become one batch. */
@@ -40,24 +42,26 @@ export async function transact(
   if (total + progress.offsets.length + progress.jobs.length === 0)
     refuseField("topics", "is empty, and there is no progress", "add a record, an offset or a job");
   edge.transactions.checkEnabled();
-  const parts = await partsOf(edge, request, context);
-  count(parts, "the partitions of topics", 0, transactionLimits.participants - transactionLimits.progressPerRequest);
-  checkWholeFlows(parts, (position) => fieldOf(request, position));
-  const appends = parts.map((part) => appendOf(edge, request, part, nowMs));
-  const written = await whole.run(appends, progress, context);
-  return answerByRecord(
-    parts.map(({ partition, positions }, at) => ({ partition, positions, outcome: written[at] as WrittenRecords })),
-    total,
-  );
+  return await placingAgain(edge, context, async () => {
+    const parts = await partsOf(edge, request, context);
+    count(parts, "the partitions of topics", 0, transactionLimits.participants - transactionLimits.progressPerRequest);
+    checkWholeFlows(parts, (position) => fieldOf(request, position));
+    const appends = parts.map((part) => appendOf(edge, request, part, nowMs));
+    const written = await whole.run(appends, progress, context);
+    return answerByRecord(
+      parts.map(({ partition, positions }, at) => ({ partition, positions, outcome: written[at] as WrittenRecords })),
+      total,
+    );
+  });
 }
 
 /** @throws QuireError RECORD_TOO_LARGE, BATCH_TOO_LARGE */
 function appendOf(edge: Edge, request: TransactRequest, part: Part, nowMs: number): PartitionAppend {
-  const { topic, partition, records } = part;
+  const { topic, partition, records, routedBy } = part;
   const { recordBytesMax, batchBytesMax: limit } = sizeLimitsFor(edge, topic);
   const batch = encodeBatch(part, nowMs, recordBytesMax, (position) => fieldOf(request, position));
   const bytes = batch.body.length;
-  if (bytes <= limit) return { topic, partition, acks: "quorum", batch, records };
+  if (bytes <= limit) return { topic, partition, routedBy, acks: "quorum", batch, records };
   const message =
     `the ${records.length} records for ${topic}/${partition} take ${bytes} bytes; ` +
     `the limit is ${limit} (produce.batchBytesMax, or the topic's batch_bytes_max); ` +
@@ -104,14 +108,16 @@ async function partsOf(edge: Edge, { topics }: TransactRequest, context: CallCon
   let first = 0;
   for (const { topic, partition, records } of topics) {
     await findTopic(edge, topic, context);
-    const divided =
+    const divided: readonly PartitionRecords[] =
       partition === undefined
         ? await partitionRecords(edge, topic, records, context)
         : [{ partition, positions: [...records.keys()], records }];
     for (const each of divided) {
       const key = `${each.partition}/${topic}`;
-      const part = parts.get(key) ?? { topic, partition: each.partition, positions: [], records: [] };
+      const part: Part = parts.get(key) ?? { topic, partition: each.partition, positions: [], records: [] };
       parts.set(key, part);
+      // The first one is the lowest, if the view has changed between two items.
+      part.routedBy ??= each.routedBy;
       for (const position of each.positions) part.positions.push(first + position);
       for (const record of each.records) part.records.push(record);
     }

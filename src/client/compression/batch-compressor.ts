@@ -43,6 +43,11 @@ export class BatchCompressor {
     this.#startNext();
   }
 
+  /** Reverses `compress`. */
+  uncompress(body: Buffer, plainBytes: number): Promise<Buffer> {
+    return this.#codec.uncompress(body, plainBytes);
+  }
+
   #startNext(): void {
     if (this.#running >= RUNNING_MAX) return;
     const task = this.#waiting.shift();

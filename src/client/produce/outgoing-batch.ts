@@ -4,7 +4,7 @@ import { assert } from "../../base/assert.js";
 import type { QuireError } from "../../base/errors.js";
 import type { BatchJob, Duplicate, JobOptions } from "../../base/queues/job-options.js";
 import { plainHeader, type RecordBatchHeader, withBody } from "../../base/records/record-batch.js";
-import type { HeaderContent, RecordsEncoder } from "../../wire/codecs/records-codec.js";
+import { type HeaderContent, RecordsCursor, type RecordsEncoder } from "../../wire/codecs/records-codec.js";
 import { type BatchCompressor, COMPRESS_BYTES_MIN } from "../compression/batch-compressor.js";
 import type { EncoderPool } from "./encoder-pool.js";
 import type { QueuedBatch } from "./partition-queue.js";
@@ -90,6 +90,13 @@ export class OutgoingBatch implements QueuedBatch {
   #message: BatchMessage | undefined;
   readonly #compression: BatchCompression | undefined;
   #isCompressing = false;
+  /**
+   * The positions at which records with a chosen partition begin and end, in turn. Records without a key may be on
+   * either side.
+   */
+  #chosenBounds: number[] | undefined;
+  /** Set by `uncompress`. */
+  #plainBody: Buffer | "awaited" | undefined;
 
   constructor(
     partition: number,
@@ -124,6 +131,13 @@ export class OutgoingBatch implements QueuedBatch {
 
   get isReady(): boolean {
     return !this.#isCompressing;
+  }
+
+  /** Notes whether the program has chosen the partition of the next records, so that their keys do not count. */
+  noteChoice(isChosen: boolean): void {
+    if (isChosen === ((this.#chosenBounds?.length ?? 0) % 2 === 1)) return;
+    this.#chosenBounds ??= [];
+    this.#chosenBounds.push(this.#records);
   }
 
   /** Adds a record, and returns its encoded size in bytes. */
@@ -161,6 +175,7 @@ export class OutgoingBatch implements QueuedBatch {
     this.#isCompressing = true;
     compressor.compress(plain.body, (body) => {
       this.#isCompressing = false;
+      if (this.#plainBody === "awaited") this.#plainBody = plain.body;
       if (body !== undefined) this.#message = { ...plain, compression: compressor.code, crc32: crc32(body), body };
       onReady();
     });
@@ -197,6 +212,55 @@ export class OutgoingBatch implements QueuedBatch {
     if (!this.#settle("rejected")) return;
     for (const { completion, count } of this.#spans) completion.rejected(error, count);
     this.#notifySettled();
+  }
+
+  /**
+   * Returns whether `forEachRecord` may be called. Otherwise restores the records of a compressed batch, and then calls
+   * `onReady`. Keeping them just in case would cost memory in all topics.
+   */
+  uncompress(): boolean {
+    if (this.#plainBody !== undefined) return this.#plainBody !== "awaited";
+    const message = this.#message;
+    if (this.#compression === undefined || message === undefined || this.#encoder !== undefined) return true;
+    const { compressor, onReady } = this.#compression;
+    if (message.compression !== compressor.code && !this.#isCompressing) return true;
+    this.#plainBody = "awaited";
+    if (this.#isCompressing) return false;
+    compressor.uncompress(message.body, this.#bytes).then(
+      (body) => {
+        this.#plainBody = body;
+        onReady();
+      },
+      // The codec has probably run out of memory. The next call tries again.
+      () => {
+        this.#plainBody = undefined;
+      },
+    );
+    return false;
+  }
+
+  /** Decodes the records, in order. `isChosen` is as in `noteChoice`. */
+  forEachRecord(visit: (record: OutgoingRecord, completion: Completion, isChosen: boolean) => void): void {
+    const body = this.#plainBody ?? this.#encoder?.body ?? this.message().body;
+    assert(body !== "awaited", "a batch is uncompressed before it is decoded");
+    const cursor = new RecordsCursor(body);
+    const jobs = new Map(this.jobs?.map(({ position, options }) => [position, options ?? undefined]));
+    let bounds = 0;
+    for (const { completion, first, count } of this.#spans) {
+      for (let position = first; position < first + count && cursor.next(); position++) {
+        if (this.#chosenBounds?.[bounds] === position) bounds += 1;
+        const { key, value, timestampDeltaMs } = cursor;
+        const timestampMs = this.#baseTimestampMs + timestampDeltaMs;
+        const record = { key, value, headers: cursor.headers(), timestampMs, job: jobs.get(position) };
+        visit(record, completion, bounds % 2 === 1);
+      }
+    }
+  }
+
+  /** Ends a batch whose records are now in other batches. Callers of `whenSettled` wait until those are `settled`. */
+  dissolve(settled: Promise<unknown>): void {
+    this.#settle("rejected");
+    if (this.#onSettled.length > 0) void settled.then(() => this.#notifySettled());
   }
 
   /** Calls `run` when the batch has been acknowledged or rejected, or immediately if this has already happened. */

@@ -2,22 +2,17 @@ import { QuireError } from "../../base/errors.js";
 import { limits } from "../../base/limits.js";
 import { Acks } from "../../base/records/record-batch.js";
 import { retryDelayMs } from "../../base/retry.js";
+import { isFencedOff } from "../../base/topics/key-routing.js";
 import type { ProduceResult } from "../../wire/messages/messages.js";
 import { fromStatus } from "../../wire/status.js";
 import { isRefusal } from "../access/refusal.js";
-import type { BatchCompressor } from "../compression/batch-compressor.js";
-import type { Metadata } from "../connection/metadata.js";
-import type { ClientOptions } from "../options/connect-options.js";
-import type { ClientPorts } from "../shared/client-ports.js";
-import type { EncoderPool } from "./encoder-pool.js";
+import type { TopicRoute } from "../connection/metadata-cache.js";
+import type { AppendOptions } from "./append-options.js";
 import { LeaderWatch } from "./leader-watch.js";
 import { type Completion, OutgoingBatch, type OutgoingRecord } from "./outgoing-batch.js";
+import type { PartitionProducerParts } from "./partition-producer-parts.js";
 import { PartitionQueue } from "./partition-queue.js";
 import type { ProduceConnection } from "./produce-connection.js";
-import type { ProducerIdentity } from "./producer-identity.js";
-import type { ReleasedNumbers } from "./released-numbers.js";
-import type { SendBuffer } from "./send-buffer.js";
-import type { SendWindow } from "./send-window.js";
 import { SequenceCounter, withSequence } from "./sequence-counter.js";
 import { deadlineError, outcomeUnknownError, overtakenError } from "./write-errors.js";
 import { verdictOnWrite } from "./write-verdict.js";
@@ -27,49 +22,8 @@ export interface Attempt {
   readonly batch: OutgoingBatch;
 }
 
-/** The objects that all partitions of a producer share. */
-export interface PartitionProducerParts {
-  readonly options: ClientOptions;
-  readonly ports: ClientPorts;
-  readonly metadata: Metadata;
-  readonly buffer: SendBuffer;
-  readonly encoders: EncoderPool;
-  readonly released: ReleasedNumbers;
-  readonly compressor: BatchCompressor | undefined;
-  /** Undefined without idempotence. */
-  readonly identity: Pick<ProducerIdentity, "epochs" | "renew" | "error"> | undefined;
-  /** Called with the participant of each acknowledged batch. Undefined unless the batches belong to a transaction. */
-  readonly onAccepted: ((participant: number) => void) | undefined;
-  /** Returns the connection to a broker. The connection may not be open yet. */
-  readonly connectionTo: (nodeId: number, address: string) => ProduceConnection<Attempt>;
-  /** Called when another client uses the name of this producer. */
-  readonly onFenced: (error: QuireError) => void;
-  /** Called when the partition begins a batch. */
-  readonly onBusy: (partition: PartitionProducer) => void;
-  /** Called when the partition has no batches left. */
-  readonly onIdle: (partition: PartitionProducer) => void;
-  /** Called when the partition may be able to send a batch. */
-  readonly onChange: (partition: PartitionProducer) => void;
-}
-
-export interface AppendOptions {
-  /**
-   * The time at which the program sent the record, in monotonic milliseconds. The delivery timeout of a batch counts
-   * from the `sentMs` of its first record.
-   */
-  readonly sentMs: number;
-  /** An upper bound for the encoded size of the record, in bytes. */
-  readonly bytesAtMost: number;
-  readonly batchBytesMax: number;
-  /** The size at which the batch is full. Default: the client's `batchBytes`. */
-  readonly batchBytes?: number;
-  /** The time in milliseconds that a new batch waits for more records when no other batch is in flight. */
-  readonly lingerMs: number;
-  /** The window of the topic. The batches of transactions have none. */
-  readonly window?: SendWindow | undefined;
-  /** Whether a key or the program has chosen the partition. */
-  readonly isPinned?: boolean;
-}
+/** Gets all batches of a partition after a fence has refused the oldest. None of them is sent again. */
+export type PlaceAgain = (batches: readonly OutgoingBatch[], route: TopicRoute) => void;
 
 /**
  * The first record of a batch sets the batch's deadline, so later records can get less than the full delivery timeout.
@@ -79,14 +33,14 @@ export interface AppendOptions {
 const TIMEOUT_PART_MIN = 0.9;
 
 /**
- * A broker accepts no gap within an epoch, so it has written the earlier batch too. A retry of that batch only returns
- * its offset.
+ * A broker accepts no gap within an epoch. A written batch therefore proves that an earlier one is written too, and a
+ * batch that is never written proves the same for a later one.
  */
-const provesWritten = ({ sequence }: OutgoingBatch, earlier: OutgoingBatch): boolean =>
-  earlier.outcomeUnknown &&
+const provesOutcome = ({ sequence }: OutgoingBatch, other: OutgoingBatch): boolean =>
+  other.outcomeUnknown &&
   sequence !== undefined &&
-  earlier.sequence?.epochs === sequence.epochs &&
-  earlier.sequence.epoch === sequence.epoch;
+  other.sequence?.epochs === sequence.epochs &&
+  other.sequence.epoch === sequence.epoch;
 
 /**
  * Sends the records of one partition to its leader in batches. Retries until each record is acknowledged or rejected.
@@ -100,8 +54,16 @@ export class PartitionProducer {
   readonly #leader: LeaderWatch;
   /** The connection on which the batches in flight were sent. */
   #connection: ProduceConnection<Attempt> | undefined;
+  /**
+   * The lowest `routedBy` since the queue was last empty. All batches carry it, also those without keys, so that none
+   * passes a fence that has refused an earlier one.
+   */
+  routedBy: number | undefined;
+  readonly #placeAgain: PlaceAgain | undefined;
 
-  constructor(topic: string, partition: number, parts: PartitionProducerParts) {
+  /** @param placeAgain if undefined, the batches are rejected with PARTITIONS_ADDED once the metadata has the fence */
+  constructor(topic: string, partition: number, parts: PartitionProducerParts, placeAgain?: PlaceAgain) {
+    this.#placeAgain = placeAgain;
     this.topic = topic;
     this.partition = partition;
     this.#parts = parts;
@@ -141,7 +103,7 @@ export class PartitionProducer {
   append(
     record: OutgoingRecord,
     completion: Completion,
-    { sentMs, bytesAtMost, batchBytesMax, batchBytes, lingerMs, window, isPinned }: AppendOptions,
+    { sentMs, bytesAtMost, batchBytesMax, batchBytes, lingerMs, window, isPinned, routedBy, earlier }: AppendOptions,
   ): number {
     const { options, buffer, onChange } = this.#parts;
     let batch = this.#queue.open;
@@ -156,6 +118,9 @@ export class PartitionProducer {
       batch.isPinned = isPinned === true;
       onChange(this);
     }
+    if (isPinned === true) batch.noteChoice(routedBy === undefined);
+    if (routedBy !== undefined && routedBy <= (this.routedBy ?? routedBy)) this.routedBy = routedBy;
+    if (earlier?.outcomeUnknown === true) [batch.outcomeUnknown, batch.topicId] = [true, earlier.topicId];
     const bytes = batch.add(record, completion);
     buffer.add(bytes);
     if (
@@ -193,6 +158,7 @@ export class PartitionProducer {
    */
   send(nowMs: number, isFlushing: boolean): number {
     const { identity, connectionTo } = this.#parts;
+    if (this.#queue.next?.lastError !== undefined) this.#crossFence(this.#queue.next);
     const leader = this.#leader.known;
     if (leader === undefined || this.#queue.isEmpty) return Number.POSITIVE_INFINITY;
     const epochs = identity?.epochs();
@@ -230,7 +196,7 @@ export class PartitionProducer {
     if (result.error !== null) this.#refused(batch, fromStatus(result.error), nodeId);
     else {
       this.#leader.endSilence();
-      const overtaken = this.#queue.acknowledged(batch, provesWritten);
+      const overtaken = this.#queue.acknowledged(batch, provesOutcome);
       this.#parts.onAccepted?.(result.participant);
       batch.acknowledge(result.baseOffset, result.duplicates, result.appendTimeMs || undefined);
       this.#free(batch);
@@ -264,8 +230,9 @@ export class PartitionProducer {
     this.#parts.onChange(this);
   }
 
-  /** Ends the pause after a failure if the partition has a new leader or a new term. */
+  /** Ends the pause after a failure if the partition has a new leader, a new term or the awaited fence. */
   onMetadataChange(): void {
+    if (this.#queue.next?.lastError !== undefined && this.#fencedRoute() !== undefined) this.#parts.onChange(this);
     if (!this.#leader.hasChanged) return;
     this.#queue.resume();
     this.#parts.onChange(this);
@@ -347,6 +314,7 @@ export class PartitionProducer {
         batch: withSequence(batch.message(), batch.sequence),
         jobs: batch.jobs,
         transactional,
+        routedBy: this.routedBy,
       },
     );
   }
@@ -371,6 +339,8 @@ export class PartitionProducer {
             outcomeUnknown,
             retryUnknown: options.retryUnknown,
           });
+    // The leader has looked for the sequence first.
+    if (error.reason === "PARTITIONS_ADDED" && sequence !== undefined && !isTopicReplaced) batch.outcomeUnknown = false;
     if (!batch.isSettled && (verdict === "resend" || verdict === "renumber")) {
       if (verdict === "renumber") {
         this.#sequences.leaveGap(sequence);
@@ -408,6 +378,40 @@ export class PartitionProducer {
     );
   }
 
+  /** Returns the route of the topic, if it has a fence that refuses the queued batches. */
+  #fencedRoute(): TopicRoute | undefined {
+    const route = this.#parts.metadata.cache.topic(this.topic);
+    return route && this.routedBy !== undefined && isFencedOff(route, this.partition, this.routedBy)
+      ? route
+      : undefined;
+  }
+
+  /**
+   * Empties the queue if its oldest batch has failed and the metadata has a fence for it. Otherwise the batch is retried
+   * like any other. A batch that may be before the fence is retried until a leader confirms it or names the fence.
+   */
+  #crossFence(refused: OutgoingBatch): void {
+    const route = this.#fencedRoute();
+    if (route === undefined || (refused.outcomeUnknown && refused.lastError?.reason !== "PARTITIONS_ADDED")) return;
+    if (this.#placeAgain === undefined)
+      return this.rejectWaiting(new QuireError("PARTITIONS_ADDED", `partitions were added to ${this.topic}`));
+    if (this.#queue.batches().filter((batch) => !batch.uncompress()).length > 0) return;
+    const batches = this.#queue.clear();
+    this.routedBy = undefined;
+    for (const batch of batches) {
+      if (provesOutcome(refused, batch)) batch.outcomeUnknown = false;
+      // With new sequences, it could be written twice.
+      else if (batch.outcomeUnknown && batch.sequence !== undefined)
+        batch.reject(outcomeUnknownError(this, "partitions were added before it was confirmed", batch.lastError));
+    }
+    this.#placeAgain(
+      batches.filter(({ isSettled }) => !isSettled),
+      route,
+    );
+    // Only now, because free memory admits waiting sends, which must come after these records.
+    for (const batch of batches) this.#giveUp(batch);
+  }
+
   /** Gives up the sequence of a batch that is not sent again, and frees its memory. */
   #giveUp(batch: OutgoingBatch): void {
     this.#sequences.giveUp(batch.sequence);
@@ -417,6 +421,7 @@ export class PartitionProducer {
   #free(batch: OutgoingBatch): void {
     const { buffer, onIdle } = this.#parts;
     if (this.#queue.isEmpty) {
+      this.routedBy = undefined;
       onIdle(this);
       this.#leader.endSilence();
     }

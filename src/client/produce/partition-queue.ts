@@ -68,6 +68,11 @@ export class PartitionQueue<Batch extends QueuedBatch> {
     return this.#inFlight;
   }
 
+  /** The oldest closed batch, if no batch is in flight. */
+  get next(): Batch | undefined {
+    return this.#inFlight.length > 0 ? undefined : (this.#failed[0] ?? this.#waiting[0]);
+  }
+
   get run(): number {
     return this.#run;
   }
@@ -201,8 +206,11 @@ export class PartitionQueue<Batch extends QueuedBatch> {
     return [...this.#inFlight, ...this.#failed, ...this.#waiting, ...(this.#open === undefined ? [] : [this.#open])];
   }
 
+  /** Removes and returns all batches, and ends the pause that their failures have caused. */
   clear(): readonly Batch[] {
     const all = this.batches();
+    this.forgetFailures();
+    this.resume();
     this.#inFlight = [];
     this.#failed = [];
     this.#waiting = [];

@@ -96,7 +96,7 @@ export class Partitioner {
     const [one, two] = [this.#other(partitions), this.#other(partitions)];
     const chosen = this.#pendingBatches(two) < this.#pendingBatches(one) ? two : one;
     const leaders = this.#leadersUnderLoad();
-    this.#sticky = leaders === undefined ? chosen : this.#withoutBacklog(chosen, leaders);
+    this.#sticky = leaders === undefined ? chosen : this.#withoutBacklog(chosen, leaders.slice(0, partitions));
   }
 
   /**

@@ -32,6 +32,7 @@ export interface OutgoingProduce {
   readonly batch: RecordBatchHeader & { readonly body: Buffer };
   readonly jobs?: readonly BatchJob[] | undefined;
   readonly transactional?: boolean;
+  readonly routedBy?: number | undefined;
 }
 
 export interface ProduceConnectionParts {

@@ -7,7 +7,8 @@ import type { Metadata } from "../connection/metadata.js";
 import type { ClientOptions } from "../options/connect-options.js";
 import type { ClientPorts } from "../shared/client-ports.js";
 import { EncoderPool } from "./encoder-pool.js";
-import { type Attempt, PartitionProducer, type PartitionProducerParts } from "./partition-producer.js";
+import { type Attempt, PartitionProducer, type PlaceAgain } from "./partition-producer.js";
+import type { PartitionProducerParts } from "./partition-producer-parts.js";
 import { ProduceConnection } from "./produce-connection.js";
 import { ProducerIdentity } from "./producer-identity.js";
 import { ReleasedNumbers } from "./released-numbers.js";
@@ -108,13 +109,14 @@ export class Producer {
     return this.#fencedBy;
   }
 
-  partition(topic: string, partition: number, transaction?: TransactionOfPartition): PartitionProducer {
+  partition(topic: string, partition: number, placeAgain: PlaceAgain): PartitionProducer {
     this.#metadata.follow(topic);
-    return new PartitionProducer(
-      topic,
-      partition,
-      transaction === undefined ? this.#parts : this.#partsFor(transaction),
-    );
+    return new PartitionProducer(topic, partition, this.#parts, placeAgain);
+  }
+
+  partitionIn(transaction: TransactionOfPartition, topic: string, partition: number): PartitionProducer {
+    this.#metadata.follow(topic);
+    return new PartitionProducer(topic, partition, this.#partsFor(transaction));
   }
 
   /**

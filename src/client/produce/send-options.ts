@@ -20,7 +20,7 @@ export type Headers = Readonly<Record<string, string | Uint8Array>> | readonly H
 export interface SendOptions extends SendJobOptions {
   /**
    * The key of the record. If `partition` is not set, records with the same key go to the same partition and stay in
-   * order. Adding partitions to the topic can change the partition of a key.
+   * order. Adding partitions to the topic can change the partition of a key, and keeps its order only with `keepOrder`.
    */
   readonly key?: Key | undefined;
   readonly headers?: Headers;

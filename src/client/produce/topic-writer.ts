@@ -3,6 +3,7 @@ import { JOB_FEATURES_LEVEL, QUEUES_LEVEL } from "../../base/feature-level.js";
 import { limits } from "../../base/limits.js";
 import { hasJobFeatures } from "../../base/queues/job-options.js";
 import { jobFeaturesNotEnabled, partitionNotFound, queuesNotEnabled } from "../../base/refusals.js";
+import { openPartitionsOf, routedByFor, routingKeyOf } from "../../base/topics/key-routing.js";
 import { LARGE_RECORD_REMEDY } from "../../base/topics/size-limits.js";
 import { closedError } from "../connection/connections.js";
 import type { Metadata } from "../connection/metadata.js";
@@ -11,9 +12,11 @@ import type { ClientOptions } from "../options/connect-options.js";
 import type { Verdict } from "../schema/topic-schema.js";
 import type { ClientPorts } from "../shared/client-ports.js";
 import { AdaptiveLinger } from "./adaptive-linger.js";
-import type { Completion, OutgoingRecord } from "./outgoing-batch.js";
-import type { AppendOptions, PartitionProducer } from "./partition-producer.js";
+import type { AppendOptions } from "./append-options.js";
+import type { Completion, OutgoingBatch, OutgoingRecord } from "./outgoing-batch.js";
+import type { PartitionProducer } from "./partition-producer.js";
 import { Partitioner, SURPLUS_BATCHES_MAX } from "./partitioner.js";
+import { placeAgain } from "./place-again.js";
 import type { Producer } from "./producer.js";
 import { RECORD_ENVELOPE_BYTES, recordSize, recordSizeAtMost } from "./record-size.js";
 import { RouteLookups } from "./route-lookups.js";
@@ -35,8 +38,10 @@ interface Run {
   readonly producer: PartitionProducer;
   readonly partitions: number;
   readonly recordBytesMax: number;
-  readonly options: Required<AppendOptions>;
+  readonly options: KeylessOptions;
 }
+
+type KeylessOptions = Required<Omit<AppendOptions, "earlier">>;
 
 /**
  * Writes the records of one topic: waits for room in the send buffer, checks the size of each record, and chooses its
@@ -57,6 +62,7 @@ export class TopicWriter {
   readonly #partitions: PartitionProducer[] = [];
   readonly #lookups: RouteLookups;
   readonly #validations: ValidationQueue;
+  readonly #queuedBy = (partition: number): number | undefined => this.#partitions[partition]?.routedBy;
   #run: Run | undefined;
   /** The monotonic time of the latest send. */
   #sentMs = Number.NEGATIVE_INFINITY;
@@ -287,9 +293,9 @@ export class TopicWriter {
     const { lingerMs } = this.#options;
     const { window } = this;
     const batchBytesMax = batchBytesMaxOf(this.#metadata.cache, route);
-    const partitions = route.partitions.length;
-    const key = request.key ?? (request.job?.jobId ? Buffer.from(request.job.jobId) : undefined);
+    const key = partition === undefined ? routingKeyOf(request) : undefined;
     if (partition === undefined && key === undefined) {
+      const partitions = openPartitionsOf(route, route.partitions.length);
       // If the send buffer is empty, the program may wait for the acknowledgement of each record before it sends the
       // next one. A batch that waits for more records would then only lose time.
       const adaptiveMs =
@@ -307,12 +313,30 @@ export class TopicWriter {
         lingerMs: Math.max(lingerMs, adaptiveMs, handoverMs),
         window,
         isPinned: false,
+        routedBy: undefined,
       };
-      this.#appendAnywhere(request, completion, options, route);
+      this.#appendAnywhere(request, completion, options, route, partitions);
     } else {
-      const chosen = this.#partition(partition ?? this.#partitioner.choose(key, partitions));
-      chosen.append(request, completion, { sentMs, bytesAtMost, batchBytesMax, lingerMs, window, isPinned: true });
+      const among = partition ?? this.#partitioner.choose(key, route.partitions.length);
+      const routedBy = key === undefined ? undefined : this.#routedByFor(route, among);
+      const options = { sentMs, bytesAtMost, batchBytesMax, lingerMs, window, isPinned: true, routedBy };
+      this.#partition(routedBy === undefined ? among : among % routedBy).append(request, completion, options);
     }
+  }
+
+  #routedByFor({ partitions: { length }, growths }: TopicRoute, partition: number): number {
+    return growths === undefined ? length : routedByFor({ partitions: length, growths }, partition, this.#queuedBy);
+  }
+
+  #placeAgain(batches: readonly OutgoingBatch[], route: TopicRoute): void {
+    this.#run = undefined;
+    placeAgain(batches, {
+      partitions: route.partitions.length,
+      batchBytesMax: batchBytesMaxOf(this.#metadata.cache, route),
+      deliveryTimeoutMs: this.#options.deliveryTimeoutMs,
+      routedByFor: (partition) => this.#routedByFor(route, partition),
+      producerOf: (partition) => this.#partition(partition),
+    });
   }
 
   /**
@@ -332,10 +356,10 @@ export class TopicWriter {
   #appendAnywhere(
     request: WriteRequest,
     completion: Completion,
-    options: Required<AppendOptions>,
+    options: KeylessOptions,
     route: TopicRoute,
+    partitions: number,
   ): void {
-    const partitions = route.partitions.length;
     const producer = this.#partition(this.#partitioner.choose(undefined, partitions));
     const run = { producer, partitions, recordBytesMax: recordBytesMaxOf(this.#metadata.cache, route), options };
     this.#run = this.#lookups.hasRoom && this.#validations.isEmpty ? run : undefined;
@@ -354,7 +378,9 @@ export class TopicWriter {
   #partition(partition: number): PartitionProducer {
     const known = this.#partitions[partition];
     if (known !== undefined) return known;
-    const created = this.#producer.partition(this.#topic, partition);
+    const created = this.#producer.partition(this.#topic, partition, (batches, route) =>
+      this.#placeAgain(batches, route),
+    );
     this.#partitions[partition] = created;
     return created;
   }

@@ -77,5 +77,7 @@ export function deadlineError(
     });
   }
   const message = `${topic}/${partition} did not accept the records ${limit}; the last error was: ${last.message}`;
-  return new QuireError(last.reason, message, { cause: last, details: { ...last.details, topic, partition } });
+  // Programs do not place records, so they could do nothing about this reason.
+  const reason = last.reason === "PARTITIONS_ADDED" ? "NOT_READY" : last.reason;
+  return new QuireError(reason, message, { cause: last, details: { ...last.details, topic, partition } });
 }

@@ -32,6 +32,8 @@ export function verdictOnWrite(error: QuireError, facts: WriteFacts): WriteVerdi
   const { retry } = error;
   switch (retry) {
     case "never":
+      // The batch keeps its place until the metadata names the new partitions of its records.
+      if (error.reason === "PARTITIONS_ADDED") return "resend";
       return facts.hasSequence ? verdictOnSequence(error, facts) : "reject";
     case "refresh":
     case "wait":

@@ -4,7 +4,7 @@ import type { CommitRequest, Fate } from "./commit-request.js";
 import { holdJobs, holdOffsets, type Refusal } from "./hold-progress.js";
 import type { RegisteredProducer, RegisteredProducers } from "./registered-producers.js";
 import type { StagedRecord } from "./staged-record.js";
-import { type WriteFailure, type WriteParts, writeRecords } from "./write-records.js";
+import { type PlacedRequests, type WriteFailure, type WriteParts, writeRecords } from "./write-records.js";
 
 export interface AttemptParts extends WriteParts {
   readonly producers: RegisteredProducers;
@@ -25,11 +25,7 @@ const PASSING: ReadonlySet<Reason> = new Set([
  * Runs one transaction of the cluster for requests whose records are placed. Resolves with the fate of each request,
  * and never rejects.
  */
-export async function attemptCommit(
-  parts: AttemptParts,
-  requests: readonly CommitRequest[],
-  timeoutMs: number,
-): Promise<Fates> {
+export async function attemptCommit(parts: AttemptParts, placed: PlacedRequests, timeoutMs: number): Promise<Fates> {
   let producer: RegisteredProducer;
   try {
     producer = await parts.producers.take(timeoutMs);
@@ -37,7 +33,7 @@ export async function attemptCommit(
     return () => fateAfter(toQuireError(thrown));
   }
   const participants = new Set<number>();
-  const failed = await prepare(parts, producer, requests, participants);
+  const failed = await prepare(parts, producer, placed, participants);
   // The other requests cannot go on: a refused one may have records or a hold in the transaction.
   if (failed !== undefined) {
     await parts.producers.abort(producer, [...participants]);
@@ -56,13 +52,14 @@ export async function attemptCommit(
 async function prepare(
   parts: AttemptParts,
   producer: RegisteredProducer,
-  requests: readonly CommitRequest[],
+  placed: PlacedRequests,
   participants: Set<number>,
 ): Promise<Fates | undefined> {
+  const { requests } = placed;
   const { calls } = parts.metadata;
   const [refusal, failure] = await Promise.all([
     holdOffsets(calls, producer, requests, participants),
-    writeRecords(parts, producer, requests, participants),
+    writeRecords(parts, producer, placed, participants),
   ]);
   if (failure === undefined) {
     // Jobs come last, because an abort ends the leases of held jobs. After a refused record, its job can thus still
@@ -72,6 +69,8 @@ async function prepare(
   }
   const { error } = failure;
   if (error.reason === "JOB_ALREADY_EXISTS") return afterRefusal(takenIds(requests, failure));
+  // Not continued in the children, because the links of flows name partitions.
+  if (error.reason === "PARTITIONS_ADDED") return () => innocent(error);
   const fate: Fate = PASSING.has(error.reason) ? { kind: "again", error, isSuspect: true } : fateAfter(error);
   const causes = possibleCauses(requests, failure);
   return (request) => (causes.has(request) ? fate : innocent(error));

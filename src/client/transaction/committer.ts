@@ -168,7 +168,7 @@ export class Committer {
       else if (taken.push(waiting)) bytes += waiting.request.bytes;
     }
     if (taken.length > 0) {
-      void this.#attempt(kind, taken, bytes);
+      void this.#attempt(kind, taken, bytes, placer);
       // Requests for which this attempt had no room may begin another one.
       if (this.#waiting.length > 0) this.#schedule();
     }
@@ -222,14 +222,19 @@ export class Committer {
     }
   }
 
-  async #attempt(kind: "usual" | "suspect", taken: readonly Waiting[], bytes: number): Promise<void> {
+  async #attempt(
+    kind: "usual" | "suspect",
+    taken: readonly Waiting[],
+    bytes: number,
+    { keyedRoutes }: RecordPlacer,
+  ): Promise<void> {
     const { clock } = this.#parts.ports;
     const beginMs = clock.monotonicMs();
     this.#running[kind] += 1;
     const requests = taken.map(({ request }) => request);
     const remainingMs = requests.reduce((longest, { deadlineMs }) => Math.max(longest, deadlineMs - beginMs), 0);
     const timeoutMs = this.#timeout.forBytes(bytes, remainingMs);
-    const fateOf = await attemptCommit(this.#attemptParts, requests, timeoutMs);
+    const fateOf = await attemptCommit(this.#attemptParts, { requests, keyedRoutes }, timeoutMs);
     this.#running[kind] -= 1;
     const durationMs = clock.monotonicMs() - beginMs;
     this.#timeout.ended(durationMs);
@@ -256,8 +261,8 @@ export class Committer {
           "an attempt to commit a transaction was aborted; trying again",
         );
         waiting.cohort = fate.error.reason === "JOB_ALREADY_EXISTS" ? attempt : undefined;
-        // Each such attempt ends another request, so a pause would gain nothing.
-        if (waiting.cohort !== undefined) return true;
+        // Each such attempt ends another request or passes another fence, so a pause would gain nothing.
+        if (waiting.cohort !== undefined || fate.error.reason === "PARTITIONS_ADDED") return true;
         waiting.failures += 1;
         waiting.lastError = fate.error;
         waiting.isSuspect = fate.isSuspect;

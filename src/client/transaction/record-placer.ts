@@ -6,7 +6,9 @@ import type { Random } from "../../base/ports.js";
 import { flowLimits } from "../../base/queues/flow-link.js";
 import { hasJobFeatures, type JobOptions } from "../../base/queues/job-options.js";
 import { jobFeaturesNotEnabled, partitionNotFound } from "../../base/refusals.js";
+import { openPartitionsOf, routedByFor, routingKeyOf } from "../../base/topics/key-routing.js";
 import type { Metadata } from "../connection/metadata.js";
+import type { TopicRoute } from "../connection/metadata-cache.js";
 import { recordBytesMaxOf, recordTooLarge } from "../produce/topic-writer.js";
 import type { CommitRequest } from "./commit-request.js";
 import type { StagedRecord } from "./staged-record.js";
@@ -16,6 +18,8 @@ import type { StagedRecord } from "./staged-record.js";
  * keeps the participants few.
  */
 export class RecordPlacer {
+  /** The routes by which keys have chosen partitions, by topic. The metadata may change before the records are sent. */
+  readonly keyedRoutes = new Map<string, TopicRoute>();
   readonly #metadata: Metadata;
   readonly #random: Random;
   /** By topic. */
@@ -48,9 +52,10 @@ export class RecordPlacer {
     const participants = new Set<unknown>();
     if (source !== undefined) participants.add(sourceRoute ?? source);
     let previous: StagedRecord | undefined;
+    let keyedRoute: TopicRoute | undefined;
     for (const record of records) {
       const { topic, chosenPartition: partition } = record;
-      const key = record.key ?? (record.job?.jobId ? Buffer.from(record.job.jobId) : undefined);
+      const key = partition === undefined ? routingKeyOf(record) : undefined;
       if (record.clusterId && record.clusterId !== cache.clusterId) throw otherCluster(record, cache.clusterId);
       const route = cache.topic(topic);
       if (route === undefined) return record;
@@ -62,8 +67,14 @@ export class RecordPlacer {
       const bytesMax = recordBytesMaxOf(cache, route);
       if (record.bytes > bytesMax) record.dropTraceHeaders();
       if (record.bytes > bytesMax) throw recordTooLarge(topic, record.bytes, bytesMax);
-      record.partition =
-        partition ?? (key === undefined ? this.#anyPartition(topic, partitions) : partitionOfKey(key, partitions));
+      if (key === undefined) record.partition = partition ?? this.#anyPartition(topic, route);
+      else {
+        const among = partitionOfKey(key, partitions);
+        const { growths } = route;
+        record.partition = growths === undefined ? among : among % routedByFor({ partitions, growths }, among);
+        if (keyedRoute !== route) this.keyedRoutes.set(topic, route);
+        keyedRoute = route;
+      }
       if (previous?.partition !== record.partition || previous.topic !== topic) {
         isReady &&= cache.leader(topic, record.partition) !== undefined;
         participants.add(route.partitions[record.partition]);
@@ -100,9 +111,10 @@ export class RecordPlacer {
     return "ready";
   }
 
-  #anyPartition(topic: string, partitions: number): number {
+  #anyPartition(topic: string, route: TopicRoute): number {
     let partition = this.#keyless.get(topic);
     if (partition !== undefined) return partition;
+    const partitions = openPartitionsOf(route, route.partitions.length);
     partition = this.#random.below(partitions);
     for (let tried = 1; tried < partitions && this.#metadata.cache.leader(topic, partition) === undefined; tried++)
       partition = (partition + 1) % partitions;

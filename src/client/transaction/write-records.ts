@@ -1,7 +1,9 @@
-import { QuireError } from "../../base/errors.js";
+import { QuireError, type Reason } from "../../base/errors.js";
 import { limits } from "../../base/limits.js";
 import type { Clock } from "../../base/ports.js";
+import { routedByOf } from "../../base/topics/growth.js";
 import type { Metadata } from "../connection/metadata.js";
+import type { TopicRoute } from "../connection/metadata-cache.js";
 import type { Completion } from "../produce/outgoing-batch.js";
 import type { PartitionProducer } from "../produce/partition-producer.js";
 import type { Producer, TransactionOfPartition } from "../produce/producer.js";
@@ -21,6 +23,16 @@ export interface WriteParts {
   readonly batchBytes: number;
 }
 
+/** The requests of one attempt, whose records have their partitions. */
+export interface PlacedRequests {
+  readonly requests: readonly CommitRequest[];
+  /** See `RecordPlacer`. */
+  readonly keyedRoutes: ReadonlyMap<string, TopicRoute>;
+}
+
+/** After these failures, the attempt is repeated at once. */
+const STOPS_SENDERS: ReadonlySet<Reason> = new Set(["TRANSACTION_ABORTED", "JOB_ALREADY_EXISTS", "PARTITIONS_ADDED"]);
+
 /** The first failure of a write. */
 export interface WriteFailure {
   readonly topic: string;
@@ -35,7 +47,7 @@ export interface WriteFailure {
 export function writeRecords(
   parts: WriteParts,
   { producerId, epoch, timeoutMs }: RegisteredProducer,
-  requests: readonly CommitRequest[],
+  { requests, keyedRoutes }: PlacedRequests,
   participants: Set<number>,
 ): Promise<WriteFailure | undefined> {
   const epochs = { producerId, firstEpoch: epoch, lastEpoch: epoch };
@@ -47,8 +59,8 @@ export function writeRecords(
     const fail = ({ topic, partition }: StagedRecord, error: QuireError): void => {
       if (attempt.hasFailed) return;
       attempt.hasFailed = true;
-      const isAboutId = error.reason === "TRANSACTION_ABORTED" || error.reason === "JOB_ALREADY_EXISTS";
-      if (isAboutId) return stopSenders(parts.clock, senders, error, () => resolve({ topic, partition, error }));
+      if (STOPS_SENDERS.has(error.reason))
+        return stopSenders(parts.clock, senders, error, () => resolve({ topic, partition, error }));
       resolve({ topic, partition, error });
       // Not at once, because a partition reports failures in the middle of changing its queue.
       for (const sender of senders.splice(0)) parts.clock.soon(() => sender.rejectWaiting(error));
@@ -65,7 +77,10 @@ export function writeRecords(
         onAccepted: (id) => participants.add(id),
         onGap: () => fail(first, gap(first)),
       };
-      const sender = parts.producer.partition(first.topic, first.partition, transaction);
+      const sender = parts.producer.partitionIn(transaction, first.topic, first.partition);
+      const route = keyedRoutes.get(first.topic);
+      sender.routedBy =
+        route && routedByOf({ partitions: route.partitions.length, growths: route.growths }, first.partition);
       senders.push(sender);
       append(parts, sender, records, completion);
     }

@@ -3,6 +3,8 @@ import type { CallContext } from "../../base/call-context.js";
 import { QUEUES_LEVEL } from "../../base/feature-level.js";
 import { hasJobFeatures } from "../../base/queues/job-options.js";
 import { checkJobFeaturesEnabled, metadataNotRead, queuesNotEnabled } from "../../base/refusals.js";
+import type { GrownTopic } from "../../base/topics/growth.js";
+import { openPartitionsOf, routedByFor, routingKeyOf } from "../../base/topics/key-routing.js";
 import { mapSome } from "./map-some.js";
 import {
   jobsOf,
@@ -34,23 +36,40 @@ export async function partitionRecords(
   return distributeRecords(routing, topic, records);
 }
 
+interface CollectedPart extends PartitionRecords {
+  readonly positions: number[];
+  readonly records: PlainRecord[];
+  routedBy: number | undefined;
+}
+
+export interface DistributeOptions {
+  /** The partition of the records without a key. Default: a random one. */
+  readonly keyless?: number | undefined;
+  /** See `routedByFor`. */
+  readonly queuedBy?: ((partition: number) => number | undefined) | undefined;
+}
+
 /** Like `partitionRecords`, by the cluster view as it is. */
 export function distributeRecords(
   routing: Routing,
   topic: string,
   records: readonly PlainRecord[],
+  { keyless, queuedBy }: DistributeOptions = {},
 ): readonly PartitionRecords[] {
   const { view } = routing;
   // If the topic does not exist, any partition will do: the data plane refuses the append.
-  const partitions = view.topic(topic)?.partitions ?? 1;
-  const parts = new Map<number, { partition: number; positions: number[]; records: PlainRecord[] }>();
-  let keyless: number | undefined;
+  const info: GrownTopic = view.topic(topic) ?? { partitions: 1 };
+  const parts = new Map<number, CollectedPart>();
+  let anywhere = keyless;
   records.forEach((record, position) => {
-    const key = record.key ?? (record.job?.jobId ? Buffer.from(record.job.jobId) : undefined);
-    if (key === undefined) keyless ??= randomPartition(routing, topic, partitions);
+    const key = routingKeyOf(record);
+    if (key === undefined) anywhere ??= randomPartition(routing, topic, openPartitionsOf(info, info.partitions));
     else if (!view.ready) throw metadataNotRead(view.self);
-    const partition = key === undefined ? (keyless ?? 0) : partitionOfKey(key, partitions);
-    const part = parts.get(partition) ?? { partition, positions: [], records: [] };
+    const among = key === undefined ? (anywhere ?? 0) : partitionOfKey(key, info.partitions);
+    const routedBy = key === undefined ? undefined : routedByFor(info, among, queuedBy);
+    const partition = routedBy === undefined ? among : among % routedBy;
+    const part = parts.get(partition) ?? { partition, positions: [], records: [], routedBy };
+    part.routedBy ??= routedBy;
     part.positions.push(position);
     part.records.push(record);
     parts.set(partition, part);

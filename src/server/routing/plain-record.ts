@@ -20,6 +20,8 @@ export interface PartitionRecords {
   /** The positions of the records in the request. */
   readonly positions: readonly number[];
   readonly records: readonly PlainRecord[];
+  /** Set if a key or a job id has chosen the partition. See `ProduceRequest`. */
+  readonly routedBy?: number | undefined;
 }
 
 export interface PartitionAppend extends TopicPartition {

@@ -6,7 +6,8 @@ import { verdictOnWrite, type WriteFacts } from "../../../src/client/produce/wri
 test("without a sequence, a batch that may have been written is sent again only if the user accepts duplicates", () => {
   for (const reason of Object.keys(REASONS) as Reason[]) {
     const error = new QuireError(reason, "x");
-    const expected = { never: "reject", refresh: "resend", wait: "resend", idempotent: "resend" }[error.retry];
+    const never = reason === "PARTITIONS_ADDED" ? "resend" : "reject";
+    const expected = { never, refresh: "resend", wait: "resend", idempotent: "resend" }[error.retry];
     const facts = { hasSequence: false, isCurrent: false, outcomeUnknown: false };
     assert.equal(verdictOnWrite(error, { ...facts, retryUnknown: true }), expected, reason);
     assert.equal(

@@ -88,8 +88,8 @@ export const writeMutants: readonly Mutant[] = [
   inUnit(
     "records for a deleted topic go to its successor",
     QUEUE,
-    "if (view.partitionOf(this.#replicaSetId)",
-    "if (view.partition(this.#at)",
+    "const topic = view.partitionOf(this.#replicaSetId)?.topic;",
+    "const topic = view.topic(this.#at.topic);",
   ),
   inUnit("a stream looks a topic up only once", WRITE, "{ ...call }", "call"),
   inUnit("one bad record fails the whole shared batch", VERDICT, 'isShared ? "split" : "refuse"', '"refuse"'),
@@ -108,7 +108,7 @@ export const writeMutants: readonly Mutant[] = [
   ),
   inUnit("permissions are not checked", WRITE, "awaitPermission, awaitTopic", "awaitTopic"),
   inUnit("quotas are not charged", WRITE, "[awaitQuota, ", "["),
-  inUnit("a full queue does not hold back its writers", WRITE, "queues.some((queue) => queue.isFull)", "false"),
+  inUnit("a full queue does not hold back its writers", WRITE, "queued.some(({ queue }) => queue.isFull)", "false"),
   inUnit("one stalled partition may take all memory", QUEUE, " * FREE_SHARE", ""),
   inUnit("other producers take all freed memory of the leader", QUEUE, "full !== undefined", "false"),
   inUnit(

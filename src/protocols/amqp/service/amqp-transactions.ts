@@ -168,4 +168,5 @@ const isPassing = ({ reason, status }: QuireError): boolean =>
   reason === "TOPIC_NOT_FOUND" ||
   reason === "NOT_LEADER" ||
   reason === "STALE_TERM" ||
+  reason === "PARTITIONS_ADDED" ||
   status === "UNAVAILABLE";

@@ -2,6 +2,7 @@ import { countdown, ownCall } from "../../../base/call-context.js";
 import { QuireError } from "../../../base/errors.js";
 import { limits } from "../../../base/limits.js";
 import { plainHeader } from "../../../base/records/record-batch.js";
+import { routedByFor } from "../../../base/topics/key-routing.js";
 import { mayHaveLargeRecords } from "../../../base/topics/size-limits.js";
 import type { RecordCodec } from "../../../core/broker/formats/record-codec.js";
 import { ALLOCATION_MS } from "../../../core/broker/queues/limit-requester.js";
@@ -9,6 +10,7 @@ import type { QueueCluster, ServedQueueCluster } from "../../../core/broker/queu
 import type { RelativeAnswer, RelativeKind, RelativeRequest } from "../../../core/broker/queues/relatives-port.js";
 import type { QueueGroupInfo } from "../../../core/cluster/queue-info.js";
 import { append } from "../append.js";
+import { placingAgain } from "../await-fence.js";
 import type { PlainRecord } from "../plain-record.js";
 import type { Routing } from "../routing.js";
 import { createTopic } from "../topics.js";
@@ -44,12 +46,17 @@ export const queueCluster = (
         timestampMs,
       }),
     );
-    const partition = origin % (routing.view.topic(topic)?.partitions ?? 1);
-    await append(
-      routing,
-      { topic, partition, acks: "quorum", batch, records },
-      ownCall(countdown(routing.clock, WRITE_MS)),
-    );
+    const context = ownCall(countdown(routing.clock, WRITE_MS));
+    // The partition of the jobs takes the place of a key's hash.
+    await placingAgain(routing, context, () => {
+      const info = routing.view.topic(topic) ?? { partitions: 1 };
+      const routedBy = routedByFor(info, origin % info.partitions);
+      return append(
+        routing,
+        { topic, partition: origin % routedBy, routedBy, acks: "quorum", batch, records },
+        context,
+      );
+    });
   },
   scheduleRefusal: (schedule) => scheduleRefusal(routing, schedule),
   askFlows: (request) => askFlows(routing, request, ownCall(countdown(routing.clock, FLOWS_MS))),

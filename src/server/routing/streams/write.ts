@@ -6,7 +6,7 @@ import { onAbort } from "../../../base/on-abort.js";
 import { metadataNotRead, partitionNotFound, topicNotFound } from "../../../base/refusals.js";
 import { compactionOf } from "../../../base/topics/cleanup.js";
 import { isLarge } from "../../../base/topics/size-limits.js";
-import type { PartitionInfo, TopicInfo } from "../../../core/cluster/view.js";
+import type { TopicInfo } from "../../../core/cluster/view.js";
 import { bytesOfRecords } from "../../security/quotas/bytes-of-records.js";
 import type { SessionCall } from "../../security/session-call.js";
 import { distributeRecords } from "../append.js";
@@ -15,9 +15,9 @@ import { checkRecords, encodeBatches, invalidField, type PlainBatch, sizeLimitsF
 import type { PartitionRecords, PlainRecord, WrittenRecords } from "../plain-record.js";
 import type { Routing } from "../routing.js";
 import { checkRelayLevel } from "./relay-level.js";
-import { type EncodedPart, encodedPart } from "./write/shared-batch.js";
+import { PendingWrite, queuedPart } from "./write/pending-write.js";
+import { encodedPart } from "./write/shared-batch.js";
 import { type ChainLink, earlierWriteFailed, type WriteChain } from "./write/write-chain.js";
-import type { WriteQueue } from "./write/write-queue.js";
 
 export interface WriteOptions {
   /** Refuses the records with TOPIC_NOT_FOUND if the topic has another id when their turn comes. */
@@ -40,7 +40,10 @@ export interface WriteOptions {
   readonly sharesRounds?: boolean | undefined;
 }
 
-/** The records of a write that belong to one partition, and their common outcome. */
+/**
+ * The records of a write that belong to one partition, and their common outcome. During a growth, records with keys can
+ * end in more partitions than the view had at the call.
+ */
 export interface WrittenPart {
   readonly partition: number;
   /** The positions of the records in the write. */
@@ -169,7 +172,7 @@ function awaitTopic({
  * thus delays only its own writers.
  */
 function enqueue(write: Write): Promise<void> | undefined {
-  const { routing, call, link, sharesRounds, resolve } = write;
+  const { routing, call, link, sharesRounds, mayOverflow, resolve } = write;
   const { view, writer, time } = routing;
   if (link?.isRefused() === true) throw earlierWriteFailed(write.topic);
   const topic = view.topic(write.topic);
@@ -179,40 +182,25 @@ function enqueue(write: Write): Promise<void> | undefined {
   const batches = encodeBatches(parts, nowMs, sizeLimitsFor({ limits: writer.limits, view }, topic.name));
   const hasLarge = batches.some(({ body }) => isLarge(body.length));
   if (hasLarge) writer.checkLargeRoom();
-  const encoded = parts.map(({ records }, at) => encodedPart(batches[at] as PlainBatch, records));
-  const queues = parts.map(({ partition }) =>
-    writer.queueOf(topic.name, topic.assignments[partition] as PartitionInfo),
+  const queued = parts.map((part, at) =>
+    queuedPart(writer, topic, part, encodedPart(batches[at] as PlainBatch, part.records)),
   );
-  const isFull = queues.some((queue) => queue.isFull) || hasLarge;
-  const timeoutMs = Math.min(writer.timeoutMs, call.remainingMs());
-  const lane = routing.scheduler.of(call);
-  const written: WrittenPart[] = new Array(parts.length);
-  let open = parts.length;
-  let release = (): void => {};
-  const added = parts.map(({ partition, positions: given }, at) => {
-    let positions = given;
-    const onOverflow = (places: readonly number[], outcome: QuireError): void => {
-      const refused = new Set(places);
-      written.push({ partition, positions: positions.filter((_, place) => refused.has(place)), outcome });
-      positions = positions.filter((_, place) => !refused.has(place));
-    };
-    return (queues[at] as WriteQueue).add(
-      encoded[at] as EncodedPart,
-      { lane, link, timeoutMs, sharesRounds, onOverflow: write.mayOverflow ? onOverflow : undefined },
-      (outcome) => {
-        written[at] = { partition, positions, outcome };
-        if (--open > 0) return;
-        resolve(written);
-        release();
-      },
-    );
+  const isFull = queued.some(({ queue }) => queue.isFull) || hasLarge;
+  const pending = new PendingWrite(routing, topic.name, {
+    lane: routing.scheduler.of(call),
+    link,
+    timeoutMs: Math.min(writer.timeoutMs, call.remainingMs()),
+    sharesRounds,
+    mayOverflow,
+    resolve,
   });
+  pending.begin(queued);
   if (!isFull) return undefined;
-  const answered = new Promise<void>((done) => (release = done));
+  const answered = new Promise<void>((done) => (pending.onAnswered = done));
   // Waiting bounds the memory only while the session lasts. A client could otherwise leave one write behind with each
   // of any number of streams.
   const leave = (): void => {
-    if (writer.isOverfull) added.forEach((part, at) => queues[at]?.withdraw(part, leftBehind(topic.name)));
+    if (writer.isOverfull) pending.withdraw(leftBehind(topic.name));
   };
   if (call.signal.aborted) leave();
   return answered.then(onAbort(call.signal, leave));
@@ -245,7 +233,8 @@ function checkedParts(
       `records[${keyless}].key`,
       `is missing, and topic ${topic.name} is compacted; give every record a key`,
     );
-  if (partition === undefined) return distributeRecords(routing, topic.name, records);
+  if (partition === undefined)
+    return distributeRecords(routing, topic.name, records, { queuedBy: routing.writer.queuedByOf(topic) });
   if (topic.assignments[partition] === undefined) throw partitionNotFound(topic.name, partition, topic.partitions);
   return [{ partition, positions: records.map((_, position) => position), records }];
 }

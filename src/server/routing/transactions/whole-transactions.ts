@@ -33,15 +33,19 @@ export class WholeTransactions {
   /**
    * Commits batches, at most one for each partition, together with progress. Returns the outcome of each batch.
    *
-   * @throws QuireError WRITE_OUTCOME_UNKNOWN if the transaction may be committed; any other error if it has no effect
+   * @throws QuireError WRITE_OUTCOME_UNKNOWN if the transaction may be committed; any other error if it has no effect.
+   *   After PARTITIONS_ADDED, the same progress can be committed with records that are placed again.
    */
   async run(appends: readonly PartitionAppend[], progress: Progress, context: CallContext): Promise<WrittenRecords[]> {
     const id = await this.#takeProducer(context).catch(notCommitted);
     const participants: number[] = [];
     let written: WrittenRecords[];
     try {
-      await this.#hold(id, progress, participants, context);
+      // An abort ends the leases of held jobs, so a transaction that has met a fence could not be repeated.
+      const holdsLast = progress.jobs.length > 0 && appends.some(({ routedBy }) => routedBy !== undefined);
+      if (!holdsLast) await this.#hold(id, progress, participants, context);
       written = await this.#write(id, appends, participants, context);
+      if (holdsLast) await this.#hold(id, progress, participants, context);
     } catch (thrown) {
       await this.#abort(id, participants);
       return notCommitted(thrown);
@@ -51,7 +55,7 @@ export class WholeTransactions {
     return written;
   }
 
-  /** Comes before the records, because it is the step that fails when the work was done elsewhere. */
+  /** Usually comes before the records, because it is the step that fails when the work was done elsewhere. */
   async #hold(id: TransactionId, progress: Progress, participants: number[], context: CallContext): Promise<void> {
     const outcomes = (await addProgress(this.#routing, id, progress, context)).map((outcome, at) => {
       const jobs = progress.jobs[at - progress.offsets.length];

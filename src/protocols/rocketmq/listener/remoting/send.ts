@@ -1,5 +1,6 @@
 import { QuireError } from "../../../../base/errors.js";
 import { MIB } from "../../../../base/limits.js";
+import { openPartitionsOf } from "../../../../base/topics/key-routing.js";
 import { sizeLimitsFor } from "../../../../server/routing/encode-batch.js";
 import type { PlainRecord } from "../../../../server/routing/plain-record.js";
 import { type WrittenPart, write, writeBacklog } from "../../../../server/routing/streams/write.js";
@@ -85,7 +86,8 @@ function begin(sending: Sending, given: Send, body: Buffer, own: SpecialSend | u
   let answer: Promise<Answer>;
   if (isBatch(command)) {
     // A batch is atomic, and its answer names one queue.
-    const partitions = edge.routing.view.topic(send.topic)?.partitions ?? 1;
+    const topic = edge.routing.view.topic(send.topic);
+    const partitions = topic === undefined ? 1 : openPartitionsOf(topic, topic.partitions);
     const partition = send.partition ?? Math.abs(send.message.bornMs) % partitions;
     const messages = readBatch(send.message, limitsOf(edge, send.topic).batchBytesMax);
     answer = append(sending, send.topic, partition, messages.map(recordOf));

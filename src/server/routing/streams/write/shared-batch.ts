@@ -65,12 +65,21 @@ function joinBatches(batches: readonly PlainBatch[]): PlainBatch {
 }
 
 /** Returns a part with the records at some of its positions, which must rise. */
-export function keptRecords({ batch, jobs = [] }: EncodedPart, positions: readonly number[]): EncodedPart {
+export function keptRecords(part: EncodedPart, positions: readonly number[]): EncodedPart {
+  const records = recordsOf(part);
+  return encodeAgain(positions.map((position) => records[position] as PlainRecord));
+}
+
+/** Decodes the records of a part, with their timestamps and options. */
+export function recordsOf({ batch, jobs = [] }: EncodedPart): PlainRecord[] {
   const records = decodeRecords(batch);
   for (const { position, options } of jobs) records[position] = { ...(records[position] as PlainRecord), job: options };
-  const kept = positions.map((position) => records[position] as PlainRecord);
-  return encodedPart(encodeRecords(kept, 0), kept);
+  return records;
 }
+
+/** Returns a part with some results of `recordsOf`. @throws QuireError BATCH_TOO_LARGE */
+export const encodeAgain = (records: readonly PlainRecord[]): EncodedPart =>
+  encodedPart(encodeRecords(records, 0), records);
 
 function decodeRecords({ body, baseTimestampMs }: PlainBatch): PlainRecord[] {
   const records: PlainRecord[] = [];

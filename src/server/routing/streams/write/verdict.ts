@@ -44,6 +44,8 @@ const OF_RECORDS: ReadonlySet<Reason> = new Set([
 ]);
 
 export function verdictOn({ error, isInDoubt, isShared, isLocal }: FailedAttempt): Verdict {
+  // This refusal alone also covers the earlier attempts: the leader has looked for the sequence first.
+  if (error.reason === "PARTITIONS_ADDED") return "retry";
   const cause = causeOf(error, isLocal);
   switch (cause) {
     case "no answer":

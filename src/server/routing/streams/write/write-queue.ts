@@ -5,54 +5,20 @@ import { KIB, limits, writeLimits } from "../../../../base/limits.js";
 import type { Timer } from "../../../../base/ports.js";
 import { overflowOf } from "../../../../base/queues/overflow.js";
 import { AppendPlace } from "../../../../base/scheduler/append-place.js";
-import type { ClientLane } from "../../../../base/scheduler/scheduler.js";
+import { isFencedOff } from "../../../../base/topics/key-routing.js";
 import { filledBatchBytesOf, isLarge } from "../../../../base/topics/size-limits.js";
 import type { ProduceRequest } from "../../../../core/broker/data-plane-port.js";
-import type { Deadlines, Slot } from "../../../../core/broker/partition/deadlines.js";
+import type { Slot } from "../../../../core/broker/partition/deadlines.js";
 import { fullAdmissionFor, type ProduceAdmission } from "../../../../core/broker/write/produce-admission.js";
 import type { BrokerInfo, PartitionLeader, TopicPartition } from "../../../../core/cluster/view.js";
 import type { WrittenRecords } from "../../plain-record.js";
 import { otherBroker } from "../../remote-broker.js";
+import type { Outcome, Part, PartTerms } from "./part.js";
 import { divideResult, type EncodedPart, joinParts, keptRecords } from "./shared-batch.js";
 import { verdictOn } from "./verdict.js";
-import { type ChainLink, earlierWriteFailed } from "./write-chain.js";
-import type { ProducerEpoch, WriteProducer } from "./write-producer.js";
-import type { WriteRounds } from "./write-rounds.js";
-import type { WriterOptions } from "./writer.js";
-
-/** What the queues of a broker share. */
-export interface QueueServices extends WriterOptions {
-  readonly producer: WriteProducer;
-  readonly deadlines: Deadlines;
-  readonly rounds: WriteRounds<WriteQueue>;
-  /** The size of all queues. Large parts count separately, because one of them would make every queue full. */
-  readonly memory: { bytes: number; largeBytes: number };
-  /** Calls `send` of the queue after this turn of the event loop. */
-  schedule(queue: WriteQueue): void;
-}
-
-type Outcome = WrittenRecords | QuireError;
-
-export interface PartTerms {
-  readonly lane: ClientLane;
-  readonly link: ChainLink | undefined;
-  readonly timeoutMs: number;
-  /** See `WriteOptions`. */
-  readonly sharesRounds?: boolean | undefined;
-  /**
-   * If present, the records that exceed the length of an AMQP queue leave the part, and the others are written. Gets
-   * their positions in the part as it is then.
-   */
-  readonly onOverflow?: ((positions: readonly number[], error: QuireError) => void) | undefined;
-}
-
-interface Part extends EncodedPart, Omit<PartTerms, "timeoutMs" | "sharesRounds"> {
-  readonly done: (outcome: Outcome) => void;
-  slot: Slot | undefined;
-  /** Whether the part belongs to the queue's batch. */
-  isSent: boolean;
-  expire(): void;
-}
+import { earlierWriteFailed } from "./write-chain.js";
+import type { ProducerEpoch } from "./write-producer.js";
+import type { QueueServices } from "./writer.js";
 
 /** Exists only while it may reach the log: during an attempt, or in doubt. */
 interface Batch {
@@ -114,6 +80,7 @@ export class WriteQueue {
   #isSending = false;
   /** Whether all parts since the queue was last empty may wait for a round. */
   #sharesRounds = false;
+  #routedBy: number | undefined;
 
   constructor(services: QueueServices, at: TopicPartition, replicaSetId: ReplicaSetId) {
     this.#services = services;
@@ -130,6 +97,11 @@ export class WriteQueue {
     return this.#parts.size === 0 && this.#batch === undefined;
   }
 
+  /** The lowest `routedBy` since the queue was last empty. All batches carry it. */
+  get routedBy(): number | undefined {
+    return this.isEmpty ? undefined : this.#routedBy;
+  }
+
   /** A new queue would not know which id fences the batch that this one has given up. */
   get mayBeFreed(): boolean {
     return (
@@ -140,11 +112,25 @@ export class WriteQueue {
 
   /** Calls `done` once, and later. */
   add({ batch, jobs, bytes }: EncodedPart, terms: PartTerms, done: Part["done"]): Part {
-    const { lane, link, timeoutMs, onOverflow } = terms;
+    const { lane, link, timeoutMs, onOverflow, routedBy, placeAgain } = terms;
     const expire = (): void => this.#settle(part, part.isSent ? this.#unknown() : this.#notWritten(timeoutMs));
-    const part: Part = { batch, jobs, bytes, lane, link, onOverflow, done, slot: undefined, isSent: false, expire };
+    const part: Part = {
+      batch,
+      jobs,
+      bytes,
+      lane,
+      link,
+      onOverflow,
+      placeAgain,
+      done,
+      slot: undefined,
+      isSent: false,
+      expire,
+    };
     part.slot = this.#services.deadlines.add(part, timeoutMs);
     this.#sharesRounds = terms.sharesRounds === true && (this.#sharesRounds || this.#parts.size === 0);
+    const before = this.routedBy;
+    this.#routedBy = routedBy === undefined ? before : Math.min(routedBy, before ?? routedBy);
     this.#parts.add(part);
     this.#count(part, 1);
     this.wasUsed = true;
@@ -199,7 +185,11 @@ export class WriteQueue {
   #send(): void {
     const { view, dataPlane } = this.#services;
     if (this.#attempt !== undefined || this.#pause !== undefined || this.isEmpty) return;
-    if (view.partitionOf(this.#replicaSetId) === undefined) return this.failAll(topicDeleted(this.#at));
+    const topic = view.partitionOf(this.#replicaSetId)?.topic;
+    if (topic === undefined) return this.failAll(topicDeleted(this.#at));
+    // A batch in doubt may be before the fence, so it must get its answer first.
+    if (this.#batch === undefined && isFencedOff(topic, this.#at.partition, this.#routedBy ?? topic.partitions))
+      return this.#crossFence();
     const leader = view.seekLeader(this.#replicaSetId);
     const remote = otherBroker(view, leader?.nodeId);
     if (leader === undefined || (remote === undefined && leader.nodeId !== view.self))
@@ -212,6 +202,23 @@ export class WriteQueue {
     this.#batch ??= this.#nextBatch();
     if (this.#batch !== undefined) this.#begin(this.#batch, leader, remote);
     else if (!this.isEmpty) this.#pauseAfter(this.#services.producer.failure);
+  }
+
+  /** Places the parts with keys again. All parts keep their order in each partition. */
+  #crossFence(): void {
+    const parts = [...this.#parts];
+    this.#parts.clear();
+    this.#routedBy = undefined;
+    this.#pauseMs = PAUSE_MS_MIN;
+    for (const part of parts) {
+      if (part.placeAgain === undefined) this.#parts.add(part);
+      else {
+        part.slot?.delete(part);
+        this.#count(part, -1);
+        part.placeAgain(part);
+      }
+    }
+    this.#services.schedule(this);
   }
 
   /** Refuses the parts that are not sent. The outcome of the others is unknown. */
@@ -239,6 +246,7 @@ export class WriteQueue {
       topic,
       topicId,
       partition,
+      routedBy: this.#routedBy,
       acks: "quorum",
       timeoutMs,
       batch: { ...records, producerId, producerEpoch, baseSequence },

@@ -5,10 +5,10 @@ import type { Clock } from "../../../../base/ports.js";
 import type { SizeLimits } from "../../../../base/topics/size-limits.js";
 import type { DataPlane } from "../../../../core/broker/data-plane-port.js";
 import { Deadlines } from "../../../../core/broker/partition/deadlines.js";
-import type { ClusterView, PartitionInfo, ProducerInfo, ViewChange } from "../../../../core/cluster/view.js";
+import type { ClusterView, PartitionInfo, ProducerInfo, TopicInfo, ViewChange } from "../../../../core/cluster/view.js";
 import { WriteLines } from "./write-lines.js";
 import { WriteProducer } from "./write-producer.js";
-import { type QueueServices, WriteQueue } from "./write-queue.js";
+import { WriteQueue } from "./write-queue.js";
 import type { WriteRelay } from "./write-relay.js";
 import { WriteRounds } from "./write-rounds.js";
 
@@ -24,12 +24,23 @@ export interface WriterSettings {
   readonly timeoutMs: number;
 }
 
-export interface WriterOptions extends WriterSettings {
+interface WriterOptions extends WriterSettings {
   readonly view: ClusterView;
   readonly clock: Clock;
   readonly dataPlane: Pick<DataPlane, "produce" | "inflightBytes" | "inflightBytesMax" | "onDrain" | "largeAdmission">;
   /** Returns an unused producer id with which no client may write. */
   takeProducerId(): Promise<ProducerInfo>;
+}
+
+/** What the queues of a broker share. */
+export interface QueueServices extends WriterOptions {
+  readonly producer: WriteProducer;
+  readonly deadlines: Deadlines;
+  readonly rounds: WriteRounds<WriteQueue>;
+  /** The size of all queues. Large parts count separately, because one of them would make every queue full. */
+  readonly memory: { bytes: number; largeBytes: number };
+  /** Calls `send` of the queue after this turn of the event loop. */
+  schedule(queue: WriteQueue): void;
 }
 
 /**
@@ -94,6 +105,13 @@ export class Writer {
     return queue;
   }
 
+  /** Returns the `queuedBy` for `routedByFor`, or undefined if the topic has no growth. */
+  queuedByOf({ growths, assignments }: TopicInfo): ((partition: number) => number | undefined) | undefined {
+    return (
+      growths && ((partition) => this.#queues.get((assignments[partition] as PartitionInfo).replicaSetId)?.routedBy)
+    );
+  }
+
   /** Gives every queued write its outcome, and refuses later ones. */
   close(): void {
     this.#isClosed = true;
@@ -131,9 +149,15 @@ export class Writer {
     };
   }
 
-  #viewChanged({ all, leaders }: ViewChange): void {
-    if (all) this.#wakeAll();
-    else for (const replicaSetId of leaders) this.#queues.get(replicaSetId)?.wake();
+  #viewChanged({ all, leaders, topics }: ViewChange): void {
+    if (all) return this.#wakeAll();
+    for (const replicaSetId of leaders) this.#queues.get(replicaSetId)?.wake();
+    // Parents and children may have waited for a fence.
+    for (const name of topics) {
+      const topic = this.#services.view.topic(name);
+      if (topic?.growths !== undefined)
+        for (const { replicaSetId } of topic.assignments) this.#queues.get(replicaSetId)?.wake();
+    }
   }
 
   #wakeAll(): void {

@@ -1,0 +1,36 @@
+import type { QuireError } from "../../base/errors.js";
+import type { BatchCompressor } from "../compression/batch-compressor.js";
+import type { Metadata } from "../connection/metadata.js";
+import type { ClientOptions } from "../options/connect-options.js";
+import type { ClientPorts } from "../shared/client-ports.js";
+import type { EncoderPool } from "./encoder-pool.js";
+import type { Attempt, PartitionProducer } from "./partition-producer.js";
+import type { ProduceConnection } from "./produce-connection.js";
+import type { ProducerIdentity } from "./producer-identity.js";
+import type { ReleasedNumbers } from "./released-numbers.js";
+import type { SendBuffer } from "./send-buffer.js";
+
+/** The objects that all partitions of a producer share. */
+export interface PartitionProducerParts {
+  readonly options: ClientOptions;
+  readonly ports: ClientPorts;
+  readonly metadata: Metadata;
+  readonly buffer: SendBuffer;
+  readonly encoders: EncoderPool;
+  readonly released: ReleasedNumbers;
+  readonly compressor: BatchCompressor | undefined;
+  /** Undefined without idempotence. */
+  readonly identity: Pick<ProducerIdentity, "epochs" | "renew" | "error"> | undefined;
+  /** Called with the participant of each acknowledged batch. Undefined unless the batches belong to a transaction. */
+  readonly onAccepted: ((participant: number) => void) | undefined;
+  /** Returns the connection to a broker. The connection may not be open yet. */
+  readonly connectionTo: (nodeId: number, address: string) => ProduceConnection<Attempt>;
+  /** Called when another client uses the name of this producer. */
+  readonly onFenced: (error: QuireError) => void;
+  /** Called when the partition begins a batch. */
+  readonly onBusy: (partition: PartitionProducer) => void;
+  /** Called when the partition has no batches left. */
+  readonly onIdle: (partition: PartitionProducer) => void;
+  /** Called when the partition may be able to send a batch. */
+  readonly onChange: (partition: PartitionProducer) => void;
+}

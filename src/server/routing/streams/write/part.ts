@@ -1,0 +1,34 @@
+import type { QuireError } from "../../../../base/errors.js";
+import type { ClientLane } from "../../../../base/scheduler/scheduler.js";
+import type { Slot } from "../../../../core/broker/partition/deadlines.js";
+import type { WrittenRecords } from "../../plain-record.js";
+import type { EncodedPart } from "./shared-batch.js";
+import type { ChainLink } from "./write-chain.js";
+
+export type Outcome = WrittenRecords | QuireError;
+
+export interface PartTerms {
+  readonly lane: ClientLane;
+  readonly link: ChainLink | undefined;
+  readonly timeoutMs: number;
+  /** See `WriteOptions`. */
+  readonly sharesRounds?: boolean | undefined;
+  /**
+   * If present, the records that exceed the length of an AMQP queue leave the part, and the others are written. Gets
+   * their positions in the part as it is then.
+   */
+  readonly onOverflow?: ((positions: readonly number[], error: QuireError) => void) | undefined;
+  /** These two are present if keys have chosen the partition. See `ProduceRequest`. */
+  readonly routedBy?: number | undefined;
+  /** Called instead of `done` after a fence has ended the part's stay. Must add its records to queues at once. */
+  readonly placeAgain?: ((part: EncodedPart) => void) | undefined;
+}
+
+/** The records of one write in the queue of their partition. */
+export interface Part extends EncodedPart, Omit<PartTerms, "timeoutMs" | "sharesRounds" | "routedBy"> {
+  readonly done: (outcome: Outcome) => void;
+  slot: Slot | undefined;
+  /** Whether the part belongs to the queue's batch. */
+  isSent: boolean;
+  expire(): void;
+}
