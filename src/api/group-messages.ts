@@ -13,7 +13,7 @@ import type {
   GroupSummary,
 } from "../server/routing/group-description.js";
 import type { DescribeGroupResponse, GroupPartitionMessage, GroupSummaryMessage } from "../wire/generated/messages.js";
-import { AssignmentStrategyCode, GroupStateCode } from "../wire/messages/group-messages.js";
+import { AssignmentStrategyCode, GroupStateCode, partitionWaitFrom } from "../wire/messages/group-messages.js";
 import type { Init } from "../wire/messages/messages.js";
 import type { Edge } from "./edge.js";
 import { groupOffsetFrom, groupOffsetMessage } from "./offset-messages.js";
@@ -137,7 +137,7 @@ function groupPartitionFrom({
       progress === null
         ? new QuireError("INTERNAL", "the group coordinator gave no offset for this partition")
         : groupOffsetFrom(progress),
-    ...(waitsFor != null && { waitsFor }),
+    ...(waitsFor != null && { waitsFor: partitionWaitFrom(waitsFor) }),
   };
 }
 

@@ -397,7 +397,8 @@ export class Topic<Value, Input = Value> {
 
   /**
    * Changes the given settings and keeps all others. If partitions are added, new records of a key can go to a
-   * different partition than before. A reader can then receive them before older records of the key.
+   * different partition than before. Without `keepOrder`, a reader can then receive them before older records of the
+   * key.
    *
    * @throws QuireError TOPIC_NOT_FOUND, INVALID_QUORUM, INVALID_SETTING, INVALID_FIELD, NOT_ENOUGH_BROKERS,
    *   QUOTA_EXCEEDED, CONFLICT

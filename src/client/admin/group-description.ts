@@ -7,7 +7,7 @@ import type {
   GroupSummaryMessage,
   OffsetFetchAnswerMessage,
 } from "../../wire/generated/messages.js";
-import { AssignmentStrategyCode, GroupStateCode } from "../../wire/messages/group-messages.js";
+import { AssignmentStrategyCode, GroupStateCode, partitionWaitFrom } from "../../wire/messages/group-messages.js";
 import { fromStatus } from "../../wire/status.js";
 import type { Strategy } from "../consume/consume-options.js";
 
@@ -177,7 +177,7 @@ export function partitionDescription({
     partition,
     owner: memberId === "" ? undefined : memberId,
     next: nextMemberId === "" ? undefined : nextMemberId,
-    ...(waitsFor != null && { waitsFor }),
+    ...(waitsFor != null && { waitsFor: partitionWaitFrom(waitsFor) }),
     generation,
     committed: known?.offset,
     committedMs: known?.offset === undefined ? undefined : known.committedMs,

@@ -127,6 +127,11 @@ export class PartitionSubscription {
     return this.#isDone;
   }
 
+  /** The next offset to receive; 0 while it is unknown, and infinity when the subscription is done. */
+  get next(): number {
+    return this.#isDone ? Number.POSITIVE_INFINITY : this.#next;
+  }
+
   /**
    * Subscribes at the current leader if this is necessary and possible. Returns the monotonic time in milliseconds at
    * which to call this method again, or infinity if no call is needed before the next event.

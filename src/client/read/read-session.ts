@@ -1,6 +1,7 @@
 import { Fifo } from "../../base/algorithms/fifo.js";
 import type { QuireError } from "../../base/errors.js";
 import type { Timer } from "../../base/ports.js";
+import { HeldChildren } from "../../base/topics/held-children.js";
 import type { PositionMessage } from "../../wire/messages/messages.js";
 import { isRefusal } from "../access/refusal.js";
 import type { Connections } from "../connection/connections.js";
@@ -20,6 +21,11 @@ export interface ReadPlan extends Pick<PartitionSubscriptionParts, "bytesMaxOf" 
   readonly endOffsets: ReadonlyMap<number, number>;
   /** Whether the session also reads partitions that are added to the topic later. */
   readonly includesNewPartitions: boolean;
+  /**
+   * Whether a child of a growth is read only after the fences of its ancestors. The caller must use the batches in the
+   * order of `shift`. A consumer group has its coordinator for this.
+   */
+  readonly keepsKeyOrder?: boolean;
   readonly outOfRange: NonNullable<ReadOptions["outOfRange"]>;
   readonly uncommitted: boolean;
   /**
@@ -57,6 +63,7 @@ export class ReadSession {
   readonly #subscriptionParts: PartitionSubscriptionParts;
   /** Keyed by partition number. */
   readonly #subscriptions = new Map<number, PartitionSubscription>();
+  readonly #held = new HeldChildren();
   /** Keyed by address. */
   readonly #brokers = new Map<string, SubscribeConnection<PartitionSubscription>>();
   readonly #batches = new Fifo<FetchedBatch>();
@@ -193,6 +200,7 @@ export class ReadSession {
 
   #add(partition: number, position: PositionMessage): void {
     const end = this.#plan.endOffsets.get(partition) ?? Number.POSITIVE_INFINITY;
+    if (this.#plan.keepsKeyOrder === true) this.#held.hold(partition);
     this.#subscriptions.set(partition, new PartitionSubscription(partition, position, end, this.#subscriptionParts));
   }
 
@@ -209,9 +217,11 @@ export class ReadSession {
   #subscribe(): void {
     const { clock } = this.#parts.ports;
     if (this.#plan.includesNewPartitions) this.#addNewPartitions();
+    if (!this.#held.isEmpty) this.#releaseChildren();
     const nowMs = clock.monotonicMs();
     let wakeMs = Number.POSITIVE_INFINITY;
-    for (const subscription of this.#subscriptions.values()) wakeMs = Math.min(wakeMs, subscription.subscribe(nowMs));
+    for (const subscription of this.#subscriptions.values())
+      if (!this.#held.has(subscription.partition)) wakeMs = Math.min(wakeMs, subscription.subscribe(nowMs));
     this.#retryTimer?.cancel();
     this.#retryTimer =
       wakeMs === Number.POSITIVE_INFINITY
@@ -224,6 +234,18 @@ export class ReadSession {
     for (let partition = this.#subscriptions.size; partition < count; partition++) this.#add(partition, earliest);
   }
 
+  #releaseChildren(): void {
+    const route = this.#parts.metadata.cache.topic(this.#plan.topic);
+    this.#held.release(
+      { partitions: route?.partitions.length ?? 0, growths: route?.growths },
+      (partition) => this.#subscriptions.get(partition)?.next ?? Number.POSITIVE_INFINITY,
+    );
+  }
+
+  #moved({ partition, next }: PartitionSubscription): void {
+    if (!this.#held.isEmpty && this.#held.isDue(partition, next)) this.#schedule();
+  }
+
   #connect(address: string): SubscribeConnection<PartitionSubscription> {
     const { options, ports, connections } = this.#parts;
     const broker = new SubscribeConnection<PartitionSubscription>(
@@ -232,8 +254,12 @@ export class ReadSession {
         onOpen: () => this.#schedule(),
         onBatches: (subscription, batches) => {
           if (subscription.onBatches(batches)) this.#onChange();
+          this.#moved(subscription);
         },
-        onStarted: (subscription, started) => subscription.onStarted(started),
+        onStarted: (subscription, started) => {
+          subscription.onStarted(started);
+          this.#moved(subscription);
+        },
         onEnd: (subscription, end) => {
           subscription.onEnd(end, address);
           if (this.#batches.size > 0) this.#onChange();
@@ -267,7 +293,9 @@ export class ReadSession {
   #tick(): void {
     const nowMs = this.#parts.ports.clock.monotonicMs();
     for (const broker of this.#brokers.values()) broker.checkSilence(nowMs);
-    for (const subscription of this.#subscriptions.values()) subscription.onTick(nowMs);
+    // A child that lacks metadata searches for it like a partition without a leader.
+    for (const subscription of this.#subscriptions.values())
+      if (!this.#held.has(subscription.partition) || this.#held.lacksMetadata) subscription.onTick(nowMs);
   }
 
   #fail(error: QuireError): void {

@@ -31,8 +31,9 @@ export interface ReaderParts<Value> {
 }
 
 /**
- * Reads a topic. The records of each partition arrive in order. A reader can be iterated once, by record or by batch.
- * After a lost connection or a change of leader, it continues at the next record.
+ * Reads a topic. The records of each partition arrive in order, and so do those of each key if partitions were added
+ * with `keepOrder`. A reader can be iterated once, by record or by batch. After a lost connection or a change of
+ * leader, it continues at the next record.
  *
  * The iteration ends when every partition has reached `to`, or when the reader or the client is closed. It throws the
  * reason of an aborted signal, or a QuireError if retries do not help, for example TOPIC_NOT_FOUND,
@@ -191,6 +192,7 @@ export class Reader<Value> implements AsyncIterable<ReceivedRecord<Value>>, Asyn
       startPositions,
       endOffsets,
       includesNewPartitions,
+      keepsKeyOrder: true,
       outOfRange,
       uncommitted,
       filter: this.#filter,

@@ -1,10 +1,11 @@
 import { isUtf8 } from "node:buffer";
 import { QuireError } from "../../base/errors.js";
+import type { Relative } from "../../base/topics/growth.js";
 import { copyOf, type ReceivedRecord, unreadableValue } from "../read/received-record.js";
 import { schemaOf, type TopicSchema } from "../schema/topic-schema.js";
 import { json, type Serializer, text } from "../shared/serializers.js";
 import type { PartitionProgress } from "./partition-progress.js";
-import type { Row, TableRows } from "./table-rows.js";
+import { isBeforeFence, type Row, type TableRows } from "./table-rows.js";
 
 /** @internal */
 export interface RecordTarget<Value> {
@@ -40,7 +41,8 @@ export async function checkRecords<Value>(
 }
 
 /**
- * Applies a record to the rows of a table. Ignores a record without a key.
+ * Applies a record to the rows of a table. Ignores a record without a key. The record of a child also removes the rows
+ * of its key before the fences of its ancestors, whatever their timestamps are, like compaction.
  *
  * @throws QuireError TABLE_FULL, or the error of `onInvalid`
  * @internal
@@ -49,6 +51,7 @@ export function applyRecord<Value>(
   target: RecordTarget<Value>,
   record: ReceivedRecord<Value>,
   { pass, repeatsBefore }: PartitionProgress,
+  ancestors: readonly Relative[],
 ): void {
   const { rows, onInvalid } = target;
   const { topic, partition, offset, keyBytes } = record;
@@ -66,13 +69,14 @@ export function applyRecord<Value>(
     return;
   }
   const key = keyBytes.toString();
-  if (isRepeated) {
-    // A repeated pass must not take a key back to an older value, or bring back a deleted key.
-    const known = rows.find(key, partition);
-    if (known?.offset === offset) known.pass = pass;
-    if (known === undefined || known.offset >= offset) return;
-  }
-  rows.replace(key, partition, rowOf(target, record, pass));
+  // A repeated pass must not take a key back to an older value, or bring back a deleted key.
+  const known = isRepeated ? rows.find(key, partition) : undefined;
+  if (known?.offset === offset) known.pass = pass;
+  if (!isRepeated || (known !== undefined && known.offset < offset))
+    rows.replace(key, partition, rowOf(target, record, pass));
+  if (ancestors.length === 0) return;
+  for (const row of rows.rowsOf(key).reverse())
+    if (isBeforeFence(row, ancestors)) rows.replace(key, row.partition, undefined);
 }
 
 /**

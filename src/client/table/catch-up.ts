@@ -108,6 +108,7 @@ export class CatchUp<Value> {
       const partitions = feed.partitions.slice();
       const passes = partitions.map(({ pass }) => pass);
       const { restarts } = feed;
+      const fencesAhead = feed.fencesAhead();
       const ends = await this.#ask(
         () => offsets.offsets(topic, [...partitions.keys()], latest, { signal }, signal),
         signal,
@@ -118,6 +119,8 @@ export class CatchUp<Value> {
         feed.restarts !== restarts && partitions.some(({ pass }, at) => pass !== passes[at]);
       while (!isReached() && !isOutdated()) await feed.until(() => isReached() || isOutdated(), signal);
       signal.throwIfAborted();
+      // Compaction may have removed a record before a fence because a child has a successor beyond these ends.
+      if (feed.fencesAhead() < fencesAhead) continue;
       if (!isOutdated() && this.#confirm(partitions, asked, tombstoneRetentionMs)) return;
     }
   }
@@ -146,19 +149,19 @@ export class CatchUp<Value> {
   #confirm(partitions: readonly PartitionProgress[], asked: Moment, tombstoneRetentionMs: number): boolean {
     const { topic, options } = this.#parts;
     const completed = new Map<number, number>();
-    const repetitions = this.#repetitions;
+    const again = new Set<number>();
     for (const [partition, progress] of partitions.entries()) {
-      if (progress.mayHaveMissedTombstone(tombstoneRetentionMs)) {
-        options.logger.info(
-          { topic, partition },
-          "the table may have missed a tombstone, and reads the partition again",
-        );
-        this.#repetitions += 1;
-        this.#feed.readAgain(partition, true);
-      } else if (progress.confirm(asked, tombstoneRetentionMs)) completed.set(partition, progress.pass);
+      if (!progress.mayHaveMissedTombstone(tombstoneRetentionMs)) continue;
+      options.logger.info({ topic, partition }, "the table may have missed a tombstone, and reads the partition again");
+      this.#repetitions += 1;
+      if (!again.has(partition)) for (const member of this.#feed.familyOf(partition)) again.add(member);
     }
+    for (const partition of again) this.#feed.readAgain(partition, true);
+    for (const [partition, progress] of partitions.entries())
+      if (!again.has(partition) && progress.confirm(asked, tombstoneRetentionMs))
+        completed.set(partition, progress.pass);
     if (completed.size > 0) this.#rows.removeUnseen(completed);
-    return this.#repetitions === repetitions;
+    return again.size === 0;
   }
 
   /**

@@ -1,4 +1,5 @@
 import { onAbort } from "../../base/on-abort.js";
+import { ancestorsOf, descendantsOf, type GrownTopic, type Relative } from "../../base/topics/growth.js";
 import { BodyDecompressor } from "../compression/body-decompressor.js";
 import type { FetchedBatch } from "../read/partition-subscription.js";
 import { type ReadPlan, ReadSession } from "../read/read-session.js";
@@ -22,6 +23,7 @@ export class TableFeed<Value> {
   readonly #decompressor: BodyDecompressor;
   /** Keyed by the partition on which their conditions depend. */
   readonly #waiters = new Map<number | "any", Set<() => void>>();
+  #growths: GrownTopic["growths"];
   #wake: () => void = () => {};
 
   constructor(parts: ReaderParts<Value>, target: RecordTarget<Value>, stop: AbortSignal) {
@@ -34,10 +36,11 @@ export class TableFeed<Value> {
       startPositions: new Map(),
       endOffsets: new Map(),
       includesNewPartitions: false,
+      keepsKeyOrder: true,
       outOfRange: "earliest",
       uncommitted: false,
       // The deleted records may have contained tombstones.
-      onSkip: (partition) => this.readAgain(partition, false),
+      onSkip: (partition) => this.#skipped(partition),
       onStart: (partition, offset) => {
         this.partitions[partition]?.started(offset);
         this.progressed(partition);
@@ -58,6 +61,27 @@ export class TableFeed<Value> {
       this.partitions.push(new PartitionProgress(this.now()));
       this.#session.add(partition, earliest);
     }
+  }
+
+  ancestorsOf(partition: number): readonly Relative[] {
+    return ancestorsOf(this.#grown(), partition);
+  }
+
+  /**
+   * Returns the partitions that share keys with one, including itself. They are read again together: a tombstone that
+   * was missed in a child leaves a row of its ancestor, and a pass over an ancestor may bring back superseded rows.
+   */
+  familyOf(partition: number): number[] {
+    const root = this.ancestorsOf(partition).at(-1)?.partition ?? partition;
+    const descendants = descendantsOf(this.#grown(), root).map((descendant) => descendant.partition);
+    return [root, ...descendants].filter((member) => member < this.partitions.length);
+  }
+
+  /** Returns the number of fences that the table has not reached. */
+  fencesAhead(): number {
+    const isAhead = (fence: number | null, parent: number): boolean =>
+      this.partitions[parent]?.hasReached(fence ?? Number.POSITIVE_INFINITY) === false;
+    return (this.#grown().growths ?? []).reduce((sum, { fences }) => sum + fences.filter(isAhead).length, 0);
   }
 
   readAgain(partition: number, keepsOffsets: boolean): void {
@@ -106,6 +130,16 @@ export class TableFeed<Value> {
     }
   }
 
+  /** The cache can forget a topic for a moment. */
+  #grown(): Pick<GrownTopic, "growths"> {
+    this.#growths = this.#parts.metadata.cache.topic(this.#parts.topic)?.growths ?? this.#growths;
+    return { growths: this.#growths };
+  }
+
+  #skipped(partition: number): void {
+    for (const member of this.familyOf(partition)) this.readAgain(member, member !== partition);
+  }
+
   async #apply(fetched: FetchedBatch): Promise<void> {
     const { topic, serializer } = this.#parts;
     const progress = this.partitions[fetched.partition] as PartitionProgress;
@@ -124,10 +158,11 @@ export class TableFeed<Value> {
       records = decoded;
     }
     if (progress.pass !== pass) return;
+    const ancestors = this.ancestorsOf(fetched.partition);
     for (const record of records) {
       // A listener may have closed the table.
       if (this.#stop.aborted) return;
-      applyRecord(this.#target, record, progress);
+      applyRecord(this.#target, record, progress, ancestors);
     }
     progress.advance(fetched, this.now());
     this.progressed(fetched.partition);

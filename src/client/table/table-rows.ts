@@ -1,4 +1,5 @@
 import { QuireError } from "../../base/errors.js";
+import type { Relative } from "../../base/topics/growth.js";
 
 /** A change to a table. `previous` is undefined if the key is new. */
 export type TableChange<Value> =
@@ -24,6 +25,10 @@ export interface Row<Value> {
   older: Row<Value> | undefined;
 }
 
+/** Whether a row is older than all records of the partition that has these ancestors. @internal */
+export const isBeforeFence = (row: Row<unknown>, ancestors: readonly Relative[]): boolean =>
+  ancestors.some(({ partition, fence }) => row.partition === partition && row.offset < (fence ?? 0));
+
 /** The memory that a row needs besides its key and value, as estimated for V8. */
 const ROW_BYTES = 200;
 /** The memory that deleted keys may keep, as a fraction of the table's size. */
@@ -32,9 +37,9 @@ const VACATED_PART = 1 / 64;
 /**
  * The content of a table. Performs no IO.
  *
- * After partitions were added, a key can have a row in several partitions. The row with the latest timestamp is then
- * visible, and a tombstone removes only the row of its own partition. If it hid the other rows too, they would reappear
- * in every table that is opened after compaction has removed the tombstone.
+ * After partitions were added without `keepOrder`, a key can have a row in several partitions. The row with the latest
+ * timestamp is then visible, and a tombstone removes only the row of its own partition. If it hid the other rows too,
+ * they would reappear in every table that is opened after compaction has removed the tombstone.
  *
  * @internal
  */

@@ -6,7 +6,7 @@ import type { Headers, SendOptions, SendResult, TombstoneOptions } from "../prod
 import { CatchUp, type CatchUpParts } from "./catch-up.js";
 import { TableFeed } from "./table-feed.js";
 import { checkTimeout, resolveTableOptions, type TableOptions } from "./table-options.js";
-import { type TableChange, type TableListener, TableRows } from "./table-rows.js";
+import { isBeforeFence, type TableChange, type TableListener, TableRows } from "./table-rows.js";
 
 export interface TableWriteOptions {
   readonly headers?: Headers;
@@ -42,6 +42,7 @@ export class Table<Value, Input = Value> implements ReadonlyMap<string, Value>, 
   readonly done: Promise<void>;
   readonly #parts: TableParts<Value, Input>;
   readonly #rows: TableRows<Value>;
+  readonly #feed: TableFeed<Value>;
   readonly #catchUp: CatchUp<Value>;
   readonly #listeners = new Set<TableListener<Value>>();
   /** Its reason is the error of calls after the end. */
@@ -90,6 +91,7 @@ export class Table<Value, Input = Value> implements ReadonlyMap<string, Value>, 
       { rows: this.#rows, serializer, onInvalid: onInvalid ?? warn, hasOwnOnInvalid: onInvalid !== undefined },
       stop,
     );
+    this.#feed = feed;
     this.#catchUp = new CatchUp(parts, feed, this.#rows, stop);
     this.done = new Promise((resolve, reject) =>
       onAbort(stop, () => (this.#hasFailed ? reject(stop.reason) : resolve())),
@@ -205,13 +207,14 @@ export class Table<Value, Input = Value> implements ReadonlyMap<string, Value>, 
     this.#stop.signal.throwIfAborted();
     const { timeoutMs: _, ...sendOptions } = options;
     const { headers: __, ...limits } = options;
-    const known = this.#rows.rowsOf(key).map(({ partition }) => partition);
+    const known = this.#rows.rowsOf(key);
     const sent = await send(sendOptions);
     // Since partitions were added, the key may have another partition. Compaction would keep its former record for
-    // ever.
-    const former = known.filter((partition) => partition !== sent.partition);
+    // ever, unless a fence follows that record.
+    const ancestors = this.#feed.ancestorsOf(sent.partition);
+    const former = known.filter((row) => row.partition !== sent.partition && !isBeforeFence(row, ancestors));
     const tombstones = await Promise.all(
-      former.map((partition) => this.#parts.sendTombstone(key, { ...sendOptions, partition })),
+      former.map(({ partition }) => this.#parts.sendTombstone(key, { ...sendOptions, partition })),
     );
     await Promise.all([sent, ...tombstones].map((record) => this.#catchUp.toRecord(record, limits)));
   }

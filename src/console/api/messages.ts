@@ -173,7 +173,7 @@ export interface RecordQuery {
    * `limit` and `scanMax`. If more than 250 records per second match, only the newest of them are sent.
    */
   readonly from?: "newest" | "earliest" | "live" | `offset:${number}` | `time:${number}`;
-  /** The exact key. Only the partition of this key is searched, unless `partition` or `allPartitions` is set. */
+  /** The exact key. Only the partitions of this key are searched, unless `partition` or `allPartitions` is set. */
   readonly key?: string;
   /**
    * Whether to search a key in all partitions: its records can be elsewhere if their producer chose the partition, or

@@ -181,8 +181,9 @@ async function describePartitions(
   return partitions.map(({ topic, partition, id }, i): DescribedPartition => {
     const owner = group.owners.get(id);
     const next = runner?.target?.get(id);
-    // A protocol's clients lock a child before they may read it.
-    const wait = owner === undefined || group.protocol !== undefined ? waits[i] : undefined;
+    // A protocol's clients lock a child before they may read it, and those that store no offsets do not wait.
+    const mayWait = group.protocol === undefined ? owner === undefined : waits[i]?.hasOffset === true;
+    const wait = mayWait ? waits[i] : undefined;
     return {
       topic,
       partition,

@@ -27,6 +27,7 @@ test("the time to catch up is unknown at a rate of 0, until records have waited 
   assert.equal(catchUpText({ ...owned, recordsPerSecond: 0 }), "?", "a new record may be in its handler");
   assert.equal(catchUpText({ ...owned, lagMs: 30_000, recordsPerSecond: 0 }), "stuck");
   assert.equal(catchUpText({ ...owned, owner: undefined, recordsPerSecond: 3 }), "no owner");
+  assert.equal(catchUpText({ ...owned, lagMs: 30_000, recordsPerSecond: 0, waitsFor: { partition: 0 } }), "waits");
   assert.equal(catchUpText({ ...owned, lag: 0, recordsPerSecond: 0 }), "-");
   assert.equal(catchUpText({ ...owned, lag: undefined, recordsPerSecond: undefined }), "?");
 });

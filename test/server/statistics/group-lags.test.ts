@@ -25,16 +25,19 @@ class Partition {
   readonly #beganMs = this.clock.wallMs();
   readonly #lags: GroupLags;
 
-  constructor() {
-    const view = new FakeView(1);
-    view.addTopic("orders", 1);
+  readonly view = new FakeView(1);
+
+  /** With `isChild`, this is partition 1, which a growth has added. */
+  constructor({ isChild = false } = {}) {
+    const { view } = this;
+    view.addTopic("orders", isChild ? 2 : 1, isChild ? { growths: [{ from: 1, to: 2, fences: [5] }] } : {});
     const { clock, committed } = this;
     const endOf = (): Offset => this.end;
     const replica = new (class extends FakeReplica {
       override get highWatermark(): Offset {
         return endOf();
       }
-    })(view.partition({ topic: "orders", partition: 0 })?.replicaSetId ?? replicaSetId(1));
+    })(view.partition({ topic: "orders", partition: isChild ? 1 : 0 })?.replicaSetId ?? replicaSetId(1));
     const writer = {
       table: { entries: () => committed, get: (group: string) => committed.get(group) },
       times: { at: (record: Offset) => this.#read(record) },
@@ -129,4 +132,16 @@ test("a group that was deleted and created again waits only since then", async (
     (await partition.measure()).map(({ stalledSinceMs }) => stalledSinceMs),
     [createdMs],
   );
+});
+
+test("a child that waits has a lag, but is stalled only when it has an owner", async () => {
+  const partition = new Partition({ isChild: true });
+  const [parent, child] = partition.view.topic("orders")?.assignments ?? [];
+  partition.groups.own("billing", parent?.replicaSetId ?? assert.fail(), "m-1");
+  partition.commit("billing", 0);
+  partition.clock.advance(60_000);
+  const measure = async () => (await partition.measure()).map((report) => [report.lagRecords, report.stalledPartition]);
+  assert.deepEqual(await measure(), [[600, undefined]]);
+  partition.groups.own("billing", child?.replicaSetId ?? assert.fail(), "m-1");
+  assert.deepEqual(await measure(), [[600, 1]]);
 });

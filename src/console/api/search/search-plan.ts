@@ -1,4 +1,5 @@
 import type { Clock } from "../../../base/ports.js";
+import type { GrownTopic } from "../../../base/topics/growth.js";
 import { delay } from "../../../base/waiting.js";
 import type { Topic } from "../../../client/index.js";
 import type { OneAtATime } from "../one-at-a-time.js";
@@ -35,9 +36,10 @@ export async function planSearch(
   search: SearchRequest,
   { clock, signal, timeLookups }: SearchParts,
 ): Promise<SearchPlan> {
-  const { count, leaderless } = await partitionsOfTopic(topic, clock, signal);
+  const { leaderless, ...grown } = await partitionsOfTopic(topic, clock, signal);
+  const count = grown.partitions;
   const start = startOf(search.start, count);
-  const chosen = partitionsToSearch(search, topic.name, count).filter(
+  const chosen = partitionsToSearch(search, topic.name, grown).filter(
     (partition) => start.positions[partition] !== undefined,
   );
   const unavailable = chosen.filter((partition) => leaderless.has(partition));
@@ -77,11 +79,13 @@ export async function planSearch(
  * Added partitions can move a key. A continued search therefore includes the partitions that it has not finished,
  * whatever the key's partition is now.
  */
-function partitionsToSearch(search: SearchRequest, topic: string, count: number): readonly number[] {
+function partitionsToSearch(search: SearchRequest, topic: string, grown: GrownTopic): readonly number[] {
   const { start, partition } = search;
-  const present = partitionsOf(search, topic, count);
+  const present = partitionsOf(search, topic, grown);
   if (partition !== undefined || typeof start === "string" || !("positions" in start)) return present;
-  const unfinished = start.positions.slice(0, count).flatMap((position, at) => (position === undefined ? [] : at));
+  const unfinished = start.positions
+    .slice(0, grown.partitions)
+    .flatMap((position, at) => (position === undefined ? [] : at));
   return [...new Set([...unfinished, ...present])];
 }
 
@@ -100,18 +104,18 @@ function startOf(start: SearchStart, count: number): ResumePoint & { readonly is
   return { ...start, positions: start.isBackward ? start.positions : [...start.positions, ...added], isTime: false };
 }
 
-/** Returns the number of partitions, and those that still have no leader after the time of an election. */
+/** Returns the number of partitions, the growths, and the partitions that still have no leader after the time of an election. */
 export async function partitionsOfTopic(
   topic: Topic<unknown>,
   clock: Clock,
   signal: AbortSignal,
-): Promise<{ readonly count: number; readonly leaderless: ReadonlySet<number> }> {
+): Promise<GrownTopic & { readonly leaderless: ReadonlySet<number> }> {
   const deadlineMs = clock.monotonicMs() + LEADERS_TIMEOUT_MS;
   for (;;) {
-    const states = await topic.partitions({ signal });
+    const { partitionStates: states, growths } = await topic.describe({ signal });
     const leaderless = states.filter(({ leader }) => leader === undefined).map(({ partition }) => partition);
     if (leaderless.length === 0 || clock.monotonicMs() >= deadlineMs)
-      return { count: states.length, leaderless: new Set(leaderless) };
+      return { partitions: states.length, growths, leaderless: new Set(leaderless) };
     await delay(clock, LEADERS_RETRY_MS);
   }
 }

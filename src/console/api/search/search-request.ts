@@ -1,5 +1,6 @@
 import { partitionOfKey } from "../../../base/algorithms/murmur2.js";
 import { partitionNotFound } from "../../../base/refusals.js";
+import type { GrownTopic } from "../../../base/topics/growth.js";
 import { Fields, refuseField } from "../fields.js";
 import type { RecordQuery } from "../messages.js";
 import { parseResumeToken, type ResumePoint } from "./resume-token.js";
@@ -58,14 +59,16 @@ function startOf(from: string): SearchStart {
   return kind === "offset" ? { offset: number } : { timestampMs: number };
 }
 
-/** Returns the partitions to search in a topic with `count` partitions. @throws QuireError PARTITION_NOT_FOUND */
+/** Returns the partitions to search, sorted. @throws QuireError PARTITION_NOT_FOUND */
 export function partitionsOf(
   { partition, key, allPartitions }: SearchRequest,
   topic: string,
-  count: number,
+  { partitions: count, growths = [] }: GrownTopic,
 ): readonly number[] {
   if (partition !== undefined && partition >= count) throw partitionNotFound(topic, partition, count);
   if (partition !== undefined) return [partition];
-  if (key !== undefined && !allPartitions) return [partitionOfKey(key, count)];
-  return Array.from({ length: count }, (_, at) => at);
+  if (key === undefined || allPartitions) return Array.from({ length: count }, (_, at) => at);
+  // The earlier records of a key are in the partitions that it had before each growth.
+  const counts = [count, ...growths.flatMap(({ from, to }) => [from, to])];
+  return [...new Set(counts.map((each) => partitionOfKey(key, each)))].sort((a, b) => a - b);
 }

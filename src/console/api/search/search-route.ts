@@ -60,8 +60,8 @@ async function liveSearch(
   search: SearchRequest,
   { clock, signal }: SearchParts,
 ): Promise<RunSearch> {
-  const { count, leaderless } = await partitionsOfTopic(topic, clock, signal);
-  const chosen = partitionsOf(search, topic.name, count);
+  const { leaderless, ...grown } = await partitionsOfTopic(topic, clock, signal);
+  const chosen = partitionsOf(search, topic.name, grown);
   // A reader begins only when it knows the end of all its partitions. If none has a leader, there is nothing to do but
   // wait.
   const unavailable = chosen.every((partition) => leaderless.has(partition))

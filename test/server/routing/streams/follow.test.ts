@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { RELAY_LEVEL } from "../../../../src/base/feature-level.js";
+import { compileFilter } from "../../../../src/base/filters/compile-filter.js";
 import { offset } from "../../../../src/base/ids.js";
 import { MIB } from "../../../../src/base/limits.js";
 import { followLimits } from "../../../../src/server/routing/streams/follow/follow-limits.js";
@@ -183,6 +184,40 @@ test("a partition that is added later is read from its beginning, unless the par
   lead(2, 1).add(["first"]);
   await pass(1_000);
   assert.deepEqual([all.partitions, all.offsets, named.offsets], [[1], [0], []]);
+});
+
+test("a child is read after the fence of its parent, also through a filter that takes a batch in parts", async (context) => {
+  const { routing, call, view, replicas, pass } = startBrokers(context, 2);
+  const { assignments } = view.topic("orders") ?? assert.fail();
+  const grow = (fence: number | null) =>
+    view.addTopic("orders", 2, { assignments, growths: [{ from: 1, to: 2, fences: [fence] }] });
+  grow(null);
+  replicas[1]?.add(["child"]);
+  const all = collect(
+    await followTopic(routing, { topic: "orders", from: EARLIEST, filter: compileFilter({}) }, call),
+    1,
+  );
+  const alone = collect(await followTopic(routing, { topic: "orders", partitions: [1], from: EARLIEST }, call));
+  await pass(1_000);
+  grow(3);
+  await pass(1_000);
+  assert.deepEqual([all.partitions, alone.partitions], [[], [1]]);
+
+  replicas[0]?.add(["a", "b", "c"].map((value) => value.repeat(MIB / 32)));
+  await until(() => all.partitions.length === 4);
+  assert.deepEqual(all.partitions, [0, 0, 0, 1]);
+});
+
+test("a reader that waits for the offset of a fence continues when it is recorded", async (context) => {
+  const { routing, call, view, replicas, pass } = startBrokers(context, 2);
+  const { assignments } = view.topic("orders") ?? assert.fail();
+  for (const replica of replicas) replica.add(["a"]);
+  view.addTopic("orders", 2, { assignments, growths: [{ from: 1, to: 2, fences: [null] }] });
+  const seen = collect(await followTopic(routing, { topic: "orders", from: EARLIEST }, call));
+  await pass(1_000);
+  assert.deepEqual(seen.partitions, [0]);
+  view.addTopic("orders", 2, { assignments, growths: [{ from: 1, to: 2, fences: [1] }] });
+  await until(() => seen.partitions.length === 2);
 });
 
 test("the starts do not wait long for a partition without a leader", async (context) => {

@@ -242,6 +242,17 @@ const cases: readonly Case[] = [
     problems: [["GROUP_STUCK", /billing is stuck at record 1,234 of topic orders, partition 4: consumer m-7/]],
   },
   {
+    name: "a consumer that hangs before a fence",
+    given: (cluster, second) => {
+      const { assignments } = cluster.view.topic("orders") ?? assert.fail();
+      const growths = [{ from: 6, to: 18, fences: [0, 0, 0, 0, 5_000, 0] }];
+      cluster.view.addTopic("orders", 6, { assignments, growths });
+      owned(cluster, 4, "m-7");
+      stalled(cluster, second);
+    },
+    problems: [["GROUP_STUCK", /does not finish it, and 2 added partitions wait until offset 5,000 is committed/]],
+  },
+  {
     name: "a consumer that hangs, in a group with old offsets in another topic",
     given: (cluster, second) => {
       owned(cluster, 4, "m-7");

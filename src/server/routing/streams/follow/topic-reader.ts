@@ -5,6 +5,7 @@ import type { RecordMatcher } from "../../../../base/filters/compile-filter.js";
 import type { Offset } from "../../../../base/ids.js";
 import { onAbort } from "../../../../base/on-abort.js";
 import { topicNotFound } from "../../../../base/refusals.js";
+import { HeldChildren } from "../../../../base/topics/held-children.js";
 import { servedBytesMaxOf } from "../../../../base/topics/size-limits.js";
 import type { Position } from "../../../../core/broker/data-plane-port.js";
 import type { PartitionInfo, TopicInfo } from "../../../../core/cluster/view.js";
@@ -61,6 +62,8 @@ export class TopicReader {
   readonly #selection: TopicSelection;
   readonly #readers = new Map<number, FeedReader>();
   readonly #turns: ReaderTurns;
+  readonly #held = new HeldChildren();
+  #mayRelease = true;
   readonly #outflow: CallOutflow;
   readonly #lane: SessionCall["lane"];
   readonly #ended = new AbortController();
@@ -122,6 +125,7 @@ export class TopicReader {
     try {
       for (;;) {
         this.signal.throwIfAborted();
+        if (this.#mayRelease) this.#releaseChildren();
         if (!this.#mayTake()) {
           await this.#sleep();
           continue;
@@ -135,6 +139,7 @@ export class TopicReader {
                 return !this.signal.aborted && this.#mayTake() ? this.#turns.take(portionBytes) : undefined;
               });
         const { filter } = this.#selection;
+        if (read !== undefined && this.#held.isDue(read.partition, read.nextOffset)) this.#mayRelease = true;
         if (read !== undefined)
           return this.#charge(filter === undefined ? read : await this.#select(read, filter, portionBytes));
       }
@@ -146,6 +151,19 @@ export class TopicReader {
 
   close(): void {
     this.#end(new QuireError("CANCELLED", "the reader is closed"));
+  }
+
+  /** Only between two reads, because a position is too far ahead until the filter has selected its records. */
+  #releaseChildren(): void {
+    this.#mayRelease = false;
+    const topic = this.#held.isEmpty ? undefined : this.#routing.view.topic(this.#selection.topic);
+    if (topic === undefined) return;
+    const positionOf = (partition: number): number => {
+      const reader = this.#readers.get(partition);
+      return reader === undefined ? Number.POSITIVE_INFINITY : (reader.position ?? 0);
+    };
+    for (const child of this.#held.release(topic, positionOf))
+      this.#turns.ready(this.#readers.get(child) as FeedReader);
   }
 
   #mayTake(): boolean {
@@ -177,10 +195,13 @@ export class TopicReader {
     return read;
   }
 
-  #add({ name, topicId, assignments }: TopicInfo, partition: number, from: Position): void {
+  #add({ name, topicId, assignments, growths }: TopicInfo, partition: number, from: Position): void {
     const { replicaSetId } = assignments[partition] as PartitionInfo;
     const at = { topic: name, topicId, partition, replicaSetId, uncommitted: this.#selection.uncommitted === true };
-    this.#readers.set(partition, new FeedReader(this.#routing.feeds, at, from, (reader) => this.#turns.ready(reader)));
+    if (growths !== undefined) this.#held.hold(partition);
+    // A held child only looks up its start.
+    const ready = (reader: FeedReader): void => (this.#held.has(partition) ? this.#wake() : this.#turns.ready(reader));
+    this.#readers.set(partition, new FeedReader(this.#routing.feeds, at, from, ready));
   }
 
   #checkTopic(): void {
@@ -190,6 +211,9 @@ export class TopicReader {
       return this.#end(topic === undefined ? topicNotFound(name) : topicReplaced(name));
     while (partitions === undefined && this.#readers.size < topic.partitions)
       this.#add(topic, this.#readers.size, { kind: "earliest" });
+    if (this.#held.isEmpty) return;
+    this.#mayRelease = true;
+    this.#wake();
   }
 
   #sleep(): Promise<void> {

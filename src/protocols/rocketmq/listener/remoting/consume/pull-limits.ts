@@ -15,6 +15,10 @@ export const pullLimits = {
   fillMs: 50,
   /** A pull that finds only filtered records ends after this time, so that its group's offset passes them. */
   progressMs: 1_000,
+  /** The pause between two checks of whether a queue still waits for the ancestors of its partition. */
+  ancestorsMs: 250,
+  /** Clients commit every 5 s, and send their offsets every 5 s. */
+  firstOffsetMs: 15_000,
   /** The age at which a cursor looks up the first offset of its queue again. */
   earliestMs: 10_000,
   /** An unused cursor ends after one to two of these periods. */

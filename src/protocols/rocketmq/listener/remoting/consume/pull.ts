@@ -11,6 +11,7 @@ import { type Answer, ResponseCode } from "../command.js";
 import type { Handler, Peer, RemotingEdge } from "../edge.js";
 import { storeHostFor } from "../store-host.js";
 import { storedMessage } from "../stored-message.js";
+import { awaitAncestors } from "./await-ancestors.js";
 import type { Slot } from "./cursors.js";
 import { sourceTopicOf } from "./failed-record.js";
 import { commitInPull } from "./offsets.js";
@@ -69,6 +70,8 @@ async function answerPull(pull: Pull): Promise<Answer> {
   // Only after the check of the position, because the offset may be that of a deleted topic.
   if (commitOffset !== undefined && commitOffset <= offset)
     commitInPull(edge, peer, { group, topic, partition, offset: commitOffset });
+  if (cursor.isHeld && !(await awaitAncestors(pull, cursor)))
+    return answerOf(ResponseCode.PULL_NOT_FOUND, offset, cursor);
   if (request.waitMs === 0 && cursor === opened && cursor.position >= cursor.latest)
     cursor.latest = Math.max(cursor.latest, await offsetAt(edge.routing, request, { kind: "latest" }, call));
   const messages = await awaitMessages(pull, cursor);

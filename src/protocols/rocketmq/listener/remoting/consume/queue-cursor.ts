@@ -45,6 +45,9 @@ export class QueueCursor {
   heldBytes = 0;
   /** Called when a read ends. It may outlast the pull that has begun it. */
   onRead = (): void => {};
+  /** Whether the queue may have to wait for earlier messages of its keys. See `awaitAncestors`. */
+  isHeld: boolean;
+  readonly openedMs: number;
   readonly #routing: Routing;
   readonly #reader: ReturnType<typeof follow>;
   #records: Iterator<QueueRecord, undefined> | undefined;
@@ -64,7 +67,9 @@ export class QueueCursor {
     this.#routing = routing;
     this.#takenTo = start.offset;
     this.#readTo = start.offset;
-    this.#earliestSinceMs = routing.clock.monotonicMs();
+    this.isHeld = routing.view.topic(topic)?.growths !== undefined;
+    this.openedMs = routing.clock.monotonicMs();
+    this.#earliestSinceMs = this.openedMs;
     const from = { kind: "offset", offset: offset(start.offset) } as const;
     this.#reader = follow(routing, { topic, topicId, partition, filter }, from, call);
   }

@@ -1,0 +1,52 @@
+import assert from "node:assert/strict";
+import { after, test } from "node:test";
+import { ResponseCode } from "../../../../../../src/protocols/rocketmq/listener/remoting/command.js";
+import { growOnce } from "../../../../../support/grown-topic.js";
+import { GroupConsumer } from "../../../support/group-consumer.js";
+import { pullFrom } from "../../../support/remoting-pulls.js";
+import { startRocketmqCluster } from "../../../support/rocketmq-cluster.js";
+
+const mq = await startRocketmqCluster();
+after(() => mq[Symbol.asyncDispose]());
+await growOnce(mq.quire.topic("jobs"), ["a", "b"]);
+
+async function join(group: string, data: object = {}) {
+  const consumer = await new GroupConsumer(mq.remoting, "a", { group, data }).join();
+  const pullChild = (waitMs?: number) =>
+    pullFrom(consumer.client, "jobs", 0, { group, fields: { queueId: 1 }, ...(waitMs !== undefined && { waitMs }) });
+  /** Pulls once a second for this time, and returns the code of the first answer with messages, or of the last one. */
+  const codeAfter = async (ms: number): Promise<number> => {
+    const [{ code }] = await Promise.all([pullChild(1_000), mq.cluster.clock.advance(1_000)]);
+    return code === ResponseCode.SUCCESS || ms <= 1_000 ? code : await codeAfter(ms - 1_000);
+  };
+  return { consumer, pullChild, codeAfter };
+}
+
+test("the pull of a child is held until the group's offset has reached the fence, and the group shows why", async () => {
+  const { consumer, pullChild, codeAfter } = await join("Push");
+  assert.deepEqual(
+    [await codeAfter(16_000), (await pullChild()).code],
+    [ResponseCode.PULL_NOT_FOUND, ResponseCode.PULL_NOT_FOUND],
+  );
+  await consumer.commit(0, 1);
+  const { partitions } = await mq.quire.groups().describe("Push");
+  assert.deepEqual(partitions[1]?.waitsFor, { partition: 0, offset: 2, remaining: 1 });
+
+  let bodies: string[] | undefined;
+  void pullChild(15_000).then((answer) => ({ bodies } = answer));
+  await mq.cluster.clock.advance(1_000);
+  assert.equal(bodies, undefined);
+  await consumer.commit(0, 2);
+  await mq.cluster.clock.advance(500);
+  assert.match(String(bodies), /child/);
+});
+
+test("consumers that keep their offsets for themselves get the child: at once, or after the time for a first offset", async () => {
+  const broadcast = await join("Broadcast", { messageModel: "BROADCASTING" });
+  assert.equal(await broadcast.codeAfter(1_000), ResponseCode.SUCCESS);
+  const { codeAfter } = await join("Pull", { consumeType: "CONSUME_ACTIVELY" });
+  assert.deepEqual(
+    [await codeAfter(3_000), await codeAfter(13_000)],
+    [ResponseCode.PULL_NOT_FOUND, ResponseCode.SUCCESS],
+  );
+});
