@@ -13,14 +13,15 @@ const SCENARIOS = "test/simulation/scenarios/growth.slow.test.ts";
 export const growthMutants: readonly Mutant[] = [
   mutant("a parent accepts an old divisor behind its fence", [REFUSAL, "routedBy < partitions", "false"]),
   mutant("a fence refuses the retry of a written batch", [ADMIT, "&& isUnwritten(admission)", ""]),
-  mutant("a fence counts only when it is recorded", [REFUSAL, "findState(replica, FenceState)?.partitions ?? 0", "0"]),
+  mutant("a fence counts only when it is recorded", [REFUSAL, "counts ? state.partitions : 0", "0"]),
   mutant("a batch is appended behind a proposed fence", [REFUSAL, "throw fenceProposed(at)", "return undefined"]),
   mutant("the job gives up a parent after a failure", [JOB, "progress.asked.delete(parent)", "void 0"]),
   ...[
     mutant("a fence overtakes the merger", [WRITER, "merger.flush();", ""]),
     mutant("a proposed fence refuses for good", [REFUSAL, "throw fenceProposed(at)", "return partitionsAdded(at, 0)"]),
     mutant("a new leader accepts a divisor before it knows its fences", [ADMIT, "&& routedBy === undefined", ""]),
-    mutant("a given fence refuses nothing", [REFUSAL, "?? 0, recorded)", "?? 0, 0)"]),
+    mutant("a given fence refuses nothing", [REFUSAL, ": 0, recorded)", ": 0, 0)"]),
+    mutant("a fence outlives its growth after a recovery", [REFUSAL, "state.clusterId === view.clusterId", "true"]),
     mutant("a child opens before its fence is recorded", [
       "core/broker/write/check-room.js",
       "!isOpen(topic, at.partition)",

@@ -1,10 +1,9 @@
 import { QuireError } from "../../../base/errors.js";
 import type { TopicPartition } from "../../cluster/view.js";
-import type { ModuleLeaderships } from "../partition/module-leaderships.js";
 import { findState } from "../partition/partition-state.js";
 import type { ServedPartition } from "../partition/served-partitions.js";
 import { FenceState } from "./fence-state.js";
-import { FenceWriter } from "./fence-writer.js";
+import { type FenceOptions, FenceWriter } from "./fence-writer.js";
 
 /**
  * Returns PARTITIONS_ADDED if a new batch with this divisor may have keys that have moved. The leader must be serving,
@@ -14,14 +13,19 @@ import { FenceWriter } from "./fence-writer.js";
  *   earlier attempt of the batch
  */
 export function fenceRefusal(
-  leaderships: ModuleLeaderships,
+  { leaderships, view }: Pick<FenceOptions, "leaderships" | "view">,
   { topic, replica }: ServedPartition,
   at: TopicPartition,
   routedBy: number,
 ): QuireError | undefined {
   // The log of a copy has no fences.
   const recorded = topic.growths?.findLast(({ fences }) => typeof fences[at.partition] === "number")?.to ?? 0;
-  const partitions = Math.max(findState(replica, FenceState)?.partitions ?? 0, recorded);
+  const state = findState(replica, FenceState);
+  // A view may lack the growth of a fence because it lags, or for ever after a recovery.
+  const counts =
+    state !== undefined &&
+    (state.clusterId === view.clusterId || topic.growths?.some(({ to }) => to === state.partitions) === true);
+  const partitions = Math.max(counts ? state.partitions : 0, recorded);
   if (routedBy < partitions) return partitionsAdded(at, partitions);
   if (routedBy < (leaderships.ifUsed(replica, FenceWriter)?.proposed?.partitions ?? 0)) throw fenceProposed(at);
   return undefined;

@@ -9,41 +9,47 @@ export class FenceState implements ModuleState {
   partitions = 0;
   /** The first offset after the fence. */
   offset = 0;
+  /** The cluster that has written the fence. The metadata of a recovered cluster may have lost the growth. */
+  clusterId = "";
 
   get isEmpty(): boolean {
     return this.partitions === 0;
   }
 
-  /** The first fence of a growth counts. */
+  /** A leader proposes a fence only if it is newer than the applied one. */
   apply({ body, baseOffset }: Frame): void {
-    const partitions = new ByteReader(body).number();
-    if (partitions <= this.partitions) return;
-    this.partitions = partitions;
+    this.#read(new ByteReader(body));
     this.offset = baseOffset;
   }
 
   encode(): Buffer {
     const writer = new ByteWriter();
-    writer.number(this.partitions);
     writer.number(this.offset);
-    return writer.written;
+    return Buffer.concat([writer.written, encodeFence(this)]);
   }
 
   decode(content: Buffer): void {
     const reader = new ByteReader(content);
-    this.partitions = reader.number();
     this.offset = reader.number();
+    this.#read(reader);
   }
 
   clear(): void {
     this.partitions = 0;
     this.offset = 0;
+    this.clusterId = "";
+  }
+
+  #read(reader: ByteReader): void {
+    this.partitions = reader.number();
+    this.clusterId = reader.text();
   }
 }
 
-export function encodeFence(partitions: number): Buffer {
+export function encodeFence({ partitions, clusterId }: Pick<FenceState, "partitions" | "clusterId">): Buffer {
   const writer = new ByteWriter();
   writer.number(partitions);
+  writer.text(clusterId);
   return writer.written;
 }
 

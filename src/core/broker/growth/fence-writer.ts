@@ -1,10 +1,10 @@
 import { QuireError } from "../../../base/errors.js";
 import { EntryKind } from "../../../base/records/entry-kind.js";
-import type { TopicPartition } from "../../cluster/view.js";
+import type { ClusterView, TopicPartition } from "../../cluster/view.js";
 import type { BatchMerger, BatchMergers } from "../merge/batch-merger.js";
 import { type ConfirmOptions, confirm } from "../partition/confirm-read.js";
 import type { ModuleLeaderships } from "../partition/module-leaderships.js";
-import type { LedPartition, ModuleLeadership } from "../partition/partition-module.js";
+import type { LedPartition, ModuleLeadership, ModuleServices } from "../partition/partition-module.js";
 import { findState } from "../partition/partition-state.js";
 import { encodeFence, FenceState } from "./fence-state.js";
 
@@ -27,6 +27,7 @@ export interface FenceAnswer {
 }
 
 export interface FenceOptions extends ConfirmOptions {
+  readonly view: Pick<ClusterView, "clusterId">;
   readonly leaderships: ModuleLeaderships;
   readonly mergers: BatchMergers;
 }
@@ -37,9 +38,11 @@ export class FenceWriter implements ModuleLeadership {
   /** The fence that is proposed and not applied yet. */
   proposed: { readonly partitions: number; readonly outcome: Promise<unknown> } | undefined;
   readonly #replica: LedPartition["replica"];
+  readonly #clusterId: string;
 
-  constructor({ replica }: LedPartition) {
+  constructor({ replica }: LedPartition, { view }: ModuleServices) {
     this.#replica = replica;
+    this.#clusterId = view.clusterId;
   }
 
   propose(partitions: number, merger: BatchMerger): void {
@@ -51,7 +54,8 @@ export class FenceWriter implements ModuleLeadership {
     this.proposed = { partitions, outcome: promise };
     // Admitted batches may have moved keys, and must precede the fence.
     merger.flush();
-    this.#replica.propose({ kind: EntryKind.fence, body: encodeFence(partitions) }, (outcome) => {
+    const body = encodeFence({ partitions, clusterId: this.#clusterId });
+    this.#replica.propose({ kind: EntryKind.fence, body }, (outcome) => {
       this.proposed = undefined;
       resolve(outcome);
     });
@@ -64,7 +68,11 @@ export async function answerFence(options: FenceOptions, request: FenceRequest):
   const { topic, replica } = partitions.serving(request);
   if (topic.topicId !== request.topicId) throw notYet(request, "belongs to another topic of that name on this broker");
   const writer = leaderships.of(replica, FenceWriter);
-  const isMissing = (findState(replica, FenceState)?.partitions ?? 0) < request.partitions;
+  const ownFence = (): FenceState | undefined => {
+    const state = findState(replica, FenceState);
+    return state?.clusterId === options.view.clusterId ? state : undefined;
+  };
+  const isMissing = (ownFence()?.partitions ?? 0) < request.partitions;
   if (isMissing && request.mayWrite && writer.proposed === undefined)
     writer.propose(request.partitions, mergers.of(replica));
   const { proposed } = writer;
@@ -75,7 +83,7 @@ export async function answerFence(options: FenceOptions, request: FenceRequest):
   }
   // A leader that was replaced without noticing would name an old end.
   if (replica.highWatermark < request.expectedEnd) await confirm(options, request, replica);
-  const state = findState(replica, FenceState);
+  const state = ownFence();
   const fence = state?.partitions === request.partitions ? state.offset : null;
   if (fence === null && request.mayWrite) throw notYet(request, "could not write its fence");
   return { fence, end: Math.min(request.expectedEnd, replica.highWatermark) };

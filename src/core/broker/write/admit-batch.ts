@@ -114,8 +114,7 @@ export function admit(
     sequences === undefined
       ? ({ kind: "next" } as const)
       : admissionOf(options, request, { sequences, batch, firstEpoch });
-  const moved =
-    routedBy !== undefined && isUnwritten(admission) && fenceRefusal(options.leaderships, served, request, routedBy);
+  const moved = routedBy !== undefined && isUnwritten(admission) && fenceRefusal(options, served, request, routedBy);
   if (moved) admission = { kind: "refused", why: moved };
   if (admission.kind !== "next")
     return {

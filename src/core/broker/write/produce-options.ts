@@ -14,7 +14,7 @@ import type { RoomOptions } from "./check-room.js";
 import type { InflightBytes } from "./inflight-bytes.js";
 
 export interface ProduceOptions extends ConfirmOptions, RoomOptions {
-  readonly view: Pick<ClusterView, "featureLevel" | "ready" | "self" | "topic">;
+  readonly view: Pick<ClusterView, "clusterId" | "featureLevel" | "ready" | "self" | "topic">;
   readonly mergers: BatchMergers;
   readonly inflight: InflightBytes;
   readonly clock: Clock;

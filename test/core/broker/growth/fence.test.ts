@@ -107,3 +107,16 @@ test("only a confirmed leader of this very topic reports that its log is short",
   replica.readIndexFails = new QuireError("QUORUM_UNAVAILABLE", "refused by the test");
   await assert.rejects(fence(check), { reason: "QUORUM_UNAVAILABLE" });
 });
+
+test("a fence whose growth a recovery has lost refuses nothing, and the next growth writes its own", async () => {
+  const { replica, view, send, answers, fence } = parent();
+  void fence({ partitions: 4 });
+  replica.commitAll();
+  await turn();
+  Object.assign(view, { clusterId: "recovered" });
+  replica.term = term(4);
+  send(from(0), OLD);
+  const asked = fence();
+  replica.commitAll();
+  assert.deepEqual([answers, await asked], [[1], { fence: 2, end: 0 }]);
+});
