@@ -2,6 +2,7 @@ import { countdown, ownCall } from "../base/call-context.js";
 import { hasListeners } from "../base/cluster/listener-addresses.js";
 import { METADATA_REPLICA_SET, type NodeId } from "../base/ids.js";
 import { Compactor } from "../core/broker/compaction/compactor.js";
+import { Relatives } from "../core/broker/compaction/relatives.js";
 import type { LocalDataPlane } from "../core/broker/data-plane.js";
 import { ModuleTicks } from "../core/broker/partition/module-ticks.js";
 import { RetentionJob } from "../core/broker/retention/retention-job.js";
@@ -19,6 +20,7 @@ import { reportProducerUse } from "../core/links/report-producer-use.js";
 import type { LocalReplicaManager } from "../core/replica/replica-manager.js";
 import { installedModules } from "../installed/state.js";
 import { GrowthJob } from "../server/routing/growth/growth-job.js";
+import { defineCompactionCalls } from "../server/routing/compaction-calls.js";
 import type { Routing } from "../server/routing/routing.js";
 import { transferLeader } from "../server/routing/topics.js";
 import { hasShortLog } from "../server/statistics/has-short-log.js";
@@ -169,9 +171,25 @@ function diskDebt({ config, disk }: BrokerContext): number {
   return freeShare < AMPLE_FREE_SHARE ? 1 - freeShare / AMPLE_FREE_SHARE : 0;
 }
 
+function createRelatives({ scheduler }: BrokerContext, { view, dataPlane, routing }: BackgroundJobsParts): Relatives {
+  const lane = scheduler.background("compaction");
+  const relatives: Relatives = new Relatives({
+    view,
+    partitions: dataPlane.partitions,
+    records: recordCodec,
+    pause: () => lane.turn(),
+    calls: defineCompactionCalls(routing, {
+      progress: (request) => relatives.progress(request),
+      successors: (request) => relatives.successors(request),
+    }),
+  });
+  return relatives;
+}
+
 function createCompactor(
   context: BrokerContext,
   { view, replicas, dataPlane, hasRoomAt }: BackgroundJobsParts,
+  relatives: Relatives,
 ): Compactor {
   const { config, disk, ports, scheduler, metrics, logger } = context;
   return new Compactor({
@@ -181,6 +199,7 @@ function createCompactor(
     view,
     queues: dataPlane.queues,
     parts: dataPlane.parts,
+    relatives,
     pace: dataPlane.pace,
     records: recordCodec,
     hasRoom: (bytes) => disk.space.admits(bytes),
@@ -206,7 +225,8 @@ function createExpiryJobs(context: BrokerContext, parts: BackgroundJobsParts): r
   const { time } = disk;
   const all = (): ReturnType<LocalReplicaManager["all"]> => replicas.all();
   const lane = scheduler.background("housekeeping");
-  const compactor = createCompactor(context, parts);
+  const relatives = createRelatives(context, parts);
+  const compactor = createCompactor(context, parts, relatives);
   return [
     compactor,
     new RetentionJob({
@@ -219,6 +239,7 @@ function createExpiryJobs(context: BrokerContext, parts: BackgroundJobsParts): r
       expire: (at, segments) => dataPlane.expire(at, segments),
       completeSegment: (at) => dataPlane.completeSegment(at),
       compact: () => compactor.check(),
+      relatives,
       clock,
       time,
       logger,

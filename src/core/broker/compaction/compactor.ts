@@ -4,7 +4,7 @@ import { MIB } from "../../../base/limits.js";
 import type { Clock, ClusterTime, Logger, Metrics, Random } from "../../../base/ports.js";
 import type { BackgroundLane } from "../../../base/scheduler/scheduler.js";
 import { runSliced, type Sliced } from "../../../base/scheduler/sliced.js";
-import { compactionOf, hasRetention } from "../../../base/topics/cleanup.js";
+import { compactionOf, hasRetention, tombstoneRetentionOf } from "../../../base/topics/cleanup.js";
 import { servedBytesMaxOf } from "../../../base/topics/size-limits.js";
 import type { ClusterView, TopicPartition, TopicSettings } from "../../cluster/view.js";
 import type { Replica } from "../../replica/replica-ports.js";
@@ -18,7 +18,8 @@ import { historyOf } from "../tiers/state/history-of.js";
 import { Pass, type PassResult } from "./pass.js";
 import { PassLog } from "./pass-log.js";
 import { type PassPlan, planPass } from "./pass-plan.js";
-import { PassState } from "./pass-state.js";
+import { ALL_PASSED, PassState } from "./pass-state.js";
+import type { Relatives } from "./relatives.js";
 
 /**
  * After a failed pass, a partition waits for this number of checks, because the next pass would read the same records
@@ -37,6 +38,7 @@ export interface CompactorOptions extends DueReplicasOptions {
   readonly view: Pick<ClusterView, "partitionOf" | "ready" | "self" | "topic" | "watch">;
   readonly queues: Pick<LocalQueues, "beforeCompaction">;
   readonly parts?: Pick<LeaderParts, "beforeRemoval">;
+  readonly relatives?: Pick<Relatives, "refresh" | "passedTo" | "descendants" | "movedKeys">;
   readonly pace: Pick<ReadPace, "turn" | "done">;
   readonly records: RecordCodec;
   /** Returns whether this broker's disk has room for this many more bytes, and reserves them if so. */
@@ -125,7 +127,7 @@ export class Compactor {
   }
 
   #dueOf(replica: Replica): Due | undefined {
-    const { view, clock, time, checkMs } = this.#options;
+    const { view, relatives, clock, time, checkMs } = this.#options;
     const { machine: partition, term } = replica;
     const found = replica.serving && !this.#isStopped ? view.partitionOf(replica.replicaSetId) : undefined;
     const compaction = found?.topic.isReadOnly ? undefined : found && compactionOf(found.topic.settings);
@@ -141,12 +143,16 @@ export class Compactor {
     if (clock.monotonicMs() < this.#storeRetryMs && historyOf(replica).logStart.index < replica.log.logStart.index)
       return undefined;
     const { name, settings } = found.topic;
+    // The next check uses the answers, so that a relative without a leader delays no other partition.
+    if (found.topic.growths !== undefined) void relatives?.refresh(replica);
     const plan = planPass({
       replica,
       partition,
       settings: { ...compaction, segmentAgeMs: settings.segmentAgeMs },
       now,
       checkMs,
+      passedTo: relatives?.passedTo(replica, now.earliestMs - compaction.tombstoneRetentionMs) ?? ALL_PASSED,
+      descendants: relatives?.descendants(replica) ?? [],
     });
     return (
       plan && { replica, term, partition, at: { topic: name, partition: found.partition.partition }, settings, plan }
@@ -208,6 +214,8 @@ export class Compactor {
       isOldEnough: ({ baseOffset, acceptedMs }) => baseOffset < plan.oldTo || this.#hasAged(acceptedMs, settings),
       beforeRemoval: (end) => this.#options.parts?.beforeRemoval(replica, end),
       tombstonesTo: plan.tombstonesTo,
+      tombstoneRetentionMs: tombstoneRetentionOf(settings),
+      movedKeys: this.#options.relatives?.movedKeys(replica),
       recordBytesMax: servedBytesMaxOf(settings),
       spanMsMax:
         hasRetention(settings) && settings.retentionMs > 0

@@ -3,16 +3,20 @@ import type { Random } from "../../../base/ports.js";
 /** The number of 32-bit words in a hash. */
 export const HASH_WORDS = 3;
 
+export type KeySecret = readonly [number, number];
+
+export const newKeySecret = (random: Pick<Random, "below">): KeySecret => [random.below(2 ** 32), random.below(2 ** 32)];
+
 /**
  * Hashes keys with HalfSipHash-2-4 (Aumasson and Bernstein), whose 32-bit arithmetic is fast in JavaScript. The first
  * two words are its 64-bit result, and the third comes from four further rounds. Each pass draws a new secret, and no
- * hash leaves the broker, so producers cannot choose keys that collide.
+ * hash leaves the brokers, so producers cannot choose keys that collide.
  */
 export class KeyHash {
   readonly #secret: Int32Array;
 
-  constructor(random: Pick<Random, "below">) {
-    this.#secret = Int32Array.of(random.below(2 ** 32), random.below(2 ** 32));
+  constructor(secret: KeySecret) {
+    this.#secret = Int32Array.from(secret);
   }
 
   /** Writes the hash of the bytes from `start` to `end` to `into`, beginning at `at`. */

@@ -30,6 +30,11 @@ export class KeyMap {
     this.#firstOffset = firstOffset;
   }
 
+  /** Returns the number of keys that fit into this much memory. */
+  static keysIn(bytes: number): number {
+    return Math.floor((bytes / SLOT_BYTES) * LOAD_MAX);
+  }
+
   /** Whether this many further records fit, the last of which is before `endOffset`. */
   hasRoom(records: number, endOffset: number): boolean {
     return this.#size + records <= this.#slots * LOAD_MAX && endOffset - this.#firstOffset <= DISTANCE_MAX;

@@ -3,6 +3,7 @@
  * proportion to their size.
  */
 
+import { sumOf } from "../../../base/algorithms/sum-of.js";
 import { KIB, MIB } from "../../../base/limits.js";
 import type { Moment } from "../../../base/ports.js";
 import type { CompactionSettings } from "../../../base/topics/cleanup.js";
@@ -12,6 +13,7 @@ import { QueueState } from "../queues/state/queue-state.js";
 import { wholeLogOf } from "../tiers/state/whole-log.js";
 import { OpenTransactions } from "../transactions/participant/open-transactions.js";
 import { ChunkDirectory } from "./chunk-directory.js";
+import type { Descendant } from "./moved-keys.js";
 import { PassState } from "./pass-state.js";
 
 /** A log that has doubled gets a pass at once if it has grown by at least this size. */
@@ -27,6 +29,9 @@ export interface PlannedPartition {
   readonly settings: CompactionSettings & { readonly segmentAgeMs: number };
   readonly now: Moment;
   readonly checkMs: number;
+  /** The offset before which the ancestors let tombstones be removed. */
+  readonly passedTo: number;
+  readonly descendants: readonly Descendant[];
 }
 
 export interface PassPlan {
@@ -57,7 +62,7 @@ export function planPass(planned: PlannedPartition): PassPlan | undefined {
     .segments()
     .findLast(({ endedMs }) => endedMs + settings.compactionLagMs <= now.earliestMs);
   const oldTo = settings.compactionLagMs === 0 ? to : Math.min(to, oldSegment?.endOffset ?? 0);
-  const tombstonesTo = state.tombstonesTo(now.earliestMs - settings.tombstoneRetentionMs);
+  const tombstonesTo = state.tombstonesTo(now.earliestMs - settings.tombstoneRetentionMs, planned.passedTo);
   const plan = { from, to, oldTo, tombstonesTo, needsOldRecord: false };
   if (state.isBehind) return plan;
 
@@ -71,9 +76,12 @@ export function planPass(planned: PlannedPartition): PassPlan | undefined {
   const isRested = idleMs >= CHECKS_MIN * checkMs;
   const isOverdue = isRested && idleMs >= waitMs(planned, bytes);
   const finishedBytes = finishedJobBytes(partition);
-  if (isOverdue && (tombstonesTo > 0 || finishedBytes > 0)) return plan;
+  const successors = sumOf(planned.descendants, (each) => (each.fence <= from ? each.to - each.from : 0));
+  if (isOverdue && (tombstonesTo > 0 || finishedBytes > 0 || successors > 0)) return plan;
   if (isRested && 2 * finishedBytes > bytes) return plan;
-  const hasManyRecords = isRested && oldTo - from >= directory.chunks.reduce((sum, { records }) => sum + records, 0);
+  const records = sumOf(directory.chunks, (chunk) => chunk.records);
+  if (isRested && successors > records) return plan;
+  const hasManyRecords = isRested && oldTo - from >= records;
   return from < to && (hasGrown || isOverdue || hasManyRecords)
     ? { ...plan, needsOldRecord: oldTo <= from }
     : undefined;

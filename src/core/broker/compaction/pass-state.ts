@@ -41,6 +41,18 @@ interface Tombstones {
   readonly sinceMs: number;
 }
 
+/** The offset for a descendant that can replace no record any more. */
+export const ALL_PASSED = Number.MAX_SAFE_INTEGER;
+
+/** By descendant. */
+export type PassedOffsets = Readonly<Record<number, number>>;
+
+/** The records of a descendant before `to` have had no earlier records of their keys here since `sinceMs`. */
+export interface Passing {
+  readonly to: number;
+  readonly sinceMs: number;
+}
+
 interface Passes {
   cleanTo: number;
   endedMs: number;
@@ -50,6 +62,8 @@ interface Passes {
   isBehind: boolean;
   recent: RecentPass[];
   tombstones: Tombstones[];
+  /** Oldest first. Only in an ancestor. */
+  passed?: readonly { readonly offsets: PassedOffsets; readonly sinceMs: number }[];
 }
 
 const noPasses = (): Passes => ({
@@ -113,10 +127,15 @@ export class PassState implements ModuleState {
 
   /**
    * Returns the offset before which all tombstones have been the only records of their keys since `timeMs`; 0 if there
-   * are no such tombstones.
+   * are no such tombstones. The result is at most `passedTo`.
    */
-  tombstonesTo(timeMs: number): number {
-    return this.#passes.tombstones.findLast(({ sinceMs }) => sinceMs <= timeMs)?.to ?? 0;
+  tombstonesTo(timeMs: number, passedTo = ALL_PASSED): number {
+    return this.#passes.tombstones.findLast(({ to, sinceMs }) => sinceMs <= timeMs && to <= passedTo)?.to ?? 0;
+  }
+
+  /** Returns how far the passes have read the keys of a descendant, oldest first. */
+  passings(descendant: number): readonly Passing[] {
+    return (this.#passes.passed ?? []).map(({ offsets, sinceMs }) => ({ to: offsets[descendant] ?? 0, sinceMs }));
   }
 
   apply(entry: Frame, logStartOffset: number): void {
@@ -207,8 +226,19 @@ export class PassState implements ModuleState {
     this.#states.find(AbortedOffsets)?.offsets.delete(0, directory.compactedTo);
   }
 
-  #end({ cleanTo, tombstonesTo, hasTombstones, isPartial }: EndStep, { acceptedTimeMs }: Frame): void {
+  /** Of the earlier offsets, it keeps those that release tombstones now, and those that will do so next. */
+  #notePassed({ offsets, retainedSinceMs }: NonNullable<EndStep["passed"]>, sinceMs: number): void {
+    const { passed = [] } = this.#passes;
+    const released = passed.findLastIndex((each) => each.sinceMs <= retainedSinceMs);
+    this.#passes.passed = [
+      ...passed.slice(Math.max(0, released), released + 2),
+      { offsets: { ...passed.at(-1)?.offsets, ...offsets }, sinceMs },
+    ];
+  }
+
+  #end({ cleanTo, tombstonesTo, hasTombstones, isPartial, passed }: EndStep, { acceptedTimeMs }: Frame): void {
     const passes = this.#passes;
+    if (passed !== undefined) this.#notePassed(passed, acceptedTimeMs);
     passes.running = undefined;
     passes.cleanTo = Math.max(passes.cleanTo, cleanTo);
     passes.endedMs = acceptedTimeMs;

@@ -39,6 +39,15 @@ export interface EndStep {
   readonly hasTombstones: boolean;
   /** Whether the pass has left records to the next one, because its memory for keys was full. */
   readonly isPartial: boolean;
+  /** Only in an ancestor, and so from feature level 10 on. */
+  readonly passed?: PassedStep | undefined;
+}
+
+interface PassedStep {
+  /** By descendant: the offset before which its keys have replaced the records of this partition. */
+  readonly offsets: Readonly<Record<number, number>>;
+  /** The time from which the retention of tombstones has not passed yet. */
+  readonly retainedSinceMs: number;
 }
 
 export interface NumberedStep {
@@ -59,6 +68,7 @@ export function encodeStep({ pass, sequence, step }: NumberedStep): Buffer {
   if (step.kind === "end") {
     for (const value of [step.cleanTo, step.tombstonesTo, Number(step.hasTombstones), Number(step.isPartial)])
       writer.number(value);
+    if (step.passed !== undefined) writer.text(JSON.stringify(step.passed));
     return writer.written;
   }
   for (const value of [step.from, step.to, step.wholeTo, step.fragmentsFrom, step.fragmentsTo, step.uncompressedBytes])
@@ -117,4 +127,5 @@ const readEnd = (reader: ByteReader): EndStep => ({
   tombstonesTo: reader.number(),
   hasTombstones: reader.number() === 1,
   isPartial: reader.number() === 1,
+  ...(reader.hasMore && { passed: JSON.parse(reader.text()) as PassedStep }),
 });

@@ -7,8 +7,9 @@ import { OpenTransactions } from "../transactions/participant/open-transactions.
 import { type Chunk, ChunkDirectory } from "./chunk-directory.js";
 import { CHUNK_BYTES, ChunkWriter, type FragmentSource } from "./chunk-writer.js";
 import { endOfFragment, type Fragment, isCompressedFragment } from "./fragments.js";
-import { HASH_WORDS, KeyHash } from "./key-hash.js";
+import { HASH_WORDS, KeyHash, type KeySecret, newKeySecret } from "./key-hash.js";
 import { KeyMap } from "./key-map.js";
+import type { MovedKeys } from "./moved-keys.js";
 import type { PassLog } from "./pass-log.js";
 import { PassState } from "./pass-state.js";
 import { ReplacedRecords } from "./replaced-records.js";
@@ -30,6 +31,9 @@ export interface PassOptions {
   readonly beforeRemoval?: (end: number) => Promise<unknown> | undefined;
   /** The offset before which the time of the tombstones has passed. */
   readonly tombstonesTo: number;
+  readonly tombstoneRetentionMs: number;
+  /** Set in an ancestor whose descendants may still replace records. */
+  readonly movedKeys: MovedKeys | undefined;
   /** See `ChunkWriterOptions.spanMsMax`. */
   readonly spanMsMax: number;
   /** See `servedBytesMaxOf`. Default: the limit of a usual topic. */
@@ -45,13 +49,16 @@ export interface PassResult {
 /**
  * One pass of compaction over a partition, by its leader. It notes the newest offset of each key from
  * `PassState.cleanTo` on, as far as the memory reaches. It then writes all records up to there again as chunks, except
- * those that have a newer record or are expired tombstones.
+ * those that have a newer record, here or in a descendant, or are expired tombstones.
  */
 export class Pass {
   readonly #options: PassOptions;
   readonly #state: PassState;
   readonly #directory: ChunkDirectory;
   readonly #scanned: ScannedRecords;
+  readonly #secret: KeySecret;
+  /** The memory for the partition's own keys. Those of descendants get as much. */
+  readonly #memoryBytes: number;
   /** The log start offset when the pass was planned. A later trim only makes some of the work needless. */
   readonly #start: number;
   #keys: KeyMap | undefined;
@@ -69,17 +76,21 @@ export class Pass {
     this.#options = options;
     this.#state = partition.stateOf(PassState);
     this.#directory = partition.stateOf(ChunkDirectory);
-    this.#scanned = new ScannedRecords(records, new KeyHash(random), pause);
+    this.#secret = newKeySecret(random);
+    this.#memoryBytes = options.memoryBytes / (options.movedKeys === undefined ? 1 : 2);
+    this.#scanned = new ScannedRecords(records, new KeyHash(this.#secret), pause);
     this.#start = partition.logStartOffset();
   }
 
   /** @throws QuireError as `PassLog`; UNSUPPORTED if this broker lacks the compression of a batch */
   async run(): Promise<PassResult> {
-    const { log, partition, tombstonesTo } = this.#options;
+    const { log, partition, tombstonesTo, tombstoneRetentionMs, now, movedKeys } = this.#options;
     const nextOffset = await log.begin();
     const end = Math.min(nextOffset, partition.find(OpenTransactions)?.firstNeededOffset() ?? nextOffset);
     try {
       const cleanTo = await this.#noteKeys(Math.max(this.#start, this.#state.cleanTo), end);
+      await movedKeys?.read(cleanTo, this.#memoryBytes, this.#secret);
+      this.#isPartial ||= movedKeys?.isPartial === true;
       await this.#options.beforeRemoval?.(cleanTo);
       await this.#rewrite(Math.max(cleanTo, this.#directory.compactedTo));
       await log.write({
@@ -88,10 +99,12 @@ export class Pass {
         tombstonesTo,
         hasTombstones: this.#hasTombstones,
         isPartial: this.#isPartial,
+        passed: movedKeys && { offsets: movedKeys.passed(), retainedSinceMs: now.earliestMs - tombstoneRetentionMs },
       });
       return { cleanTo, removedRecords: this.#removedRecords, isPartial: this.#isPartial };
     } finally {
       this.#freeKeys();
+      movedKeys?.free();
     }
   }
 
@@ -102,13 +115,13 @@ export class Pass {
 
   /** Returns the offset before which all keys are noted. */
   async #noteKeys(from: number, to: number): Promise<number> {
-    const { memoryBytes, isOldEnough } = this.#options;
+    const { isOldEnough } = this.#options;
     this.#replaced = new ReplacedRecords(from, Math.max(from, to));
     for await (const fragments of this.#fragments(from, to)) {
       for (const fragment of fragments) {
         if (fragment.isHidden || endOfFragment(fragment) <= from) continue;
         if (!isOldEnough(fragment)) return Math.max(from, fragment.baseOffset);
-        this.#keys ??= new KeyMap(memoryBytes, fragment.baseOffset, {
+        this.#keys ??= new KeyMap(this.#memoryBytes, fragment.baseOffset, {
           min: fragment.recordCount,
           max: to - fragment.baseOffset,
         });
@@ -241,19 +254,22 @@ export class Pass {
 
   /** Sets `#fates`. Returns false for a malformed fragment, which stays as it is, because its keys are unknown. */
   async #judge(fragment: Fragment): Promise<boolean> {
-    const hashesKeys = !this.#replaced.covers(Math.max(this.#start, fragment.baseOffset), endOfFragment(fragment));
+    const moved = this.#options.movedKeys?.concerns(fragment) ? this.#options.movedKeys : undefined;
+    const hashesKeys =
+      moved !== undefined || !this.#replaced.covers(Math.max(this.#start, fragment.baseOffset), endOfFragment(fragment));
     if (!(await this.#scanned.scan(fragment, { hashesKeys }))) return false;
+    if (moved !== undefined) await moved.scan(this.#scanned, fragment);
     if (this.#fates.length < fragment.recordCount) this.#fates = new Uint8Array(this.#scanned.ends.length);
     await this.#inSlices(fragment, (first, end) => {
-      for (let at = first; at < end; at++) this.#fates[at] = this.#fateOf(fragment, at);
+      for (let at = first; at < end; at++) this.#fates[at] = this.#fateOf(fragment, at, moved);
     });
     return true;
   }
 
-  #fateOf({ baseOffset, isHidden }: Fragment, at: number): number {
+  #fateOf({ baseOffset, isHidden }: Fragment, at: number, moved: MovedKeys | undefined): number {
     const offset = baseOffset + at;
     if (offset < this.#start) return Fate.remove;
-    if (!isHidden && !this.#isObsolete(offset, at)) return Fate.keep;
+    if (!isHidden && !this.#isObsolete(offset, at) && !moved?.isReplaced(this.#scanned, at, offset)) return Fate.keep;
     if (this.#nextNeeded < offset)
       this.#nextNeeded = this.#options.partition.find(QueueState)?.nextNeeded(offset) ?? Number.POSITIVE_INFINITY;
     return this.#nextNeeded === offset ? Fate.hide : Fate.remove;

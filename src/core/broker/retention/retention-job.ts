@@ -9,6 +9,7 @@ import { hasRetention } from "../../../base/topics/cleanup.js";
 import type { ClusterView, TopicPartition, TopicSettings } from "../../cluster/view.js";
 import type { Replica } from "../../replica/replica-ports.js";
 import type { SegmentInfo } from "../../storage/log.js";
+import type { Relatives } from "../compaction/relatives.js";
 import { retainedParts } from "../compaction/retained-parts.js";
 import { DueReplicas, type DueReplicasOptions } from "../partition/due-replicas.js";
 import { findState } from "../partition/partition-state.js";
@@ -38,6 +39,7 @@ export interface RetentionJobOptions extends DueReplicasOptions {
   readonly completeSegment: (at: TopicPartition) => Promise<void>;
   /** Called in each period in which the metadata is current, so that compaction needs no timer of its own. */
   readonly compact?: () => Promise<void>;
+  readonly relatives?: Pick<Relatives, "passedTo">;
   /** Returns how urgently the disk needs space, from 0 to 1. */
   readonly debt: () => number;
   readonly lane: BackgroundLane;
@@ -149,7 +151,10 @@ export class RetentionJob {
       this.#due.add(replica);
     }
     if (this.#expiring.has(replica)) return void this.#due.add(replica);
-    const segments = isMetadataCurrent() ? expiredSegments(replica, settings, now) : [];
+    const expired = isMetadataCurrent() ? expiredSegments(replica, settings, now) : [];
+    // Without its successor here, an old value in an ancestor would count as the latest one.
+    const passedTo = settings.cleanup === "compact-delete" ? this.#options.relatives?.passedTo(replica) : undefined;
+    const segments = passedTo === undefined ? expired : expired.filter(({ endOffset }) => endOffset <= passedTo);
     if (segments.length > 0 || isHeadOverdue(retained, now)) return { ...retained, segments, now };
     this.#rest(retained, { now, expiredCount: 0 });
     return undefined;

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { systemRandom } from "../../../../src/base/system-ports.js";
-import { HASH_WORDS, KeyHash } from "../../../../src/core/broker/compaction/key-hash.js";
+import { HASH_WORDS, KeyHash, newKeySecret } from "../../../../src/core/broker/compaction/key-hash.js";
 import { KeyMap } from "../../../../src/core/broker/compaction/key-map.js";
 
 function hashOf(hash: KeyHash, key: Uint8Array): Int32Array {
@@ -12,7 +12,7 @@ function hashOf(hash: KeyHash, key: Uint8Array): Int32Array {
 
 test("the hash begins with the test vectors of HalfSipHash-2-4", () => {
   const secret = [0x03020100, 0x07060504];
-  const hash = new KeyHash({ below: () => secret.shift() ?? 0 });
+  const hash = new KeyHash(newKeySecret({ below: () => secret.shift() ?? 0 }));
   const vectors = [0, 1].map((length) =>
     Buffer.from(
       hashOf(
@@ -27,7 +27,7 @@ test("the hash begins with the test vectors of HalfSipHash-2-4", () => {
 });
 
 test("a full map finds the newest offset of each key, and no other key", () => {
-  const hash = new KeyHash(systemRandom);
+  const hash = new KeyHash(newKeySecret(systemRandom));
   const of = (key: number): Int32Array => hashOf(hash, Buffer.from(`${key}`.padEnd(key % 50, "\0")));
   const first = 2 ** 40;
   const offsetOf = (key: number): number => first + 1 + key * 400_000;

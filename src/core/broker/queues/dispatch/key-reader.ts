@@ -1,5 +1,5 @@
 import { DISTINCT_KEYS_LEVEL } from "../../../../base/feature-level.js";
-import { HASH_WORDS, KeyHash } from "../../compaction/key-hash.js";
+import { HASH_WORDS, KeyHash, newKeySecret } from "../../compaction/key-hash.js";
 import { readableOffset } from "../../readable-range.js";
 import { type JobBatch, type JobRecords, withRecord } from "../leader/job-batch.js";
 import type { LedQueuePartition } from "../leader/led-partition.js";
@@ -58,7 +58,7 @@ export class KeyReader {
     const bytes = records.slice(position, position);
     const cursor = services.records.cursor(bytes);
     cursor.next();
-    this.#hash ??= new KeyHash(services.random);
+    this.#hash ??= new KeyHash(newKeySecret(services.random));
     this.#hash.write(bytes, Math.max(0, cursor.keyStart), Math.max(0, cursor.keyEnd), this.#words, 0);
     return 1 + ((this.#words[0] as number) >>> 0) + ((this.#words[1] as number) >>> 12) * 2 ** 32;
   }

@@ -1,0 +1,152 @@
+import assert from "node:assert/strict";
+import { type TestContext, test } from "node:test";
+import type { TopicSettings } from "../../../../src/client/index.js";
+import { MovedKeys } from "../../../../src/core/broker/compaction/moved-keys.js";
+import { startTestCluster, type TestClusterOptions } from "../../../../src/testing/index.js";
+import { callUnary } from "../../../../src/wire/call.js";
+import { produceService, transactionService } from "../../../../src/wire/services.js";
+import { Scenario } from "../../../simulation/scenarios/scenario.js";
+import { keyOf, valuesIn } from "../../../support/keyed-values.js";
+import { grow } from "../../../support/growth.js";
+
+const HOUR_MS = 3_600_000;
+/** The partitions of these keys among 1, 2 and 4 are: 0 0 0, 0 1 1, 0 0 2, and 0 1 3. */
+const [STAYS, FIRST, SECOND, TWICE] = [keyOf(0, 4), keyOf(1, 4), keyOf(2, 4), keyOf(3, 4)];
+
+async function setUp(context: TestContext, settings: TopicSettings = {}, options: TestClusterOptions = {}) {
+  const cluster = await startTestCluster({ seed: 1, brokers: 1, ...options });
+  context.after(() => cluster.stop());
+  const quire = await cluster.connect();
+  const topic = quire.topic<string>("prices");
+  await topic.create({
+    partitions: 1,
+    replicas: 1,
+    settings: { cleanup: "compact", tombstoneRetentionMs: HOUR_MS, ...settings },
+  });
+  /** Lets a descendant compact, its ancestors follow, and the descendant learn of that. */
+  const compact = async (ms = 0): Promise<string[]> => {
+    await cluster.clock.advance(ms);
+    for (let round = 0; round < 5; round++) await cluster.clock.advance(4_000);
+    return await valuesIn(topic);
+  };
+  return { cluster, quire, topic, compact };
+}
+
+test("successors and tombstones replace old values across two fences, also when compaction begins afterwards", async (context) => {
+  const { topic, compact } = await setUp(context, { cleanup: "delete" });
+  const [untouched, deleted] = [keyOf(3, 4, "u"), keyOf(3, 4, "d")];
+  for (const key of [STAYS, FIRST, SECOND, TWICE, deleted]) await topic.send("a", { key });
+  await topic.send("untouched", { key: untouched });
+  await grow(topic, 2);
+  for (const key of [FIRST, SECOND, TWICE]) await topic.send("b", { key });
+  await grow(topic, 4);
+  for (const key of [SECOND, TWICE]) await topic.send("c", { key });
+  await topic.sendTombstone(deleted);
+  await topic.update({ settings: { cleanup: "compact" } });
+  assert.deepEqual(await compact(), ["a untouched", "b", "c", "c -"]);
+  assert.deepEqual(await compact(HOUR_MS), ["a untouched", "b", "c", "c"]);
+});
+
+test("aborted and open transactions of a child replace nothing", () =>
+  Scenario.run(
+    async (scenario, { process, topic: { name }, quire }) => {
+      const topic = quire.topic<string>(name);
+      await topic.send("a", { key: FIRST });
+      await grow(topic, 2);
+      const channel = scenario.network.portsOf(process).dial(scenario.brokers[0]?.address ?? "", {});
+      const begin = async (value: string) => {
+        const { producerId } = await callUnary(channel, transactionService.RegisterProducer, {});
+        const records = [{ key: Buffer.from(FIRST), value: Buffer.from(JSON.stringify(value)) }];
+        const request = { topic: name, partition: 1, records, producerId, transactional: true };
+        const participants = [(await callUnary(channel, produceService.Append, request)).participant];
+        return (commit: boolean) =>
+          callUnary(channel, transactionService.EndTransaction, { producerId, commit, participants });
+      };
+      await (await begin("aborted"))(false);
+      const end = await begin("b");
+      await scenario.sleep(2_000);
+      assert.deepEqual(await valuesIn(topic, [0]), ["a", ""]);
+      await end(true);
+      await scenario.sleep(2_000);
+      assert.deepEqual(await valuesIn(topic), ["", "b"]);
+    },
+    { settings: { cleanup: "compact" } },
+    { flags: { "retention-check-ms": "100ms" } },
+  ));
+
+test("a successor replaces nothing before it is older than the lag", async (context) => {
+  const { topic, compact } = await setUp(context, { compactionLagMs: HOUR_MS });
+  await topic.send("a", { key: FIRST });
+  await grow(topic, 2);
+  await compact(2 * HOUR_MS);
+  await topic.send("b", { key: FIRST });
+  assert.deepEqual(await compact(), ["a", "b"]);
+  assert.deepEqual(await compact(HOUR_MS), ["", "b"]);
+});
+
+test("a key that its producer has put into both partitions stays in both", async (context) => {
+  const { topic, compact } = await setUp(context);
+  await topic.send("stays", { key: STAYS });
+  await topic.send("before", { key: TWICE });
+  await grow(topic, 4);
+  await topic.send("other", { key: STAYS, partition: 1 });
+  await topic.send("other", { key: TWICE, partition: 1 });
+  await topic.send("after the fence", { key: SECOND, partition: 0 });
+  await topic.send("moved", { key: SECOND });
+  assert.deepEqual(await compact(), ["stays before after the fence", "other other", "moved", ""]);
+});
+
+test("a key that a plain addition has brought back keeps its latest record", async (context) => {
+  const { topic, compact } = await setUp(context, { cleanup: "delete" });
+  const key = keyOf(3, 6);
+  await topic.send("a", { key });
+  await grow(topic, 2);
+  await topic.send("b", { key });
+  await topic.update({ partitions: 3 });
+  await topic.send("c", { key, partition: 0 });
+  await grow(topic, 6);
+  await topic.update({ settings: { cleanup: "compact" } });
+  assert.equal((await compact())[0], "c");
+});
+
+for (const cleanup of ["compact", "compact-delete"] as const) {
+  test(`with ${cleanup}, a child keeps a tombstone while its parent is down`, async (context) => {
+    const settings = { cleanup, retentionMs: HOUR_MS, segmentAgeMs: HOUR_MS };
+    const { cluster, topic, compact } = await setUp(context, settings, { brokers: 3 });
+    await topic.send("a", { key: FIRST });
+    await grow(topic, 2);
+    const [parent = 0, child] = (await topic.partitions()).map(({ leader }) => leader);
+    assert.notEqual(parent, child);
+    await topic.sendTombstone(FIRST);
+    cluster.kill(parent);
+    for (let round = 0; round < 3; round++) await cluster.clock.advance(2 * HOUR_MS);
+    const kept: boolean[] = [];
+    for await (const { isTombstone } of topic.read({ partitions: [1], to: "latest" })) kept.push(isTombstone);
+    assert.deepEqual(kept, [true]);
+    cluster.restart(parent);
+    assert.deepEqual(await compact(), ["", cleanup === "compact" ? "-" : ""]);
+    assert.deepEqual(await compact(HOUR_MS), ["", ""]);
+  });
+}
+
+test("more successors than fit into the memory take several passes, and the last moved key ends the reading", async (context) => {
+  const { topic, compact } = await setUp(context);
+  const { read } = MovedKeys.prototype;
+  const reads = context.mock.method(
+    MovedKeys.prototype,
+    "read",
+    function (this: MovedKeys, ...[end, , secret]: Parameters<typeof read>) {
+      return read.call(this, end, 50, secret);
+    },
+  );
+  const keys = Array.from({ length: 10 }, (_, n) => keyOf(1, 2, `${n}-`));
+  await Promise.all(keys.map((key) => topic.send("a", { key })));
+  await grow(topic, 2);
+  await Promise.all(keys.map((key) => topic.send("b", { key })));
+  assert.equal((await compact())[0], "");
+  const count = reads.mock.callCount();
+  assert.ok(count >= 4);
+  await topic.send("c", { key: FIRST });
+  await compact();
+  assert.equal(reads.mock.callCount(), count);
+});
