@@ -8,6 +8,8 @@ import { QuireError } from "../../base/errors.js";
 import { backupLimits } from "../../base/limits.js";
 import { flowLimits } from "../../base/queues/flow-link.js";
 import { systemClock } from "../../base/system-ports.js";
+import { growthInProgress } from "../../base/topics/growth.js";
+import { pause } from "../../base/waiting.js";
 import type {
   BackupCalls,
   BackupPartition,
@@ -43,6 +45,8 @@ export interface Capture {
 /** The longest pause of each attempt. The first is short, because commits wait this long if the backup dies. */
 const PAUSES_MS = [2_000, 5_000, backupLimits.pauseMsMax, backupLimits.pauseMsMax];
 const CALLS_AT_ONCE = 32;
+const GROWTH_CHECK_MS = 100;
+const GROWTH_CHECKS_MAX = 300;
 const SLOW_FLOWS =
   `the capture took more than ${flowLimits.keptMsMin / 1_000} s, or brokers forgot finished flows sooner, ` +
   "so flows that advanced meanwhile may fail after a restore; back up again, or choose fewer topics";
@@ -66,7 +70,7 @@ export async function capture(
   isWanted: (topic: string) => boolean,
   details?: DetailsCapture,
 ): Promise<Capture> {
-  const list = async (): Promise<TopicDescription[]> => (await calls.topics()).filter(({ name }) => isWanted(name));
+  const list = async (): Promise<TopicDescription[]> => await settledTopics(calls, isWanted);
   // The rehearsal finds the leaders and wakes idle partitions. No commit must wait for that, or for a partition that is
   // unavailable.
   const rehearsed = await list();
@@ -103,6 +107,21 @@ export async function capture(
     `transactions were committed during ${PAUSES_MS.length} captures, because of ${causes}; ` +
       "try again, or choose fewer topics",
   );
+}
+
+/** Waits until no growth lacks a fence. A child could otherwise have records whose predecessors the backup lacks. */
+async function settledTopics(calls: BackupCalls, isWanted: (topic: string) => boolean): Promise<TopicDescription[]> {
+  for (let checks = 1; ; checks++) {
+    const topics = (await calls.topics()).filter(({ name }) => isWanted(name));
+    const growing = topics.find((topic) => growthInProgress(topic) !== undefined);
+    if (growing === undefined) return topics;
+    if (checks === GROWTH_CHECKS_MAX)
+      throw new QuireError(
+        "NOT_READY",
+        `topic ${growing.name} is still getting new partitions; try again when all its partitions have leaders`,
+      );
+    await pause(systemClock, GROWTH_CHECK_MS, new AbortController().signal);
+  }
 }
 
 const hasTransactions = (partitions: readonly CapturedPartition[]): boolean =>

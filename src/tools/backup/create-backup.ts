@@ -9,6 +9,7 @@ import type { BackupCalls, RawSchedule } from "../../client/backup/backup-calls.
 import type { Quire } from "../../client/index.js";
 import { leftOutOfBackup } from "../state-kinds/left-out.js";
 import type { WithStateKinds } from "../state-kinds/state-kind.js";
+import { descendantsFirst, forgetOutlived, markOvertaken } from "./across-fences.js";
 import { type BackupPart, type CapturedPart, type PartRun, partsOf } from "./backup-part.js";
 import { type Capture, capture } from "./capture.js";
 import { DetailsCapture } from "./capture-details.js";
@@ -141,6 +142,7 @@ class BackupRun implements PartRun {
   readonly #destination: Destination;
   readonly #options: BackupOptions;
   #offsets = { done: 0, total: 0 };
+  #hasCopied = false;
 
   constructor(quire: Quire, calls: BackupCalls, destination: Destination, options: BackupOptions) {
     this.quire = quire;
@@ -275,22 +277,26 @@ class BackupRun implements PartRun {
     );
     const copied = new Map<PartitionCopy, PartitionBackup>();
     await forEachLimited(copies.flat(), PARTITIONS_AT_ONCE, (copy) => copy.copyCarried());
-    await forEachLimited(
-      copies.flat(),
-      PARTITIONS_AT_ONCE,
-      async (copy) => void copied.set(copy, await copy.copyLog()),
+    // A later attempt must stay short, and its chains are recent anyway.
+    if (!this.#hasCopied) for (const topic of topics) forgetOutlived(this.chains, topic);
+    this.#hasCopied = true;
+    for (const group of descendantsFirst(topics, copies))
+      await forEachLimited(group, PARTITIONS_AT_ONCE, async (copy) => void copied.set(copy, await copy.copyLog()));
+    await forEachLimited(topics.entries(), CALLS_AT_ONCE, ([at, topic]) =>
+      markOvertaken(this.quire, topic, copies[at] ?? []),
     );
     return {
       topics: topics.map(
         (
           {
-            description: { name, topicId, replicas, writeQuorum, readQuorum, settings, createdMs },
+            description: { name, topicId, replicas, writeQuorum, readQuorum, settings, createdMs, growths },
             queues,
             partitions,
           },
           at,
         ) => ({
           ...{ name, topicId, replicas, writeQuorum, readQuorum, settings, createdMs, queues },
+          ...(growths && { growths }),
           partitions: (copies[at] ?? []).map((copy, n) => {
             const { kafkaGroups = [], details = [] } = partitions[n] ?? {};
             return { ...(copied.get(copy) as PartitionBackup), kafkaGroups, ...(details.length > 0 && { details }) };

@@ -24,6 +24,7 @@ const anyHidden = (chunks: readonly Chunk[]): boolean => chunks.some(({ hasHidde
 const hasStateOfLevel10 = ({ topics, access }: Manifest): boolean =>
   (access !== undefined && accessNeedsLevel10(access)) ||
   savedRoutes(topics).length > 0 ||
+  topics.some(({ growths }) => growths !== undefined) ||
   topics.flatMap(detailsFilesOf).some(({ hasPostponements }) => hasPostponements);
 
 /** The backups of one cluster in a store. */

@@ -28,7 +28,7 @@ const MQTT_FORMAT = 4;
 const JOBS_FORMAT = 5;
 /**
  * The format of a manifest with state of level 10. Release 0.3.0 would stop midway at postponed jobs, and drop authors,
- * queue types, auto-delete and former TTLs.
+ * growths, queue types, auto-delete and former TTLs.
  */
 const LEVEL_10_FORMAT = 6;
 const FORMATS = [FORMAT, HIDDEN_FORMAT, AMQP_FORMAT, MQTT_FORMAT, JOBS_FORMAT, LEVEL_10_FORMAT];

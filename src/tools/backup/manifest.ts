@@ -105,7 +105,7 @@ interface ServedQueueBackup {
 export interface TopicBackup
   extends Pick<
     TopicDescription,
-    "name" | "topicId" | "replicas" | "writeQuorum" | "readQuorum" | "settings" | "createdMs"
+    "name" | "topicId" | "replicas" | "writeQuorum" | "readQuorum" | "settings" | "createdMs" | "growths"
   > {
   readonly partitions: readonly PartitionBackup[];
   readonly queues: readonly QueueBackup[];

@@ -12,6 +12,7 @@ import type {
 } from "../../client/backup/backup-calls.js";
 import type { TopicDescription } from "../../client/index.js";
 import type { Store } from "../../core/object-store/store.js";
+import { forgetAncestors } from "./across-fences.js";
 import { ChunkWriter } from "./chunk-writer.js";
 import { type Chain, type Chains, type Chunk, chainName, chunkKey, type PartitionBackup } from "./manifest.js";
 import type { UnfinishedJobs } from "./unfinished-jobs.js";
@@ -51,13 +52,16 @@ export class PartitionCopy {
    * with its output.
    */
   lacksJobs = false;
+  /** The first offset that was read after compaction had reached it. */
+  firstCompactedRead = Number.POSITIVE_INFINITY;
+  /** The first offset of an open transaction, or else the end. */
+  readonly settledOffset: number;
   readonly #run: CopyRun;
   readonly #topic: TopicDescription;
   readonly #place: BackupPartition;
   readonly #captured: Captured;
   readonly #capturedMs: number;
   readonly #name: string;
-  readonly #settledOffset: number;
   #startOffset: number;
   readonly #withHidden: boolean;
 
@@ -68,7 +72,7 @@ export class PartitionCopy {
     this.#captured = captured;
     this.#capturedMs = capturedMs;
     this.#name = chainName(topic.topicId, partition);
-    this.#settledOffset = captured.open[0]?.from ?? captured.endOffset;
+    this.settledOffset = captured.open[0]?.from ?? captured.endOffset;
     this.#startOffset = captured.startOffset;
     this.#withHidden = run.calls.featureLevel >= WHOLE_COPIES_LEVEL;
   }
@@ -97,7 +101,7 @@ export class PartitionCopy {
     for (;;) {
       try {
         chain = await this.#extend(chain);
-        const tail = await this.#copy({ from: Math.max(this.#settledOffset, this.#startOffset), to: endOffset }, {});
+        const tail = await this.#copy({ from: Math.max(this.settledOffset, this.#startOffset), to: endOffset }, {});
         const carried = this.#run.carried.get(this.#name)?.chunks ?? [];
         return { startOffset: this.#startOffset, endOffset, carried, chain, tail, open, groups };
       } catch (thrown) {
@@ -139,7 +143,7 @@ export class PartitionCopy {
     const chain = usableChain(earlier, {
       topic: this.#topic,
       startOffset,
-      settledOffset: this.#settledOffset,
+      settledOffset: this.settledOffset,
       isStored,
     });
     return chain !== undefined && (await this.#hasSameHistory(chain)) ? chain : this.#newChain();
@@ -162,6 +166,7 @@ export class PartitionCopy {
     let isBegun = chain.chunks.length > 0;
     const onPage = ({ compactedOffset }: ExportedPage, offset: number): void => {
       if (!isBegun) chain = { ...chain, compactedOffset };
+      if (!isBegun && compactedOffset > 0) forgetAncestors(this.#run.chains, this.#topic, this.#place.partition);
       isBegun = true;
       if (!mayLackTombstone(chain, this.#topic, { offset, compactedOffset, nowMs: systemClock.wallMs() })) return;
       this.#run.chains.delete(this.#name);
@@ -176,11 +181,11 @@ export class PartitionCopy {
       chain = { ...chain, chunks: [...chain.chunks, chunk], to: chunk.to };
       this.#run.chains.set(this.#name, chain);
     };
-    await this.#copy({ from: chain.to, to: this.#settledOffset }, { onPage, onChunk });
+    await this.#copy({ from: chain.to, to: this.settledOffset }, { onPage, onChunk });
     const fullBytes = chain.fullBytes || sumOf(chain.chunks, ({ bytes }) => bytes);
     chain = {
       ...chain,
-      to: Math.max(chain.to, this.#settledOffset),
+      to: Math.max(chain.to, this.settledOffset),
       sinceMs: this.#capturedMs,
       version: this.#topic.version,
       fullBytes,
@@ -210,7 +215,8 @@ export class PartitionCopy {
       });
       onPage?.(page, offset);
       // A record after the capture may have replaced one before it, whose key would be missing.
-      if (page.replacingOffset > this.#settledOffset) this.outdatedBy = "compaction";
+      if (page.replacingOffset > this.settledOffset) this.outdatedBy = "compaction";
+      if (offset < page.compactedOffset) this.firstCompactedRead = Math.min(this.firstCompactedRead, offset);
       if (carried || offset < page.compactedOffset)
         this.lacksJobs ||= gapsOf(page, offset).some((gap) => this.#captured.unfinished.hasAnyIn(gap));
       writer.add(page.batches);

@@ -31,6 +31,7 @@ import { type AttachedPlan, planAttached, refuseAttached, unattachedWarnings } f
 import { type AuthorsPlan, planAuthors, savedRoutes } from "./plan-authors.js";
 import { accessNeedsLevel10 } from "./restore-access.js";
 import type { PartitionPoint, PointChunk, RestorePoint, TopicPoint } from "./restore-point.js";
+import { fenceWarnings, restoreSteps } from "./restore-steps.js";
 import { shareGroupsOf } from "./share-groups-of.js";
 import { levelWarnings, topicAtLevel } from "./topic-at-level.js";
 import { withCompanions } from "./with-companions.js";
@@ -170,6 +171,7 @@ export async function planRestore(
   const warnings = [
     ...ofStore,
     ...cutFlowWarnings(sources),
+    ...topics.flatMap(({ name, source }) => fenceWarnings(existing.get(name), source)),
     ...untieredWarnings(topics),
     ...levelWarnings(choices.groups ? saved : saved.map(withoutGroups), featureLevel),
   ];
@@ -338,7 +340,8 @@ async function inspect(
   // Its clients would mix new messages with the restored ones, and its limits would apply to half of them.
   if (!isBegun && found.amqpQueue !== undefined)
     refuse(`belongs to the AMQP queue ${found.amqpQueue.name} in ${found.amqpQueue.vhost}`);
-  if (found.partitions !== source.partitions.length)
+  const isStep = !attached && restoreSteps(source).some(({ partitions }) => partitions === found.partitions);
+  if (found.partitions !== source.partitions.length && !isStep)
     refuse(`has ${found.partitions} partitions instead of ${source.partitions.length}`);
   return { action: isBegun ? "continue" : "fill", ends, milestones };
 }

@@ -1,6 +1,7 @@
 /** Chooses the state that a restore brings back: that of one backup, or that at a time between two. */
 
 import type { Range } from "../../base/records/copied-batch.js";
+import { fencesWithin } from "../../base/topics/growth-steps.js";
 import type { StoredBatch } from "../../client/backup/chunk-codec.js";
 import type { Destination } from "./destination.js";
 import {
@@ -155,10 +156,12 @@ function topicAt(
   later: TopicBackup,
   partitions: readonly PartitionPoint[],
 ): TopicPoint {
+  const grown = fencesWithin(later, partitions);
   if (before === undefined)
-    return { ...later, partitions, queues: later.queues.map((queue) => ({ ...queue, jobs: [] })) };
+    return { ...later, ...grown, partitions, queues: later.queues.map((queue) => ({ ...queue, jobs: [] })) };
   const hasGrown = partitions.slice(before.partitions.length).some(({ endOffset }) => endOffset > 0);
-  return { ...before, partitions: hasGrown ? partitions : partitions.slice(0, before.partitions.length) };
+  if (hasGrown) return { ...before, ...grown, partitions };
+  return { ...before, partitions: partitions.slice(0, before.partitions.length) };
 }
 
 /**

@@ -8,9 +8,10 @@ import { QuireError } from "../../base/errors.js";
 import { WHOLE_COPIES_LEVEL } from "../../base/feature-level.js";
 import type { RenameTopic } from "../../base/queues/flow-link.js";
 import { QUEUE_NUMBERS } from "../../base/queues/queue-settings.js";
+import type { GrowthStep } from "../../base/topics/growth-steps.js";
 import type { BackupCalls, RawQueue, RawSchedule } from "../../client/backup/backup-calls.js";
 import type { CopyWriter } from "../../client/copy/copy-writer.js";
-import type { Quire } from "../../client/index.js";
+import type { Quire, TopicDescription } from "../../client/index.js";
 import type { RestoreStage } from "./backup-part.js";
 import type { Destination } from "./destination.js";
 import { forEachLimited } from "./for-each-limited.js";
@@ -23,6 +24,7 @@ import { restorableJobs } from "./restorable-jobs.js";
 import { restoreAccess, restoreAccessOfAuthors } from "./restore-access.js";
 import { type RestoreRun, restorePartition } from "./restore-partition.js";
 import { consumerGroupsOf, type PlannedTopic, type RestorePlan } from "./restore-plan.js";
+import { restoreSteps } from "./restore-steps.js";
 
 export interface RestoreOptions {
   readonly signal: AbortSignal;
@@ -68,10 +70,14 @@ export async function runRestore(
       begunTopics += 1;
       advance(0);
     });
-    const partitions = stage.flatMap((topic) => topic.planned.source.partitions.map((_, at) => [topic, at] as const));
-    await forEachLimited(partitions, PARTITIONS_AT_ONCE, ([topic, at]) =>
-      topic.fill({ destination, point: plan.point, signal, advance, dropsHidden: !isWhole }, at),
-    );
+    for (let rest = stage; rest.length > 0; ) {
+      const partitions = rest.flatMap((topic) => topic.added.map((at) => [topic, at] as const));
+      await forEachLimited(partitions, PARTITIONS_AT_ONCE, ([topic, at]) =>
+        topic.fill({ destination, point: plan.point, signal, advance, dropsHidden: !isWhole }, at),
+      );
+      rest = rest.filter(({ mustGrow }) => mustGrow);
+      await forEachLimited(rest, CALLS_AT_ONCE, (topic) => topic.grow(signal));
+    }
   }
   await forEachLimited(topics, PARTITIONS_AT_ONCE, (topic) => topic.addDetails({ destination, signal }));
   for (const topic of topics) await topic.setOffsets(signal);
@@ -120,6 +126,10 @@ interface TopicPlan extends RestorePlan {
 
 class TopicRestore {
   readonly planned: PlannedTopic;
+  /** The partitions of the latest step, which are to be filled before the next one. */
+  added: readonly number[] = [];
+  readonly #steps: GrowthStep[];
+  #created: Pick<TopicDescription, "topicId" | "partitions"> = { topicId: "", partitions: 0 };
   readonly #quire: Quire;
   readonly #calls: BackupCalls;
   readonly #plan: TopicPlan;
@@ -132,6 +142,12 @@ class TopicRestore {
     this.#quire = quire;
     this.#calls = calls;
     this.#plan = plan;
+    const { attached, source } = planned;
+    this.#steps = attached === undefined ? restoreSteps(source) : [{ partitions: source.partitions.length }];
+  }
+
+  get mustGrow(): boolean {
+    return this.#steps.length > 0;
   }
 
   /** Reads chunks, so it runs for fewer topics at once than `begin`. */
@@ -149,8 +165,38 @@ class TopicRestore {
   async begin(signal: AbortSignal): Promise<void> {
     const { name, source, action, options, attached, milestones } = this.planned;
     const topic = this.#quire.topic(name);
-    const { topicId } = await (action === "create" ? topic.create({ ...options, signal }) : topic.describe({ signal }));
-    await forEachLimited(source.partitions.entries(), CALLS_AT_ONCE, async ([partition, { endOffset }]) => {
+    const { partitions } = this.#steps.shift() as GrowthStep;
+    this.#created = await (action === "create"
+      ? topic.create({ ...options, partitions, signal })
+      : topic.describe({ signal }));
+    const hasRecords = await this.#open(partitions, signal);
+    await this.#addKafkaConfigs();
+    for (const queue of hasRecords || milestones.includes(Milestone.attachedJobs) ? [] : await this.#queuesToSetUp())
+      await this.#restoreJobs(await this.#calls.configureQueue(this.#pausedQueue(queue)), queue);
+    // An attached topic may get no records that would show this progress.
+    if (attached !== undefined && source.queues.length > 0)
+      await addMilestone(this.#quire, [this.planned], Milestone.attachedJobs, signal);
+  }
+
+  /** Adds the partitions of the next step, with their finished jobs. All earlier partitions must be filled. */
+  async grow(signal: AbortSignal): Promise<void> {
+    const { name } = this.planned;
+    const step = this.#steps.shift() as GrowthStep;
+    if (step.partitions > this.#created.partitions) await this.#quire.topic(name).update({ ...step, signal });
+    if ((await this.#open(step.partitions, signal)) || this.#queues.length === 0) return;
+    for (const { id, topic, group } of await this.#calls.queues()) {
+      const queue = topic === name ? this.#queues.find((each) => each.group === group) : undefined;
+      if (queue !== undefined) await this.#restoreJobs(id, queue);
+    }
+  }
+
+  /** Adds the writers of the partitions below `count`. Returns whether an earlier run has written to one of them. */
+  async #open(count: number, signal: AbortSignal): Promise<boolean> {
+    const { name, source, attached } = this.planned;
+    const { topicId } = this.#created;
+    const added = [...source.partitions.entries()].slice(this.#writers.length, count);
+    this.added = added.map(([partition]) => partition);
+    await forEachLimited(added, CALLS_AT_ONCE, async ([partition, { endOffset }]) => {
       this.#writers[partition] = await this.#quire
         .copier()
         .writer({ topic: name, topicId, partition }, [this.planned.origin], { signal })
@@ -166,23 +212,19 @@ class TopicRestore {
           return undefined;
         });
     });
-    await this.#addKafkaConfigs();
-    const hasRecords = this.#writers.some(
-      (writer, at) => writer === undefined || writer.endOffset > (attached?.partitions[at]?.endOffset ?? 0),
+    return this.added.some(
+      (at) => (this.#writers[at]?.endOffset ?? Number.POSITIVE_INFINITY) > (attached?.partitions[at]?.endOffset ?? 0),
     );
-    for (const queue of hasRecords || milestones.includes(Milestone.attachedJobs) ? [] : await this.#queuesToSetUp()) {
-      const id = await this.#calls.configureQueue(this.#pausedQueue(queue));
-      await forEachLimited(source.partitions.keys(), CALLS_AT_ONCE, async (partition) => {
-        const pages = queue.jobs[partition] ?? [];
-        // Even an empty page waits until the group has begun in the partition. Only then does it keep the records that
-        // `fill` lets expire.
-        for (const page of pages.length > 0 ? pages : [NO_JOBS])
-          await this.#calls.restoreJobs({ id, topic: name }, partition, page);
-      });
-    }
-    // An attached topic may get no records that would show this progress.
-    if (attached !== undefined && source.queues.length > 0)
-      await addMilestone(this.#quire, [this.planned], Milestone.attachedJobs, signal);
+  }
+
+  #restoreJobs(id: number, { jobs }: QueueBackup): Promise<void> {
+    return forEachLimited(this.added, CALLS_AT_ONCE, async (partition) => {
+      const pages = jobs[partition] ?? [];
+      // Even an empty page waits until the group has begun in the partition. Only then does it keep the records that
+      // `fill` lets expire.
+      for (const page of pages.length > 0 ? pages : [NO_JOBS])
+        await this.#calls.restoreJobs({ id, topic: this.planned.name }, partition, page);
+    });
   }
 
   async fill(run: RestoreRun, at: number): Promise<void> {
@@ -307,10 +349,10 @@ class TopicRestore {
     await this.#calls.setKafkaConfigs(name, { ...source.kafkaConfigs, ...(await this.#calls.kafkaConfigs(name)) });
   }
 
-  /** A topic that is empty in the backup stays empty, so only its groups show how far an earlier run has come. */
+  /** Partitions that are empty in the backup stay empty, so only the groups show how far an earlier run has come. */
   async #queuesToSetUp(): Promise<readonly QueueBackup[]> {
     const { name: topic, source, action } = this.planned;
-    if (action !== "continue" || source.partitions.some(({ endOffset }) => endOffset > 0)) return this.#queues;
+    if (action !== "continue" || this.added.some((at) => source.partitions[at]?.endOffset !== 0)) return this.#queues;
     const existing = await this.#quire.queues({ topic });
     return this.#queues.filter(({ group }) => !existing.some((queue) => queue.group === group));
   }

@@ -1,4 +1,4 @@
-import { EXACT_COPIES_LEVEL, KAFKA_CONFIGS_LEVEL } from "../../base/feature-level.js";
+import { EXACT_COPIES_LEVEL, GROWTH_LEVEL, KAFKA_CONFIGS_LEVEL } from "../../base/feature-level.js";
 import { namedThings } from "../../base/text/named-things.js";
 import { detailsFilesOf } from "./manifest.js";
 import type { TopicPoint } from "./restore-point.js";
@@ -6,8 +6,9 @@ import type { TopicPoint } from "./restore-point.js";
 /** Leaves out the state that an older cluster cannot store, and without which no record or job is lost. */
 export function topicAtLevel(topic: TopicPoint, featureLevel: number): TopicPoint {
   if (featureLevel >= EXACT_COPIES_LEVEL) return topic;
+  const { growths: _, ...others } = topic;
   return {
-    ...topic,
+    ...others,
     kafkaConfigs: featureLevel < KAFKA_CONFIGS_LEVEL ? undefined : topic.kafkaConfigs,
     partitions: topic.partitions.map(({ details = [], ...rest }) => ({
       ...rest,
@@ -29,6 +30,7 @@ export function levelWarnings(topics: readonly TopicPoint[], featureLevel: numbe
     ...lacking(EXACT_COPIES_LEVEL, "the due times and attempts of postponed jobs", (topic) =>
       detailsFilesOf(topic).some((file) => file.hasPostponements),
     ),
+    ...lacking(GROWTH_LEVEL, "the fences that keep the order of keys", ({ growths }) => growths !== undefined),
     ...lacking(EXACT_COPIES_LEVEL, "the metadata of Kafka offsets", hasMetadata),
     ...lacking(
       KAFKA_CONFIGS_LEVEL,

@@ -16,7 +16,7 @@ export const topics: StateKind = {
   title: "topics",
   storedIn: { modules: ["fence"], fields: ["topics"] },
   backup: {
-    copied: "with their settings and Kafka configurations",
+    copied: "with their settings, fences and Kafka configurations",
     kept: ({ plan }) =>
       namedThings(
         plan.topics.flatMap(({ name, action }) => (action === "fill" ? name : [])),
@@ -24,7 +24,9 @@ export const topics: StateKind = {
         "the settings of",
       ),
   },
-  mirror: { copied: "also added partitions, changed settings and Kafka configurations, but no deletions" },
+  mirror: {
+    copied: "also added partitions with their fences, changed settings and Kafka configurations, but no deletions",
+  },
   definition: {
     copied: "without those that AMQP queues and outboxes create",
     file: { position: 10, sections: [topicsSection] },
