@@ -66,9 +66,11 @@ export class Mirror {
     this.#shares = new ShareMirror(this.context);
   }
 
-  /** Whether chosen topics still lack their copies or their groups. The lag does not cover these. */
+  /** Whether chosen topics still lack their copies, partitions or groups. The lag does not cover these. */
   get isPreparing(): boolean {
-    return this.#hasNewTopics || this.#postponed.size > 0;
+    return (
+      this.#hasNewTopics || this.#postponed.size > 0 || [...this.topics.values()].some((each) => each.lacksPartitions)
+    );
   }
 
   get groupCount(): number {
@@ -166,8 +168,13 @@ export class Mirror {
       mirror.isRunning && (mirror.partitions[partition]?.writer.endOffset ?? 0) < end;
     const isWorking = ({ mirror, partition }: Goal): boolean =>
       partition < mirror.partitions.length && !findings.has(`${mirror.source.name}/${partition}`);
-    while (!signal.aborted && goals.some((goal) => isMissed(goal) && isWorking(goal)))
+    const mayGrow = ({ hasSteps, source: { name }, partitions }: TopicMirror): boolean =>
+      hasSteps && !findings.has(name) && partitions.every((_, partition) => !findings.has(`${name}/${partition}`));
+    while (!signal.aborted && (running.some(mayGrow) || goals.some((goal) => isMissed(goal) && isWorking(goal)))) {
       await pause(clock, CAUGHT_UP_CHECK_MS, signal);
+      for (const mirror of running.filter(mayGrow))
+        await attempt(this.context, mirror.source.name, () => mirror.addPartitions());
+    }
     // The problem of a partition may pass before the command ends, and the copy would then seem complete.
     for (const { mirror, partition, end } of goals.filter(isMissed)) {
       findings.problem(

@@ -1,5 +1,6 @@
 /** Creates the copy of a topic, and keeps its partitions and settings like those of the source. */
-import { APPEND_TIME_LEVEL } from "../../base/feature-level.js";
+import { APPEND_TIME_LEVEL, GROWTH_LEVEL } from "../../base/feature-level.js";
+import { type GrowthStep, growthSteps } from "../../base/topics/growth-steps.js";
 import { isTieringRefused, withActiveTiering, withoutTiering } from "../../base/topics/tiering.js";
 import type { Topic, TopicDescription, TopicSettings } from "../../client/index.js";
 import { at, hasReason, type MirrorContext } from "./mirror-context.js";
@@ -17,6 +18,15 @@ export function settingsAtLevel(
 ): TopicSettings {
   const { timestampType: _type, recordBytesMax: _bytes, ...known } = settings;
   return featureLevel < APPEND_TIME_LEVEL ? known : settings;
+}
+
+/** Returns the steps in which the copy gets its partitions. An older target gets them at once, without fences. */
+export async function stepsOfCopy(
+  { target }: MirrorContext,
+  source: SourceTopic,
+): Promise<[GrowthStep, ...GrowthStep[]]> {
+  const keepsFences = source.growths !== undefined && (await target.backupCalls()).featureLevel >= GROWTH_LEVEL;
+  return growthSteps(keepsFences ? source : { partitions: source.partitions });
 }
 
 /** Creates the copy. It is tiered like the source if the target has a store. */
@@ -40,11 +50,13 @@ export async function createCopy(
  * brokers for them.
  */
 async function createReplicated(
-  { findings, target }: MirrorContext,
+  context: MirrorContext,
   source: SourceTopic,
   copy: Topic<unknown>,
 ): Promise<TopicDescription> {
-  const { partitions, settings, replicas, writeQuorum, readQuorum } = source;
+  const { findings, target } = context;
+  const [{ partitions }] = await stepsOfCopy(context, source);
+  const { settings, replicas, writeQuorum, readQuorum } = source;
   const options = { partitions, settings: settingsAtLevel(settings, await target.backupCalls()), ifNotExists: true };
   const quorums = writeQuorum === undefined || readQuorum === undefined ? {} : { writeQuorum, readQuorum };
   try {

@@ -1,15 +1,19 @@
 import { QuireError } from "../../base/errors.js";
-import { KAFKA_CONFIGS_LEVEL } from "../../base/feature-level.js";
+import { GROWTH_LEVEL, KAFKA_CONFIGS_LEVEL } from "../../base/feature-level.js";
+import { type GrowthStep, lacksFences, WITHOUT_FENCES } from "../../base/topics/growth-steps.js";
 import { isTieringRefused, withoutTiering } from "../../base/topics/tiering.js";
 import type { TopicDescription } from "../../client/index.js";
 import { DetailsMirror } from "./details-mirror.js";
 import { at, hasReason, type MirrorContext } from "./mirror-context.js";
 import type { SourceTopic } from "./mirror-source.js";
 import { PartitionMirror } from "./partition-mirror.js";
-import { changedSettings, NOT_TIERED, settingsAtLevel } from "./target-topic.js";
+import { changedSettings, NOT_TIERED, settingsAtLevel, stepsOfCopy } from "./target-topic.js";
 
 /** The number of partitions that are opened at the same time. */
 const OPENED_AT_ONCE = 32;
+const NO_FENCES =
+  `the copy has new partitions without their fences, ${WITHOUT_FENCES}; ` +
+  `to keep them, the target needs feature level ${GROWTH_LEVEL}, and must get the copy and its partitions from the mirror`;
 
 /** Copies one topic into one other. If either is deleted and created again, a new object takes over. */
 export class TopicMirror {
@@ -22,6 +26,9 @@ export class TopicMirror {
   readonly #origins: readonly string[];
   readonly #stop = new AbortController();
   #halted: QuireError | undefined;
+  /** The steps that the copy still lacks. */
+  #steps: readonly GrowthStep[] = [];
+  #sourcePartitions = 0;
 
   /** The version of the source whose Kafka configurations are copied. */
   #configsVersion: number | undefined;
@@ -42,6 +49,16 @@ export class TopicMirror {
     return !this.#stop.signal.aborted;
   }
 
+  /** Whether the source has partitions that are not being copied yet. */
+  get lacksPartitions(): boolean {
+    return this.isRunning && this.partitions.length < this.#sourcePartitions;
+  }
+
+  /** Whether `addPartitions` has steps left. */
+  get hasSteps(): boolean {
+    return this.isRunning && this.#steps.length > 0;
+  }
+
   /**
    * Begins to copy the partitions that are not copied yet, and updates the copy. It is changed only after its
    * partitions have shown that it is one.
@@ -55,15 +72,36 @@ export class TopicMirror {
           "so keys would change their partitions; delete it in the target, or use --prefix",
       );
     }
-    const { target, followsSettings } = this.#context;
+    const { findings, followsSettings } = this.#context;
     await this.#open(Math.min(source.partitions, copy.partitions));
-    if (source.partitions > copy.partitions)
-      await at("target", target.topic(copy.name).update({ partitions: source.partitions }));
-    await this.#open(source.partitions);
+    this.#sourcePartitions = source.partitions;
+    this.#steps = (await stepsOfCopy(this.#context, source)).filter(({ partitions }) => partitions > copy.partitions);
+    const next = this.#steps[0];
+    // A step that cannot set fences counts as taken, because `--once` has no later round.
+    const partitions =
+      next === undefined || next.fences?.length === copy.partitions ? copy.partitions : next.partitions;
+    if (lacksFences({ ...copy, partitions }, source)) findings.notice(source.name, NO_FENCES);
+    await this.addPartitions();
     if (followsSettings) await this.#followSettings(source, copy);
     if (followsSettings || isNew) await this.#followKafkaConfigs(source);
     // A partition may have found another writer meanwhile.
     if (this.#halted !== undefined) throw this.#halted;
+  }
+
+  /**
+   * Takes the steps whose parents are copied up to their fences. The source may be lost at any moment, and the groups of
+   * the target would then wait for ever for a fence beyond the end of its parent.
+   */
+  async addPartitions(): Promise<void> {
+    for (let [step] = this.#steps; step !== undefined && this.isRunning; [step] = this.#steps) {
+      const { partitions, fences = [] } = step;
+      if (fences.some((fence, parent) => (this.partitions[parent]?.writer.endOffset ?? 0) < fence)) return;
+      // Someone may have added a part of the children to the copy.
+      const change = fences.length === this.partitions.length ? step : { partitions };
+      await at("target", this.#context.target.topic(this.copy.name).update(change));
+      await this.#open(partitions);
+      this.#steps = this.#steps.slice(1);
+    }
   }
 
   async #followSettings(source: SourceTopic, copy: TopicDescription): Promise<void> {

@@ -1,0 +1,116 @@
+import assert from "node:assert/strict";
+import { type TestContext, test } from "node:test";
+import { stateKinds } from "../../../src/installed/state-kinds.js";
+import { Findings } from "../../../src/tools/mirror/findings.js";
+import { Mirror } from "../../../src/tools/mirror/mirror.js";
+import { quireSource } from "../../../src/tools/mirror/quire-source.js";
+import { topicChoice } from "../../../src/tools/mirror/topic-choice.js";
+import { FakeClock } from "../../support/fake-clock.js";
+import { valuesIn } from "../../support/keyed-values.js";
+import { FENCES, KEY, type Side, side } from "../backup/grown-scene.js";
+
+/** @param lostAt the partition whose records the source never delivers */
+function mirrorOf(context: TestContext, from: Side, to: Side, lostAt?: number) {
+  const [lines, clock] = [[] as string[], new FakeClock()];
+  const source = quireSource({ source: from.quire, target: to.quire, stateKinds });
+  const mirror = new Mirror({
+    source: {
+      ...source,
+      read: (at, offset, options) =>
+        at.partition === lostAt && options.bytesMax !== 0 ? new Promise(() => {}) : source.read(at, offset, options),
+    },
+    target: to.quire,
+    choice: topicChoice({ topics: ["orders"], exclude: [], groups: ["*"], prefix: "" }),
+    followsSettings: true,
+    clock,
+    findings: new Findings((line) => lines.push(line)),
+  });
+  context.after(() => mirror.stop());
+  const settle = async (): Promise<void> => {
+    for (const { cluster } of [from, to, from, to]) await cluster.clock.advance(0);
+  };
+  return {
+    mirror,
+    async rounds(count = 3): Promise<void> {
+      for (let round = 0; round < count; round++) await mirror.followTopics().then(settle);
+      await mirror.followGroups();
+    },
+    /** Like `quire mirror --once`. Returns all messages. */
+    async once(): Promise<string> {
+      await mirror.followTopics(true);
+      await mirror.followQueues();
+      let isDone = false;
+      const done = mirror.untilCaughtUp(new AbortController().signal).finally(() => (isDone = true));
+      while (!isDone) await settle().then(() => clock.advance(50));
+      await done;
+      await mirror.followGroups();
+      mirror.stop();
+      return lines.join("\n");
+    },
+  };
+}
+
+async function setUp(context: TestContext) {
+  const [source, target] = [await side(context, 1), await side(context, 2)];
+  await source.create();
+  return { source, target };
+}
+
+test("a running mirror follows two growths, and a group continues in order", async (context) => {
+  const { source, target } = await setUp(context);
+  const { mirror, rounds } = mirrorOf(context, source, target);
+  let seen: string | undefined;
+  await source.growTwice(async () => {
+    seen ??= await source.consumed();
+    await rounds();
+  });
+  await rounds();
+  assert.deepEqual([await target.fences(), mirror.isPreparing], [FENCES, false]);
+  assert.deepEqual([seen, await target.consumed()], ["1 2", "3 4 5 6"]);
+});
+
+test("one run copies the growths that happened while the mirror was stopped, and so does the way back", async (context) => {
+  const { source, target } = await setUp(context);
+  assert.equal(await mirrorOf(context, source, target).once(), "");
+  await source.growTwice();
+  assert.equal(await mirrorOf(context, source, target).once(), "");
+  await target.send("7");
+  await source.topic.delete();
+  assert.equal(await mirrorOf(context, target, source).once(), "");
+  assert.deepEqual([await source.fences(), await source.consumed()], [FENCES, "1 2 3 4 5 6 7"]);
+});
+
+for (const [lostAt, partitions, expected] of [
+  [0, 1, "new"],
+  [1, 2, "1 2 new"],
+  [3, 4, "1 2 3 4 new"],
+] as const) {
+  test(`if the source is lost before partition ${lostAt} is copied, the target's group neither hangs nor reorders`, async (context) => {
+    const { source, target } = await setUp(context);
+    await source.growTwice();
+    const { mirror, rounds } = mirrorOf(context, source, target, lostAt);
+    await rounds();
+    assert.equal(mirror.isPreparing, partitions < 4);
+    mirror.stop();
+    await target.send("new");
+    assert.deepEqual([(await target.topic.describe()).partitions, await target.consumed()], [partitions, expected]);
+  });
+}
+
+test("the copy of a compacted topic compacts across its fences", async (context) => {
+  const { source, target } = await setUp(context);
+  await source.growTwice();
+  await source.topic.sendTombstone(KEY);
+  await mirrorOf(context, source, target).once();
+  await target.topic.update({ settings: { cleanup: "compact" } });
+  for (let round = 0; round < 5; round++) await target.cluster.clock.advance(4_000);
+  assert.deepEqual(await valuesIn(target.topic), ["", "", "", "-"]);
+});
+
+test("a target below the level of growths gets the records, and the mirror says what it lacks", async (context) => {
+  const { source, target } = await setUp(context);
+  await source.growTwice();
+  Object.defineProperty(target.calls, "featureLevel", { value: 9 });
+  assert.match(await mirrorOf(context, source, target).once(), /new partitions without their fences.*level 10/);
+  assert.deepEqual(await valuesIn(target.topic), ["1 2", "3 4", "", "5 6"]);
+});
