@@ -5,7 +5,10 @@ export const HASH_WORDS = 3;
 
 export type KeySecret = readonly [number, number];
 
-export const newKeySecret = (random: Pick<Random, "below">): KeySecret => [random.below(2 ** 32), random.below(2 ** 32)];
+export const newKeySecret = (random: Pick<Random, "below">): KeySecret => [
+  random.below(2 ** 32),
+  random.below(2 ** 32),
+];
 
 /**
  * Hashes keys with HalfSipHash-2-4 (Aumasson and Bernstein), whose 32-bit arithmetic is fast in JavaScript. The first

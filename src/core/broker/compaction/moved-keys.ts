@@ -87,7 +87,8 @@ export class MovedKeys {
     const { partition, growths, descendants } = this.#options;
     const hash = this.#hashes[at] as number;
     const hasMoved = growths.some(
-      ({ from, to, fences }) => hash % from === partition && hash % to !== partition && offset < (fences[partition] ?? 0),
+      ({ from, to, fences }) =>
+        hash % from === partition && hash % to !== partition && offset < (fences[partition] ?? 0),
     );
     if (!hasMoved || types[at] === RecordType.keyless) return false;
     // A plain addition may have brought the key back. Its later records here are newer than those of the descendant.

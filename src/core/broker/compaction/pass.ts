@@ -256,7 +256,8 @@ export class Pass {
   async #judge(fragment: Fragment): Promise<boolean> {
     const moved = this.#options.movedKeys?.concerns(fragment) ? this.#options.movedKeys : undefined;
     const hashesKeys =
-      moved !== undefined || !this.#replaced.covers(Math.max(this.#start, fragment.baseOffset), endOfFragment(fragment));
+      moved !== undefined ||
+      !this.#replaced.covers(Math.max(this.#start, fragment.baseOffset), endOfFragment(fragment));
     if (!(await this.#scanned.scan(fragment, { hashesKeys }))) return false;
     if (moved !== undefined) await moved.scan(this.#scanned, fragment);
     if (this.#fates.length < fragment.recordCount) this.#fates = new Uint8Array(this.#scanned.ends.length);

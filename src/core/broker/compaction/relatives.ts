@@ -8,7 +8,7 @@ import type { CopyTarget } from "../copies/copies-port.js";
 import { findState } from "../partition/partition-state.js";
 import type { ServedPartitions } from "../partition/served-partitions.js";
 import { type Descendant, MovedKeys } from "./moved-keys.js";
-import { ALL_PASSED, PassState, type Passing } from "./pass-state.js";
+import { ALL_PASSED, type Passing, PassState } from "./pass-state.js";
 import { type KeyReading, readSuccessors, type SuccessorPage, type SuccessorQuery } from "./successors.js";
 
 export interface ProgressRequest extends CopyTarget {

@@ -55,7 +55,7 @@ async function attach(
     await leader.propose({ kind: "delete-topic", name: replaces.name, topicId, ifReadOnly: true });
   const attached = {
     seeds: { attempt, count: staged.length },
-    fields: { createdMs, version, ...(isReadOnly && { isReadOnly }) },
+    fields: { createdMs, version, ...(isReadOnly && { isReadOnly }), ...(topic.growths && { growths: topic.growths }) },
   };
   await leader.propose({ kind: "create-topic", topicId, createdMs, spec, placements, attached });
   logger.info({ topic: name, topicId, partitions, isReadOnly }, "topic attached");

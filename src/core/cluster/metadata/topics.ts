@@ -45,7 +45,7 @@ export interface CreateTopic {
   /** Present for a topic that begins from the object store. From feature level 9 on. */
   readonly attached?: {
     readonly seeds: StagedSeeds;
-    readonly fields: Pick<TopicInfo, "createdMs" | "version" | "isReadOnly">;
+    readonly fields: Pick<TopicInfo, "createdMs" | "version" | "isReadOnly" | "growths">;
   };
 }
 

@@ -1,8 +1,16 @@
 import { Slots, withSlot } from "../../../../base/algorithms/slots.js";
 import { QuireError } from "../../../../base/errors.js";
+import { GROWTH_LEVEL } from "../../../../base/feature-level.js";
 import { StoreFailures } from "../../../../base/store-failures.js";
+import { fencesWithin, WITHOUT_FENCES } from "../../../../base/topics/growth-steps.js";
 import { majority } from "../../../../base/topics/quorum-settings.js";
-import type { AttachRequest, AttachResult, StoreAdmin, StoreContents } from "../../../../base/topics/stored-topics.js";
+import type {
+  AttachedPartition,
+  AttachRequest,
+  AttachResult,
+  StoreAdmin,
+  StoreContents,
+} from "../../../../base/topics/stored-topics.js";
 import type { Manifest } from "../objects/manifest.js";
 import { partitionFolder } from "../objects/object-names.js";
 import type { Claimant } from "../owner/claimant.js";
@@ -84,7 +92,7 @@ async function attach(services: OwnerServices, claimant: Claimant, request: Atta
   );
   // The plan of a takeover fails like the takeover itself.
   if (wasPresent && !readOnly && isContinued) await refuseOutdatedTopics(services);
-  const stored = newestTopic(topicId, [...found.values()]);
+  const { growths, ...stored } = newestTopic(topicId, [...found.values()]);
   const seeded = Array.from({ length: stored.partitions }, (_, partition) => {
     const former = present?.assignments[partition];
     return seedOf(partition, found.get(partition) ?? NOT_FOUND, view, former && view.leader(former.replicaSetId)?.term);
@@ -114,14 +122,38 @@ async function attach(services: OwnerServices, claimant: Claimant, request: Atta
     Math.max(stored.version, present?.version ?? 0) + 1,
     { tiered: false, ...stored.settings, ...request.retention },
   ];
-  const topic = { ...stored, ...quorums, name, version, settings, ...(readOnly && { isReadOnly: true as const }) };
+  const grown = view.featureLevel < GROWTH_LEVEL ? undefined : fencesWithin({ growths }, partitions);
+  const topic = {
+    ...stored,
+    ...grown,
+    ...quorums,
+    name,
+    version,
+    settings,
+    ...(readOnly && { isReadOnly: true as const }),
+  };
   const warned = await readEach(partitions, async (extent) => {
     const manifest = found.get(extent.partition)?.intact?.manifest;
     const expiry = readOnly || manifest === undefined ? "" : await expiryWarning(services, topic, manifest, extent);
-    return { ...extent, warning: [extent.warning, expiry].filter(Boolean).join("; ") };
+    return {
+      ...extent,
+      warning: [extent.warning, expiry, fenceWarning(growths, extent, view)].filter(Boolean).join("; "),
+    };
   });
   await metadata.attach({ topic, seeds: seeded.map(({ seed }) => seed), replaces: present, validateOnly });
   return { name, replicas, wasPresent, replacesReadOnly: present !== undefined, partitions: warned };
+}
+
+function fenceWarning(
+  growths: Manifest["topic"]["growths"],
+  { partition, endOffset }: AttachedPartition,
+  { featureLevel }: { readonly featureLevel: number },
+): string {
+  const fence = growths?.findLast(({ from }) => partition < from)?.fences[partition];
+  if (fence === undefined) return "";
+  if (featureLevel < GROWTH_LEVEL)
+    return `its fence needs feature level ${GROWTH_LEVEL} and is left out, ${WITHOUT_FENCES}`;
+  return (fence ?? 0) > endOffset ? `it ends before its fence at offset ${fence}, so moved keys may lack records` : "";
 }
 
 function checkWritable(isOwned: boolean, claimant: Claimant): void {
