@@ -1,5 +1,5 @@
 import { QuireError } from "../../../base/errors.js";
-import { KAFKA_CONFIGS_LEVEL } from "../../../base/feature-level.js";
+import { GROWTH_LEVEL, KAFKA_CONFIGS_LEVEL } from "../../../base/feature-level.js";
 import { ifGiven } from "../../../base/if-given.js";
 import { limits } from "../../../base/limits.js";
 import { checkTopicName } from "../../../base/names.js";
@@ -67,6 +67,9 @@ const shape = record(
   { name: text("The name of the topic.") },
   {
     partitions: count("The number of partitions, which can only grow.", { min: 1, max: limits.partitionsPerTopic }),
+    keepOrder: flag(
+      "Whether added partitions keep the order of each key. Their number must then grow by a whole factor.",
+    ),
     replicas: count("N: the copies of each partition.", REPLICAS),
     writeQuorum: count("W: the replicas that have a record on disk before it is acknowledged.", REPLICAS),
     readQuorum: count("R: the replicas that take part in an election.", REPLICAS),
@@ -103,7 +106,9 @@ export const topics: Section<Entry, Found> = {
     name === SCHEMAS_TOPIC || OUTBOX_TOPIC.test(name) || isCompanion(name) || amqpQueue !== undefined,
   keeps: ({ name }) => [topicLabel(`${name}.replies`)],
   compare: ({ wanted, found }) =>
-    differencesOf(shape, { wanted: withImplied(wanted, found), found: { ...UNSET, kafkaConfigs: {}, ...found } }),
+    differencesOf(shape, { wanted: withImplied(wanted, found), found: { ...UNSET, kafkaConfigs: {}, ...found } })
+      // It says how to add partitions, and is no state of the topic.
+      .filter(({ setting }) => setting !== "keepOrder"),
   set(comparison, cluster) {
     const { name, kafkaConfigs = {} } = comparison.wanted;
     const action = setTopic(comparison, cluster);
@@ -141,7 +146,12 @@ function setTopic({ wanted, found, differences }: Comparison<Entry, Found>, clus
     // Without the settings that the broker would otherwise derive, it could overrule the file.
     const sent = ["name", "writeQuorum", "readQuorum", "tiered", ...differences.map(({ setting }) => setting)];
     const change = Object.entries(withImplied(wanted, found)).filter(([name]) => sent.includes(name));
-    return update(found, optionsOf(Object.fromEntries(change) as Entry), cluster);
+    const keepOrder = wanted.keepOrder === true && (wanted.partitions ?? 0) > found.partitions;
+    return update(
+      found,
+      { ...optionsOf(Object.fromEntries(change) as Entry), ...(keepOrder && { keepOrder }) },
+      cluster,
+    );
   }
   const topic = cluster.quire.topic(wanted.name);
   // Older feature levels refuse `recordBytesMax`, even its default of 0.
@@ -166,6 +176,7 @@ function foundOf(topic: TopicDescription): Found {
     tiered: false,
     recordBytesMax: 0,
     timestampType: "create",
+    ...(topic.growths && { keepOrder: true }),
     ...localLimits,
     ...topic.settings,
   };
@@ -185,6 +196,7 @@ function withImplied(wanted: Entry, found: Found): Entry {
 const optionsOf = ({
   name: _name,
   kafkaConfigs: _configs,
+  keepOrder: _keepOrder,
   partitions,
   replicas,
   writeQuorum,
@@ -202,13 +214,23 @@ function update(before: TopicDescription, change: UpdateTopicOptions, cluster: C
   const { name, partitions, replicas, writeQuorum, readQuorum, settings } = { ...before, ...change };
   if (partitions < before.partitions)
     refuseSetting("partitions", `is ${partitions}, but partitions cannot be removed; write ${before.partitions}`);
+  if (change.keepOrder && cluster.featureLevel < GROWTH_LEVEL)
+    refuseSetting("keepOrder", `needs feature level ${GROWTH_LEVEL}; remove it, or upgrade the cluster`);
+  if (change.keepOrder && partitions % before.partitions !== 0) {
+    const next = Math.ceil(partitions / before.partitions) * before.partitions;
+    refuseSetting(
+      "partitions",
+      `is ${partitions}, but keepOrder needs a multiple of ${before.partitions}; write ${next}`,
+    );
+  }
   checkQuorum({ n: replicas, w: writeQuorum, r: readQuorum });
   checkOwnedTopicChange(before.amqpQueue, before, change);
   checkSchemasChange(before, change.settings);
   const losses = newRemovals(before, settings);
-  if (partitions > before.partitions)
+  if (partitions > before.partitions && !change.keepOrder)
     losses.push(
-      "Keys go to other partitions, so their records may be read out of order. Partitions cannot be removed.",
+      "Keys go to other partitions, so their records may be read out of order (keepOrder: true prevents that). " +
+        "Partitions cannot be removed.",
     );
   if (replicas < before.replicas) losses.push("This deletes replicas, so the topic survives fewer failures.");
   if (writeQuorum < before.writeQuorum) losses.push("Acknowledged records are on fewer disks.");
