@@ -18,6 +18,7 @@ import {
   offsetField,
   partitionNumber,
   positionField,
+  rackField,
   refuseField,
   topicName,
 } from "./validate.js";
@@ -62,6 +63,7 @@ function parseFetch(request: FetchRequest, featureLevel: number): LocalFetchRequ
     uncommitted: request.uncommitted,
     kafkaCompressions: request.kafkaCompressions,
     filter: filterField(request.filter, "filter", featureLevel),
+    rack: rackField(request.rack, "rack"),
   };
 }
 

@@ -202,8 +202,10 @@ export class GrpcRemoteBroker implements RemoteBroker {
     uncommitted,
     kafkaCompressions = ALL_KAFKA_COMPRESSIONS,
     filter,
+    rack,
   }: FetchRequest): Promise<FetchedRecords> {
     const request = {
+      ...(rack !== undefined && { rack }),
       topic,
       partition,
       offset: from,

@@ -2,7 +2,7 @@ import { unreachable } from "../base/assert.js";
 import { maySee } from "../base/call-context.js";
 import { topicSubscription } from "../base/connections/subscription-log.js";
 import { QuireError, toQuireError } from "../base/errors.js";
-import type { Offset } from "../base/ids.js";
+import type { NodeId, Offset, Term } from "../base/ids.js";
 import { KIB, limits, MIB } from "../base/limits.js";
 import { endOffsetOf } from "../base/records/frame.js";
 import type { FetchResult, Position, ReadTarget } from "../core/broker/data-plane-port.js";
@@ -17,12 +17,12 @@ import type {
   SubscribeResponse,
 } from "../wire/messages/messages.js";
 import { toStatus } from "../wire/status.js";
-import { type Edge, leaderAfter, leaderOf, partRefused, selfAsLeader } from "./edge.js";
+import { type Edge, leaderAfter, leaderMessage, leaderOf, partRefused } from "./edge.js";
 import { stepRefusal } from "./security/authorize-step.js";
 import { toSubscribe } from "./security/needs.js";
 import { StreamFilters } from "./stream-filters.js";
 import { Subscription, type SubscriptionHost } from "./subscription.js";
-import { integer, partitionNumber, positionField, refuseField, topicName } from "./validate.js";
+import { integer, partitionNumber, positionField, rackField, refuseField, topicName } from "./validate.js";
 
 /**
  * The memory for messages that wait for slow clients, divided among all Subscribe streams of this broker. The streams
@@ -111,8 +111,8 @@ export class SubscribeStream implements BidiHandler<SubscribeRequest>, Subscript
     this.#turns = [];
   }
 
-  started(subscription: Subscription, offset: Offset, term: number): void {
-    const leader = selfAsLeader(this.#edge.view, term, subscription.at);
+  started(subscription: Subscription, offset: Offset, term: Term, nodeId: NodeId = this.#edge.view.self): void {
+    const leader = leaderMessage(this.#edge.view, { nodeId, term }, subscription.at);
     const started = { subscriptionId: subscription.id, offset, leader, topicId: leader.topicId };
     this.#control({
       step: "started",
@@ -401,6 +401,7 @@ function parseAdd(
         uncommitted,
         kafkaCompressions,
         filter,
+        rack: rackField(add.rack, "add.rack"),
       },
       start: positionField(position, "add.position"),
       bytesMax: integer(maxBytes, "add.max_bytes", 0, Number.MAX_SAFE_INTEGER),

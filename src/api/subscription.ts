@@ -1,12 +1,15 @@
 import { type QuireError, toQuireError } from "../base/errors.js";
-import type { Offset } from "../base/ids.js";
+import type { NodeId, Offset, Term } from "../base/ids.js";
 import type { DataPlane, PartitionReader, Position, ReadTarget } from "../core/broker/data-plane-port.js";
 
 /** The stream to which a subscription belongs. */
 export interface SubscriptionHost {
   readonly dataPlane: Pick<DataPlane, "listOffset" | "reader">;
-  /** Called when the offset of the requested position is known. The batches from this offset on follow. */
-  started(subscription: Subscription, offset: Offset, term: number): void;
+  /**
+   * Called when the offset of the requested position is known. The batches from this offset on follow. A follower names
+   * its `leader`.
+   */
+  started(subscription: Subscription, offset: Offset, term: Term, leader?: NodeId): void;
   /** Called when the subscription may have records to read. */
   runnable(subscription: Subscription): void;
   ended(subscription: Subscription, error: QuireError | undefined): void;
@@ -66,7 +69,7 @@ export class Subscription {
     return this.#step(async () => {
       const { dataPlane } = this.#host;
       if (position.kind === "timestamp") this.#search ??= new AbortController();
-      const { offset, term } = await dataPlane.listOffset(this.at, position, this.#search?.signal);
+      const { offset, term, leader } = await dataPlane.listOffset(this.at, position, this.#search?.signal);
       await this.#reading;
       if (this.#ended) return;
       if (this.#reader === undefined) {
@@ -74,7 +77,7 @@ export class Subscription {
         this.#reader.onReady(() => this.#host.runnable(this));
       } else this.#reader.seek(offset);
       this.isCaughtUpKnown = false;
-      this.#host.started(this, offset, term);
+      this.#host.started(this, offset, term, leader);
     });
   }
 

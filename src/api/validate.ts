@@ -155,3 +155,10 @@ export function filterField(
 /** Returns undefined for a batch whose partition was not chosen by keys. */
 export const routedByField = (value: number): number | undefined =>
   value ? integer(value, "routed_by", 1, limits.partitionsPerTopic) : undefined;
+
+/** Returns undefined for a client without a rack. */
+export function rackField(rack: string | undefined, field: string): string | undefined {
+  if (rack !== undefined && rack.length > limits.rackLength)
+    refuseField(field, `has ${rack.length} characters`, `use at most ${limits.rackLength}`);
+  return rack || undefined;
+}

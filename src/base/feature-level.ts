@@ -226,6 +226,9 @@ export const FETCHED_JOBS_LEVEL = 10;
  */
 export const WHOLE_FLOWS_LEVEL = 10;
 
+/** Followers serve the readers in their racks, and exchange `hasReaders` and `isLagging` with their leaders. */
+export const FOLLOWER_READS_LEVEL = 10;
+
 /** A broker can be asked for the sources of its load. */
 export const LOAD_LEVEL = 10;
 

@@ -75,6 +75,7 @@ export const limits = {
    */
   tunnelWindowBytes: 256 * KIB,
   topicNameLength: 249,
+  rackLength: 255,
   headersPerRecord: 100,
   partitionsPerTopic: 10_000,
   /**

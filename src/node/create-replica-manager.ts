@@ -1,4 +1,5 @@
 import { METADATA_REPLICA_SET } from "../base/ids.js";
+import { RackBytes } from "../base/metrics/rack-bytes.js";
 import type { LocalTiers } from "../core/broker/tiers/local-tiers.js";
 import { historyWithoutStore } from "../core/broker/tiers/read/without-store.js";
 import type { LocalView } from "../core/cluster/local-view.js";
@@ -41,6 +42,7 @@ export function createReplicaManager(context: BrokerContext, parts: ReplicaManag
   const { self, disk, logger, metrics, config, ports } = context;
   const { metadata, network, observer } = parts;
   const { tickMs, ticks } = coreTimingOf(config.timing);
+  const replicated = new RackBytes(metrics, "replication");
   const options: ReplicaManagerOptions = {
     self: self.nodeId,
     store: disk.folder.store,
@@ -52,6 +54,7 @@ export function createReplicaManager(context: BrokerContext, parts: ReplicaManag
     logger: logger.child({ part: "replica" }),
     metrics,
     takesRecords: (bytes) => disk.space.takes(bytes),
+    onRecords: (from, bytes) => replicated.add(bytes, config.rack, parts.view.broker(from)?.rack),
     featureLevel: () => metadata.state.sections.featureLevel.level,
     fillPace: new FillPace(
       ports.clock,

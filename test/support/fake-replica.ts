@@ -45,6 +45,7 @@ export class FakeReplica implements Replica {
   leader: LeaderHint | null = null;
   serving = true;
   current = true;
+  isInStep = false;
   commitsAtOnce = true;
   failure: Error | undefined;
   logStartOffset = offset(0);
@@ -63,6 +64,8 @@ export class FakeReplica implements Replica {
     this.replicaSetId = id;
     this.machine = machine;
   }
+
+  noteReader(): void {}
 
   get producers(): ProducerTable {
     return this.machine.stateOf(ProducerTable);

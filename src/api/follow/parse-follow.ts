@@ -8,6 +8,7 @@ import {
   offsetField,
   partitionNumber,
   positionField,
+  rackField,
   refuseField,
   topicName,
 } from "../validate.js";
@@ -38,6 +39,7 @@ export function parseFollow(request: FollowRequest, featureLevel: number): Topic
     from: resumes(request) ? { kind: "earliest" } : start,
     uncommitted: request.uncommitted,
     filter: filterField(request.filter, "filter", featureLevel),
+    rack: rackField(request.rack, "rack"),
   };
 }
 

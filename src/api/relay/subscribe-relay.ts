@@ -61,7 +61,7 @@ class RelayStream {
   }
 
   add(
-    { at: { topic, partition, uncommitted }, from, creditBytes }: PartitionReadRequest,
+    { at: { topic, partition, uncommitted, rack }, from, creditBytes }: PartitionReadRequest,
     events: PartitionReadEvents,
   ): PartitionRead {
     const subscriptionId = ++this.#lastId;
@@ -75,6 +75,7 @@ class RelayStream {
         uncommitted,
         position: positionMessage(from),
         grantedBytes: creditBytes,
+        ...(rack !== undefined && { rack }),
       },
     });
     return {
@@ -87,9 +88,10 @@ class RelayStream {
 
   #receive(message: SubscribeResponse): void {
     if (message.step === "batches") this.#reads.get(message.batches.subscriptionId)?.batches(readOf(message.batches));
-    else if (message.step === "started")
-      this.#reads.get(message.started.subscriptionId)?.started(offset(message.started.offset), message.started.topicId);
-    else if (message.step === "end") {
+    else if (message.step === "started") {
+      const { subscriptionId, offset: start, topicId, leader } = message.started;
+      this.#reads.get(subscriptionId)?.started(offset(start), topicId, leader?.term);
+    } else if (message.step === "end") {
       const { subscriptionId, error, leader } = message.end;
       const events = this.#reads.get(subscriptionId);
       this.#reads.delete(subscriptionId);

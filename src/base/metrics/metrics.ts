@@ -115,6 +115,14 @@ export const coreMetrics = {
       "Time from the acceptance of a batch by its leader until the batch " +
       "is read for a consumer that had read all earlier records.",
   },
+  quire_rack_bytes_total: {
+    type: "counter",
+    unit: "bytes",
+    labels: ["traffic", "rack"],
+    help:
+      "Size of the records that this broker has read for consumers as a leader or follower, or has received from " +
+      "leaders. `rack` is `same` or `other`, or `unknown` if either side has no rack.",
+  },
   quire_requests_refused_total: {
     type: "counter",
     labels: ["reason"],

@@ -30,10 +30,11 @@ export interface ChosenCluster extends ProfileSettings {
   /** Whether QUIRE_USER names a user for whom there is no other credential than a password. */
   readonly needsPassword?: boolean;
   readonly clientId?: string | undefined;
+  readonly rack?: string | undefined;
 }
 
 /** Plain data, which the benchmark can pass to its workers. */
-export type ClusterOptions = Pick<ConnectOptions, "brokers" | "direct" | keyof SecurityOptions>;
+export type ClusterOptions = Pick<ConnectOptions, "brokers" | "direct" | "rack" | keyof SecurityOptions>;
 
 /**
  * @throws QuireError INVALID_SETTING for an empty text, which is usually an unset shell variable: the default may be
@@ -102,6 +103,7 @@ export function chooseCluster(flags: ClusterFlags, environment: NodeJS.ProcessEn
     jwt,
     needsPassword: user !== stored.user && (token ?? jwt ?? certFile) === undefined,
     clientId: variable("QUIRE_CLIENT_ID"),
+    ...(variable("QUIRE_RACK") !== undefined && { rack: variable("QUIRE_RACK") }),
   };
 }
 
@@ -117,6 +119,7 @@ export function clusterOptions(cluster: ChosenCluster): ClusterOptions {
   return {
     brokers,
     ...(cluster.direct === false && { direct: false }),
+    ...(cluster.rack !== undefined && { rack: cluster.rack }),
     tls: tls === true && { caFile, certFile, keyFile, serverName },
     user: password === undefined ? undefined : user,
     password,

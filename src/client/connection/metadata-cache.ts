@@ -1,3 +1,4 @@
+import { FOLLOWER_READS_LEVEL } from "../../base/feature-level.js";
 import type { Clock } from "../../base/ports.js";
 import { type Growth, mergeGrowths } from "../../base/topics/growth.js";
 import type {
@@ -61,9 +62,13 @@ export class MetadataCache {
   /** The unconfirmed topics that the latest snapshot has lacked. */
   readonly #missing = new Set<string>();
   readonly #clock: Clock;
+  readonly #rack: string | undefined;
+  /** The node ids of the replicas of each partition, by topic. Only a client with a rack keeps them. */
+  readonly #replicas = new Map<string, readonly (readonly number[])[]>();
 
-  constructor(clock: Clock) {
+  constructor(clock: Clock, rack?: string) {
     this.#clock = clock;
+    this.#rack = rack;
   }
 
   /**
@@ -123,6 +128,7 @@ export class MetadataCache {
     this.#unconfirmed.delete(name);
     this.#missing.delete(name);
     this.#topics.delete(name);
+    this.#replicas.delete(name);
   }
 
   /**
@@ -157,6 +163,16 @@ export class MetadataCache {
       : { nodeId: route.nodeId, term: route.term, address };
   }
 
+  /** Returns the address of a connected follower in this client's rack, unless the leader is in that rack too. */
+  nearFollower(topic: string, partition: number): string | undefined {
+    const leader = this.#topics.get(topic)?.partitions[partition];
+    const isNear = (nodeId: number): boolean => this.#brokers.get(nodeId)?.rack === this.#rack;
+    if (this.featureLevel < FOLLOWER_READS_LEVEL || leader === undefined || isNear(leader.nodeId)) return undefined;
+    const replicas = this.#replicas.get(topic)?.[partition];
+    const near = replicas?.find((nodeId) => isNear(nodeId) && this.#brokers.get(nodeId)?.alive);
+    return near === undefined ? undefined : this.address(near);
+  }
+
   address(nodeId: number): string | undefined {
     return this.#brokers.get(nodeId)?.address;
   }
@@ -184,6 +200,11 @@ export class MetadataCache {
       (_, partition) => before[partition] ?? { nodeId: 0, term: 0 },
     );
     applyLeaders(partitions, topic.partitions);
+    if (this.#rack !== undefined)
+      this.#replicas.set(
+        topic.name,
+        topic.partitions.map(({ replicaNodeIds }) => replicaNodeIds),
+      );
     const { name, topicId, batchBytesMax, recordBytesMax } = topic;
     const growths = mergeGrowths(
       known?.topicId === topicId ? known.growths : undefined,

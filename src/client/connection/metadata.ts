@@ -59,7 +59,7 @@ export class Metadata {
     this.#ports = ports;
     this.#connections = connections;
     this.#closing = closing;
-    this.cache = new MetadataCache(ports.clock);
+    this.cache = new MetadataCache(ports.clock, options.rack);
     const addresses = (): readonly string[] => this.addresses();
     this.calls = new Calls(options, ports, connections, addresses, closing);
     this.#watcher = new MetadataWatcher({

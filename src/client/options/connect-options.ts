@@ -120,6 +120,12 @@ export interface ConnectOptions extends Partial<NumberOptions>, SecurityOptions 
    */
   readonly direct?: boolean;
   /**
+   * The rack or zone of this client, as in the brokers' setting `rack`. Readers, tables and consumers then read from a
+   * replica in this rack, and from the leader while none can serve them. Has no effect below feature level 10. Default:
+   * none.
+   */
+  readonly rack?: string | undefined;
+  /**
    * Determines when a broker acknowledges records.
    * - `quorum` (default): when W replicas (the topic's `writeQuorum`) have them on disk.
    * - `leader`: when the leader has them on disk. They are lost if the leader is lost before it has replicated them.
@@ -171,6 +177,7 @@ export type ClientOptions = Required<Omit<ConnectOptions, "signal" | keyof Secur
 const CONNECT_NAMES = [
   "brokers",
   "direct",
+  "rack",
   "acks",
   "compression",
   "idempotence",
@@ -202,6 +209,7 @@ export function resolveOptions(given: ConnectOptions): ClientOptions {
     transactionBatchBytes: given.transactionBatchBytes ?? given.batchBytes ?? transactionBatchBytes,
     brokers: seeds.brokers,
     direct: given.direct ?? true,
+    rack: given.rack === "" ? undefined : given.rack,
     ...resolveSecurity(seeds.tls ? { ...given, tls: true } : given),
     acks: given.acks ?? "quorum",
     compression: given.compression ?? "none",
@@ -222,6 +230,8 @@ export function resolveOptions(given: ConnectOptions): ClientOptions {
   }
   if (typeof resolved.direct !== "boolean")
     refuse("direct", `direct is ${JSON.stringify(resolved.direct)}; use true or false`);
+  if (resolved.rack !== undefined && (typeof resolved.rack !== "string" || resolved.rack.length > limits.rackLength))
+    refuse("rack", `rack is ${JSON.stringify(resolved.rack)}; use a name of at most ${limits.rackLength} characters`);
   if (typeof resolved.tracing !== "boolean")
     refuse("tracing", `tracing is ${JSON.stringify(resolved.tracing)}; use true or false`);
   if (resolved.onThrottle !== undefined && typeof resolved.onThrottle !== "function")

@@ -18,6 +18,7 @@ import { type Metadata, topicReplaced } from "../connection/metadata.js";
 import type { ClientOptions } from "../options/connect-options.js";
 import type { ClientPorts } from "../shared/client-ports.js";
 import { ConditionTimer } from "../shared/condition-timer.js";
+import { NearFollower } from "./near-follower.js";
 import type { ReadOptions } from "./read-options.js";
 import type { SubscribeConnection } from "./subscribe-connection.js";
 import { atOffset, earliest, latest } from "./topic-position.js";
@@ -57,6 +58,8 @@ export interface PartitionSubscriptionParts {
   readonly hasRoom: () => boolean;
   /** Returns the number of bytes after which a new subscription of the partition ends, or undefined for no limit. */
   readonly bytesMaxOf?: ((partition: number) => number | undefined) | undefined;
+  /** Returns whether a client with a rack must still read a partition from its leader. */
+  readonly needsLeader?: ((partition: number) => boolean) | undefined;
   readonly onBatch: (batch: FetchedBatch) => void;
   /** Whether the newest batch of a partition, which is a gap, still waits for the program. */
   readonly isWaiting: (gap: FetchedBatch) => boolean;
@@ -78,7 +81,8 @@ export interface PartitionSubscriptionParts {
 
 /**
  * Keeps a partition subscribed at its leader. Subscribes again at the next offset after a stream breaks or the leader
- * changes.
+ * changes. A client with a rack prefers a follower in that rack. Only the leader looks up positions, and only its errors
+ * count.
  */
 export class PartitionSubscription {
   readonly partition: number;
@@ -112,6 +116,10 @@ export class PartitionSubscription {
   #consecutiveBatches = 0;
   /** The newest batch, if it has no records. */
   #gap: FetchedBatch | undefined;
+  /** Undefined for a client without a rack. */
+  readonly #near: NearFollower | undefined;
+  /** Where the last subscription was made. A `lookup` asks the leader only for the offset of the position. */
+  #source: "leader" | "follower" | "lookup" = "leader";
 
   constructor(partition: number, position: PositionMessage, end: number, parts: PartitionSubscriptionParts) {
     this.partition = partition;
@@ -120,6 +128,7 @@ export class PartitionSubscription {
     this.#next = position.position === "offset" ? position.offset : 0;
     this.#end = end;
     this.#isDone = this.#next >= end;
+    this.#near = parts.options.rack === undefined ? undefined : new NearFollower(parts, partition);
   }
 
   /** Whether all records before the end offset were received or `close` was called. */
@@ -133,11 +142,21 @@ export class PartitionSubscription {
   }
 
   /**
-   * Subscribes at the current leader if this is necessary and possible. Returns the monotonic time in milliseconds at
+   * Subscribes at the right broker if this is necessary and possible. Returns the monotonic time in milliseconds at
    * which to call this method again, or infinity if no call is needed before the next event.
    */
   subscribe(nowMs: number): number {
     if (this.#isDone || this.#isPaused) return Number.POSITIVE_INFINITY;
+    if (this.#near === undefined) return this.#subscribe(nowMs, undefined);
+    const follower = this.#near.find(nowMs);
+    if (this.#connection !== undefined && this.#source === "follower" && this.#connection !== follower)
+      this.#unsubscribe();
+    // The leader serves until the follower's stream is open.
+    else if (this.#connection !== undefined && this.#source === "leader" && follower?.isOpen === true) this.#askToEnd();
+    return Math.min(this.#near.recheckMs, this.#subscribe(nowMs, follower));
+  }
+
+  #subscribe(nowMs: number, follower: SubscribeConnection<PartitionSubscription> | undefined): number {
     const { topic, metadata, connectionTo, hasRoom, bytesMaxOf, uncommitted, filter } = this.#parts;
     const leader = metadata.cache.leader(topic, this.partition);
     if (
@@ -155,7 +174,9 @@ export class PartitionSubscription {
     }
     if (this.#resumeMs > nowMs) return this.#resumeMs;
     if (leader === undefined) return Number.POSITIVE_INFINITY;
-    const connection = connectionTo(leader.address);
+    const source = follower === undefined ? "leader" : this.#position.position === "offset" ? "follower" : "lookup";
+    const connection = follower !== undefined && source === "follower" ? follower : connectionTo(leader.address);
+    this.#source = source;
     // Opens no stream while too many bytes wait for the program. On each new stream, the broker may send
     // `readAheadBytes`, so the number of waiting bytes would otherwise grow with every stream that breaks.
     if (!connection.isOpen) return hasRoom() ? connection.open(nowMs) : Number.POSITIVE_INFINITY;
@@ -164,7 +185,12 @@ export class PartitionSubscription {
     this.#term = leader.term;
     const bytesMax = bytesMaxOf?.(this.partition);
     this.#bytesLeft = bytesMax ?? Number.POSITIVE_INFINITY;
-    const add = { topic, partition: this.partition, position: this.#position, uncommitted, maxBytes: bytesMax ?? 0 };
+    const rack = this.#near?.rack;
+    const add = {
+      ...{ topic, partition: this.partition, position: this.#position, uncommitted, maxBytes: bytesMax ?? 0 },
+      ...(rack !== undefined && { rack }),
+      ...(source === "lookup" && { grantedBytes: 0 }),
+    };
     this.#subscriptionId = connection.subscribe(this, filter === undefined ? add : { ...add, filter });
     return Number.POSITIVE_INFINITY;
   }
@@ -230,12 +256,21 @@ export class PartitionSubscription {
       this.#position = atOffset(to);
       if (to >= this.#end) this.close();
     }
+    if (hasNews && this.#source === "follower") this.#near?.pause.delivered();
     if (this.#bytesLeft <= 0) this.#askToEnd();
     return hasNews;
   }
 
   onStarted({ offset, leader, topicId, isFiltered }: SubscribeStarted): void {
-    const { topic, filter, onSkip, onStart, onDone, onFailure } = this.#parts;
+    const { topic, filter, metadata, onSkip, onStart, onDone, onChange, onFailure } = this.#parts;
+    if (this.#source === "follower") {
+      // A follower that is behind may have a former topic of this name, or follow a leader that was replaced.
+      const isSameTopic = topicId === (this.#topicId || metadata.cache.topic(topic)?.topicId);
+      if (!isSameTopic || (leader?.term ?? 0) < this.#term) return this.#leaveFollower();
+    } else if (this.#source === "lookup") {
+      this.#unsubscribe();
+      onChange();
+    }
     if (filter !== undefined && isFiltered !== true) {
       this.close();
       return onFailure(filterIgnored(`the leader of ${topic}/${this.partition}`));
@@ -268,7 +303,12 @@ export class PartitionSubscription {
       status === null
         ? new QuireError("SHUTTING_DOWN", `broker at ${address} ended the subscription`)
         : fromStatus(status);
-    const isPassed = this.#passUnreadable(error);
+    if (this.#source === "follower" && !this.#isEnding) {
+      options.logger.debug({ topic, partition: this.partition, address, error }, "a follower ended the subscription");
+      this.#connection = undefined;
+      return this.#leaveFollower();
+    }
+    const isPassed = this.#source !== "follower" && this.#passUnreadable(error);
     this.#connection = undefined;
     if (leader !== null) this.#hint(leader);
     // If the broker has ended it first, with an error, the next subscription meets that error again.
@@ -294,6 +334,7 @@ export class PartitionSubscription {
 
   onConnectionClosed(): void {
     this.#connection = undefined;
+    if (this.#source === "follower") this.#leaveFollower();
   }
 
   /**
@@ -306,6 +347,7 @@ export class PartitionSubscription {
     // While too many bytes wait for the program, a partition may intentionally have no subscription.
     const isLeaderless = !this.#isDone && !this.#isPaused && !isServed && hasRoom();
     if (this.#leaderless.update(isLeaderless, nowMs) < options.stallMs) return;
+    if (this.#source === "follower") this.#leaveFollower();
     metadata.searchLeader();
     metadata.checkAccess(topic, onFailure);
     // Without a subscription, no broker reports the deletion.
@@ -352,6 +394,13 @@ export class PartitionSubscription {
     const leader = metadata.cache.leader(topic, this.partition);
     if (this.#failuresInRow === 1 && leader !== undefined && leader.address !== address) return;
     this.#resumeMs = ports.clock.monotonicMs() + retryDelayMs(this.#failuresInRow, options, ports.random, error);
+  }
+
+  #leaveFollower(): void {
+    this.#unsubscribe();
+    this.#source = "leader";
+    this.#near?.pause.failed(this.#parts.ports.clock.monotonicMs());
+    this.#parts.onChange();
   }
 
   #askToEnd(): void {

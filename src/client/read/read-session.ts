@@ -13,7 +13,7 @@ import type { ReadOptions } from "./read-options.js";
 import { SubscribeConnection } from "./subscribe-connection.js";
 import { earliest } from "./topic-position.js";
 
-export interface ReadPlan extends Pick<PartitionSubscriptionParts, "bytesMaxOf" | "filter"> {
+export interface ReadPlan extends Pick<PartitionSubscriptionParts, "bytesMaxOf" | "filter" | "needsLeader"> {
   readonly topic: string;
   /** Keyed by partition number. */
   readonly startPositions: ReadonlyMap<number, PositionMessage>;
@@ -98,6 +98,7 @@ export class ReadSession {
       connectionTo: (address) => this.#brokers.get(address) ?? this.#connect(address),
       hasRoom: () => this.#bytes < options.readAheadBytes,
       bytesMaxOf: plan.bytesMaxOf,
+      needsLeader: plan.needsLeader,
       onBatch: (batch) => {
         this.#batches.push(batch);
         this.#bytes += batch.batch.body.length;

@@ -102,6 +102,11 @@ export class SubscribeConnection<Subscriber> {
     return this.#call !== undefined;
   }
 
+  /** Whether the last stream has broken, or could not be opened. */
+  get hasFailed(): boolean {
+    return this.#failuresInRow > 0;
+  }
+
   get callNumber(): number {
     return this.#callNumber;
   }

@@ -82,12 +82,14 @@ export class CatchUp<Value> {
       if (route !== undefined && route.topicId === this.#topicId) feed.include(route.partitions.length);
       feed.progressed();
     };
+    // An added partition is read from a follower only after a check.
+    const needsCheck = ({ isInDoubt, isPassConfirmed }: PartitionProgress): boolean =>
+      isInDoubt || (options.rack !== undefined && !isPassConfirmed);
     onAbort(stop, metadata.onChange(follow));
     follow();
     while (!stop.aborted) {
       await feed.until(
-        () =>
-          metadata.cache.topic(topic)?.topicId !== this.#topicId || feed.partitions.some(({ isInDoubt }) => isInDoubt),
+        () => metadata.cache.topic(topic)?.topicId !== this.#topicId || feed.partitions.some(needsCheck),
         stop,
       );
       await this.#check(stop).catch((error: unknown) => {

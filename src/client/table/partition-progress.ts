@@ -68,6 +68,14 @@ export class PartitionProgress {
     return this.#gap !== undefined || (this.pass > 0 && !this.#isPassConfirmed);
   }
 
+  /**
+   * Until this is true, the records must come from the leader. Like a former leader, a follower may have records that
+   * were removed long ago.
+   */
+  get isPassConfirmed(): boolean {
+    return this.#isPassConfirmed;
+  }
+
   /** Whether the table has the records before `offset`, or later records of their keys. */
   hasReached(offset: number): boolean {
     return this.#position >= Math.max(offset, this.#completeAt, this.repeatsBefore);

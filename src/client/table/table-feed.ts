@@ -39,6 +39,7 @@ export class TableFeed<Value> {
       keepsKeyOrder: true,
       outOfRange: "earliest",
       uncommitted: false,
+      needsLeader: (partition) => this.partitions[partition]?.isPassConfirmed !== true,
       // The deleted records may have contained tombstones.
       onSkip: (partition) => this.#skipped(partition),
       onStart: (partition, offset) => {

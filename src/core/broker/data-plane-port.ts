@@ -101,6 +101,8 @@ export interface ProduceResult {
 
 /** A partition, and how it is read. */
 export interface ReadTarget extends TopicPartition {
+  /** The reader's rack; never empty. A follower in this rack may serve the read instead of the leader. */
+  readonly rack?: string | undefined;
   /** Whether the records of open and aborted transactions are read too. */
   readonly uncommitted?: boolean | undefined;
   /**
@@ -182,7 +184,7 @@ export interface FenceDistance {
   readonly hasOffset: boolean;
 }
 
-export interface FetchTarget extends TopicPartition {
+export interface FetchTarget extends TopicPartition, Pick<ReadTarget, "rack"> {
   readonly offset: Offset;
   readonly bytesMax: number;
 }
@@ -288,6 +290,11 @@ export interface DataPlane extends GroupOffsets, Copies {
   fetch(request: FetchRequest, signal: AbortSignal): Promise<FetchResult>;
   /** Returns an object for the successive fetches of one consumer. */
   multiFetcher(): MultiFetcher;
+  /**
+   * Returns the follower in the reader's rack that should serve a read instead of this broker. Returns undefined unless
+   * this broker leads the partition and has the offset.
+   */
+  referral(at: FetchTarget): { readonly follower: NodeId; readonly range: OffsetRange } | undefined;
   /** Returns the offsets of a partition. The answer is linearizable. */
   confirmedRange(at: TopicPartition): Promise<ConfirmedRange>;
   /** Tells how far a reader is from a fence. The answer that a group has passed it is linearizable. */
@@ -296,13 +303,14 @@ export interface DataPlane extends GroupOffsets, Copies {
   reader(at: ReadTarget, start: Offset): PartitionReader;
   /**
    * Returns the offset of a position. For `latest` and for timestamps, the answer is linearizable: R replicas first
-   * confirm that this broker still leads. `signal` ends a long search by time with CANCELLED.
+   * confirm that this broker still leads. `signal` ends a long search by time with CANCELLED. A follower answers only
+   * for an offset, and names its `leader`.
    */
   listOffset(
     at: ReadTarget,
     position: Position | TimeFrom,
     signal?: AbortSignal,
-  ): Promise<{ offset: Offset; timestampMs: number | undefined; term: Term }>;
+  ): Promise<{ offset: Offset; timestampMs: number | undefined; term: Term; leader?: NodeId }>;
   /**
    * Moves the log start offset forward to `before`, unless it is already at or after `before`. Jobs of queue groups
    * before it are discarded. Resolves with the resulting log start offset.

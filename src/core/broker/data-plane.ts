@@ -17,6 +17,7 @@ import type {
   FenceQuery,
   FetchRequest,
   FetchResult,
+  FetchTarget,
   MultiFetcher,
   PartitionReader,
   Position,
@@ -45,6 +46,7 @@ import type { QueueOptions } from "./queues/queue-services.js";
 import { Cursor } from "./read/cursor.js";
 import { fenceDistance } from "./read/fence-distance.js";
 import { type FetchOptions, fetch } from "./read/fetch.js";
+import { referral } from "./read/follower-reads.js";
 import { KafkaConversions } from "./read/kafka-conversions.js";
 import { confirmedRange, type ListedOffset, type ListOptions, listOffset } from "./read/list-offsets.js";
 import { LocalReader } from "./read/local-reader.js";
@@ -110,6 +112,7 @@ export class LocalDataPlane implements DataPlane {
   readonly #writeCopy: WriteCopyOptions;
   readonly #groupOffsets: LocalGroupOffsets;
   readonly #list: ListOptions;
+  readonly #referrals: Pick<DataPlaneOptions, "view" | "replicaOf">;
   readonly #confirm: ConfirmOptions;
 
   constructor(options: DataPlaneOptions) {
@@ -128,6 +131,7 @@ export class LocalDataPlane implements DataPlane {
     } = options;
     this.leaderships = new ModuleLeaderships(options, options.modules);
     this.partitions = new ServedPartitions(view, replicaOf);
+    this.#referrals = { view, replicaOf };
     this.#watch = new PartitionWatch(view, replicaOf);
     this.#deadlines = new Deadlines(clock);
     this.pace = new ReadPace(clock, options.scheduler.background("catch-up"));
@@ -261,6 +265,10 @@ export class LocalDataPlane implements DataPlane {
 
   multiFetcher(): MultiFetcher {
     return new LocalMultiFetcher(this.#fetch);
+  }
+
+  referral(at: FetchTarget): ReturnType<DataPlane["referral"]> {
+    return referral(this.#referrals, at);
   }
 
   confirmedRange(at: TopicPartition): Promise<ConfirmedRange> {

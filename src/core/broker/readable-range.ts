@@ -1,4 +1,6 @@
+import { QuireError } from "../../base/errors.js";
 import type { Offset } from "../../base/ids.js";
+import type { TopicPartition } from "../cluster/view.js";
 import type { Replica } from "../replica/replica-ports.js";
 import { ChunkDirectory } from "./compaction/chunk-directory.js";
 import type { OffsetRange } from "./data-plane-port.js";
@@ -38,6 +40,23 @@ export const offsetRange = (replica: Replica): OffsetRange => ({
   readableOffset: readableOffset(replica),
   highWatermark: replica.highWatermark,
 });
+
+/** @throws QuireError OFFSET_OUT_OF_RANGE, with `remedy` at the end of its message */
+export function checkInRange(
+  { topic, partition }: TopicPartition,
+  replica: Replica,
+  offset: Offset,
+  remedy = "",
+): void {
+  const earliest = earliestOffset(replica);
+  const latest = replica.highWatermark;
+  if (offset >= earliest && offset <= latest) return;
+  throw new QuireError(
+    "OFFSET_OUT_OF_RANGE",
+    `${topic}/${partition} has offsets ${earliest} to ${latest}, not ${offset}${remedy}`,
+    { details: { topic, partition, offset, earliest, latest, term: replica.term } },
+  );
+}
 
 const NONE = new OffsetSet();
 

@@ -55,6 +55,7 @@ export function forgetFormerLeader<P>({ following, commit }: State<P>): void {
   following.isReplyDue = false;
   following.round = 0;
   following.leaderCommit = undefined;
+  following.isLagging = false;
 }
 
 /**

@@ -10,7 +10,7 @@ import { handleEvent } from "./handle-event.js";
 import { isCampaignDue } from "./leader-failure.js";
 import { countVoters } from "./quorum.js";
 import { matchOf } from "./replication.js";
-import { createState, isCurrent, isServing, type State, termOf } from "./state.js";
+import { createState, isCurrent, isInStep, isServing, type State, termOf } from "./state.js";
 import type {
   Configuration,
   CoreOptions,
@@ -50,6 +50,10 @@ export interface Core<P = unknown> {
    * term. For a leader, this equals `serving`.
    */
   readonly current: boolean;
+  /** This replica is a voter that keeps up with a live leader, as far as it knows. */
+  readonly isInStep: boolean;
+  /** The value of the last event `readers`. */
+  readonly hasReaders: boolean;
   /** Whether the core needs `tick` events. Initially true. */
   readonly ticking: boolean;
   /** The next tick starts a pre-vote. A runner paces elections by holding that tick back. */
@@ -136,6 +140,12 @@ class ReplicaCore<P> implements Core<P> {
   get current(): boolean {
     return isCurrent(this.#state);
   }
+  get isInStep(): boolean {
+    return isInStep(this.#state);
+  }
+  get hasReaders(): boolean {
+    return this.#state.following.hasReaders;
+  }
   get ticking(): boolean {
     return this.#state.ticking;
   }
@@ -185,8 +195,16 @@ class ReplicaCore<P> implements Core<P> {
       };
     const progress = leadership?.progress.get(replica);
     if (progress === undefined) return undefined;
-    const { agreed: match, probableMatch, flow, isInDoubt } = progress;
-    return { match, probableMatch, takesSnapshot: flow === "snapshot", isInDoubt, votes };
+    const { agreed: match, probableMatch, flow, isInDoubt, isLagging, hasReaders } = progress;
+    return {
+      match,
+      probableMatch,
+      takesSnapshot: flow === "snapshot",
+      isInDoubt,
+      votes,
+      ...(isLagging && { isLagging }),
+      ...(hasReaders && { hasReaders }),
+    };
   }
 
   replicasOnDisk(index: LogIndex): number {

@@ -37,6 +37,10 @@ export class FollowerProgress {
    * a successor.
    */
   isInDoubt = false;
+  /** The member's last reply has said that clients read from it. */
+  hasReaders = false;
+  /** See `trackLag`. */
+  isLagging = false;
   /**
    * The value of `next` when the core last requested entries or a snapshot for this member. Undefined after the runner
    * has reported the result.
@@ -51,6 +55,9 @@ export class FollowerProgress {
   #waitTicks = 0;
   /** Ticks without a new acknowledgement while messages are in flight. */
   #stalledTicks = 0;
+  /** The leader's commit index `#goalTicks` ago, which the member had not acknowledged at the last tick. */
+  #goal: LogIndex = logIndex(0);
+  #goalTicks = 0;
 
   constructor(member: Member, next: LogIndex, options: CoreOptions) {
     this.member = member;
@@ -174,6 +181,21 @@ export class FollowerProgress {
   leaveSnapshot(): void {
     assert(this.flow === "snapshot", "a snapshot was in flight");
     this.becomeProbe(this.next > this.match ? this.next : indexPlus(this.match, 1));
+  }
+
+  /**
+   * Called at each tick. The member lags when it has not reached a commit index within an election timeout, and until
+   * it reaches a later one in time.
+   */
+  trackLag(commit: LogIndex): void {
+    const isLate = ++this.#goalTicks >= this.#options.electionTicks;
+    if (this.match < this.#goal) {
+      this.isLagging ||= isLate;
+      return;
+    }
+    this.isLagging = isLate && this.match < commit;
+    this.#goal = commit;
+    this.#goalTicks = 0;
   }
 
   /** Counts one tick. Returns whether the leader should send to the member again. */

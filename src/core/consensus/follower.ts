@@ -19,6 +19,7 @@ import type { Entry, LogPosition, Member, Message, SnapshotMeta } from "./types.
 
 type Append<P> = Extract<Message<P>, { kind: "append" }>;
 type Heartbeat = Extract<Message, { kind: "heartbeat" }>;
+type Reply = Extract<Message, { kind: "append-reply" | "heartbeat-reply" }>;
 type Snapshot<P> = Extract<Message<P>, { kind: "snapshot" }>;
 
 /**
@@ -97,7 +98,7 @@ function reject<P>(state: State<P>, from: Member, previous: LogPosition): void {
     assert(term !== undefined, "the commit index lies in the log");
     hint = { index: commit, term };
   }
-  send(state, from, {
+  reply(state, from, {
     kind: "append-reply",
     term: termOf(state),
     match: logIndex(0),
@@ -154,13 +155,20 @@ export function acknowledge<P>(state: State<P>): void {
   if (match <= following.acknowledged && !isReply) return;
   following.acknowledged = match;
   if (match === following.verified) following.isReplyDue = false;
-  send(state, leader, {
+  reply(state, leader, {
     kind: "append-reply",
     term: termOf(state),
     match,
     round: confirmedRound(state, following.round),
   });
 }
+
+/**
+ * Each reply says whether this replica has readers. A leader announces only acknowledged entries as committed, so it
+ * always knows this in time, and a sleeping replica set need not wake for a new reader.
+ */
+const reply = <P>(state: State<P>, leader: Member, message: Reply): void =>
+  send(state, leader, state.following.hasReaders ? { ...message, hasReaders: true } : message);
 
 /**
  * Returns the round of read confirmations to repeat in a reply. This is 0 for a replica in doubt, which must not
@@ -172,6 +180,7 @@ export function onHeartbeat<P>(state: State<P>, from: Member, heartbeat: Heartbe
   if (!follow(state, from, heartbeat)) return;
   const { following, log } = state;
   if (heartbeat.round > following.round) following.round = heartbeat.round;
+  following.isLagging = heartbeat.isLagging === true;
   commitThrough(state, lower(heartbeat.commit, following.verified));
   const isComplete = log.lastIndex === state.commit && log.syncedIndex === log.lastIndex && isSaved(state);
   if (heartbeat.quiesce && isComplete && heartbeat.commit === state.commit && state.doubt === undefined) {
@@ -179,7 +188,7 @@ export function onHeartbeat<P>(state: State<P>, from: Member, heartbeat: Heartbe
     return;
   }
   setTicking(state, true);
-  send(state, from, { kind: "heartbeat-reply", term: termOf(state), round: confirmedRound(state, heartbeat.round) });
+  reply(state, from, { kind: "heartbeat-reply", term: termOf(state), round: confirmedRound(state, heartbeat.round) });
 }
 
 export function onSnapshot<P>(state: State<P>, from: Member, message: Snapshot<P>): void {

@@ -58,6 +58,9 @@ export function handleEvent<P>(state: State<P>, event: Event<P>): void {
     case "snapshot-installed":
       onSnapshotInstalled(state, event.snapshot);
       return;
+    case "readers":
+      state.following.hasReaders = event.hasReaders;
+      return;
     case "compacted":
       onCompacted(state, event.logStart);
       return;

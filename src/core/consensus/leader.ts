@@ -74,7 +74,7 @@ export function transfer<P>(state: State<P>, { id, to }: Extract<Event, { kind: 
 }
 
 export function onAppendReply<P>(state: State<P>, from: Member, reply: AppendReply): void {
-  const member = onMemberContact(state, from, reply.round);
+  const member = onMemberContact(state, from, reply);
   if (member === undefined || state.leadership === undefined) return;
   if (onAcknowledgement(state, member, reply)) {
     advanceCommit(state);
@@ -85,9 +85,9 @@ export function onAppendReply<P>(state: State<P>, from: Member, reply: AppendRep
   }
 }
 
-export function onHeartbeatReply<P>(state: State<P>, from: Member, { round }: HeartbeatReply): void {
+export function onHeartbeatReply<P>(state: State<P>, from: Member, reply: HeartbeatReply): void {
   const isFirstReply = state.leadership?.progress.get(from.replicaId)?.hasReplied === false;
-  const member = onMemberContact(state, from, round);
+  const member = onMemberContact(state, from, reply);
   if (member === undefined) return;
   // A broker drops the messages for a replica that is not open yet. Later replies prove no loss: they also overtake a
   // slow sync.
@@ -100,12 +100,17 @@ export function onHeartbeatReply<P>(state: State<P>, from: Member, { round }: He
  * confirmed. `round` is the round of read confirmations that the reply confirms. Returns the progress; undefined if
  * this replica does not lead, or if the sender is not a member.
  */
-function onMemberContact<P>(state: State<P>, from: Member, round: number): FollowerProgress | undefined {
+function onMemberContact<P>(
+  state: State<P>,
+  from: Member,
+  { round, hasReaders }: AppendReply | HeartbeatReply,
+): FollowerProgress | undefined {
   const { leadership } = state;
   const member = leadership?.progress.get(from.replicaId);
   if (leadership === undefined || member === undefined) return undefined;
   member.silentTicks = 0;
   member.hasReplied = true;
+  member.hasReaders = hasReaders === true;
   member.isDown = false;
   member.isInDoubt = round === 0;
   if (member.isInDoubt && leadership.transfer?.to === from.replicaId) giveUpTransfer(state, leadership);
@@ -135,6 +140,7 @@ export function tickLeader<P>(state: State<P>, leadership: Leadership): void {
   leadership.heartbeatTicks++;
   leadership.idleTicks++;
   for (const member of leadership.progress.values()) if (member.tick()) replicateTo(state, member);
+  for (const member of leadership.progress.values()) member.trackLag(state.commit);
   if (!reachesQuorum(state, leadership)) {
     becomeFollower(state, { term: termOf(state), leader: null });
     return;

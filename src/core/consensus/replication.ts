@@ -27,18 +27,28 @@ export function sendHeartbeats<P>(state: State<P>, leadership: Leadership): void
   for (const member of leadership.progress.values()) sendHeartbeat(state, leadership, member);
 }
 
-/** With `announcesCommits`, sends a heartbeat to each member that has committed entries and may not know it. */
+/**
+ * Sends a heartbeat to each member with readers that has committed entries and may not know it. With
+ * `announcesCommits`, members without readers get it too.
+ */
 export function announceCommit<P>(state: State<P>): void {
   const { leadership, options } = state;
-  if (leadership === undefined || options.announcesCommits !== true) return;
-  for (const member of leadership.progress.values())
+  if (leadership === undefined) return;
+  for (const member of leadership.progress.values()) {
+    if (!member.hasReaders && options.announcesCommits !== true) continue;
     if (commitFor(state, member) > member.announced) sendHeartbeat(state, leadership, member);
+  }
 }
 
 function sendHeartbeat<P>(state: State<P>, { round }: Leadership, progress: FollowerProgress): void {
   const commit = commitFor(state, progress);
   progress.announced = commit;
-  send(state, progress.member, { kind: "heartbeat", term: termOf(state), commit, round, quiesce: false });
+  const heartbeat = { kind: "heartbeat", term: termOf(state), commit, round, quiesce: false } as const;
+  send(
+    state,
+    progress.member,
+    progress.hasReaders && progress.isLagging ? { ...heartbeat, isLagging: true } : heartbeat,
+  );
 }
 
 const commitFor = <P>({ commit }: State<P>, { match }: FollowerProgress): LogIndex => (match < commit ? match : commit);

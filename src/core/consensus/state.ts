@@ -47,6 +47,10 @@ export interface Following {
    * installation.
    */
   installing: SnapshotMeta | undefined;
+  /** The leader's last heartbeat has said that this replica lags. */
+  isLagging: boolean;
+  /** Clients read from this replica. Unlike the other fields, this outlasts the leader. */
+  hasReaders: boolean;
 }
 
 /** The election timer of this replica, and the replies to its own requests for votes. */
@@ -210,6 +214,8 @@ export function createState<P>(initial: InitialState, options: CoreOptions): Sta
       isSuspect: false,
       wasAsleep: false,
       installing: undefined,
+      isLagging: false,
+      hasReaders: false,
     },
     campaign: {
       elapsedTicks: 0,
@@ -294,6 +300,16 @@ export function isCurrent<P>(state: State<P>): boolean {
     commit >= following.leaderCommit &&
     log.termAt(commit) === termOf(state)
   );
+}
+
+/**
+ * Whether this replica is a voter that keeps up with a live leader, as far as it knows. A sleeping follower stays in
+ * step until its link to the leader breaks, or the leader's broker reports a resignation. Committed entries are safe to
+ * read at any replica; this only limits how long a reader misses newer ones.
+ */
+export function isInStep<P>({ role, leader, following, doubt }: State<P>): boolean {
+  if (role !== "follower" || leader === null || following.isSuspect) return false;
+  return !following.isLagging && doubt === undefined && following.installing === undefined;
 }
 
 /** Raises the commit index to `index`, unless it is that high already. */

@@ -71,6 +71,9 @@ export interface MemberProgress {
   readonly isInDoubt: boolean;
   /** The member is a voter, and a reconfiguration in progress cannot change that. */
   readonly votes: boolean;
+  /** The member takes more than an election timeout to get committed entries. */
+  readonly isLagging?: true;
+  readonly hasReaders?: true;
 }
 
 /**
@@ -201,6 +204,8 @@ export type Message<P = unknown> =
        */
       readonly rejected?: { readonly previous: LogIndex; readonly hint: LogPosition };
       readonly round: number;
+      /** Clients read from the sender, so it wants to learn of each commit at once. */
+      readonly hasReaders?: true;
     }
   | {
       readonly kind: "heartbeat";
@@ -213,8 +218,10 @@ export type Message<P = unknown> =
       readonly round: number;
       /** The replica set is idle. A follower that has all entries on disk may then stop its ticks. */
       readonly quiesce: boolean;
+      /** See `MemberProgress.isLagging`. Sent only to a member with readers, which cannot tell this from `commit`. */
+      readonly isLagging?: true;
     }
-  | { readonly kind: "heartbeat-reply"; readonly term: Term; readonly round: number }
+  | { readonly kind: "heartbeat-reply"; readonly term: Term; readonly round: number; readonly hasReaders?: true }
   | { readonly kind: "snapshot"; readonly term: Term; readonly snapshot: SnapshotMeta; readonly state: P }
   | { readonly kind: "timeout-now"; readonly term: Term }
   /**
@@ -290,6 +297,8 @@ export type Event<P = unknown> =
    */
   | { readonly kind: "snapshot-sent"; readonly to: ReplicaId; readonly term: Term; readonly snapshot?: LogPosition }
   | { readonly kind: "snapshot-installed"; readonly snapshot: SnapshotMeta }
+  /** Clients have begun to read from this replica as a follower, or have stopped. */
+  | { readonly kind: "readers"; readonly hasReaders: boolean }
   /** The entries through `logStart` were dropped from the log. */
   | { readonly kind: "compacted"; readonly logStart: LogPosition }
   /**

@@ -117,10 +117,12 @@ function writeSmall(
       sink.integer(varintField(1), message.commit);
       sink.integer(varintField(2), message.round);
       sink.bool(varintField(3), message.quiesce);
+      sink.bool(varintField(4), message.isLagging);
       break;
     case "heartbeat-reply":
       sink.begin(Kind.heartbeatReply);
       sink.integer(varintField(1), message.round);
+      sink.bool(varintField(2), message.hasReaders);
       break;
     case "timeout-now":
       sink.begin(Kind.timeoutNow);
@@ -174,7 +176,12 @@ export function frameOf(payload: Payload | null): Frame {
   return payload;
 }
 
-const ReplyField = { match: varintField(1), round: varintField(2), rejected: bytesField(3) } as const;
+const ReplyField = {
+  match: varintField(1),
+  round: varintField(2),
+  rejected: bytesField(3),
+  hasReaders: varintField(4),
+} as const;
 const RejectionField = { previous: varintField(1), hint: bytesField(2) } as const;
 
 function writeAppendReply(sink: Sink, message: Of<"append-reply">): void {
@@ -187,6 +194,7 @@ function writeAppendReply(sink: Sink, message: Of<"append-reply">): void {
     writePosition(sink, RejectionField.hint, message.rejected.hint);
     sink.end();
   }
+  sink.bool(ReplyField.hasReaders, message.hasReaders);
   sink.end();
 }
 
@@ -317,17 +325,19 @@ function readMessage(kind: number, body: ProtoReader, termOf: Term): Message {
     case Kind.append:
       return readAppend(fields, termOf);
     case Kind.appendReply:
-      return readAppendReply(fields, termOf);
-    case Kind.heartbeat:
-      return {
+      return withReaders(readAppendReply(fields, termOf), numberOf(fields, 4));
+    case Kind.heartbeat: {
+      const heartbeat: Of<"heartbeat"> = {
         kind: "heartbeat",
         term: termOf,
         commit: logIndex(numberOf(fields, 1)),
         round: numberOf(fields, 2),
         quiesce: numberOf(fields, 3) !== 0,
       };
+      return numberOf(fields, 4) === 0 ? heartbeat : { ...heartbeat, isLagging: true };
+    }
     case Kind.heartbeatReply:
-      return { kind: "heartbeat-reply", term: termOf, round: numberOf(fields, 1) };
+      return withReaders({ kind: "heartbeat-reply", term: termOf, round: numberOf(fields, 1) }, numberOf(fields, 2));
     case Kind.timeoutNow:
       return { kind: "timeout-now", term: termOf };
     case Kind.tailQuery:
@@ -336,6 +346,9 @@ function readMessage(kind: number, body: ProtoReader, termOf: Term): Message {
       return readTailReply(fields, termOf);
   }
 }
+
+const withReaders = (reply: Of<"append-reply" | "heartbeat-reply">, flag: number): Message =>
+  flag === 0 ? reply : { ...reply, hasReaders: true };
 
 function readAppend(fields: Fields, termOf: Term): Append {
   const previous = positionOf(fields, 1);

@@ -106,6 +106,12 @@ export class CoreRunner implements AppliedStateListener {
     return leader === null || this.#isStopped ? null : { nodeId: leader.nodeId, term };
   }
 
+  /** Whether clients read from this replica. Otherwise it need not keep applied entries in memory. */
+  get #isRead(): boolean {
+    const { core } = this.#options;
+    return core.role === "leader" || core.hasReaders;
+  }
+
   step(event: Event<Payload>): void {
     if (this.#isStopped) return;
     if (this.#isStepping) return this.#events.push(event);
@@ -151,9 +157,8 @@ export class CoreRunner implements AppliedStateListener {
   }
 
   onAdvanced(): void {
-    const { core, log } = this.#options;
-    // Clients read from leaders only, so a follower need not keep applied entries in memory.
-    if (core.role !== "leader") log.release(this.state.appliedIndex);
+    const { log } = this.#options;
+    if (!this.#isRead) log.release(this.state.appliedIndex);
     this.#listener.onStep();
     this.#listener.onChange();
   }
@@ -249,12 +254,12 @@ export class CoreRunner implements AppliedStateListener {
   }
 
   #append(entries: readonly Entry<Payload>[]): void {
-    const { log, core, machine, frames: options } = this.#options;
+    const { log, machine, frames: options } = this.#options;
     const isAppended = this.#changeLog(() => {
       const frames = framesOf(entries, log.endOffset, options);
       log.append(frames);
       // Until their commit, these bodies would push those of the logs that this broker leads out of memory.
-      if (core.role !== "leader" && machine.detail === "outline") log.releaseBodies(log.lastIndex);
+      if (!this.#isRead && machine.detail === "outline") log.releaseBodies(log.lastIndex);
       this.#lastBaseOffset = frames.at(-1)?.baseOffset ?? this.#lastBaseOffset;
     });
     if (isAppended) this.state.onAppended();

@@ -48,6 +48,8 @@ export interface ReplicaManagerOptions extends FrameOptions {
    * used.
    */
   readonly takesRecords: (bytes: number) => boolean;
+  /** Called with the size of the new records in a leader's message. */
+  readonly onRecords?: (from: NodeId, bytes: number) => void;
   /** Paces the reads that fill the learners of partitions. */
   readonly fillPace?: FillPace;
   readonly tickMs: number;
@@ -245,6 +247,7 @@ export class LocalReplicaManager implements ReplicaManager, WatchedReplicas {
     // If the disk has no room for the records, the message is dropped as if it were lost. This broker reports the full
     // disk to its peers separately, and the leader sends the entries again when there is room.
     if (bytes > 0 && !this.#options.takesRecords(bytes)) return;
+    if (bytes > 0) this.#options.onRecords?.(from, bytes);
     if (showsWrite(replica, envelope)) replica.writtenMs = this.#options.clock.monotonicMs();
     replica.step({ kind: "message", from: { replicaId: envelope.from, nodeId: from }, message });
     // The last messages of a broker can arrive after its link has broken, and the core takes them as a sign of life.

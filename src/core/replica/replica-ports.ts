@@ -126,6 +126,11 @@ export interface Replica {
    * leader is known, and while this replica catches up after a restart. The state may then lack recent changes.
    */
   readonly current: boolean;
+  /**
+   * This replica is a follower that has caught up since it was opened, and keeps up with a live leader. It is not in
+   * doubt, and installs no snapshot. Clients may then read its applied state.
+   */
+  readonly isInStep: boolean;
   readonly commitIndex: LogIndex;
   readonly appliedIndex: LogIndex;
   /** The offset after the last committed record that was applied here. Never decreases while the replica runs. */
@@ -192,6 +197,11 @@ export interface Replica {
   watch(changed: () => void, beforeTransfer?: () => void): () => void;
   /** Calls the `changed` functions of `watch`, after a change to the readable records that no entry has caused. */
   notifyWatchers(): void;
+  /**
+   * Notes that a client reads from this follower. For some time, the replica then learns of commits at once, and keeps
+   * new records in memory. `watch` reports the end of that time, and of `isInStep`. Requires `FOLLOWER_READS_LEVEL`.
+   */
+  noteReader(): void;
 }
 
 export interface ReplicasWatcher {

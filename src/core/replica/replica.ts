@@ -20,6 +20,9 @@ import type {
 } from "./replica-ports.js";
 import { WaitingProposals } from "./waiting-proposals.js";
 
+/** The ticks for which a reader counts. They last 5 s by default, and do not pass while the replica sleeps. */
+const READER_TICKS = 100;
+
 export interface LocalReplicaOptions extends CoreRunnerOptions {
   readonly logger: Logger;
   readonly electionsWon: Counter;
@@ -75,6 +78,9 @@ export class LocalReplica implements Replica, CoreRunnerListener {
   #stopping: Promise<void> | undefined;
   #wasServing = false;
   #wasCurrent = false;
+  #readerTicks = 0;
+  /** Whether a reader has found this replica in step, and must learn when that ends. */
+  #wasRead = false;
 
   constructor(options: LocalReplicaOptions) {
     this.replicaSetId = options.replicaSetId;
@@ -125,6 +131,9 @@ export class LocalReplica implements Replica, CoreRunnerListener {
   }
   get current(): boolean {
     return this.#isRunning && this.#core.current && this.appliedIndex >= this.#core.commitIndex;
+  }
+  get isInStep(): boolean {
+    return this.#isRunning && this.#wasCurrent && this.#core.isInStep;
   }
   get commitIndex(): LogIndex {
     return this.#core.commitIndex;
@@ -212,6 +221,13 @@ export class LocalReplica implements Replica, CoreRunnerListener {
     this.onChange();
   }
 
+  noteReader(): void {
+    const isFirst = this.#readerTicks === 0;
+    this.#readerTicks = READER_TICKS;
+    this.#wasRead = true;
+    if (isFirst) this.step({ kind: "readers", hasReaders: true });
+  }
+
   step(event: Event<Payload>): void {
     this.#runner.step(event);
   }
@@ -220,6 +236,10 @@ export class LocalReplica implements Replica, CoreRunnerListener {
     this.step({ kind: "tick" });
     this.#waiting.tick(this.role === "leader");
     if (!this.#core.ticking) this.onTicking();
+    if (this.#readerTicks === 0 || --this.#readerTicks > 0) return;
+    this.step({ kind: "readers", hasReaders: false });
+    // Readers that wait for records check the replica again, and thereby count for another period.
+    this.onChange();
   }
 
   onSynced(last: LogPosition): void {
@@ -291,10 +311,14 @@ export class LocalReplica implements Replica, CoreRunnerListener {
   }
 
   /**
-   * Reports when `serving` changes, and when this replica is `current` for the first time. The core has no effects for
-   * either.
+   * Reports when `serving` changes, when this replica is `current` for the first time, and when a follower with readers
+   * falls out of step. The core has no effects for these.
    */
   onStep(): void {
+    if (this.#wasRead && !this.isInStep) {
+      this.#wasRead = false;
+      this.onChange();
+    }
     const isServing = this.serving;
     const isCurrent = this.#wasCurrent || this.current;
     if (isServing === this.#wasServing && isCurrent === this.#wasCurrent) return;

@@ -82,8 +82,8 @@ const settingsBeforeProtocols = {
   }),
   rack: text({
     default: "",
-    lengthMax: 255,
-    doc: "Rack of this broker. The replicas of a partition are spread over racks.",
+    lengthMax: limits.rackLength,
+    doc: "Rack of this broker. The replicas of a partition are spread over racks, and clients can read from their own.",
   }),
   machine: text({
     default: "",

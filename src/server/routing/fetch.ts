@@ -1,11 +1,14 @@
 import { type CallContext, countdown } from "../../base/call-context.js";
+import { QuireError } from "../../base/errors.js";
 import type { FetchRequest } from "../../core/broker/data-plane-port.js";
 import { batchesForBroker, type FetchedRecords } from "./fetched-batch.js";
+import type { ForwardableRequest } from "./forwarder.js";
+import { nearBroker } from "./near-broker.js";
 import type { Routing } from "./routing.js";
 
-/** Reads batches of a partition through its leader. */
+/** Reads batches of a partition through its leader, or through a follower in the client's rack. */
 export function fetch(
-  { clock, dataPlane, forwarder }: Routing,
+  { view, clock, dataPlane, forwarder }: Routing,
   request: FetchRequest,
   context: CallContext,
 ): Promise<FetchedRecords> {
@@ -16,7 +19,7 @@ export function fetch(
     ...request,
     waitMsMax: Math.floor(Math.min(Math.ceil(waitMs()), context.remainingMs() * 0.9)),
   });
-  return forwarder.run<FetchedRecords>(context, {
+  const read: ForwardableRequest<FetchedRecords> = {
     to: request,
     writes: false,
     waitMsMax: request.waitMsMax,
@@ -34,5 +37,12 @@ export function fetch(
       };
     },
     remote: (broker) => broker.fetch(withinDeadline()),
+  };
+  const near = context.forwarded ? undefined : nearBroker(view, request);
+  // The forwarder begins with this broker's own replica.
+  if (near === undefined || near === view.self) return forwarder.run(context, read);
+  return forwarder.runAt(near, context, read).catch((thrown: unknown) => {
+    if (!(thrown instanceof QuireError)) throw thrown;
+    return forwarder.run(context, read);
   });
 }

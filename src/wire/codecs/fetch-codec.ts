@@ -23,6 +23,7 @@ const Request = {
   uncommitted: varintField(7),
   kafkaCompressions: varintField(8),
   filter: bytesField(9),
+  rack: bytesField(10),
 } as const;
 const Response = {
   batches: bytesField(1),
@@ -60,6 +61,7 @@ export const fetchRequestCodec: Codec<FetchRequest> = {
       else if (tag === Request.maxWaitMs) request.maxWaitMs = reader.int32();
       else if (tag === Request.uncommitted) request.uncommitted = reader.bool();
       else if (tag === Request.kafkaCompressions) request.kafkaCompressions = reader.int32();
+      else if (tag === Request.rack) Object.assign(request, { rack: reader.string() });
       else if (tag === Request.filter) filter = readFilter(reader.message());
       else reader.skip(tag);
     }
@@ -77,6 +79,7 @@ function writeRequest(sink: Sink, request: Init<FetchRequest>): void {
   sink.bool(Request.uncommitted, request.uncommitted);
   sink.integer(Request.kafkaCompressions, request.kafkaCompressions);
   writeFilter(sink, Request.filter, request.filter);
+  if (request.rack !== undefined) sink.alwaysBytes(Request.rack, Buffer.from(request.rack));
 }
 
 export const fetchResponseCodec: Codec<FetchResponse> = {

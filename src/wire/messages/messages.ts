@@ -139,6 +139,7 @@ export interface FetchRequest {
   readonly uncommitted: boolean;
   readonly kafkaCompressions: number;
   readonly filter?: FilterMessage;
+  readonly rack?: string;
 }
 export interface FetchResponse {
   readonly isFiltered?: boolean;
@@ -167,6 +168,7 @@ export interface SubscribeAdd {
   readonly maxBytes: number;
   /** Undefined if the field was not sent. */
   readonly grantedBytes?: number;
+  readonly rack?: string;
 }
 export interface SubscribeGrant {
   readonly subscriptionId: number;

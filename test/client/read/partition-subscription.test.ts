@@ -41,6 +41,7 @@ test("a batch that the broker cannot filter arrives as a damaged one, and readin
   const received: FetchedBatch[] = [];
   const positions: unknown[] = [];
   const parts = {
+    options: {},
     metadata: { cache: { leader: () => ({ nodeId: 1, term: 1, address: "one" }) } },
     connectionTo: (address: string) => ({
       address,

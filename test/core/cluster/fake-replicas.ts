@@ -128,6 +128,7 @@ export class FakeReplica implements Replica {
   readonly #set: FakeSet;
   readonly replicaId: ReplicaId;
   readonly failure = undefined;
+  readonly isInStep = false;
   readonly highWatermark = 0 as Offset;
   readonly logStartOffset = 0 as Offset;
   appliedIndex = 0 as LogIndex;
@@ -140,6 +141,8 @@ export class FakeReplica implements Replica {
     this.#set = set;
     this.replicaId = replicaId;
   }
+
+  noteReader(): void {}
 
   get replicaSetId(): ReplicaSetId {
     return this.#set.id;

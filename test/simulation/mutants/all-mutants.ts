@@ -15,6 +15,7 @@ import { jobsMutants } from "./jobs-mutants.js";
 import type { Mutant } from "./mutant.js";
 import { operationMutants } from "./operation-mutants.js";
 import { queueMutants } from "./queue-mutants.js";
+import { rackMutants } from "./rack-mutants.js";
 import { replicaMutants } from "./replica-mutants.js";
 import { resultMutants } from "./result-mutants.js";
 import { scheduleMutants } from "./schedule-mutants.js";
@@ -38,6 +39,7 @@ export const ALL_MUTANTS: readonly Mutant[] = [
   ...brokerMutants,
   ...clientMutants,
   ...followMutants,
+  ...rackMutants,
   ...groupMutants,
   ...queueMutants,
   ...jobIdMutants,

@@ -15,6 +15,7 @@ import { listenerFlags } from "../../../src/testing/broker-configs.js";
 import { Machine } from "../../../src/testing/kernel/machine.js";
 import type { SimProcess } from "../../../src/testing/kernel/sim-process.js";
 import type { SimNetwork } from "../../../src/testing/network/sim-network.js";
+import { MemoryMetrics } from "../../support/memory-metrics.js";
 import { SimDisk } from "../disk/sim-disk.js";
 import type { World } from "../kernel/world.js";
 import type { ClusterObserver } from "./cluster-observer.js";
@@ -57,6 +58,8 @@ export interface SimBrokerOptions {
   readonly compactionMemoryBytes?: number | undefined;
   /** Whether the broker takes regular measurements, without which no disk is relieved. */
   readonly measures?: boolean;
+  /** Whether the broker records `metrics`. */
+  readonly hasMetrics?: boolean;
   /** The protocols that the broker serves beside gRPC, at their usual ports. */
   readonly listeners?: readonly string[];
   /** Further settings, by the names of their flags. */
@@ -76,6 +79,8 @@ export class SimBroker {
   readonly machine: Machine;
   readonly disk: SimDisk;
   readonly address: string;
+  /** The sums over all processes of this broker. */
+  readonly metrics = new MemoryMetrics();
   process: SimProcess | undefined;
   /** The machine is not in use: before its broker joins, and after its removal. */
   isOff: boolean;
@@ -144,6 +149,7 @@ export class SimBroker {
         ports: { ...ports, openTierStore: openTierStore && (() => openTierStore(process)) },
         logger: traceLogger(process.world, process.name),
         signal: stopping.signal,
+        ...(this.#options.hasMetrics === true && { metrics: this.metrics }),
         observer: Object.assign(observed, {
           routed,
           decorate: (options: ReplicaManagerOptions) => decorate(sleepingEarly(options)),

@@ -101,7 +101,9 @@ export class SimClient {
     const isOn = (): boolean => process.isAlive && !this.#isEnding;
     if (typeof work !== "function") await work.withoutQuire({ process, number, isOn, pause, connectSocket });
     while (typeof work === "function" && isOn()) {
-      const quire = await connectWith({ brokers, direct: isDirect(this.#options.world.seed), ...connect }, ports).catch(
+      const { seed } = this.#options.world;
+      const rack = rackOf(seed + this.name.charCodeAt(this.name.length - 1) + number);
+      const quire = await connectWith({ brokers, direct: isDirect(seed), rack, ...connect }, ports).catch(
         () => undefined,
       );
       if (quire === undefined) await pause(RECONNECT_MS);
@@ -116,6 +118,9 @@ export class SimClient {
 
 /** With every fifth seed, the clients send all calls through the broker that they happen to connect to. */
 const isDirect = (seed: number): boolean => seed % 5 !== 4;
+
+/** Three of four clients name a rack, which has brokers in half of all runs. */
+const rackOf = (number: number): string | undefined => (number % 4 === 3 ? undefined : `rack-${number % 4}`);
 
 /** The client's timeouts at the pace of the cluster. */
 export const timingOptions = (pace: number, deliveryTimeoutMs: number) => ({

@@ -34,6 +34,7 @@ type BrokerChoices = Partial<
     SimBrokerOptions,
     | "measures"
     | "racks"
+    | "hasMetrics"
     | "listensForCalls"
     | "listeners"
     | "keepsGroups"

@@ -1,10 +1,11 @@
 import { QuireError } from "../../../base/errors.js";
+import { FOLLOWER_READS_LEVEL } from "../../../base/feature-level.js";
 import type { NodeId, ReplicaSetId } from "../../../base/ids.js";
 import { leaderUnknown, metadataNotRead, notLeader, partitionNotFound, topicNotFound } from "../../../base/refusals.js";
 import type { ClusterView, PartitionInfo, TopicInfo, TopicPartition } from "../../cluster/view.js";
 import type { LeaderHint, Replica } from "../../replica/replica-ports.js";
 
-/** A partition that this broker leads. */
+/** A partition for which this broker answers requests. */
 export interface ServedPartition {
   readonly topic: TopicInfo;
   readonly replica: Replica;
@@ -89,6 +90,22 @@ export class ServedPartitions {
       );
     }
     return { topic, replica };
+  }
+
+  /** Returns the partition if this broker is in `rack`, and its replica may serve readers as a follower. */
+  following(at: TopicPartition, rack: string): ServedPartition | undefined {
+    const view = this.#view;
+    if (this.#closed !== undefined || view.featureLevel < FOLLOWER_READS_LEVEL) return undefined;
+    // Without a controller, this broker would not learn that a permission was withdrawn or the topic deleted.
+    if (!view.ready || view.controller === undefined || view.broker(view.self)?.rack !== rack) return undefined;
+    const topic = view.topic(at.topic);
+    const partition = topic?.assignments[at.partition];
+    const replica = partition && this.#replicaOf(partition.replicaSetId);
+    if (topic === undefined || replica?.isInStep !== true) return undefined;
+    // A replica that leaves the partition gets no further entries.
+    return partition?.replicas.some(({ replicaId }) => replicaId === replica.replicaId)
+      ? { topic, replica }
+      : undefined;
   }
 
   /**

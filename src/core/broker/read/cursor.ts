@@ -13,11 +13,12 @@ import type { ReadTarget } from "../data-plane-port.js";
 import { findState } from "../partition/partition-state.js";
 import type { TrafficCounters } from "../partition/partition-traffic.js";
 import type { ServedPartitions } from "../partition/served-partitions.js";
-import { abortedOffsets, compactedOffset, earliestOffset, readableOffset } from "../readable-range.js";
+import { abortedOffsets, checkInRange, compactedOffset, earliestOffset, readableOffset } from "../readable-range.js";
 import { historyOf } from "../tiers/state/history-of.js";
 import { localStartOf } from "../tiers/state/needs.js";
 import { OpenTransactions } from "../transactions/participant/open-transactions.js";
 import type { DiskTurn, ReadOptions, Step } from "./cursor-step.js";
+import { followedAt } from "./follower-reads.js";
 import { type KafkaConversions, needsConversion } from "./kafka-conversions.js";
 import type { ReadMetrics } from "./read-metrics.js";
 import type { ReadPace } from "./read-pace.js";
@@ -124,27 +125,10 @@ export class Cursor {
    * @throws QuireError if this broker may not serve the partition, or if `position` is out of range
    */
   check(): Replica {
-    const { topic, replica } = this.#partitions.serving(this.#at);
+    const followed = followedAt(this.#partitions, this.#at, this.#position);
+    const { topic, replica } = followed ?? this.#partitions.serving(this.#at);
     this.#recordBytesMax = servedBytesMaxOf(topic.settings);
-    const earliest = earliestOffset(replica);
-    const latest = replica.highWatermark;
-    if (this.#position < earliest || this.#position > latest) {
-      throw new QuireError(
-        "OFFSET_OUT_OF_RANGE",
-        `${this.#at.topic}/${this.#at.partition} has offsets ${earliest} to ${latest}, not ${this.#position}; ` +
-          "start at earliest or latest",
-        {
-          details: {
-            topic: this.#at.topic,
-            partition: this.#at.partition,
-            offset: this.#position,
-            earliest,
-            latest,
-            term: replica.term,
-          },
-        },
-      );
-    }
+    if (followed === undefined) checkInRange(this.#at, replica, this.#position, "; start at earliest or latest");
     return replica;
   }
 
@@ -154,7 +138,7 @@ export class Cursor {
    */
   isCaughtUp(replica: Replica): boolean {
     return (
-      replica.serving &&
+      (replica.serving || followedAt(this.#partitions, this.#at, this.#position)?.replica === replica) &&
       this.#position >= this.end(replica) &&
       earliestOffset(replica) <= this.#position &&
       this.#partitions.runs(replica)
@@ -178,8 +162,10 @@ export class Cursor {
       this.#measure(frames, beganMs);
       return frames;
     } catch (thrown) {
-      if (thrown !== STORE_PENDING) throw thrown;
-      return [];
+      if (thrown === STORE_PENDING) return [];
+      // A follower's disk or its access to the store may fail alone, so it refers the reader to the leader.
+      if (this.#at.rack !== undefined && thrown instanceof QuireError) this.#partitions.leading(this.#at);
+      throw thrown;
     } finally {
       if (disk.turn !== undefined) this.#pace.done(disk.turn, disk.bytes);
     }
@@ -212,7 +198,9 @@ export class Cursor {
       else if (taken?.some(this.#needsConversion)) taken = await this.#convert(taken, from, replica, options);
       else if (taken !== undefined && taken.length > 0) this.#growth = 1;
       if (taken === undefined) continue;
-      if (taken.length > 0) this.#traffic.read(replica.replicaSetId, taken);
+      if (taken.length === 0) return taken;
+      this.#traffic.read(replica.replicaSetId, taken);
+      this.#reads.sent(taken, replica, this.#at.rack);
       return taken;
     }
   }

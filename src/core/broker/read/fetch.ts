@@ -72,7 +72,7 @@ export const fetchResult = (
   readableOffset: cursor.end(replica),
   logStartOffset: earliestOffset(replica),
   nextOffset: cursor.position,
-  leader: { nodeId: partitions.self, term: replica.term },
+  leader: { nodeId: (replica.serving ? undefined : replica.leader?.nodeId) ?? partitions.self, term: replica.term },
 });
 
 /**

@@ -1,6 +1,5 @@
 import { unreachable } from "../../../base/assert.js";
-import { QuireError } from "../../../base/errors.js";
-import { indexPlus, type Offset, offset, type Term } from "../../../base/ids.js";
+import { indexPlus, type NodeId, type Offset, offset, type Term } from "../../../base/ids.js";
 import { MIB } from "../../../base/limits.js";
 import { endOffsetOf, type Frame } from "../../../base/records/frame.js";
 import type { TopicPartition } from "../../cluster/view.js";
@@ -12,10 +11,18 @@ import type { ConfirmedRange, Position, ReadTarget, TimeFrom } from "../data-pla
 import type { RecordTimes } from "../formats/record-times.js";
 import { type ConfirmOptions, confirm } from "../partition/confirm-read.js";
 import { findState } from "../partition/partition-state.js";
-import { abortedOffsets, compactedOffset, earliestOffset, offsetRange, readableOffset } from "../readable-range.js";
+import {
+  abortedOffsets,
+  checkInRange,
+  compactedOffset,
+  earliestOffset,
+  offsetRange,
+  readableOffset,
+} from "../readable-range.js";
 import { historyOf } from "../tiers/state/history-of.js";
 import { localStartOf, storedParts } from "../tiers/state/needs.js";
 import { findUnderstatedBatch, type TimeSearch, throwIfCancelled } from "./find-understated-batch.js";
+import { followedAt } from "./follower-reads.js";
 
 export interface ListOptions extends ConfirmOptions {
   readonly times: RecordTimes;
@@ -29,6 +36,8 @@ export interface ListedOffset {
    */
   readonly timestampMs: number | undefined;
   readonly term: Term;
+  /** Present if a follower has answered. */
+  readonly leader?: NodeId;
 }
 
 /**
@@ -41,6 +50,10 @@ export async function listOffset(
   position: Position | TimeFrom,
   signal?: AbortSignal,
 ): Promise<ListedOffset> {
+  if (position.kind === "offset") {
+    const leader = followedAt(options.partitions, at, position.offset)?.replica.leader;
+    if (leader) return { offset: position.offset, timestampMs: undefined, term: leader.term, leader: leader.nodeId };
+  }
   const { replica } = options.partitions.serving(at);
   switch (position.kind) {
     case "earliest":
@@ -50,7 +63,8 @@ export async function listOffset(
       // Not the readable offset: an open transaction must not hide records that were acknowledged before the call.
       return { offset: replica.highWatermark, timestampMs: undefined, term: replica.term };
     case "offset":
-      return { offset: checkExists(at, replica, position.offset), timestampMs: undefined, term: replica.term };
+      checkInRange(at, replica, position.offset);
+      return { offset: position.offset, timestampMs: undefined, term: replica.term };
     case "timestamp":
       await confirm(options, at, replica);
       return { ...(await atTimestamp(options.times, at, replica, position, signal)), term: replica.term };
@@ -65,19 +79,6 @@ export async function confirmedRange(options: ConfirmOptions, at: TopicPartition
   const [range, storedOffset] = [offsetRange(replica), storedParts(replica).at(-1)?.endOffset];
   const localOffset = Math.max(range.logStartOffset, localStartOf(replica).offset);
   return { ...range, term: replica.term, ...(storedOffset !== undefined && { tiers: { localOffset, storedOffset } }) };
-}
-
-function checkExists(at: TopicPartition, replica: Replica, requested: Offset): Offset {
-  const earliest = earliestOffset(replica);
-  const latest = replica.highWatermark;
-  if (requested >= earliest && requested <= latest) return requested;
-  throw new QuireError(
-    "OFFSET_OUT_OF_RANGE",
-    `${at.topic}/${at.partition} has offsets ${earliest} to ${latest}, not ${requested}`,
-    {
-      details: { topic: at.topic, partition: at.partition, offset: requested, earliest, latest, term: replica.term },
-    },
-  );
 }
 
 interface BoundedSearch extends TimeSearch {

@@ -8,6 +8,7 @@ import { type ConfirmOptions, withConfirmedRange } from "../partition/confirm-re
 import type { PartitionWatch } from "../partition/partition-watch.js";
 import { bytesOf, Cursor, type CursorOptions } from "./cursor.js";
 import { fetchResult } from "./fetch.js";
+import { followedAt } from "./follower-reads.js";
 import { StoreWait } from "./store-wait.js";
 
 export interface ReaderOptions extends CursorOptions, ConfirmOptions {
@@ -183,7 +184,8 @@ export class LocalReader implements PartitionReader {
    * of the same name.
    */
   #replica(): Replica {
-    const { replica } = this.#options.partitions.serving(this.#at);
+    const { partitions } = this.#options;
+    const { replica } = followedAt(partitions, this.#at, this.position) ?? partitions.serving(this.#at);
     if (replica.replicaSetId === this.#replicaSetId) return replica;
     const { topic } = this.#at;
     throw new QuireError(

@@ -8,6 +8,7 @@ import { withConfirmedRange } from "../partition/confirm-read.js";
 import { offsetRange } from "../readable-range.js";
 import { Cursor } from "./cursor.js";
 import type { FetchOptions } from "./fetch.js";
+import { followedAt } from "./follower-reads.js";
 import { StoreWait } from "./store-wait.js";
 
 /** One partition during one fetch. */
@@ -71,9 +72,9 @@ export class LocalMultiFetcher implements MultiFetcher {
     const earlier = this.#cursors;
     this.#cursors = new Map();
     return targets.map((target) => {
-      const { topic, partition, offset } = target;
-      const key = `${uncommitted ? "u" : "c"}${partition}/${topic}`;
-      const cursor = earlier.get(key) ?? new Cursor(this.#options, { topic, partition, uncommitted }, offset);
+      const { topic, partition, offset, rack } = target;
+      const key = `${uncommitted ? "u" : "c"}${partition}/${topic}${rack === undefined ? "" : `/${rack}`}`;
+      const cursor = earlier.get(key) ?? new Cursor(this.#options, { topic, partition, uncommitted, rack }, offset);
       cursor.storeWait ??= new StoreWait(this.#options.clock, this.#wake);
       // A partition that a request names twice gets two cursors.
       earlier.delete(key);
@@ -101,7 +102,9 @@ export class LocalMultiFetcher implements MultiFetcher {
     const bytesMax = Math.max(0, Math.min(bytesLeft, target.bytesMax - part.bytes));
     try {
       const frames = await withConfirmedRange(this.#options, target, async () => {
-        checkCommitted(target, this.#options.partitions.serving(target).replica);
+        const { partitions } = this.#options;
+        if (followedAt(partitions, target, cursor.position) === undefined)
+          checkCommitted(target, partitions.serving(target).replica);
         part.replica = cursor.check();
         return bytesMax === 0 && !isFirst ? [] : await cursor.read(bytesMax, isFirst, () => !signal.aborted);
       });

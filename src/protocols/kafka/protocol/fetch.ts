@@ -1,5 +1,6 @@
 /** The broker's side of Fetch. Written by hand, because the stored batches are sent as they are, without a copy. */
 
+import { limits } from "../../../base/limits.js";
 import type { ApiCodec } from "./api-codec.js";
 import { DUE_ONLY_RACK } from "./due-only-rack.js";
 import { ErrorCode } from "./error-codes.js";
@@ -17,6 +18,8 @@ export interface FetchRequest {
   readonly topics: readonly FetchTopic[];
   /** Present if the consumer names the rack `DUE_ONLY_RACK`. */
   readonly isDueOnly?: true;
+  /** The consumer's `client.rack`, if a broker could have it. */
+  readonly rack?: string;
 }
 
 export interface FetchTopic {
@@ -28,6 +31,8 @@ export interface FetchTopic {
 export interface FetchPartition {
   readonly index: number;
   readonly offset: number;
+  /** The newest leader epoch that the consumer knows, if any. */
+  readonly leaderEpoch?: number;
   readonly maxBytes: number;
 }
 
@@ -43,6 +48,8 @@ export interface PartitionData {
   highWatermark: number;
   lastStableOffset: number;
   logStartOffset: number;
+  /** The node id of the follower from which the consumer should fetch. The partition then has no batches. */
+  preferredReplica?: number;
   readonly batches: PlacedBatch[];
 }
 
@@ -90,10 +97,11 @@ export const Fetch: ApiCodec<FetchRequest, FetchResponse> = {
     const sessionId = version >= 7 && !FULL_FETCH_EPOCHS.includes(reader.int32()) ? namedSession : 0;
     const topics = reader.array(() => readTopic(reader, version, () => readPartition(reader, version)));
     if (version >= 7) reader.array(() => readTopic(reader, version, () => reader.int32())); // topics to forget
-    const isDueOnly = version >= 11 && reader.string() === DUE_ONLY_RACK;
+    const rack = version >= 11 ? reader.string() : "";
     reader.skipTags();
     const request = { maxWaitMs, minBytes, maxBytes, isolationLevel, sessionId, topics };
-    return isDueOnly ? { ...request, isDueOnly } : request;
+    if (rack === DUE_ONLY_RACK) return { ...request, isDueOnly: true };
+    return rack === "" || rack.length > limits.rackLength ? request : { ...request, rack };
   },
 
   writeResponse(writer, { errorCode, topics, throttleTimeMs = 0 }, version) {
@@ -128,13 +136,13 @@ function readTopic<Item>(
 
 function readPartition(reader: KafkaReader, version: number): FetchPartition {
   const index = reader.int32();
-  if (version >= 9) reader.int32(); // current leader epoch
+  const leaderEpoch = version >= 9 ? reader.int32() : -1;
   const offset = reader.int64();
   if (version >= 12) reader.int32(); // last fetched epoch
   if (version >= 5) reader.int64(); // log start offset of a follower
   const maxBytes = reader.int32();
   reader.skipTags();
-  return { index, offset, maxBytes };
+  return leaderEpoch < 0 ? { index, offset, maxBytes } : { index, offset, maxBytes, leaderEpoch };
 }
 
 function writePartition(writer: KafkaWriter, partition: PartitionData, version: number): void {
@@ -149,7 +157,7 @@ function writePartition(writer: KafkaWriter, partition: PartitionData, version: 
   if (version >= 4) writer.int64(partition.lastStableOffset);
   if (version >= 5) writer.int64(partition.logStartOffset);
   if (version >= 4) writer.arrayLength(0); // aborted transactions
-  if (version >= 11) writer.int32(-1); // preferred replica
+  if (version >= 11) writer.int32(partition.preferredReplica ?? -1);
   writer.bytesLength(partition.batches.reduce((sum, { bytes }) => sum + bytes.length, 0));
   for (const { baseOffset, leaderEpoch, bytes } of partition.batches) {
     if (version < FETCH_BATCHES_FROM) {

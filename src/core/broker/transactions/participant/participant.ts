@@ -5,7 +5,7 @@ import { EntryKind } from "../../../../base/records/entry-kind.js";
 import { coordinatorOf } from "../../../../base/topics/coordinator-topic.js";
 import { type TransactionId, transactionName } from "../../../../base/transaction-id.js";
 import type { TopicPartition } from "../../../cluster/view.js";
-import type { Replica } from "../../../replica/replica-ports.js";
+import type { Member, Replica } from "../../../replica/replica-ports.js";
 import { staleGeneration } from "../../group-offsets/group-owners.js";
 import type { LocalGroupOffsets } from "../../group-offsets/local-group-offsets.js";
 import { Admissions, type Admit } from "../../kafka-transactions/admissions.js";
@@ -87,15 +87,18 @@ export class Participant implements ParticipantObserver {
   /**
    * Writes a marker even if the transaction does not seem to be open, because this leader may have been replaced.
    * Committed records become readable at once: the coordinator keeps its decision until the marker is written. If the
-   * transaction holds nothing, nobody waits for the marker, so it lingers.
+   * transaction holds nothing, only the readers of followers wait for the marker, so it lingers without them.
    */
   async mark({ producerId, epoch }: TransactionId, commit: boolean, isAwaited = false): Promise<void> {
     this.#admissions?.close({ producerId, epoch });
     const committed = commit ? this.#state.all.get(transactionName({ producerId, epoch })) : undefined;
     const transaction = committed !== undefined && this.#state.hasIdEffects(committed) ? undefined : committed;
-    const mayLinger =
+    const isOver =
       !isAwaited && transaction !== undefined && transaction.offsets.length + transaction.jobs.length === 0;
-    if (transaction !== undefined) this.#reveal(transaction, mayLinger);
+    if (transaction !== undefined) this.#reveal(transaction, isOver);
+    const { replica } = this;
+    const hasReaders = ({ replicaId }: Member): boolean => replica.progressOf(replicaId)?.hasReaders === true;
+    const mayLinger = isOver && !replica.configuration.voters.some(hasReaders);
     await this.#writer.write({ kind: "marker", producerId, epoch, commit }, { mayLinger });
   }
 

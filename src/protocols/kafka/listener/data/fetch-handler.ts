@@ -8,6 +8,7 @@ import { usesAppendTime } from "../../../../base/topics/timestamp-type.js";
 import type { FetchedPartition, FetchTarget, MultiFetcher } from "../../../../core/broker/data-plane-port.js";
 import { decodeJobIndex } from "../../../../core/broker/formats/job-index.js";
 import { jobIndexOf } from "../../../../core/broker/formats/merged-index.js";
+import type { TopicInfo } from "../../../../core/cluster/view.js";
 import { limitFailureLog, type ReportFailure } from "../../../../wire/tls/failure-log.js";
 import { ErrorCode } from "../../protocol/error-codes.js";
 import {
@@ -24,6 +25,7 @@ import { gapMarker } from "../records/gap-marker.js";
 import { KafkaBatches, SLICE_BYTES } from "../records/kafka-batches.js";
 import type { KafkaCall, KafkaEdge } from "../server/api.js";
 import { readErrorCode } from "./read-error-code.js";
+import { Referrals } from "./referrals.js";
 import { topicRefusal } from "./topic-refusal.js";
 
 /** Clients ask for 50 MiB. A response stays in memory until its client has read it, and larger ones are not faster. */
@@ -62,6 +64,8 @@ interface Consumer {
    */
   growth: number;
   readonly old: OldConsumer;
+  /** Only for a consumer with a rack. */
+  referrals?: Referrals;
 }
 
 /** Answers Fetch. Refuses sessions, so each request names all its partitions. */
@@ -89,7 +93,8 @@ export class FetchHandler {
     const { topics, wanted: asked, isRefused } = await this.#lookUp(request, call);
     const consumer = this.#consumerOf(call);
     const isOld = call.version < FETCH_BATCHES_FROM;
-    const wanted = isOld ? consumer.old.arrange(asked) : asked;
+    const kept = request.rack === undefined ? asked : asked.filter((partition) => !this.#refer(partition, consumer));
+    const wanted = isOld ? consumer.old.arrange(kept) : kept;
     const recordsMax = call.perSecond("recordsOutPerSecond");
     const bytesMax = Math.min(
       request.maxBytes,
@@ -98,7 +103,8 @@ export class FetchHandler {
       recordsMax * consumer.bytesPerRecord,
     );
     // Kafka's Java consumer sends a request without partitions when it closes, and waits for the response.
-    const waitMsMax = isRefused || wanted.length === 0 ? 0 : Math.min(request.maxWaitMs, WAIT_MS_MAX);
+    const mustAnswer = isRefused || wanted.length === 0 || kept.length < asked.length;
+    const waitMsMax = mustAnswer ? 0 : Math.min(request.maxWaitMs, WAIT_MS_MAX);
     const uncommitted = request.isolationLevel !== READ_COMMITTED;
     const read = {
       targets: wanted,
@@ -154,7 +160,7 @@ export class FetchHandler {
         (info ? ErrorCode.NONE : ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
       isRefused ||= errorCode !== ErrorCode.NONE;
       if (info !== undefined && errorCode === ErrorCode.NONE) call.subscriptions?.touch(topicSubscription(info.name));
-      const answers = partitions.map(({ index, offset: from, maxBytes }) => {
+      const answers = partitions.map(({ index, offset: from, maxBytes, leaderEpoch = 0 }) => {
         const data: PartitionData = {
           index,
           errorCode,
@@ -170,6 +176,7 @@ export class FetchHandler {
             partition: index,
             offset: offset(from),
             bytesMax: maxBytes,
+            rack: request.rack && this.#knowsEpoch(info, index, leaderEpoch) ? request.rack : undefined,
             data,
           });
         }
@@ -178,6 +185,22 @@ export class FetchHandler {
       topics.push({ topic, partitions: answers });
     }
     return { topics, wanted, isRefused };
+  }
+
+  /** A follower that does not know the consumer's leader may follow one that was replaced, and must not serve. */
+  #knowsEpoch({ assignments }: TopicInfo, partition: number, leaderEpoch: number): boolean {
+    const id = assignments[partition]?.replicaSetId;
+    return id !== undefined && (this.#edge.routing.view.leader(id)?.term ?? 0) >= leaderEpoch;
+  }
+
+  /** Returns whether the consumer is sent to a follower. librdkafka would drop records in the same answer. */
+  #refer(partition: Wanted, consumer: Consumer): boolean {
+    consumer.referrals ??= new Referrals(this.#edge);
+    const referral = consumer.referrals.refer(partition);
+    if (referral === undefined) return false;
+    setRange(partition.data, referral);
+    partition.data.preferredReplica = referral.follower;
+    return true;
   }
 
   #hasDelayedJob(frame: Frame): boolean {
@@ -267,7 +290,7 @@ export class FetchHandler {
   }
 }
 
-function setRange(data: PartitionData, { range }: FetchedPartition): void {
+function setRange(data: PartitionData, { range }: Pick<FetchedPartition, "range">): void {
   data.highWatermark = range.highWatermark;
   data.lastStableOffset = range.readableOffset;
   data.logStartOffset = range.logStartOffset;

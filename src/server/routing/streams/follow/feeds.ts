@@ -27,8 +27,8 @@ export class Feeds {
     this.memory = new FeedMemory(parts.clock);
   }
 
-  static keyOf({ topicId, partition, uncommitted }: FeedTarget): string {
-    return `${topicId}/${partition}/${uncommitted}`;
+  static keyOf({ topicId, partition, uncommitted, rack = "" }: FeedTarget): string {
+    return `${rack}/${topicId}/${partition}/${uncommitted}`;
   }
 
   get size(): number {

@@ -1,10 +1,12 @@
 import { InvariantError } from "../../../../base/assert.js";
 import type { QuireError } from "../../../../base/errors.js";
+import { FollowerPause } from "../../../../base/follower-pause.js";
 import type { NodeId, Offset } from "../../../../base/ids.js";
 import type { Random, Timer } from "../../../../base/ports.js";
 import { leaderUnknown } from "../../../../base/refusals.js";
 import { mayRetryRead, retryDelayMs } from "../../../../base/retry.js";
 import type { Position } from "../../../../core/broker/data-plane-port.js";
+import { nearBroker } from "../../near-broker.js";
 import { otherBroker } from "../../remote-broker.js";
 import { isMissing } from "../../topic-lookup.js";
 import { followLimits } from "./follow-limits.js";
@@ -34,7 +36,8 @@ export interface LeaderReadEvents {
 /**
  * Reads a partition at whichever broker leads it. At most one read is open, and each begins at the offset after the
  * last batches of the one before. Leaders send only committed batches, which all later leaders have too. Nothing is
- * therefore lost, doubled or reordered.
+ * therefore lost, doubled or reordered. A read with a rack prefers a follower in that rack, which sends the same
+ * batches. After any failure of the follower, the leader takes over.
  */
 export class LeaderRead {
   readonly #parts: LeaderReadParts;
@@ -48,6 +51,10 @@ export class LeaderRead {
   #read: PartitionRead | undefined;
   #retry: Timer | undefined;
   #failures = 0;
+  /** The follower that has the open read, if any. */
+  #follower: NodeId | undefined;
+  #pause: FollowerPause | undefined;
+  #pauseTimer: Timer | undefined;
 
   constructor(parts: LeaderReadParts, at: FeedTarget, from: Position, events: LeaderReadEvents) {
     this.#parts = parts;
@@ -58,6 +65,7 @@ export class LeaderRead {
     // A leader that was replaced may not know it yet, and would send nothing.
     this.#unwatch = parts.view.watch(() => {
       if (this.#findLeader() !== this.#leader) this.#open();
+      else this.#checkFollower();
     }, this.#at.topic);
     this.#open();
   }
@@ -74,6 +82,7 @@ export class LeaderRead {
 
   close(): void {
     this.#unwatch();
+    this.#pauseTimer?.cancel();
     this.#stop();
   }
 
@@ -84,9 +93,11 @@ export class LeaderRead {
     if (leader !== this.#leader) [this.#leader, this.#leaderSinceMs, this.#failures] = [leader, clock.monotonicMs(), 0];
     this.#creditBytes = Math.max(0, this.#creditBytes);
     const request = { at: this.#at, from: this.#from, creditBytes: this.#creditBytes };
-    const broker = otherBroker(view, leader);
+    this.#follower = this.#findFollower();
+    const source = this.#follower ?? leader;
+    const broker = otherBroker(view, source);
     if (broker !== undefined) this.#read = remoteReads.open(broker, request, this.#readEvents);
-    else if (leader === view.self) this.#read = new LocalRead(this.#parts, request, this.#readEvents);
+    else if (source === view.self) this.#read = new LocalRead(this.#parts, request, this.#readEvents);
     else if (view.controller !== undefined || clock.monotonicMs() - this.#leaderSinceMs < followLimits.cutOffMs)
       this.#retryLater();
     else
@@ -102,7 +113,9 @@ export class LeaderRead {
    * apply to this one.
    */
   readonly #readEvents: PartitionReadEvents = {
-    started: (offset, topicId) => {
+    started: (offset, topicId, term = 0) => {
+      if (this.#follower !== undefined && (this.#isOld(term) || topicId !== this.#at.topicId))
+        return this.#leaveFollower();
       if (topicId !== this.#at.topicId) return this.#retryLater();
       this.#from = { kind: "offset", offset };
       this.#events.started?.(offset);
@@ -111,10 +124,12 @@ export class LeaderRead {
       this.#from = { kind: "offset", offset: read.nextOffset };
       this.#creditBytes -= bodyBytesOf(read.batches);
       this.#failures = 0;
+      if (this.#follower !== undefined) this.#pause?.delivered();
       this.#events.batches?.(read);
     },
     ended: (error, topicId) => {
       if (error.cause instanceof InvariantError) throw error.cause;
+      if (this.#follower !== undefined) return this.#leaveFollower();
       if (topicId !== this.#at.topicId || mayRetryRead(error) || isMissing(error)) this.#retryLater();
       else this.#fail(error);
     },
@@ -125,6 +140,32 @@ export class LeaderRead {
     const partition = view.partition(this.#at);
     const leader = partition && view.seekLeader(partition.replicaSetId)?.nodeId;
     return leader !== undefined && view.isAlive(leader) ? leader : undefined;
+  }
+
+  #findFollower(): NodeId | undefined {
+    const isPossible = this.#from.kind === "offset" && this.#leader !== undefined && this.#pauseTimer === undefined;
+    return isPossible ? nearBroker(this.#parts.view, this.#at) : undefined;
+  }
+
+  #checkFollower(): void {
+    if (this.#findFollower() !== this.#follower) this.#open();
+  }
+
+  /** A follower in an old term follows a leader that was replaced, and gets no further records. */
+  #isOld(term: number): boolean {
+    return term < (this.#parts.view.leader(this.#at.replicaSetId)?.term ?? 0);
+  }
+
+  #leaveFollower(): void {
+    const { clock } = this.#parts;
+    const nowMs = clock.monotonicMs();
+    this.#pause ??= new FollowerPause();
+    this.#pause.failed(nowMs);
+    this.#pauseTimer = clock.after(this.#pause.untilMs - nowMs, () => {
+      this.#pauseTimer = undefined;
+      this.#checkFollower();
+    });
+    this.#open();
   }
 
   #retryLater(): void {

@@ -17,7 +17,7 @@ export interface LocalReadParts {
   readonly clock: Clock;
 }
 
-/** Reads a partition that this broker leads. */
+/** Reads a partition at this broker's replica. */
 export class LocalRead implements PartitionRead {
   readonly #parts: LocalReadParts;
   readonly #events: PartitionReadEvents;
@@ -51,15 +51,15 @@ export class LocalRead implements PartitionRead {
     this.#wake();
   }
 
-  async #run({ at: { topic, partition, uncommitted }, from }: PartitionReadRequest): Promise<void> {
+  async #run({ at: { topic, partition, uncommitted, rack }, from }: PartitionReadRequest): Promise<void> {
     const { view, dataPlane } = this.#parts;
-    const at = { topic, partition, uncommitted, kafkaCompressions: 0 };
+    const at = { topic, partition, uncommitted, rack, kafkaCompressions: 0 };
     if (from.kind === "timestamp") this.#search = new AbortController();
-    const { offset } = await dataPlane.listOffset(at, from, this.#search?.signal);
+    const { offset, term } = await dataPlane.listOffset(at, from, this.#search?.signal);
     if (this.#isClosed) return;
     const reader = dataPlane.reader(at, offset);
     this.#reader = reader;
-    this.#events.started(offset, view.topic(topic)?.topicId);
+    this.#events.started(offset, view.topic(topic)?.topicId, term);
     await this.#readAll(reader, topic);
   }
 

@@ -13,6 +13,7 @@ export interface FeedTarget extends TopicPartition {
   readonly replicaSetId: ReplicaSetId;
   /** Whether the records of open and aborted transactions are read too. */
   readonly uncommitted: boolean;
+  readonly rack?: string | undefined;
 }
 
 export interface ReadBatches {
@@ -38,8 +39,8 @@ export interface PartitionReadRequest {
  * the broker knows the topic's name, or undefined if it has not said so.
  */
 export interface PartitionReadEvents {
-  /** Called once, before the first batches. */
-  started(offset: Offset, topicId: string | undefined): void;
+  /** Called once, before the first batches. `term` is that of the broker's replica. */
+  started(offset: Offset, topicId: string | undefined, term?: number): void;
   batches(read: ReadBatches): void;
   ended(error: QuireError, topicId: string | undefined): void;
 }

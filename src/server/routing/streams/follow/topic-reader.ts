@@ -34,6 +34,8 @@ export interface TopicSelection {
    * these.
    */
   readonly filter?: RecordMatcher | undefined;
+  /** The client's rack. If this broker is in it, the records come from a replica in that rack. */
+  readonly rack?: string | undefined;
 }
 
 /**
@@ -197,7 +199,8 @@ export class TopicReader {
 
   #add({ name, topicId, assignments, growths }: TopicInfo, partition: number, from: Position): void {
     const { replicaSetId } = assignments[partition] as PartitionInfo;
-    const at = { topic: name, topicId, partition, replicaSetId, uncommitted: this.#selection.uncommitted === true };
+    const uncommitted = this.#selection.uncommitted === true;
+    const at = { topic: name, topicId, partition, replicaSetId, uncommitted, rack: this.#selection.rack };
     if (growths !== undefined) this.#held.hold(partition);
     // A held child only looks up its start.
     const ready = (reader: FeedReader): void => (this.#held.has(partition) ? this.#wake() : this.#turns.ready(reader));

@@ -1,0 +1,46 @@
+import { FollowerPause } from "../../../../base/follower-pause.js";
+import type { ReplicaSetId } from "../../../../base/ids.js";
+import type { DataPlane, FetchTarget } from "../../../../core/broker/data-plane-port.js";
+import type { KafkaEdge } from "../server/api.js";
+
+/** A connection that has met more partitions forgets them all, which costs each consumer one more referral. */
+const PARTITIONS_MAX = 100_000;
+
+interface Referred {
+  readonly pause: FollowerPause;
+  /** The offset with which the consumer was sent to the follower. Undefined after it has come back. */
+  offset: number | undefined;
+}
+
+/**
+ * Sends the consumer of one connection to the followers in its rack (KIP-392). Clients return to the leader after any
+ * failure of a follower, and every five minutes. The leader then serves them for a while: it cannot see all reasons
+ * for a failure, and a consumer that was sent away at once might never get a record.
+ */
+export class Referrals {
+  readonly #edge: KafkaEdge;
+  readonly #referred = new Map<ReplicaSetId, Referred>();
+
+  constructor(edge: KafkaEdge) {
+    this.#edge = edge;
+  }
+
+  /** Returns undefined if this broker must answer for the partition itself. */
+  refer(target: FetchTarget): ReturnType<DataPlane["referral"]> {
+    const { view, dataPlane, clock } = this.#edge.routing;
+    const id = view.partition(target)?.replicaSetId;
+    if (id === undefined) return undefined;
+    const known = this.#referred.get(id);
+    if (known?.offset !== undefined) {
+      if (target.offset !== known.offset) known.pause.delivered();
+      known.pause.failed(clock.monotonicMs());
+      known.offset = undefined;
+    }
+    if (known !== undefined && clock.monotonicMs() < known.pause.untilMs) return undefined;
+    const referral = dataPlane.referral(target);
+    if (referral === undefined || this.#edge.addressOf(referral.follower) === undefined) return undefined;
+    if (this.#referred.size >= PARTITIONS_MAX) this.#referred.clear();
+    this.#referred.set(id, { pause: known?.pause ?? new FollowerPause(), offset: target.offset });
+    return referral;
+  }
+}

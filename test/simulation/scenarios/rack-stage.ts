@@ -1,0 +1,96 @@
+import assert from "node:assert/strict";
+import type { CreateTopicOptions, ReadOptions } from "../../../src/client/index.js";
+import type { LocalReplica } from "../../../src/core/replica/replica.js";
+import type { SimBroker } from "../run/sim-broker.js";
+import { Scenario, type ScenarioClient, SECOND_MS } from "./scenario.js";
+
+export const rackOf = ({ nodeId }: SimBroker): string => `rack-${nodeId % 3}`;
+
+/** Returns the bytes that a broker has read for consumers as a follower. */
+export const followerBytes = ({ metrics }: SimBroker): number =>
+  metrics.count("quire_rack_bytes_total", { traffic: "follower_reads", rack: "same" });
+
+/** Three brokers in three racks, and one partition. The leader is not the controller, and `near` is neither. */
+export class RackStage {
+  readonly scenario: Scenario;
+  readonly client: ScenarioClient;
+  readonly controller: SimBroker;
+  readonly leader: SimBroker;
+  readonly near: SimBroker;
+  /** The values that were sent, which equal their offsets. */
+  readonly sent: number[] = [];
+
+  private constructor(scenario: Scenario, client: ScenarioClient) {
+    this.scenario = scenario;
+    this.client = client;
+    this.controller = scenario.controller ?? assert.fail();
+    const others = scenario.brokers.filter((broker) => broker !== this.controller);
+    [this.leader, this.near] = others as [SimBroker, SimBroker];
+  }
+
+  static run(script: (stage: RackStage) => Promise<void>, topic: CreateTopicOptions = {}): Promise<void> {
+    const play = async (scenario: Scenario, client: ScenarioClient): Promise<void> => {
+      const stage = new RackStage(scenario, client);
+      await scenario.until(() => scenario.leader);
+      // The first broker becomes the preferred leader, so that the balancer leaves it in place.
+      const target = [stage.leader, stage.near, stage.controller].map(({ nodeId }) => nodeId);
+      await client.quire.admin.startMoves([{ topic: client.topic.name, partition: 0, target }]);
+      await scenario.until(() => scenario.leader === stage.leader);
+      await scenario.sleep(SECOND_MS);
+      await script(stage);
+    };
+    return Scenario.run(play, topic, { racks: 3, hasMetrics: true, listeners: ["kafka"] });
+  }
+
+  /** The bytes that `leader` has read for consumers in other racks. */
+  get crossedBytes(): number {
+    return this.leader.metrics.count("quire_rack_bytes_total", { traffic: "leader_reads", rack: "other" });
+  }
+
+  replicaOn({ routing, replicas }: SimBroker): LocalReplica {
+    const partition = routing?.view.partition({ topic: this.client.topic.name, partition: 0 }) ?? assert.fail();
+    return replicas?.get(partition.replicaSetId) ?? assert.fail();
+  }
+
+  async send(count = 1): Promise<void> {
+    for (let left = count; left > 0; left--) {
+      await this.client.topic.send(this.sent.length, { key: String(this.sent.length) });
+      this.sent.push(this.sent.length);
+    }
+  }
+
+  connectNear(): Promise<ScenarioClient> {
+    return this.scenario.connect({ rack: rackOf(this.near) });
+  }
+
+  /** Starts a reader in the rack of `near`, and returns the list that gets its values. */
+  async read(options: ReadOptions = { from: "earliest" }, onValue?: () => void): Promise<number[]> {
+    const { topic } = await this.connectNear();
+    const values: number[] = [];
+    const readAll = async (): Promise<void> => {
+      for await (const { value } of topic.read(options)) {
+        values.push(value);
+        onValue?.();
+      }
+    };
+    readAll().catch((thrown: unknown) => this.scenario.world.fail(thrown));
+    await this.scenario.sleep(100);
+    return values;
+  }
+
+  /** Sends a record, checks that the reader has each record once, and returns who has served the new one. */
+  async sourceOfNext(values: () => readonly unknown[], withinMs = 5 * SECOND_MS): Promise<"follower" | "leader"> {
+    const before = followerBytes(this.near);
+    await this.send();
+    await this.scenario.until(() => values().length >= this.sent.length, withinMs);
+    assert.deepEqual(values(), this.sent);
+    return followerBytes(this.near) > before ? "follower" : "leader";
+  }
+
+  async untilFollowerServes(values: () => readonly unknown[]): Promise<void> {
+    while ((await this.sourceOfNext(values)) !== "follower") {
+      assert.ok(this.sent.length < 100, "the reader returns to the follower");
+      await this.scenario.sleep(2 * SECOND_MS);
+    }
+  }
+}
