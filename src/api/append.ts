@@ -12,6 +12,7 @@ import { producerIdRefusal } from "../server/security/producer-id-refusal.js";
 import type { AppendRecordMessage, AppendRequest, AppendResponse } from "../wire/generated/messages.js";
 import type { Init } from "../wire/messages/messages.js";
 import { type AnsweredPart, answerByPartition, answerByRecord } from "./append-answer.js";
+import { noteRecords } from "./connections/keyed-writes.js";
 import type { Edge } from "./edge.js";
 import { acksField, count, partitionNumber, refuseField, routedByField, topicName } from "./validate.js";
 
@@ -32,6 +33,7 @@ export async function append(edge: Edge, request: AppendRequest, context: CallCo
   const parsed = parseAppend(request, edge.time.now().latestMs);
   const refusal = producerIdRefusal(context, request.producerId, edge.view);
   if (refusal !== undefined) throw refusal;
+  noteRecords(context, request);
   const { topic, partition, records } = parsed;
   const parts =
     partition === undefined

@@ -13,6 +13,7 @@ import { Runs } from "../server/routing/runs.js";
 import { producerIdRefusal } from "../server/security/producer-id-refusal.js";
 import type { Init, ProduceBatch, ProduceRequest, ProduceResponse, ProduceResult } from "../wire/messages/messages.js";
 import { statusBytes, toStatus } from "../wire/status.js";
+import { noteBatch } from "./connections/keyed-writes.js";
 import { type Edge, leaderAfter, selfAsLeader } from "./edge.js";
 import { stepRefusal } from "./security/authorize-step.js";
 import { toProduce } from "./security/needs.js";
@@ -172,6 +173,7 @@ export class ProduceStream implements BidiHandler<ProduceRequest> {
       pending.settle(this.#refusal(pending, denied));
       return;
     }
+    noteBatch(context, message);
     try {
       this.#runs.produce(message.run, request, (run) =>
         this.#edge.dataPlane.produce(run, (outcome) => {

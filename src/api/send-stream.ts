@@ -7,6 +7,7 @@ import type { SendRequest, SendResponse } from "../wire/generated/messages.js";
 import type { Init } from "../wire/messages/messages.js";
 import { statusBytes, toStatus } from "../wire/status.js";
 import { answerByRecord } from "./append-answer.js";
+import { noteRecords } from "./connections/keyed-writes.js";
 import { type Edge, partRefused } from "./edge.js";
 
 /** The approximate size of a response without its results, and of the result of a written record. */
@@ -46,8 +47,10 @@ export class SendStream implements BidiHandler<SendRequest> {
     this.#unansweredRecords += request.records;
     const settle = (outcome: Unanswered["outcome"]): void => {
       request.outcome = outcome;
-      if (Array.isArray(outcome) && errorOf(outcome) === undefined)
+      if (Array.isArray(outcome) && errorOf(outcome) === undefined) {
         metrics.produceSeconds.record((clock.monotonicMs() - receivedMs) / 1_000);
+        noteRecords(this.#stream.context, { topic, partition, records });
+      }
       this.#advance();
     };
     write(this.#edge, topic, records, session, { partition, chain: stopOnError ? this.#chain : undefined }).then(

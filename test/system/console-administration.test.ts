@@ -89,7 +89,7 @@ async function remedies({ page, quire, url }: Scene): Promise<void> {
         "`quire topic update orders --retention-size 20MiB --segment-size 10MiB`, `quire topic trim orders --before latest`",
     },
     { remedy: "`quire topic update orders --replicas 1`, `quire cluster rebalance`" },
-    { remedy: "`quire topic update`", group: "billing" },
+    { remedy: "`quire topic update orders --partitions 4 --keep-order`", group: "billing" },
     {
       remedy: "`quire queue update mail --topic orders --abandon-after 0`, `quire queue delete mail --topic orders`",
       topic: "orders",

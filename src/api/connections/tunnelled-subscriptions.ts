@@ -11,8 +11,9 @@ import { isTopicName } from "../../base/names.js";
 import type { LocalQueues } from "../../core/broker/queues/local-queues.js";
 import type { ActiveCall } from "../../server/listener/grpc/active-call.js";
 import type { JoinRequest, WorkRequest } from "../../wire/generated/messages.js";
-import type { SubscribeRequest, SubscribeResponse } from "../../wire/messages/messages.js";
-import { fetchService, groupService, queueService } from "../../wire/services.js";
+import type { ProduceRequest, SubscribeRequest, SubscribeResponse } from "../../wire/messages/messages.js";
+import { fetchService, groupService, produceService, queueService } from "../../wire/services.js";
+import { noteBatch } from "./keyed-writes.js";
 
 /** Sees the messages of a stream in both directions. */
 export interface MessageObserver {
@@ -26,6 +27,13 @@ export function tunnelledSubscriptions(
   queues: Pick<LocalQueues, "view">,
 ): MessageObserver | undefined {
   if (call.method === fetchService.Subscribe.path) return ofSubscribe(call);
+  if (call.method === produceService.Produce.path) {
+    return {
+      request({ batches }: ProduceRequest) {
+        for (const batch of batches) if (isTopicName(batch.topic)) noteBatch(call.context, batch);
+      },
+    };
+  }
   if (call.method === groupService.Join.path) {
     return ofFirst(call, (message: JoinRequest) =>
       message.step === "enter" && message.enter.group.length <= limits.topicNameLength

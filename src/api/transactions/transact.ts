@@ -16,6 +16,7 @@ import type { TransactRequest, TransactResponse } from "../../wire/generated/mes
 import type { Init } from "../../wire/messages/messages.js";
 import { answerByRecord } from "../append-answer.js";
 import type { Edge } from "../edge.js";
+import { noteRecords } from "../connections/keyed-writes.js";
 import { count, partitionNumber, refuseField, topicName } from "../validate.js";
 import { checkWholeFlows } from "./check-whole-flows.js";
 import { parseProgress } from "./parse-progress.js";
@@ -42,6 +43,7 @@ export async function transact(
   if (total + progress.offsets.length + progress.jobs.length === 0)
     refuseField("topics", "is empty, and there is no progress", "add a record, an offset or a job");
   edge.transactions.checkEnabled();
+  for (const ofTopic of request.topics) noteRecords(context, ofTopic);
   return await placingAgain(edge, context, async () => {
     const parts = await partsOf(edge, request, context);
     count(parts, "the partitions of topics", 0, transactionLimits.participants - transactionLimits.progressPerRequest);

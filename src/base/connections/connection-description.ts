@@ -3,8 +3,11 @@ import type { CredentialKind } from "../access/access.js";
 
 /** A topic that a connection reads, or a group in which it takes part. */
 export interface ConnectionSubscription {
-  /** `group` is a consumer group, and `queue` a queue group. */
-  readonly kind: "topic" | "group" | "kafkaGroup" | "queue";
+  /**
+   * `group` is a consumer group, and `queue` a queue group. With `keyedWrites`, the connection writes keys to
+   * partitions of its own choice, so a growth of the topic cannot keep their order.
+   */
+  readonly kind: "topic" | "group" | "kafkaGroup" | "queue" | "keyedWrites";
   /** Empty for a consumer group and a Kafka group. */
   readonly topic: string;
   /** Empty for a topic. */
@@ -41,6 +44,8 @@ export interface ConnectionDescription extends ConnectionRates {
   readonly otherUsers: readonly string[];
   /** The name that the client gives itself, or an empty text. Nobody checks it. */
   readonly clientId: string;
+  /** The first word of the user agent of a gRPC client, such as `quiremq/0.4`. */
+  readonly userAgent?: string;
   /** When the connection was opened, in milliseconds since 1970. */
   readonly openedMs: number;
   /** For how many milliseconds it has been open. */
@@ -58,7 +63,7 @@ export interface ConnectionSelection {
   readonly user?: string | undefined;
   readonly protocol?: string | undefined;
   readonly clientId?: string | undefined;
-  /** A topic that the connection reads, or on whose queue group it works. */
+  /** A topic that the connection reads, has `keyedWrites` to, or on whose queue group it works. */
   readonly topic?: string | undefined;
   /** A part of the id, the protocol, the address, a user, the client id or a subscription, in any case. */
   readonly contains?: string | undefined;

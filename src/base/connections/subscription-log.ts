@@ -12,6 +12,7 @@ export interface SubscriptionLog {
 }
 
 export const topicSubscription = (topic: string): ConnectionSubscription => ({ kind: "topic", topic, group: "" });
+export const keyedWrites = (topic: string): ConnectionSubscription => ({ kind: "keyedWrites", topic, group: "" });
 export const groupSubscription = (group: string): ConnectionSubscription => ({ kind: "group", topic: "", group });
 export const kafkaGroupSubscription = (group: string): ConnectionSubscription => ({
   kind: "kafkaGroup",

@@ -1,4 +1,5 @@
 import type { Quire, ReplicaDescription, TopicDescription } from "../../client/index.js";
+import { parentText } from "../../console/web/model/growth.js";
 import { command } from "../command-line/command.js";
 import { showReport, watchOption } from "../live/show-report.js";
 import { connectionOptions } from "../options/connection.js";
@@ -6,6 +7,7 @@ import { jsonOption, topicArgument } from "../options/shared-options.js";
 import { settingRows } from "../options/topic-settings.js";
 import { plural, properties, table } from "../output/print.js";
 import { servedQueueRow } from "../output/served-queue-text.js";
+import { unfinishedGrowthText } from "../status/growth.js";
 import { missingInTopic } from "../status/incomplete-replicas.js";
 import { type TierStatus, tierStatusOf, tierStatusText } from "../status/tier-status.js";
 
@@ -68,7 +70,16 @@ function textOf({ topic, partitions, tiers }: Described): string {
     ]),
     ...(tiers === undefined ? [] : tierStatusText(tiers)),
     table(
-      ["PARTITION", "LEADER", "TERM", "REPLICAS", "COMPLETE", "EARLIEST", "LATEST"],
+      [
+        "PARTITION",
+        "LEADER",
+        "TERM",
+        "REPLICAS",
+        "COMPLETE",
+        "EARLIEST",
+        "LATEST",
+        ...(topic.growths ? ["PARENT"] : []),
+      ],
       partitions.map(({ partition, leader, term, replicas, target, replicaStates, earliest, latest }) => [
         partition,
         leader ?? "none",
@@ -77,8 +88,10 @@ function textOf({ topic, partitions, tiers }: Described): string {
         completeText(replicaStates),
         earliest ?? "?",
         latest ?? "?",
+        ...(topic.growths ? [parentText(topic, partition)] : []),
       ]),
     ),
+    ...unfinishedGrowthText(topic),
     ...(moving > 0
       ? [`${plural(moving, "partition")} ${moving === 1 ? "is" : "are"} moving: quire move list --topic ${topic.name}`]
       : []),

@@ -1,7 +1,10 @@
 import { QuireError } from "../../base/errors.js";
 import { ifGiven } from "../../base/if-given.js";
 import { compactionOf } from "../../base/topics/cleanup.js";
-import type { TopicDescription } from "../../client/index.js";
+import type { Quire, TopicDescription } from "../../client/index.js";
+import { growthOutlook } from "../../console/api/growth-outlook.js";
+import type { GrowthOutlook } from "../../console/api/messages.js";
+import { factorProblem, parentText } from "../../console/web/model/growth.js";
 import { checkHigherQuorums } from "../../tools/cluster-file/risks/check-higher-quorums.js";
 import { newRemovals } from "../../tools/cluster-file/risks/new-removals.js";
 import { command } from "../command-line/command.js";
@@ -17,8 +20,9 @@ import {
   topicSettingOptions,
   topicSettingsFrom,
 } from "../options/topic-settings.js";
-import { paragraph, print, printJson, table } from "../output/print.js";
+import { paragraph, print, printJson, printMessage, table } from "../output/print.js";
 import { isConfirmed } from "../output/prompt.js";
+import { growWithProgress, orderText, waitingText } from "../status/growth.js";
 
 export const topicUpdateCommand = command({
   usage: "topic update <topic>",
@@ -29,6 +33,16 @@ export const topicUpdateCommand = command({
       type: "number",
       requiresArg: true,
       describe: "New number of partitions, which can only grow. Keys then go to other partitions than before",
+    },
+    "keep-order": {
+      type: "boolean",
+      default: false,
+      describe: "Keep the records of each key in order. --partitions must be a multiple of the present number",
+    },
+    "dry-run": {
+      type: "boolean",
+      default: false,
+      describe: "With --keep-order: show whose order cannot be kept and which groups would wait, and change nothing",
     },
     replicas: {
       type: "number",
@@ -56,6 +70,7 @@ export const topicUpdateCommand = command({
       "$0 topic update orders --replicas 3",
       "shows the bytes to copy, and returns when every partition has three replicas",
     ],
+    ["$0 topic update orders --partitions 12 --keep-order", "adds partitions under load, with each key in order"],
     ["$0 topic update orders --partitions 12 --yes", "without confirmation"],
   ],
   async run(args) {
@@ -75,22 +90,33 @@ export const topicUpdateCommand = command({
     const bytesPerSecond = throttleFrom(args);
     if (bytesPerSecond !== undefined && args.replicas === undefined)
       throw new QuireError("INVALID_FIELD", "--throttle needs --replicas, because nothing else moves records");
+    checkGrowthFlags(args);
     const changed = await withQuire(args, async (quire) => {
       const topic = quire.topic(args.topic);
       const before = await topic.describe();
       const { partitions = 0, replicas = before.replicas } = args;
       if (replicas === before.replicas) await checkHigherQuorums(quire, before, quorums);
-      if (
-        partitions > before.partitions &&
-        !(await isConfirmed({ question: growth(before, partitions), word: args.topic, yes: args.yes }))
-      )
+      const outlook = args["keep-order"] ? await outlookFor(quire, before, partitions) : undefined;
+      if (outlook !== undefined && args["dry-run"]) {
+        if (args.json) printJson(outlook);
+        else print(`${orderText(outlook)}\n${waitingText(outlook)}`);
         return undefined;
+      }
+      if (partitions > before.partitions) {
+        if (outlook !== undefined) printMessage(orderText(outlook));
+        const question = growth(before, partitions, args["keep-order"]);
+        if (!(await isConfirmed({ question, word: args.topic, yes: args.yes }))) return undefined;
+      }
       const removals = newRemovals(before, settings);
       if (
         removals.length > 0 &&
         !(await isConfirmed({ question: removals.join("\n"), word: args.topic, yes: args.yes }))
       )
         return undefined;
+      if (outlook !== undefined) {
+        const after = await growWithProgress(topic, { ...change, keepOrder: true });
+        return { before, after, outlook: await growthOutlook(quire, args.topic) };
+      }
       if (args.replicas === undefined) return { before, after: await topic.update(change) };
       const after = await changeReplicas(
         quire,
@@ -102,34 +128,81 @@ export const topicUpdateCommand = command({
     });
     if (changed === undefined) return;
     if (args.json) return printJson(changed.after);
-    print(difference(changed.before, changed.after));
+    print(difference(changed));
     const notes = tieringNotes(changed.after, settings);
     if (notes.length > 0) print(["", ...notes].join("\n"));
   },
 });
 
-function growth({ name, partitions, settings }: TopicDescription, more: number): string {
+interface GrowthFlags {
+  readonly partitions: number | undefined;
+  readonly replicas: number | undefined;
+  readonly "keep-order": boolean;
+  readonly "dry-run": boolean;
+}
+
+/** @throws QuireError INVALID_FIELD */
+function checkGrowthFlags({ partitions, replicas, "keep-order": keepOrder, "dry-run": dryRun }: GrowthFlags): void {
+  if (dryRun && !keepOrder) throw new QuireError("INVALID_FIELD", "--dry-run needs --partitions and --keep-order");
+  if (keepOrder && partitions === undefined)
+    throw new QuireError("INVALID_FIELD", "--keep-order needs --partitions, the new number of partitions");
+  if (keepOrder && replicas !== undefined)
+    throw new QuireError("INVALID_FIELD", "--keep-order excludes --replicas; change the replicas first");
+}
+
+/** @throws QuireError INVALID_FIELD unless the topic can grow to this number */
+async function outlookFor(quire: Quire, topic: TopicDescription, partitions: number): Promise<GrowthOutlook> {
+  const problem = factorProblem(topic.partitions, partitions);
+  if (problem !== undefined) throw new QuireError("INVALID_FIELD", `--partitions is ${partitions}. ${problem}`);
+  return await growthOutlook(quire, topic.name);
+}
+
+function growth({ name, partitions, settings }: TopicDescription, more: number, keepsOrder: boolean): string {
+  const step = `This changes topic ${name} from ${partitions} to ${more} partitions.`;
+  if (keepsOrder) return `${step} Partitions cannot be removed.`;
   const change =
-    `This changes topic ${name} from ${partitions} to ${more} partitions. ` +
-    "Keys go to other partitions than before, and partitions cannot be removed.";
+    `${step} Keys go to other partitions than before, and partitions cannot be removed. ` +
+    "Only --keep-order keeps the records of each key in order.";
   return compactionOf(settings) === undefined
     ? change
     : `${change} Compaction keeps the last record of a key in its former partition, ` +
         "even after a tombstone in the new one.";
 }
 
-function difference(before: TopicDescription, after: TopicDescription): string {
+interface Changed {
+  readonly before: TopicDescription;
+  readonly after: TopicDescription;
+  /** Present after a growth that keeps the order. */
+  readonly outlook?: GrowthOutlook;
+}
+
+const CHILDREN_SHOWN_MAX = 24;
+
+function childrenText({ before, after }: Changed): string {
+  const added = after.partitions - before.partitions;
+  if (added > CHILDREN_SHOWN_MAX) return `The parents of the new partitions: quire topic describe ${after.name}`;
+  const children = Array.from({ length: added }, (_, at) => before.partitions + at);
+  return table(
+    ["NEW PARTITION", "PARENT"],
+    children.map((child) => [child, parentText(after, child)]),
+  );
+}
+
+function difference({ before, after, outlook }: Changed): string {
   const former = new Map(settingRows(before));
   const rows = settingRows(after).flatMap(([name, now]) =>
     former.get(name) === now ? [] : [[name, former.get(name) ?? "", now]],
   );
   if (rows.length === 0) return `Topic ${after.name} has these settings already.`;
   const parts = [`Topic ${after.name} is changed.`, "", table(["SETTING", "BEFORE", "NOW"], rows)];
-  if (after.partitions !== before.partitions) {
+  if (after.partitions !== before.partitions && outlook !== undefined)
+    parts.push("", childrenText({ before, after }), "", waitingText(outlook));
+  else if (after.partitions !== before.partitions) {
     parts.push(
       "",
       paragraph(
-        "Keys go to other partitions than before, so consumers may read a key's new records before its old ones.",
+        "Keys go to other partitions than before, so consumers may read a key's new records before its old ones. " +
+          "Next time, --keep-order prevents that.",
       ),
     );
   }

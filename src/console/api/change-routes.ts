@@ -21,8 +21,8 @@ const TOPICS_PER_RESET = 1_000;
 /** The requests that change topics and groups. */
 export const changeRoutes: readonly Route[] = [
   changeRoute("/topics", CREATE_FIELDS, createTopic),
-  changeRoute("/topics/:topic/update", UPDATE_FIELDS, (quire, fields, { topic }) =>
-    quire.topic(topic).update(updateOptions(fields)),
+  changeRoute("/topics/:topic/update", [...UPDATE_FIELDS, "keepOrder"], (quire, fields, { topic }) =>
+    quire.topic(topic).update({ ...updateOptions(fields), ...given({ keepOrder: fields.flag("keepOrder") }) }),
   ),
   changeRoute("/topics/:topic/delete", [], (quire, _, { topic }) => quire.topic(topic).delete()),
   changeRoute("/topics/:topic/trim", ["partition", "beforeOffset"], async (quire, fields, { topic }) => {

@@ -10,6 +10,7 @@
  * | `GET /cluster` | `ClusterAnswer` |
  * | `GET /topics?contains=&order=&after=&pageSize=` | `StatisticsPage<TopicStatistics>` |
  * | `GET /topics/:topic` | `TopicAnswer` |
+ * | `GET /topics/:topic/growth` | `GrowthOutlook` |
  * | `GET /groups?contains=&order=&after=&pageSize=&topic=` | `StatisticsPage<GroupStatistics>` |
  * | `GET /groups/:group`, `GET /kafka-group?name=` | `GroupDescription` of the client |
  * | `GET /queues?contains=&order=&after=&pageSize=&topic=` | `StatisticsPage<QueueStatistics>` |
@@ -129,6 +130,16 @@ export interface ClusterAnswer extends ClusterStatistics {
   readonly clusterId: string;
   /** Whether the console can kill, pause and start brokers. */
   readonly playground: boolean;
+}
+
+/** What adding partitions with `keepOrder` would mean. All items are texts for people. */
+export interface GrowthOutlook {
+  /** The clients whose order cannot be kept. */
+  readonly unordered: readonly string[];
+  /** Further sentences, for example about what could not be checked. */
+  readonly notes: readonly string[];
+  /** The groups that are behind, and therefore wait before they read the new partitions. */
+  readonly waiting: readonly string[];
 }
 
 export interface TopicAnswer {

@@ -1,5 +1,6 @@
 import type { HistorySubject } from "../../client/index.js";
 import { Fields, given, refuseField } from "./fields.js";
+import { growthOutlook } from "./growth-outlook.js";
 import type { ClusterAnswer, TopicAnswer } from "./messages.js";
 import { type Route, readRoute } from "./routes.js";
 
@@ -54,6 +55,7 @@ export function readRoutes(console: Pick<ClusterAnswer, "playground">): readonly
       ]);
       return { topic, partitions } satisfies TopicAnswer;
     }),
+    readRoute("/topics/:topic/growth", [], (quire, _, { topic }) => growthOutlook(quire, topic)),
     readRoute("/groups", [...PAGE_FIELDS, "topic"], async (quire, fields) => {
       const order = fields.oneOf("order", ["name", "lagTime", "lagRecords"]);
       return await quire

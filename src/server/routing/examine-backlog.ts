@@ -42,8 +42,8 @@ export async function examineBacklog(
   return { partitions, worst, sample: sample instanceof QuireError ? undefined : sample };
 
   /** Leaves out the topics that no member reads any more, which are another problem. */
-  function backlogOf({ topic, partition, owner, committed }: DescribedPartition): PartitionBacklog[] {
-    const waits = false;
+  function backlogOf({ topic, partition, owner, committed, waitsFor }: DescribedPartition): PartitionBacklog[] {
+    const waits = waitsFor !== undefined;
     const isRead = waits || owner !== undefined || described.members.some(({ topics }) => topics.includes(topic));
     if (!isRead || committed instanceof QuireError) return [];
     const { logStartOffset, readableOffset, abortedRecords, lagMs, recordsPerSecond } = committed;

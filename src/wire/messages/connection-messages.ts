@@ -32,6 +32,7 @@ export function connectionFrom(message: ConnectionMessage | null): ConnectionDes
     credential: (credential || undefined) as CredentialKind | undefined,
     otherUsers,
     clientId,
+    ...(message.userAgent !== "" && { userAgent: message.userAgent }),
     openedMs,
     openMs,
     bytesIn,

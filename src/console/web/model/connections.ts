@@ -6,6 +6,7 @@ const KINDS: Readonly<Record<ConnectionSubscription["kind"], string>> = {
   group: "group",
   kafkaGroup: "group",
   queue: "queue",
+  keyedWrites: "writes",
 };
 
 /** A newer broker may send another kind. */

@@ -1,10 +1,14 @@
 import { useSignal } from "@preact/signals";
-import type { PartitionStatistics } from "../../../client/index.js";
+import type { PartitionStatistics, TopicDescription } from "../../../client/index.js";
 import { formatByteRate, formatBytes, formatCount, UNKNOWN } from "../model/format.js";
+import { parentText } from "../model/growth.js";
 import { Condition } from "../parts/mark.js";
+import { ActionButton } from "../parts/permitted.js";
 import { type Column, Table } from "../parts/table.js";
 import { withQuery } from "../shell/requests.js";
+import { onTopic } from "../shell/rights.js";
 import { links } from "../shell/route.js";
+import { addPartitions } from "./add-partitions.js";
 
 const FEW = 8;
 const PAGE = 100;
@@ -59,23 +63,30 @@ export function Partitions({
   topic,
   partitions,
 }: {
-  readonly topic: string;
+  readonly topic: TopicDescription;
   readonly partitions: readonly PartitionStatistics[];
 }) {
   const shown = useSignal(FEW);
   const sorted = partitions.toSorted((a, b) => health(a) - health(b) || a.partition - b.partition);
   const more = partitions.length - shown.value;
+  const parent: Column<PartitionStatistics> = {
+    title: "Parent",
+    cell: ({ partition }) => parentText(topic, partition),
+  };
   return (
     <section>
       <header class="section-head">
         <h2>Partitions</h2>
+        <ActionButton needs={onTopic("alter", topic.name)} onClick={() => addPartitions(topic.name)}>
+          Add partitions
+        </ActionButton>
       </header>
       <Table
         label="Partitions"
-        columns={COLUMNS}
+        columns={topic.growths === undefined ? COLUMNS : [...COLUMNS, parent]}
         rows={sorted.slice(0, shown.value)}
         keyOf={({ partition }) => partition}
-        href={({ partition }) => withQuery(links.records(topic), { partition })}
+        href={({ partition }) => withQuery(links.records(topic.name), { partition })}
       />
       {more > 0 && (
         <button

@@ -10,11 +10,12 @@ import { Protocols } from "../shell/protocol-pages.js";
 import { get, messageOf, pathOf, withQuery } from "../shell/requests.js";
 import { ALTER_CLUSTER, onGroup, onTopic } from "../shell/rights.js";
 import { links } from "../shell/route.js";
+import { addPartitions } from "./add-partitions.js";
 import { drainBroker, rebalance, replaceBroker } from "./broker-changes.js";
 import { changeQueueSettings } from "./change-queue-settings.js";
 import { deleteGroup } from "./delete-group.js";
 import { deleteQueue } from "./queue-changes.js";
-import { addPartitions, changeReplicas, limitSize, trimTopic } from "./topic-changes.js";
+import { changeReplicas, limitSize, trimTopic } from "./topic-changes.js";
 
 type Offer = { readonly text: string } & (
   | { readonly href: string }
@@ -52,13 +53,11 @@ const updateQueue: OfferOf = (problem, { flags }) => {
 };
 
 const updateTopic: OfferOf = ({ group, kafka }, { operand: topic, flags }) => {
-  if (group !== undefined)
-    return {
-      text: "Add partitions",
-      needs: onGroup("describe", group),
-      open: () => addPartitions({ group, kafka: kafka === true }),
-    };
+  // Brokers of release 0.3.0 name no topic for a group that falls behind.
+  if (group !== undefined && topic === "") return { text: "Show the group", href: links.group({ group, kafka }) };
   const needs = onTopic("alter", topic);
+  if ("partitions" in flags)
+    return { text: "Add partitions", needs, open: () => addPartitions(topic, flags["partitions"]) };
   if ("replicas" in flags)
     return { text: "Reduce the replicas", needs, open: () => changeReplicas(topic, Number(flags["replicas"])) };
   return "retention-size" in flags || "local-retention-size" in flags

@@ -1,17 +1,10 @@
 /** The dialogs for the changes of a topic that problems advise. */
-import type { GroupDescription } from "../../../client/index.js";
-import type { TopicAnswer } from "../../api/messages.js";
 import type { Advice } from "../model/advice.js";
 import { plural } from "../model/format.js";
-import { COUNT, problemOf, SIZE } from "../model/quantities.js";
+import { SIZE } from "../model/quantities.js";
 import { change } from "../parts/change.js";
-import { ActionRow, confirmChange } from "../parts/confirm.js";
-import { CloseRow, Dialog, openDialog } from "../parts/dialog.js";
-import { Fetched } from "../parts/fetched.js";
-import { Field, optionsOf, useForm } from "../parts/field.js";
+import { confirmChange } from "../parts/confirm.js";
 import { pathOf } from "../shell/requests.js";
-import { lacks, onTopic, reasonOf } from "../shell/rights.js";
-import { groupPath } from "./group-name.js";
 
 const update = (topic: string, body: object) =>
   change(pathOf("topics", topic, "update"), body, `The topic ${topic} was changed`);
@@ -73,49 +66,3 @@ export const changeReplicas = (topic: string, replicas: number): void =>
     isDangerous: true,
     run: update(topic, { replicas }),
   });
-
-export const addPartitions = (group: { readonly group: string; readonly kafka: boolean }): void =>
-  openDialog(
-    <Dialog title="Add partitions">
-      <Fetched<GroupDescription> path={groupPath(group)} fallback={<CloseRow />}>
-        {({ partitions }) => <PartitionsForm topics={partitions.map(({ topic }) => topic)} />}
-      </Fetched>
-    </Dialog>,
-  );
-
-function PartitionsForm({ topics }: { readonly topics: readonly string[] }) {
-  const [{ topic, count }, bind] = useForm(() => ({ topic: topics[0] ?? "", count: "" }));
-  const [partitions = 0, needs] = [COUNT.parse(count), onTopic("alter", topic)];
-  return (
-    <>
-      <Field
-        label="Topic"
-        options={optionsOf(topics)}
-        problem={lacks(needs) ? reasonOf(needs) : undefined}
-        {...bind("topic")}
-      />
-      <Fetched<TopicAnswer> key={topic} path={pathOf("topics", topic)} fallback={<CloseRow />}>
-        {({ topic: { partitions: present } }) => (
-          <>
-            <Field
-              label="New number of partitions"
-              note={`More than the present ${present}`}
-              problem={problemOf(COUNT, count)}
-              {...bind("count")}
-            />
-            <p>
-              Keys move to other partitions, so a key's new records can be processed before its old ones. Partitions
-              cannot be removed.
-            </p>
-            <ActionRow
-              action="Add the partitions"
-              isDangerous
-              isReady={partitions > present && !lacks(needs)}
-              run={update(topic, { partitions })}
-            />
-          </>
-        )}
-      </Fetched>
-    </>
-  );
-}

@@ -54,7 +54,7 @@ export function TopicPage({ name }: { readonly name: string }) {
 const Details = ({ polled: { answer }, name }: { readonly polled: Polled<TopicAnswer>; readonly name: string }) => (
   <>
     {answer !== undefined && <TopicTiers partitions={answer.partitions} />}
-    {answer !== undefined && <Partitions topic={name} partitions={answer.partitions} />}
+    {answer !== undefined && <Partitions topic={answer.topic} partitions={answer.partitions} />}
     <Readers topic={name} />
     <QueuesOfTopic topic={name} />
     <Schedules topic={name} />

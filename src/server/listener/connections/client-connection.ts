@@ -44,6 +44,8 @@ export class ClientConnection {
   readonly accepted: AcceptedConnection;
   readonly openedMs: number;
   readonly subscriptions = new SubscriptionTable();
+  /** Undefined until the first call of a gRPC client. */
+  userAgent: string | undefined;
   readonly #openedMonotonicMs: number;
   readonly #host: ConnectionHost;
   /** The newest first. Each call of gRPC has its own credentials, so a connection may have several users. */
@@ -146,6 +148,7 @@ export class ClientConnection {
       credential: this.#credential,
       otherUsers: this.#otherUsers,
       clientId: this.#clientId,
+      ...(this.userAgent && { userAgent: this.userAgent }),
       openedMs: this.openedMs,
       openMs: Math.floor(nowMs - this.#openedMonotonicMs),
       ...this.rates(nowMs),

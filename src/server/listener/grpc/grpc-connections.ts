@@ -5,7 +5,7 @@ import type { ServerConnection } from "../../../wire/transport.js";
 import type { ClientConnection } from "../connections/client-connection.js";
 import type { ConnectionRegistry } from "../connections/connection-registry.js";
 import type { ActiveCall, CallStep } from "./active-call.js";
-import { clientIdOf } from "./client-id.js";
+import { clientIdOf, userAgentOf } from "./client-id.js";
 import { isLasting, type MethodRules } from "./method-rules.js";
 
 export interface GrpcConnectionsOptions {
@@ -58,10 +58,9 @@ export class GrpcConnections {
     const { listed, lastingCalls } = open;
     listed.countRequest();
     listed.identify(caller, caller.clientId ?? clientIdOf(call));
-    call.context = { ...call.context, lane: listed.laneOf(caller.principal) };
+    listed.userAgent ??= userAgentOf(call);
+    call.context = { ...call.context, lane: listed.laneOf(caller.principal), subscriptions: listed.subscriptions };
     if (!isLasting(call, this.#options.rules)) return;
-    // Only these calls read records.
-    call.context = { ...call.context, subscriptions: listed.subscriptions };
     call.listedConnection = listed;
     lastingCalls.add(call);
     call.onEnd(() => lastingCalls.delete(call));

@@ -1,5 +1,6 @@
 import { hostOf } from "../../../../base/address.js";
 import { InvariantError } from "../../../../base/assert.js";
+import { keyedWrites } from "../../../../base/connections/subscription-log.js";
 import { QuireError, toQuireError } from "../../../../base/errors.js";
 import type { AcksName } from "../../../../base/records/record-batch.js";
 import type { ProduceResult } from "../../../../core/broker/data-plane-port.js";
@@ -167,6 +168,8 @@ export class ProduceHandler {
     try {
       const batch = offerKafkaBatch(records);
       this.#checkProducer(batch, call);
+      if (batch.kafka?.firstKeyless !== 0 && this.#edge.routing.view.topic(topic) !== undefined)
+        call.subscriptions?.touch(keyedWrites(topic));
       call.charge({ bytesInPerSecond: batch.body.length, recordsInPerSecond: batch.recordCount });
       return batch.lacksMaxTimestamp ? this.#timestamps.complete(batch).then(pass).catch(fail) : pass(batch);
     } catch (thrown) {

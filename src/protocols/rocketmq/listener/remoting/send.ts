@@ -1,3 +1,4 @@
+import { keyedWrites } from "../../../../base/connections/subscription-log.js";
 import { QuireError } from "../../../../base/errors.js";
 import { MIB } from "../../../../base/limits.js";
 import { openPartitionsOf } from "../../../../base/topics/key-routing.js";
@@ -127,6 +128,8 @@ async function append(
   });
   const { partition, outcome } = parts[0] as WrittenPart;
   if (outcome instanceof QuireError) throw outcome;
+  // A producer chooses its queue, perhaps by a key that the message does not contain.
+  if (chosen !== undefined) call.subscriptions?.touch(keyedWrites(topic));
   const offset = outcome.baseOffset;
   if (records.length === 1) return sendAnswer(edge, { partition, offset });
   const ids = records.map((_, at) => offsetMessageId(edge.storeHost, positionOf({ partition, offset: offset + at })));

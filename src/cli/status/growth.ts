@@ -1,0 +1,48 @@
+/** What `quire topic update --keep-order` shows before, during and after a growth. */
+import { systemClock } from "../../base/system-ports.js";
+import { describeGrowth } from "../../base/topics/describe-growth.js";
+import { growthInProgress } from "../../base/topics/growth.js";
+import type { Topic, TopicDescription, UpdateTopicOptions } from "../../client/index.js";
+import type { GrowthOutlook } from "../../console/api/messages.js";
+import { OUTLOOK_TITLES } from "../../console/web/model/growth.js";
+import { plural } from "../output/print.js";
+import { showProgressBar } from "../output/progress-bar.js";
+
+const POLL_MS = 250;
+
+const list = (title: string, items: readonly string[]): string => [title, ...items].join("\n  ");
+
+export const orderText = ({ unordered, notes }: GrowthOutlook): string =>
+  [unordered.length > 0 ? list(OUTLOOK_TITLES.unordered, unordered) : OUTLOOK_TITLES.allOrdered, ...notes].join("\n");
+
+export const waitingText = ({ waiting }: GrowthOutlook): string =>
+  waiting.length > 0 ? list(OUTLOOK_TITLES.waiting, waiting) : OUTLOOK_TITLES.noneWaiting;
+
+/** Returns a line if a growth still lacks fences. */
+export function unfinishedGrowthText(topic: TopicDescription): string[] {
+  const growth = growthInProgress(topic);
+  return growth === undefined ? [] : [`The topic ${describeGrowth(growth)}.`];
+}
+
+/** Makes the change, and meanwhile shows how many parents have their fence. */
+export async function growWithProgress(topic: Topic<unknown>, change: UpdateTopicOptions): Promise<TopicDescription> {
+  const bar = showProgressBar("Adding partitions");
+  let isAsking = false;
+  const show = async (): Promise<void> => {
+    if (isAsking) return;
+    isAsking = true;
+    // The change itself reports a failure.
+    const described = await topic.describe().catch(() => undefined);
+    isAsking = false;
+    const fences = (described && growthInProgress(described)?.fences) ?? [];
+    const done = fences.filter((fence) => fence !== null).length;
+    if (fences.length > 0) bar.update(done / fences.length, () => `${done} of ${plural(fences.length, "fence")}`);
+  };
+  const timer = systemClock.every(POLL_MS, () => void show());
+  try {
+    return await topic.update(change);
+  } finally {
+    timer.cancel();
+    bar.stop();
+  }
+}

@@ -1,0 +1,77 @@
+import type { TopicDescription } from "../../../client/index.js";
+import type { GrowthOutlook, TopicAnswer } from "../../api/messages.js";
+import { factorProblem, OUTLOOK_TITLES } from "../model/growth.js";
+import { COUNT, problemOf } from "../model/quantities.js";
+import { change } from "../parts/change.js";
+import { ActionRow } from "../parts/confirm.js";
+import { CloseRow, Dialog, openDialog } from "../parts/dialog.js";
+import { Fetched } from "../parts/fetched.js";
+import { Field, useForm } from "../parts/field.js";
+import { pathOf } from "../shell/requests.js";
+
+const ORDERS = { keep: "Keep the order of each key", ignore: "Do not keep the order" };
+
+/** @param advised the number of partitions. Default: twice the present number */
+export const addPartitions = (topic: string, advised?: string): void =>
+  openDialog(
+    <Dialog title={`Add partitions to ${topic}`}>
+      <Fetched<TopicAnswer> path={pathOf("topics", topic)} fallback={<CloseRow />}>
+        {(answer) => <PartitionsForm topic={answer.topic} advised={advised ?? String(2 * answer.topic.partitions)} />}
+      </Fetched>
+    </Dialog>,
+  );
+
+function PartitionsForm({ topic, advised }: { readonly topic: TopicDescription; readonly advised: string }) {
+  const { name, partitions: present } = topic;
+  const [{ count, order }, bind] = useForm(() => ({ count: advised, order: "keep" }));
+  const [partitions = 0, keepOrder] = [COUNT.parse(count), order === "keep"];
+  const problem = problemOf(COUNT, count) ?? (keepOrder ? factorProblem(present, partitions) : undefined);
+  const body = { partitions, ...(keepOrder && { keepOrder }) };
+  return (
+    <>
+      <Field
+        label="New number of partitions"
+        note={`More than the present ${present}. Partitions cannot be removed.`}
+        problem={problem}
+        {...bind("count")}
+      />
+      <Field label="Order" options={ORDERS} {...bind("order")} />
+      {keepOrder ? (
+        <Fetched<GrowthOutlook> path={pathOf("topics", name, "growth")}>
+          {(outlook) => <Outlook {...outlook} />}
+        </Fetched>
+      ) : (
+        <p>Keys move to other partitions, so a key's new records can be processed before its old ones.</p>
+      )}
+      <ActionRow
+        action="Add the partitions"
+        isDangerous
+        isReady={partitions > present && problem === undefined}
+        run={change(pathOf("topics", name, "update"), body, `The topic ${name} has ${partitions} partitions`)}
+      />
+    </>
+  );
+}
+
+const Outlook = ({ unordered, notes, waiting }: GrowthOutlook) => (
+  <>
+    <Listed title={unordered.length > 0 ? OUTLOOK_TITLES.unordered : OUTLOOK_TITLES.allOrdered} items={unordered} />
+    {notes.map((note) => (
+      <p key={note}>{note}</p>
+    ))}
+    <Listed title={waiting.length > 0 ? OUTLOOK_TITLES.waiting : OUTLOOK_TITLES.noneWaiting} items={waiting} />
+  </>
+);
+
+const Listed = ({ title, items }: { readonly title: string; readonly items: readonly string[] }) => (
+  <>
+    <p>{title}</p>
+    {items.length > 0 && (
+      <ul>
+        {items.map((item) => (
+          <li key={item}>{item}</li>
+        ))}
+      </ul>
+    )}
+  </>
+);

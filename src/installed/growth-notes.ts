@@ -1,0 +1,15 @@
+import type { Quire } from "../client/index.js";
+import { mqttGrowthNotes } from "../protocols/mqtt/tools/growth-notes.js";
+
+interface GrowthNotes {
+  /** What `find` looks at, for the message that it has failed. */
+  readonly subject: string;
+  /** Returns sentences. */
+  find(quire: Quire, topic: string): Promise<readonly string[]>;
+}
+
+/** What the protocols have to say before a topic grows. */
+export const protocolGrowthNotes: readonly GrowthNotes[] = [
+  // One line for each protocol.
+  mqttGrowthNotes,
+];

@@ -1,0 +1,19 @@
+import { printable } from "../../../base/text/fit-text.js";
+import { plural } from "../../../base/text/format.js";
+import type { Quire } from "../../../client/index.js";
+import { DEFAULT_MQTT_TOPIC } from "../model/mapping.js";
+
+/** A mapping has its own number of partitions, which a growth does not change. */
+export const mqttGrowthNotes = {
+  subject: "MQTT mappings",
+  async find(quire: Quire, topic: string): Promise<string[]> {
+    const { mappings, defaultPartitions } = await quire.mqtt().mappings();
+    return [...mappings, { filter: "#", topic: DEFAULT_MQTT_TOPIC, partitions: defaultPartitions }]
+      .filter((mapping) => mapping.topic === topic && mapping.partitions > 0)
+      .map(
+        ({ filter, partitions }) =>
+          `The MQTT mapping ${printable(filter)} keeps its ${plural(partitions, "partition")}. ` +
+          "Spreading it with quire mqtt map --partitions does not keep the order.",
+      );
+  },
+};
