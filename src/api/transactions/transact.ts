@@ -15,8 +15,8 @@ import type { WholeTransactions } from "../../server/routing/transactions/whole-
 import type { TransactRequest, TransactResponse } from "../../wire/generated/messages.js";
 import type { Init } from "../../wire/messages/messages.js";
 import { answerByRecord } from "../append-answer.js";
-import type { Edge } from "../edge.js";
 import { noteRecords } from "../connections/keyed-writes.js";
+import type { Edge } from "../edge.js";
 import { count, partitionNumber, refuseField, topicName } from "../validate.js";
 import { checkWholeFlows } from "./check-whole-flows.js";
 import { parseProgress } from "./parse-progress.js";

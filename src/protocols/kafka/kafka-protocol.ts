@@ -4,6 +4,7 @@ import type { Host, Protocol } from "../protocol.js";
 import { kafkaConfig } from "./model/kafka-settings.js";
 import { askLags } from "./service/ask-lags.js";
 import { defineKafkaCalls } from "./service/group-requests.js";
+import { growthRequests } from "./service/growth-requests.js";
 import {
   deleteKafkaGroup,
   describeKafkaGroup,
@@ -23,7 +24,9 @@ export const kafkaProtocol: Protocol = {
     const { dataPlane, view, clock } = routing;
     const { initialRebalanceDelayMs, sessionTimeoutMs } = kafkaConfig(config);
     const settings = { initialRebalanceDelayMs, sessionTimeoutMs, offsetsRetentionMs: config.groups.expireMs };
-    const groups = dataPlane.parts.add(new LocalKafkaGroups({ ...host.leaderServices, settings }));
+    const groups = dataPlane.parts.add(
+      new LocalKafkaGroups({ ...host.leaderServices, settings, growth: growthRequests(routing) }),
+    );
     const lane = routing.scheduler.background("statistics");
     const lags = new KafkaGroupLags({ groups, view, lagsAt: (offsets) => askLags(routing, offsets), clock, lane });
     // Reading the broker's report starts the next measurement.

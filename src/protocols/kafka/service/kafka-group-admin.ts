@@ -79,23 +79,26 @@ export async function describeKafkaGroup(
       ({ kind: "lag", topic, partition, offset: progress?.offset ?? Number.MAX_SAFE_INTEGER }) as const,
   );
   const lags = await askEach<"lag">(routing, requests, context);
-  const partitions = visible.map(({ topic, partition, memberId, progress, metadata }, at): DescribedPartition => {
-    const lag = lags[at] as GroupOffset | QuireError;
-    const committed = {
-      offset: progress?.offset as Offset | undefined,
-      committedMs: progress?.movedMs ?? 0,
-      recordsPerSecond: progress?.recordsPerSecond ?? 0,
-    };
-    const owner = memberId === undefined ? undefined : { memberId, generation: part.generation };
-    return {
-      topic,
-      partition,
-      owner,
-      nextMemberId: undefined,
-      committed: lag instanceof QuireError ? lag : { ...lag, ...committed },
-      ...(metadata && { metadata }),
-    };
-  });
+  const partitions = visible.map(
+    ({ topic, partition, memberId, progress, metadata, waitsFor }, at): DescribedPartition => {
+      const lag = lags[at] as GroupOffset | QuireError;
+      const committed = {
+        offset: progress?.offset as Offset | undefined,
+        committedMs: progress?.movedMs ?? 0,
+        recordsPerSecond: progress?.recordsPerSecond ?? 0,
+      };
+      const owner = memberId === undefined ? undefined : { memberId, generation: part.generation };
+      return {
+        topic,
+        partition,
+        owner,
+        nextMemberId: undefined,
+        committed: lag instanceof QuireError ? lag : { ...lag, ...committed },
+        ...(metadata && { metadata }),
+        ...(waitsFor && { waitsFor }),
+      };
+    },
+  );
   const members = part.members.map((member) => ({ ...member, topics: member.topics.filter(isVisible) }));
   return { summary: visibleSummary(part.summary, context), members, partitions, next: part.next };
 }

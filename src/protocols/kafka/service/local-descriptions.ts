@@ -2,6 +2,7 @@
 import { QuireError } from "../../../base/errors.js";
 import { EXACT_COPIES_LEVEL } from "../../../base/feature-level.js";
 import { KIB, MIB } from "../../../base/limits.js";
+import type { PartitionWait } from "../../../base/topics/partition-wait.js";
 import type { TopicPartition } from "../../../core/cluster/view.js";
 import { lastPlace } from "../../../server/routing/describe-group.js";
 import type { DescribedMember, GroupPlace, GroupSummary } from "../../../server/routing/group-description.js";
@@ -28,6 +29,7 @@ interface CoordinatedPartition extends TopicPartition {
   readonly progress: OffsetProgress | undefined;
   /** From feature level 10 on. */
   readonly metadata?: string;
+  readonly waitsFor?: PartitionWait;
 }
 
 /** A part of a group's description, without the lag. */
@@ -94,13 +96,17 @@ export function describeLocally(
     .flatMap((topic) => routing.view.topic(topic)?.assignments.map(({ partition }) => ({ topic, partition })) ?? [])
     .filter(({ topic, partition }) => topic !== after.topic || partition > after.partition);
   const owners = ownersOf(group);
+  const waits = kafkaGroupsOf(routing.dataPlane).of(groupId).membership(groupId)?.waits;
   const offsets = new Map(group.offsets.map((offset) => [partitionKey(offset), offset]));
   const partitions: CoordinatedPartition[] = [];
   let length = 0;
   for (const at of all.slice(0, PARTITIONS_MAX)) {
     if (length > METADATA_LENGTH_MAX) break;
     const metadata = metadataOf(routing, groupId, at);
+    const id = routing.view.partition(at)?.replicaSetId;
+    const waitsFor = id === undefined ? undefined : waits?.waitOf(id);
     partitions.push({
+      ...(waitsFor && { waitsFor }),
       ...at,
       memberId: owners.get(partitionKey(at))?.memberId,
       progress: offsets.get(partitionKey(at)),

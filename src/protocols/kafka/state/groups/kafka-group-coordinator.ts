@@ -11,6 +11,7 @@ import type { ModuleStates } from "../../../../core/broker/partition/partition-m
 import { CombiningWriter } from "../../../../core/broker/transactions/combining-writer.js";
 import type { TopicPartition } from "../../../../core/cluster/view.js";
 import type { Replica } from "../../../../core/replica/replica-ports.js";
+import { ChildWaits, type GrowthRequests } from "./child-waits.js";
 import { expirySteps } from "./expiry-steps.js";
 import { checkGroupId, memoryFull, stepTooLarge, storeFull, tooManyGroups } from "./group-refusals.js";
 import type { GroupStep, GroupStepResult, MembersChange } from "./group-steps.js";
@@ -31,6 +32,7 @@ import { StoredGroups } from "./stored-groups.js";
 
 export interface KafkaGroupServices extends LeaderServices {
   readonly settings: KafkaGroupSettings;
+  readonly growth: GrowthRequests;
 }
 
 const NO_OFFSET = { offset: -1, leaderEpoch: -1, metadata: "" } as const;
@@ -265,7 +267,7 @@ export class KafkaGroupCoordinator {
   }
 
   #host(groupId: string, type: GroupType): MembershipHost {
-    const { view, clock, scheduler, random, logger, settings } = this.#services;
+    const { view, clock, scheduler, random, logger, settings, growth } = this.#services;
     const save = (change: MembersChange): Promise<Refusal | undefined> => {
       const step = { kind: "members", group: groupId, type, nowMs: this.#nowMs(), ...change } as const;
       return this.#writeWithinLimits(step, Buffer.byteLength(JSON.stringify(step)), "GROUP_MAX_SIZE_REACHED");
@@ -275,9 +277,15 @@ export class KafkaGroupCoordinator {
       sumOf(this.#memberships.values(), ({ bytes }) => bytes) + more > kafkaGroupLimits.memberBytesPerCoordinator
         ? memoryFull
         : undefined;
+    const offsetOf = (id: ReplicaSetId): number | undefined => {
+      const offset = this.stored.groups.get(groupId)?.offsets.get(id)?.offset;
+      return offset === undefined || offset < 0 ? undefined : offset;
+    };
+    const commit = (offsets: readonly OffsetToCommit[]) => this.commitOffsets(groupId, offsets);
     return {
       groupId,
       view,
+      waits: new ChildWaits({ view, clock, requests: growth, offsetOf, commit }),
       clock,
       lane: scheduler.background("groups"),
       random,

@@ -6,6 +6,7 @@
 import type { Clock, Logger, Random } from "../../../../base/ports.js";
 import type { Lane } from "../../../../base/scheduler/scheduler.js";
 import type { ClusterView } from "../../../../core/cluster/view.js";
+import type { ChildWaits } from "./child-waits.js";
 import type { MembersChange } from "./group-steps.js";
 import type {
   Committer,
@@ -27,6 +28,7 @@ export interface Membership {
   readonly bytes: number;
   /** Whether the group is empty, and expects no member either. */
   readonly isIdle: boolean;
+  readonly waits: ChildWaits;
   /**
    * Returns the topics whose offsets must be kept. Undefined if they are unknown, which keeps all offsets. Not called
    * for an empty group.
@@ -54,6 +56,7 @@ export interface MembershipHost {
   /** Its lines name the group. */
   readonly logger: Logger;
   readonly settings: KafkaGroupSettings;
+  readonly waits: ChildWaits;
   /**
    * Stores a change. Changes are applied in the order of the calls, and those of one turn of the event loop share an
    * entry. Resolves with a refusal if a limit has prevented the change.

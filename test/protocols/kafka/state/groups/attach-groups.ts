@@ -1,4 +1,5 @@
 import type { LocalDataPlane } from "../../../../../src/core/broker/data-plane.js";
+import type { GrowthRequests } from "../../../../../src/protocols/kafka/state/groups/child-waits.js";
 import type { KafkaGroupSettings } from "../../../../../src/protocols/kafka/state/groups/kafka-groups-port.js";
 import { LocalKafkaGroups } from "../../../../../src/protocols/kafka/state/groups/local-kafka-groups.js";
 
@@ -8,7 +9,14 @@ export const defaultKafkaGroupSettings: KafkaGroupSettings = {
   sessionTimeoutMs: 45_000,
 };
 
+/** For tests whose topics never grow. */
+export const withoutGrowth: GrowthRequests = {
+  findWaits: async () => [],
+  firstOffsets: async () => [],
+  catchUp: async () => {},
+};
+
 export const attachGroups = (
   { parts, services }: LocalDataPlane,
   settings = defaultKafkaGroupSettings,
-): LocalKafkaGroups => parts.add(new LocalKafkaGroups({ ...services, settings }));
+): LocalKafkaGroups => parts.add(new LocalKafkaGroups({ ...services, settings, growth: withoutGrowth }));

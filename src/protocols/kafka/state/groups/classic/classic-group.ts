@@ -135,6 +135,12 @@ export class ClassicGroup {
     return this.state === "PreparingRebalance" ? REBALANCING : undefined;
   }
 
+  /** Asks the members for a new assignment, unless one is still to come. */
+  reassign(why: string, nowMs: number): void {
+    if (this.state === "Stable" || (this.state === "CompletingRebalance" && this.#isAssigned))
+      this.#rebalance(why, nowMs);
+  }
+
   /** Returns one outcome for each name. An administrator removes a static member by its instance id alone. */
   leave(names: readonly MemberName[], nowMs: number): (Refusal | undefined)[] {
     const outcomes = names.map((name) => {

@@ -1,6 +1,7 @@
 import { unreachable } from "../../../../../base/assert.js";
 import { QuireError } from "../../../../../base/errors.js";
 import { SessionTimer } from "../../../../../core/broker/groups/session-timer.js";
+import type { ChildWaits, WaitingMembers } from "../child-waits.js";
 import type { Committer, KafkaGroupState, Refusal } from "../kafka-groups-port.js";
 import type { Membership, MembershipHost } from "../membership.js";
 import type { StoredMembership } from "../stored-group.js";
@@ -19,7 +20,7 @@ import type {
   SyncAnswer,
   SyncRequest,
 } from "./classic-port.js";
-import { assignedPartitions, subscribedTopics } from "./consumer-bytes.js";
+import { assignedPartitions, subscribedTopics, withoutPartitions } from "./consumer-bytes.js";
 import { type Member, metadataFor, type Ticket } from "./roster.js";
 
 /**
@@ -31,6 +32,7 @@ const CLIENT_CHARACTERS_MAX = 100;
 /** Runs a `ClassicGroup`: gives it the time, and carries out its effects. */
 export class ClassicMembership implements Membership {
   readonly type = "classic";
+  readonly waits: ChildWaits;
   readonly #host: MembershipHost;
   readonly #group: ClassicGroup;
   readonly #timer: SessionTimer;
@@ -38,9 +40,20 @@ export class ClassicMembership implements Membership {
   readonly #syncs = new Map<Ticket, (answer: SyncAnswer) => void>();
   #nextTicket = 0;
   #isClosed = false;
+  /** The subscribed topics in a generation. */
+  #subscribed: { readonly generation: number; readonly topics: Iterable<string> } | undefined;
+  readonly #members: WaitingMembers = {
+    owned: () => this.#group.roster.all().flatMap(({ assignment }) => assignedPartitions(assignment) ?? []),
+    released: () => {
+      if (this.#isClosed) return;
+      this.#group.reassign("the group has passed the fence before a new partition", this.#nowMs());
+      this.#act();
+    },
+  };
 
   constructor(host: MembershipHost, stored: StoredMembership | undefined) {
     this.#host = host;
+    this.waits = host.waits;
     this.#group = new ClassicGroup({
       initialDelayMs: host.settings.initialRebalanceDelayMs,
       saved: stored && savedGroupOf(stored),
@@ -86,7 +99,30 @@ export class ClassicMembership implements Membership {
     });
   }
 
+  /** Removes the held children from the leader's assignment. Clients do not check that each partition has an owner. */
   sync(request: SyncRequest): Promise<SyncAnswer> {
+    if (!this.#holdsChildren || this.state !== "CompletingRebalance") return this.#sync(request);
+    const withoutHeld = async (): Promise<SyncAnswer> => {
+      if (this.#isClosed) return { refusal: "NOT_COORDINATOR" };
+      const assignments = new Map(request.assignments);
+      for (const [memberId, assignment] of assignments)
+        assignments.set(
+          memberId,
+          withoutPartitions(assignment, (at) => this.waits.isHeld(at)),
+        );
+      return await this.#sync({ ...request, assignments });
+    };
+    const assigned = [...request.assignments.values()].flatMap((assignment) => assignedPartitions(assignment) ?? []);
+    if (assigned.length === 0) return this.#sync(request);
+    return this.waits.checkAssigned(assigned, this.#members)?.then(withoutHeld) ?? withoutHeld();
+  }
+
+  /** Kafka Streams fails if the partitions differ from the tasks in the rest of its assignment. */
+  get #holdsChildren(): boolean {
+    return this.protocolType === "consumer" && this.#group.protocol !== "stream";
+  }
+
+  #sync(request: SyncRequest): Promise<SyncAnswer> {
     return new Promise((resolve) => {
       const ticket = this.#nextTicket++;
       this.#syncs.set(ticket, resolve);
@@ -96,6 +132,12 @@ export class ClassicMembership implements Membership {
   }
 
   heartbeat(request: MemberOfGeneration): Refusal | undefined {
+    if (this.#holdsChildren && this.state === "Stable") {
+      const { generation } = this.#group;
+      if (this.#subscribed?.generation !== generation)
+        this.#subscribed = { generation, topics: this.subscribedTopics() ?? [] };
+      void this.waits.check(this.#subscribed.topics, this.#members);
+    }
     return this.#group.heartbeat(request, this.#nowMs());
   }
 
@@ -171,6 +213,7 @@ export class ClassicMembership implements Membership {
 
   #act(): void {
     for (const effect of this.#group.takeEffects()) this.#carryOut(effect);
+    if (this.state === "Empty") this.waits.clear();
     this.#timer.arm(this.#group.nextDueMs());
   }
 

@@ -19,6 +19,27 @@ export const assignedPartitions = (assignment: Opaque): TopicPartition[] | undef
     }),
   )?.flat();
 
+/**
+ * Returns an assignment without some partitions. What follows the topics is kept, and so is a topic that has no
+ * partition left.
+ */
+export function withoutPartitions(assignment: Opaque, isRemoved: (at: TopicPartition) => boolean): Opaque {
+  if (assignedPartitions(assignment)?.some(isRemoved) !== true) return assignment;
+  const bytes = Buffer.from(assignment, "base64");
+  const from = new Source(bytes);
+  from.int(2);
+  const topics = from.list(() => {
+    const start = from.at;
+    const topic = from.name();
+    const name = bytes.subarray(start, from.at);
+    const kept = from.list(() => from.int(4)).filter((partition) => !isRemoved({ topic, partition }));
+    const numbers = Buffer.alloc(4 * (1 + kept.length));
+    for (const [at, number] of [kept.length, ...kept].entries()) numbers.writeInt32BE(number, 4 * at);
+    return [name, numbers];
+  });
+  return Buffer.concat([bytes.subarray(0, 2 + 4), ...topics.flat(), bytes.subarray(from.at)]).toString("base64");
+}
+
 function read<Value>(opaque: Opaque, readValue: (from: Source) => Value): Value | undefined {
   const from = new Source(Buffer.from(opaque, "base64"));
   from.int(2);
@@ -34,6 +55,10 @@ class Source {
 
   constructor(bytes: Buffer) {
     this.#bytes = bytes;
+  }
+
+  get at(): number {
+    return this.#at;
   }
 
   int(size: 2 | 4): number {

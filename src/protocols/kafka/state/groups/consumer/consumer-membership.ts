@@ -3,6 +3,7 @@ import { kafkaGroupLimits } from "../../../../../base/limits.js";
 import { runSliced } from "../../../../../base/scheduler/sliced.js";
 import { SessionTimer } from "../../../../../core/broker/groups/session-timer.js";
 import type { TopicPartition } from "../../../../../core/cluster/view.js";
+import type { ChildWaits } from "../child-waits.js";
 import type { Committer, KafkaGroupDescription, KafkaGroupState, Refusal } from "../kafka-groups-port.js";
 import type { Membership, MembershipHost } from "../membership.js";
 import type { StoredMembership } from "../stored-group.js";
@@ -19,6 +20,7 @@ import {
 } from "./heartbeat.js";
 import { MemberDeadlines } from "./member-deadlines.js";
 import { isSameSet, type PartitionSet, union } from "./partition-set.js";
+import type { Topics } from "./retarget.js";
 import { bytesOf, changeOf, groupFrom, PROTOCOL_TYPE } from "./stored-form.js";
 
 export interface HeartbeatAnswer {
@@ -52,6 +54,7 @@ const CLOSED: Refusal = { refusal: "NOT_COORDINATOR" };
 export class ConsumerMembership implements Membership {
   readonly type = "consumer";
   readonly protocolType = PROTOCOL_TYPE;
+  readonly waits: ChildWaits;
   readonly #host: MembershipHost;
   readonly #deadlines = new MemberDeadlines();
   readonly #timer: SessionTimer;
@@ -68,6 +71,7 @@ export class ConsumerMembership implements Membership {
 
   constructor(host: MembershipHost, stored: StoredMembership | undefined) {
     this.#host = host;
+    this.waits = host.waits;
     this.#group = stored === undefined ? EMPTY_GROUP : groupFrom(stored);
     this.#bytes = bytesOf(this.#group);
     this.#timer = new SessionTimer(host.clock, (nowMs, lateMs) => {
@@ -155,12 +159,7 @@ export class ConsumerMembership implements Membership {
   describe(): Pick<KafkaGroupDescription, "protocol" | "generation" | "members"> {
     const { clock, settings } = this.#host;
     const group = this.#group;
-    const names = new Map([...group.topics.values()].map(({ topicId, name }) => [topicId, name]));
-    const named = (set: PartitionSet): TopicPartition[] =>
-      Object.entries(set).flatMap(([topicId, partitions]) => {
-        const topic = names.get(topicId);
-        return topic === undefined ? [] : partitions.map((partition) => ({ topic, partition }));
-      });
+    const named = namerOf(group);
     const members = [...group.members].map(([memberId, { profile, holding }]) => ({
       memberId,
       instanceId: profile.instanceId === "" ? null : profile.instanceId,
@@ -199,8 +198,10 @@ export class ConsumerMembership implements Membership {
   }
 
   async #decide(requests: readonly Heartbeat[]): Promise<Decided["outcomes"]> {
-    const { clock, lane, view } = this.#host;
-    const { group, outcomes } = await runSliced(lane, heartbeats(this.#group, requests, view));
+    const { clock, lane } = this.#host;
+    const checked = this.#checkChildren(requests.flatMap(({ profile }) => profile.topics ?? []));
+    if (checked !== undefined) await checked;
+    const { group, outcomes } = await runSliced(lane, heartbeats(this.#group, requests, this.#topics));
     const accepted = requests.filter((_, at) => !("refusal" in (outcomes[at] as Accepted | Refusal)));
     const refusal =
       accepted.length === 0
@@ -215,6 +216,25 @@ export class ConsumerMembership implements Membership {
     const half = requests.length >> 1;
     return [...(await this.#decide(requests.slice(0, half))), ...(await this.#decide(requests.slice(half)))];
   }
+
+  #checkChildren(newTopics: readonly string[]): Promise<void> | undefined {
+    const { members, topics } = this.#group;
+    if (members.size === 0) this.waits.clear();
+    const owned = () => Array.from(members.values(), ({ target }) => target).flatMap(namerOf(this.#group));
+    return this.waits.check(newTopics.length === 0 ? topics.keys() : new Set([...topics.keys(), ...newTopics]), {
+      owned,
+    });
+  }
+
+  /** The number of a topic's partitions changes with each release of a child, which makes the targets outdated. */
+  readonly #topics: Topics = {
+    topic: (name) => {
+      const topic = this.#host.view.topic(name);
+      if (topic?.growths === undefined) return topic;
+      const assignments = topic.assignments.filter(({ partition }) => !this.waits.isHeld({ topic: name, partition }));
+      return { name, topicId: topic.topicId, partitions: assignments.length, assignments };
+    },
+  };
 
   #inTurn<Result>(run: () => Promise<Result>): Promise<Result | Refusal> {
     this.#turns += 1;
@@ -275,11 +295,23 @@ export class ConsumerMembership implements Membership {
   }
 
   async #remove(memberIds: readonly string[]): Promise<Refusal | undefined> {
-    const { lane, view } = this.#host;
+    // A new coordinator must first learn which children the members have, or it would take them away.
+    if (memberIds.length > 0) await this.#checkChildren([]);
     const next =
-      memberIds.length === 0 ? this.#group : await runSliced(lane, removeMembers(this.#group, memberIds, view));
+      memberIds.length === 0
+        ? this.#group
+        : await runSliced(this.#host.lane, removeMembers(this.#group, memberIds, this.#topics));
     return await this.#change(next, { mayGrow: true });
   }
+}
+
+function namerOf({ topics }: ConsumerGroup): (set: PartitionSet) => TopicPartition[] {
+  const names = new Map([...topics.values()].map(({ topicId, name }) => [topicId, name]));
+  return (set) =>
+    Object.entries(set).flatMap(([topicId, partitions]) => {
+      const topic = names.get(topicId);
+      return topic === undefined ? [] : partitions.map((partition) => ({ topic, partition }));
+    });
 }
 
 function checkSize(bytes: number): Refusal | undefined {

@@ -17,7 +17,7 @@ export interface AssignedTopic extends TopicShape {
   readonly assignments: readonly Pick<PartitionInfo, "partition" | "replicaSetId">[];
 }
 
-/** The part of the cluster view that assignments need. */
+/** The part of the cluster view that assignments need. A topic has only the partitions that may be assigned. */
 export interface Topics {
   topic(name: string): AssignedTopic | undefined;
 }
@@ -94,12 +94,14 @@ function* classesOf(
 
 /** Returns the present target of each partition. */
 function ownersOf({ members }: ConsumerGroup, topics: readonly AssignedTopic[]): Map<ReplicaSetId, string> {
-  const byId = new Map(topics.map((topic) => [topic.topicId, topic]));
+  const byId = new Map(
+    topics.map(({ topicId, assignments }) => [topicId, new Map(assignments.map((each) => [each.partition, each]))]),
+  );
   const owners = new Map<ReplicaSetId, string>();
   for (const [memberId, { target }] of members) {
     for (const [topicId, partitions] of Object.entries(target)) {
-      const assignments = byId.get(topicId)?.assignments ?? [];
-      for (const { replicaSetId } of partitions.flatMap((partition) => assignments[partition] ?? []))
+      const assignments = byId.get(topicId);
+      for (const { replicaSetId } of partitions.flatMap((partition) => assignments?.get(partition) ?? []))
         owners.set(replicaSetId, memberId);
     }
   }

@@ -7,19 +7,21 @@ import { kafkaGroupLimits } from "../../../../../../src/base/limits.js";
 import { silentLogger } from "../../../../../../src/base/ports.js";
 import { systemRandom } from "../../../../../../src/base/system-ports.js";
 import type { ClusterView } from "../../../../../../src/core/cluster/view.js";
+import { ChildWaits } from "../../../../../../src/protocols/kafka/state/groups/child-waits.js";
 import { AWAY, LEAVE, NO_HOLDING } from "../../../../../../src/protocols/kafka/state/groups/consumer/consumer-group.js";
 import { ConsumerMembership } from "../../../../../../src/protocols/kafka/state/groups/consumer/consumer-membership.js";
 import type { MembershipHost } from "../../../../../../src/protocols/kafka/state/groups/membership.js";
 import { StoredGroups } from "../../../../../../src/protocols/kafka/state/groups/stored-groups.js";
 import { FakeClock } from "../../../../../support/fake-clock.js";
 import { immediateLane } from "../../../../../support/immediate-lane.js";
-import { defaultKafkaGroupSettings } from "../attach-groups.js";
+import { defaultKafkaGroupSettings, withoutGrowth } from "../attach-groups.js";
 import { type Beat, TestGroup } from "./test-group.js";
 
 function setUp() {
   const { topics } = new TestGroup().setTopic("t", 2);
   const [clock, stored] = [new FakeClock(), new StoredGroups()];
   const disk = { outcome: "done" as "done" | "lost" | "full", writes: 0 };
+  const view = { topic: (name: string) => topics.get(name) } as unknown as ClusterView;
   const host: MembershipHost = {
     ...{
       groupId: "g",
@@ -30,7 +32,8 @@ function setUp() {
       settings: defaultKafkaGroupSettings,
       checkRoom: () => undefined,
     },
-    view: { topic: (name: string) => topics.get(name) } as unknown as ClusterView,
+    view,
+    waits: new ChildWaits({ view, clock, requests: withoutGrowth, offsetOf: () => undefined, commit: async () => {} }),
     async save(change) {
       disk.writes += 1;
       if (disk.outcome === "lost") throw new QuireError("WRITE_OUTCOME_UNKNOWN", "no answer");

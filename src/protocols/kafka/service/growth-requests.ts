@@ -1,0 +1,33 @@
+import { countdown, ownCall } from "../../../base/call-context.js";
+import { QuireError, toRefusal } from "../../../base/errors.js";
+import { findWaits } from "../../../server/routing/find-waits.js";
+import { listOffsets } from "../../../server/routing/list-offsets.js";
+import { catchUpWithTopic } from "../../../server/routing/newest-topic.js";
+import type { Routing } from "../../../server/routing/routing.js";
+import type { GrowthRequests } from "../state/groups/child-waits.js";
+
+/** A rebalance may wait for three requests, and the shortest session lasts 6 seconds. */
+const REQUEST_MS_MAX = 1_500;
+
+export function growthRequests(routing: Routing): GrowthRequests {
+  const call = () => ownCall(countdown(routing.clock, REQUEST_MS_MAX));
+  return {
+    async findWaits(children, offsetOf) {
+      const waits = await findWaits(routing, children, { offsetOf }, call());
+      return waits.map((wait) => {
+        if (wait === undefined) return undefined;
+        const { hasOffset: _, ...plain } = wait;
+        return plain;
+      });
+    },
+    async firstOffsets(partitions) {
+      const position = { kind: "earliest" } as const;
+      const queries = partitions.map(({ topic, partition }) => ({ topic, partition, position }));
+      const listed = await listOffsets(routing, queries, call()).catch(toRefusal);
+      return listed instanceof QuireError
+        ? []
+        : listed.map((each) => (each instanceof QuireError ? undefined : each.offset));
+    },
+    catchUp: async (topic) => void (await catchUpWithTopic(routing, topic, call()).catch(toRefusal)),
+  };
+}

@@ -1,0 +1,190 @@
+/** Keeps the children of a growth from a group until it has committed the fences in their ancestors. */
+import { toRefusal } from "../../../../base/errors.js";
+import type { ReplicaSetId } from "../../../../base/ids.js";
+import type { Clock } from "../../../../base/ports.js";
+import { ancestorsOf } from "../../../../base/topics/growth.js";
+import type { PartitionWait } from "../../../../base/topics/partition-wait.js";
+import type { ClusterView, TopicPartition } from "../../../../core/cluster/view.js";
+import type { OffsetToCommit } from "./kafka-groups-port.js";
+
+/** Asks other brokers. No method rejects, and each ends within a few seconds. */
+export interface GrowthRequests {
+  /** As `findWaits` of the routing. */
+  findWaits(
+    children: readonly TopicPartition[],
+    offsetOf: (ancestor: TopicPartition) => number | undefined,
+  ): Promise<readonly (PartitionWait | undefined)[]>;
+  /** Returns the log start offsets; undefined where a leader does not answer. */
+  firstOffsets(partitions: readonly TopicPartition[]): Promise<readonly (number | undefined)[]>;
+  /** Brings the view of a topic up to date, if the controller answers. */
+  catchUp(topic: string): Promise<void>;
+}
+
+export interface ChildWaitsOptions {
+  readonly view: Pick<ClusterView, "topic">;
+  readonly clock: Clock;
+  readonly requests: GrowthRequests;
+  readonly offsetOf: (partition: ReplicaSetId) => number | undefined;
+  /** @throws QuireError if the outcome is unknown */
+  readonly commit: (offsets: readonly OffsetToCommit[]) => Promise<unknown>;
+}
+
+/** The members of the group. */
+export interface WaitingMembers {
+  /** Returns the partitions that they have. A former coordinator may have given them children. */
+  owned(): readonly TopicPartition[];
+  /** Called when children may be assigned that could not be before. */
+  released?(): void;
+}
+
+interface Child extends TopicPartition {
+  readonly id: ReplicaSetId;
+  readonly seenMs: number;
+  /** Whether its first offset has yet to be committed. */
+  needsStart: boolean;
+  wait: PartitionWait | undefined;
+  releasedMs: number | undefined;
+}
+
+const CHECK_MS = 1_000;
+/**
+ * A group waits for this time for an ancestor in which it has no offset. It may never commit one: it stores its offsets
+ * elsewhere, or has begun at the end of an idle partition. Clients commit every 5 seconds by default.
+ */
+const UNCOMMITTED_MS_MAX = 30_000;
+
+/**
+ * The children in the topics of one group. A child is held until a check releases it, and stays released until the
+ * group is empty. Heartbeats drive the checks, so there is no timer.
+ */
+export class ChildWaits {
+  readonly #options: ChildWaitsOptions;
+  readonly #children = new Map<ReplicaSetId, Child>();
+  #running: Promise<void> | undefined;
+  #nextMs = 0;
+
+  constructor(options: ChildWaitsOptions) {
+    this.#options = options;
+  }
+
+  isHeld({ topic, partition }: TopicPartition): boolean {
+    const info = this.#options.view.topic(topic);
+    if (info?.growths?.some(({ from, to }) => from <= partition && partition < to) !== true) return false;
+    const id = info.assignments[partition]?.replicaSetId;
+    return id !== undefined && this.#children.get(id)?.releasedMs === undefined;
+  }
+
+  waitOf(child: ReplicaSetId): PartitionWait | undefined {
+    return this.#children.get(child)?.wait;
+  }
+
+  /** Call it for an empty group, whose offsets may be reset. */
+  clear(): void {
+    this.#children.clear();
+  }
+
+  /**
+   * Checks the held children of these topics. Returns a promise if some are new: an assignment should wait for it, or
+   * it would leave out children that are free. Otherwise a check runs in the background, at most once per second.
+   */
+  check(topics: Iterable<string>, members: WaitingMembers): Promise<void> | undefined {
+    const { held, hasNew } = this.#heldIn(topics, members);
+    if (held.length === 0) return undefined;
+    if (!hasNew && (this.#running !== undefined || this.#options.clock.monotonicMs() < this.#nextMs)) return undefined;
+    const running = (this.#running ?? Promise.resolve())
+      .then(() => this.#release(held, members))
+      .finally(() => {
+        if (this.#running === running) this.#running = undefined;
+        this.#nextMs = this.#options.clock.monotonicMs() + CHECK_MS;
+      });
+    this.#running = running;
+    return hasNew ? running : undefined;
+  }
+
+  /** Like `check`, for partitions that a client has assigned. It may know of a growth before this broker does. */
+  checkAssigned(assigned: readonly TopicPartition[], members: WaitingMembers): Promise<void> | undefined {
+    const { view, requests } = this.#options;
+    const topics = new Set(assigned.map(({ topic }) => topic));
+    const unknown = assigned.find(
+      ({ topic, partition }) => partition >= (view.topic(topic)?.partitions ?? partition + 1),
+    );
+    return unknown === undefined
+      ? (this.check(topics, members) ?? this.#running)
+      : requests.catchUp(unknown.topic).then(() => this.check(topics, members));
+  }
+
+  #heldIn(topics: Iterable<string>, members: WaitingMembers): { held: Child[]; hasNew: boolean } {
+    const { view, clock, offsetOf } = this.#options;
+    const held: Child[] = [];
+    let owned: ReadonlySet<ReplicaSetId | undefined> | undefined;
+    for (const topic of topics) {
+      const info = view.topic(topic);
+      if (info?.growths === undefined) continue;
+      for (const { from, to } of info.growths) {
+        for (const { partition, replicaSetId: id } of info.assignments.slice(from, to)) {
+          let child = this.#children.get(id);
+          if (child === undefined) {
+            owned ??= new Set(members.owned().map((at) => this.#idOf(at)));
+            const seenMs = clock.monotonicMs();
+            // Decided only now: a new group that begins at the end of an ancestor must not get the child's whole past.
+            const needsStart =
+              offsetOf(id) === undefined &&
+              ancestorsOf(info, partition).some((ancestor) => this.#offsetAt({ ...ancestor, topic }) !== undefined);
+            const releasedMs = owned.has(id) ? seenMs : undefined;
+            child = { topic, partition, id, seenMs, needsStart, wait: undefined, releasedMs };
+            this.#children.set(id, child);
+          }
+          if (child.releasedMs === undefined) held.push(child);
+        }
+      }
+    }
+    return { held, hasNew: owned !== undefined };
+  }
+
+  async #release(children: readonly Child[], members: WaitingMembers): Promise<void> {
+    const { clock, requests } = this.#options;
+    const held = children.filter(({ releasedMs }) => releasedMs === undefined);
+    await this.#commitStarts(held.filter(({ needsStart }) => needsStart));
+    const seenMs = held.reduce((latest, child) => Math.max(latest, child.seenMs), 0);
+    const waits = await requests.findWaits(held, (ancestor) => this.#positionIn(ancestor, seenMs));
+    for (const [at, child] of held.entries()) {
+      child.wait = waits[at];
+      if (child.wait === undefined && !child.needsStart) child.releasedMs = clock.monotonicMs();
+    }
+    if (held.some(({ releasedMs }) => releasedMs !== undefined)) members.released?.();
+  }
+
+  /** Without an offset, `auto.offset.reset=latest` would skip the records that a child has got while it was held. */
+  async #commitStarts(children: readonly Child[]): Promise<void> {
+    if (children.length === 0) return;
+    const { requests, offsetOf, commit } = this.#options;
+    const firsts = await requests.firstOffsets(children);
+    const offsets = children.flatMap(({ id }, at): OffsetToCommit[] => {
+      const offset = firsts[at];
+      return offset === undefined || offsetOf(id) !== undefined
+        ? []
+        : [{ replicaSetId: id, offset, leaderEpoch: -1, metadata: "" }];
+    });
+    // A full coordinator refuses the offsets, which must not stop the group. After an error, the next check repeats.
+    if ((await commit(offsets).catch(toRefusal)) instanceof Error) return;
+    for (const [at, child] of children.entries()) if (firsts[at] !== undefined) child.needsStart = false;
+  }
+
+  /** The time without an offset counts from the release of an ancestor that is a child itself. */
+  #positionIn(ancestor: TopicPartition, seenMs: number): number | undefined {
+    const id = this.#idOf(ancestor);
+    const asChild = id === undefined ? undefined : this.#children.get(id);
+    const sinceMs = asChild === undefined ? seenMs : Math.max(seenMs, asChild.releasedMs ?? Number.POSITIVE_INFINITY);
+    const isGivenUp = this.#options.clock.monotonicMs() - sinceMs >= UNCOMMITTED_MS_MAX;
+    return this.#offsetAt(ancestor) ?? (isGivenUp ? Number.POSITIVE_INFINITY : undefined);
+  }
+
+  #offsetAt(at: TopicPartition): number | undefined {
+    const id = this.#idOf(at);
+    return id === undefined ? undefined : this.#options.offsetOf(id);
+  }
+
+  #idOf({ topic, partition }: TopicPartition): ReplicaSetId | undefined {
+    return this.#options.view.topic(topic)?.assignments[partition]?.replicaSetId;
+  }
+}
