@@ -29,6 +29,7 @@ import type {
 import { RecordTimes } from "./formats/record-times.js";
 import type { CommittedOffset, CommittedOffsetQuery, OffsetCommit } from "./group-offsets/group-offsets-port.js";
 import { LocalGroupOffsets } from "./group-offsets/local-group-offsets.js";
+import { fenceRefusal } from "./growth/fence-refusal.js";
 import { answerFence, type FenceAnswer, type FenceRequest } from "./growth/fence-writer.js";
 import type { LeaderServices } from "./leader-services.js";
 import { BatchMergers } from "./merge/batch-merger.js";
@@ -141,8 +142,12 @@ export class LocalDataPlane implements DataPlane {
     const logger = options.logger.child({ part: "queues" });
     const chunks = new ChunkCache(options.records);
     const mergers = new BatchMergers(options.records, clock, this.#deadlines);
-    const ownRecords: Pick<LocalQueuesOptions, "checkRoom" | "proposeWaiting"> = {
+    const ownRecords: Pick<LocalQueuesOptions, "checkRoom" | "checkFence" | "proposeWaiting"> = {
       checkRoom: (at, bytes, replica) => checkRoom(this.#produce, at, bytes, replica),
+      checkFence: (at, routedBy) => {
+        const refusal = fenceRefusal(this.#produce, this.partitions.serving(at), at, routedBy);
+        if (refusal !== undefined) throw refusal;
+      },
       proposeWaiting: (replica) => void mergers.of(replica).flush(),
     };
     this.queues = new LocalQueues({

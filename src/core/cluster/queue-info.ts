@@ -58,6 +58,10 @@ export interface ScheduleInfo extends ScheduleSpec {
   readonly id: number;
   /** The partition whose leader appends the occurrences. */
   readonly partition: number;
+  /** The divisor that has chosen `partition`. Absent if the topic has no growths. From feature level 10 on. */
+  readonly routedBy?: number;
+  /** The partitions from which the schedule has followed its key, oldest first. From feature level 10 on. */
+  readonly formerPartitions?: readonly number[];
   /** The time at which the recurrence was set. Occurrences lie after it. */
   readonly sinceMs: number;
   /** From feature level 10 on. */

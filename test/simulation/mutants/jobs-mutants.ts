@@ -45,9 +45,9 @@ export const jobsMutants: readonly Mutant[] = [
   mutant("the running jobs of a tenant do not count", [ALLOCATOR, "this.#concurrency - running", "this.#concurrency"]),
   mutant("the starts of a tenant are not charged", [ALLOCATOR, "this.#rates.charge(tenant, next());", "next();"]),
   mutant("a schedule overlaps after a change of leader", [
-    "core/broker/queues/leader/schedule-runner.js",
-    "return state.isAwaited(offset) &&",
-    "return offset >= (this.since ??= replica.highWatermark) && state.isAwaited(offset) &&",
+    "core/broker/queues/leader/last-occurrence.js",
+    "offset === undefined || !state.isAwaited(offset)",
+    "offset === undefined || offset < (led.since ??= replica.highWatermark) || !state.isAwaited(offset)",
   ]),
   mutant("the parent of a failed child waits for ever", [
     "core/broker/queues/flows/flow-runner.js",

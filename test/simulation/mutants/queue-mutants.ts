@@ -207,8 +207,8 @@ const inTime: readonly Mutant[] = [
   ]),
   mutant("a new leader repeats the last occurrence of a schedule", [
     SCHEDULES,
-    "Math.max(lastMs, this.#schedule.sinceMs)",
-    "Math.max(lastMs - Number(this.#next === undefined), this.#schedule.sinceMs)",
+    "Math.max(lastMs, this.#inherited",
+    "Math.max(lastMs - Number(this.#next === undefined), this.#inherited",
   ]),
   mutant("job ids are known only when their batch is applied", [
     "core/broker/queues/ids/batch-ids.js",

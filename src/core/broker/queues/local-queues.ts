@@ -39,15 +39,15 @@ import { Rounds } from "./rounds.js";
 import { signatureOf, type TenantAnswer, type TenantReport } from "./tenants/permit-messages.js";
 import { TenantAllocator } from "./tenants/tenant-allocator.js";
 
-export interface LocalQueuesOptions extends QueueOptions {
+export interface LocalQueuesOptions
+  extends QueueOptions,
+    Pick<QueueServices, "checkRoom" | "checkFence" | "proposeWaiting"> {
   readonly queuePolicies: QueuePolicies;
   readonly replicaOf: (id: ReplicaSetId) => Replica | undefined;
   readonly partitions: ServedPartitions;
   readonly chunks: QueueServices["chunks"];
   readonly deadlines: Deadlines;
   readonly traffic: TrafficCounters;
-  readonly checkRoom: QueueServices["checkRoom"];
-  readonly proposeWaiting: QueueServices["proposeWaiting"];
 }
 
 const FLOWS_CONFIRM_MS = 2_000;

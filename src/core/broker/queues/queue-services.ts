@@ -37,6 +37,8 @@ export interface QueueServices extends QueueOptions {
   readonly traffic: TrafficCounters;
   /** @throws QuireError DISK_FULL if the partition accepts no records */
   readonly checkRoom: (at: TopicPartition, bytes: number, replica: Replica) => void;
+  /** @throws QuireError if a fence ends keys that were placed with this divisor, or is about to */
+  readonly checkFence: (at: TopicPartition, routedBy: number) => void;
   /** Proposes the batches that wait for a round. A record with a later append time must not overtake them. */
   readonly proposeWaiting: (replica: Replica) => void;
   /** Returns the `queueTime`. */

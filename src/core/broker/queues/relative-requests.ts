@@ -1,5 +1,6 @@
 import { unreachable } from "../../../base/assert.js";
 import { topicNotFound } from "../../../base/refusals.js";
+import { answerLastOccurrence } from "./leader/last-occurrence.js";
 import type { QueuePartition } from "./leader/queue-partition.js";
 import { answerHasPassed, answerHeldKeys } from "./order/order-requests.js";
 import type { RelativeAnswer, RelativeKind, RelativeRequest } from "./relatives-port.js";
@@ -14,6 +15,8 @@ export async function answerRelative(
       return await answerHeldKeys(led, request);
     case "has-passed":
       return await answerHasPassed(led, request);
+    case "last-occurrence":
+      return await answerLastOccurrence(led, request);
     default:
       return unreachable(request);
   }

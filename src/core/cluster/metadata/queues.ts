@@ -1,5 +1,4 @@
 import { authorsIn, joinAuthors } from "../../../base/access/authors.js";
-import { partitionOfKey } from "../../../base/algorithms/murmur2.js";
 import { assert } from "../../../base/assert.js";
 import { QuireError } from "../../../base/errors.js";
 import { describeFilter, type Filter, isSameFilter, normalFilter } from "../../../base/filters/filter.js";
@@ -16,6 +15,7 @@ import { servedQueueCommand } from "../../../base/queues/served-queue-guards.js"
 import { SHARE_DEFAULTS, type ShareSettings } from "../../../base/queues/share-settings.js";
 import { queueNotFound, topicNotFound } from "../../../base/refusals.js";
 import { finish, type Sliced, visitEach } from "../../../base/scheduler/sliced.js";
+import type { GrownTopic } from "../../../base/topics/growth.js";
 import type {
   ConfigureQueue,
   ConfigureShareGroup,
@@ -32,6 +32,7 @@ import { ByTopic } from "./by-topic.js";
 import { type Applied, type ApplyContext, type MetadataSection, NO_CHANGE } from "./metadata-section.js";
 import type { MetadataSections } from "./metadata-sections.js";
 import { SavedRows, type Saving } from "./saved-rows.js";
+import { afterFences, placeOf } from "./schedule-place.js";
 
 interface SavedQueues {
   readonly shareSettings?: [string, Partial<ShareSettings>][];
@@ -204,7 +205,7 @@ export class Queues implements MetadataSection, QueuesView {
     { topic, name, create, settings: given, defaults, startOffsets, restarts, isShare }: ConfigureQueue,
     sections: MetadataSections,
   ): QueueGroupInfo {
-    const partitions = partitionsOf(topic, sections);
+    const { partitions } = topicOf(topic, sections);
     const known = this.#groups.find(topic, name);
     if (known === undefined && create === undefined) throw queueNotFound(topic, name);
     const { filter: named, ...others }: QueueSettings = {
@@ -256,17 +257,12 @@ export class Queues implements MetadataSection, QueuesView {
 
   /** Like `configured`, for a schedule. */
   scheduled({ schedule: spec, nowMs, authors }: SetSchedule, sections: MetadataSections): ScheduleInfo {
-    const partitions = partitionsOf(spec.topic, sections);
+    const place = placeOf(spec, topicOf(spec.topic, sections));
     const known = this.#schedules.find(spec.topic, spec.name);
-    const { key } = spec.record;
-    const ownPartition = partitionOfKey(
-      key === undefined ? Buffer.from(spec.name) : Buffer.from(key, "base64"),
-      partitions,
-    );
-    // Only its partition knows the last occurrence, so a schedule that moves is a new one.
-    if (known === undefined || (key !== known.record.key && ownPartition !== known.partition)) {
+    // Only its partition knows the last occurrence, so a schedule that moves with a new key is a new one.
+    if (known === undefined || (spec.record.key !== known.record.key && place.partition !== known.partition)) {
       this.#checkRoomBeside(known);
-      return { ...spec, id: this.#nextId, partition: ownPartition, sinceMs: nowMs, ...authorsIn({ authors }) };
+      return { ...spec, id: this.#nextId, ...place, sinceMs: nowMs, ...authorsIn({ authors }) };
     }
     const hasSameTimes = spec.cron === known.cron && spec.timeZone === known.timeZone && spec.everyMs === known.everyMs;
     // A command leaves the defaults out, and must still replace other rules.
@@ -295,6 +291,13 @@ export class Queues implements MetadataSection, QueuesView {
       0,
     );
     checkCount("the cluster", "bytes in the records of schedules", bytes, queueLimits.schedulesBytes);
+  }
+
+  /** Must be called when a topic has got fences. */
+  topicGrew(topic: GrownTopic & { readonly name: string }): void {
+    const changed = this.#schedules.of(topic.name).flatMap((schedule) => afterFences(schedule, topic) ?? []);
+    for (const schedule of changed) this.#schedules.set(schedule);
+    if (changed.length > 0) this.#nextVersion(changed);
   }
 
   topicDeleted(topic: string): void {
@@ -400,10 +403,10 @@ function restarted(known: QueueGroupInfo, begun: QueueGroupInfo): QueueGroupInfo
   return { ...begun, ...(known.isShare && { isShare: true }) };
 }
 
-function partitionsOf(topic: string, sections: MetadataSections): number {
-  const partitions = sections.topics.all.get(topic)?.partitions;
-  if (partitions === undefined) throw topicNotFound(topic);
-  return partitions;
+function topicOf(name: string, sections: MetadataSections): GrownTopic {
+  const topic = sections.topics.all.get(name);
+  if (topic === undefined) throw topicNotFound(name);
+  return topic;
 }
 
 function checkCount(owner: string, what: string, count: number, limit: number): void {

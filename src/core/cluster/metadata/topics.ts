@@ -106,7 +106,8 @@ export class Topics implements MetadataSection {
       this.#update(command, context),
     "delete-topic": (command: DeleteTopic, { sections }: ApplyContext): Applied<undefined> =>
       this.#deleteWithCompanion(command, sections),
-    "record-fences": (command: RecordFences): Applied<undefined> => this.#recordFences(command),
+    "record-fences": (command: RecordFences, { sections }: ApplyContext): Applied<undefined> =>
+      this.#recordFences(command, sections),
   };
 
   get all(): ReadonlyMap<string, StoredTopic> {
@@ -268,13 +269,16 @@ export class Topics implements MetadataSection {
       version: topic.version + 1,
     };
     this.#set(updated);
+    if (command.fences !== undefined) sections.queues.topicGrew(updated);
     return { result: updated, change: changeOf(updated) };
   }
 
-  #recordFences({ topicId, fences }: RecordFences): Applied<undefined> {
+  #recordFences({ topicId, fences }: RecordFences, { queues }: MetadataSections): Applied<undefined> {
     const topic = this.withId(topicId);
     if (topic?.growths === undefined) return { result: undefined, change: NO_CHANGE };
-    this.#set({ ...topic, growths: withFences(topic.growths, fences), version: topic.version + 1 });
+    const fenced = { ...topic, growths: withFences(topic.growths, fences), version: topic.version + 1 };
+    this.#set(fenced);
+    queues.topicGrew(fenced);
     return { result: undefined, change: { ...NO_CHANGE, topics: [topic.name] } };
   }
 

@@ -112,6 +112,10 @@ export class QueuePartition implements LedQueuePartition {
     return [...this.#schedules.values()].flatMap(({ held }) => held ?? []);
   }
 
+  runsSchedule(id: number): boolean {
+    return this.#schedules.has(id);
+  }
+
   /**
    * Begins and ends groups and schedules as the cluster metadata says. Metadata that this broker has not applied yet
    * changes nothing.
@@ -261,9 +265,12 @@ export class QueuePartition implements LedQueuePartition {
       if (queues.isDeleted(id)) this.#change({ kind: "end-schedule", schedule: id, version: queues.version });
     for (const [id, runner] of this.#schedules) if (queues.isDeleted(id) && this.#schedules.delete(id)) runner.stop();
     for (const schedule of queues.schedulesOf(this.topic)) {
-      if (schedule.partition !== this.partition) continue;
       const runner = this.#schedules.get(schedule.id);
-      if (runner === undefined) this.#schedules.set(schedule.id, new ScheduleRunner(this, this.intake, schedule));
+      if (schedule.partition !== this.partition) {
+        runner?.stop();
+        this.#schedules.delete(schedule.id);
+      } else if (runner === undefined)
+        this.#schedules.set(schedule.id, new ScheduleRunner(this, this.intake, schedule));
       else runner.update(schedule);
     }
   }

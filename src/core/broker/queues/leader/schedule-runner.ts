@@ -10,6 +10,7 @@ import { EntryKind } from "../../../replica/replica-ports.js";
 import type { HeldSchedule } from "../queues-port.js";
 import type { PassScheduleStep } from "../state/scheduled-jobs.js";
 import type { JobIntake } from "./job-intake.js";
+import { askLastOccurrence, type LastOccurrence, type UnfinishedJob, unfinishedJobOf } from "./last-occurrence.js";
 import type { LedQueuePartition } from "./led-partition.js";
 import { newestOccurrences, OccurrenceBacklog } from "./missed-occurrences.js";
 
@@ -33,13 +34,15 @@ const bytesOf = (base64: string | undefined): Buffer | undefined =>
  * Appends the occurrences of one schedule to the partition that owns it. The record index names the occurrence, so the
  * entry that appends a record also notes that it was appended and which ones are skipped, and the next leader continues
  * exactly after these. A decision to append nothing is a step. It precedes the end of the job that has caused it, so
- * the next leader cannot mistake the occurrence for a missed one.
+ * the next leader cannot mistake the occurrence for a missed one. A schedule that has followed its key to this
+ * partition continues after the last occurrence in its former partitions.
  */
 export class ScheduleRunner {
   readonly #partition: LedQueuePartition;
   readonly #intake: JobIntake;
   #schedule: ScheduleInfo;
   #timer: Timer | undefined;
+  /** Whether an entry or a request is in progress, whose outcome leads to the next check. */
   #isProposed = false;
   #isStopped = false;
   /** The next occurrence, and the time from which it was computed. */
@@ -48,6 +51,7 @@ export class ScheduleRunner {
   #backlog: OccurrenceBacklog | undefined;
   /** Set while an occurrence waits for the last job. */
   #unwatch: (() => void) | undefined;
+  #inherited: LastOccurrence | undefined;
 
   constructor(partition: LedQueuePartition, intake: JobIntake, schedule: ScheduleInfo) {
     this.#partition = partition;
@@ -61,29 +65,34 @@ export class ScheduleRunner {
    * back.
    */
   get held(): HeldSchedule | undefined {
-    const { topic, partition, state, services } = this.#partition;
-    const { id, name } = this.#schedule;
-    const { offset = 0, heldSinceMs: sinceMs } = state.scheduledJobs.get(id) ?? {};
-    if (this.#held !== undefined || sinceMs === undefined || !this.#wouldOverlap) return this.#held;
-    const groups = services.queues().groupsOf(topic);
-    const heldBy = {
-      partition,
-      offset,
-      sinceMs,
-      group: groups.find((group) => state.groups.get(group.id)?.isUnfinished(offset))?.name ?? "",
-    };
-    return { topic, partition, name, why: describeHolder(heldBy), heldBy };
+    const { topic, partition } = this.#partition;
+    const sinceMs = this.#heldSinceMs;
+    const job = sinceMs === undefined ? undefined : this.#unfinishedJob;
+    if (this.#held !== undefined || sinceMs === undefined || job === undefined) return this.#held;
+    const heldBy = { ...job, sinceMs };
+    return { topic, partition, name: this.#schedule.name, why: describeHolder(heldBy), heldBy };
   }
 
-  /**
-   * Every group must have finished the last job. Without groups, the job is unfinished while its record exists, because
-   * the first group may begin with it.
-   */
+  /** Whether the last occurrence or the last job may be in a former partition. */
+  get #inherits(): boolean {
+    const { id, formerPartitions, overlap } = this.#schedule;
+    const { occurrences, scheduledJobs } = this.#partition.state;
+    if (formerPartitions === undefined) return false;
+    return overlap === undefined ? !occurrences.get(id) : scheduledJobs.get(id)?.offset === undefined;
+  }
+
+  get #unfinishedJob(): UnfinishedJob | undefined {
+    if (this.#schedule.overlap === undefined) return undefined;
+    return this.#inherits ? this.#inherited?.unfinished : unfinishedJobOf(this.#partition, this.#schedule.id);
+  }
+
   get #wouldOverlap(): boolean {
-    const { state, replica } = this.#partition;
-    const offset = state.scheduledJobs.get(this.#schedule.id)?.offset;
-    if (this.#schedule.overlap === undefined || offset === undefined) return false;
-    return state.isAwaited(offset) && (offset >= replica.logStartOffset || state.nextNeeded(offset) === offset);
+    return this.#unfinishedJob !== undefined;
+  }
+
+  get #heldSinceMs(): number | undefined {
+    const inheritedMs = this.#inherits ? this.#inherited?.heldSinceMs : undefined;
+    return inheritedMs ?? this.#partition.state.scheduledJobs.get(this.#schedule.id)?.heldSinceMs;
   }
 
   update(schedule: ScheduleInfo): void {
@@ -114,12 +123,14 @@ export class ScheduleRunner {
     else this.#timer = calendar.after(delayMs, () => this.#check());
   }
 
-  #check(): void {
+  /** @param hasAsked whether the former partitions have just answered */
+  #check(hasAsked = false): void {
     const { state, services, isLed } = this.#partition;
     if (!isLed) return;
+    if (this.#inherits && this.#inherited === undefined) return this.#inherit();
     const nowMs = services.nowMs();
     const lastMs = state.occurrences.get(this.#schedule.id) ?? 0;
-    const afterMs = Math.max(lastMs, this.#schedule.sinceMs);
+    const afterMs = Math.max(lastMs, this.#inherited?.throughMs ?? 0, this.#schedule.sinceMs);
     const timeMs = this.#next?.afterMs === afterMs ? this.#next.timeMs : nextOrObstacle(this.#schedule, afterMs);
     if (typeof timeMs === "string") return this.#hold(timeMs);
     this.#next = { afterMs, timeMs };
@@ -127,8 +138,30 @@ export class ScheduleRunner {
     else if (this.#checkAuthors() === "denied") this.#wait(PAUSE_MS_MAX);
     else if (this.#schedule.overlap !== undefined && !state.scheduledJobs.has(this.#schedule.id))
       this.#pass({ throughMs: 0 });
-    else if (this.#wouldOverlap) this.#holdBack(nowMs);
-    else this.#appendDue(timeMs, nowMs);
+    else if (!this.#wouldOverlap) this.#appendDue(timeMs, nowMs);
+    else if (this.#inherits && !hasAsked) this.#inherit();
+    else this.#holdBack(nowMs);
+  }
+
+  #inherit(): void {
+    const { services, topic } = this.#partition;
+    this.#isProposed = true;
+    askLastOccurrence(this.#partition, this.#schedule, this.#inherited === undefined).then(
+      (inherited) => {
+        this.#isProposed = false;
+        this.#inherited = inherited;
+        if (!this.#isStopped) this.#check(true);
+      },
+      (thrown: unknown) => {
+        const why = toQuireError(thrown).message;
+        services.logger.debug(
+          { topic, schedule: this.#schedule.name, why },
+          "a schedule waits for its former partition",
+        );
+        this.#isProposed = false;
+        this.#wait(PAUSE_MS_MAX);
+      },
+    );
   }
 
   /** The occurrences of a denied schedule count as missed, like those of an outage. */
@@ -140,14 +173,12 @@ export class ScheduleRunner {
   }
 
   get #hasWaited(): boolean {
-    return (
-      this.#schedule.overlap === "wait" &&
-      this.#partition.state.scheduledJobs.get(this.#schedule.id)?.heldSinceMs !== undefined
-    );
+    return this.#schedule.overlap === "wait" && this.#heldSinceMs !== undefined;
   }
 
   #holdBack(nowMs: number): void {
-    if (this.#hasWaited) this.#unwatch = this.#partition.replica.watch(() => this.#wouldOverlap || this.#wait(0));
+    if (this.#hasWaited && this.#inherits) this.#wait(PAUSE_MS_MAX);
+    else if (this.#hasWaited) this.#unwatch = this.#partition.replica.watch(() => this.#wouldOverlap || this.#wait(0));
     else this.#pass({ throughMs: this.#schedule.overlap === "skip" ? nowMs : 0, heldMs: nowMs });
   }
 
@@ -190,7 +221,7 @@ export class ScheduleRunner {
   /** Appends the occurrence at `timeMs`, and skips the later ones through `throughMs`. */
   #append(timeMs: number, throughMs: number): void {
     const { replica, services, topic } = this.#partition;
-    const { id, name, record, priority, tenant } = this.#schedule;
+    const { id, name, record, priority, tenant, routedBy = 0 } = this.#schedule;
     const headers = [
       ...record.headers.map(({ key, value }) => ({ key, value: Buffer.from(value, "base64") })),
       { key: "quire-schedule", value: Buffer.from(name) },
@@ -203,9 +234,10 @@ export class ScheduleRunner {
     });
     try {
       services.checkRoom(this.#partition, body.length, replica);
+      if (record.key !== undefined) services.checkFence(this.#partition, routedBy);
     } catch (thrown) {
       if (!(thrown instanceof QuireError)) throw thrown;
-      services.logger.debug({ topic, schedule: name, why: thrown.message }, "an occurrence waits for disk space");
+      services.logger.debug({ topic, schedule: name, why: thrown.message }, "an occurrence waits for its partition");
       this.#wait(PAUSE_MS_MAX);
       return;
     }

@@ -274,7 +274,10 @@ export type QueueStep =
       readonly areAborted?: true;
     }
   | PassScheduleStep
-  /** Forgets the last occurrence of a schedule that the `QueuesView` of this version no longer has. */
+  /**
+   * Forgets the last occurrence of a schedule that the `QueuesView` of this version no longer has. With the schedule 0,
+   * it only notes the version.
+   */
   | { readonly kind: "end-schedule"; readonly schedule: number; readonly version: number };
 
 const VERSION = 1;
