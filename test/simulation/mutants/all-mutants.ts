@@ -14,6 +14,7 @@ import { jobIdMutants } from "./job-id-mutants.js";
 import { jobsMutants } from "./jobs-mutants.js";
 import type { Mutant } from "./mutant.js";
 import { operationMutants } from "./operation-mutants.js";
+import { orderMutants } from "./order-mutants.js";
 import { queueMutants } from "./queue-mutants.js";
 import { rackMutants } from "./rack-mutants.js";
 import { replicaMutants } from "./replica-mutants.js";
@@ -44,6 +45,7 @@ export const ALL_MUTANTS: readonly Mutant[] = [
   ...queueMutants,
   ...jobIdMutants,
   ...scheduleMutants,
+  ...orderMutants,
   ...batchMutants,
   ...workMutants,
   ...resultMutants,

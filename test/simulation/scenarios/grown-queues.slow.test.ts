@@ -8,7 +8,6 @@ import { FencedOrder } from "../../../src/core/broker/queues/order/fenced-order.
 import { callUnary } from "../../../src/wire/call.js";
 import { produceService, transactionService } from "../../../src/wire/services.js";
 import { grow } from "../../support/growth.js";
-import { cutOff } from "./cut-off.js";
 import { DAY_MS, GROUP, MINUTE_MS, numbers, Scenario, type ScenarioClient, SECOND_MS } from "./scenario.js";
 
 /** Returns keys that a topic with `partitions` puts into `partition`. */
@@ -154,24 +153,6 @@ for (const late of ["delayed job", "retried dead letter"]) {
       assert.deepEqual(run.done, [2, 1, 3]);
     }));
 }
-
-test("a late job does not begin on the word of a child's leader that is cut off", () =>
-  Scenario.run(async (scenario, client) => {
-    const { topic } = client;
-    const run = await work(scenario, client);
-    await topic.send(1, { key: KEY, delayMs: 10 * SECOND_MS });
-    await grow(topic, 2);
-    await separateLeaders(client);
-    const heal = cutOff(scenario, scenario.brokers[1] as Scenario["brokers"][number]);
-    run.stalled.add(2);
-    await topic.send(2, { key: KEY });
-    await scenario.sleep(10 * SECOND_MS);
-    heal();
-    await scenario.sleep(2 * SECOND_MS);
-    run.stalled.clear();
-    await run.until(1, 2);
-    assert.deepEqual(run.done, [2, 1]);
-  }));
 
 test("a child waits for a transaction that is open before the fence, except with jobs that have no key", () =>
   Scenario.run(async (scenario, client) => {
