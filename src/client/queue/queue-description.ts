@@ -4,6 +4,7 @@ import type { ScopedName } from "../../base/queues/served-queue.js";
 import { tenantLimitsOf } from "../../base/queues/tenant-limits.js";
 import type { PartitionWait } from "../../base/topics/partition-wait.js";
 import type { JobEventMessage, ListedJobMessage, QueueMessage } from "../../wire/generated/messages.js";
+import { partitionWaitFrom } from "../../wire/messages/group-messages.js";
 import { JOB_EVENT_KINDS } from "../../wire/messages/queue-messages.js";
 import type { KeepFinished, QueueLimits, QueueOptions, QueueRetries } from "./work-options.js";
 
@@ -230,7 +231,10 @@ export function queueSummary({ topic, group, settings, amqpQueue, shareGroup }: 
 
 /** @internal */
 export function queueDescription(message: QueueMessage): QueueDescription {
-  const { waits = [], ...status } = message.status ?? {};
+  const { waits: given = [], ...status } = message.status ?? {};
+  const waits = given.flatMap(({ partition, waitsFor }) =>
+    waitsFor == null ? [] : { partition, waitsFor: partitionWaitFrom(waitsFor) },
+  );
   return { ...queueSummary(message), ...status, ...(waits.length > 0 && { waits }) } as QueueDescription;
 }
 

@@ -92,7 +92,9 @@ for (const options of [{}, { tenantLimits: { concurrency: 5 } }]) {
       await run.until(4);
       await scenario.sleep(3 * SECOND_MS);
       assert.ok(!run.begun.includes(3));
-      assert.deepEqual(queueWaitNotes(await queue.describe()), [
+      const described = await queue.describe();
+      assert.deepEqual(described.waits, [{ partition: 1, waitsFor: { partition: 0, offset: 2, remaining: 2 } }]);
+      assert.deepEqual(queueWaitNotes(described), [
         "Keeping order: partition 1 waits for partition 0 to reach offset 2 (2 to go).",
       ]);
       const { problems } = await client.quire.statistics().cluster();
