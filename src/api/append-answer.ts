@@ -37,9 +37,11 @@ export function answerByRecord(parts: readonly AnsweredPart[], count: number): I
           replicasOnDisk: outcome.replicasOnDisk,
         };
     });
-    for (const { position: n, originalOffset } of outcome instanceof QuireError ? [] : (outcome.duplicates ?? [])) {
+    for (const { position: n, originalOffset, original } of outcome instanceof QuireError
+      ? []
+      : (outcome.duplicates ?? [])) {
       const position = positions[n] as number;
-      records[position] = { ...records[position], duplicateOf: originalOffset };
+      records[position] = { ...records[position], duplicateOf: originalOffset, ...(original && { original }) };
     }
   }
   return { records };

@@ -26,7 +26,7 @@ const RESPONSE_BYTES = MIB;
 const RESULTS_WAITING_MAX = 2 * RESULTS_PER_RESPONSE;
 /** The maximum size of an outcome without its error and the address of the leader. */
 const RESULT_BYTES = 72;
-const DUPLICATE_BYTES = 16;
+const DUPLICATE_BYTES = 32;
 const WRITE_BYTES_MAX = MIB;
 const TIMEOUT_MS_MAX = 300_000;
 const TIMEOUT_MS_DEFAULT = 10_000;

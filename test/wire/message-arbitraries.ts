@@ -74,7 +74,13 @@ const job = fc.oneof(
   record({ position: int32, keyHash: fc.integer({ min: 0, max: 2 ** 32 - 1 }), options: orNull(jobOptions) }),
 );
 const jobs = fc.array(job, { maxLength: 3 });
-const duplicates = fc.array(record({ position: int32, originalOffset: int64 }), { maxLength: 3 });
+const duplicates = fc.array(
+  fc.oneof(
+    record({ position: int32, originalOffset: int64 }),
+    record({ position: int32, originalOffset: int64, original: record({ partition: int32, offset: int64 }) }),
+  ),
+  { maxLength: 3 },
+);
 
 export const produceRequest = record({
   batches: fc.array(

@@ -70,10 +70,18 @@ export interface BatchJob {
   readonly options: JobOptions | null;
 }
 
+export interface OriginalPlace {
+  readonly partition: number;
+  readonly offset: number;
+}
+
 /** A record of a batch whose job id an earlier record has. */
 export interface Duplicate {
   readonly position: number;
+  /** With `original`, the offset of the duplicate itself, so that earlier clients are not led to another job. */
   readonly originalOffset: number;
+  /** Set if the earlier record is in an ancestor of the partition. */
+  readonly original?: OriginalPlace | undefined;
 }
 
 /** The names of the options in error messages, which differ between the client and the protocol. */

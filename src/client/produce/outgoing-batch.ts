@@ -27,10 +27,16 @@ export interface OutgoingRecord {
 /** Receives the outcomes of records. One call reports consecutive records of a batch that share this completion. */
 export interface Completion {
   /**
-   * `baseOffset` is the offset of the first of the `count` records, or -1 with `acks: "none"`. `duplicateOf` is about
+   * `baseOffset` is the offset of the first of the `count` records, or -1 with `acks: "none"`. `duplicate` is about
    * this first record. `appendTimeMs` is set if the leader has replaced the timestamps.
    */
-  acknowledged(partition: number, baseOffset: number, count: number, duplicateOf?: number, appendTimeMs?: number): void;
+  acknowledged(
+    partition: number,
+    baseOffset: number,
+    count: number,
+    duplicate?: Duplicate,
+    appendTimeMs?: number,
+  ): void;
   rejected(error: QuireError, count: number): void;
 }
 
@@ -193,9 +199,7 @@ export class OutgoingBatch implements QueuedBatch {
     if (this.attempts === 1) this.#giveBackEncoder();
     if (!this.#settle("acknowledged")) return;
     const originals =
-      duplicates.length === 0
-        ? undefined
-        : new Map(duplicates.map(({ position, originalOffset }) => [position, originalOffset]));
+      duplicates.length === 0 ? undefined : new Map(duplicates.map((duplicate) => [duplicate.position, duplicate]));
     for (const { completion, first, count } of this.#spans) {
       completion.acknowledged(
         this.partition,

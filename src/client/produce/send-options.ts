@@ -1,5 +1,6 @@
 import { QuireError } from "../../base/errors.js";
 import { limits } from "../../base/limits.js";
+import type { Duplicate } from "../../base/queues/job-options.js";
 import { shortened, shown } from "../../base/shown.js";
 import type { HeaderContent } from "../../wire/codecs/records-codec.js";
 import { checkNames, refuse } from "../options/option-checks.js";
@@ -42,8 +43,24 @@ export interface SendResult {
    * leader's, unless `acks` is `none`.
    */
   readonly timestampMs: number;
-  /** The offset of an earlier record with the same `jobId`. The record is then written, but queue groups skip it. */
+  /**
+   * The offset of an earlier record with the same `jobId`. The record is then written, but queue groups skip it. With
+   * `original`, this is the record's own offset.
+   */
   readonly duplicateOf?: number;
+  /** The place of that earlier record, if it is in another partition because the topic has grown since. */
+  readonly original?: { readonly partition: number; readonly offset: number };
+}
+
+export function sendResultOf(
+  partition: number,
+  offset: number,
+  timestampMs: number,
+  duplicate?: Duplicate,
+): SendResult {
+  if (duplicate === undefined) return { partition, offset, timestampMs };
+  const { originalOffset: duplicateOf, original } = duplicate;
+  return { partition, offset, timestampMs, duplicateOf, ...(original && { original }) };
 }
 
 export const SEND_NAMES = ["key", "headers", "timestampMs", "partition", "signal"];
@@ -179,11 +196,8 @@ export class SendCompletion implements Completion {
     this.#timestampMs = timestampMs;
   }
 
-  acknowledged(partition: number, offset: number, _count: number, duplicateOf?: number, appendTimeMs?: number): void {
-    const timestampMs = appendTimeMs ?? this.#timestampMs;
-    this.#resolve(
-      duplicateOf === undefined ? { partition, offset, timestampMs } : { partition, offset, timestampMs, duplicateOf },
-    );
+  acknowledged(partition: number, offset: number, _count: number, duplicate?: Duplicate, appendTimeMs?: number): void {
+    this.#resolve(sendResultOf(partition, offset, appendTimeMs ?? this.#timestampMs, duplicate));
   }
 
   rejected(error: QuireError): void {

@@ -152,7 +152,7 @@ export type JobOutcome = "done" | "cancelled" | "expired" | "discarded" | "dupli
 /**
  * A `jobId`, which names the newest job with it, or the result of `send`. The result of a duplicate names the original.
  */
-export type JobReference = string | (JobPlace & { readonly duplicateOf?: number });
+export type JobReference = string | (JobPlace & { readonly duplicateOf?: number; readonly original?: JobPlace });
 
 export interface JobDetails<Result = unknown> extends JobDescription {
   readonly state: JobState | "blocked" | "finished";

@@ -338,7 +338,7 @@ function placeOf(job: JobPlace): JobPlace {
 
 /** The result of a duplicate `send` stands for the first job with its id. */
 const originalOf = (job: Exclude<JobReference, string>): JobPlace =>
-  placeOf(job?.duplicateOf == null ? job : { partition: job.partition, offset: job.duplicateOf });
+  placeOf(job?.duplicateOf == null ? job : (job.original ?? { partition: job.partition, offset: job.duplicateOf }));
 
 const whichJob = (job: JobReference) =>
   typeof job === "string"

@@ -1,5 +1,5 @@
 import { assert } from "../../base/assert.js";
-import type { JobOptions } from "../../base/queues/job-options.js";
+import type { Duplicate, JobOptions } from "../../base/queues/job-options.js";
 import type { Content, HeaderContent } from "../../wire/codecs/records-codec.js";
 import type { OutgoingRecord } from "../produce/outgoing-batch.js";
 import { recordSize } from "../produce/record-size.js";
@@ -36,7 +36,7 @@ export class StagedRecord implements OutgoingRecord {
   /** Its position in the latest attempt to commit. */
   partition: number;
   offset: number;
-  duplicateOf: number | undefined;
+  duplicate: Duplicate | undefined;
   /** The number of headers before those that tracing has added. */
   readonly #ownHeaders: number;
   /** The value, or the block that has it from `#start` to `#end`. */

@@ -8,6 +8,7 @@ import { isThenable } from "../handlers/handler.js";
 import type { ClientOptions } from "../options/connect-options.js";
 import { checkNames, checkNumber, refuse } from "../options/option-checks.js";
 import type { SendResult } from "../produce/send-options.js";
+import { sendResultOf } from "../produce/send-options.js";
 import { calendarOf } from "../shared/calendar-of.js";
 import type { Committer } from "./committer.js";
 import type { StagedRecord } from "./staged-record.js";
@@ -152,8 +153,8 @@ export class TransactionRunner {
   }
 }
 
-const resultOf = ({ partition, offset, timestampMs, duplicateOf }: StagedRecord): SendResult =>
-  duplicateOf === undefined ? { partition, offset, timestampMs } : { partition, offset, timestampMs, duplicateOf };
+const resultOf = ({ partition, offset, timestampMs, duplicate }: StagedRecord): SendResult =>
+  sendResultOf(partition, offset, timestampMs, duplicate);
 
 const nested = (): QuireError =>
   new QuireError(

@@ -1,6 +1,7 @@
 import { QuireError, type Reason } from "../../base/errors.js";
 import { limits } from "../../base/limits.js";
 import type { Clock } from "../../base/ports.js";
+import type { Duplicate } from "../../base/queues/job-options.js";
 import { routedByOf } from "../../base/topics/growth.js";
 import type { Metadata } from "../connection/metadata.js";
 import type { TopicRoute } from "../connection/metadata-cache.js";
@@ -153,12 +154,12 @@ class PartitionCompletion implements Completion {
     _partition: number,
     baseOffset: number,
     count: number,
-    duplicateOf?: number,
+    duplicate?: Duplicate,
     appendTimeMs?: number,
   ): void {
     // The records may already have their offsets from the next attempt.
     if (this.#attempt.hasFailed) return;
-    (this.#records[this.#acknowledged] as StagedRecord).duplicateOf = duplicateOf;
+    (this.#records[this.#acknowledged] as StagedRecord).duplicate = duplicate;
     for (let at = 0; at < count; at++) {
       const record = this.#records[this.#acknowledged++] as StagedRecord;
       record.offset = baseOffset + at;

@@ -245,6 +245,8 @@ export interface NewRecord {
 export interface SentAnswer extends JobPlace {
   /** The offset of an earlier job with the same id. */
   readonly duplicateOf: number | undefined;
+  /** Its place instead, if it is in another partition. */
+  readonly original: JobPlace | undefined;
 }
 
 export interface ResetRequest {

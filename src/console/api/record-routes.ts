@@ -101,8 +101,8 @@ async function sendRecord(quire: Quire, { topic, body, signal }: ApiRequest): Pr
     jobId: fields.text("jobId"),
     delayMs: fields.wholeNumber("delayMs"),
   });
-  const { partition, offset, duplicateOf } = await quire
+  const { partition, offset, duplicateOf, original } = await quire
     .topic(topic, { serializer: unchanged })
     .send(value, { ...record, ...options, signal });
-  return { partition, offset, duplicateOf };
+  return { partition, offset, duplicateOf, original };
 }

@@ -17,6 +17,7 @@ import type { Copies } from "./copies/copies-port.js";
 import type { GroupOffsets } from "./group-offsets/group-offsets-port.js";
 import type { FenceAnswer, FenceRequest } from "./growth/fence-writer.js";
 import type { LeaderParts } from "./partition/leader-parts.js";
+import type { InheritedIds } from "./queues/ids/inherited-ids.js";
 import type { RecordSelector } from "./read/record-selector.js";
 import type { ProduceAdmission } from "./write/produce-admission.js";
 
@@ -71,7 +72,7 @@ export interface ProduceRequest extends TopicPartition {
   readonly lane?: ClientLane | undefined;
 }
 
-/** A request with what `AppendTimes` adds. */
+/** A request with what `IdQuestions` and `AppendTimes` add. */
 export interface PreparedRequest extends ProduceRequest {
   /**
    * Set if the batch has the leader's time, and called unless the batch is refused or a retry. A merge calls it again,
@@ -80,6 +81,7 @@ export interface PreparedRequest extends ProduceRequest {
   readonly onStampUsed?: (timeMs: number) => void;
   /** Whether the limit on memory has admitted the batch already. */
   readonly hasWaited?: boolean;
+  readonly inherited?: InheritedIds | undefined;
 }
 
 export interface ProduceResult {

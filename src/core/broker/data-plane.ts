@@ -60,6 +60,7 @@ import { LocalTransactions } from "./transactions/local-transactions.js";
 import type { TransactionOptions } from "./transactions/transaction-services.js";
 import { AppendTimes } from "./write/append-times.js";
 import { checkRoom } from "./write/check-room.js";
+import { IdQuestions } from "./write/id-questions.js";
 import { InflightBytes } from "./write/inflight-bytes.js";
 import type { ProduceAdmission } from "./write/produce-admission.js";
 import { produceInTransaction } from "./write/produce-in-transaction.js";
@@ -108,6 +109,7 @@ export class LocalDataPlane implements DataPlane {
   readonly #inflight: InflightBytes;
   readonly #produce: ProduceOptions;
   readonly #appendTimes: AppendTimes;
+  readonly #idQuestions: IdQuestions;
   readonly #fetch: FetchOptions;
   readonly #readCopy: ReadCopyOptions;
   readonly #writeCopy: WriteCopyOptions;
@@ -222,6 +224,7 @@ export class LocalDataPlane implements DataPlane {
       fetch: (request) =>
         fetch({ ...uncounted, traffic: new TrafficCounters() }, request, new AbortController().signal),
     });
+    this.#idQuestions = new IdQuestions(this.#produce, this.#appendTimes);
     this.services = {
       ...options,
       ...shared,
@@ -249,7 +252,7 @@ export class LocalDataPlane implements DataPlane {
   }
 
   produce(request: ProduceRequest, done: (outcome: ProduceResult | Error) => void): Term | undefined {
-    return this.#appendTimes.produce(request, done);
+    return this.#idQuestions.produce(request, done);
   }
 
   produceInTransaction(

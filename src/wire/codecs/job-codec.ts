@@ -1,5 +1,5 @@
 /** The codecs of `BatchJob` and `Duplicate`, which travel with batches and their results. */
-import type { BatchJob, Duplicate, JobOptions } from "../../base/queues/job-options.js";
+import type { BatchJob, Duplicate, JobOptions, OriginalPlace } from "../../base/queues/job-options.js";
 import type { Init } from "../messages/messages.js";
 import type { ProtoReader } from "../protobuf/proto-reader.js";
 import type { Sink } from "../protobuf/proto-writer.js";
@@ -23,7 +23,8 @@ const Options = {
   flow: bytesField(13),
   demotion: varintField(14),
 } as const;
-const DuplicateField = { position: varintField(1), originalOffset: varintField(2) } as const;
+const DuplicateField = { position: varintField(1), originalOffset: varintField(2), original: bytesField(3) } as const;
+const Place = { partition: varintField(1), offset: varintField(2) } as const;
 
 export function writeBatchJob(sink: Sink, tag: number, { position, keyHash, options }: Init<BatchJob>): void {
   sink.begin(tag);
@@ -104,18 +105,37 @@ function readFeature(reader: ProtoReader, tag: number, options: ReadOptions): vo
   else reader.skip(tag);
 }
 
-export function writeDuplicate(sink: Sink, tag: number, { position, originalOffset }: Init<Duplicate>): void {
+export function writeDuplicate(sink: Sink, tag: number, { position, originalOffset, original }: Init<Duplicate>): void {
   sink.begin(tag);
   sink.integer(DuplicateField.position, position);
   sink.integer(DuplicateField.originalOffset, originalOffset);
+  if (original != null) writeOriginal(sink, DuplicateField.original, original);
   sink.end();
 }
 
+export function writeOriginal(sink: Sink, tag: number, { partition, offset }: Init<OriginalPlace>): void {
+  sink.begin(tag);
+  sink.integer(Place.partition, partition);
+  sink.integer(Place.offset, offset);
+  sink.end();
+}
+
+function readOriginal(reader: ProtoReader): OriginalPlace {
+  const place = { partition: 0, offset: 0 };
+  for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
+    if (tag === Place.partition) place.partition = reader.int32();
+    else if (tag === Place.offset) place.offset = reader.integer();
+    else reader.skip(tag);
+  }
+  return place;
+}
+
 export function readDuplicate(reader: ProtoReader): Duplicate {
-  const duplicate = { position: 0, originalOffset: 0 };
+  const duplicate: { -readonly [Name in keyof Duplicate]: Duplicate[Name] } = { position: 0, originalOffset: 0 };
   for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
     if (tag === DuplicateField.position) duplicate.position = reader.int32();
     else if (tag === DuplicateField.originalOffset) duplicate.originalOffset = reader.integer();
+    else if (tag === DuplicateField.original) duplicate.original = readOriginal(reader.message());
     else reader.skip(tag);
   }
   return duplicate;

@@ -6,6 +6,7 @@ import { encode, type Sink } from "../protobuf/proto-writer.js";
 import { bytesField, varintField } from "../protobuf/tags.js";
 import { readRecord } from "./append-codec.js";
 import { writeStatus } from "./batch-codec.js";
+import { writeOriginal } from "./job-codec.js";
 import { writeThrottle } from "./throttle.js";
 
 const Request = {
@@ -21,6 +22,7 @@ const Result = {
   replicasOnDisk: varintField(3),
   error: bytesField(4),
   duplicateOf: varintField(5),
+  original: bytesField(6),
 } as const;
 
 export function decodeSendRequest(bytes: Buffer): SendRequest {
@@ -50,6 +52,7 @@ function writeResponse(sink: Sink, { records = [], error, throttle }: Init<SendR
     sink.integer(Result.replicasOnDisk, record.replicasOnDisk);
     writeStatus(sink, Result.error, record.error);
     if (record.duplicateOf !== undefined) sink.alwaysInteger(Result.duplicateOf, record.duplicateOf);
+    if (record.original != null) writeOriginal(sink, Result.original, record.original);
     sink.end();
   }
   writeStatus(sink, Response.error, error);

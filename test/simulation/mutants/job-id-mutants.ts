@@ -12,7 +12,7 @@ const LEASES = "core/broker/queues/dispatch/group-leases.js";
 export const jobIdMutants: readonly Mutant[] = [
   mutant("an idle group makes all groups skip a unique job", [
     IDS,
-    "skippedBy.length === groups.size",
+    "skippedBy.length === holds.length",
     "skippedBy.length > 0",
   ]),
   mutant("a slow group gets a unique job twice", [NOTES, "skippedBy.includes(id)", "false"]),

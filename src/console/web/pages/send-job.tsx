@@ -72,8 +72,10 @@ function SendJob({
       jobId: id || undefined,
       delayMs: DURATION.parse(delay),
     });
-    if (sent.duplicateOf !== undefined)
-      throw new Error(`The job does not run, because the job ${sent.partition}:${sent.duplicateOf} has the same id.`);
+    if (sent.duplicateOf !== undefined) {
+      const { partition, offset } = sent.original ?? { partition: sent.partition, offset: sent.duplicateOf };
+      throw new Error(`The job does not run, because the job ${partition}:${offset} has the same id.`);
+    }
     const href =
       group === undefined ? links.record(topic, sent.partition, sent.offset) : links.job({ topic, group }, sent);
     toast(

@@ -12,12 +12,14 @@ import { EntryKind } from "../../../base/records/entry-kind.js";
 import { BodyFormat } from "../../../base/records/frame.js";
 import type { RecordBatchHeader, RecordIndex } from "../../../base/records/record-batch.js";
 import { checkJobFeaturesEnabled } from "../../../base/refusals.js";
+import { ancestorsOf } from "../../../base/topics/growth.js";
 import type { ClusterView, TopicPartition } from "../../cluster/view.js";
 import type { Proposal, Replica } from "../../replica/replica-ports.js";
 import { usesJobFeatures } from "../formats/copied-jobs.js";
 import { decodeJobIndex, encodeJobIndex, type IndexedJob } from "../formats/job-index.js";
 import { encodeTrimEntry } from "../formats/trim-entry.js";
 import { findState } from "../partition/partition-state.js";
+import { NAMESAKES_MAX } from "../queues/ids/current-job.js";
 import { UNIQUE_UNTIL_MS_MAX } from "../queues/state/job-ids.js";
 import { QueueState } from "../queues/state/queue-state.js";
 import { earliestOffset } from "../readable-range.js";
@@ -121,7 +123,9 @@ export function recordIndexOf(
   if (batch.jobs.length === 0) return undefined;
   // The groups of a copy have other ids and are at other points. They learn of skipped unique jobs from the progress of
   // their source.
+  const ancestors = ancestorsOf(view.topic(request.topic) ?? { partitions: 0 }, request.partition);
   const given = checkedJobs(batch)
+    .map((job) => (job.replacesInherited && ancestors.length === 0 ? { ...job, replacesInherited: undefined } : job))
     .map((job) => (job.idMode ? { ...job, skippedBy: undefined, rivals: undefined } : job))
     .map((job) => (job.demotion && !storesDemotions(view) ? { ...job, demotion: undefined } : job));
   if (given.length === 0) return undefined;
@@ -152,10 +156,13 @@ function checkedJobs({ jobs: bytes, recordCount, baseOffset }: CopiedBatch): rea
     uniqueUntilMs,
     jobId,
     replaces = [],
+    replacesInherited = [],
     retries,
   }: IndexedJob): boolean =>
     position < recordCount &&
     replaces.every((earlier) => earlier < baseOffset + position) &&
+    replacesInherited.length % 2 === 0 &&
+    replacesInherited.length <= 2 * NAMESAKES_MAX &&
     RETRY_FIELDS.every((name) => (retries?.[name] ?? 0) <= QUEUE_NUMBERS[name].max) &&
     priority <= queueLimits.priority &&
     (priority > 0 || demotion === undefined) &&

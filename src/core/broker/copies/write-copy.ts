@@ -73,6 +73,8 @@ export async function writeCopy(
     entries.push({ kind: EntryKind.origins, body: encodeOrigins([MILESTONE_MARK, milestone]) });
   if (entries.length > 0) await append(options, request, { replica, entries, timeoutMs });
   else await confirm(options, request, replica);
+  if ((findState(replica, QueueState)?.idEffects.owed.size ?? 0) > 0)
+    await options.queues.led(request).replacements.untilReported(replica.highWatermark, timeoutMs);
   if (request.expireBefore > earliestOffset(replica)) await expire(options, request, timeoutMs);
   if (copies.length > 0) return { endOffset: request.endOffset, logStartOffset: earliestOffset(replica) };
   checkOrigin(request, replica);

@@ -46,6 +46,8 @@ export interface IndexedJob {
    * of them is an unfinished job.
    */
   readonly rivals?: readonly number[] | undefined;
+  /** The jobs of ancestors that this one replaces: a partition and an offset for each. From feature level 10 on. */
+  readonly replacesInherited?: readonly number[] | undefined;
   /** 20 further bits of a hash of the tenant. */
   readonly tenantCheck?: number | undefined;
   /** See fine-priority.ts. From feature level 10 on. */
@@ -89,11 +91,19 @@ const Flag = {
   flow: 8_192,
 } as const;
 /** The fields that are lists of numbers, with their flags. */
-const LISTS = [
+const UNIQUE_LISTS = [
   ["replaces", 16_384],
   ["skippedBy", 32_768],
   ["rivals", 65_536],
 ] as const;
+/** `replacesInherited` has the flag of `rivals`, so earlier releases can read it, and drop it from a copy. */
+const REPLACE_LISTS = [
+  ["replaces", 16_384],
+  ["skippedBy", 32_768],
+  ["replacesInherited", 65_536],
+] as const;
+
+const listsOf = ({ idMode }: IndexedJob) => (idMode === IdMode.unique ? UNIQUE_LISTS : REPLACE_LISTS);
 
 export function encodeJobIndex({ occurrence, jobs }: JobIndex): Buffer {
   const writer = new ByteWriter();
@@ -137,12 +147,12 @@ function writeJob(writer: ByteWriter, job: IndexedJob, recordsBefore: number): v
     writer.text(jobId);
     writer.number(uniqueUntilMs);
   }
-  if (job.idMode) for (const [name] of LISTS) writeList(writer, job[name]);
+  if (job.idMode) for (const [name] of listsOf(job)) writeList(writer, job[name]);
   writeFeatures(writer, job);
 }
 
 const listFlags = (job: IndexedJob): number =>
-  job.idMode ? LISTS.reduce((flags, [name, flag]) => (job[name] ? flags | flag : flags), 0) : 0;
+  job.idMode ? listsOf(job).reduce((flags, [name, flag]) => (job[name] ? flags | flag : flags), 0) : 0;
 
 function writeList(writer: ByteWriter, list: readonly number[] | undefined): void {
   if (list !== undefined) for (const value of [list.length, ...list]) writer.number(value);
@@ -197,7 +207,7 @@ function readJob(reader: ByteReader): IndexedJob {
     isDuplicate: (flags & Flag.duplicate) !== 0,
   };
   if (flags & (Flag.unique | Flag.replace)) job.idMode = flags & Flag.unique ? IdMode.unique : IdMode.replace;
-  if (job.idMode) for (const [name, flag] of LISTS) if (flags & flag) job[name] = readList(reader);
+  if (job.idMode) for (const [name, flag] of listsOf(job)) if (flags & flag) job[name] = readList(reader);
   if (flags & Flag.retries)
     job.retries = { failuresMax: reader.number(), retryDelayMsMin: reader.number(), retryDelayMsMax: reader.number() };
   if (flags & Flag.flow) job.flow = readLink(reader);

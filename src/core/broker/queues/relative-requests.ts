@@ -1,6 +1,7 @@
 import { unreachable } from "../../../base/assert.js";
 import { topicNotFound } from "../../../base/refusals.js";
 import { answerLastOccurrence } from "./leader/last-occurrence.js";
+import { describeIds } from "./ids/describe-ids.js";
 import type { QueuePartition } from "./leader/queue-partition.js";
 import { answerHasPassed, answerHeldKeys } from "./order/order-requests.js";
 import type { RelativeAnswer, RelativeKind, RelativeRequest } from "./relatives-port.js";
@@ -17,6 +18,11 @@ export async function answerRelative(
       return await answerHasPassed(led, request);
     case "last-occurrence":
       return await answerLastOccurrence(led, request);
+    case "ids":
+      return await describeIds(led, request);
+    case "replace":
+      await led.intake.replace(request.offsets);
+      return null;
     default:
       return unreachable(request);
   }

@@ -29,6 +29,7 @@ export async function rescheduleJob(
     state.leased.has(offset) || leases.granting.has(offset) ? isPostponed : state.isWaiting(offset);
   if (!isMovable()) return false;
   if (offset >= readableOffset(partition.replica)) throw notReady(dispatcher, offset, "waits for an open transaction");
+  if (offset >= partition.state.idEffects.firstOwed) throw notReady(dispatcher, offset, "waits for an older partition");
   const batch = await partition.batches.load(offset);
   if (dispatcher.isClosed) throw notReady(dispatcher, offset, "has a new leader");
   if (batch === undefined || !isMovable()) return false;

@@ -1,5 +1,6 @@
 /** The checks that decide whether a leader appends a batch, answers a retry, or refuses the batch. */
 
+import { InvariantError } from "../../../base/assert.js";
 import { QuireError, toQuireError } from "../../../base/errors.js";
 import { limits } from "../../../base/limits.js";
 import { Compression, type RecordBatchHeader } from "../../../base/records/record-batch.js";
@@ -132,7 +133,7 @@ export function admit(
   if (compactionOf(topic.settings) !== undefined) checkCompacted(options, request);
   if (request.refusalIfNew !== undefined) throw request.refusalIfNew;
   checkPriority(options, request);
-  const indexed = request.jobs && intake?.index(request.batch, request.jobs, undefined, request.isTransactional);
+  const indexed = request.jobs && intake?.index(request.batch, request.jobs, undefined, request);
   checkRoom(options, request, bytes, replica);
   return {
     replica,
@@ -230,6 +231,16 @@ function admissionOf(
     if (thrown instanceof QuireError && thrown.retry === "never") return { kind: "refused", why: thrown };
     throw thrown;
   }
+}
+
+export function refuseBatch(
+  options: ProduceOptions,
+  request: ProduceRequest,
+  thrown: unknown,
+  done: (error: QuireError) => void,
+): void {
+  if (thrown instanceof InvariantError) throw thrown;
+  done(noteRefusal(options, request, thrown));
 }
 
 export function noteRefusal({ refusedBatches }: ProduceOptions, request: ProduceRequest, thrown: unknown): QuireError {

@@ -1,5 +1,4 @@
 import { Slots, withSlot } from "../../../base/algorithms/slots.js";
-import { InvariantError } from "../../../base/assert.js";
 import { QuireError } from "../../../base/errors.js";
 import type { Offset, Term } from "../../../base/ids.js";
 import type { ClusterTime } from "../../../base/ports.js";
@@ -9,7 +8,8 @@ import type { Replica } from "../../replica/replica-ports.js";
 import type { FetchRequest, FetchResult, OfferedBatch, PreparedRequest, ProduceRequest } from "../data-plane-port.js";
 import type { RecordCodec } from "../formats/record-codec.js";
 import type { AdmittedTransaction } from "../transactions/transactions-port.js";
-import { checkForTopic, noteRefusal } from "./admit-batch.js";
+import { checkForTopic, refuseBatch } from "./admit-batch.js";
+import { BatchLines } from "./batch-lines.js";
 import type { Done } from "./pending-produce.js";
 import { produce } from "./produce.js";
 import type { ProduceOptions } from "./produce-options.js";
@@ -23,41 +23,28 @@ interface Services {
   readonly fetch: (request: FetchRequest) => Promise<FetchResult>;
 }
 
-/** The batches of one producer id in one partition that wait for their own unpacking, or for that of an earlier one. */
-interface Line {
-  last: Promise<void>;
-  /**
-   * Counts the refusals after which a producer retries. Batches that wait at that moment are refused too, because they
-   * would overtake the retry.
-   */
-  refusals: number;
-}
-
 /**
- * The entrance for the batches of producers. In a topic with `timestampType: "append"`, it writes the leader's time
- * into each batch before `produce` sees it. The stored bytes then have that time, so readers of every release,
- * searches, compaction, tiers and copies agree without knowing the setting.
+ * In a topic with `timestampType: "append"`, writes the leader's time into each batch before `produce` sees it. The
+ * stored bytes then have that time, so readers of every release, searches, compaction, tiers and copies agree without
+ * knowing the setting.
  */
 export class AppendTimes {
   readonly #options: ProduceOptions;
   readonly #services: Services;
-  /** By topic, and then by partition and producer id. */
-  readonly #lines = new Map<string, Map<string, Line>>();
+  readonly #lines: BatchLines;
   readonly #unpacking = new Slots(AT_ONCE_MAX);
   readonly #reading = new Slots(AT_ONCE_MAX);
 
   constructor(options: ProduceOptions, services: Services) {
     this.#options = options;
     this.#services = services;
+    this.#lines = new BatchLines(options);
   }
 
   /** Has the contract of `DataPlane.produce`. */
-  produce(request: ProduceRequest, done: Done, transaction?: AdmittedTransaction): Term | undefined {
+  produce(request: PreparedRequest, done: Done, transaction?: AdmittedTransaction): Term | undefined {
     const options = this.#options;
-    const isWaiting =
-      this.#lines.size > 0 &&
-      this.#lines.get(request.topic)?.has(keyOf(request)) === true &&
-      request.batch.kafka === undefined;
+    const isWaiting = this.#lines.has(request);
     if (!isWaiting && !this.#isStamped(request)) return produce(options, request, done, transaction);
     let { batch } = request;
     let replica: Replica;
@@ -69,7 +56,7 @@ export class AppendTimes {
       if (batch.kafka === undefined && batch.compression === Compression.none)
         batch = { ...batch, body: this.#services.records.clearDeltas(batch.body) };
     } catch (thrown) {
-      this.#refuse(request, thrown, done);
+      refuseBatch(options, request, thrown, done);
       return undefined;
     }
     if (!isWaiting && batch.compression === Compression.none)
@@ -80,11 +67,6 @@ export class AppendTimes {
 
   #isStamped({ topic }: ProduceRequest): boolean {
     return usesAppendTime(this.#options.view.topic(topic)?.settings);
-  }
-
-  #refuse(request: ProduceRequest, thrown: unknown, done: Done): void {
-    if (thrown instanceof InvariantError) throw thrown;
-    done(noteRefusal(this.#options, request, thrown));
   }
 
   /** @param request has a Kafka batch, or records without timestamp deltas */
@@ -152,31 +134,13 @@ export class AppendTimes {
 
   /** @param batch the request's batch, without deltas unless it is compressed @throws QuireError THROTTLED */
   #enqueue(request: ProduceRequest, batch: OfferedBatch, replica: Replica, done: Done): void {
-    const { inflight, partitions } = this.#options;
-    inflight.take(batch.body.length);
-    const lines = this.#lines.get(request.topic) ?? new Map<string, Line>();
-    const line = lines.get(keyOf(request)) ?? { last: Promise.resolve(), refusals: 0 };
-    this.#lines.set(request.topic, lines.set(keyOf(request), line));
-    const [refusals, term] = [line.refusals, replica.term];
-    const answer: Done = (outcome) => {
-      if (outcome instanceof QuireError && outcome.retry !== "never") line.refusals += 1;
-      done(outcome);
+    const prepare = (): OfferedBatch | Promise<OfferedBatch> =>
+      batch.compression === Compression.none ? batch : this.#unpackAndClear(batch);
+    const write = (cleared: OfferedBatch, answer: Done): void => {
+      if (this.#isStamped(request)) this.#stamp({ ...request, batch: cleared, hasWaited: true }, answer);
+      else produce(this.#options, { ...request, hasWaited: true }, answer);
     };
-    const last: Promise<void> = line.last.then(async () => {
-      try {
-        const cleared = batch.compression === Compression.none ? batch : await this.#unpackAndClear(batch);
-        if (line.refusals !== refusals || partitions.leading(request).replica !== replica || replica.term !== term)
-          throw interrupted(request);
-        if (this.#isStamped(request)) this.#stamp({ ...request, batch: cleared, hasWaited: true }, answer);
-        else produce(this.#options, { ...request, hasWaited: true }, answer);
-      } catch (thrown) {
-        this.#refuse(request, thrown, answer);
-      }
-      inflight.give(batch.body.length);
-      if (line.last === last) lines.delete(keyOf(request));
-      if (lines.size === 0) this.#lines.delete(request.topic);
-    });
-    line.last = last;
+    this.#lines.add({ request, replica, prepare, write }, done);
   }
 
   async #unpackAndClear(batch: OfferedBatch): Promise<OfferedBatch> {
@@ -187,15 +151,3 @@ export class AppendTimes {
     };
   }
 }
-
-const keyOf = ({ partition, batch }: ProduceRequest): string => `${partition}/${batch.producerId}`;
-
-const interrupted = ({ topic, partition }: ProduceRequest): QuireError =>
-  new QuireError(
-    "NOT_READY",
-    `${topic}/${partition} has had an election or refused an earlier batch while this one waited; ` +
-      "try again in a moment",
-    {
-      retryAfterMs: 20,
-    },
-  );

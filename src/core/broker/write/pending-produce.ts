@@ -4,7 +4,7 @@ import { type Offset, offset, type Term } from "../../../base/ids.js";
 import type { Duplicate } from "../../../base/queues/job-options.js";
 import { BodyFormat } from "../../../base/records/frame.js";
 import { type Committed, EntryKind } from "../../replica/replica-ports.js";
-import type { ProduceRequest, ProduceResult } from "../data-plane-port.js";
+import type { PreparedRequest, ProduceResult } from "../data-plane-port.js";
 import type { AdmittedBatch } from "../merge/batch-merger.js";
 import type { Part } from "../merge/part.js";
 import type { Expiring, Slot } from "../partition/deadlines.js";
@@ -29,7 +29,7 @@ export class PendingProduce implements Expiring, AdmittedBatch {
   readonly part: Part | undefined;
   readonly jobs: AdmittedBatch["jobs"];
   readonly #options: ProduceOptions;
-  readonly #request: ProduceRequest;
+  readonly #request: PreparedRequest;
   readonly #admitted: Admitted;
   readonly #admittedMs: number;
   readonly #slot: Slot;
@@ -38,7 +38,7 @@ export class PendingProduce implements Expiring, AdmittedBatch {
   /** The term in which the leader has accepted the batch; undefined until then. */
   placedIn: Term | undefined;
 
-  constructor(options: ProduceOptions, request: ProduceRequest, admitted: Admitted, done: Done) {
+  constructor(options: ProduceOptions, request: PreparedRequest, admitted: Admitted, done: Done) {
     const { batch, indexed } = admitted;
     const { body, kafka } = request.batch;
     const bodyFormat = kafka && BodyFormat.kafkaBatch;
@@ -110,14 +110,14 @@ export class PendingProduce implements Expiring, AdmittedBatch {
   follow(original: PendingBatch): void {
     const { replica, intake } = this.#admitted;
     const { term } = replica;
-    const { jobs } = this.#request;
+    const { jobs, inherited } = this.#request;
     this.placedIn = term;
     if (this.#request.acks === "none") this.#answer(unconfirmed(term));
     original.followers.push((outcome) => {
       this.#settle(
         outcome instanceof Error
           ? outcome
-          : withDuplicates(outcome, jobs && intake?.duplicatesOf(jobs, outcome.baseOffset)),
+          : withDuplicates(outcome, jobs && intake?.duplicatesOf(jobs, outcome.baseOffset, inherited)),
       );
     });
   }

@@ -1,8 +1,7 @@
-import { InvariantError } from "../../../base/assert.js";
 import { QuireError } from "../../../base/errors.js";
 import type { ProduceRequest, ProduceResult } from "../data-plane-port.js";
 import type { Participant } from "../transactions/participant/participant.js";
-import { noteRefusal } from "./admit-batch.js";
+import { refuseBatch } from "./admit-batch.js";
 import type { AppendTimes } from "./append-times.js";
 import type { ProduceOptions } from "./produce-options.js";
 
@@ -18,10 +17,7 @@ export function produceInTransaction(
   done: (outcome: ProduceResult | Error) => void,
 ): void {
   const { producerId, producerEpoch, body } = request.batch;
-  const refuse = (thrown: unknown): void => {
-    if (thrown instanceof InvariantError) throw thrown;
-    done(noteRefusal(options, request, thrown));
-  };
+  const refuse = (thrown: unknown): void => refuseBatch(options, request, thrown, done);
   let participant: Participant;
   try {
     participant = options.transactions.participant(request, options.partitions.serving(request).replica);

@@ -20,7 +20,7 @@ export interface ProduceOptions extends ConfirmOptions, RoomOptions {
   readonly clock: Clock;
   readonly traffic: TrafficCounters;
   readonly leaderships: ModuleLeaderships;
-  readonly queues: Pick<LocalQueues, "hasGroups" | "intake" | "reserve" | "batchProposed">;
+  readonly queues: Pick<LocalQueues, "hasGroups" | "intake" | "led" | "reserve" | "batchProposed">;
   readonly transactions: Pick<LocalTransactions, "participant">;
   readonly refusedBatches: RefusedBatches;
   readonly records: RecordCodec;

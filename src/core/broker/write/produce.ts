@@ -1,11 +1,10 @@
-import { InvariantError } from "../../../base/assert.js";
 import { type QuireError, toQuireError } from "../../../base/errors.js";
 import type { Term } from "../../../base/ids.js";
 import type { Replica } from "../../replica/replica-ports.js";
 import type { PreparedRequest, ProduceRequest } from "../data-plane-port.js";
 import { confirm } from "../partition/confirm-read.js";
 import type { AdmittedTransaction } from "../transactions/transactions-port.js";
-import { type Admitted, admit, noteRefusal, withSubscriberRules } from "./admit-batch.js";
+import { type Admitted, admit, noteRefusal, refuseBatch, withSubscriberRules } from "./admit-batch.js";
 import { type Done, PendingProduce, unconfirmed, withDuplicates } from "./pending-produce.js";
 import type { ProduceOptions } from "./produce-options.js";
 
@@ -27,8 +26,7 @@ export function produce(
     if (given.jobs !== undefined) request = withSubscriberRules(options, given);
     admitted = admit(options, request, transaction);
   } catch (thrown) {
-    if (thrown instanceof InvariantError) throw thrown;
-    answer(noteRefusal(options, request, thrown));
+    refuseBatch(options, request, thrown, answer);
     return undefined;
   }
   const { replica, admission, intake } = admitted;
@@ -37,7 +35,7 @@ export function produce(
     const { term, configuration } = replica;
     // The original is committed, so at least W replicas have it on disk.
     const { baseOffset } = admission.original;
-    const duplicates = request.jobs && intake?.duplicatesOf(request.jobs, baseOffset);
+    const duplicates = request.jobs && intake?.duplicatesOf(request.jobs, baseOffset, request.inherited);
     done(
       request.acks === "none"
         ? unconfirmed(term)

@@ -3,7 +3,7 @@ import { compileFilter, type RecordMatcher } from "../../../../base/filters/comp
 import { filterLimits } from "../../../../base/limits.js";
 import { firstPosition } from "../../formats/first-position.js";
 import { OffsetSet } from "../../formats/offset-set.js";
-import { readableOffset } from "../../readable-range.js";
+import { offeredOffset } from "../ids/offered-offset.js";
 import { type JobBatch, withRecord } from "../leader/job-batch.js";
 import type { LedQueuePartition } from "../leader/led-partition.js";
 import { forEachRange } from "../state/for-each-run.js";
@@ -65,12 +65,12 @@ export class JobFilter {
 
   /** The offset before which all records are examined. */
   get end(): number {
-    const readable = readableOffset(this.#parts.partition.replica);
+    const readable = offeredOffset(this.#parts.partition);
     return this.isActive ? Math.min(this.#next, readable) : readable;
   }
 
   get isBehind(): boolean {
-    return this.isActive && this.#next < readableOffset(this.#parts.partition.replica);
+    return this.isActive && this.#next < offeredOffset(this.#parts.partition);
   }
 
   /** The offset before which every unfinished record of the replicated state is a job; Infinity without a filter. */
@@ -88,6 +88,14 @@ export class JobFilter {
     return (
       (!this.isActive || offset < this.#next) && this.#parts.state.isUnfinished(offset) && !this.isSkipping(offset)
     );
+  }
+
+  /** Examines a record out of turn, and changes nothing. Returns undefined if this leader must not decide. */
+  async wouldPass(offset: number): Promise<boolean | undefined> {
+    const batch = await this.#parts.partition.batches.load(offset);
+    const matcher = this.#matcher;
+    if (matcher === "unknown") return undefined;
+    return batch !== undefined && (matcher === "none" || this.#matches(matcher, batch, offset, []));
   }
 
   /**
@@ -155,7 +163,7 @@ export class JobFilter {
     const matcher = this.#matcher;
     const loaded = loader.take("filter");
     if (typeof matcher !== "object" || this.#skipping.size >= SKIPPING_MAX || !this.#mayDecide) return;
-    const end = readableOffset(partition.replica);
+    const end = offeredOffset(partition);
     const stepsMax = matcher.steps + part * filterLimits.stepsPerTurn;
     const bounds: number[] = [];
     let offset = state.nextUnfinished(this.#next);

@@ -1,11 +1,14 @@
 import { QuireError } from "../../../../base/errors.js";
-import { IdMode } from "../../../../base/queues/job-options.js";
+import { IdMode, type OriginalPlace } from "../../../../base/queues/job-options.js";
 import type { TransactionId } from "../../../../base/transaction-id.js";
 import type { IndexedJob } from "../../formats/job-index.js";
 import type { LedQueuePartition } from "../leader/led-partition.js";
 import type { GroupState } from "../state/group-state.js";
 import type { KnownJobId } from "../state/job-ids.js";
 import { NAMESAKES_MAX, namesakesOf, uncommittedOwner } from "./current-job.js";
+import { NO_GROUP } from "./inherited-ids.js";
+import type { InheritedJobs } from "./inherited-jobs.js";
+import type { Places } from "./places.js";
 
 /** A transaction that has been open for this time may be part of a deadlock. */
 const DEADLOCK_MS = 20;
@@ -39,6 +42,7 @@ export interface PlacedId extends Namesake, KnownJobId {
   isWaiting: boolean;
   readonly owner: TransactionId | undefined;
   readonly replaces: readonly number[] | undefined;
+  readonly replacesInherited: Places | undefined;
   /** The record before it, if that was not applied either. */
   previous: PlacedId | undefined;
   isApplied: boolean;
@@ -46,10 +50,20 @@ export interface PlacedId extends Namesake, KnownJobId {
 
 type PlacedIds = Pick<ReadonlyMap<string, PlacedId>, "get">;
 
+/** The jobs with an id in one group. */
+interface Hold {
+  readonly group: number;
+  readonly holder: number | undefined;
+  /** Without a holder, the records that would be one if they passed the filter. */
+  readonly unfiltered: readonly number[];
+}
+
 /**
- * `originalOffset` is set if no group runs the record. If `original` is set too, the offset may still change with it.
+ * `originalOffset` or `inheritedOriginal` is set if no group runs the record. If `original` is set too, the offset may
+ * still change with it.
  */
-export type IdVerdict = Pick<IndexedJob, "replaces" | "skippedBy" | "rivals"> & {
+export type IdVerdict = Pick<IndexedJob, "replaces" | "skippedBy" | "rivals" | "replacesInherited"> & {
+  readonly inheritedOriginal?: OriginalPlace | undefined;
   readonly originalOffset?: number | undefined;
   readonly original?: PlacedId | undefined;
 };
@@ -57,6 +71,14 @@ export type IdVerdict = Pick<IndexedJob, "replaces" | "skippedBy" | "rivals"> & 
 const NEW: IdVerdict = {};
 const unlessEmpty = (values: readonly number[]): readonly number[] | undefined =>
   values.length > 0 ? values : undefined;
+
+/** Whether a record that is not applied yet replaces the jobs of ancestors. */
+function isReplacing(newest: PlacedId | undefined): boolean {
+  let each = newest;
+  for (let left = NAMESAKES_MAX; each !== undefined && left > 0; left--, each = each.previous)
+    if (each.replacesInherited !== undefined) return true;
+  return false;
+}
 
 /** Decides what the job ids of one new batch do. Changes nothing, because the batch may still be refused. */
 export class BatchIds {
@@ -82,23 +104,27 @@ export class BatchIds {
   }
 
   /** @throws QuireError NOT_READY or TRANSACTION_ABORTED if another open transaction has the id */
-  judge({ jobId, position, idMode, uniqueUntilMs, expiresMs }: IndexedJob): IdVerdict {
+  judge({ jobId, position, idMode, uniqueUntilMs, expiresMs }: IndexedJob, inherited?: InheritedJobs): IdVerdict {
     const { state, replica } = this.#partition;
     const previous = this.#newest.get(jobId) ?? this.#placedIds.get(jobId);
     const newest = previous ?? state.jobIds.find(jobId);
     let verdict = NEW;
-    if (newest !== undefined) {
-      this.#checkOwner(
-        jobId,
-        previous === undefined ? uncommittedOwner(this.#partition, newest.offset) : previous.owner,
-      );
-      if (idMode === IdMode.unique) verdict = this.#judgeUnique(this.#namesakes(jobId, previous));
+    if (newest !== undefined || inherited !== undefined) {
+      for (const owner of inherited?.owners ?? []) this.#checkOwner(jobId, owner);
+      if (previous !== undefined) this.#checkOwner(jobId, previous.owner);
+      else if (newest !== undefined) this.#checkOwner(jobId, uncommittedOwner(this.#partition, newest.offset));
+      if (idMode === IdMode.unique)
+        verdict = this.#judgeUnique(this.#namesakes(jobId, previous), isReplacing(previous) ? undefined : inherited);
       else if (idMode === IdMode.replace)
-        verdict = { replaces: unlessEmpty(this.#namesakes(jobId, previous).map(({ offset }) => offset)) };
+        verdict = {
+          replaces: unlessEmpty(this.#namesakes(jobId, previous).map(({ offset }) => offset)),
+          replacesInherited: inherited && unlessEmpty(inherited.namesakes),
+        };
+      else if (newest === undefined) verdict = { inheritedOriginal: inherited?.originalAt(this.#nowMs) };
       else if (newest.uniqueUntilMs > this.#nowMs) verdict = { originalOffset: newest.offset, original: previous };
     }
-    if (verdict.originalOffset !== undefined) return verdict;
-    const { replaces, skippedBy } = verdict;
+    if ((verdict.originalOffset ?? verdict.inheritedOriginal) !== undefined) return verdict;
+    const { replaces, skippedBy, replacesInherited } = verdict;
     const offset = replica.log.endOffset + position;
     const placed = {
       jobId,
@@ -108,6 +134,7 @@ export class BatchIds {
       uniqueUntilMs,
       expiresMs,
       replaces,
+      replacesInherited,
       skippedBy,
       owner: this.#owner,
       previous,
@@ -123,7 +150,7 @@ export class BatchIds {
    *
    * @throws QuireError INVALID_FIELD, and the errors of `judge`
    */
-  recall(job: IndexedJob): IndexedJob {
+  recall(job: IndexedJob, inherited?: InheritedJobs): IndexedJob {
     const { jobId } = job;
     const { state, topic, partition } = this.#partition;
     const refusal = (why: string): QuireError =>
@@ -138,12 +165,30 @@ export class BatchIds {
       throw refusal(`the time for its recall ended at ${new Date(job.expiresMs).toISOString()}`);
     const placed = this.#newest.get(jobId) ?? this.#placedIds.get(jobId);
     const offset = (placed ?? state.jobIds.find(jobId))?.offset;
-    if (offset === undefined) throw refusal("the partition does not know it");
+    const recall = { ...job, dueMs: 0, expiresMs: 0, isDuplicate: true, idMode: IdMode.replace };
+    if (offset === undefined) {
+      if (inherited === undefined) throw refusal("the partition does not know it");
+      const { newest } = inherited;
+      this.#checkOwner(jobId, newest.owner);
+      if (newest.isRunning) throw refusal("a worker has it");
+      return { ...recall, replacesInherited: [newest.partition, newest.offset] };
+    }
     this.#checkOwner(jobId, placed === undefined ? uncommittedOwner(this.#partition, offset) : placed.owner);
-    for (const [id, { leased }] of state.groups)
-      if (leased.has(offset) || this.#groups.get(id)?.leases.granting.has(offset)) throw refusal("a worker has it");
+    if (this.isRunning(offset)) throw refusal("a worker has it");
     this.recalled.push(offset);
-    return { ...job, dueMs: 0, expiresMs: 0, isDuplicate: true, idMode: IdMode.replace, replaces: [offset] };
+    return { ...recall, replaces: [offset] };
+  }
+
+  isRunning(offset: number): boolean {
+    for (const [id, { leased }] of this.#partition.state.groups)
+      if (leased.has(offset) || this.#groups.get(id)?.leases.granting.has(offset)) return true;
+    return false;
+  }
+
+  /** Returns the jobs with an id before a fence, for a descendant. */
+  before(jobId: string, fence: number): { readonly namesakes: number[]; readonly holds: Hold[] } {
+    const namesakes = this.#appliedNamesakes(jobId).filter(({ offset }) => offset < fence);
+    return { namesakes: namesakes.map(({ offset }) => offset), holds: this.#holds(namesakes) };
   }
 
   /** In every cycle of waiting transactions, one waits for a lower producer id. That one gives up. */
@@ -193,28 +238,35 @@ export class BatchIds {
     });
   }
 
-  #judgeUnique(namesakes: readonly Namesake[]): IdVerdict {
-    const { groups } = this.#partition.state;
-    if (groups.size === 0) return { originalOffset: namesakes.find((each) => !this.#isOverdue(each))?.offset };
+  #judgeUnique(namesakes: readonly Namesake[], inherited: InheritedJobs | undefined): IdVerdict {
+    const holds = this.#holds(namesakes);
+    const older = inherited?.holdersFor(holds.map(({ group }) => group));
     const skippedBy: number[] = [];
     const rivals = new Set<number>();
-    let originalOffset = 0;
-    for (const [id, group] of groups) {
+    let originalOffset: number | undefined;
+    for (const { group, holder, unfiltered } of holds) {
+      if (holder !== undefined) originalOffset = Math.max(originalOffset ?? 0, holder);
+      if (holder !== undefined || older?.has(group) === true) skippedBy.push(group);
+      else for (const offset of unfiltered) rivals.add(offset);
+    }
+    if (skippedBy.length === holds.length)
+      return originalOffset === undefined ? { inheritedOriginal: older?.values().next().value } : { originalOffset };
+    return { skippedBy: unlessEmpty(skippedBy), rivals: unlessEmpty([...rivals]) };
+  }
+
+  #holds(namesakes: readonly Namesake[]): Hold[] {
+    const { groups } = this.#partition.state;
+    if (groups.size === 0)
+      return [{ group: NO_GROUP, holder: namesakes.find((each) => !this.#isOverdue(each))?.offset, unfiltered: [] }];
+    return [...groups].map(([id, group]) => {
       const filter = this.#groups.get(id)?.filter;
       const hasFilter = filter?.isActive ?? this.#hasFilter(id, group);
       const offsets = namesakes
         .filter((each) => this.#holdsId(id, group, each) && !filter?.isSkipping(each.offset))
         .map(({ offset }) => offset);
       const holder = offsets.find((offset) => !hasFilter || !group.isUntouched(offset) || filter?.hasPassed(offset));
-      if (holder === undefined) for (const offset of offsets.slice(-RIVALS_MAX)) rivals.add(offset);
-      else {
-        skippedBy.push(id);
-        originalOffset = Math.max(originalOffset, holder);
-      }
-    }
-    return skippedBy.length === groups.size
-      ? { originalOffset }
-      : { skippedBy: unlessEmpty(skippedBy), rivals: unlessEmpty([...rivals]) };
+      return { group: id, holder, unfiltered: holder === undefined ? offsets.slice(-RIVALS_MAX) : [] };
+    });
   }
 
   /** For a group without a dispatcher, which the metadata of this broker may lack. */

@@ -19,10 +19,12 @@ import {
 import { Compression, type RecordIndex } from "../../../../base/records/record-batch.js";
 import { checkJobFeaturesEnabled, jobAlreadyExists } from "../../../../base/refusals.js";
 import { excessBytesOf } from "../../../../base/topics/size-limits.js";
-import type { OfferedBatch } from "../../data-plane-port.js";
+import type { OfferedBatch, PreparedRequest } from "../../data-plane-port.js";
 import { encodeJobIndex, type IndexedJob, type Occurrence } from "../../formats/job-index.js";
 import { keyHash } from "../../formats/record-codec.js";
 import { BatchIds, type IdGroups, type PlacedId } from "../ids/batch-ids.js";
+import type { InheritedIds } from "../ids/inherited-ids.js";
+import { type HasReplaced, InheritedJobs } from "../ids/inherited-jobs.js";
 import { timeUnknown } from "../queue-services.js";
 import { tenantCheck } from "../tenants/tenant-id.js";
 import type { LedQueuePartition } from "./led-partition.js";
@@ -47,8 +49,8 @@ export interface IndexedBatch {
   settled(): void;
 }
 
-/** A duplicate, and its original that is not applied yet. */
-type Repetition = readonly [duplicate: { originalOffset: number }, original: PlacedId];
+/** A duplicate, and its original that is not applied yet. A duplicate of an ancestor's job names itself. */
+type Repetition = readonly [duplicate: { position: number; originalOffset: number }, original: PlacedId | undefined];
 
 /** Checks the job options of new batches, finds duplicates, and makes the record index. */
 export class JobIntake {
@@ -64,8 +66,10 @@ export class JobIntake {
   readonly #unplacedIds = new Map<string, PlacedId>();
   readonly #unappliedIds = { get: (jobId: string) => this.#waitingId(jobId) ?? this.#placedIds.get(jobId) };
   readonly #groups: IdGroups;
+  readonly #hasReplaced: HasReplaced;
 
-  constructor(partition: LedQueuePartition, groups: IdGroups) {
+  constructor(partition: LedQueuePartition, groups: IdGroups, hasReplaced: HasReplaced) {
+    this.#hasReplaced = hasReplaced;
     this.#groups = groups;
     this.#partition = partition;
   }
@@ -78,7 +82,7 @@ export class JobIntake {
     batch: OfferedBatch,
     given: readonly BatchJob[],
     occurrence?: Occurrence,
-    isTransactional = false,
+    { isTransactional = false, inherited }: Pick<PreparedRequest, "isTransactional" | "inherited"> = {},
   ): IndexedBatch {
     const { services } = this.#partition;
     const nowMs = services.nowMs();
@@ -119,15 +123,23 @@ export class JobIntake {
       if (options?.demotion && storesDemotions(services.view)) Object.assign(job, { demotion: options.demotion });
       if (jobId === "") return job;
       if (isTransactional) checkJobFeaturesEnabled(services.view, "job ids in transactions");
-      if (options?.idMode === IdMode.recall) return ids.recall(job);
-      const { originalOffset, original, replaces, skippedBy, rivals } = ids.judge(job);
-      job.isDuplicate = originalOffset !== undefined;
-      if (originalOffset !== undefined) {
+      const older = this.#inheritedJobs(inherited, jobId);
+      if (options?.idMode === IdMode.recall) return ids.recall(job, older);
+      const { originalOffset, original, inheritedOriginal, replaces, skippedBy, rivals, replacesInherited } = ids.judge(
+        job,
+        older,
+      );
+      job.isDuplicate = (originalOffset ?? inheritedOriginal) !== undefined;
+      if (inheritedOriginal !== undefined) {
+        const duplicate = { position, originalOffset: 0, original: inheritedOriginal };
+        duplicates.push(duplicate);
+        repetitions.push([duplicate, undefined]);
+      } else if (originalOffset !== undefined) {
         const duplicate = { position, originalOffset };
         duplicates.push(duplicate);
         if (original !== undefined) repetitions.push([duplicate, original]);
       }
-      return options?.idMode ? Object.assign(job, { replaces, skippedBy, rivals }) : job;
+      return options?.idMode ? Object.assign(job, { replaces, skippedBy, rivals, replacesInherited }) : job;
     });
     this.#checkFlows(batch, jobs);
     this.#checkRoom(jobs, ids.added.length);
@@ -171,17 +183,33 @@ export class JobIntake {
     );
   }
 
+  /** Replaces jobs whose successors are in a descendant. Resolves when that is applied. */
+  async replace(offsets: readonly number[]): Promise<void> {
+    for (const offset of offsets) this.#replacing.add(offset);
+    try {
+      await this.#partition.writer.write({ kind: "replace", offsets });
+    } finally {
+      for (const offset of offsets) this.#replacing.delete(offset);
+    }
+  }
+
   /** Returns the duplicates of a batch that is applied already, as far as their originals are still known. */
-  duplicatesOf(given: readonly BatchJob[], baseOffset: number): Duplicate[] {
-    return given.flatMap(({ position, options }) => {
-      const original =
-        options?.jobId && (options.idMode ?? 0) < IdMode.replace
-          ? this.#partition.state.jobIds.find(options.jobId)
-          : undefined;
-      return original !== undefined && original.offset < baseOffset + position
-        ? { position, originalOffset: original.offset }
-        : [];
+  duplicatesOf(given: readonly BatchJob[], baseOffset: number, inherited?: InheritedIds): Duplicate[] {
+    const { state, services } = this.#partition;
+    return given.flatMap(({ position, options }): Duplicate | [] => {
+      if (!options?.jobId || (options.idMode ?? 0) >= IdMode.replace) return [];
+      const offset = baseOffset + position;
+      const own = state.jobIds.find(options.jobId);
+      if (own !== undefined) return own.offset < offset ? { position, originalOffset: own.offset } : [];
+      const older = this.#inheritedJobs(inherited, options.jobId);
+      const original = options.idMode ? older?.commonHolder() : older?.originalAt(services.nowMs());
+      return original === undefined ? [] : { position, originalOffset: offset, original };
     });
+  }
+
+  #inheritedJobs(inherited: InheritedIds | undefined, jobId: string): InheritedJobs | undefined {
+    const answers = inherited?.get(jobId);
+    return answers && new InheritedJobs(answers, this.#hasReplaced);
   }
 
   #featuresOf({
@@ -237,7 +265,8 @@ export class JobIntake {
           this.#placedIds.set(id.jobId, id);
           if (id.replaces !== undefined) for (const offset of id.replaces) this.#replacing.add(offset);
         }
-        for (const [duplicate, { offset }] of repetitions) duplicate.originalOffset = offset;
+        for (const [duplicate, original] of repetitions)
+          duplicate.originalOffset = original?.offset ?? baseOffset + duplicate.position;
       },
       settled: () => {
         for (const offset of recalled) this.#replacing.delete(offset);

@@ -5,9 +5,11 @@ import type { QueueGroupInfo } from "../../../cluster/queue-info.js";
 import type { TopicPartition } from "../../../cluster/view.js";
 import type { Replica } from "../../../replica/replica-ports.js";
 import { PartitionState } from "../../partition/partition-state.js";
-import { readableOffset } from "../../readable-range.js";
 import { Dispatcher, type DispatcherOwner } from "../dispatch/dispatcher.js";
 import { FlowRunner } from "../flows/flow-runner.js";
+import { AncestorIds } from "../ids/ancestor-ids.js";
+import { offeredOffset } from "../ids/offered-offset.js";
+import { ReplacementReporter } from "../ids/replacement-reporter.js";
 import type { QueuePolicy } from "../queue-policy.js";
 import type { QueueServices } from "../queue-services.js";
 import type { HeldSchedule } from "../queues-port.js";
@@ -55,9 +57,11 @@ export class QueuePartition implements LedQueuePartition {
   readonly #unwatch: () => void;
   /** The number of steps of `reconcile` that are not applied yet. */
   #reconciling = 0;
-  #readableOffset: number;
+  #offeredOffset: number;
   #intake: JobIntake | undefined;
   #flows: FlowRunner | undefined;
+  #ancestorIds: AncestorIds | undefined;
+  #replacements: ReplacementReporter | undefined;
   #quietTicks = 0;
   #isClosed = false;
 
@@ -81,8 +85,9 @@ export class QueuePartition implements LedQueuePartition {
     this.batches = new JobBatches(replica, this.state, services, this.writer);
     this.#owner = owner;
     this.#sweeper = new Sweeper(this);
-    this.#readableOffset = readableOffset(replica);
+    this.#offeredOffset = offeredOffset(this);
     this.#runFlows();
+    this.#reportReplacements();
     // The next leader would hand out the jobs of lingering grants again.
     this.#unwatch = replica.watch(
       () => this.#replicaChanged(),
@@ -95,8 +100,20 @@ export class QueuePartition implements LedQueuePartition {
   }
 
   get intake(): JobIntake {
-    this.#intake ??= new JobIntake(this, this.dispatchers);
+    this.#intake ??= new JobIntake(this, this.dispatchers, (ancestor, offset) =>
+      this.replacements.hasReplaced(ancestor, offset),
+    );
     return this.#intake;
+  }
+
+  get ancestorIds(): AncestorIds {
+    this.#ancestorIds ??= new AncestorIds(this);
+    return this.#ancestorIds;
+  }
+
+  get replacements(): ReplacementReporter {
+    this.#replacements ??= new ReplacementReporter(this);
+    return this.#replacements;
   }
 
   get hasConsumers(): boolean {
@@ -234,6 +251,7 @@ export class QueuePartition implements LedQueuePartition {
     this.#isClosed = true;
     this.#unwatch();
     this.#flows?.close();
+    this.#replacements?.close();
     for (const part of this.#schedules.values()) part.stop();
     for (const dispatcher of this.dispatchers.values()) dispatcher.close();
     const { topic, partition } = this;
@@ -250,6 +268,10 @@ export class QueuePartition implements LedQueuePartition {
     const { flows } = this.state;
     this.#flows ??= flows && new FlowRunner(this, this.dispatchers, flows);
     return this.#flows;
+  }
+
+  #reportReplacements(): void {
+    if (this.state.idEffects.owed.size > 0) this.replacements.wake();
   }
 
   #abandonmentOf(dispatcher: Dispatcher): Abandonment {
@@ -287,9 +309,10 @@ export class QueuePartition implements LedQueuePartition {
     if (!this.isLed) return this.close();
     if (!this.#isDormant) this.rouse();
     this.#runFlows();
-    const readable = readableOffset(this.replica);
-    if (readable === this.#readableOffset) return;
-    this.#readableOffset = readable;
+    this.#reportReplacements();
+    const offered = offeredOffset(this);
+    if (offered === this.#offeredOffset) return;
+    this.#offeredOffset = offered;
     for (const dispatcher of this.dispatchers.values()) dispatcher.wakeUnlessDormant();
   }
 

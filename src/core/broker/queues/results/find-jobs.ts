@@ -14,7 +14,7 @@ const CONFIRM_MS_MAX = 2_000;
  *
  * @throws QuireError NOT_READY
  */
-export async function confirmLeader({ partition: led }: Dispatcher): Promise<void> {
+export async function confirmLeader({ partition: led }: Pick<Dispatcher, "partition">): Promise<void> {
   const { topic, partition, replica, services } = led;
   const unconfirmed = (): QuireError =>
     new QuireError(

@@ -3,16 +3,19 @@ import { queueLimits } from "../../../../base/limits.js";
 import { ByteReader, ByteWriter } from "../../formats/bytes.js";
 import type { IndexedJob } from "../../formats/job-index.js";
 import { OffsetSet } from "../../formats/offset-set.js";
+import type { Places } from "../ids/places.js";
 import type { GroupState } from "./group-state.js";
 
 /** What a record with a job id does to the groups. */
-export type IdEffect = Pick<IndexedJob, "replaces" | "skippedBy">;
+export type IdEffect = Pick<IndexedJob, "replaces" | "skippedBy" | "replacesInherited">;
 
 type Ranges = readonly (readonly [from: number, to: number])[];
 
 export interface SavedIdEffects {
   readonly replaced: string;
   readonly deferred: [number, IdEffect][];
+  /** From feature level 10 on. */
+  readonly owed?: [number, Places][] | undefined;
 }
 
 /** Beyond this number, the oldest replaced records are forgotten, and a new group runs them. */
@@ -26,15 +29,38 @@ export class IdEffects {
   readonly #deferred = new LazyMap<number, IdEffect>();
   /** The offsets that these effects replace. */
   readonly #doomed = new OffsetSet();
+  /** By the offset of a committed record, the jobs of ancestors that it replaces, until these have applied that. */
+  readonly #owed = new LazyMap<number, Places>();
+  #firstOwed = Number.POSITIVE_INFINITY;
 
   constructor(saved?: SavedIdEffects) {
     if (saved === undefined) return;
     this.replaced.read(new ByteReader(Buffer.from(saved.replaced, "base64")));
     for (const [offset, effect] of saved.deferred) this.defer(offset, effect);
+    for (const [offset, places] of saved.owed ?? []) this.owe(offset, places);
   }
 
   get isEmpty(): boolean {
-    return this.replaced.size + this.#deferred.size === 0;
+    return this.replaced.size + this.#deferred.size + this.#owed.size === 0;
+  }
+
+  get owed(): ReadonlyMap<number, Places> {
+    return this.#owed;
+  }
+
+  /** The lowest offset in `owed`, or infinity. */
+  get firstOwed(): number {
+    return this.#firstOwed;
+  }
+
+  owe(offset: number, places: Places): void {
+    this.#owed.set(offset, places);
+    this.#firstOwed = Math.min(this.#firstOwed, offset);
+  }
+
+  reported(offsets: readonly number[]): void {
+    for (const offset of offsets) this.#owed.delete(offset);
+    this.#firstOwed = [...this.#owed.keys()].reduce((a, b) => Math.min(a, b), Number.POSITIVE_INFINITY);
   }
 
   /** Whether an open transaction replaces the job if it commits. */
@@ -50,8 +76,8 @@ export class IdEffects {
     return [...this.#deferred].filter(([offset]) => ranges.some(([from, to]) => offset >= from && offset < to));
   }
 
-  defer(offset: number, { replaces, skippedBy }: IdEffect): void {
-    this.#deferred.set(offset, { replaces, skippedBy });
+  defer(offset: number, { replaces, skippedBy, replacesInherited }: IdEffect): void {
+    this.#deferred.set(offset, { replaces, skippedBy, ...(replacesInherited && { replacesInherited }) });
     for (const earlier of replaces ?? []) this.#doomed.add(earlier);
   }
 
@@ -90,6 +116,10 @@ export class IdEffects {
     if (this.isEmpty) return undefined;
     const writer = new ByteWriter();
     this.replaced.write(writer);
-    return { replaced: writer.written.toString("base64"), deferred: [...this.#deferred] };
+    return {
+      replaced: writer.written.toString("base64"),
+      deferred: [...this.#deferred],
+      ...(this.#owed.size > 0 && { owed: [...this.#owed] }),
+    };
   }
 }

@@ -53,10 +53,10 @@ export class JobIds {
     if (this.#slots !== undefined) this.#enter(this.#slots, this.#size - 1);
   }
 
-  /** Returns the newest record with this id that is neither a duplicate nor aborted. */
-  find(jobId: string): KnownJobId | undefined {
+  /** Returns the newest record with this id before `end` that is neither a duplicate nor aborted. */
+  find(jobId: string, end = Number.POSITIVE_INFINITY): KnownJobId | undefined {
     let row = this.#newestRow(jobId);
-    while (row >= 0 && this.#untilMs(row) === ABORTED) row = this.#earlier.get(row) ?? -1;
+    while (row >= 0 && (this.#untilMs(row) === ABORTED || this.#offset(row) >= end)) row = this.#earlier.get(row) ?? -1;
     return row < 0 ? undefined : { offset: this.#offset(row), uniqueUntilMs: this.#untilMs(row) };
   }
 
@@ -105,6 +105,15 @@ export class JobIds {
     const row = firstPosition(this.#size, (at) => this.#offset(at) >= offset);
     if (row === this.#size || this.#offset(row) !== offset) return undefined;
     return [this.#rows.readInt32LE(row * ROW_BYTES), this.#rows.readInt32LE(row * ROW_BYTES + 4)];
+  }
+
+  /** Returns the first of `hashesOf` each kept id before an offset; undefined if there are more than `countMax`. */
+  hashesBefore(end: number, isKept: IsKept, countMax: number): number[] | undefined {
+    const hashes: number[] = [];
+    for (let row = 0; row < this.#size && this.#offset(row) < end; row++)
+      if (this.#isKept(row, isKept) && hashes.push(this.#rows.readInt32LE(row * ROW_BYTES)) > countMax)
+        return undefined;
+    return hashes;
   }
 
   /** Estimates from a sample which part of the ids `sweep` would remove. */

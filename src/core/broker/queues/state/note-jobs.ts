@@ -50,7 +50,7 @@ export function noteJobs(state: JobNotes, jobs: readonly IndexedJob[], entry: Jo
   }
   state.marks.append(marks);
   for (const job of jobs) {
-    if ((job.replaces ?? job.skippedBy) === undefined) continue;
+    if ((job.replaces ?? job.skippedBy ?? job.replacesInherited) === undefined) continue;
     if (isTransactional) state.idEffects.defer(baseOffset + job.position, job);
     else applyIdEffect(state, baseOffset + job.position, job, entry);
   }
@@ -59,9 +59,10 @@ export function noteJobs(state: JobNotes, jobs: readonly IndexedJob[], entry: Jo
 export function applyIdEffect(
   state: JobNotes,
   offset: number,
-  { replaces = [], skippedBy = [] }: IdEffect,
+  { replaces = [], skippedBy = [], replacesInherited }: IdEffect,
   { term, acceptedTimeMs: timeMs }: JobsEntry,
 ): void {
+  if (replacesInherited !== undefined) state.idEffects.owe(offset, replacesInherited);
   for (const earlier of replaces) state.idEffects.noteReplaced(earlier);
   for (const [id, group] of state.groups) {
     const steps = new GroupSteps(group, { term, timeMs, nextOffset: offset + 1, observer: state.observers.get(id) });

@@ -339,6 +339,13 @@ export class QueueState implements ModuleState {
       case "sweep-ids":
         this.jobIds.sweep(this.keepsJobId(step.nowMs, logStartOffset, step.keepsDead));
         return undefined;
+      case "replace": {
+        const entry = { term, acceptedTimeMs: timeMs, baseOffset: nextOffset, isTransactional: false };
+        const replaces = step.offsets.filter((offset) => offset < nextOffset);
+        return void applyIdEffect(this, nextOffset - 1, { replaces }, entry);
+      }
+      case "replaced-inherited":
+        return void this.idEffects.reported(step.offsets);
       case "omit":
         forEachRange(step.offsets, (from, to) =>
           this.omit(from, Math.min(to, step.areAborted ? nextOffset : this.#compactedTo)),

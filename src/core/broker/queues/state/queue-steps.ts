@@ -261,6 +261,10 @@ export type QueueStep =
    * not those of dead letters.
    */
   | { readonly kind: "sweep-ids"; readonly nowMs: number; readonly keepsDead?: boolean }
+  /** Replaces these jobs, because a descendant has committed their successors. From feature level 10 on. */
+  | { readonly kind: "replace"; readonly offsets: readonly number[] }
+  /** The ancestors have replaced the jobs that these records name. From feature level 10 on. */
+  | { readonly kind: "replaced-inherited"; readonly offsets: readonly number[] }
   /** Discards everything about the records before an offset, because an operator deletes them. */
   | { readonly kind: "purge"; readonly before: number }
   /**

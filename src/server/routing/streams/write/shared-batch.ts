@@ -114,7 +114,7 @@ export function divideResult(
       duplicate !== undefined && duplicate.position < end;
       duplicate = duplicates[++next]
     ) {
-      own.push({ position: duplicate.position - first, originalOffset: duplicate.originalOffset });
+      own.push({ ...duplicate, position: duplicate.position - first });
     }
     return { baseOffset: offset(baseOffset + first), replicasOnDisk, duplicates: own };
   });

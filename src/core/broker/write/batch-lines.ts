@@ -1,0 +1,85 @@
+import { QuireError } from "../../../base/errors.js";
+import type { Replica } from "../../replica/replica-ports.js";
+import type { ProduceRequest } from "../data-plane-port.js";
+import { refuseBatch } from "./admit-batch.js";
+import type { Done } from "./pending-produce.js";
+import type { ProduceOptions } from "./produce-options.js";
+
+/** The batches of one producer id in one partition that wait for their own preparation, or for that of an earlier one. */
+interface Line {
+  last: Promise<void>;
+  /**
+   * Counts the refusals after which a producer retries. Batches that wait at that moment are refused too, because they
+   * would overtake the retry.
+   */
+  refusals: number;
+}
+
+interface WaitingBatch<Prepared> {
+  readonly request: ProduceRequest;
+  readonly replica: Replica;
+  /** Called when the earlier batches have left the line. */
+  prepare(): Prepared | Promise<Prepared>;
+  write(prepared: Prepared, done: Done): void;
+}
+
+/** Keeps the batches of a producer in order while some of them need a preparation that takes time. */
+export class BatchLines {
+  readonly #options: ProduceOptions;
+  /** By topic, and then by partition and producer id. */
+  readonly #lines = new Map<string, Map<string, Line>>();
+
+  constructor(options: ProduceOptions) {
+    this.#options = options;
+  }
+
+  /** Whether the batch must wait for earlier ones. */
+  has(request: ProduceRequest): boolean {
+    return (
+      this.#lines.size > 0 &&
+      this.#lines.get(request.topic)?.has(keyOf(request)) === true &&
+      request.batch.kafka === undefined
+    );
+  }
+
+  /** @throws QuireError THROTTLED */
+  add<Prepared>({ request, replica, prepare, write }: WaitingBatch<Prepared>, done: Done): void {
+    const { inflight, partitions } = this.#options;
+    const bytes = request.batch.body.length;
+    inflight.take(bytes);
+    const lines = this.#lines.get(request.topic) ?? new Map<string, Line>();
+    const line = lines.get(keyOf(request)) ?? { last: Promise.resolve(), refusals: 0 };
+    this.#lines.set(request.topic, lines.set(keyOf(request), line));
+    const [refusals, term] = [line.refusals, replica.term];
+    const answer: Done = (outcome) => {
+      if (outcome instanceof QuireError && outcome.retry !== "never") line.refusals += 1;
+      done(outcome);
+    };
+    const last: Promise<void> = line.last.then(async () => {
+      try {
+        const prepared = await prepare();
+        if (line.refusals !== refusals || partitions.leading(request).replica !== replica || replica.term !== term)
+          throw interrupted(request);
+        write(prepared, answer);
+      } catch (thrown) {
+        refuseBatch(this.#options, request, thrown, answer);
+      }
+      inflight.give(bytes);
+      if (line.last === last) lines.delete(keyOf(request));
+      if (lines.size === 0) this.#lines.delete(request.topic);
+    });
+    line.last = last;
+  }
+}
+
+const keyOf = ({ partition, batch }: ProduceRequest): string => `${partition}/${batch.producerId}`;
+
+const interrupted = ({ topic, partition }: ProduceRequest): QuireError =>
+  new QuireError(
+    "NOT_READY",
+    `${topic}/${partition} has had an election or refused an earlier batch while this one waited; ` +
+      "try again in a moment",
+    {
+      retryAfterMs: 20,
+    },
+  );
