@@ -1,11 +1,12 @@
 /** The RPCs about single jobs and dead letters. */
+
 import type { CallContext } from "../../base/call-context.js";
 import { QuireError } from "../../base/errors.js";
 import { queueLimits } from "../../base/limits.js";
 import type { ListedJob } from "../../core/broker/queues/queues-port.js";
 import type { QueueGroupInfo } from "../../core/cluster/queue-info.js";
 import { allAnswered, askPartitions } from "../../server/routing/queues/ask-partitions.js";
-import { forPartitions } from "../../server/routing/queues/queue-groups.js";
+import { forJobId } from "../../server/routing/queues/results/find-jobs.js";
 import type * as messages from "../../wire/generated/messages.js";
 import type { Init } from "../../wire/messages/messages.js";
 import { JOB_STATE_NAMES } from "../../wire/messages/queue-messages.js";
@@ -103,10 +104,11 @@ export async function cancelJob(
     refuseField("job", "is missing", "set job_id or place");
   const place = request.job === "place" ? placeField(request.place, "place") : undefined;
   const group = await newestQueueNamed(edge, request, context);
+  const jobId = request.job === "jobId" ? request.jobId.slice(0, queueLimits.nameBytes + 1) : "";
   const asked =
-    request.job === "jobId"
-      ? forPartitions(edge, group, { kind: "cancel", jobId: request.jobId.slice(0, queueLimits.nameBytes + 1) })
-      : [{ kind: "cancel", topic: group.topic, group: group.id, ...(place as Place) } as const];
+    place === undefined
+      ? await forJobId(edge, group, { kind: "cancel", jobId }, context)
+      : [{ kind: "cancel", topic: group.topic, group: group.id, ...place } as const];
   const outcomes = await askPartitions<"cancel">(edge, asked, context);
   const found = outcomes.flatMap((outcome) => (outcome === null || outcome instanceof QuireError ? [] : outcome));
   // A partition without a leader matters only if the job may be there.

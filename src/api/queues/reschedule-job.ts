@@ -4,7 +4,7 @@ import { queueLimits } from "../../base/limits.js";
 import { CLOCK_TOLERANCE_MS, checkJobOptions, NO_JOB_OPTIONS, PROTOCOL_NAMES } from "../../base/queues/job-options.js";
 import { jobFeaturesNotEnabled } from "../../base/refusals.js";
 import { allAnswered, askPartitions } from "../../server/routing/queues/ask-partitions.js";
-import { forPartitions } from "../../server/routing/queues/queue-groups.js";
+import { forJobId } from "../../server/routing/queues/results/find-jobs.js";
 import type { RescheduleJobRequest, RescheduleJobResponse } from "../../wire/generated/messages.js";
 import type { Init } from "../../wire/messages/messages.js";
 import type { Edge } from "../edge.js";
@@ -29,7 +29,7 @@ export async function rescheduleJob(
     refuseField("group", "serves an AMQP queue, whose messages keep their order", "publish the message again");
   const asked =
     place === undefined
-      ? forPartitions(edge, group, { kind: "reschedule", jobId, ...time })
+      ? await forJobId(edge, group, { kind: "reschedule", jobId, ...time }, context)
       : [{ kind: "reschedule", topic: group.topic, group: group.id, ...place, ...time } as const];
   const outcomes = await askPartitions<"reschedule">(edge, asked, context);
   const rescheduled = outcomes.includes(true);

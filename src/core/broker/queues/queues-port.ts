@@ -188,6 +188,8 @@ export interface ListedJob {
 export interface JobName {
   readonly offset?: number | undefined;
   readonly jobId?: string | undefined;
+  /** With only an id: leaves out the jobs from this offset on. From feature level 10 on. */
+  readonly before?: number | undefined;
 }
 
 /** Like `AwaitedJob` in queue.proto. */
@@ -199,6 +201,12 @@ export interface FoundJob {
   readonly result?: string;
   readonly error?: string;
   readonly deadReason?: DeadReason | undefined;
+  /** The id of a duplicate whose original is not in this partition. */
+  readonly duplicateId?: string;
+  /** For a lookup by id without an `outcome`: the job is replaced, or the answer has no room for its end. */
+  readonly isPast?: true;
+  /** For such a lookup: the job is part of an open transaction. */
+  readonly isUncommitted?: true;
 }
 
 export interface JobDetails {

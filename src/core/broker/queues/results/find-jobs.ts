@@ -1,7 +1,7 @@
 /** Finds out what has become of jobs, without reading their records. */
 import { QuireError } from "../../../../base/errors.js";
 import type { Dispatcher } from "../dispatch/dispatcher.js";
-import { namesakesOf } from "../ids/current-job.js";
+import { namesakesOf, uncommittedOwner } from "../ids/current-job.js";
 import type { FoundJob, JobName, PartitionRequest } from "../queues-port.js";
 import { hashesOf } from "../state/job-ids.js";
 import type { FinishedJob } from "./finished-page.js";
@@ -51,9 +51,9 @@ export async function findJobs(
     return names.map((name) => {
       if (bytes > bytesMax && name.offset !== undefined) return { offset: name.offset };
       const job = findJob(dispatcher, name);
-      if (job !== null && bytes > bytesMax) return { offset: job.offset };
+      if (job?.outcome !== undefined && bytes > bytesMax) return { offset: job.offset, isPast: true };
       bytes += (job?.result?.length ?? 0) + (job?.error?.length ?? 0);
-      return job;
+      return job && forRelatives(dispatcher, name, job);
     });
   };
   // A success is final, and the caller asks again for an unfinished job. Every other answer may be outdated.
@@ -65,12 +65,24 @@ export async function findJobs(
   return findAll(names);
 }
 
-export function findJob(dispatcher: Dispatcher, { offset, jobId }: JobName): FoundJob | null {
+/** Adds what the caller needs to choose between this job and those of related partitions. */
+function forRelatives({ partition }: Dispatcher, { offset, jobId }: JobName, job: FoundJob): FoundJob {
+  if (jobId === undefined) return job;
+  if (job.outcome === "duplicate") return { ...job, duplicateId: jobId };
+  if (job.outcome !== undefined || offset !== undefined) return job;
+  return {
+    ...job,
+    ...(partition.state.idEffects.replaced.has(job.offset) && { isPast: true }),
+    ...(uncommittedOwner(partition, job.offset) && { isUncommitted: true }),
+  };
+}
+
+export function findJob(dispatcher: Dispatcher, { offset, jobId, before }: JobName): FoundJob | null {
   const job = offset === undefined ? null : jobAt(dispatcher, offset);
   if (job?.outcome === "duplicate" && jobId !== undefined)
     return jobAt(dispatcher, newestWith(dispatcher, jobId, job.offset) ?? job.offset);
   const mayBeReplaced = job === null || job.outcome === "cancelled" || job.outcome === "forgotten";
-  const newest = mayBeReplaced && jobId !== undefined ? newestWith(dispatcher, jobId) : undefined;
+  const newest = mayBeReplaced && jobId !== undefined ? newestWith(dispatcher, jobId, before) : undefined;
   return newest !== undefined && newest > (job?.offset ?? -1) ? jobAt(dispatcher, newest) : job;
 }
 

@@ -2,16 +2,19 @@
  * Looks jobs up at the leaders of their partitions. The key of a job decides its partition, so an id is looked up in
  * all of them.
  */
-import type { CallContext } from "../../../../base/call-context.js";
+import { type CallContext, ownCall } from "../../../../base/call-context.js";
 import { QuireError } from "../../../../base/errors.js";
 import { resultLimits } from "../../../../base/queues/job-results.js";
+import { ancestorsOf, descendantsOf, type GrownTopic } from "../../../../base/topics/growth.js";
 import type { FoundJob, JobDetails, JobName } from "../../../../core/broker/queues/queues-port.js";
 import type { QueueGroupInfo } from "../../../../core/cluster/queue-info.js";
+import type { TopicPartition } from "../../../../core/cluster/view.js";
 import type { Routing } from "../../routing.js";
 import { allAnswered, askPartitions } from "../ask-partitions.js";
 import { forPartitions } from "../queue-groups.js";
+import { type Candidate, isLive, newerThan } from "./newer-jobs.js";
 
-/** `partition` is set together with `offset`. */
+/** `offset` needs `partition`. */
 export interface JobReference extends JobName {
   readonly partition?: number | undefined;
 }
@@ -33,6 +36,101 @@ export async function findJobs(
   jobs: readonly JobReference[],
   context: CallContext,
 ): Promise<Finding[]> {
+  const known = routing.view.topic(group.topic);
+  const topic = known?.growths && known;
+  const findings = (await candidatesOf(routing, group, jobs, context)).map((all) => bestOf(topic, all));
+  if (topic === undefined) return findings;
+  /** Looks for each finding in the partitions that `relativesOf` names. Returns whether it has found any. */
+  const follow = async (relativesOf: (job: PlacedJob, at: number) => JobReference[]): Promise<boolean> => {
+    const names = findings.map((job, at) => (job === null || job instanceof QuireError ? [] : relativesOf(job, at)));
+    const answers = await candidatesOf(routing, group, names.flat(), context);
+    let [next, hasFound] = [0, false];
+    for (const [at, { length }] of names.entries()) {
+      const finding = bestOf(
+        topic,
+        answers
+          .slice(next, next + length)
+          .flat()
+          .filter(isNoDuplicate),
+      );
+      next += length;
+      findings[at] = finding ?? findings[at] ?? null;
+      hasFound ||= finding !== null;
+    }
+    return hasFound;
+  };
+  await follow((job) => originalsOf(topic, job));
+  // A successor is committed before its predecessor is cancelled, so only a later look is sure to find it.
+  while (await follow((job, at) => successorsOf(topic, job, jobs[at]?.jobId)));
+  return findings;
+}
+
+const isNoDuplicate = ({ found }: Candidate): boolean => found instanceof QuireError || found.outcome !== "duplicate";
+
+const originalsOf = (topic: GrownTopic, { partition: own, duplicateId: jobId }: PlacedJob): JobReference[] =>
+  jobId === undefined
+    ? []
+    : ancestorsOf(topic, own).map(({ partition, fence }) => ({ partition, jobId, before: fence ?? undefined }));
+
+const successorsOf = (topic: GrownTopic, job: PlacedJob, jobId: string | undefined): JobReference[] =>
+  jobId === undefined || (job.outcome !== "cancelled" && job.outcome !== "forgotten")
+    ? []
+    : descendantsOf(topic, job.partition)
+        .filter(({ fence }) => job.offset < (fence ?? Number.POSITIVE_INFINITY))
+        .map(({ partition }) => ({ partition, jobId }));
+
+/** `topic` is undefined if it never grew. */
+function bestOf(topic: GrownTopic | undefined, all: readonly Candidate[]): Finding {
+  let best: Finding = null;
+  for (const candidate of all) {
+    const { partition, found } = candidate;
+    if (topic !== undefined && newerThan(topic, candidate, all) !== undefined) continue;
+    const finding = found instanceof QuireError ? found : { ...found, partition };
+    if (rankOf(finding) > rankOf(best)) best = finding;
+  }
+  return best;
+}
+
+/**
+ * Returns the requests that change the job of an id: one for each partition, except those whose job with that id has a
+ * successor in a descendant.
+ *
+ * @throws QuireError NOT_READY if that depends on an open transaction
+ */
+export async function forJobId<
+  const Request extends { readonly kind: "cancel" | "reschedule"; readonly jobId: string },
+>(
+  routing: Routing,
+  group: QueueGroupInfo,
+  request: Request,
+  context: CallContext,
+): Promise<(Request & TopicPartition & { readonly group: number })[]> {
+  const { jobId } = request;
+  const requests = forPartitions(routing, group, request);
+  const topic = routing.view.topic(group.topic);
+  if (topic?.growths === undefined) return requests;
+  // The caller may change jobs without the permission to read them.
+  const [all = []] = await candidatesOf(routing, group, [{ jobId }], ownCall(context.remainingMs, context.signal));
+  const older = new Set<number>();
+  for (const candidate of all) {
+    const { found } = newerThan(topic, candidate, all) ?? {};
+    if (found === undefined) continue;
+    if (!(found instanceof QuireError) && found.isUncommitted && isLive(candidate.found))
+      throw new QuireError("NOT_READY", "an open transaction has the job id; try again when that has ended", {
+        retryAfterMs: 20,
+      });
+    older.add(candidate.partition);
+  }
+  return requests.filter(({ partition }) => !older.has(partition));
+}
+
+async function candidatesOf(
+  routing: Routing,
+  group: QueueGroupInfo,
+  jobs: readonly JobReference[],
+  context: CallContext,
+): Promise<Candidate[][]> {
+  if (jobs.length === 0) return [];
   const byPartition = new Map<number | undefined, number[]>();
   for (const [at, { partition }] of jobs.entries())
     if (byPartition.get(partition)?.push(at) === undefined) byPartition.set(partition, [at]);
@@ -50,16 +148,15 @@ export async function findJobs(
     jobs: positionsIn(request.partition).map((at) => jobs[at] as JobName),
   }));
   const answers = await askPartitions<"find">(routing, requests, context);
-  const findings: Finding[] = jobs.map(() => null);
+  const candidates: Candidate[][] = jobs.map(() => []);
   for (const [number, { partition }] of asked.entries()) {
     const answer = answers[number];
     for (const [item, at] of positionsIn(partition).entries()) {
-      const job = answer instanceof QuireError ? answer : (answer?.[item] ?? null);
-      const finding = job === null || job instanceof QuireError ? job : { ...job, partition };
-      if (rankOf(finding) > rankOf(findings[at] ?? null)) findings[at] = finding;
+      const found = answer instanceof QuireError ? answer : answer?.[item];
+      if (found != null) candidates[at]?.push({ partition, found });
     }
   }
-  return findings;
+  return candidates;
 }
 
 /** Returns null for a job that is unknown or not kept. */
