@@ -81,7 +81,7 @@ export interface Duplicate {
   /** With `original`, the offset of the duplicate itself, so that earlier clients are not led to another job. */
   readonly originalOffset: number;
   /** Set if the earlier record is in an ancestor of the partition. */
-  readonly original?: OriginalPlace | undefined;
+  readonly original?: OriginalPlace | null | undefined;
 }
 
 /** The names of the options in error messages, which differ between the client and the protocol. */

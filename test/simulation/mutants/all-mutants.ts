@@ -9,6 +9,7 @@ import { consensusMutants } from "./consensus-mutants.js";
 import { flowMutants } from "./flow-mutants.js";
 import { followMutants } from "./follow-mutants.js";
 import { groupMutants } from "./group-mutants.js";
+import { grownIdMutants } from "./grown-id-mutants.js";
 import { growthMutants } from "./growth-mutants.js";
 import { jobIdMutants } from "./job-id-mutants.js";
 import { jobsMutants } from "./jobs-mutants.js";
@@ -44,6 +45,7 @@ export const ALL_MUTANTS: readonly Mutant[] = [
   ...groupMutants,
   ...queueMutants,
   ...jobIdMutants,
+  ...grownIdMutants,
   ...scheduleMutants,
   ...orderMutants,
   ...batchMutants,

@@ -75,7 +75,7 @@ export const transactionMutants: readonly Mutant[] = [
   mutant("rule 7: an abort finishes the held jobs", [OPEN, 'isCommitted ? "done" : "postponed"', '"done"']),
   mutant("rule 8: a queue group does not stop at the readable offset", [
     "core/broker/queues/dispatch/job-filter.js",
-    "const readable = readableOffset(this.#parts.partition.replica)",
+    "const readable = offeredOffset(this.#parts.partition)",
     "const readable = this.#parts.partition.replica.highWatermark",
   ]),
   mutant("rule 8: a trim does not stop at an open transaction", [

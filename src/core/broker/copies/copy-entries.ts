@@ -123,7 +123,7 @@ export function recordIndexOf(
   if (batch.jobs.length === 0) return undefined;
   // The groups of a copy have other ids and are at other points. They learn of skipped unique jobs from the progress of
   // their source.
-  const ancestors = ancestorsOf(view.topic(request.topic) ?? { partitions: 0 }, request.partition);
+  const ancestors = ancestorsOf(view.topic(request.topic) ?? {}, request.partition);
   const given = checkedJobs(batch)
     .map((job) => (job.replacesInherited && ancestors.length === 0 ? { ...job, replacesInherited: undefined } : job))
     .map((job) => (job.idMode ? { ...job, skippedBy: undefined, rivals: undefined } : job))

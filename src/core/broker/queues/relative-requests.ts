@@ -1,7 +1,7 @@
 import { unreachable } from "../../../base/assert.js";
 import { topicNotFound } from "../../../base/refusals.js";
-import { answerLastOccurrence } from "./leader/last-occurrence.js";
 import { describeIds } from "./ids/describe-ids.js";
+import { answerLastOccurrence } from "./leader/last-occurrence.js";
 import type { QueuePartition } from "./leader/queue-partition.js";
 import { answerHasPassed, answerHeldKeys } from "./order/order-requests.js";
 import type { RelativeAnswer, RelativeKind, RelativeRequest } from "./relatives-port.js";

@@ -45,7 +45,7 @@ export class IdQuestions {
       this.#next.produce({ ...request, inherited, hasWaited: true }, afterReports(led, request, answer));
     };
     this.#lines.add({ request, replica: led.replica, prepare: () => asked, write }, done);
-    return led.term;
+    return led.replica.term;
   }
 
   #mayInherit({ topic, partition, jobs }: ProduceRequest): boolean {

@@ -188,6 +188,8 @@ export class PartitionObserver {
       step.kind === "omit"
     )
       return;
+    // The topic of these checkers never grows.
+    if (step.kind === "replace" || step.kind === "replaced-inherited") return;
     // No simulated group has `abandonAfterMs`, and no simulated topic is attached.
     if (step.kind === "unused" || step.kind === "abandon" || step.kind === "index-attached") return;
     if (step.kind === "pause-tenants" || step.kind === "sweep-tenants") return;
