@@ -1,4 +1,5 @@
 import { amqpMutants } from "../../protocols/amqp/simulation/amqp-mutants.js";
+import { kafkaMutants } from "../../protocols/kafka/simulation/kafka-mutants.js";
 import { mqttMutants } from "../../protocols/mqtt/simulation/mqtt-mutants.js";
 import { halfMessageMutants as rocketmqHalfMutants } from "../../protocols/rocketmq/simulation/half-message-mutants.js";
 import { remotingMutants as rocketmqRemotingMutants } from "../../protocols/rocketmq/simulation/remoting/remoting-mutants.js";
@@ -7,6 +8,7 @@ import type { Mutant } from "../../simulation/mutants/mutant.js";
 
 export const protocolMutants: readonly Mutant[] = [
   // In the order of the report.
+  ...kafkaMutants,
   ...amqpMutants,
   ...mqttMutants,
   ...rocketmqMutants,

@@ -65,13 +65,9 @@ const Outlook = ({ unordered, notes, waiting }: GrowthOutlook) => (
 
 const Listed = ({ title, items }: { readonly title: string; readonly items: readonly string[] }) => (
   <>
-    <p>{title}</p>
-    {items.length > 0 && (
-      <ul>
-        {items.map((item) => (
-          <li key={item}>{item}</li>
-        ))}
-      </ul>
-    )}
+    <p>{items.length > 0 ? <strong>{title}</strong> : title}</p>
+    {items.map((item) => (
+      <p key={item}>{item}</p>
+    ))}
   </>
 );

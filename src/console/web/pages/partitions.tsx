@@ -71,6 +71,7 @@ export function Partitions({
   const more = partitions.length - shown.value;
   const parent: Column<PartitionStatistics> = {
     title: "Parent",
+    numeric: true,
     cell: ({ partition }) => parentText(topic, partition),
   };
   return (
