@@ -84,6 +84,7 @@ export class GrowthClients implements ProtocolClients {
       ...this.#surroundings,
       ledger: new KeyLedger(),
       areFaultsOver: false,
+      growthMs: 0,
       grown: undefined,
       count,
     };
@@ -134,7 +135,9 @@ async function grow(life: GrowthLife, { growths }: GrowthPlan, play: Play): Prom
   play.isPrepared = true;
   const next = growths[play.growths];
   if (next === undefined) return await life.pause(10_000);
-  if (!stage.areFaultsOver) await life.pause(next.pauseMs);
+  const pauseMs = stage.areFaultsOver ? 0 : next.pauseMs;
+  stage.growthMs = stage.world.nowMs + pauseMs;
+  await life.pause(pauseMs);
   if (!life.random.oneIn(3)) aimFault(life);
   const request = { partitions: next.partitions, keepOrder: true };
   let description: GrownTopic | undefined;

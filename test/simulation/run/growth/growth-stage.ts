@@ -32,6 +32,8 @@ export interface Cast {
 export interface Stage extends Surroundings {
   readonly ledger: KeyLedger;
   areFaultsOver: boolean;
+  /** The time at which the next or the last growth is requested. */
+  growthMs: number;
   /** The topic after its last growth, once all writers have ended. */
   grown: GrownTopic | undefined;
   count(what: string): void;
@@ -50,10 +52,19 @@ export interface GrowthLife extends ClientLife {
 
 export const HOUR_MS = 3_600_000;
 const CALL_MS = 2_000;
+/** A growth without faults ends within this time. */
+const RUSH_MS = 200;
 
 export const topicOf = ({ quire }: ClientLife, name: string): Topic<string> => quire.topic(name, { serializer: text });
 
 export const drawKey = ({ name, random }: GrowthLife, keys = 8): string => `${name}-k${random.below(keys)}`;
+
+/** Pauses a writer. Writers rush during a growth, so that a run with few records has many that meet a fence. */
+export function pace({ stage, random, pause }: GrowthLife, meanMs: number): Promise<void> {
+  const aheadMs = stage.growthMs - stage.world.nowMs;
+  const pauseMs = random.between(0, 2 * meanMs);
+  return pause(aheadMs > 1 ? Math.min(aheadMs, pauseMs) : aheadMs > -RUSH_MS ? pauseMs / 20 : pauseMs);
+}
 
 /** Never true after the faults. */
 export const happens = ({ stage, random }: GrowthLife, onceIn: number): boolean =>
@@ -82,7 +93,7 @@ export function noteFailure(all: readonly Sent[], thrown: unknown): void {
 /** Calls `send` in bursts, without waiting for its outcomes. */
 export async function sendInBursts(life: GrowthLife, pauseMs: number, send: () => Promise<void>): Promise<void> {
   const open = new Set<Promise<void>>();
-  for (; life.isOn(); await life.pause(life.random.between(0, 2 * pauseMs))) {
+  for (; life.isOn(); await pace(life, pauseMs)) {
     for (let left = 1 + life.random.below(4); left > 0; left--) {
       const sending: Promise<void> = send().finally(() => open.delete(sending));
       open.add(sending);

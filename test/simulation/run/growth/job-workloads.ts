@@ -9,6 +9,7 @@ import {
   HOUR_MS,
   happens,
   noteOutcome,
+  pace,
   type Stage,
   sendInBursts,
 } from "./growth-stage.js";
@@ -48,7 +49,7 @@ export const orderedWorkload: GrowthWorkload = {
 
 function sendOrdered(life: GrowthLife): Promise<void> {
   const { stage, topic, random } = life;
-  return sendInBursts(life, 200, () => {
+  return sendInBursts(life, 400, () => {
     const kind = random.oneIn(40) ? "remote" : random.oneIn(5) ? "delayed" : "plain";
     const delayMs = { plain: undefined, delayed: 1 + random.below(5_000), remote: REMOTE_MS }[kind];
     const sent = stage.ledger.begin(drawKey(life, 5), kind);
@@ -134,7 +135,7 @@ export const idsWorkload: GrowthWorkload = {
 async function sendWithIds(life: GrowthLife): Promise<void> {
   const { stage, topic, quire, random } = life;
   const sendInTurn = async (lane: number): Promise<void> => {
-    for (; life.isOn(); await life.pause(random.between(0, 300))) {
+    for (; life.isOn(); await pace(life, 400)) {
       const number = random.below(4 + Math.floor(stage.world.nowMs / 1_000));
       const options = random.pick<SendOptions>([
         { jobId: `deduplicated-${number}`, deduplicateMs: HOUR_MS },

@@ -17,6 +17,7 @@ import {
   happens,
   noteFailure,
   noteOutcome,
+  pace,
   readLogs,
   sendInBursts,
 } from "./growth-stage.js";
@@ -58,8 +59,8 @@ export const logWorkload: GrowthWorkload = {
 /** After a pause of its process, the producer has old metadata and old batches. */
 function produce(life: GrowthLife): Promise<void> {
   const { stage, topic, process, random } = life;
-  return sendInBursts(life, 100, () => {
-    if (happens(life, 150)) {
+  return sendInBursts(life, 300, () => {
+    if (happens(life, 60)) {
       process.world.after(random.between(0, 3), "producer pause", () => process.pause());
       process.world.after(random.between(3, 2_000), "resume", () => process.resume());
     }
@@ -70,7 +71,7 @@ function produce(life: GrowthLife): Promise<void> {
 
 async function transact(life: GrowthLife): Promise<void> {
   const { stage, topic, quire, random } = life;
-  for (; life.isOn(); await life.pause(random.between(0, 150))) {
+  for (; life.isOn(); await pace(life, 300)) {
     const all = Array.from({ length: 1 + random.below(4) }, () => stage.ledger.begin(drawKey(life)));
     try {
       const { records } = await quire.transaction((tx) => {
@@ -100,7 +101,7 @@ async function sendOnStream(life: GrowthLife): Promise<void> {
     stage.count("answers of Send");
   });
   for (const event of ["error", "end"]) call.on(event, () => (isOpen = false));
-  for (; isOpen && life.isOn() && unanswered.length < 40; await life.pause(random.between(0, 150))) {
+  for (; isOpen && life.isOn() && unanswered.length < 40; await pace(life, 300)) {
     const all = Array.from({ length: 1 + random.below(3) }, () => stage.ledger.begin(drawKey(life)));
     unanswered.push(all);
     call.write({ topic: topic.name, records: all.map(recordOf) });
@@ -121,7 +122,7 @@ async function appendRaw(life: GrowthLife): Promise<void> {
   const { producerId, epoch: producerEpoch } = await callAny(life, produceService.InitProducer, {});
   let known: GrownTopic = await topic.describe();
   const sequences = new Map<number, number>();
-  for (; life.isOn(); await life.pause(random.between(0, 30))) {
+  for (; life.isOn(); await pace(life, 200)) {
     const sent = stage.ledger.begin(drawKey(life));
     while (sent.outcome === "unknown" && life.isOn()) {
       const partition = routeKey(known, Buffer.from(sent.key));
@@ -134,7 +135,6 @@ async function appendRaw(life: GrowthLife): Promise<void> {
         sequences.set(partition, baseSequence + 1);
       } else if (outcome instanceof Error && outcome.reason === "PARTITIONS_ADDED") {
         stage.count("refusals by a fence");
-        // The next attempt at this partition has another divisor only if the key stays.
         known = (await topic.describe().catch(ignoreRefusal)) ?? known;
       } else await life.pause(random.between(0, 300));
     }
@@ -146,7 +146,7 @@ async function consume(life: GrowthLife, group: Deliveries): Promise<void> {
   const { stage, topic, random } = life;
   const handler = async ({ value }: { readonly value: string }): Promise<void> => {
     group.start(value);
-    if (!stage.areFaultsOver) await life.pause(random.between(0, 40));
+    if (!stage.areFaultsOver) await life.pause(random.between(0, 80));
     group.finish(value);
     stage.count("records in the group");
   };
@@ -165,7 +165,7 @@ async function read(life: GrowthLife, readings: Deliveries[]): Promise<void> {
     if (reading.started.has(value)) throw violation("a reader gets a record once", life.name, `one ${value}`, "two");
     reading.start(value);
     reading.finish(value);
-    if (happens(life, 20)) await life.pause(life.random.between(0, 400));
-    if (happens(life, 400)) return;
+    if (happens(life, 10)) await life.pause(life.random.between(0, 400));
+    if (happens(life, 200)) return;
   }
 }

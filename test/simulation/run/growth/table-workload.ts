@@ -22,7 +22,7 @@ export const tableWorkload: GrowthWorkload = {
     let outlived = ["the logs are not read yet"];
     let finalViews = 0;
     const audit = async (life: GrowthLife): Promise<void> => {
-      await life.pause(1_000);
+      await life.pause(2_000);
       if (stage.grown === undefined || outlived.length === 0) return;
       const newest = newestAcknowledged(ledger);
       outlived = (await readLogs(life, stage.grown)).flatMap(({ key, value }) => {
@@ -49,8 +49,8 @@ export const tableWorkload: GrowthWorkload = {
 /** Many keys, so that some of them get their last write early. */
 function write(life: GrowthLife): Promise<void> {
   const { stage, topic, random } = life;
-  return sendInBursts(life, 200, () => {
-    const sent = stage.ledger.begin(drawKey(life, 40), random.oneIn(3) ? "tombstone" : "plain");
+  return sendInBursts(life, 400, () => {
+    const sent = stage.ledger.begin(drawKey(life, 20), random.oneIn(3) ? "tombstone" : "plain");
     const { key, value, kind } = sent;
     return noteOutcome(sent, kind === "tombstone" ? topic.sendTombstone(key) : topic.send(value, { key }));
   });
@@ -79,7 +79,7 @@ async function keepTable(life: GrowthLife, isFinal: () => boolean): Promise<bool
   };
   table.onChange(({ kind, value }) => kind === "set" && onSet(ledger.byValue.get(value)), { existing: true });
   try {
-    for (; life.isOn() && !happens(life, 5); await life.pause(random.between(0, 1_000))) {
+    for (; life.isOn() && !happens(life, 5); await life.pause(random.between(0, 2_000))) {
       const [included, isLast] = [newestAcknowledged(ledger), isFinal()];
       if ((await table.sync(WAIT).then(() => true, ignoreRefusal)) !== true) continue;
       compare(life, table, included);
