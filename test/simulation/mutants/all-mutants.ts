@@ -13,6 +13,7 @@ import { grownIdMutants } from "./grown-id-mutants.js";
 import { growthMutants } from "./growth-mutants.js";
 import { jobIdMutants } from "./job-id-mutants.js";
 import { jobsMutants } from "./jobs-mutants.js";
+import { movedKeyMutants } from "./moved-key-mutants.js";
 import type { Mutant } from "./mutant.js";
 import { operationMutants } from "./operation-mutants.js";
 import { orderMutants } from "./order-mutants.js";
@@ -62,5 +63,6 @@ export const ALL_MUTANTS: readonly Mutant[] = [
   ...tierMutants,
   ...writeMutants,
   ...growthMutants,
+  ...movedKeyMutants,
   ...consensusMutants,
 ];

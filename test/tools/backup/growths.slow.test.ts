@@ -8,8 +8,8 @@ import { planRestore } from "../../../src/tools/backup/restore-plan.js";
 import { pointAt } from "../../../src/tools/backup/restore-point.js";
 import { runRestore } from "../../../src/tools/backup/run-restore.js";
 import { MemoryStore } from "../../core/object-store/memory-store.js";
-import { keyOf, valuesIn } from "../../support/keyed-values.js";
 import { grow } from "../../support/growth.js";
+import { keyOf, valuesIn } from "../../support/keyed-values.js";
 import { FENCES, KEY, side } from "./grown-scene.js";
 
 const { signal } = new AbortController();
@@ -67,7 +67,7 @@ test("a restore that is interrupted after each growth continues, and finished jo
   const { source, target, backUp, restore } = await setUp(context);
   await source.topic.queue("run").create({ order: "key" });
   await source.growTwice();
-  await source.worked();
+  assert.equal(await source.worked(), "1 2 3 4 5 6");
   await source.send("7");
   await backUp();
   const restoreJobs = target.calls.restoreJobs.bind(target.calls);
@@ -78,6 +78,15 @@ test("a restore that is interrupted after each growth continues, and finished jo
   for (let run = 0; run < 2; run++) await assert.rejects(restore(), /interrupted/);
   assert.equal(await restore(), "");
   assert.deepEqual([await target.fences(), await target.worked()], [FENCES, "7"]);
+});
+
+test("a restored ordered group runs the jobs of a key in order across both fences", async (context) => {
+  const { source, target, backUp, restore } = await setUp(context);
+  await source.topic.queue("run").create({ order: "key" });
+  await source.growTwice();
+  await backUp();
+  await restore();
+  assert.equal(await target.worked(), "1 2 3 4 5 6");
 });
 
 test("a backup waits for the fences of a growth in progress", async (context) => {

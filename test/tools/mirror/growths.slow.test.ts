@@ -56,17 +56,19 @@ async function setUp(context: TestContext) {
   return { source, target };
 }
 
-test("a running mirror follows two growths, and a group continues in order", async (context) => {
+test("a running mirror follows two growths, and both kinds of groups continue in order", async (context) => {
   const { source, target } = await setUp(context);
   const { mirror, rounds } = mirrorOf(context, source, target);
-  let seen: string | undefined;
+  await source.topic.queue("run").create({ order: "key" });
+  let seen: string[] | undefined;
   await source.growTwice(async () => {
-    seen ??= await source.consumed();
+    seen ??= [await source.consumed(), await source.worked()];
     await rounds();
   });
   await rounds();
   assert.deepEqual([await target.fences(), mirror.isPreparing], [FENCES, false]);
-  assert.deepEqual([seen, await target.consumed()], ["1 2", "3 4 5 6"]);
+  assert.deepEqual(seen, ["1 2", "1 2"]);
+  assert.deepEqual([await target.consumed(), await target.worked()], ["3 4 5 6", "3 4 5 6"]);
 });
 
 test("one run copies the growths that happened while the mirror was stopped, and so does the way back", async (context) => {
@@ -90,7 +92,7 @@ for (const [lostAt, partitions, expected] of [
     await source.growTwice();
     const { mirror, rounds } = mirrorOf(context, source, target, lostAt);
     await rounds();
-    assert.equal(mirror.isPreparing, partitions < 4);
+    assert.deepEqual([mirror.isPreparing, mirror.context.findings.problems], [partitions < 4, []]);
     mirror.stop();
     await target.send("new");
     assert.deepEqual([(await target.topic.describe()).partitions, await target.consumed()], [partitions, expected]);

@@ -6,8 +6,8 @@ import { startTestCluster, type TestClusterOptions } from "../../../../src/testi
 import { callUnary } from "../../../../src/wire/call.js";
 import { produceService, transactionService } from "../../../../src/wire/services.js";
 import { Scenario } from "../../../simulation/scenarios/scenario.js";
-import { keyOf, valuesIn } from "../../../support/keyed-values.js";
 import { grow } from "../../../support/growth.js";
+import { keyOf, valuesIn } from "../../../support/keyed-values.js";
 
 const HOUR_MS = 3_600_000;
 /** The partitions of these keys among 1, 2 and 4 are: 0 0 0, 0 1 1, 0 0 2, and 0 1 3. */
@@ -47,30 +47,36 @@ test("successors and tombstones replace old values across two fences, also when 
   assert.deepEqual(await compact(HOUR_MS), ["a untouched", "b", "c", "c"]);
 });
 
-test("aborted and open transactions of a child replace nothing", () =>
+test("an open transaction in the parent is replaced once it commits, and one in the child replaces nothing", () =>
   Scenario.run(
     async (scenario, { process, topic: { name }, quire }) => {
       const topic = quire.topic<string>(name);
-      await topic.send("a", { key: FIRST });
-      await grow(topic, 2);
       const channel = scenario.network.portsOf(process).dial(scenario.brokers[0]?.address ?? "", {});
-      const begin = async (value: string) => {
+      const begin = async (partition: number, key: string, value: string) => {
         const { producerId } = await callUnary(channel, transactionService.RegisterProducer, {});
-        const records = [{ key: Buffer.from(FIRST), value: Buffer.from(JSON.stringify(value)) }];
-        const request = { topic: name, partition: 1, records, producerId, transactional: true };
+        const records = [{ key: Buffer.from(key), value: Buffer.from(JSON.stringify(value)) }];
+        const request = { topic: name, partition, records, producerId, transactional: true };
         const participants = [(await callUnary(channel, produceService.Append, request)).participant];
         return (commit: boolean) =>
           callUnary(channel, transactionService.EndTransaction, { producerId, commit, participants });
       };
-      await (await begin("aborted"))(false);
-      const end = await begin("b");
+      await topic.send("stays", { key: STAYS });
+      const endInParent = await begin(0, TWICE, "old");
+      await topic.send("a", { key: FIRST });
+      await grow(topic, 2);
+      await topic.send("new", { key: TWICE });
+      await (await begin(1, FIRST, "aborted"))(false);
+      const endInChild = await begin(1, FIRST, "b");
+      await topic.update({ settings: { cleanup: "compact" } });
+      await scenario.sleep(1_000);
+      await endInParent(true);
       await scenario.sleep(2_000);
-      assert.deepEqual(await valuesIn(topic, [0]), ["a", ""]);
-      await end(true);
+      assert.deepEqual(await valuesIn(topic, [0]), ["stays a", ""]);
+      await endInChild(true);
       await scenario.sleep(2_000);
-      assert.deepEqual(await valuesIn(topic), ["", "b"]);
+      assert.deepEqual(await valuesIn(topic), ["stays", "new b"]);
     },
-    { settings: { cleanup: "compact" } },
+    {},
     { flags: { "retention-check-ms": "100ms" } },
   ));
 
