@@ -72,8 +72,12 @@ export class Relatives {
     if (requests.length === 0) return;
     this.#asking.add(replica);
     try {
-      for (const [at, answer] of (await this.#options.calls.progress(requests)).entries())
-        if (!(answer instanceof QuireError)) answers.set((requests[at] as ProgressRequest).partition, answer);
+      for (const [at, answer] of (await this.#options.calls.progress(requests)).entries()) {
+        const { partition } = requests[at] as ProgressRequest;
+        if (!(answer instanceof QuireError)) answers.set(partition, answer);
+        // The unread keys of a descendant that is down would make one useless pass due after another.
+        else if (partition > asker) answers.delete(partition);
+      }
     } catch (thrown) {
       if (!(thrown instanceof QuireError)) throw thrown;
     } finally {

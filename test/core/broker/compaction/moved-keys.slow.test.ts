@@ -135,6 +135,20 @@ for (const cleanup of ["compact", "compact-delete"] as const) {
   });
 }
 
+test("a parent makes no passes for the unread keys of a child that is down", async (context) => {
+  const { cluster, topic, compact } = await setUp(context, {}, { brokers: 3 });
+  const reads = context.mock.method(MovedKeys.prototype, "read", async () => {});
+  await topic.send("a", { key: FIRST });
+  await grow(topic, 2);
+  await topic.send("b", { key: FIRST });
+  await compact();
+  cluster.kill((await topic.partitions())[1]?.leader ?? 0);
+  await cluster.clock.advance(20_000);
+  const count = reads.mock.callCount();
+  await cluster.clock.advance(20_000);
+  assert.equal(reads.mock.callCount(), count);
+});
+
 test("more successors than fit into the memory take several passes, and the last moved key ends the reading", async (context) => {
   const { topic, compact } = await setUp(context);
   const { read } = MovedKeys.prototype;
