@@ -1,8 +1,8 @@
 import type { TestContext } from "node:test";
 import type { TopicSettings } from "../../../src/client/index.js";
 import { startTestCluster } from "../../../src/testing/index.js";
-import { keyOf } from "../../support/keyed-values.js";
 import { grow } from "../../support/growth.js";
+import { keyOf } from "../../support/keyed-values.js";
 
 /** It moves from partition 0 to 1, and then to 3. */
 export const KEY = keyOf(3, 4);
@@ -32,6 +32,22 @@ export async function side(context: TestContext, seed: number) {
       await between?.();
       await grow(topic, 4);
       await send("5", "6");
+    },
+    /** Sends a delayed job, and replaces it after a growth. Another job keeps its id in the parent. */
+    async replaceAcrossFence(): Promise<void> {
+      await topic.queue("run").create();
+      await topic.send("replaced", { key: KEY, jobId: "a", delayMs: 60_000 });
+      await topic.send("original", { key: KEY, jobId: "b" });
+      await grow(topic, 2);
+      await topic.send("replacement", { key: KEY, jobId: "a", replace: true, delayMs: 30_000 });
+    },
+    /** Repeats an id of the parent, and returns the sorted values that a new queue group runs. */
+    async workedAfterRepeat(): Promise<string[]> {
+      await topic.send("duplicate", { key: KEY, jobId: "b" });
+      const values: string[] = [];
+      await topic.work("late", (value) => void values.push(value));
+      await cluster.clock.advance(120_000);
+      return values.sort();
     },
     /** Returns the values that a consumer group gets. */
     async consumed(name = topic.name): Promise<string> {

@@ -89,6 +89,15 @@ test("a restored ordered group runs the jobs of a key in order across both fence
   assert.equal(await target.worked(), "1 2 3 4 5 6");
 });
 
+test("a restored topic keeps job ids and replacements across its fence, also for a new group", async (context) => {
+  const { source, target, backUp, restore } = await setUp(context);
+  await source.replaceAcrossFence();
+  await backUp();
+  await restore();
+  assert.deepEqual(await target.workedAfterRepeat(), ["original", "replacement"]);
+  assert.deepEqual((await target.worked()).split(" ").sort(), ["original", "replacement"]);
+});
+
 test("a backup waits for the fences of a growth in progress", async (context) => {
   const { source, target, backUp, restore } = await setUp(context);
   await source.growTwice();

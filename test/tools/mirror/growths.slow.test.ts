@@ -99,6 +99,14 @@ for (const [lostAt, partitions, expected] of [
   });
 }
 
+test("a copy keeps job ids and replacements across its fence, also for a new group", async (context) => {
+  const { source, target } = await setUp(context);
+  await source.replaceAcrossFence();
+  assert.equal(await mirrorOf(context, source, target).once(), "");
+  assert.deepEqual(await target.workedAfterRepeat(), ["original", "replacement"]);
+  assert.deepEqual((await target.worked()).split(" ").sort(), ["original", "replacement"]);
+});
+
 test("the copy of a compacted topic compacts across its fences", async (context) => {
   const { source, target } = await setUp(context);
   await source.growTwice();
