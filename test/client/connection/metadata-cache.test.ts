@@ -131,3 +131,30 @@ test("a snapshot removes a topic that was looked up long ago and has been in no 
   });
   assert.equal(cache.topic("t"), undefined);
 });
+
+test("a client chooses a connected follower in its rack, unless the leader is there or the brokers are too old", () => {
+  const near = ({ featureLevel = 10, leaderNodeId = 1, down = 0 }): string | undefined => {
+    const cache = new MetadataCache(new FakeClock(), "b");
+    const partitions = [{ partition: 0, leaderNodeId, term: 1, replicaNodeIds: [1, 3, 4] }];
+    cache.applyDelta({
+      brokers: ["a", "b", "b", "b"].map((rack, at) => ({
+        nodeId: at + 1,
+        address: `b${at + 1}`,
+        rack,
+        alive: at + 1 !== down,
+      })),
+      topics: [{ name: "t", topicId: "id", batchBytesMax: 0, growths: [], partitions }],
+      deletedTopics: [],
+      controllerNodeId: 1,
+      featureLevel,
+      partitions: [],
+    });
+    return cache.nearFollower("t", 0);
+  };
+  assert.deepEqual([{}, { down: 3 }, { leaderNodeId: 4 }, { featureLevel: 9 }].map(near), [
+    "b3",
+    "b4",
+    undefined,
+    undefined,
+  ]);
+});
