@@ -23,6 +23,7 @@ import {
   steady,
   throughOneAddress,
 } from "./loads/quire-bench.js";
+import { racks } from "./loads/racks.js";
 import { rocketmq, rocketmqRemoting } from "./loads/rocketmq.js";
 import { smallPartitions } from "./loads/small-partitions.js";
 import { startup, testClusters } from "./loads/startup.js";
@@ -102,6 +103,7 @@ export const SCENARIOS: ReadonlyMap<string, Scenario> = new Map(
       title: "Like end-to-end-100, with direct: false and the address of one broker",
       load: throughOneAddress,
     },
+    racks: { title: "A reader in the rack of one broker, beside a reader without a rack", load: racks },
     filter: { title: "A reader whose filter matches one record of 200 B in a hundred", load: filteredRead("broker") },
     "filter-in-reader": {
       title: "Like filter, with a reader that gets all records and chooses itself",
