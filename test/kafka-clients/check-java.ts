@@ -9,6 +9,7 @@ import { type RunTool, startTools, TOOLS } from "./java.js";
 import { createUser, javaLogin, MECHANISMS, PASSWORD } from "./logins.js";
 import { checkCopy, type Driver, nameOf, runPipeline } from "./pipeline.js";
 import { outputProgress } from "./progress.js";
+import { testRacks } from "./racks.js";
 import { type Stage, stageTest } from "./stage.js";
 
 const IS_3_9 = CLIENT_FOLDER === CLIENTS["java-3.9"].folder;
@@ -221,4 +222,8 @@ stageTest(
     await stage.until("the rule is gone", async () => (await list(auditor)) === "");
   },
   "logins",
+);
+
+testRacks((stage, task, settings) =>
+  verifiable(stage, "consume", { ...task, settings: { [CONSUMER_FILE]: stage.properties("consumer", settings) } }),
 );

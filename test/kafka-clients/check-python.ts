@@ -3,6 +3,7 @@ import { CLIENT_FOLDER } from "../support/outside-clients/client-stage.js";
 import { sourceOf } from "./installations.js";
 import { createUser, librdkafkaLogin, MECHANISMS } from "./logins.js";
 import { COMPRESSIONS, type Driver, driverArguments, KEY, nameOf, runPipeline, untilShared } from "./pipeline.js";
+import { testRacks } from "./racks.js";
 import { stageTest } from "./stage.js";
 
 const driver: Driver = (stage, command, task) =>
@@ -69,3 +70,5 @@ stageTest(
   },
   "logins",
 );
+
+testRacks((stage, task, settings) => driver(stage, "consume", { ...task, settings }));

@@ -135,6 +135,7 @@ export class LocalCluster {
     const { folder, flags = [], flagsOf, node, nodeArguments, program, onLine, onDeath } = this.#options;
     const { client, peer, http, listeners } = ports;
     const nodeId = this.#brokers.length + 1;
+    const given = [...flags, ...(flagsOf?.(nodeId) ?? [])];
     const others = (): BrokerProcess[] => this.#brokers.filter((other) => other !== broker);
     const broker: BrokerProcess = new BrokerProcess({
       nodeId,
@@ -143,10 +144,9 @@ export class LocalCluster {
       flags: [
         ...["--node-id", String(nodeId), "--data-folder", join(folder, `broker-${nodeId}`), ...clusterFlags],
         ...["--listen", `127.0.0.1:${client}`, "--peer-listen", `127.0.0.1:${peer}`, "--log-format", "json"],
-        ...(flags.includes("--http-listen") ? [] : ["--http-listen", http === undefined ? "off" : `127.0.0.1:${http}`]),
+        ...(given.includes("--http-listen") ? [] : ["--http-listen", http === undefined ? "off" : `127.0.0.1:${http}`]),
         ...Object.entries(listeners).flatMap(([name, address]) => [`--${name}-listen`, address]),
-        ...flags,
-        ...(flagsOf?.(nodeId) ?? []),
+        ...given,
       ],
       node,
       brokersOnMachine: Math.max(this.#options.brokers, nodeId),

@@ -29,11 +29,15 @@ export function stageTests<Stage extends ClientStage>(
     name: string,
     run: (stage: Stage) => Promise<void>,
     protection: Protection = "none",
-    flags: readonly string[] = [],
+    flags: readonly string[] | ((nodeId: number) => readonly string[]) = [],
   ): void => {
     void test(name, async () => {
       const addresses = (await freePorts(3)).map((port) => `127.0.0.1:${port}`);
-      const flagsOf = (nodeId: number): string[] => [`--${listener}-listen`, addresses[nodeId - 1] ?? "", ...flags];
+      const flagsOf = (nodeId: number): string[] => [
+        `--${listener}-listen`,
+        addresses[nodeId - 1] ?? "",
+        ...(typeof flags === "function" ? flags(nodeId) : flags),
+      ];
       await withSecuredCluster(protection, (secured) => create(secured, addresses).play(run), flagsOf);
     });
   };
