@@ -1,11 +1,14 @@
 /** The shared state of fake brokers: topics with their records and leaders, and the faults that a test wants. */
+
 import { QuireError } from "../../src/base/errors.js";
+import type { Growth } from "../../src/base/topics/growth.js";
 import { RecordsCursor } from "../../src/wire/codecs/records-codec.js";
 import type {
   BrokerMetadataMessage,
   MetadataMessage,
   TopicMetadataMessage,
 } from "../../src/wire/generated/messages.js";
+import { growthMessages } from "../../src/wire/messages/admin-messages.js";
 import {
   NamedPosition,
   type PartitionLeaderMessage,
@@ -86,7 +89,12 @@ export class FakeCluster {
   readonly statistics = new FakeStatistics();
   readonly topics = new Map<
     string,
-    { readonly topicId: string; readonly partitions: FakePartition[]; batchBytesMax: number }
+    {
+      readonly topicId: string;
+      readonly partitions: FakePartition[];
+      batchBytesMax: number;
+      growths?: readonly Growth[];
+    }
   >();
   /** The metadata streams. */
   readonly watchers = new Set<() => void>();
@@ -286,7 +294,13 @@ export class FakeCluster {
       term,
       replicaNodeIds: [1, 2, 3],
     }));
-    return { name, topicId: topic?.topicId ?? "", partitions, batchBytesMax: topic?.batchBytesMax ?? 0, growths: [] };
+    return {
+      name,
+      topicId: topic?.topicId ?? "",
+      partitions,
+      batchBytesMax: topic?.batchBytesMax ?? 0,
+      growths: growthMessages(topic?.growths),
+    };
   }
 
   changed(): void {

@@ -149,11 +149,14 @@ export class CatchUp<Value> {
 
   /** Returns false if a partition must be read again. */
   #confirm(partitions: readonly PartitionProgress[], asked: Moment, tombstoneRetentionMs: number): boolean {
-    const { topic, options } = this.#parts;
+    const { topic, options, metadata } = this.#parts;
+    const isOutdated = ({ partition }: { readonly partition: number }): boolean =>
+      partitions[partition]?.isFromFormerLeader(metadata.cache.topic(topic)?.partitions[partition]?.term) === true;
     const completed = new Map<number, number>();
     const again = new Set<number>();
     for (const [partition, progress] of partitions.entries()) {
-      if (!progress.mayHaveMissedTombstone(tombstoneRetentionMs)) continue;
+      const mayKeepOldRow = progress.hasGap && this.#feed.ancestorsOf(partition).some(isOutdated);
+      if (!mayKeepOldRow && !progress.mayHaveMissedTombstone(tombstoneRetentionMs)) continue;
       options.logger.info({ topic, partition }, "the table may have missed a tombstone, and reads the partition again");
       this.#repetitions += 1;
       if (!again.has(partition)) for (const member of this.#feed.familyOf(partition)) again.add(member);

@@ -76,6 +76,15 @@ export class PartitionProgress {
     return this.#isPassConfirmed;
   }
 
+  get hasGap(): boolean {
+    return this.#gap !== undefined;
+  }
+
+  /** Whether another leader than the present one has begun this pass, and may have sent long removed records. */
+  isFromFormerLeader(leaderTerm: number | undefined): boolean {
+    return !this.#isPassConfirmed && this.#leaderTerm !== undefined && this.#leaderTerm !== leaderTerm;
+  }
+
   /** Whether the table has the records before `offset`, or later records of their keys. */
   hasReached(offset: number): boolean {
     return this.#position >= Math.max(offset, this.#completeAt, this.repeatsBefore);

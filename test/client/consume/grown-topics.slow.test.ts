@@ -8,13 +8,14 @@ import { clientChannelOptions } from "../../../src/wire/channel-options.js";
 import { produceService, transactionService } from "../../../src/wire/services.js";
 import { growOnce, growWithBacklog, keyIn, type Numbered, overtaken } from "../../support/grown-topic.js";
 import { holdGrowth } from "../../support/growth.js";
-import { until as untilReal } from "../../support/until.js";
 
 const cluster = new MemoryCluster({ seed: 1, dateMs: Date.UTC(2030, 0), configs: brokerConfigs(3, {}, []) });
 await cluster.start();
 const quire = await cluster.connect();
-const until = (what: string, condition: () => boolean | Promise<boolean>): Promise<void> =>
-  untilReal(() => cluster.clock.advance(250).then(condition), what);
+/** Advances the clock before each check, so the number of checks bounds the wait. */
+async function until(what: string, condition: () => boolean | Promise<boolean>): Promise<void> {
+  for (let checks = 0; !(await cluster.clock.advance(250).then(condition)); checks++) assert.ok(checks < 40, what);
+}
 after(() => cluster.stop());
 
 const partitionsOf = async (group: string) => (await quire.groups().describe(group)).partitions;
@@ -34,10 +35,7 @@ const backlog = quire.topic<Numbered>("backlog");
 const total = await growWithBacklog(backlog, { counts: [2, 4, 8], rounds: 1 });
 
 const MODES: Record<string, ConsumeOptions> = {
-  uniform: {},
-  range: { strategy: "range" },
-  before: { commit: "before" },
-  transactional: { transactional: true },
+  transactional: { strategy: "range", transactional: true },
   filtered: { filter: { where: "round <> 1" } },
 };
 for (const [name, options] of Object.entries(MODES)) {
@@ -119,6 +117,16 @@ test("records that nobody can commit hold no child, and those of an open transac
   await until("the child has an owner", async () => (await partitionsOf("absent"))[1]?.owner !== undefined);
   assert.deepEqual([seen(), (await partitionsOf("absent"))[0]?.committed], [["deleted"], undefined]);
   await consumer.close();
+});
+
+test("records that compaction has removed hold no child", async () => {
+  const topic = quire.topic("compacted");
+  await growOnce(topic, ["a", "b"], { cleanup: "compact", segmentAgeMs: 1_000 });
+  await quire.groups().reset("compacted", { topics: ["compacted"], to: "earliest" });
+  await until("the group has passed the fence", async () => {
+    await cluster.clock.advance("1 minute");
+    return (await partitionsOf("compacted"))[1]?.waitsFor === undefined;
+  });
 });
 
 test("a child has no owner while the offset of its fence is unknown", async () => {

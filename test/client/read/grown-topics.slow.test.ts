@@ -6,7 +6,7 @@ import { serveApi } from "../../console/api/harness.js";
 import { growOnce, growWithBacklog, KEYS, keyIn, type Numbered, overtaken } from "../../support/grown-topic.js";
 import { startMemoryCluster } from "../../support/memory-cluster.js";
 
-const { cluster, quire, until } = await startMemoryCluster();
+const { cluster, quire } = await startMemoryCluster();
 after(() => cluster.stop());
 
 // The backlog of a parent is larger than the window, which a waiting child would fill.
@@ -74,7 +74,7 @@ test("a child's value or tombstone replaces the value before the fence, whatever
   for (const partitions of [2, 4]) await topic.update({ partitions, keepOrder: true });
   await topic.send("new", { key: set, partition: 1 });
   await topic.sendTombstone(deleted, { partition: 3 });
-  await until("the table has both changes", () => changes.length >= 2);
+  await live.sync();
   const opened = await topic.table();
   for (const table of [live, opened]) assert.deepEqual(Object.fromEntries(table), { [set]: "new" });
   assert.deepEqual(changes.sort(), ["new", undefined]);

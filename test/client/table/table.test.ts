@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { Admin } from "../../../src/client/admin/admin.js";
 import { bytes, type QuireError, type Table, type TableChange, text } from "../../../src/client/index.js";
+import { OffsetLookup } from "../../../src/client/read/offset-lookup.js";
 import { PartitionProgress } from "../../../src/client/table/partition-progress.js";
 import { connected, connectTo, until } from "../harness.js";
 
@@ -170,6 +171,72 @@ test("after partitions are added, the latest record of a key counts, and writes 
   await table.delete("moved");
   assert.deepEqual([table.size, table.bytes], [0, 0]);
   for (const partition of [0, 1, 2]) assert.equal(cluster.records("t", partition).at(-1)?.value, undefined);
+});
+
+/** Partition 0 has the keys `a` and `b` before its fence, and partition 1 is its child. */
+async function setUpGrown(context: TestContext) {
+  const scene = await setUp(context, 2);
+  Object.assign(scene.cluster.topics.get("t") ?? assert.fail(), { growths: [{ from: 1, to: 2, fences: [2] }] });
+  scene.cluster.changed();
+  for (const key of ["a", "b"]) await scene.writer.send("old", { key, partition: 0 });
+  const deleteInChild = async (): Promise<void> => {
+    await scene.writer.sendTombstone("a", { partition: 1 });
+    await scene.writer.send("new", { key: "c", partition: 1 });
+  };
+  /** Runs `change` when the table has asked for its end offsets for the first time. */
+  const afterFirstLookup = (change: () => Promise<void>): void => {
+    const { offsets } = OffsetLookup.prototype;
+    async function first(this: OffsetLookup, ...args: Parameters<typeof offsets>) {
+      const ends = await offsets.apply(this, args);
+      await change();
+      return ends;
+    }
+    context.mock.method(OffsetLookup.prototype, "offsets", first, { times: 1 });
+  };
+  return { ...scene, deleteInChild, afterFirstLookup };
+}
+
+for (const cause of ["compaction", "retention"]) {
+  test(`a table loses a key before a fence whose tombstone ${cause} has removed from the child`, async (context) => {
+    const { cluster, topic, time, whileAway, deleteInChild } = await setUpGrown(context);
+    const table = await topic.table();
+    await whileAway(async () => {
+      await deleteInChild();
+      for (const partition of [0, 1]) cluster.removeBatches("t", partition, [0]);
+      if (cause === "compaction") time.aheadMs = 2 * DAY_MS;
+      else {
+        cluster.partition("t", 1).logStart = 1;
+        cluster.elect("t", 1, 3, true);
+      }
+    });
+    await table.sync();
+    assert.deepEqual(Object.fromEntries(table), { b: "old", c: "new" });
+  });
+}
+
+test("a table opens with a key whose record before a fence was compacted for a later one in the child", async (context) => {
+  const { cluster, writer, topic, afterFirstLookup } = await setUpGrown(context);
+  for (const broker of cluster.brokers) broker.isSilent = true;
+  afterFirstLookup(async () => {
+    await writer.send("new", { key: "a", partition: 1 });
+    cluster.removeBatches("t", 0, [0]);
+    for (const broker of cluster.brokers) broker.isSilent = false;
+    cluster.changed();
+  });
+  assert.deepEqual(Object.fromEntries(await topic.table()), { a: "new", b: "old" });
+});
+
+test("a table does not keep a deleted key that a former leader of the parent has sent", async (context) => {
+  const { cluster, topic, starts, deleteInChild, afterFirstLookup } = await setUpGrown(context);
+  await deleteInChild();
+  cluster.removeBatches("t", 1, [0]);
+  afterFirstLookup(async () => {
+    await until(() => starts() === 2);
+    cluster.removeBatches("t", 0, [0]);
+    cluster.elect("t", 0, 3);
+  });
+  const table = await topic.table();
+  await until(() => !table.has("a"));
 });
 
 test("an invalid value removes its key and is reported, like a key that is not text", async (context) => {

@@ -10,6 +10,7 @@ import { flowMutants } from "./flow-mutants.js";
 import { followMutants } from "./follow-mutants.js";
 import { groupMutants } from "./group-mutants.js";
 import { grownIdMutants } from "./grown-id-mutants.js";
+import { grownReaderMutants } from "./grown-reader-mutants.js";
 import { growthMutants } from "./growth-mutants.js";
 import { jobIdMutants } from "./job-id-mutants.js";
 import { jobsMutants } from "./jobs-mutants.js";
@@ -64,5 +65,6 @@ export const ALL_MUTANTS: readonly Mutant[] = [
   ...writeMutants,
   ...growthMutants,
   ...movedKeyMutants,
+  ...grownReaderMutants,
   ...consensusMutants,
 ];

@@ -11,6 +11,14 @@ const TRANSACTION_TESTS = "test/protocols/rocketmq/listener/remoting/transaction
 
 /** Mistakes in the Remoting listener, and in the services that it uses. Only even seeds find them. */
 export const remotingMutants: readonly Mutant[] = [
+  leftTo(
+    "test/protocols/rocketmq/listener/remoting/consume/grown-topics.slow.test.ts",
+    mutant("a push consumer gets a child before its first offset", [
+      `${CONSUME}await-ancestors.js`,
+      'kind !== "push" && ',
+      "",
+    ]),
+  ),
   mutant("a Remoting lock is granted although another member has it", [DRAFT, "owner !== memberId", "false"]),
   mutant("a new coordinator ends all Remoting locks at once", [
     COORDINATED,
