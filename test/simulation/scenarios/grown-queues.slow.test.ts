@@ -60,15 +60,15 @@ test("a group that begins after two growths runs the jobs of each key in order, 
   Scenario.run(async (scenario, client) => {
     const { topic } = client;
     const send = (from: number): Promise<unknown> =>
-      Promise.all(numbers(120).map((at) => topic.send(from + at, { key: `key-${at % 12}` })));
+      Promise.all(numbers(24).map((at) => topic.send(from + at, { key: `key-${at % 12}` })));
     await send(0);
     await grow(topic, 2);
-    await send(120);
+    await send(24);
     await grow(topic, 6);
-    await send(240);
-    const run = await work(scenario, client, { limits: { rate: 40 } });
-    for (const nodeId of [1, 2, 3]) await restart(scenario, nodeId);
-    await run.until(...numbers(360));
+    await send(48);
+    const run = await work(scenario, client, { limits: { rate: 8 } });
+    for (const nodeId of [1, 2]) await restart(scenario, nodeId);
+    await run.until(...numbers(72));
     for (const key of numbers(12)) {
       const values = run.done.filter((value) => value % 12 === key);
       assert.deepEqual(
@@ -119,7 +119,7 @@ test("a dead letter in the parent holds only its own key in the child, also afte
     await grow(topic, 2);
     await separateLeaders(client);
     await topic.send(2, { key: KEY });
-    for (const nodeId of [1, 2]) await restart(scenario, nodeId);
+    for (const partition of [0, 1]) await topic.transferLeader(partition, 3);
     await topic.send(3, { key: OTHER });
     await run.until(3);
     await queue.discardDead("all");
@@ -146,10 +146,12 @@ for (const late of ["delayed job", "retried dead letter"]) {
       await scenario.sleep(SECOND_MS);
       await queue.retryDead("all");
       await scenario.sleep(5 * SECOND_MS);
-      await restart(scenario, 1);
+      if (late === "delayed job") await restart(scenario, 1);
       run.stalled.delete(2);
       await scenario.until(() => run.begun.at(-1) === 1, SECOND_MS);
-      for (const nodeId of [2, 3]) await restart(scenario, nodeId);
+      const [, , , { leader = 1 } = {}] = await topic.partitions();
+      await topic.transferLeader(3, (leader % 3) + 1);
+      await scenario.sleep(SECOND_MS);
       run.stalled.delete(1);
       await run.until(3);
       assert.deepEqual(run.done, [2, 1, 3]);

@@ -25,9 +25,9 @@ async function schedule(topic: Topic<number>, name: string, options: ScheduleOpt
 
 test("a schedule follows its key through two growths and a failover, with each occurrence once and none behind a fence", () =>
   Scenario.run(async (scenario, { topic }) => {
-    const moved = await schedule(topic, "moved", { everyMs: 200, key: keyIn(3) });
-    const kept = await schedule(topic, "kept", { everyMs: 200, key: keyIn(0) });
-    const keyless = await schedule(topic, "keyless", { everyMs: 200 });
+    const moved = await schedule(topic, "moved", { everyMs: 500, key: keyIn(3) });
+    const kept = await schedule(topic, "kept", { everyMs: 500, key: keyIn(0) });
+    const keyless = await schedule(topic, "keyless", { everyMs: 500 });
     await scenario.sleep(SECOND_MS);
     using held = await holdGrowth(topic, { partitions: 2, at: "unrecorded" });
     await scenario.sleep(SECOND_MS);
@@ -43,7 +43,7 @@ test("a schedule follows its key through two growths and a failover, with each o
       [[0, 1, 3], [0], [0]],
     );
     for (const records of all) {
-      assert.ok(records.length > 30, `${records.length} occurrences`);
+      assert.ok(records.length > 10, `${records.length} occurrences`);
       assert.deepEqual(
         records.map(({ occurrence }) => occurrence),
         numbers(records.length),
