@@ -23,4 +23,5 @@ export const KILL_LOOPS = [
   "kill loop of queues",
   "kill loop of transfers",
   "kill loop of word count",
+  "kill loop of growth",
 ] as const;

@@ -7,6 +7,7 @@ import { join } from "node:path";
 import { withSecuredCluster } from "../../support/with-secured-cluster.js";
 import { KILL_LOOPS, type RunOptions } from "../run-options.js";
 import { killConsumers } from "./consumers.js";
+import { killDuringGrowth } from "./growth.js";
 import type { KillLoop, PrintFigure } from "./kill-loop.js";
 import { killWorkers } from "./queues.js";
 import { killTransferClients } from "./transfers.js";
@@ -17,6 +18,7 @@ const LOOPS: Readonly<Record<(typeof KILL_LOOPS)[number], KillLoop>> = {
   "kill loop of queues": killWorkers,
   "kill loop of transfers": killTransferClients,
   "kill loop of word count": killWordCounter,
+  "kill loop of growth": killDuringGrowth,
 };
 /** Retention must delete segments while the loop of queues runs. */
 const FLAGS = ["--retention-check-ms", "1000"];
