@@ -10,7 +10,7 @@ import { javaClients, javaTools } from "./loads/kafka-clients.js";
 import { manyClients } from "./loads/many-clients.js";
 import { manyQueues } from "./loads/many-queues.js";
 import { mqttFanOut, mqttFleet, mqttIdle, mqttPairs, mqttPublish } from "./loads/mqtt.js";
-import { compaction, grow, rollingRestart, scrape } from "./loads/operations.js";
+import { compaction, grow, growth, rollingRestart, scrape } from "./loads/operations.js";
 import { overload } from "./loads/overload.js";
 import {
   catchUp,
@@ -220,6 +220,7 @@ export const SCENARIOS: ReadonlyMap<string, Scenario> = new Map(
       load: rollingRestart,
     },
     grow: { title: "Three brokers with 1,000 partitions become six under load", load: grow },
+    growth: { title: "A topic grows from 2 to 4 to 12 partitions with keepOrder under load", load: growth },
     compaction: { title: "An idle broker compacts 1 GB with a million keys", load: compaction },
     scrape: { title: "Prometheus reads the metrics of 1,000 partitions and 100 groups", load: scrape },
     startup: { title: "A new cluster starts, and a new process imports the client and connects", load: startup },

@@ -114,6 +114,52 @@ export const grow: Load = async (setup) => async () => {
   return { "time of the moves, s": movesMs / 1_000, ...waits };
 };
 
+/**
+ * Each turn has a topic of its own. The longest wait of a record shows the pause of its producer, to within one tick.
+ * The same figure before the growths shows how much of it they cause.
+ */
+export const growth: Load = async (setup) => {
+  const { recordsPerTick, calmMs } = setup.isSmoke
+    ? { recordsPerTick: 5, calmMs: 100 }
+    : { recordsPerTick: 100, calmMs: 2_000 };
+  const cluster = await startCluster(setup);
+  const value = Buffer.alloc(1_000);
+  let turns = 0;
+  const turn = async (): Promise<Figures> => {
+    const topic = await cluster.createTopic(`growth-${turns++}`, { partitions: 2 });
+    await topic.send(value);
+    let keys = 0;
+    const longestWaitMs = async (operation: () => Promise<unknown>): Promise<number> => {
+      const waits: Promise<number>[] = [];
+      const timer = setInterval(() => {
+        const sentMs = performance.now();
+        const sends = Array.from({ length: recordsPerTick }, () => topic.send(value, { key: `key-${keys++ % 1_000}` }));
+        waits.push(Promise.all(sends).then(() => performance.now() - sentMs));
+      }, TICK_MS);
+      await operation().finally(() => clearInterval(timer));
+      return quantile(await Promise.all(waits), 1);
+    };
+    const calm = await longestWaitMs(() => sleep(calmMs));
+    let updateMs = 0;
+    const growing = await longestWaitMs(async () => {
+      for (const partitions of [4, 12]) {
+        const startMs = performance.now();
+        await topic.update({ partitions, keepOrder: true });
+        updateMs = Math.max(updateMs, performance.now() - startMs);
+        await sleep(calmMs / 2);
+      }
+    });
+    await topic.delete();
+    return {
+      "longest pause of the producer, ms": growing,
+      "longest wait without a growth, ms": calm,
+      "longest growth, ms": updateMs,
+    };
+  };
+  if (!setup.isSmoke) await turn();
+  return turn;
+};
+
 const metricsAt = async (address: string | undefined): Promise<string> =>
   await (await fetch(`http://${address}/metrics`)).text();
 
