@@ -18,6 +18,7 @@ import { movedKeyMutants } from "./moved-key-mutants.js";
 import type { Mutant } from "./mutant.js";
 import { operationMutants } from "./operation-mutants.js";
 import { orderMutants } from "./order-mutants.js";
+import { placementMutants } from "./placement-mutants.js";
 import { queueMutants } from "./queue-mutants.js";
 import { rackMutants } from "./rack-mutants.js";
 import { replicaMutants } from "./replica-mutants.js";
@@ -66,5 +67,6 @@ export const ALL_MUTANTS: readonly Mutant[] = [
   ...growthMutants,
   ...movedKeyMutants,
   ...grownReaderMutants,
+  ...placementMutants,
   ...consensusMutants,
 ];
