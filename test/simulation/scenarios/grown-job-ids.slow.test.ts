@@ -57,6 +57,16 @@ function stall(replica: Replica): () => void {
   };
 }
 
+/** Leaves a transaction open, by killing its client before the record is acknowledged. */
+async function leaveOpen(scenario: Scenario, partition: number, jobId: string): Promise<void> {
+  const client = await scenario.connect();
+  const { log } = (await leaderOf(scenario, partition)).replica;
+  const before = log.endOffset;
+  void client.quire.transaction((tx) => tx.send(client.topic, -1, { jobId, replace: true }));
+  for (let left = 10_000; log.endOffset === before; await scenario.sleep(0.05)) assert.ok(left-- > 0);
+  client.process.die();
+}
+
 async function hasSettled(scenario: Scenario, promise: Promise<unknown>, ms = SECOND_MS): Promise<boolean> {
   return await Promise.race([promise.then(() => true), scenario.sleep(ms).then(() => false)]);
 }
@@ -109,6 +119,19 @@ test("a unique id is held by a job of an ancestor, for each group by its own job
     assert.equal((await send(7, A)).duplicateOf, undefined);
   }));
 
+test("a record that the ancestor's filter has not reached holds its unique id only if it matches", () =>
+  Scenario.run(async (scenario, { topic, queue }) => {
+    const send = (jobId: string, kind: string) => topic.send(0, { jobId, unique: true, headers: { kind } });
+    await queue.create({ filter: { where: "kind = 'mail'" } });
+    await leaveOpen(scenario, 0, D);
+    await Promise.all([send(A, "mail"), send(B, "sms")]);
+    await grow(topic, 2);
+    assert.deepEqual(
+      [(await send(A, "mail")).original, (await send(B, "mail")).original],
+      [{ partition: 0, offset: 1 }, undefined],
+    );
+  }));
+
 test("a unique job waits while a group has begun only in the ancestor", () =>
   Scenario.run(async (scenario, { topic, queue }) => {
     await queue.create();
@@ -159,13 +182,16 @@ test("batches keep their order while some of them wait for an ancestor", () =>
   Scenario.run(async (scenario, { topic }) => {
     await topic.send(0, { jobId: A });
     await grow(topic, 2);
+    const { replica } = await leaderOf(scenario, 0);
+    const readIndex = replica.readIndex.bind(replica);
+    replica.readIndex = () => scenario.sleep(50).then(readIndex);
     for (const idempotence of [true, false]) {
       const other = await scenario.connect({ idempotence });
       await other.topic.send(0, { key: A });
       const sends = [];
       for (const value of numbers(30)) {
-        sends.push(other.topic.send(value, { key: A, ...(value % 3 === 0 && { jobId: A }) }));
-        await scenario.sleep(0.2);
+        sends.push(other.topic.send(value, { key: A, ...(value % 10 === 0 && { jobId: A }) }));
+        await scenario.sleep(10);
       }
       const offsets = (await Promise.all(sends)).map(({ offset }) => offset);
       assert.deepEqual(
@@ -238,19 +264,11 @@ test("a job that is being replaced holds no unique id for a group that skips its
 
 test("an open transaction before the fence keeps its lock, and an aborted replacement cancels nothing", () =>
   Scenario.run(async (scenario, { topic, queue }) => {
-    const leaveOpen = async (partition: number, jobId: string): Promise<void> => {
-      const client = await scenario.connect();
-      const { log } = (await leaderOf(scenario, partition)).replica;
-      const before = log.endOffset;
-      void client.quire.transaction((tx) => tx.send(client.topic, -1, { jobId, replace: true }));
-      for (let left = 10_000; log.endOffset === before; await scenario.sleep(0.05)) assert.ok(left-- > 0);
-      client.process.die();
-    };
     await queue.create();
     await topic.send(0, { jobId: B });
-    await leaveOpen(0, A);
+    await leaveOpen(scenario, 0, A);
     await grow(topic, 2);
-    await leaveOpen(-1, B);
+    await leaveOpen(scenario, -1, B);
     const sent = topic.send(1, { jobId: A, unique: true });
     assert.equal(await hasSettled(scenario, sent), false);
     assert.equal((await sent).duplicateOf, undefined);
