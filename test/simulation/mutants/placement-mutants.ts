@@ -23,7 +23,7 @@ export const placementMutants: readonly Mutant[] = [
       "growthInProgress(topic)?.from ?? ",
       "",
     ),
-  ].map((each) => leftTo("test/client/produce/growth.test.ts", each)),
+  ].map((each) => leftTo("test/client/produce/growth.slow.test.ts", each)),
   ...[
     mutant(
       "a write overtakes the queued records of its key",

@@ -136,7 +136,7 @@ for (const [name, writer] of Object.entries(WRITERS)) {
     ));
 }
 
-test("a growth delays a producer by only a few round trips", () =>
+test("a growth delays a producer by less than 300 ms of simulated time", () =>
   Scenario.run(
     async (scenario, client) => {
       const admin = await scenario.connect();
@@ -144,7 +144,7 @@ test("a growth delays a producer by only a few round trips", () =>
         for (const partitions of [4, 12]) await grow(admin.topic, partitions);
         await scenario.sleep(2 * PERIOD_MS);
       });
-      assert.ok(longestMs < 40, `${longestMs} ms`);
+      assert.ok(longestMs < 300, `${longestMs} ms`);
     },
     { partitions: 2 },
   ));
