@@ -1,8 +1,9 @@
 import { leftTo, type Mutant, mutantsOf } from "./mutant.js";
 
 const mutant = mutantsOf("broker");
+const SCENARIOS = "test/simulation/scenarios/racks.slow.test.ts";
 const inScenario = (name: string, file: string, find: string, replace = ""): Mutant =>
-  leftTo("test/simulation/scenarios/racks.slow.test.ts", mutant(`racks: ${name}`, [`${file}.js`, find, replace]));
+  leftTo(SCENARIOS, mutant(`racks: ${name}`, [`${file}.js`, find, replace]));
 
 const CURSOR = "core/broker/read/cursor";
 const FOLLOWER_READS = "core/broker/read/follower-reads";
@@ -10,14 +11,21 @@ const SERVED = "core/broker/partition/served-partitions";
 const SUBSCRIPTION = "client/read/partition-subscription";
 
 export const rackMutants: readonly Mutant[] = [
-  mutant(
-    "racks: a follower serves records that are not committed",
-    [
-      `${CURSOR}.js`,
-      "return this.#at.uncommitted === true ?",
-      "return !replica.serving ? replica.log.endOffset : this.#at.uncommitted === true ?",
-    ],
-    [`${CURSOR}.js`, "? replica.commitIndex :", "? (replica.serving ? replica.commitIndex : replica.log.lastIndex) :"],
+  leftTo(
+    SCENARIOS,
+    mutant(
+      "racks: a follower serves records that are not committed",
+      [
+        `${CURSOR}.js`,
+        "return this.#at.uncommitted === true ?",
+        "return !replica.serving ? replica.log.endOffset : this.#at.uncommitted === true ?",
+      ],
+      [
+        `${CURSOR}.js`,
+        "? replica.commitIndex :",
+        "? (replica.serving ? replica.commitIndex : replica.log.lastIndex) :",
+      ],
+    ),
   ),
   mutant("racks: a reader skips an offset when it leaves its follower", [
     `${SUBSCRIPTION}.js`,
@@ -29,7 +37,7 @@ export const rackMutants: readonly Mutant[] = [
   inScenario("a follower without a controller serves", SERVED, "view.controller === undefined ||"),
   inScenario("a follower accepts an offset beyond its log", FOLLOWER_READS, "|| offset > replica.log.endOffset"),
   inScenario("a follower reports its own failure", CURSOR, "this.#at.rack !== undefined &&", "false &&"),
-  inScenario("waiting reads outlast the leader", "core/replica/replica", "this.#wasRead = true;"),
+  inScenario("a follower that falls behind keeps its waiting reads", "core/replica/replica", "this.#wasRead = true;"),
   inScenario("commits wait for the next heartbeat", "core/consensus/replication", "!member.hasReaders &&"),
   inScenario("a reader stays with an old term", SUBSCRIPTION, "|| (leader?.term ?? 0) < this.#term"),
   inScenario("a table loads from a follower", "client/table/table-feed", "?.isPassConfirmed !== true", " === null"),
