@@ -185,12 +185,14 @@ test("batches keep their order while some of them wait for an ancestor", () =>
     const { replica } = await leaderOf(scenario, 0);
     const readIndex = replica.readIndex.bind(replica);
     replica.readIndex = () => scenario.sleep(50).then(readIndex);
+    // Only full batches are in flight together.
+    const headers = { filling: "x".repeat(1_024) };
     for (const idempotence of [true, false]) {
-      const other = await scenario.connect({ idempotence });
+      const other = await scenario.connect({ idempotence, batchBytes: 1_024 });
       await other.topic.send(0, { key: A });
       const sends = [];
       for (const value of numbers(30)) {
-        sends.push(other.topic.send(value, { key: A, ...(value % 10 === 0 && { jobId: A }) }));
+        sends.push(other.topic.send(value, { key: A, headers, ...(value % 10 === 0 && { jobId: A }) }));
         await scenario.sleep(10);
       }
       const offsets = (await Promise.all(sends)).map(({ offset }) => offset);
@@ -272,7 +274,7 @@ test("an open transaction before the fence keeps its lock, and an aborted replac
     const sent = topic.send(1, { jobId: A, unique: true });
     assert.equal(await hasSettled(scenario, sent), false);
     assert.equal((await sent).duplicateOf, undefined);
-    await scenario.sleep(MINUTE_MS);
+    await scenario.sleep(2 * SECOND_MS);
     assert.deepEqual(await runAll(scenario, topic), [0, 1]);
   }));
 
