@@ -15,7 +15,10 @@ export const growthMutants: readonly Mutant[] = [
   mutant("a fence refuses the retry of a written batch", [ADMIT, "&& isUnwritten(admission)", ""]),
   mutant("a fence counts only when it is recorded", [REFUSAL, "counts ? state.partitions : 0", "0"]),
   mutant("a batch is appended behind a proposed fence", [REFUSAL, "throw fenceProposed(at)", "return undefined"]),
-  mutant("the job gives up a parent after a failure", [JOB, "progress.asked.delete(parent)", "void 0"]),
+  leftTo(
+    "test/server/routing/growth/growth.slow.test.ts",
+    mutant("the job gives up a parent after a failure", [JOB, "progress.asked.delete(parent)", "void 0"]),
+  ),
   ...[
     mutant("a fence overtakes the merger", [WRITER, "merger.flush();", ""]),
     mutant("a proposed fence refuses for good", [REFUSAL, "throw fenceProposed(at)", "return partitionsAdded(at, 0)"]),
