@@ -70,6 +70,8 @@ for (const [overlap, expected] of [
       await untilSecond(12);
       const [{ heldBy } = {}] = await quire.schedules();
       assert.deepEqual([heldBy?.partition, heldBy?.offset, heldBy?.group], [0, 0, GROUP]);
+      await untilSecond(15);
+      assert.equal((await quire.schedules())[0]?.heldBy ?? undefined, undefined);
       await untilSecond(17);
       assert.deepEqual(
         (await appended()).map(({ partition, occurrence }) => [partition, occurrence]),

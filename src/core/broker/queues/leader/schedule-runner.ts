@@ -81,6 +81,11 @@ export class ScheduleRunner {
     return overlap === undefined ? !occurrences.get(id) : scheduledJobs.get(id)?.offset === undefined;
   }
 
+  /** A job in a former partition is watched while it holds the schedule back, so that `held` ends with it. */
+  get #mustAsk(): boolean {
+    return this.#inherits && (this.#inherited === undefined || (this.#wouldOverlap && this.#heldSinceMs !== undefined));
+  }
+
   get #unfinishedJob(): UnfinishedJob | undefined {
     if (this.#schedule.overlap === undefined) return undefined;
     return this.#inherits ? this.#inherited?.unfinished : unfinishedJobOf(this.#partition, this.#schedule.id);
@@ -127,7 +132,7 @@ export class ScheduleRunner {
   #check(hasAsked = false): void {
     const { state, services, isLed } = this.#partition;
     if (!isLed) return;
-    if (this.#inherits && this.#inherited === undefined) return this.#inherit();
+    if (!hasAsked && this.#mustAsk) return this.#inherit();
     const nowMs = services.nowMs();
     const lastMs = state.occurrences.get(this.#schedule.id) ?? 0;
     const afterMs = Math.max(lastMs, this.#inherited?.throughMs ?? 0, this.#schedule.sinceMs);
