@@ -127,6 +127,59 @@ test("a dead letter in the parent holds only its own key in the child, also afte
     assert.deepEqual(run.done, [3, 2]);
   }));
 
+test("a job that becomes a dead letter in the parent gives its key to the child", () =>
+  Scenario.run(async (scenario, client) => {
+    const { topic } = client;
+    const run = await work(scenario, client, { retries: { attempts: 1 } });
+    run.stalled.add(1);
+    run.failing.add(1);
+    await topic.send(1, { key: KEY });
+    await grow(topic, 2);
+    await topic.send(2, { key: KEY });
+    await topic.send(3, { key: OTHER });
+    await run.until(3);
+    run.stalled.clear();
+    await run.until(2);
+  }));
+
+test("a flow's parent before the fence holds its key only once its children have passed", () =>
+  Scenario.run(async (scenario, client) => {
+    const { quire, topic } = client;
+    const run = await work(scenario, client, { limits: { concurrency: 3 } });
+    const job = { topic, group: GROUP };
+    run.stalled.add(2).add(3);
+    await quire.sendFlow({ ...job, value: 1, key: KEY, children: [{ ...job, value: 2, key: OTHER }] });
+    await grow(topic, 2);
+    await topic.sendAll([3, 4], { key: () => KEY });
+    await scenario.until(() => run.begun.includes(3));
+    run.stalled.delete(2);
+    await scenario.sleep(SECOND_MS);
+    run.stalled.delete(3);
+    await run.until(4);
+    assert.deepEqual(run.done, [2, 3, 1, 4]);
+  }));
+
+test("a replacement in the child follows the running job that it replaces, and the parent's next job", () =>
+  Scenario.run(async (scenario, client) => {
+    const { topic, queue } = client;
+    const run = await work(scenario, client);
+    const version = (jobId: string) => ({ key: KEY, jobId, replace: true });
+    run.stalled.add(1);
+    await topic.send(1, version("running"));
+    await topic.send(2, version("waiting"));
+    await topic.send(3, { key: KEY });
+    await scenario.until(() => run.begun.includes(1));
+    await queue.pause();
+    await grow(topic, 2);
+    await topic.send(4, version("running"));
+    await topic.send(5, version("waiting"));
+    await queue.resume();
+    await scenario.sleep(SECOND_MS);
+    run.stalled.clear();
+    await run.until(5);
+    assert.deepEqual(run.done, [1, 3, 4, 5]);
+  }));
+
 for (const late of ["delayed job", "retried dead letter"]) {
   test(`a ${late} in an ancestor waits for the running job of its key two growths later, and the next one for it`, () =>
     Scenario.run(async (scenario, client) => {

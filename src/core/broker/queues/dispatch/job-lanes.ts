@@ -29,8 +29,6 @@ export class JobLanes {
   readonly slots: JobSlots;
   /** The keys that a job in a lane or a begun job holds, each with the jobs that wait for it. */
   readonly keys: KeyOrder;
-  /** The lowest offset of a job with a key that was added or has become due. `FencedOrder` resets it. */
-  firstChanged = 0;
   readonly #delayed: DueHeap;
   readonly #retries: DueHeap;
   readonly #lanes: (Lane | undefined)[] = [];
@@ -118,7 +116,6 @@ export class JobLanes {
     const obeyed = this.#recent === undefined ? priority : priorityIn(priority);
     const slot = this.slots.create(offset, obeyed, key, tenant, isExtra);
     if (key !== 0) this.keys.setFingerprint(slot, fingerprint);
-    if (key !== 0 && offset < this.firstChanged) this.firstChanged = offset;
     if (dueMs === 0) this.#admit(slot);
     // A rescheduled job joins the line of its key like a delayed one, also when a new leader restores that line.
     else (tenant === TRIED && key === 0 ? this.#retries : this.#delayed).push(dueMs, slot);
@@ -194,9 +191,8 @@ export class JobLanes {
   }
 
   #admit(slot: number, wasDelayed = false): void {
-    if (this.slots.keys[slot] === 0) return this.enter(slot, wasDelayed);
-    if (wasDelayed) this.firstChanged = Math.min(this.firstChanged, this.slots.offsets[slot] as number);
-    this.keys.admit(slot);
+    if (this.slots.keys[slot] === 0) this.enter(slot, wasDelayed);
+    else this.keys.admit(slot);
   }
 
   /** Adds a job that is due and has its key to its lane. */

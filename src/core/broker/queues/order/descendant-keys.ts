@@ -38,10 +38,8 @@ export class DescendantKeys {
   #taken = KeySet.NONE;
   #busy = KeySet.NONE;
   #waiter: Waiter | undefined;
-  /** The remaining jobs at the last search, and in the last answer. */
+  /** The remaining jobs in the last answer. */
   #remaining: number | undefined;
-  #answeredRemaining: number | undefined;
-  #isOutdated = true;
   /** Runs while a job waits and the descendant does not ask. */
   #silence: Timer | undefined;
   /** Whether the descendant has stopped asking for good. Jobs before the fence then exist only after a loss of data. */
@@ -66,11 +64,6 @@ export class DescendantKeys {
     return true;
   }
 
-  /** Must be called when a job with a key is found, becomes due, or is postponed. */
-  changed(offset: number): void {
-    this.#isOutdated ||= offset < this.descendant.fence;
-  }
-
   /** Notes what the descendant has given up. The answer waits for `look`. */
   ask({ obeyed, waitMs }: HeldKeysRequest): Promise<HeldKeysAnswer> {
     const { clock } = this.#dispatcher.partition.services;
@@ -87,7 +80,7 @@ export class DescendantKeys {
   }
 
   /**
-   * Answers if there is news. Returns the number of visited keys.
+   * Answers if there is news. Returns the number of visited keys and jobs.
    *
    * @param foundTo the due jobs before this offset are in `keys`
    */
@@ -102,16 +95,13 @@ export class DescendantKeys {
       this.#changed();
       return 0;
     }
-    const remaining = state.countUnfinished(0, fence) + state.dead.offsets.count(0, fence);
     const isKnown = state.nextUnfinished(foundTo) >= fence;
-    const isSearched = isKnown && (this.#isOutdated || remaining !== this.#remaining);
-    this.#remaining = remaining;
-    this.#isOutdated = !isKnown;
+    const visits = isKnown ? this.#holdNeeded(keys) : 0;
     if (!isKnown) this.#hold(KeySet.ALL);
-    else if (isSearched) this.#hold(this.#neededIn(keys));
     const isProgressDue = partition.services.clock.monotonicMs() - waiter.sinceMs >= PROGRESS_MS;
-    if (waiter.obeyed !== this.#version || (remaining !== this.#answeredRemaining && isProgressDue)) this.#answer();
-    return isSearched ? keys.size : 0;
+    if (waiter.obeyed !== this.#version || (isProgressDue && state.countUnfinished(0, fence) !== this.#remaining))
+      this.#answer();
+    return visits;
   }
 
   /** Answers the waiting request now. */
@@ -142,13 +132,11 @@ export class DescendantKeys {
 
   #answer(): void {
     if (this.#waiter === undefined) return;
-    const { state } = this.#dispatcher;
-    const { fence } = this.descendant;
-    this.#answeredRemaining = this.#remaining;
+    this.#remaining = this.#dispatcher.state.countUnfinished(0, this.descendant.fence);
     this.#resolve({
       version: this.#version,
       ...(this.#waiter.obeyed !== this.#version && { held: this.#told.text }),
-      remaining: state.countUnfinished(0, fence),
+      remaining: this.#remaining,
     });
   }
 
@@ -160,13 +148,19 @@ export class DescendantKeys {
     return (hash & 0x7fffffff) % this.descendant.divisor === this.descendant.partition;
   }
 
-  #neededIn(keys: KeyOrder): KeySet {
-    const hashes = keys.hashesWith(
-      (hash) => this.#isMoved(hash),
-      (offset) => offset < this.descendant.fence && needsKey(this.#dispatcher, offset),
-      { countMax: HELD_KEYS_MAX, areHolders: false },
-    );
-    return hashes === undefined ? KeySet.ALL : KeySet.of(hashes);
+  /** Returns the number of visited keys and jobs. */
+  #holdNeeded(keys: KeyOrder): number {
+    let visits = keys.size;
+    const isNeeded = (offset: number): boolean => {
+      visits += 1;
+      return offset < this.descendant.fence && needsKey(this.#dispatcher, offset);
+    };
+    const hashes = keys.hashesWith((hash) => this.#isMoved(hash), isNeeded, {
+      countMax: HELD_KEYS_MAX,
+      areHolders: false,
+    });
+    this.#hold(hashes === undefined ? KeySet.ALL : KeySet.of(hashes));
+    return visits;
   }
 
   #hold(keys: KeySet): void {

@@ -81,11 +81,7 @@ export class FencedOrder {
     this.#use(lanes);
     let visits = this.#mayUnpark ? this.#unpark(lanes) : 0;
     for (const ancestor of this.#ancestors) visits += ancestor.look(lanes.keys);
-    for (const descendant of this.#descendants) {
-      descendant.changed(lanes.firstChanged);
-      visits += descendant.look(lanes.keys, foundTo);
-    }
-    lanes.firstChanged = Number.POSITIVE_INFINITY;
+    for (const descendant of this.#descendants) visits += descendant.look(lanes.keys, foundTo);
     this.#nextLookMs = nowMs + PAUSE_MS_MIN + visits / VISITS_PER_PAUSE_MS;
   }
 
