@@ -1,4 +1,3 @@
-import { QuireError } from "../../../base/errors.js";
 import type { Growth } from "../../../base/topics/growth.js";
 import type { Fragment } from "./fragments.js";
 import { HASH_WORDS, type KeySecret } from "./key-hash.js";
@@ -24,7 +23,8 @@ export interface MovedKeysOptions extends KeyReading {
   readonly growths: readonly Growth[];
   /** In the order of their fences. */
   readonly descendants: readonly Descendant[];
-  readonly read: (descendant: number, query: SuccessorQuery) => Promise<SuccessorPage>;
+  /** Returns undefined if the descendant cannot answer. A later pass then reads its keys. */
+  readonly read: (descendant: number, query: SuccessorQuery) => Promise<SuccessorPage | undefined>;
 }
 
 /** The part of a pass that finds the records before a fence whose keys have later records in a descendant. */
@@ -57,10 +57,7 @@ export class MovedKeys {
       if (descendant.fence > cleanTo) return;
       let { from } = descendant;
       while (from < descendant.to && room > 0) {
-        const page = await read(descendant.partition, { from, keysMax: Math.min(room, PAGE_KEYS_MAX), secret }).catch(
-          // A descendant that is down must not stop the pass. A later one reads its keys.
-          (thrown: unknown) => (thrown instanceof QuireError ? undefined : Promise.reject(thrown)),
-        );
+        const page = await read(descendant.partition, { from, keysMax: Math.min(room, PAGE_KEYS_MAX), secret });
         if (page === undefined || page.next <= from) break;
         const hashes = Int32Array.from(page.hashes);
         for (let at = 0; at < hashes.length; at += HASH_WORDS)

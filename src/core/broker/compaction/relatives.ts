@@ -48,6 +48,8 @@ interface Grown {
 export class Relatives {
   readonly #options: RelativesOptions;
   readonly #answers = new WeakMap<Replica, Map<number, Progress>>();
+  /** The descendants whose keys could not be read, with the query that has failed. */
+  readonly #unreadable = new WeakMap<Replica, Map<number, SuccessorRequest>>();
   readonly #asking = new WeakSet<Replica>();
 
   constructor(options: RelativesOptions) {
@@ -78,6 +80,8 @@ export class Relatives {
         // The unread keys of a descendant that is down would make one useless pass due after another.
         else if (partition > asker) answers.delete(partition);
       }
+      const failed = [...(this.#unreadable.get(replica)?.values() ?? [])];
+      await Promise.all(failed.map((request) => this.#successorsFor(replica, { ...request, keysMax: 1 })));
     } catch (thrown) {
       if (!(thrown instanceof QuireError)) throw thrown;
     } finally {
@@ -103,7 +107,8 @@ export class Relatives {
       .flatMap(({ partition, fence }) => {
         const passed = passingsOf(replica, partition, fence).at(-1)?.to ?? 0;
         if (fence === null || passed === ALL_PASSED) return [];
-        const to = this.#answers.get(replica)?.get(partition)?.cleanTo ?? passed;
+        const isUnreadable = this.#unreadable.get(replica)?.has(partition) === true;
+        const to = (isUnreadable ? undefined : this.#answers.get(replica)?.get(partition)?.cleanTo) ?? passed;
         // A descendant that has lost its end may have other records at the passed offsets.
         return { partition, fence, from: passed > to ? 0 : passed, to };
       })
@@ -119,7 +124,7 @@ export class Relatives {
       ...this.#options,
       ...grown,
       descendants,
-      read: (partition, query) => this.#options.calls.successors({ topic, topicId, partition, ...query }),
+      read: (partition, query) => this.#successorsFor(replica, { topic, topicId, partition, ...query }),
     });
   }
 
@@ -141,6 +146,22 @@ export class Relatives {
     const origin = this.#grown(replica)?.growths.find(({ from, to }) => from <= partition && partition < to);
     if (origin === undefined) return { hashes: [], next: request.from };
     return await readSuccessors(this.#options, { replica, partition, origin }, request);
+  }
+
+  /**
+   * Returns undefined if the descendant cannot answer, for example while its object store is down. Its keys then make no
+   * pass due, until `refresh` has repeated the request with success.
+   */
+  async #successorsFor(replica: Replica, request: SuccessorRequest): Promise<SuccessorPage | undefined> {
+    try {
+      const page = await this.#options.calls.successors(request);
+      this.#unreadable.get(replica)?.delete(request.partition);
+      return page;
+    } catch (thrown) {
+      if (!(thrown instanceof QuireError)) throw thrown;
+      this.#unreadable.set(replica, (this.#unreadable.get(replica) ?? new Map()).set(request.partition, request));
+      return undefined;
+    }
   }
 
   /** @throws QuireError as `ServedPartitions.serving`; TOPIC_NOT_FOUND if the name belongs to another topic here */

@@ -1,7 +1,9 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
+import { QuireError } from "../../../../src/base/errors.js";
 import type { TopicSettings } from "../../../../src/client/index.js";
 import { MovedKeys } from "../../../../src/core/broker/compaction/moved-keys.js";
+import { Relatives } from "../../../../src/core/broker/compaction/relatives.js";
 import { startTestCluster, type TestClusterOptions } from "../../../../src/testing/index.js";
 import { callUnary } from "../../../../src/wire/call.js";
 import { produceService, transactionService } from "../../../../src/wire/services.js";
@@ -147,6 +149,22 @@ test("a parent makes no passes for the unread keys of a child that is down", asy
   const count = reads.mock.callCount();
   await cluster.clock.advance(20_000);
   assert.equal(reads.mock.callCount(), count);
+});
+
+test("a parent makes no passes while a child cannot read its keys, and continues when it can", async (context) => {
+  const { topic, compact } = await setUp(context);
+  const reads = context.mock.method(MovedKeys.prototype, "read");
+  const outage = context.mock.method(Relatives.prototype, "successors", async () => {
+    throw new QuireError("STORE_UNAVAILABLE", "the store is down");
+  });
+  await topic.send("a", { key: FIRST });
+  await grow(topic, 2);
+  await topic.send("b", { key: FIRST });
+  await compact(60_000);
+  const count = reads.mock.callCount();
+  assert.deepEqual([await compact(60_000), reads.mock.callCount()], [["a", "b"], count]);
+  outage.mock.restore();
+  assert.deepEqual(await compact(20_000), ["", "b"]);
 });
 
 test("more successors than fit into the memory take several passes, and the last moved key ends the reading", async (context) => {
