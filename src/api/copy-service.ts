@@ -39,6 +39,7 @@ export async function readCopy(
     maxWaitMs: integer(request.maxWaitMs, "max_wait_ms", 0, copyLimits.waitMs),
     withQueuePositions: request.withQueuePositions,
     withHidden: request.withHidden,
+    replacedRangesMax: integer(request.replacedRangesMax, "replaced_ranges_max", 0, backupLimits.rangesAtOnce),
   };
   context.subscriptions?.touch(topicSubscription(read.topic));
   const result = await routing.readCopy(edge, read, context);

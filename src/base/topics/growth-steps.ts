@@ -43,3 +43,6 @@ export const fencesWithin = (
 
 /** The consequences of missing fences, for warnings. */
 export const WITHOUT_FENCES = "so the records of a key may be read out of order, and compaction may keep old values";
+
+/** Why a compacted topic is not copied without its fences. Its tombstones would expire, and its old values stay. */
+export const COMPACTED_WITHOUT_FENCES = "is compacted, and without its fences deleted keys would come back";

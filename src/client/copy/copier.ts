@@ -33,6 +33,8 @@ export interface ReadCopyOptions extends CallLimits {
    * `compactedOffset` ignore it.
    */
   readonly withHidden?: boolean;
+  /** The maximum number of ranges in `replacedJobs`. Default: 0. */
+  readonly replacedRangesMax?: number;
 }
 
 /** A stretch of a partition. Its offsets outside of `batches` have no records. */
@@ -55,6 +57,11 @@ export interface ReadRange extends CopiedRange {
   /** If the partition is a copy itself: the id of its source topic, and the origins of that one. */
   readonly origins: readonly string[];
   readonly queuePositions: readonly QueuePosition[];
+  /**
+   * The replaced jobs from the requested offset on, as two bounds for each range. If there are too many ranges, the last
+   * one reaches to the end of the partition.
+   */
+  readonly replacedJobs?: readonly number[];
 }
 
 /** The time for the answer to a read, after its wait. */
@@ -90,6 +97,7 @@ export class Copier {
       waitMs = 0,
       withQueuePositions = false,
       withHidden = false,
+      replacedRangesMax = 0,
       ...limits
     } = options;
     const request = {
@@ -101,6 +109,7 @@ export class Copier {
       maxWaitMs: waitMs,
       withQueuePositions,
       withHidden,
+      replacedRangesMax,
     };
     const hasRecords = bytesMax > 0;
     return Transfers.of(this.#metadata, this.#ports.clock).run(

@@ -37,8 +37,11 @@ export function forgetOutlived(chains: Chains, { description: topic, partitions 
  */
 export async function markOvertaken(quire: Quire, { description }: CapturedTopic, copies: readonly PartitionCopy[]) {
   const { name: topic, topicId } = description;
+  if (copies.every(({ firstCompactedRead }) => firstCompactedRead === Number.POSITIVE_INFINITY)) return;
+  // The topic may have grown since the capture.
+  const present = await quire.topic(topic).describe();
   for (const [at, copy] of copies.entries())
-    for (const { partition, fence } of descendantsOf(description, at)) {
+    for (const { partition, fence } of descendantsOf(present, at)) {
       if (copy.outdatedBy !== undefined || copy.firstCompactedRead >= (fence ?? 0)) continue;
       const { compactedOffset = 0 } = await quire.copier().read({ topic, topicId, partition }, 0, { bytesMax: 0 });
       if (compactedOffset > (copies[partition]?.settledOffset ?? 0)) copy.outdatedBy = "compaction";

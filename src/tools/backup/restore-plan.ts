@@ -31,7 +31,7 @@ import { type AttachedPlan, planAttached, refuseAttached, unattachedWarnings } f
 import { type AuthorsPlan, planAuthors, savedRoutes } from "./plan-authors.js";
 import { accessNeedsLevel10 } from "./restore-access.js";
 import type { PartitionPoint, PointChunk, RestorePoint, TopicPoint } from "./restore-point.js";
-import { fenceWarnings, restoreSteps } from "./restore-steps.js";
+import { checkFenceLevel, checkPrepared, fenceWarnings, restoreSteps } from "./restore-steps.js";
 import { shareGroupsOf } from "./share-groups-of.js";
 import { levelWarnings, topicAtLevel } from "./topic-at-level.js";
 import { withCompanions } from "./with-companions.js";
@@ -109,6 +109,7 @@ export async function planRestore(
   const choices = { ...given, renames: withCompanions(given.renames, point) };
   const { featureLevel } = await quire.backupCalls();
   const saved = chooseTopics(point, choices);
+  checkFenceLevel(saved, featureLevel);
   const sources = saved.map((topic) => topicAtLevel(topic, featureLevel));
   const checkFile = await fileCheck(destination);
   checkChunks(checkFile, sources);
@@ -343,6 +344,7 @@ async function inspect(
   const isStep = !attached && restoreSteps(source).some(({ partitions }) => partitions === found.partitions);
   if (found.partitions !== source.partitions.length && !isStep)
     refuse(`has ${found.partitions} partitions instead of ${source.partitions.length}`);
+  if (!isBegun && !attached) checkPrepared(found, source);
   return { action: isBegun ? "continue" : "fill", ends, milestones };
 }
 

@@ -1,4 +1,14 @@
-import { type GrowthStep, growthSteps, lacksFences, WITHOUT_FENCES } from "../../base/topics/growth-steps.js";
+import { QuireError } from "../../base/errors.js";
+import { GROWTH_LEVEL } from "../../base/feature-level.js";
+import { plural } from "../../base/text/format.js";
+import { compactionOf } from "../../base/topics/cleanup.js";
+import {
+  COMPACTED_WITHOUT_FENCES,
+  type GrowthStep,
+  growthSteps,
+  lacksFences,
+  WITHOUT_FENCES,
+} from "../../base/topics/growth-steps.js";
 import type { TopicDescription } from "../../client/index.js";
 import type { TopicPoint } from "./restore-point.js";
 
@@ -6,7 +16,30 @@ import type { TopicPoint } from "./restore-point.js";
 export const restoreSteps = ({ partitions, growths }: TopicPoint): [GrowthStep, ...GrowthStep[]] =>
   growthSteps({ partitions: partitions.length, growths });
 
-/** A topic that has the new partitions already cannot get their fences. */
+/** @throws QuireError FEATURE_LEVEL_UNSUPPORTED if a compacted topic would lose its fences */
+export function checkFenceLevel(topics: readonly TopicPoint[], featureLevel: number): void {
+  const found = topics.find(({ growths, settings }) => growths !== undefined && compactionOf(settings) !== undefined);
+  if (found === undefined || featureLevel >= GROWTH_LEVEL) return;
+  throw new QuireError(
+    "FEATURE_LEVEL_UNSUPPORTED",
+    `topic ${found.name} ${COMPACTED_WITHOUT_FENCES}; fences need feature level ${GROWTH_LEVEL}, and the cluster has ` +
+      `level ${featureLevel}; run quire cluster upgrade, or choose other topics with --topic`,
+    { details: { featureLevel: GROWTH_LEVEL } },
+  );
+}
+
+/** A topic that has the children already cannot get their fences. @throws QuireError TOPIC_ALREADY_EXISTS */
+export function checkPrepared(found: TopicDescription, source: TopicPoint): void {
+  if (!lacksFences(found, source)) return;
+  throw new QuireError(
+    "TOPIC_ALREADY_EXISTS",
+    `topic ${found.name} exists and lacks the fences of the backup; delete it, or create it with ` +
+      `${plural(restoreSteps(source)[0].partitions, "partition")}, and the restore adds the others`,
+    { details: { topic: found.name } },
+  );
+}
+
+/** Concerns an attached topic, and one whose restore began below the level of growths. */
 export function fenceWarnings(found: TopicDescription | undefined, source: TopicPoint): string[] {
   if (found === undefined || !lacksFences(found, source)) return [];
   return [

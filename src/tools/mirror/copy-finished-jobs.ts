@@ -8,6 +8,7 @@ import { WHOLE_COPIES_LEVEL } from "../../base/feature-level.js";
 import { backupLimits } from "../../base/limits.js";
 import type { Range } from "../../base/records/copied-batch.js";
 import { isCompanionGroup } from "../../base/topics/companion-topic.js";
+import { awaitingReplacements } from "./awaiting-replacements.js";
 import { copyHeldLetters, type MirroredPartition } from "./copy-held-letters.js";
 import { without } from "./finished-jobs.js";
 import { at, type MirrorContext } from "./mirror-context.js";
@@ -49,8 +50,12 @@ export async function copyFinishedJobs(
   groups: ReadonlyMap<string, FollowedGroup>,
   bound: ProgressBound,
 ): Promise<void> {
-  const { writer } = mirrored.partition;
-  const { queuePositions } = await mirrored.partition.look(true);
+  const { partition } = mirrored;
+  const { writer } = partition;
+  const { queuePositions, replacedJobs = [] } = await partition.look({
+    withQueuePositions: true,
+    replacedRangesMax: 1,
+  });
   const end = Math.min(bound.end, writer.endOffset);
   const positions = queuePositions
     .filter(({ group }) => groups.has(group))
@@ -69,6 +74,12 @@ export async function copyFinishedJobs(
     // A dead letter may have been retried since the position was read.
     position.offset = without([{ from: 0, to: position.offset }], finished)[0]?.from ?? position.offset;
   }
+  for (const position of positions.filter(({ offset }) => offset > (replacedJobs[0] ?? offset))) {
+    const place = { ...partition.source, topic: mirrored.copy, group: position.group };
+    const { finished: present } = await at("target", context.finishedInTarget(place, 0));
+    const [first] = await awaitingReplacements(context, mirrored, without([{ from: 0, to: position.offset }], present));
+    position.offset = first?.from ?? position.offset;
+  }
   if (positions.length > 0) await at("target", writer.setQueuePositions(positions));
   for (const { group, offset } of positions)
     if (offset < end) await copyRanges(context, mirrored, { group, from: offset, to: end, known: known.get(group) });
@@ -82,9 +93,10 @@ interface GroupRange extends Range {
 
 async function copyRanges(
   context: MirrorContext,
-  { copy, partition }: MirroredPartition,
+  mirrored: MirroredPartition,
   { group, from, to, known }: GroupRange,
 ): Promise<void> {
+  const { copy, partition } = mirrored;
   const { source, findings } = context;
   const subject = `queue group ${group} of ${partition.source.topic}`;
   // The target is read first, because another mirror may finish further jobs there at any time.
@@ -93,10 +105,11 @@ async function copyRanges(
     context.finishedInTarget({ ...partition.source, topic: copy, group }, from),
   );
   const { finished } = await at("source", source.finishedJobs({ ...partition.source, group }, from));
-  const missing = without(without(known ?? finished, present), [
+  const newlyFinished = without(without(known ?? finished, present), [
     { from: 0, to: from },
     { from: to, to: Number.POSITIVE_INFINITY },
   ]);
+  const missing = without(newlyFinished, await awaitingReplacements(context, mirrored, newlyFinished));
   const skipped = await noticeOfSkipped(context, partition, without(present, finished));
   const lacksMessages = skipped !== undefined && isCompanionGroup({ topic: partition.source.topic, name: group });
   if (skipped !== undefined && !lacksMessages) findings.notice(subject, skipped);

@@ -19,6 +19,8 @@ export interface MirroredPartition {
   /** The name of the topic in the target. */
   readonly copy: string;
   readonly partition: PartitionMirror;
+  /** All partitions of the topic that are being copied, by their numbers. */
+  readonly all: readonly PartitionMirror[];
 }
 
 /**

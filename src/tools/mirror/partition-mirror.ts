@@ -78,8 +78,8 @@ export class PartitionMirror {
   }
 
   /** Asks for the state of the source without reading records. Keeps the lag up to date while the copying waits. */
-  look(withQueuePositions = false): Promise<ReadRange> {
-    return this.#read(0, { bytesMax: 0, withQueuePositions });
+  look(options: Pick<ReadCopyOptions, "withQueuePositions" | "replacedRangesMax"> = {}, from = 0): Promise<ReadRange> {
+    return this.#read(from, { bytesMax: 0, ...options });
   }
 
   /**

@@ -1,6 +1,10 @@
 /** Creates the copy of a topic, and keeps its partitions and settings like those of the source. */
+
+import { QuireError } from "../../base/errors.js";
 import { APPEND_TIME_LEVEL, GROWTH_LEVEL } from "../../base/feature-level.js";
-import { type GrowthStep, growthSteps } from "../../base/topics/growth-steps.js";
+import { plural } from "../../base/text/format.js";
+import { compactionOf } from "../../base/topics/cleanup.js";
+import { type GrowthStep, growthSteps, lacksFences } from "../../base/topics/growth-steps.js";
 import { isTieringRefused, withActiveTiering, withoutTiering } from "../../base/topics/tiering.js";
 import type { Topic, TopicDescription, TopicSettings } from "../../client/index.js";
 import { at, hasReason, type MirrorContext } from "./mirror-context.js";
@@ -21,12 +25,26 @@ export function settingsAtLevel(
 }
 
 /** Returns the steps in which the copy gets its partitions. An older target gets them at once, without fences. */
-export async function stepsOfCopy(
-  { target }: MirrorContext,
-  source: SourceTopic,
-): Promise<[GrowthStep, ...GrowthStep[]]> {
+export async function stepsOfCopy({ target }: MirrorContext, source: SourceTopic): Promise<GrowthStep[]> {
   const keepsFences = source.growths !== undefined && (await target.backupCalls()).featureLevel >= GROWTH_LEVEL;
   return growthSteps(keepsFences ? source : { partitions: source.partitions });
+}
+
+/** A topic that has the children already cannot get their fences. @throws QuireError NOT_A_COPY while it is empty */
+export async function checkPrepared(
+  { target }: MirrorContext,
+  source: SourceTopic,
+  copy: TopicDescription,
+): Promise<void> {
+  if (!lacksFences(copy, source)) return;
+  const isOld = (await target.backupCalls()).featureLevel < GROWTH_LEVEL;
+  if (isOld && compactionOf(source.settings) === undefined) return;
+  if ([...(await at("target", target.topic(copy.name).offsets("latest"))).values()].some((end) => end > 0)) return;
+  throw new QuireError(
+    "NOT_A_COPY",
+    `${copy.name} has partitions in the target that the source got with fences; delete it in the target, or create it ` +
+      `with ${plural(growthSteps(source)[0].partitions, "partition")}, and the mirror adds the others`,
+  );
 }
 
 /** Creates the copy. It is tiered like the source if the target has a store. */
@@ -55,7 +73,7 @@ async function createReplicated(
   copy: Topic<unknown>,
 ): Promise<TopicDescription> {
   const { findings, target } = context;
-  const [{ partitions }] = await stepsOfCopy(context, source);
+  const [{ partitions }] = growthSteps(source);
   const { settings, replicas, writeQuorum, readQuorum } = source;
   const options = { partitions, settings: settingsAtLevel(settings, await target.backupCalls()), ifNotExists: true };
   const quorums = writeQuorum === undefined || readQuorum === undefined ? {} : { writeQuorum, readQuorum };

@@ -69,11 +69,11 @@ export class TopicJobs {
 
   /** @param areFlowsCopied false if a linked topic has failed, which reports that itself */
   async finish(areFlowsCopied: boolean): Promise<void> {
-    const copy = this.#mirror.copy.name;
+    const [copy, all] = [this.#mirror.copy.name, this.#mirror.partitions];
     await this.#run(async () => {
       if (!areFlowsCopied || this.#followed.size === 0 || this.#bounds.size === 0) return;
       for (const [partition, bound] of this.#bounds)
-        await copyFinishedJobs(this.#context, { copy, partition }, this.#followed, bound);
+        await copyFinishedJobs(this.#context, { copy, partition, all }, this.#followed, bound);
       await this.#mirror.details.finish();
     });
     if (this.#problem === undefined) this.#context.findings.solved(this.#subject);

@@ -1,19 +1,24 @@
 import { QuireError } from "../../base/errors.js";
 import { GROWTH_LEVEL, KAFKA_CONFIGS_LEVEL } from "../../base/feature-level.js";
-import { type GrowthStep, lacksFences, WITHOUT_FENCES } from "../../base/topics/growth-steps.js";
+import { compactionOf } from "../../base/topics/cleanup.js";
+import {
+  COMPACTED_WITHOUT_FENCES,
+  type GrowthStep,
+  lacksFences,
+  WITHOUT_FENCES,
+} from "../../base/topics/growth-steps.js";
 import { isTieringRefused, withoutTiering } from "../../base/topics/tiering.js";
 import type { TopicDescription } from "../../client/index.js";
 import { DetailsMirror } from "./details-mirror.js";
 import { at, hasReason, type MirrorContext } from "./mirror-context.js";
 import type { SourceTopic } from "./mirror-source.js";
 import { PartitionMirror } from "./partition-mirror.js";
-import { changedSettings, NOT_TIERED, settingsAtLevel, stepsOfCopy } from "./target-topic.js";
+import { changedSettings, checkPrepared, NOT_TIERED, settingsAtLevel, stepsOfCopy } from "./target-topic.js";
 
 /** The number of partitions that are opened at the same time. */
 const OPENED_AT_ONCE = 32;
-const NO_FENCES =
-  `the copy has new partitions without their fences, ${WITHOUT_FENCES}; ` +
-  `to keep them, the target needs feature level ${GROWTH_LEVEL}, and must get the copy and its partitions from the mirror`;
+const KEEP_FENCES = `the target needs feature level ${GROWTH_LEVEL}, and must get the copy's partitions from the mirror`;
+const NO_FENCES = `the copy has new partitions without their fences, ${WITHOUT_FENCES}; to keep them, ${KEEP_FENCES}`;
 
 /** Copies one topic into one other. If either is deleted and created again, a new object takes over. */
 export class TopicMirror {
@@ -73,6 +78,7 @@ export class TopicMirror {
       );
     }
     const { findings, followsSettings } = this.#context;
+    if (this.partitions.length === 0) await checkPrepared(this.#context, source, copy);
     await this.#open(Math.min(source.partitions, copy.partitions));
     this.#sourcePartitions = source.partitions;
     this.#steps = (await stepsOfCopy(this.#context, source)).filter(({ partitions }) => partitions > copy.partitions);
@@ -80,7 +86,12 @@ export class TopicMirror {
     // A step that cannot set fences counts as taken, because `--once` has no later round.
     const partitions =
       next === undefined || next.fences?.length === copy.partitions ? copy.partitions : next.partitions;
-    if (lacksFences({ ...copy, partitions }, source)) findings.notice(source.name, NO_FENCES);
+    const losesFences = lacksFences({ ...copy, partitions }, source);
+    if (losesFences && compactionOf(source.settings) !== undefined) {
+      this.#steps = [];
+      throw new QuireError("PRECONDITION_FAILED", `${COMPACTED_WITHOUT_FENCES}; ${KEEP_FENCES}`);
+    }
+    if (losesFences) findings.notice(source.name, NO_FENCES);
     await this.addPartitions();
     if (followsSettings) await this.#followSettings(source, copy);
     if (followsSettings || isNew) await this.#followKafkaConfigs(source);

@@ -65,6 +65,11 @@ const byTest: Record<string, readonly Mutant[]> = {
       "?? 0) < fence",
       "?? 0) < 0",
     ]),
+    mutant("a mirror finishes a job before it has copied its replacement", [
+      "tools/mirror/awaiting-replacements.js",
+      "lags ? replaced : []",
+      "[]",
+    ]),
   ],
   "test/simulation/scenarios/tier-growth.slow.test.ts": [
     mutant("an attached topic loses its growths", ["core/broker/tiers/attach/attach-topics.js", "...grown,", ""]),

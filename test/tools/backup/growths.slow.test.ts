@@ -114,15 +114,25 @@ test("a backup waits for the fences of a growth in progress", async (context) =>
   assert.deepEqual(await target.fences(), FENCES);
 });
 
-test("a restore warns if the topic exists with all partitions, or the cluster is too old for fences", async (context) => {
+test("a restore refuses a topic that has the children already, and warns if the cluster is too old for fences", async (context) => {
   const { source, target, backUp, restore } = await setUp(context);
   await source.growTwice();
   await backUp();
   await target.topic.create({ partitions: 4 });
-  assert.match(await restore(), /orders exists without the fences of the backup/);
+  await assert.rejects(restore(), /orders exists and lacks the fences of the backup.*create it with 1 partition/);
+  await target.quire.topic("prepared").create({ partitions: 1 });
+  assert.deepEqual([await restore({ name: "prepared" }), await target.fences("prepared")], ["", FENCES]);
   Object.defineProperty(target.calls, "featureLevel", { value: 9 });
   assert.match(await restore({ name: "old" }), /fences that keep the order of keys in .* need feature level 10/);
   assert.deepEqual(await valuesIn(target.quire.topic("old")), ["1 2", "3 4", "", "5 6"]);
+});
+
+test("a compacted topic is not restored without its fences", async (context) => {
+  const { source, target, backUp, restore } = await setUp(context, { cleanup: "compact" });
+  await source.growTwice();
+  await backUp();
+  Object.defineProperty(target.calls, "featureLevel", { value: 9 });
+  await assert.rejects(restore(), { reason: "FEATURE_LEVEL_UNSUPPORTED", message: /deleted keys would come back/ });
 });
 
 test("an incremental backup does not bring back a key whose tombstone the child has lost", async (context) => {
@@ -155,18 +165,21 @@ test("an incremental backup does not bring back a value whose successor has expi
   assert.doesNotMatch(String(await valuesIn(target.topic)), /old/);
 });
 
-test("a backup is repeated if a successor after its capture has replaced a value in the parent", async (context) => {
-  const { source, target, backUp, restore, compact } = await setUp(context, { cleanup: "compact" });
-  await source.send("old");
-  await grow(source.topic, 2);
-  await compact();
-  const exported = source.calls.export.bind(source.calls);
-  context.mock.method(source.calls, "export").mock.mockImplementationOnce(async (...given) => {
-    await source.send("new");
+for (const when of ["before", "after"]) {
+  test(`a backup is repeated if a successor has replaced a value in a parent that grew ${when} the capture`, async (context) => {
+    const { source, target, backUp, restore, compact } = await setUp(context, { cleanup: "compact" });
+    await source.send("old");
+    if (when === "before") await grow(source.topic, 2);
     await compact();
-    return await exported(...given);
+    const exported = source.calls.export.bind(source.calls);
+    context.mock.method(source.calls, "export").mock.mockImplementationOnce(async (...given) => {
+      if (when === "after") await grow(source.topic, 2);
+      await source.send("new");
+      await compact();
+      return await exported(...given);
+    });
+    await backUp();
+    await restore();
+    assert.deepEqual(await valuesIn(target.topic), ["", "new"]);
   });
-  await backUp();
-  await restore();
-  assert.deepEqual(await valuesIn(target.topic), ["", "new"]);
-});
+}

@@ -6,18 +6,21 @@ import { Mirror } from "../../../src/tools/mirror/mirror.js";
 import { quireSource } from "../../../src/tools/mirror/quire-source.js";
 import { topicChoice } from "../../../src/tools/mirror/topic-choice.js";
 import { FakeClock } from "../../support/fake-clock.js";
+import { grow } from "../../support/growth.js";
 import { valuesIn } from "../../support/keyed-values.js";
 import { FENCES, KEY, type Side, side } from "../backup/grown-scene.js";
 
-/** @param lostAt the partition whose records the source never delivers */
-function mirrorOf(context: TestContext, from: Side, to: Side, lostAt?: number) {
+/** @param lostAt the partition whose records the source never delivers, from the offset `lostFrom` on */
+function mirrorOf(context: TestContext, from: Side, to: Side, lostAt?: number, lostFrom = 0) {
   const [lines, clock] = [[] as string[], new FakeClock()];
   const source = quireSource({ source: from.quire, target: to.quire, stateKinds });
   const mirror = new Mirror({
     source: {
       ...source,
       read: (at, offset, options) =>
-        at.partition === lostAt && options.bytesMax !== 0 ? new Promise(() => {}) : source.read(at, offset, options),
+        at.partition === lostAt && offset >= lostFrom && options.bytesMax !== 0
+          ? new Promise(() => {})
+          : source.read(at, offset, options),
     },
     target: to.quire,
     choice: topicChoice({ topics: ["orders"], exclude: [], groups: ["*"], prefix: "" }),
@@ -107,6 +110,40 @@ test("a copy keeps job ids and replacements across its fence, also for a new gro
   assert.deepEqual((await target.worked()).split(" ").sort(), ["original", "replacement"]);
 });
 
+for (const [where, lostAt, lostFrom] of [
+  ["its own partition", 0, 4],
+  ["a child", 1, 0],
+  ["a child that the mirror has not found yet", 1, 0],
+] as const) {
+  for (const isFirst of [true, false]) {
+    test(`${isFirst ? "the first" : "a later"} job stays in the copy while its replacement in ${where} is missing`, async (context) => {
+      const { source, target } = await setUp(context);
+      const { mirror, rounds } = mirrorOf(context, source, target, lostAt, lostFrom);
+      await source.topic.queue("run").create();
+      for (const jobId of ["a", "b"]) {
+        await source.topic.send(jobId, { key: KEY, jobId, delayMs: 60_000 });
+        await source.send("done");
+      }
+      await rounds();
+      if (lostAt > 0) await grow(source.topic, 2);
+      await source.topic.send("new", { key: KEY, jobId: isFirst ? "a" : "b", replace: true, delayMs: 60_000 });
+      assert.equal(await source.worked(), "done done");
+      await rounds(where.endsWith("yet") ? 0 : 3);
+      assert.deepEqual(mirror.context.findings.problems, []);
+      mirror.stop();
+      assert.deepEqual((await target.worked(60_000)).split(" ").sort(), ["a", "b"]);
+    });
+  }
+}
+
+test("a copy without fences counts a replaced job as done once it has the replacement", async (context) => {
+  const { source, target } = await setUp(context);
+  await source.replaceAcrossFence();
+  Object.defineProperty(target.calls, "featureLevel", { value: 9 });
+  await mirrorOf(context, source, target).once();
+  assert.deepEqual((await target.worked(60_000)).split(" ").sort(), ["original", "replacement"]);
+});
+
 test("the copy of a compacted topic compacts across its fences", async (context) => {
   const { source, target } = await setUp(context);
   await source.growTwice();
@@ -123,4 +160,27 @@ test("a target below the level of growths gets the records, and the mirror says 
   Object.defineProperty(target.calls, "featureLevel", { value: 9 });
   assert.match(await mirrorOf(context, source, target).once(), /new partitions without their fences.*level 10/);
   assert.deepEqual(await valuesIn(target.topic), ["1 2", "3 4", "", "5 6"]);
+});
+
+test("the copy of a compacted topic gets its children only when the target can keep their fences", async (context) => {
+  const { source, target } = await setUp(context);
+  await source.topic.update({ settings: { cleanup: "compact", compactionLagMs: 3_600_000 } });
+  await source.growTwice();
+  Object.defineProperty(target.calls, "featureLevel", { value: 9, configurable: true });
+  assert.match(await mirrorOf(context, source, target).once(), /deleted keys would come back.*level 10/);
+  assert.deepEqual(await valuesIn(target.topic), ["1 2"]);
+  Object.defineProperty(target.calls, "featureLevel", { value: 10 });
+  assert.equal(await mirrorOf(context, source, target).once(), "");
+  assert.deepEqual(await target.fences(), FENCES);
+});
+
+test("a mirror writes nothing to an empty topic that has the children without their fences", async (context) => {
+  const { source, target } = await setUp(context);
+  await source.growTwice();
+  await target.topic.create({ partitions: 4 });
+  assert.match(
+    await mirrorOf(context, source, target).once(),
+    /delete it in the target, or create it with 1 partition/,
+  );
+  assert.deepEqual(await valuesIn(target.topic), ["", "", "", ""]);
 });

@@ -16,6 +16,7 @@ export interface CopyRead extends CopyTarget {
   readonly maxWaitMs: number;
   readonly withQueuePositions: boolean;
   readonly withHidden?: boolean;
+  readonly replacedRangesMax?: number;
 }
 
 export interface CopyReadResult {
@@ -26,6 +27,8 @@ export interface CopyReadResult {
   readonly compactedOffset?: number | undefined;
   readonly origins: readonly string[];
   readonly queuePositions: readonly QueuePosition[];
+  /** See `replacedJobsOf`. */
+  readonly replacedJobs?: readonly number[];
 }
 
 /** The offsets rise: `expectedEndOffset`, those of the batches, `endOffset`. */

@@ -9,6 +9,7 @@ import { findState } from "../partition/partition-state.js";
 import { QueueState } from "../queues/state/queue-state.js";
 import { DEAD_REASONS, encodeSteps, type QueueStep } from "../queues/state/queue-steps.js";
 import { readableOffset } from "../readable-range.js";
+import type { CopyRead } from "./copies-port.js";
 
 /** Returns the first unfinished offset of each group that has begun in the partition. */
 export function queuePositionsOf(replica: Replica, groups: readonly QueueGroupInfo[]): QueuePosition[] {
@@ -19,6 +20,18 @@ export function queuePositionsOf(replica: Replica, groups: readonly QueueGroupIn
       ? []
       : { group: name, offset: Math.min(state.nextUnfinished(0), readableOffset(replica)) };
   });
+}
+
+/** Returns the bounds of the ranges of replaced jobs. If there are too many, the last one covers all further jobs. */
+export function replacedJobsOf(replica: Replica, { offset, replacedRangesMax = 0 }: CopyRead): number[] {
+  const replaced = replacedRangesMax > 0 ? findState(replica, QueueState)?.idEffects.replaced : undefined;
+  if (replaced === undefined) return [];
+  const bounds: number[] = [];
+  for (let from = replaced.next(offset); Number.isFinite(from); from = replaced.next(replaced.nextGap(from))) {
+    if (bounds.length === 2 * replacedRangesMax) return bounds.with(-1, replica.highWatermark);
+    bounds.push(from, replaced.nextGap(from));
+  }
+  return bounds;
 }
 
 /**

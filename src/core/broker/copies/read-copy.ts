@@ -19,7 +19,7 @@ import { type FetchOptions, fetch } from "../read/fetch.js";
 import { compactedOffset, earliestOffset, readableOffset } from "../readable-range.js";
 import { copiedPartition } from "./copied-partition.js";
 import type { CopyRead, CopyReadResult } from "./copies-port.js";
-import { queuePositionsOf } from "./queue-positions.js";
+import { queuePositionsOf, replacedJobsOf } from "./queue-positions.js";
 import { CopyState } from "./state/copy-state.js";
 
 export interface ReadCopyOptions {
@@ -53,6 +53,7 @@ export async function readCopy(
     queuePositions: request.withQueuePositions
       ? queuePositionsOf(replica, options.queues.view.groupsOf(request.topic))
       : [],
+    replacedJobs: replacedJobsOf(replica, request),
   };
   if (request.maxBytes === 0) return { ...state, batches: [], nextOffset: from };
   const [first] = fetched.frames;
