@@ -166,9 +166,10 @@ async function resetLocally(
     if (replicaSetId === undefined) throw metadataBehind(view.self, at.topic);
     return { replicaSetId, offset: at.offset, leaderEpoch: -1, metadata: at.metadata ?? "" };
   });
-  const before = commits.map(
-    ({ replicaSetId }) => coordinator.stored.groups.get(group)?.offsets.get(replicaSetId)?.offset ?? null,
-  );
+  const before = commits.map(({ replicaSetId }) => {
+    const offset = coordinator.stored.groups.get(group)?.offsets.get(replicaSetId)?.offset ?? -1;
+    return offset < 0 ? null : offset;
+  });
   const refusal = validateOnly ? undefined : await coordinator.commitOffsets(group, commits);
   if (refusal !== undefined) throw new QuireError("QUOTA_EXCEEDED", refusal.message ?? refusal.refusal);
   return before;

@@ -1,8 +1,10 @@
 import { countdown, ownCall } from "../../../base/call-context.js";
 import { QuireError, toRefusal } from "../../../base/errors.js";
+import { GROWTH_LEVEL } from "../../../base/feature-level.js";
+import { isTopicName } from "../../../base/names.js";
 import { findWaits } from "../../../server/routing/find-waits.js";
 import { listOffsets } from "../../../server/routing/list-offsets.js";
-import { catchUpWithTopic } from "../../../server/routing/newest-topic.js";
+import { confirmTopic } from "../../../server/routing/newest-topic.js";
 import type { Routing } from "../../../server/routing/routing.js";
 import type { GrowthRequests } from "../state/groups/child-waits.js";
 
@@ -28,6 +30,9 @@ export function growthRequests(routing: Routing): GrowthRequests {
         ? []
         : listed.map((each) => (each instanceof QuireError ? undefined : each.offset));
     },
-    catchUp: async (topic) => void (await catchUpWithTopic(routing, topic, call()).catch(toRefusal)),
+    async catchUp(topic) {
+      if (routing.view.featureLevel < GROWTH_LEVEL || !isTopicName(topic)) return true;
+      return (await confirmTopic(routing, topic, call()).catch(toRefusal)) === undefined;
+    },
   };
 }

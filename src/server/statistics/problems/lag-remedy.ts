@@ -68,7 +68,13 @@ function moreAtATime({ clients, topicPartitions, backlog: { worst, sample } }: L
   const rates =
     `partition ${partition} of topic ${topic} gets ${perSecond(arrivalRateOf(worst))} records per second, ` +
     `and its consumer processes ${perSecond(recordsPerSecond)}`;
-  if (sample !== undefined && sample.records >= SAMPLE_RECORDS_MIN && sample.keyless >= KEYLESS_SHARE * sample.records)
+  // Remoting's clients cannot use a queue group, and keep their order by the choice of a partition, without keys.
+  if (
+    clients !== "other" &&
+    sample !== undefined &&
+    sample.records >= SAMPLE_RECORDS_MIN &&
+    sample.keyless >= KEYLESS_SHARE * sample.records
+  )
     return (
       `Use a ${clients === "kafka" ? "share" : "queue"} group, which runs many records of a partition at a time: ` +
       `${formatShare(sample.keyless / sample.records)} of ${plural(sample.records, "sampled record")} have no key, ${rates}`

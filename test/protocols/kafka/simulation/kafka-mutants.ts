@@ -24,6 +24,10 @@ export const kafkaMutants: readonly Mutant[] = [
     growth("a new coordinator takes the children of a Kafka group away", [WAITS, "owned.has(id)", "false"]),
   ),
   leftTo(
+    WAITS_TEST,
+    growth("a new Kafka group gets the past of a child after a restart", [WAITS, "this.#older.add(id);", ";"]),
+  ),
+  leftTo(
     "test/protocols/kafka/listener/groups/growth.slow.test.ts",
     growth("a classic group keeps a waiting child in its leader's assignment", [
       `${GROUPS}/classic/classic-membership.js`,

@@ -8,7 +8,6 @@ import type {
   OffsetFetchResponseGroup,
   OffsetFetchResponsePartitions,
 } from "../../protocol/generated/offset-fetch.js";
-import type { KafkaGroupOffset } from "../../state/groups/kafka-groups-port.js";
 import type { KafkaCall } from "../server/api.js";
 import type { GroupEdge } from "./group-edge.js";
 import type { FetchedOffset } from "./native-groups.js";
@@ -128,9 +127,10 @@ function fetchGroup(
 }
 
 /** Returns the partitions that have a committed offset, in the topics that the caller may see. */
-function visible(offsets: readonly KafkaGroupOffset[], call: KafkaCall): Asked {
+function visible(offsets: readonly FetchedOffset[], call: KafkaCall): Asked {
   const all: Asked = new Map();
-  for (const { topic, partition, offset, isHeld } of offsets) if (offset >= 0 || !isHeld) add(all, topic, partition);
+  for (const { topic, partition, offset, metadata, isHeld, isUnavailable } of offsets)
+    if (offset >= 0 || isUnavailable || (!isHeld && metadata !== "")) add(all, topic, partition);
   return new Map([...all].filter(([topic]) => maySee(call, "topic", topic)));
 }
 

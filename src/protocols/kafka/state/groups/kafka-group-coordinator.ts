@@ -277,10 +277,7 @@ export class KafkaGroupCoordinator {
       sumOf(this.#memberships.values(), ({ bytes }) => bytes) + more > kafkaGroupLimits.memberBytesPerCoordinator
         ? memoryFull
         : undefined;
-    const offsetOf = (id: ReplicaSetId): number | undefined => {
-      const offset = this.stored.groups.get(groupId)?.offsets.get(id)?.offset;
-      return offset === undefined || offset < 0 ? undefined : offset;
-    };
+    const offsetOf = (id: ReplicaSetId) => this.stored.groups.get(groupId)?.offsets.get(id)?.offset;
     const commit = (offsets: readonly OffsetToCommit[]) => this.commitOffsets(groupId, offsets);
     return {
       groupId,
@@ -298,6 +295,7 @@ export class KafkaGroupCoordinator {
 
   async #putOffsets(step: GroupStep & { readonly kind: "commit" | "hold" }): Promise<Refusal | undefined> {
     if (step.offsets.length === 0) return undefined;
+    this.#memberships.get(step.group)?.waits.beforeCommit();
     const refusal = "INVALID_COMMIT_OFFSET_SIZE";
     return (
       this.#checkCount(step.group, refusal) ??

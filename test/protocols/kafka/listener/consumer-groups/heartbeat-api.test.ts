@@ -6,12 +6,13 @@ import { answerHeartbeat } from "../../../../../src/protocols/kafka/listener/con
 import { TopicPatterns } from "../../../../../src/protocols/kafka/listener/consumer-groups/topic-patterns.js";
 import type { KafkaCall } from "../../../../../src/protocols/kafka/listener/server/api.js";
 import { ErrorCode } from "../../../../../src/protocols/kafka/protocol/error-codes.js";
+import { ChildWaits } from "../../../../../src/protocols/kafka/state/groups/child-waits.js";
 import { ConsumerMembership } from "../../../../../src/protocols/kafka/state/groups/consumer/consumer-membership.js";
 import type { MembershipHost } from "../../../../../src/protocols/kafka/state/groups/membership.js";
 import type { Routing } from "../../../../../src/server/routing/routing.js";
 import { FakeClock } from "../../../../support/fake-clock.js";
 import { immediateLane } from "../../../../support/immediate-lane.js";
-import { defaultKafkaGroupSettings } from "../../state/groups/attach-groups.js";
+import { defaultKafkaGroupSettings, withoutGrowth } from "../../state/groups/attach-groups.js";
 import { TestGroup } from "../../state/groups/consumer/test-group.js";
 
 /** A call of a user who may do everything with these topics and groups. */
@@ -30,9 +31,17 @@ function callOf(principal: string, ...names: string[]): KafkaCall {
 test("members and descriptions reveal only the groups and topics that their users may see", async () => {
   const { topics } = new TestGroup().setTopic("open", 1).setTopic("secret", 1);
   const view = { topic: (name: string) => topics.get(name), topics: () => [...topics.values()] };
+  const clock = new FakeClock();
   const host = {
     view,
-    clock: new FakeClock(),
+    clock,
+    waits: new ChildWaits({
+      view: view as never,
+      clock,
+      requests: withoutGrowth,
+      offsetOf: () => undefined,
+      commit: async () => {},
+    }),
     lane: immediateLane,
     logger: silentLogger,
     settings: defaultKafkaGroupSettings,

@@ -1,7 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { isDeepStrictEqual } from "node:util";
 import kafkajs from "kafkajs";
 import { growthOutlook } from "../../../../../src/console/api/growth-outlook.js";
+import { FetchClient } from "../../../../../src/protocols/kafka/tools/wire-client/generated/fetch.js";
 import { KafkaCluster } from "../../../../support/kafka-cluster.js";
 import { until } from "../../../../support/until.js";
 
@@ -39,4 +41,50 @@ test("a classic group that starts at the latest offset reads a child whole, afte
   await consumer.commitOffsets([{ topic: "orders", partition: 0, offset: String(end) }]);
   await until(() => partitions.length === 2 * KEYS.length, "the child is read");
   assert.equal(partitions.indexOf(1), end);
+});
+
+test("a Streams application and a consumer without a group are named, and a new group is not sent back", async () => {
+  await using cluster = await KafkaCluster.start({ brokers: 1 });
+  const { quire } = cluster;
+  const orders = quire.topic("orders");
+  await orders.create({ partitions: 1 });
+  await orders.update({ partitions: 2, keepOrder: true });
+  await orders.send("past", { partition: 1 });
+  const kafkaOf = (clientId: string) =>
+    new kafkajs.Kafka({ brokers: cluster.addresses, clientId, logLevel: kafkajs.logLevel.NOTHING });
+  const run = async (groupId: string, assignor: string) => {
+    const assigner: kafkajs.PartitionAssigner = (config) => {
+      const { assign, protocol } = kafkajs.PartitionAssigners.roundRobin(config);
+      return {
+        name: assignor,
+        version: 0,
+        assign,
+        protocol: (of) => ({ ...protocol.call({ version: 0 }, of), name: assignor }),
+      };
+    };
+    const consumer = kafkaOf(groupId).consumer({ groupId, maxWaitTimeInMs: 50, partitionAssigners: [assigner] });
+    await consumer.subscribe({ topic: "orders" });
+    await consumer.run({ autoCommit: false, eachMessage: async () => {} });
+    await consumer.commitOffsets([{ topic: "orders", partition: 0, offset: "0" }]);
+    return { [Symbol.asyncDispose]: () => consumer.disconnect() };
+  };
+  await using _streams = await run("counts", "stream");
+  await (await run("mails", "range"))[Symbol.asyncDispose]();
+  await using _restarted = await run("mails", "range");
+  const admin = kafkaOf("admin").admin();
+  await using _admin = { [Symbol.asyncDispose]: () => admin.disconnect() };
+  const [listed] = await admin.fetchOffsets({ groupId: "mails" });
+  assert.deepEqual(
+    listed?.partitions.map(({ partition }) => partition),
+    [0],
+  );
+
+  const loner = await cluster.connect(1, { clientId: "loner" });
+  await loner.send(FetchClient, 11, { topics: [{ topic: "orders", partitions: [{ partition: 0 }] }] });
+  const named = [
+    "Kafka consumers without a group: loner at 127.0.0.1",
+    "Kafka Streams application counts: its state stays in the old partitions",
+  ];
+  // The statistics list a group only after their next measurement.
+  await until(async () => isDeepStrictEqual((await growthOutlook(quire, "orders")).unordered, named), "both are named");
 });

@@ -13,7 +13,7 @@ export const defaultKafkaGroupSettings: KafkaGroupSettings = {
 export const withoutGrowth: GrowthRequests = {
   findWaits: async () => [],
   firstOffsets: async () => [],
-  catchUp: async () => {},
+  catchUp: async () => true,
 };
 
 export const attachGroups = (

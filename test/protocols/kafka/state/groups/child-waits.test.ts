@@ -5,6 +5,7 @@ import { silentLogger } from "../../../../../src/base/ports.js";
 import { systemRandom } from "../../../../../src/base/system-ports.js";
 import { ancestorsOf, type Growth } from "../../../../../src/base/topics/growth.js";
 import { ChildWaits, type GrowthRequests } from "../../../../../src/protocols/kafka/state/groups/child-waits.js";
+import { ClassicMembership } from "../../../../../src/protocols/kafka/state/groups/classic/classic-membership.js";
 import { withoutPartitions } from "../../../../../src/protocols/kafka/state/groups/classic/consumer-bytes.js";
 import { ConsumerMembership } from "../../../../../src/protocols/kafka/state/groups/consumer/consumer-membership.js";
 import type { OffsetToCommit } from "../../../../../src/protocols/kafka/state/groups/kafka-groups-port.js";
@@ -32,6 +33,7 @@ function setUp(growths: readonly Growth[], committed: Readonly<Record<number, nu
         ),
       ),
     firstOffsets: async (children) => children.map(() => FIRST_OFFSET),
+    catchUp: async () => false,
   };
   const commit = async (some: readonly OffsetToCommit[]): Promise<void> => {
     for (const { replicaSetId, offset } of some) offsets[partitionOf(replicaSetId)] = offset;
@@ -46,8 +48,8 @@ function setUp(growths: readonly Growth[], committed: Readonly<Record<number, nu
   let membership = new ConsumerMembership(host(), undefined);
   let epoch = 0;
   let partitions: readonly number[] = [];
-  const beat = async (): Promise<readonly number[]> => {
-    const profile = epoch === 0 ? { topics: ["t"], rebalanceTimeoutMs: 60_000 } : {};
+  const beat = async (topics?: string[]): Promise<readonly number[]> => {
+    const profile = epoch === 0 ? { topics: ["t"], rebalanceTimeoutMs: 60_000 } : { ...(topics && { topics }) };
     const owned = partitions.length === 0 ? {} : { [topic.topicId]: partitions };
     const answer = await membership.heartbeat({ memberId: "m", epoch, owned, profile, match: () => assert.fail() });
     assert.ok(!("refusal" in answer));
@@ -58,6 +60,12 @@ function setUp(growths: readonly Growth[], committed: Readonly<Record<number, nu
   return {
     offsets,
     beat,
+    host,
+    clock,
+    commit(partition: number, offset: number): void {
+      membership.waits.beforeCommit();
+      offsets[partition] = offset;
+    },
     /** Returns the member's partitions after this time, with a heartbeat every second. */
     async after(seconds: number): Promise<readonly number[]> {
       for (let second = 0; second < seconds; second++) {
@@ -94,6 +102,59 @@ test("a new group that begins at the end of a parent gets no offset in the child
   assert.deepEqual(await beat(), [0, 1]);
   offsets[0] = 15;
   assert.deepEqual([await after(2), offsets[2]], [[0, 1, 2], undefined]);
+});
+
+test("a group that began at the end of a child does not get its past after a restart", async () => {
+  const { offsets, beat, after, commit, leave, failOver } = setUp(DOUBLED, {});
+  await beat();
+  commit(0, 15);
+  assert.deepEqual(await after(31), [0, 1, 2, 3]);
+  await leave();
+  failOver();
+  assert.deepEqual([await beat(), offsets[2], offsets[3]], [[0, 1, 2], -1, -1]);
+});
+
+test("a group whose first commit is before the fence begins at the child's first record", async () => {
+  const { offsets, beat, after, commit } = setUp(DOUBLED, {});
+  await beat();
+  commit(0, 9);
+  assert.deepEqual([await after(2), offsets[2]], [[0, 1], FIRST_OFFSET]);
+});
+
+test("a group that has found nothing to commit in an idle parent begins at the child's first record", async () => {
+  const { offsets, beat, after } = setUp(DOUBLED, { 0: 10 });
+  await beat();
+  assert.deepEqual([await after(31), offsets[3]], [[0, 1, 2, 3], FIRST_OFFSET]);
+});
+
+test("a group waits again in a topic that it had left", async () => {
+  const { offsets, beat, after } = setUp(DOUBLED, { 0: 10, 1: 20 });
+  await beat();
+  await beat(["other"]);
+  assert.deepEqual(await after(2), []);
+  delete offsets[0];
+  assert.deepEqual(await beat(["t"]), [0, 1, 3]);
+});
+
+test("a classic group repeats an assignment with a partition about which the coordinator cannot learn", async () => {
+  const { host, clock } = setUp(DOUBLED, {});
+  const membership = new ClassicMembership(host(), undefined);
+  const joining = membership.join({
+    ...{ memberId: "", instanceId: null, clientId: "c", clientHost: "h", protocolType: "consumer" },
+    ...{ sessionTimeoutMs: 10_000, rebalanceTimeoutMs: 10_000, takesIdFirst: false, canSkipAssignment: false },
+    protocols: [{ name: "range", metadata: "" }],
+  });
+  clock.advance(1_000);
+  const joined = await joining;
+  assert.ok(!("refusal" in joined));
+  const { memberId, generation } = joined;
+  const sync = (partition: number) => {
+    const hex = `0000 00000001 000174 00000001 0000000${partition} ffffffff`.replaceAll(" ", "");
+    const assignments = new Map([[memberId, Buffer.from(hex, "hex").toString("base64")]]);
+    return membership.sync({ memberId, generation, instanceId: null, protocolType: null, protocol: null, assignments });
+  };
+  assert.deepEqual(await sync(4), { refusal: "REBALANCE_IN_PROGRESS" });
+  assert.ok("assignment" in (await sync(0)));
 });
 
 test("a group that never commits waits 30 seconds for each growth, and a new coordinator takes nothing back", async () => {

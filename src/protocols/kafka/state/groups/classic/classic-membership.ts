@@ -102,8 +102,10 @@ export class ClassicMembership implements Membership {
   /** Removes the held children from the leader's assignment. Clients do not check that each partition has an owner. */
   sync(request: SyncRequest): Promise<SyncAnswer> {
     if (!this.#holdsChildren || this.state !== "CompletingRebalance") return this.#sync(request);
-    const withoutHeld = async (): Promise<SyncAnswer> => {
+    const withoutHeld = async (isChecked: boolean): Promise<SyncAnswer> => {
       if (this.#isClosed) return { refusal: "NOT_COORDINATOR" };
+      // The leader joins again, and repeats its assignment.
+      if (!isChecked) return { refusal: "REBALANCE_IN_PROGRESS" };
       const assignments = new Map(request.assignments);
       for (const [memberId, assignment] of assignments)
         assignments.set(
@@ -114,7 +116,7 @@ export class ClassicMembership implements Membership {
     };
     const assigned = [...request.assignments.values()].flatMap((assignment) => assignedPartitions(assignment) ?? []);
     if (assigned.length === 0) return this.#sync(request);
-    return this.waits.checkAssigned(assigned, this.#members)?.then(withoutHeld) ?? withoutHeld();
+    return this.waits.checkAssigned(assigned, this.#members)?.then(withoutHeld) ?? withoutHeld(true);
   }
 
   /** Kafka Streams fails if the partitions differ from the tasks in the rest of its assignment. */

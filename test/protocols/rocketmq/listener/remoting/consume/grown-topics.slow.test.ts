@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
+import { growthOutlook } from "../../../../../../src/console/api/growth-outlook.js";
 import { ResponseCode } from "../../../../../../src/protocols/rocketmq/listener/remoting/command.js";
 import { growOnce } from "../../../../../support/grown-topic.js";
 import { GroupConsumer } from "../../../support/group-consumer.js";
@@ -48,5 +49,42 @@ test("consumers that keep their offsets for themselves get the child: at once, o
   assert.deepEqual(
     [await codeAfter(3_000), await codeAfter(13_000)],
     [ResponseCode.PULL_NOT_FOUND, ResponseCode.SUCCESS],
+  );
+});
+
+test("a group that falls behind is not sent to a queue group, which Remoting's clients cannot use", async () => {
+  const topic = mq.quire.topic("slow");
+  await topic.create({ partitions: 1 });
+  const consumer = await new GroupConsumer(mq.remoting, "b", { group: "Slow", topic: "slow" }).join();
+  let remedy: string | undefined;
+  for (let step = 0; step < 20 && remedy === undefined; step++) {
+    await Promise.all([1, 2, 3, 4].map(() => consumer.client.send("slow", "message")));
+    await Promise.all([consumer.heartbeat(), consumer.commit(0, step)]);
+    await mq.cluster.clock.advance("5 seconds");
+    const { problems } = await mq.quire.statistics().cluster();
+    remedy = problems.find(({ kind, group }) => kind === "GROUP_BEHIND" && group === "Slow")?.remedy;
+  }
+  assert.match(
+    remedy ?? "",
+    /^Add partitions with `quire topic update slow --partitions \d+ --keep-order`, and as many/,
+  );
+});
+
+test("producers that choose a queue are named before a growth, also behind a tunnel", async () => {
+  await mq.quire.topic("named").create({ partitions: 3 });
+  await mq.remoting().send("named", "chosen", { queueId: 1 });
+  const tunnelled = await mq.cluster.connect({ direct: false, clientId: "tunnelled" });
+  const unordered = async () => (await growthOutlook(mq.quire, "named")).unordered.toSorted();
+  await Promise.all([..."abcdef"].map((key) => tunnelled.topic("named").send("by its key", { key })));
+  assert.match((await unordered()).join("\n"), /^Producers that choose partitions themselves \(remoting\): [^\n,]+$/);
+  for (const partition of [0, 1, 2]) {
+    const clientId = `chooser-${partition}`;
+    await (await mq.cluster.connect({ direct: false, clientId }))
+      .topic("named")
+      .send("chosen", { key: "a", partition });
+  }
+  assert.match(
+    (await unordered())[1] ?? "",
+    /^Producers that name .*: chooser-0 at \S+ chooser-1 at \S+ chooser-2 at \S+$/,
   );
 });
