@@ -3,6 +3,7 @@
  * are kept in a map.
  */
 import { QuireError } from "../../src/base/errors.js";
+import type { PartitionWait } from "../../src/base/topics/partition-wait.js";
 import type {
   CommitAnswerMessage,
   CommitOffsetsRequest,
@@ -47,6 +48,7 @@ interface FakeGroup {
   readonly offsets: Map<string, { offset?: number; generation: number }>;
   /** The topics whose start offsets are set. */
   readonly startedTopics: Set<string>;
+  waits?: ReadonlyMap<string, PartitionWait>;
 }
 
 export interface ReceivedCommit {
@@ -202,7 +204,7 @@ export class FakeGroups {
   }
 
   describe(name: string): Init<DescribeGroupResponse> {
-    const { members, owners, offsets } = this.#existing(name);
+    const { members, owners, offsets, waits } = this.#existing(name);
     const places = [...new Set([...owners.keys(), ...offsets.keys()])].sort();
     return {
       summary: this.#summary(name),
@@ -223,7 +225,8 @@ export class FakeGroups {
           lagMs,
           recordsPerSecond: this.rate,
         };
-        return { topic, partition, memberId, generation, progress };
+        const waitsFor = waits?.get(place);
+        return { topic, partition, memberId, generation, progress, ...(waitsFor && { waitsFor }) };
       }),
     };
   }

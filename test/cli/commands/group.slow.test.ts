@@ -115,3 +115,14 @@ test("the lag of a group with a filter is an upper bound, and a consumer that re
     /Warning: this command has removed the filter of group eu: it had \[key eu\.\*\], and now has none\./,
   );
 });
+
+test("a partition that waits for its parent says so instead of naming an owner", async () => {
+  cluster.createTopic("grown", 2);
+  await quire(["produce", "grown", "--partition", "1"], { input: "1\n" });
+  const group = cluster.groups.group("grown");
+  group.offsets.set("grown/1", { offset: 0, generation: 1 });
+  group.waits = new Map([["grown/1", { partition: 0, offset: 5_000, remaining: 1_200 }]]);
+  const { stdout } = await quire(["group", "describe", "grown"]);
+  assert.match(stdout, /^grown +1 .* waits +waits for partition 0 to reach offset 5,000 \(1,200 to go\)$/m);
+  assert.doesNotMatch(stdout, /stuck|no owner/i);
+});

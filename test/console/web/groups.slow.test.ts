@@ -13,6 +13,18 @@ test("a stuck group names the record, the consumer and the time", options, async
   assert.match(text, /since 13:51/);
 });
 
+test("a partition that waits for its parent says so instead of naming a member", options, async (t) => {
+  const { page, open } = await openConsole(t, undefined);
+  await page.route("**/api/groups/billing", async (route) => {
+    const answer = await (await route.fetch()).json();
+    const waitsFor = { partition: 1, offset: 5_000, remaining: 1_200 };
+    Object.assign(answer.partitions[3], { owner: undefined, waitsFor });
+    await route.fulfill({ json: answer });
+  });
+  await open("/groups/billing");
+  await page.getByText("waits for partition 1 to reach offset 5,000 (1,200 to go)").waitFor();
+});
+
 test("the offsets of a running group cannot be reset, and its consumers are named", options, async (t) => {
   const { page } = await openConsole(t, "/groups/billing");
   await page.getByRole("button", { name: "Reset offsets" }).click();
