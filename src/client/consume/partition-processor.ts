@@ -304,9 +304,12 @@ export class PartitionProcessor<Value> implements HandledPartition {
     while (this.#isPaused && !this.#isStopping) await this.#change();
     if (this.#isStopping) return false;
     if (options.commit !== "before") return true;
-    // The commit of a fence releases later records of the same keys, so the last record before it is committed alone.
-    const beforeFence = Math.max(record.offset + 1, reader.fenceAfter(this.partition, record.offset) - 1);
-    const ahead = Math.min(record.offset + options.aheadRecords, batchEnd, beforeFence);
+    // The commit of the last record before a fence releases later records of the same keys, so it is committed alone.
+    // Any batch may be the last one, because aborted or removed records may follow it.
+    const end = reader.hasFenceAfter(this.partition, record.offset)
+      ? Math.max(record.offset + 1, batchEnd - 1)
+      : batchEnd;
+    const ahead = Math.min(record.offset + options.aheadRecords, end);
     try {
       await commits.commit(ahead);
     } catch {

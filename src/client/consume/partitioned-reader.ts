@@ -111,10 +111,11 @@ export class PartitionedReader {
     return this.#partitions.get(partition)?.skippedTo ?? -1;
   }
 
-  /** Returns the first known fence of a partition after `offset`; infinity if there is none. */
-  fenceAfter(partition: number, offset: number): number {
-    const growth = this.#growths()?.find(({ fences }) => (fences[partition] ?? 0) > offset);
-    return growth?.fences[partition] ?? Number.POSITIVE_INFINITY;
+  /** Whether a partition is known to have a fence after `offset`, or is about to get one. */
+  hasFenceAfter(partition: number, offset: number): boolean {
+    return (
+      this.#growths()?.some(({ fences }) => fences[partition] === null || (fences[partition] ?? 0) > offset) === true
+    );
   }
 
   /**

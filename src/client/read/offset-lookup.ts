@@ -1,5 +1,6 @@
 import { QuireError } from "../../base/errors.js";
 import { mayRetryRead, retryDelayMs } from "../../base/retry.js";
+import { growthInProgress } from "../../base/topics/growth.js";
 import { pause } from "../../base/waiting.js";
 import type { PositionMessage } from "../../wire/messages/messages.js";
 import { fetchService } from "../../wire/services.js";
@@ -51,7 +52,8 @@ export class OffsetLookup {
     const offsets = new Map<number, number>();
     let failure: QuireError | undefined;
     for (let attempt = 1; offsets.size < partitions.length; attempt++) {
-      const asked = partitions.filter((partition) => !offsets.has(partition)).slice(0, QUERIES_PER_REQUEST);
+      const missing = partitions.filter((partition) => !offsets.has(partition));
+      const asked = this.#childrenFirst(topic, missing).slice(0, QUERIES_PER_REQUEST);
       const queries = asked.map((partition) => ({ topic, partition, position, uncommitted: this.#uncommitted }));
       const remainingMs = Math.max(1, deadlineMs - clock.monotonicMs());
       // A broker that forwards the request to a leader that is cut off waits until the time limit. A search by time can
@@ -126,5 +128,15 @@ export class OffsetLookup {
     if (to === "latest") return await this.offsets(topic, partitions, latest, limits, signal);
     if ("offset" in to) return new Map(partitions.map((partition) => [partition, to.offset]));
     return new Map(Object.entries(to.offsets).map(([partition, offset]) => [Number(partition), offset]));
+  }
+
+  /**
+   * Returns the partitions to ask now. During a growth, the parents come after the children. A parent's end could
+   * otherwise be before its fence although its child has records, and a reader would miss the records between the two.
+   */
+  #childrenFirst(topic: string, partitions: readonly number[]): readonly number[] {
+    const growth = growthInProgress(this.#metadata.cache.topic(topic) ?? {});
+    const children = growth === undefined ? [] : partitions.filter((partition) => partition >= growth.from);
+    return children.length > 0 ? children : partitions;
   }
 }

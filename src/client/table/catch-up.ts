@@ -110,7 +110,7 @@ export class CatchUp<Value> {
       const partitions = feed.partitions.slice();
       const passes = partitions.map(({ pass }) => pass);
       const { restarts } = feed;
-      const fencesAhead = feed.fencesAhead();
+      const fencesReached = feed.fencesReached();
       const ends = await this.#ask(
         () => offsets.offsets(topic, [...partitions.keys()], latest, { signal }, signal),
         signal,
@@ -122,7 +122,7 @@ export class CatchUp<Value> {
       while (!isReached() && !isOutdated()) await feed.until(() => isReached() || isOutdated(), signal);
       signal.throwIfAborted();
       // Compaction may have removed a record before a fence because a child has a successor beyond these ends.
-      if (feed.fencesAhead() < fencesAhead) continue;
+      if (feed.fencesReached() > fencesReached) continue;
       if (!isOutdated() && this.#confirm(partitions, asked, tombstoneRetentionMs)) return;
     }
   }

@@ -30,6 +30,8 @@ interface ReadRange {
  *   its key were removed. This holds only while the leader stays the same. A former leader may have sent records that
  *   its successor had removed long ago.
  *
+ * The child of a growth has the tombstones of rows from its ancestors, so it begins with their moments.
+ *
  * After any other gap, the table makes a new pass over the partition, and then removes the keys that this pass has not
  * seen.
  *
@@ -58,9 +60,15 @@ export class PartitionProgress {
   /** The term of the leader that sent the first batch of this pass. */
   #leaderTerm: number | undefined;
   #hasGapOfOtherLeader = false;
+  readonly #isChild: boolean;
 
-  constructor(now: Moment) {
+  constructor(now: Moment, ancestors: readonly PartitionProgress[] = []) {
     this.#safeSince = now;
+    this.#isChild = ancestors.length > 0;
+    for (const ancestor of ancestors) {
+      if (elapsedMs(ancestor.#safeSince, now) > elapsedMs(this.#safeSince, now)) this.#safeSince = ancestor.#safeSince;
+      this.#safeForMs = Math.min(this.#safeForMs, ancestor.#safeForMs);
+    }
   }
 
   /** Whether `confirm` is needed to rule out deleted keys. */
@@ -90,8 +98,9 @@ export class PartitionProgress {
     return this.#position >= Math.max(offset, this.#completeAt, this.repeatsBefore);
   }
 
-  /** Notes the earliest offset, at which the pass begins. */
-  started(offset: number): void {
+  /** Notes the earliest offset, at which the pass begins. For a child, the deleted records before it are a gap. */
+  started(offset: number, now: Moment): void {
+    if (this.#isChild && offset > 0) this.#gap = now;
     this.#position = offset;
   }
 

@@ -43,7 +43,7 @@ export class TableFeed<Value> {
       // The deleted records may have contained tombstones.
       onSkip: (partition) => this.#skipped(partition),
       onStart: (partition, offset) => {
-        this.partitions[partition]?.started(offset);
+        this.partitions[partition]?.started(offset, this.now());
         this.progressed(partition);
       },
     };
@@ -59,7 +59,8 @@ export class TableFeed<Value> {
   /** Begins to read the partitions below `count` that are new. */
   include(count: number): void {
     for (let partition = this.partitions.length; partition < count; partition++) {
-      this.partitions.push(new PartitionProgress(this.now()));
+      const ancestors = this.ancestorsOf(partition).map((each) => this.partitions[each.partition] as PartitionProgress);
+      this.partitions.push(new PartitionProgress(this.now(), ancestors));
       this.#session.add(partition, earliest);
     }
   }
@@ -78,11 +79,11 @@ export class TableFeed<Value> {
     return [root, ...descendants].filter((member) => member < this.partitions.length);
   }
 
-  /** Returns the number of fences that the table has not reached. */
-  fencesAhead(): number {
-    const isAhead = (fence: number | null, parent: number): boolean =>
-      this.partitions[parent]?.hasReached(fence ?? Number.POSITIVE_INFINITY) === false;
-    return (this.#grown().growths ?? []).reduce((sum, { fences }) => sum + fences.filter(isAhead).length, 0);
+  /** Returns the number of fences that the table has reached. */
+  fencesReached(): number {
+    const isReached = (fence: number | null, parent: number): boolean =>
+      fence !== null && this.partitions[parent]?.hasReached(fence) === true;
+    return (this.#grown().growths ?? []).reduce((sum, { fences }) => sum + fences.filter(isReached).length, 0);
   }
 
   readAgain(partition: number, keepsOffsets: boolean): void {

@@ -31,6 +31,20 @@ async function manually(topic: Topic<unknown>, group: string, options: ConsumeOp
   return { consumer, seen: () => [...contexts.keys()], commit: (value: string) => contexts.get(value)?.commit() };
 }
 
+/** Writes a record to partition 0 in a transaction that is aborted after `timeoutMs`. */
+async function openTransaction(topic: string, timeoutMs: number): Promise<void> {
+  const channel = cluster.startClient().dial(`${hostOf(1)}:9701`, clientChannelOptions);
+  const { producerId } = await callUnary(channel, transactionService.RegisterProducer, { timeoutMs });
+  const records = [{ value: Buffer.from("1") }];
+  await callUnary(channel, produceService.Append, {
+    topic,
+    partition: 0,
+    records,
+    producerId,
+    transactional: true,
+  });
+}
+
 const backlog = quire.topic<Numbered>("backlog");
 const total = await growWithBacklog(backlog, { counts: [2, 4, 8], rounds: 1 });
 
@@ -94,16 +108,7 @@ test("records that nobody can commit hold no child, and those of an open transac
   const topic = quire.topic("absent");
   await topic.create({ partitions: 1 });
   await topic.send("deleted");
-  const channel = cluster.startClient().dial(`${hostOf(1)}:9701`, clientChannelOptions);
-  const { producerId } = await callUnary(channel, transactionService.RegisterProducer, { timeoutMs: 20_000 });
-  const records = [{ value: Buffer.from("1") }];
-  await callUnary(channel, produceService.Append, {
-    topic: "absent",
-    partition: 0,
-    records,
-    producerId,
-    transactional: true,
-  });
+  await openTransaction("absent", 20_000);
   await topic.update({ partitions: 2, keepOrder: true });
   await topic.send("child", { partition: 1 });
   const { consumer, seen } = await manually(topic, "absent");
@@ -159,18 +164,24 @@ test("members share the parents while children wait", async () => {
   await Promise.all(consumers.map(({ consumer }) => consumer.close()));
 });
 
-test("a consumer that commits ahead reaches a fence only with the last record before it", async () => {
-  const topic = quire.topic("ahead");
-  await topic.create({ partitions: 1 });
-  await topic.sendAll(["a", "b", "c"]);
-  await topic.update({ partitions: 2, keepOrder: true });
-  const committed: (number | undefined)[] = [];
-  const handle = async () => void committed.push((await partitionsOf("ahead"))[0]?.committed);
-  const consumer = await topic.consume("ahead", handle, { commit: "before" });
-  await until("all records are handled", () => committed.length === 3);
-  assert.deepEqual(committed, [2, 2, 3]);
-  await consumer.close();
-});
+for (const end of ["record", "abort"]) {
+  test(`a consumer that commits ahead passes a fence only with the last record before it: ${end}`, async () => {
+    const topic = quire.topic(`ahead-${end}`);
+    await topic.create({ partitions: 1 });
+    await topic.sendAll(["a", "b", "c"]);
+    if (end === "abort") {
+      await openTransaction(topic.name, 1_000);
+      await cluster.clock.advance(3_000);
+    }
+    await topic.update({ partitions: 2, keepOrder: true });
+    const committed: (number | undefined)[] = [];
+    const handle = async () => void committed.push((await partitionsOf(topic.name))[0]?.committed);
+    const consumer = await topic.consume(topic.name, handle, { commit: "before" });
+    await until("all records are handled", () => committed.length === 3);
+    assert.deepEqual(committed, [2, 2, 3]);
+    await consumer.close();
+  });
+}
 
 test("a growth under a running group, and the next coordinator, keep a child waiting or owned", async () => {
   const topic = quire.topic("takeover");

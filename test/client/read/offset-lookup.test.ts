@@ -35,3 +35,19 @@ test("a reader of uncommitted records that begins at a time gets the aborted rec
     values.push(value);
   assert.deepEqual(values, ["aborted", "aborted", "aborted"]);
 });
+
+test("the ends that are found during a growth have no record of a child without those before its fence", async (context) => {
+  const { cluster, quire } = await connected(context, {}, 1);
+  cluster.createTopic("t", 2);
+  const grown = cluster.topics.get("t") ?? assert.fail();
+  grown.growths = [{ from: 1, to: 2, fences: [null] }];
+  const [parent, child] = [cluster.partition("t", 0), cluster.partition("t", 1)];
+  // The growth ends, and writers go on, just before the child's leader answers.
+  Object.defineProperty(child, "nextOffset", {
+    get() {
+      parent.nextOffset = 5;
+      return 1;
+    },
+  });
+  assert.deepEqual(Object.fromEntries(await quire.topic("t").offsets("latest")), { 0: 5, 1: 1 });
+});

@@ -173,12 +173,16 @@ test("after partitions are added, the latest record of a key counts, and writes 
   for (const partition of [0, 1, 2]) assert.equal(cluster.records("t", partition).at(-1)?.value, undefined);
 });
 
-/** Partition 0 has the keys `a` and `b` before its fence, and partition 1 is its child. */
-async function setUpGrown(context: TestContext) {
-  const scene = await setUp(context, 2);
-  Object.assign(scene.cluster.topics.get("t") ?? assert.fail(), { growths: [{ from: 1, to: 2, fences: [2] }] });
-  scene.cluster.changed();
+/** Partition 0 has the keys `a` and `b`. `grow` puts a fence behind them, and adds the child 1. */
+async function setUpParent(context: TestContext) {
+  const scene = await setUp(context);
   for (const key of ["a", "b"]) await scene.writer.send("old", { key, partition: 0 });
+  const grow = (): void => {
+    const topic = scene.cluster.topics.get("t") ?? assert.fail();
+    topic.partitions.push({ ...scene.cluster.partition("t", 0), batches: [], nextOffset: 0 });
+    topic.growths = [{ from: 1, to: 2, fences: [2] }];
+    scene.cluster.changed();
+  };
   const deleteInChild = async (): Promise<void> => {
     await scene.writer.sendTombstone("a", { partition: 1 });
     await scene.writer.send("new", { key: "c", partition: 1 });
@@ -193,7 +197,13 @@ async function setUpGrown(context: TestContext) {
     }
     context.mock.method(OffsetLookup.prototype, "offsets", first, { times: 1 });
   };
-  return { ...scene, deleteInChild, afterFirstLookup };
+  return { ...scene, grow, deleteInChild, afterFirstLookup };
+}
+
+async function setUpGrown(context: TestContext) {
+  const scene = await setUpParent(context);
+  scene.grow();
+  return scene;
 }
 
 for (const cause of ["compaction", "retention"]) {
@@ -212,19 +222,37 @@ for (const cause of ["compaction", "retention"]) {
     await table.sync();
     assert.deepEqual(Object.fromEntries(table), { b: "old", c: "new" });
   });
+
+  test(`a table that was away during a growth loses a key whose tombstone ${cause} has removed`, async (context) => {
+    const { cluster, writer, topic, time, grow } = await setUpParent(context);
+    const table = await topic.table();
+    time.aheadMs = 2 * DAY_MS;
+    grow();
+    // The child is as if its first record had been the tombstone of `a`.
+    Object.assign(cluster.partition("t", 1), { nextOffset: 1, logStart: cause === "retention" ? 1 : 0 });
+    cluster.removeBatches("t", 0, [0]);
+    await writer.send("new", { key: "c", partition: 1 });
+    await table.sync();
+    assert.deepEqual(Object.fromEntries(table), { b: "old", c: "new" });
+  });
 }
 
-test("a table opens with a key whose record before a fence was compacted for a later one in the child", async (context) => {
-  const { cluster, writer, topic, afterFirstLookup } = await setUpGrown(context);
-  for (const broker of cluster.brokers) broker.isSilent = true;
-  afterFirstLookup(async () => {
-    await writer.send("new", { key: "a", partition: 1 });
-    cluster.removeBatches("t", 0, [0]);
-    for (const broker of cluster.brokers) broker.isSilent = false;
-    cluster.changed();
+for (const when of ["before", "while"]) {
+  test(`a table has a key that was compacted for a later record in a child, added ${when} it opens`, async (context) => {
+    const { cluster, writer, topic, grow, afterFirstLookup } = await setUpParent(context);
+    if (when === "before") grow();
+    for (const broker of cluster.brokers) broker.isSilent = true;
+    afterFirstLookup(async () => {
+      if (when === "while") grow();
+      await writer.send("new", { key: "a", partition: 1 });
+      await topic.send("new", { key: "c", partition: 1 });
+      cluster.removeBatches("t", 0, [0]);
+      for (const broker of cluster.brokers) broker.isSilent = false;
+      cluster.changed();
+    });
+    assert.deepEqual(Object.fromEntries(await topic.table()), { a: "new", b: "old", c: "new" });
   });
-  assert.deepEqual(Object.fromEntries(await topic.table()), { a: "new", b: "old" });
-});
+}
 
 test("a table does not keep a deleted key that a former leader of the parent has sent", async (context) => {
   const { cluster, topic, starts, deleteInChild, afterFirstLookup } = await setUpGrown(context);

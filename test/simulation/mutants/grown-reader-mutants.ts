@@ -22,7 +22,7 @@ export const grownReaderMutants: readonly Mutant[] = [
       "fence ?? 0",
     ]),
     mutant("a new coordinator takes children from their owners", [CHILDREN, "owners?.has(id) === true", "false"]),
-    mutant("a commit ahead reaches a fence", ["client/consume/partition-processor.js", ", beforeFence)", ")"]),
+    mutant("a commit ahead reaches a fence", ["client/consume/partition-processor.js", "batchEnd - 1", "batchEnd"]),
   ].map((each) => leftTo("test/client/consume/grown-topics.slow.test.ts", each)),
   ...[
     mutant("a child's record leaves the row before the fence", [
@@ -38,9 +38,18 @@ export const grownReaderMutants: readonly Mutant[] = [
   ].map((each) => leftTo("test/client/read/grown-topics.slow.test.ts", each)),
   ...[
     mutant("a table reads a child again without its ancestors", [FEED, "[root, ...descendants]", "[partition]"]),
-    mutant("a table keeps its end offsets across a fence", [CATCH_UP, "feed.fencesAhead() < fencesAhead", "false"]),
+    mutant("a table keeps its end offsets across a fence", [CATCH_UP, "feed.fencesReached() > fencesReached", "false"]),
+    mutant("a table trusts a child that it finds late", [FEED, "this.now(), ancestors", "this.now()"]),
     mutant("a table trusts a former leader of a parent", [CATCH_UP, "progress.hasGap", "false"]),
   ].map((each) => leftTo("test/client/table/table.test.ts", each)),
+  leftTo(
+    "test/client/read/offset-lookup.test.ts",
+    mutant("a parent's end is found before its child's", [
+      "client/read/offset-lookup.js",
+      "children.length > 0",
+      "false",
+    ]),
+  ),
   ...[
     mutant("Follow holds no child", [FOLLOW, "this.#held.hold(partition)", "void 0"]),
     mutant("Follow misses the recording of a fence", [FOLLOW, "if (this.#held.isEmpty)", "if (true)"]),
