@@ -39,6 +39,11 @@ export class FollowerProgress {
   isInDoubt = false;
   /** The member's last reply has said that clients read from it. */
   hasReaders = false;
+  /**
+   * A reply in this term has said so, which also shows that the member understands `isLagging`. The member is told of
+   * its lag even after its readers have left, or a reader that seldom asks would be served by it each time.
+   */
+  hadReaders = false;
   /** See `trackLag`. */
   isLagging = false;
   /**

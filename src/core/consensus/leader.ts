@@ -111,6 +111,7 @@ function onMemberContact<P>(
   member.silentTicks = 0;
   member.hasReplied = true;
   member.hasReaders = hasReaders === true;
+  member.hadReaders ||= member.hasReaders;
   member.isDown = false;
   member.isInDoubt = round === 0;
   if (member.isInDoubt && leadership.transfer?.to === from.replicaId) giveUpTransfer(state, leadership);

@@ -47,7 +47,7 @@ function sendHeartbeat<P>(state: State<P>, { round }: Leadership, progress: Foll
   send(
     state,
     progress.member,
-    progress.hasReaders && progress.isLagging ? { ...heartbeat, isLagging: true } : heartbeat,
+    progress.hadReaders && progress.isLagging ? { ...heartbeat, isLagging: true } : heartbeat,
   );
 }
 

@@ -218,7 +218,7 @@ export type Message<P = unknown> =
       readonly round: number;
       /** The replica set is idle. A follower that has all entries on disk may then stop its ticks. */
       readonly quiesce: boolean;
-      /** See `MemberProgress.isLagging`. Sent only to a member with readers, which cannot tell this from `commit`. */
+      /** See `MemberProgress.isLagging`. Sent only to a member that has had readers; `commit` does not show it. */
       readonly isLagging?: true;
     }
   | { readonly kind: "heartbeat-reply"; readonly term: Term; readonly round: number; readonly hasReaders?: true }

@@ -132,6 +132,8 @@ class Scenario {
     if (has("doubt")) assert.notEqual(core?.doubt, undefined);
     if (has("whole")) assert.equal(core?.doubt, undefined);
     if (has("serving")) assert.equal(core?.serving, true);
+    if (has("in-step")) assert.equal(core?.isInStep, true);
+    if (has("out-of-step")) assert.equal(core?.isInStep, false);
   }
 
   get #running(): ModelCluster {
@@ -275,6 +277,8 @@ class Scenario {
         nodeId: member(words.nodes[1] ?? 0).nodeId,
         term: term(Number(words.option("term"))),
       }),
+    /** `readers 2 [count=0]`: clients begin to read from this node, or stop. */
+    readers: (words) => this.#node(words.nodes[0]).step({ kind: "readers", hasReaders: words.option("count") !== "0" }),
     compact: (words) => this.#node(words.nodes[0]).compact(logIndex(words.nodes[1] ?? 0)),
     batch: (words) => {
       this.#entriesPerMessage = words.nodes[0] ?? 1;

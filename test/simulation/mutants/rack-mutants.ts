@@ -4,6 +4,8 @@ const mutant = mutantsOf("broker");
 const SCENARIOS = "test/simulation/scenarios/racks.slow.test.ts";
 const inScenario = (name: string, file: string, find: string, replace = ""): Mutant =>
   leftTo(SCENARIOS, mutant(`racks: ${name}`, [`${file}.js`, find, replace]));
+const inConsensus = (name: string, file: string, find: string, replace = ""): Mutant =>
+  leftTo("test/core/consensus/in-step.test.ts", mutant(`racks: ${name}`, [`core/consensus/${file}.js`, find, replace]));
 
 const CURSOR = "core/broker/read/cursor";
 const FOLLOWER_READS = "core/broker/read/follower-reads";
@@ -33,6 +35,29 @@ export const rackMutants: readonly Mutant[] = [
     "this.#position = atOffset(++this.#next); this.#near?.pause.failed(",
   ]),
   inScenario("a follower that lags serves", "core/consensus/state", "!following.isLagging &&"),
+  inConsensus("a follower in doubt serves", "state", "&& doubt === undefined && following", "&& following"),
+  inConsensus(
+    "a follower serves while it installs a snapshot",
+    "state",
+    "undefined && following.installing === undefined",
+    "undefined",
+  ),
+  inConsensus(
+    "a follower serves although its link to the leader is broken",
+    "state",
+    "leader === null || following.isSuspect",
+    "leader === null",
+  ),
+  inConsensus(
+    "a follower forgets its lag when its readers leave",
+    "replication",
+    "progress.hadReaders",
+    "progress.hasReaders",
+  ),
+  leftTo(
+    "test/simulation/scenarios/rack-followers.slow.test.ts",
+    mutant("racks: a leader refers to a follower in doubt", [`${FOLLOWER_READS}.js`, "&& !progress.isInDoubt", ""]),
+  ),
   inScenario("a follower without a leader serves", SERVED, "replica?.isInStep !== true", "replica === undefined"),
   inScenario("a follower without a controller serves", SERVED, "view.controller === undefined ||"),
   inScenario("a follower accepts an offset beyond its log", FOLLOWER_READS, "|| offset > replica.log.endOffset"),

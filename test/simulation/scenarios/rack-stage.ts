@@ -1,7 +1,9 @@
 import assert from "node:assert/strict";
-import type { CreateTopicOptions, ReadOptions } from "../../../src/client/index.js";
+import type { ConnectOptions, CreateTopicOptions, ReadOptions } from "../../../src/client/index.js";
+import type { Message } from "../../../src/core/consensus/types.js";
 import type { LocalReplica } from "../../../src/core/replica/replica.js";
 import type { SimBroker } from "../run/sim-broker.js";
+import { FollowProgram } from "./follow-program.js";
 import { Scenario, type ScenarioClient, SECOND_MS } from "./scenario.js";
 
 export const rackOf = ({ nodeId }: SimBroker): string => `rack-${nodeId % 3}`;
@@ -59,8 +61,8 @@ export class RackStage {
     }
   }
 
-  connectNear(): Promise<ScenarioClient> {
-    return this.scenario.connect({ rack: rackOf(this.near) });
+  connectNear(options: Partial<ConnectOptions> = {}): Promise<ScenarioClient> {
+    return this.scenario.connect({ rack: rackOf(this.near), ...options });
   }
 
   /** Starts a reader in the rack of `near`, and returns the list that gets its values. */
@@ -76,6 +78,23 @@ export class RackStage {
     readAll().catch((thrown: unknown) => this.scenario.world.fail(thrown));
     await this.scenario.sleep(100);
     return values;
+  }
+
+  /** Starts a reader and a Follow stream, and returns their values as long as both agree. */
+  async readTwice(): Promise<() => readonly unknown[]> {
+    const values = await this.read();
+    const program = new FollowProgram(this.scenario, this.near, { rack: rackOf(this.near), start: { named: 1 } });
+    return () => (values.length < program.values.length ? values : program.values);
+  }
+
+  /** Makes a broker's replica drop messages of one kind, until the returned function is called. */
+  drop(kind: Message["kind"], broker: SimBroker): () => void {
+    const replica = this.replicaOn(broker);
+    const step = replica.step.bind(replica);
+    replica.step = (event) => (event.kind === "message" && event.message.kind === kind ? undefined : step(event));
+    return () => {
+      replica.step = step;
+    };
   }
 
   /** Sends a record, checks that the reader has each record once, and returns who has served the new one. */

@@ -10,7 +10,6 @@ import { callUnary } from "../../../src/wire/call.js";
 import { fetchService } from "../../../src/wire/services.js";
 import type { SimBroker } from "../run/sim-broker.js";
 import { cutOff } from "./cut-off.js";
-import { FollowProgram } from "./follow-program.js";
 import { followerBytes, RackStage, rackOf } from "./rack-stage.js";
 import { assertBetween, GROUP, SECOND_MS } from "./scenario.js";
 
@@ -33,20 +32,13 @@ const fetchAt = (broker: SimBroker, waitMsMax = 0) =>
     new AbortController().signal,
   );
 
-/** Starts a reader and a Follow stream, and returns their values as long as both agree. */
-async function readTwice(stage: RackStage): Promise<() => readonly unknown[]> {
-  const values = await stage.read();
-  const program = new FollowProgram(stage.scenario, stage.near, { rack: rackOf(stage.near), start: { named: 1 } });
-  return () => (values.length < program.values.length ? values : program.values);
-}
-
 test("readers, consumers, Fetch and Follow get all records in their rack, also from a partition that slept", () =>
   RackStage.run(async (stage) => {
     const { scenario, near, leader } = stage;
     await stage.send(3);
     await scenario.sleep(4 * SECOND_MS);
     assert.equal(stage.replicaOn(near).ticking, false);
-    const values = await readTwice(stage);
+    const values = await stage.readTwice();
     const { topic, process } = await stage.connectNear();
     const consumed: number[] = [];
     await topic.consume(GROUP, ({ value }) => void consumed.push(value), { from: "earliest" });
@@ -139,14 +131,7 @@ test("a follower serves nothing that is not committed", () =>
 
 const FAULTS: Record<string, (stage: RackStage) => () => void> = {
   "has lost the controller": ({ scenario, near, controller }) => cutOff(scenario, near, [controller]),
-  "stores nothing more": (stage) => {
-    const replica = stage.replicaOn(stage.near);
-    const step = replica.step.bind(replica);
-    replica.step = (event) => (event.kind === "message" && event.message.kind === "append" ? undefined : step(event));
-    return () => {
-      replica.step = step;
-    };
-  },
+  "stores nothing more": (stage) => stage.drop("append", stage.near),
   "cannot read its disk": (stage) => {
     const { log } = stage.replicaOn(stage.near);
     const readCached = log.readCached.bind(log);
@@ -163,7 +148,7 @@ const FAULTS: Record<string, (stage: RackStage) => () => void> = {
 for (const [fault, begin] of Object.entries(FAULTS)) {
   test(`readers leave a follower that ${fault}, and return, without a gap or a repeat`, () =>
     RackStage.run(async (stage) => {
-      const values = await readTwice(stage);
+      const values = await stage.readTwice();
       assert.equal(await stage.sourceOfNext(values), "follower");
       const repair = begin(stage);
       await stage.scenario.sleep(3 * SECOND_MS);
@@ -213,7 +198,7 @@ test("readers do not use a follower with an old term", () =>
   RackStage.run(async (stage) => {
     const leader = stage.replicaOn(stage.near).leader ?? assert.fail();
     Object.defineProperty(stage.replicaOn(stage.near), "leader", { value: { ...leader, term: term(leader.term - 1) } });
-    const values = await readTwice(stage);
+    const values = await stage.readTwice();
     await stage.scenario.sleep(100);
     assert.equal(await stage.sourceOfNext(values), "leader");
   }));
@@ -263,7 +248,7 @@ test("a Kafka leader refers a consumer to the follower in its rack, and serves i
     assert.equal(await fetch(leader, 0), "records");
     await scenario.sleep(SECOND_MS);
     assert.equal(await fetch(leader, 0), referral);
-    FAULTS["stores nothing more"]?.(stage);
+    stage.drop("append", near);
     await stage.send();
     await fetch(leader, 1);
     await scenario.sleep(2 * SECOND_MS);
