@@ -264,6 +264,23 @@ test("a job that is being replaced holds no unique id for a group that skips its
     assert.deepEqual(await runAll(scenario, topic), [2, 3, 4]);
   }));
 
+test("a job that an earlier batch of the same transaction replaces holds no unique id", () =>
+  Scenario.run(async (scenario, { topic, queue }) => {
+    const mail = { jobId: A, headers: { kind: "mail" } };
+    await queue.create({ filter: { where: "kind = 'mail'" } });
+    await topic.send(0, mail);
+    await grow(topic, 2);
+    const client = await scenario.connect({ batchBytes: 1_024 });
+    await client.quire.transaction((tx) => {
+      tx.send(client.topic, 1, { jobId: A, replace: true, headers: { kind: "sms".repeat(400) } });
+      // The first batch is applied before the last one is sent.
+      for (const _ of numbers(40)) tx.send(client.topic, -1, { key: A, headers: { kind: "sms".repeat(400) } });
+      tx.send(client.topic, 2, { ...mail, unique: true });
+    });
+    await scenario.sleep(SECOND_MS);
+    assert.deepEqual(await runAll(scenario, topic), [2]);
+  }));
+
 test("an open transaction before the fence keeps its lock, and an aborted replacement cancels nothing", () =>
   Scenario.run(async (scenario, { topic, queue }) => {
     await queue.create();

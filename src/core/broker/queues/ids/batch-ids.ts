@@ -114,7 +114,10 @@ export class BatchIds {
       if (previous !== undefined) this.#checkOwner(jobId, previous.owner);
       else if (newest !== undefined) this.#checkOwner(jobId, uncommittedOwner(this.#partition, newest.offset));
       if (idMode === IdMode.unique)
-        verdict = this.#judgeUnique(this.#namesakes(jobId, previous), isReplacing(previous) ? undefined : inherited);
+        verdict = this.#judgeUnique(
+          this.#namesakes(jobId, previous),
+          inherited === undefined || isReplacing(previous) || this.#replacesAtCommit(jobId) ? undefined : inherited,
+        );
       else if (idMode === IdMode.replace)
         verdict = {
           replaces: unlessEmpty(this.#namesakes(jobId, previous).map(({ offset }) => offset)),
@@ -211,6 +214,13 @@ export class BatchIds {
       details: { topic, partition },
       retryAfterMs: 10,
     });
+  }
+
+  /** Whether an applied record of the transaction that locks the id replaces the jobs of ancestors. */
+  #replacesAtCommit(jobId: string): boolean {
+    if (this.#owner === undefined) return false;
+    const { idEffects } = this.#partition.state;
+    return namesakesOf(this.#partition, jobId).some((offset) => idEffects.deferredAt(offset)?.replacesInherited);
   }
 
   /** Returns the records with the id that some group may still run, and that nothing replaces yet. Newest first. */
