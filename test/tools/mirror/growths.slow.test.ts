@@ -121,17 +121,17 @@ for (const [where, lostAt, lostFrom] of [
       const { mirror, rounds } = mirrorOf(context, source, target, lostAt, lostFrom);
       await source.topic.queue("run").create();
       for (const jobId of ["a", "b"]) {
-        await source.topic.send(jobId, { key: KEY, jobId, delayMs: 60_000 });
+        await source.topic.send(jobId, { key: KEY, jobId, delayMs: 5_000 });
         await source.send("done");
       }
       await rounds();
       if (lostAt > 0) await grow(source.topic, 2);
-      await source.topic.send("new", { key: KEY, jobId: isFirst ? "a" : "b", replace: true, delayMs: 60_000 });
+      await source.topic.send("new", { key: KEY, jobId: isFirst ? "a" : "b", replace: true, delayMs: 5_000 });
       assert.equal(await source.worked(), "done done");
       await rounds(where.endsWith("yet") ? 0 : 3);
       assert.deepEqual(mirror.context.findings.problems, []);
       mirror.stop();
-      assert.deepEqual((await target.worked(60_000)).split(" ").sort(), ["a", "b"]);
+      assert.deepEqual((await target.worked(10_000)).split(" ").sort(), ["a", "b"]);
     });
   }
 }
