@@ -6,6 +6,8 @@ import { IdMode, NO_JOB_OPTIONS } from "../../../src/base/queues/job-options.js"
 import { EntryKind } from "../../../src/base/records/entry-kind.js";
 import type { Topic, WorkOptions } from "../../../src/client/index.js";
 import type { Replica } from "../../../src/core/replica/replica-ports.js";
+import { callUnary } from "../../../src/wire/call.js";
+import { produceService, transactionService } from "../../../src/wire/services.js";
 import type { SimBroker } from "../run/sim-broker.js";
 import { DAY_MS, GROUP, hang, MINUTE_MS, numbers, Scenario, SECOND_MS } from "./scenario.js";
 import { follower, openSend, reasonOf, recordOf } from "./send-client.js";
@@ -264,21 +266,28 @@ test("a job that is being replaced holds no unique id for a group that skips its
     assert.deepEqual(await runAll(scenario, topic), [2, 3, 4]);
   }));
 
-test("a job that an earlier batch of the same transaction replaces holds no unique id", () =>
-  Scenario.run(async (scenario, { topic, queue }) => {
-    const mail = { jobId: A, headers: { kind: "mail" } };
+test("a job that the same transaction replaces holds no unique id, also after a further growth", () =>
+  Scenario.run(async (scenario, { topic, queue, process }) => {
     await queue.create({ filter: { where: "kind = 'mail'" } });
-    await topic.send(0, mail);
+    for (const jobId of [A, B]) await topic.send(0, { jobId, headers: { kind: "mail" } });
     await grow(topic, 2);
-    const client = await scenario.connect({ batchBytes: 1_024 });
-    await client.quire.transaction((tx) => {
-      tx.send(client.topic, 1, { jobId: A, replace: true, headers: { kind: "sms".repeat(400) } });
-      // The first batch is applied before the last one is sent.
-      for (const _ of numbers(40)) tx.send(client.topic, -1, { key: A, headers: { kind: "sms".repeat(400) } });
-      tx.send(client.topic, 2, { ...mail, unique: true });
-    });
+    const channel = scenario.network.portsOf(process).dial(scenario.leader?.address ?? "", {});
+    await channel.ready(process.clock.wallMs() + SECOND_MS);
+    const { producerId } = await callUnary(channel, transactionService.RegisterProducer, {});
+    const append = async (partition: number, baseSequence: number, value: number, jobId: string, idMode: 1 | 2) => {
+      const headers = [{ key: "kind", value: Buffer.from(idMode === IdMode.unique ? "mail" : "sms") }];
+      const records = [{ ...recordOf(value), headers, job: { jobId, idMode } }];
+      const batch = { topic: topic.name, partition, records, producerId, baseSequence, transactional: true };
+      return (await callUnary(channel, produceService.Append, batch)).participant;
+    };
+    await append(1, 0, 1, A, IdMode.replace);
+    await append(1, 1, 1, B, IdMode.replace);
+    const participants = [await append(1, 2, 2, A, IdMode.unique)];
+    await grow(topic, 4);
+    participants.push(await append(3, 0, 3, B, IdMode.unique));
+    await callUnary(channel, transactionService.EndTransaction, { producerId, commit: true, participants });
     await scenario.sleep(SECOND_MS);
-    assert.deepEqual(await runAll(scenario, topic), [2]);
+    assert.deepEqual(await runAll(scenario, topic), [2, 3]);
   }));
 
 test("an open transaction before the fence keeps its lock, and an aborted replacement cancels nothing", () =>

@@ -5,7 +5,7 @@ import type { IndexedJob } from "../../formats/job-index.js";
 import type { LedQueuePartition } from "../leader/led-partition.js";
 import type { GroupState } from "../state/group-state.js";
 import type { KnownJobId } from "../state/job-ids.js";
-import { NAMESAKES_MAX, namesakesOf, uncommittedOwner } from "./current-job.js";
+import { NAMESAKES_MAX, namesakesOf, replacesAtCommit, uncommittedOwner } from "./current-job.js";
 import { NO_GROUP } from "./inherited-ids.js";
 import type { InheritedJobs } from "./inherited-jobs.js";
 import type { Places } from "./places.js";
@@ -116,7 +116,9 @@ export class BatchIds {
       if (idMode === IdMode.unique)
         verdict = this.#judgeUnique(
           this.#namesakes(jobId, previous),
-          inherited === undefined || isReplacing(previous) || this.#replacesAtCommit(jobId) ? undefined : inherited,
+          inherited === undefined || isReplacing(previous) || replacesAtCommit(this.#partition, jobId)
+            ? undefined
+            : inherited,
         );
       else if (idMode === IdMode.replace)
         verdict = {
@@ -214,13 +216,6 @@ export class BatchIds {
       details: { topic, partition },
       retryAfterMs: 10,
     });
-  }
-
-  /** Whether an applied record of the transaction that locks the id replaces the jobs of ancestors. */
-  #replacesAtCommit(jobId: string): boolean {
-    if (this.#owner === undefined) return false;
-    const { idEffects } = this.#partition.state;
-    return namesakesOf(this.#partition, jobId).some((offset) => idEffects.deferredAt(offset)?.replacesInherited);
   }
 
   /** Returns the records with the id that some group may still run, and that nothing replaces yet. Newest first. */

@@ -26,6 +26,10 @@ export function namesakesOf({ state, replica, services }: LedQueuePartition, job
   return state.jobIds.findAll(jobId, state.keepsJobId(services.nowMs(), replica.logStartOffset, true), NAMESAKES_MAX);
 }
 
+/** Whether an applied record of the open transaction that locks the id replaces the jobs of ancestors. */
+export const replacesAtCommit = (led: LedQueuePartition, jobId: string): boolean =>
+  namesakesOf(led, jobId).some((offset) => led.state.idEffects.deferredAt(offset)?.replacesInherited !== undefined);
+
 /**
  * Returns the offset of the job that an id stands for in a group: the newest unfinished one that is not replaced, or
  * else the newest one. The id of a finished job is forgotten soon after its `deduplicateMs`.

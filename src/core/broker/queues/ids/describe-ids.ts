@@ -3,7 +3,7 @@ import type { QueuePartition } from "../leader/queue-partition.js";
 import { timeUnknown } from "../queue-services.js";
 import { confirmLeader } from "../results/find-jobs.js";
 import { BatchIds } from "./batch-ids.js";
-import { uncommittedOwner } from "./current-job.js";
+import { replacesAtCommit, uncommittedOwner } from "./current-job.js";
 import type { DescribedId, IdsAnswer, IdsQuestion } from "./inherited-ids.js";
 
 /** With more ids that matter, a descendant asks about every id. */
@@ -47,12 +47,14 @@ async function describe(
   const owner = uncommittedOwner(led, newest.offset) ?? uncommittedOwner(led, (jobIds.find(jobId) ?? newest).offset);
   const { namesakes, holds } = judge.before(jobId, fence);
   const isRunning = judge.isRunning(newest.offset);
+  const replacesOlder = owner && replacesAtCommit(led, jobId);
   const holders: [number, number | null][] = [];
   for (const { group, holder, unfiltered } of isUnique ? holds : [])
     holders.push([group, holder ?? (await firstPassing(led, group, unfiltered))]);
   return {
     ...newest,
     owner: owner && { producerId: owner.producerId, epoch: owner.epoch, sinceMs: owner.sinceMs },
+    replacesOlder,
     isRunning,
     namesakes,
     holders,

@@ -28,6 +28,8 @@ export interface IdsAnswer {
 export interface DescribedId extends KnownJobId {
   /** The open transaction that locks the id. */
   readonly owner?: (TransactionId & { readonly sinceMs: number }) | undefined;
+  /** Set if that transaction replaces the jobs of older ancestors. */
+  readonly replacesOlder?: boolean | undefined;
   /** Whether a worker has the newest record. */
   readonly isRunning: boolean;
   /** The records that some group may still run. */

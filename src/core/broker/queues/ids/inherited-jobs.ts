@@ -67,10 +67,12 @@ export class InheritedJobs {
 
   #holders(): Map<number, OriginalPlace> {
     const places = new Map<number, OriginalPlace>();
-    for (const { partition, holders } of this.#answers)
+    for (const { partition, holders, replacesOlder } of this.#answers) {
       for (const [group, offset] of holders)
         if (offset !== null && !places.has(group) && !this.#hasReplaced(partition, offset))
           places.set(group, { partition, offset });
+      if (replacesOlder === true) break;
+    }
     return places;
   }
 }
