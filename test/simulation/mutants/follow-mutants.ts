@@ -94,8 +94,17 @@ export const followMutants: readonly Mutant[] = [
     inFolder(
       "a broker that is cut off keeps its clients",
       "leader-read",
-      "view.controller !== undefined ||",
-      "true ||",
+      "view.controller === undefined &&",
+      "false &&",
+    ),
+  ),
+  leftTo(
+    "test/simulation/scenarios/rack-followers.slow.test.ts",
+    inFolder(
+      "a follower without a link to its leader keeps its clients",
+      "leader-read",
+      "leaderlessMs >= followLimits.rackCutOffMs",
+      "false",
     ),
   ),
   leftTo(

@@ -10,6 +10,7 @@ import { callUnary } from "../../../src/wire/call.js";
 import { fetchService, produceService, transactionService } from "../../../src/wire/services.js";
 import { leaderOf } from "../../testing/support.js";
 import type { SimBroker } from "../run/sim-broker.js";
+import { cutOff } from "./cut-off.js";
 import { followerBytes, RackStage, rackOf } from "./rack-stage.js";
 import { assertBetween, MINUTE_MS, numbers, SECOND_MS } from "./scenario.js";
 
@@ -85,6 +86,14 @@ test("a reader leaves a follower that is cut off together with its sleeping lead
     await scenario.until(() => others.some((broker) => stage.replicaOn(broker).serving));
     assert.equal(await stage.sourceOfNext(() => values), "leader");
     await scenario.until(() => !stage.replicaOn(near).isInStep, 3 * SECOND_MS);
+  }));
+
+test("a Follow stream leaves a follower that has lost only its link to the leader", () =>
+  RackStage.run(async (stage) => {
+    const values = await stage.readTwice();
+    assert.equal(await stage.sourceOfNext(values), "follower");
+    cutOff(stage.scenario, stage.near, [stage.leader]);
+    assert.equal(await stage.sourceOfNext(values, 20 * SECOND_MS), "leader");
   }));
 
 test("readers continue at the new replica in their rack after theirs has moved, and at the leader without one", () =>

@@ -36,7 +36,7 @@ export class FeedReader implements FeedPlace {
     this.#feeds = feeds;
     this.#wake = () => ready(this);
     // The leader checks an offset too, because a window may still have records that were trimmed.
-    this.#lookup = new LeaderRead(feeds.parts, { ...at, rack: undefined }, from, {
+    this.#lookup = new LeaderRead(feeds.parts, at, from, {
       started: (offset) => {
         this.#lookup.close();
         this.position = offset;

@@ -31,6 +31,8 @@ export const followLimits = {
    * lets its clients try another one.
    */
   cutOffMs: 15_000,
+  /** The same for a client with a rack, also with a controller. It is longer than an election. */
+  rackCutOffMs: 5_000,
 } as const;
 
 assert(

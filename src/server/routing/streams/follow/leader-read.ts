@@ -42,6 +42,7 @@ export interface LeaderReadEvents {
 export class LeaderRead {
   readonly #parts: LeaderReadParts;
   readonly #at: FeedTarget;
+  readonly #hasRack: boolean;
   readonly #events: LeaderReadEvents;
   readonly #unwatch: () => void;
   #from: Position;
@@ -58,7 +59,9 @@ export class LeaderRead {
 
   constructor(parts: LeaderReadParts, at: FeedTarget, from: Position, events: LeaderReadEvents) {
     this.#parts = parts;
-    this.#at = at;
+    this.#hasRack = at.rack !== undefined;
+    // A read that only looks up its start needs the leader.
+    this.#at = events.batches === undefined ? { ...at, rack: undefined } : at;
     this.#from = from;
     this.#events = events;
     this.#leaderSinceMs = parts.clock.monotonicMs();
@@ -98,8 +101,7 @@ export class LeaderRead {
     const broker = otherBroker(view, source);
     if (broker !== undefined) this.#read = remoteReads.open(broker, request, this.#readEvents);
     else if (source === view.self) this.#read = new LocalRead(this.#parts, request, this.#readEvents);
-    else if (view.controller !== undefined || clock.monotonicMs() - this.#leaderSinceMs < followLimits.cutOffMs)
-      this.#retryLater();
+    else if (!this.#isCutOff()) this.#retryLater();
     else
       this.#fail(
         leaderUnknown(view.self, `${this.#at.topic}/${this.#at.partition}`, {
@@ -134,6 +136,14 @@ export class LeaderRead {
       else this.#fail(error);
     },
   };
+
+  /** A client with a rack has chosen this broker as a follower, and must leave one that cannot reach the leader. */
+  #isCutOff(): boolean {
+    const { view, clock } = this.#parts;
+    const leaderlessMs = clock.monotonicMs() - this.#leaderSinceMs;
+    if (this.#hasRack) return leaderlessMs >= followLimits.rackCutOffMs;
+    return view.controller === undefined && leaderlessMs >= followLimits.cutOffMs;
+  }
 
   #findLeader(): NodeId | undefined {
     const { view } = this.#parts;
