@@ -11,8 +11,8 @@ export const grow = (topic: Growable, partitions: number): Promise<TopicDescript
 export interface Hold {
   readonly partitions: number;
   /**
-   * `unfenced`: the children exist, and the parent accepts all keys. `unrecorded`: the parent has applied its fence, and
-   * the metadata lacks the offset.
+   * `unfenced`: the children exist, and the parent accepts all keys. `unrecorded`: the parent has applied its fence,
+   * and the metadata lacks the offset.
    */
   readonly at: "unfenced" | "unrecorded";
   /** The parents that are held; the others complete in their own time. Default: all. */

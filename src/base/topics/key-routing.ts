@@ -11,9 +11,9 @@ export const routingKeyOf = (record: {
 }): Uint8Array | undefined => record.key ?? (record.job?.jobId ? Buffer.from(record.job.jobId) : undefined);
 
 /**
- * Returns the `routedBy` for the next record of a key, which then belongs in `partition % routedBy`. The key stays in an
- * ancestor until the fence is recorded, and also while the writer has older records queued there. The fence may still
- * refuse those, and a record in the child would overtake them.
+ * Returns the `routedBy` for the next record of a key, which then belongs in `partition % routedBy`. The key stays in
+ * an ancestor until the fence is recorded, and also while the writer has older records queued there. The fence may
+ * still refuse those, and a record in the child would overtake them.
  *
  * @param partition the partition of the key among all partitions of the topic
  * @param queuedBy returns the lowest `routedBy` of the writer's records in a partition that have no outcome yet

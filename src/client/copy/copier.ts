@@ -58,8 +58,8 @@ export interface ReadRange extends CopiedRange {
   readonly origins: readonly string[];
   readonly queuePositions: readonly QueuePosition[];
   /**
-   * The replaced jobs from the requested offset on, as two bounds for each range. If there are too many ranges, the last
-   * one reaches to the end of the partition.
+   * The replaced jobs from the requested offset on, as two bounds for each range. If there are too many ranges, the
+   * last one reaches to the end of the partition.
    */
   readonly replacedJobs?: readonly number[];
 }

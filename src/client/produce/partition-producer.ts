@@ -387,8 +387,9 @@ export class PartitionProducer {
   }
 
   /**
-   * Empties the queue if its oldest batch has failed and the metadata has a fence for it. Otherwise the batch is retried
-   * like any other. A batch that may be before the fence is retried until a leader confirms it or names the fence.
+   * Empties the queue if its oldest batch has failed and the metadata has a fence for it. Otherwise the batch is
+   * retried like any other. A batch that may be before the fence is retried until a leader confirms it or names the
+   * fence.
    */
   #crossFence(refused: OutgoingBatch): void {
     const route = this.#fencedRoute();

@@ -81,8 +81,8 @@ export interface PartitionSubscriptionParts {
 
 /**
  * Keeps a partition subscribed at its leader. Subscribes again at the next offset after a stream breaks or the leader
- * changes. A client with a rack prefers a follower in that rack. Only the leader looks up positions, and only its errors
- * count.
+ * changes. A client with a rack prefers a follower in that rack. Only the leader looks up positions, and only its
+ * errors count.
  */
 export class PartitionSubscription {
   readonly partition: number;

@@ -18,7 +18,9 @@ export function descendantsFirst(topics: readonly CapturedTopic[], copies: reado
   return byDepth.reverse();
 }
 
-/** The earlier chunks of the ancestors may have values whose successors a partition has lost, so they are read again. */
+/**
+ * The earlier chunks of the ancestors may have values whose successors a partition has lost, so they are read again.
+ */
 export function forgetAncestors(chains: Chains, topic: TopicDescription, partition: number): void {
   for (const ancestor of ancestorsOf(topic, partition)) chains.delete(chainName(topic.topicId, ancestor.partition));
 }

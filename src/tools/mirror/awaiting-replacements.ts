@@ -5,8 +5,8 @@ import { without } from "./finished-jobs.js";
 import { at, type MirrorContext } from "./mirror-context.js";
 
 /**
- * Returns the finished jobs that must not count as done yet, because the copy may lack the jobs that have replaced them.
- * A failover would lose both. The copy cancels a replaced job itself when it gets the replacement.
+ * Returns the finished jobs that must not count as done yet, because the copy may lack the jobs that have replaced
+ * them. A failover would lose both. The copy cancels a replaced job itself when it gets the replacement.
  *
  * @param finished read from the source before this call
  */

@@ -100,8 +100,8 @@ export class TopicMirror {
   }
 
   /**
-   * Takes the steps whose parents are copied up to their fences. The source may be lost at any moment, and the groups of
-   * the target would then wait for ever for a fence beyond the end of its parent.
+   * Takes the steps whose parents are copied up to their fences. The source may be lost at any moment, and the groups
+   * of the target would then wait for ever for a fence beyond the end of its parent.
    */
   async addPartitions(): Promise<void> {
     for (let [step] = this.#steps; step !== undefined && this.isRunning; [step] = this.#steps) {

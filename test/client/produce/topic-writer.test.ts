@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { systemClientPorts } from "../../../src/client/connect.js";
 import type { Metadata } from "../../../src/client/connection/metadata.js";
 import { resolveOptions } from "../../../src/client/options/connect-options.js";
-import type { AppendOptions } from "../../../src/client/produce/partition-producer.js";
+import type { AppendOptions } from "../../../src/client/produce/append-options.js";
 import type { Producer } from "../../../src/client/produce/producer.js";
 import { TopicWriter, type WriteRequest } from "../../../src/client/produce/topic-writer.js";
 

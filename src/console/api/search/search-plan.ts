@@ -104,7 +104,10 @@ function startOf(start: SearchStart, count: number): ResumePoint & { readonly is
   return { ...start, positions: start.isBackward ? start.positions : [...start.positions, ...added], isTime: false };
 }
 
-/** Returns the number of partitions, the growths, and the partitions that still have no leader after the time of an election. */
+/**
+ * Returns the number of partitions, the growths, and the partitions that still have no leader after the time of an
+ * election.
+ */
 export async function partitionsOfTopic(
   topic: Topic<unknown>,
   clock: Clock,

@@ -149,8 +149,8 @@ export class Relatives {
   }
 
   /**
-   * Returns undefined if the descendant cannot answer, for example while its object store is down. Its keys then make no
-   * pass due, until `refresh` has repeated the request with success.
+   * Returns undefined if the descendant cannot answer, for example while its object store is down. Its keys then make
+   * no pass due, until `refresh` has repeated the request with success.
    */
   async #successorsFor(replica: Replica, request: SuccessorRequest): Promise<SuccessorPage | undefined> {
     try {

@@ -5,7 +5,9 @@ import { refuseBatch } from "./admit-batch.js";
 import type { Done } from "./pending-produce.js";
 import type { ProduceOptions } from "./produce-options.js";
 
-/** The batches of one producer id in one partition that wait for their own preparation, or for that of an earlier one. */
+/**
+ * The batches of one producer id in one partition that wait for their own preparation, or for that of an earlier one.
+ */
 interface Line {
   last: Promise<void>;
   /**

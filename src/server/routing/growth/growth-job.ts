@@ -34,7 +34,8 @@ interface Progress {
 /**
  * Completes growths: it asks the leader of each parent for its fence, and records the offset. It also asks each new
  * leader of a parent whether its log still reaches the recorded fences, and lowers them otherwise. Exists on every
- * broker, but works only on the controller. Every step can be repeated, so the next controller begins from the metadata.
+ * broker, but works only on the controller. Every step can be repeated, so the next controller begins from the
+ * metadata.
  */
 export class GrowthJob {
   readonly #options: GrowthJobOptions;

@@ -109,7 +109,8 @@ export class ChildWaits {
 
   /**
    * Checks the held children of the subscribed topics. Returns a promise if some are new: an assignment should wait for
-   * it, or it would leave out children that are free. Otherwise a check runs in the background, at most once per second.
+   * it, or it would leave out children that are free. Otherwise a check runs in the background, at most once per
+   * second.
    */
   check(subscribed: Iterable<string>, members: WaitingMembers): Promise<void> | undefined {
     const found = this.#childrenIn(subscribed, members);

@@ -1,4 +1,6 @@
-/** Holds the pulls of a queue that a growth has added, until the group has consumed the earlier messages of its keys. */
+/**
+ * Holds the pulls of a queue that a growth has added, until the group has consumed the earlier messages of its keys.
+ */
 import { type CallContext, countdown, ownCall } from "../../../../../base/call-context.js";
 import { pause } from "../../../../../base/waiting.js";
 import { type FoundWait, findWaits } from "../../../../../server/routing/find-waits.js";
