@@ -22,7 +22,7 @@ import {
 } from "../options/topic-settings.js";
 import { paragraph, print, printJson, printMessage, table } from "../output/print.js";
 import { isConfirmed } from "../output/prompt.js";
-import { growWithProgress, orderText, waitingText } from "../status/growth.js";
+import { growWithProgress, orderLines, waitingLines } from "../status/growth.js";
 
 export const topicUpdateCommand = command({
   usage: "topic update <topic>",
@@ -84,13 +84,13 @@ export const topicUpdateCommand = command({
       ...quorums,
       settings,
     };
+    checkGrowthFlags(args);
     if (Object.keys({ ...change, ...settings }).length === 1) {
       throw new QuireError("INVALID_FIELD", "nothing to change; name a setting, such as --retention-time 30d");
     }
     const bytesPerSecond = throttleFrom(args);
     if (bytesPerSecond !== undefined && args.replicas === undefined)
       throw new QuireError("INVALID_FIELD", "--throttle needs --replicas, because nothing else moves records");
-    checkGrowthFlags(args);
     const changed = await withQuire(args, async (quire) => {
       const topic = quire.topic(args.topic);
       const before = await topic.describe();
@@ -99,11 +99,11 @@ export const topicUpdateCommand = command({
       const outlook = args["keep-order"] ? await outlookFor(quire, before, partitions) : undefined;
       if (outlook !== undefined && args["dry-run"]) {
         if (args.json) printJson(outlook);
-        else print(`${orderText(outlook)}\n${waitingText(outlook)}`);
+        else print([...orderLines(outlook), ...waitingLines(outlook)].join("\n"));
         return undefined;
       }
       if (partitions > before.partitions) {
-        if (outlook !== undefined) printMessage(orderText(outlook));
+        if (outlook !== undefined) printMessage(orderLines(outlook).join("\n"));
         const question = growth(before, partitions, args["keep-order"]);
         if (!(await isConfirmed({ question, word: args.topic, yes: args.yes }))) return undefined;
       }
@@ -195,9 +195,10 @@ function difference({ before, after, outlook }: Changed): string {
   );
   if (rows.length === 0) return `Topic ${after.name} has these settings already.`;
   const parts = [`Topic ${after.name} is changed.`, "", table(["SETTING", "BEFORE", "NOW"], rows)];
-  if (after.partitions !== before.partitions && outlook !== undefined)
-    parts.push("", childrenText({ before, after }), "", waitingText(outlook));
-  else if (after.partitions !== before.partitions) {
+  if (after.partitions !== before.partitions && outlook !== undefined) {
+    const waiting = waitingLines(outlook);
+    parts.push("", childrenText({ before, after }), ...(waiting.length > 0 ? ["", ...waiting] : []));
+  } else if (after.partitions !== before.partitions) {
     parts.push(
       "",
       paragraph(

@@ -4,19 +4,21 @@ import { describeGrowth } from "../../base/topics/describe-growth.js";
 import { growthInProgress } from "../../base/topics/growth.js";
 import type { Topic, TopicDescription, UpdateTopicOptions } from "../../client/index.js";
 import type { GrowthOutlook } from "../../console/api/messages.js";
-import { OUTLOOK_TITLES } from "../../console/web/model/growth.js";
+import { unorderedTitle, waitingTitle } from "../../console/web/model/growth.js";
 import { plural } from "../output/print.js";
 import { showProgressBar } from "../output/progress-bar.js";
 
 const POLL_MS = 250;
 
-const list = (title: string, items: readonly string[]): string => [title, ...items].join("\n  ");
+const list = (title: string | undefined, items: readonly string[]): string[] =>
+  title === undefined ? [] : [title, ...items.map((item) => `  ${item}`)];
 
-export const orderText = ({ unordered, notes }: GrowthOutlook): string =>
-  [unordered.length > 0 ? list(OUTLOOK_TITLES.unordered, unordered) : OUTLOOK_TITLES.allOrdered, ...notes].join("\n");
+export const orderLines = (outlook: GrowthOutlook): string[] => [
+  ...list(unorderedTitle(outlook), outlook.unordered),
+  ...outlook.notes,
+];
 
-export const waitingText = ({ waiting }: GrowthOutlook): string =>
-  waiting.length > 0 ? list(OUTLOOK_TITLES.waiting, waiting) : OUTLOOK_TITLES.noneWaiting;
+export const waitingLines = (outlook: GrowthOutlook): string[] => list(waitingTitle(outlook), outlook.waiting);
 
 /** Returns a line if a growth still lacks fences. */
 export function unfinishedGrowthText(topic: TopicDescription): string[] {

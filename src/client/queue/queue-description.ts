@@ -60,7 +60,7 @@ export interface QueueDescription extends QueueSummary {
   /** The number of partitions that begin no new jobs, because too many run or wait for a retry. */
   readonly fullPartitions: number;
   /**
-   * Up to 100 partitions whose jobs wait for earlier jobs of their keys, after partitions were added with `keepOrder`.
+   * Up to 100 partitions whose jobs wait for earlier jobs in another one, after partitions were added with `keepOrder`.
    * Absent if there is none.
    */
   readonly waits?: readonly { readonly partition: number; readonly waitsFor: PartitionWait }[];

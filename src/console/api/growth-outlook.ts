@@ -2,9 +2,16 @@
 import { hostOf } from "../../base/address.js";
 import { groupBy } from "../../base/algorithms/group-by.js";
 import { toRefusal } from "../../base/errors.js";
+import { describeQueue } from "../../base/queues/served-queue.js";
 import { printable } from "../../base/text/fit-text.js";
 import { formatCount, plural } from "../../base/text/format.js";
-import type { ConnectionDescription, GroupDescription, GroupStatistics, Quire } from "../../client/index.js";
+import type {
+  ConnectionDescription,
+  GroupDescription,
+  GroupStatistics,
+  QueueDescription,
+  Quire,
+} from "../../client/index.js";
 import { protocolGrowthNotes } from "../../installed/growth-notes.js";
 import { missingBrokerTexts } from "../web/model/connections.js";
 import type { GrowthOutlook } from "./messages.js";
@@ -38,20 +45,39 @@ export async function growthOutlook(quire: Quire, topic: string): Promise<Growth
       const lag = lagRecords === undefined ? "its lag is unknown" : `${plural(lagRecords, "record")} behind`;
       return `${kafka ? "Kafka" : "Consumer"} group ${printable(group)}: ${lag}`;
     });
-  const waitingQueues = queues
-    .filter(({ order }) => order === "key")
-    .map(({ group, waiting, running, retrying }) => ({ group, jobs: waiting + running + retrying }))
-    .filter(({ jobs }) => jobs > 0)
-    .map(({ group, jobs }) => `Queue group ${group}: ${plural(jobs, "unfinished job")}`);
+  const loners = await withoutMembers(quire, having(connections, "topic", topic), described);
   return {
     unordered: [
-      ...unorderedClients(topic, connections, described),
+      ...unorderedClients(having(connections, "keyedWrites", topic), loners),
       ...streams.map((name) => `Kafka Streams application ${printable(name)}: its state stays in the old partitions`),
     ],
-    notes: [...notes.flat(), ...unknown],
-    waiting: [...waitingGroups, ...waitingQueues],
+    notes: [...queues.flatMap(unorderedQueue), ...notes.flat(), ...unknown],
+    waiting: [...waitingGroups, ...queues.flatMap(waitingQueue)],
+    isComplete: unknown.length === 0,
   };
 }
+
+/** RocketMQ's FIFO groups are queue groups with order by key. */
+const keepsOrder = ({ order, amqpQueue }: QueueDescription): boolean => order === "key" || amqpQueue !== undefined;
+
+function titleOf({ group, amqpQueue, shareGroup }: QueueDescription): string {
+  if (amqpQueue !== undefined) return `AMQP ${printable(describeQueue(amqpQueue))}`;
+  return `${shareGroup ? "Kafka share" : "Queue"} group ${group}`;
+}
+
+function waitingQueue(queue: QueueDescription): string[] {
+  if (!keepsOrder(queue)) return [];
+  if (queue.unreportedPartitions > 0) return [`${titleOf(queue)}: its backlog is unknown`];
+  const count = queue.waiting + queue.running + queue.retrying;
+  return count === 0
+    ? []
+    : [`${titleOf(queue)}: ${plural(count, `unfinished ${queue.amqpQueue ? "message" : "job"}`)}`];
+}
+
+const unorderedQueue = (queue: QueueDescription): string[] =>
+  keepsOrder(queue) || queue.waiting + queue.running + queue.retrying === 0
+    ? []
+    : [`${titleOf(queue)} has no order by key, and gets the new partitions at once.`];
 
 async function groupsOf(quire: Quire, topic: string, unknown: string[]): Promise<readonly GroupStatistics[]> {
   const query = { topic, withKafka: true, order: "lagRecords", pageSize: GROUPS_MAX } as const;
@@ -73,20 +99,42 @@ async function connectionsOf(
   return items;
 }
 
-function unorderedClients(
-  topic: string,
-  connections: readonly ConnectionDescription[],
+const having = (connections: readonly ConnectionDescription[], kind: string, topic: string): ConnectionDescription[] =>
+  connections.filter(({ subscriptions }) => subscriptions.some((use) => use.kind === kind && use.topic === topic));
+
+/** Quire's client replaces the spaces of its name in the header of a connection, but not as a member. */
+const programAt = (host: string, clientId: string): string => `${host} ${clientId.replace(/[^!-~]+/g, "-")}`;
+const programOf = ({ address, clientId }: ConnectionDescription): string => programAt(hostOf(address), clientId);
+
+const isUnorderlyGrpc = ({ userAgent }: ConnectionDescription): boolean =>
+  userAgent !== undefined && !ORDERLY_READER.test(userAgent);
+
+/** A member reads through other connections than the one to its coordinator, so only its name and host identify it. */
+async function withoutMembers(
+  quire: Quire,
+  readers: readonly ConnectionDescription[],
   groups: readonly GroupDescription[],
-): string[] {
-  // A member reads through other connections than the one to its coordinator. The address of a Kafka member is a host.
-  const members = new Set(
+): Promise<ConnectionDescription[]> {
+  // The address of a Kafka member is a host.
+  const programs = new Set(
     groups.flatMap(({ memberList, kafka }) =>
-      memberList.map(({ clientId, address = "" }) => `${kafka ? address : hostOf(address)} ${clientId}`),
+      memberList.map(({ clientId, address = "" }) => programAt(kafka ? address : hostOf(address), clientId)),
     ),
   );
-  const having = (wanted: string): ConnectionDescription[] =>
-    connections.filter(({ subscriptions }) => subscriptions.some((use) => use.kind === wanted && use.topic === topic));
-  const readers = having("topic").filter(({ address, clientId }) => !members.has(`${hostOf(address)} ${clientId}`));
+  const others = readers.filter((reader) => !programs.has(programOf(reader)));
+  if (programs.size === 0 || !others.some(isUnorderlyGrpc)) return others;
+  // A consumer can have another name than its client. Its connection to the coordinator has the client's.
+  const addresses = new Set(groups.flatMap(({ memberList }) => memberList.map(({ address }) => address)));
+  const page = await quire.connections().list({ protocol: "grpc", pageSize: CONNECTIONS_MAX }).catch(toRefusal);
+  if (page instanceof Error) return others;
+  for (const connection of page.items) if (addresses.has(connection.address)) programs.add(programOf(connection));
+  return others.filter((reader) => !programs.has(programOf(reader)));
+}
+
+function unorderedClients(
+  writers: readonly ConnectionDescription[],
+  readers: readonly ConnectionDescription[],
+): string[] {
   const lines = (title: (protocol: string) => string, some: readonly ConnectionDescription[]): string[] =>
     Array.from(
       groupBy(some, ({ protocol }) => protocol),
@@ -98,7 +146,7 @@ function unorderedClients(
         protocol === "grpc"
           ? "Producers that name partitions, or whose client is older than 0.4.0"
           : `Producers that choose partitions themselves (${protocol})`,
-      having("keyedWrites"),
+      writers,
     ),
     ...lines(
       () => "Kafka consumers without a group",
@@ -106,7 +154,7 @@ function unorderedClients(
     ),
     ...lines(
       () => "Readers without a group whose client is older than 0.4.0, or is not Quire's",
-      readers.filter(({ userAgent }) => userAgent !== undefined && !ORDERLY_READER.test(userAgent)),
+      readers.filter(isUnorderlyGrpc),
     ),
   ];
 }

@@ -140,6 +140,8 @@ export interface GrowthOutlook {
   readonly notes: readonly string[];
   /** The groups that are behind, and therefore wait before they read the new partitions. */
   readonly waiting: readonly string[];
+  /** False if something could not be checked. An empty list then proves nothing. */
+  readonly isComplete: boolean;
 }
 
 export interface TopicAnswer {

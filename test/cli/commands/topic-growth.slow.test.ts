@@ -32,4 +32,6 @@ test("--keep-order names the producers whose order it cannot keep, asks, and sho
   assert.match((await run("topic describe orders")).stdout, /PARENT\n.*\n1 .* 0 at offset 3\n/);
   const uneven = await run("topic update orders --partitions 5 --keep-order");
   assert.deepEqual([uneven.code, /multiple of the present 2 partitions, such as 6/.test(uneven.stderr)], [2, true]);
+  assert.match((await run("topic update orders --partitions 1 --keep-order")).stderr, /Partitions cannot be removed/);
+  assert.match((await run("topic update orders --keep-order")).stderr, /--keep-order needs --partitions/);
 });

@@ -21,3 +21,25 @@ test("the problem of a group that one key slows down leads to a record of that k
   assert.doesNotMatch(remedy ?? "", /secret/);
   assert.notEqual(Number(/--from (\d+)/.exec(remedy ?? "")?.[1] ?? 2) % 4, 2);
 });
+
+for (const keepOrder of [true, false]) {
+  test(`no further partitions are advised from the rates before a growth, keepOrder ${keepOrder}`, async (t) => {
+    const { cluster, quire } = await startMemoryCluster({ brokers: 1 });
+    t.after(() => cluster.stop());
+    const orders = quire.topic("orders");
+    await orders.create({ partitions: 1 });
+    const turns: (() => void)[] = [];
+    await orders.consume("billing", () => new Promise<void>((resolve) => turns.push(resolve)));
+    let sent = 0;
+    const step = async (): Promise<string> => {
+      await Promise.all(Array.from({ length: 8 }, () => orders.send("x", { key: `key-${sent++}` })));
+      for (const turn of turns.splice(0)) turn();
+      await cluster.clock.advance("5 seconds");
+      return (await quire.statistics().cluster()).problems.find(({ kind }) => kind === "GROUP_BEHIND")?.remedy ?? "";
+    };
+    while (!(await step()).includes("--partitions")) assert.ok(sent < 400, "partitions are advised");
+    await orders.update({ partitions: 2, keepOrder });
+    assert.match(await step(), /has new partitions, whose effect cannot be measured yet|new partition of topic/);
+    for (let steps = 0; steps < 30; steps++) assert.doesNotMatch(await step(), /--partitions/);
+  });
+}

@@ -1,6 +1,6 @@
 import type { TopicDescription } from "../../../client/index.js";
 import type { GrowthOutlook, TopicAnswer } from "../../api/messages.js";
-import { factorProblem, OUTLOOK_TITLES } from "../model/growth.js";
+import { factorProblem, unorderedTitle, waitingTitle } from "../model/growth.js";
 import { COUNT, problemOf } from "../model/quantities.js";
 import { change } from "../parts/change.js";
 import { ActionRow } from "../parts/confirm.js";
@@ -53,19 +53,19 @@ function PartitionsForm({ topic, advised }: { readonly topic: TopicDescription; 
   );
 }
 
-const Outlook = ({ unordered, notes, waiting }: GrowthOutlook) => (
+const Outlook = (outlook: GrowthOutlook) => (
   <>
-    <Listed title={unordered.length > 0 ? OUTLOOK_TITLES.unordered : OUTLOOK_TITLES.allOrdered} items={unordered} />
-    {notes.map((note) => (
+    <Listed title={unorderedTitle(outlook)} items={outlook.unordered} />
+    {outlook.notes.map((note) => (
       <p key={note}>{note}</p>
     ))}
-    <Listed title={waiting.length > 0 ? OUTLOOK_TITLES.waiting : OUTLOOK_TITLES.noneWaiting} items={waiting} />
+    <Listed title={waitingTitle(outlook)} items={outlook.waiting} />
   </>
 );
 
-const Listed = ({ title, items }: { readonly title: string; readonly items: readonly string[] }) => (
+const Listed = ({ title, items }: { readonly title: string | undefined; readonly items: readonly string[] }) => (
   <>
-    <p>{items.length > 0 ? <strong>{title}</strong> : title}</p>
+    {title !== undefined && <p>{items.length > 0 ? <strong>{title}</strong> : title}</p>}
     {items.map((item) => (
       <p key={item}>{item}</p>
     ))}

@@ -12,7 +12,14 @@ import type { Advance, JobTimes } from "./dispatch/job-finder.js";
 import type { JobLoader } from "./dispatch/job-loader.js";
 import type { LeaseDraft } from "./dispatch/lease-draft.js";
 import { ordinaryRetries, type RetryPolicy } from "./dispatch/retry-rules.js";
-import type { ConsumerRequests, PartitionAnswer, PartitionRequest, Reservation, Taker } from "./queues-port.js";
+import type {
+  ConsumerRequests,
+  PartitionAnswer,
+  PartitionRequest,
+  QueueWait,
+  Reservation,
+  Taker,
+} from "./queues-port.js";
 import type { ServedGroupState } from "./state/served-group-state.js";
 
 export interface QueuePolicy {
@@ -72,6 +79,8 @@ export interface ConsumerRules {
   readonly isIdle: boolean;
   /** Whether no job may be handed out yet. */
   readonly isAwaiting: boolean;
+  /** Present while jobs wait for an ancestor of this partition. */
+  readonly wait: QueueWait | undefined;
   /** Whether new messages must wait, because the queue may be about to be deleted. */
   readonly isClosing: boolean;
   answer(request: PartitionRequest<keyof ConsumerRequests>): Promise<PartitionAnswer<keyof ConsumerRequests>>;

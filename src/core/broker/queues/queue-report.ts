@@ -22,7 +22,7 @@ export async function reportOf(queue: LocalQueue): Promise<QueueReport> {
       description: "",
       running: size,
     }));
-    const wait = dispatcher.order?.wait;
+    const wait = dispatcher.order?.wait ?? dispatcher.consumers?.wait;
     parts.push({
       group,
       partitions: [dispatcher.partition.partition],

@@ -3,7 +3,7 @@ import { topicNotFound } from "../../../base/refusals.js";
 import { describeIds } from "./ids/describe-ids.js";
 import { answerLastOccurrence } from "./leader/last-occurrence.js";
 import type { QueuePartition } from "./leader/queue-partition.js";
-import { answerHasPassed, answerHeldKeys } from "./order/order-requests.js";
+import { answerDueJobs, answerHasPassed, answerHeldKeys } from "./order/order-requests.js";
 import type { RelativeAnswer, RelativeKind, RelativeRequest } from "./relatives-port.js";
 
 export async function answerRelative(
@@ -16,6 +16,8 @@ export async function answerRelative(
       return await answerHeldKeys(led, request);
     case "has-passed":
       return await answerHasPassed(led, request);
+    case "due-jobs":
+      return await answerDueJobs(led, request);
     case "last-occurrence":
       return await answerLastOccurrence(led, request);
     case "ids":

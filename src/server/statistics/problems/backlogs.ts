@@ -11,8 +11,11 @@ const GROUPS_MAX = 100;
 
 interface Entry {
   backlog: Backlog | undefined;
+  examinedMs: number;
   freshUntilMs: number;
   askedMs: number;
+  /** The topic of the last call to `predatesGrowth`, and the time at which it was first seen with more partitions. */
+  topic?: { readonly name: string; readonly partitions: number; readonly grownMs: number };
 }
 
 /** Examines the groups that fall behind, one at a time, and only while a search for problems asks for them. */
@@ -31,7 +34,12 @@ export class Backlogs {
   of(group: GroupFacts): Backlog | undefined {
     const nowMs = this.#clock.monotonicMs();
     const key = groupKeyOf(group);
-    const entry = this.#entries.get(key) ?? { backlog: undefined, freshUntilMs: nowMs, askedMs: nowMs };
+    const entry = this.#entries.get(key) ?? {
+      backlog: undefined,
+      examinedMs: nowMs,
+      freshUntilMs: nowMs,
+      askedMs: nowMs,
+    };
     if (!this.#entries.has(key) && this.#entries.size >= GROUPS_MAX) return undefined;
     this.#entries.set(key, entry);
     entry.askedMs = nowMs;
@@ -42,6 +50,22 @@ export class Backlogs {
     return entry.backlog;
   }
 
+  /**
+   * Whether the last result may include records from before the topic got more partitions, which raise its rate of
+   * arrival. Notices only a change between two calls, but needs no fences.
+   */
+  predatesGrowth(
+    group: GroupFacts,
+    { name, partitions }: { readonly name: string; readonly partitions: number },
+  ): boolean {
+    const entry = this.#entries.get(groupKeyOf(group));
+    if (entry?.backlog === undefined) return false;
+    const nowMs = this.#clock.monotonicMs();
+    if (entry.topic?.name !== name) entry.topic = { name, partitions, grownMs: Number.NEGATIVE_INFINITY };
+    else if (entry.topic.partitions !== partitions) entry.topic = { name, partitions, grownMs: nowMs };
+    return entry.examinedMs - entry.backlog.worst.lagMs < entry.topic.grownMs;
+  }
+
   /** Forgets the groups that no longer fall behind. */
   prune(): void {
     const oldestMs = this.#clock.monotonicMs() - FRESH_MS;
@@ -50,8 +74,10 @@ export class Backlogs {
   }
 
   async #renew(entry: Entry, group: GroupFacts): Promise<void> {
+    const examinedMs = this.#clock.monotonicMs();
     const outcome = await this.#examine(group).catch(toRefusal);
     entry.backlog = outcome instanceof Error ? undefined : outcome;
+    entry.examinedMs = examinedMs;
     entry.freshUntilMs = this.#clock.monotonicMs() + FRESH_MS;
   }
 }

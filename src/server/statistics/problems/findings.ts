@@ -10,7 +10,7 @@ export interface Findings {
   /** The snapshot of a minute or two ago. In the first minute, the first one. */
   readonly earlier: Snapshot;
   readonly seen: Sightings;
-  readonly backlogs?: Pick<Backlogs, "of"> | undefined;
+  readonly backlogs?: Pick<Backlogs, "of" | "predatesGrowth"> | undefined;
 }
 
 /** A long search yields undefined between its steps, so that other work can run. */

@@ -12,7 +12,7 @@ import {
 } from "../group-progress.js";
 import type { GroupState, Snapshot } from "../snapshot.js";
 import type { Findings } from "./findings.js";
-import { lagRemedy } from "./lag-remedy.js";
+import { isNearFence, lagRemedy } from "./lag-remedy.js";
 import type { Problem } from "./problem.js";
 
 /** A consumer may work on one record for this time. */
@@ -159,6 +159,10 @@ function behind(
     return { kind: "GROUP_BEHIND", summary, remedy, sinceMs };
   }
   const clients = kafka !== undefined ? "kafka" : protocol === undefined ? "quire" : "other";
-  const remedy = lagRemedy({ members: members.size, clients, topicPartitions: topic.partitions, backlog });
+  const isOutdated =
+    backlogs?.predatesGrowth(group.info, topic) === true ||
+    earlier.topics.get(topic.name)?.topic.partitions !== topic.partitions ||
+    isNearFence(backlog, topic);
+  const remedy = lagRemedy({ members: members.size, clients, topicPartitions: topic.partitions, backlog, isOutdated });
   return { kind: "GROUP_BEHIND", summary, remedy, sinceMs, topic: topic.name };
 }

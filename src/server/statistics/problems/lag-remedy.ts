@@ -1,5 +1,6 @@
 /** Chooses the remedy for a group that falls further and further behind. */
 import { formatCount, formatShare, plural } from "../../../base/text/format.js";
+import type { GrownTopic } from "../../../base/topics/growth.js";
 import type { Backlog, PartitionBacklog } from "../../../core/broker/group-offsets/backlog.js";
 
 export interface LaggingGroup {
@@ -9,10 +10,14 @@ export interface LaggingGroup {
   /** The number of partitions in the topic of `backlog.worst`. */
   readonly topicPartitions: number;
   readonly backlog: Backlog;
+  /** Whether the backlog or its rates are from before the last growth of that topic, or from the wait after it. */
+  readonly isOutdated?: boolean;
 }
 
 /** A partition lags if its oldest record has this age. Consumers that keep up commit more often. */
 const LAGGING_MS = 10_000;
+/** Twice the time that a rate normally covers. */
+const RATE_SPAN_MS_MAX = 60_000;
 /** Fewer records say nothing about keys. */
 const SAMPLE_RECORDS_MIN = 20;
 const KEY_SHARE = 0.5;
@@ -30,12 +35,12 @@ export function lagRemedy(group: LaggingGroup): string {
   const read = backlog.partitions.filter(({ waits }) => !waits);
   const lagging = read.filter(({ lagMs }) => lagMs >= LAGGING_MS).length;
   const key = busyKey(backlog);
+  const next = key ?? waiting(backlog) ?? outdated(group);
   // With more partitions than consumers, the consumer of a lagging partition also spends time on others.
-  if (members >= (key === undefined ? read.length : lagging)) return key ?? waiting(backlog) ?? moreAtATime(group);
+  if (members >= (key === undefined ? read.length : lagging)) return next ?? moreAtATime(group);
   const start =
     `Start more consumers, up to ${formatCount(read.length)}: the group has ${formatCount(members)}, ` +
     `and lags in ${formatCount(lagging)} of ${plural(read.length, "partition")}`;
-  const next = key ?? waiting(backlog);
   if (next !== undefined) return `${start}. ${next}`;
   if (clients !== "quire") return start;
   const [first = "", ...rest] = moreAtATime(group);
@@ -61,6 +66,26 @@ function waiting({ partitions, worst }: Backlog): string | undefined {
     `${plural(count, "new partition")} of topic ${worst.topic} ${count === 1 ? "waits" : "wait"} until the group ` +
     "has processed the records from before the growth, which further partitions would not speed up"
   );
+}
+
+/** Partitions cannot be removed, so old rates must not lead to further ones. */
+function outdated({ isOutdated, backlog }: LaggingGroup): string | undefined {
+  if (isOutdated !== true) return undefined;
+  return (
+    `Topic ${backlog.worst.topic} has new partitions, whose effect cannot be measured yet. ` +
+    "Look again a minute after the group has processed the records from before they were added"
+  );
+}
+
+/** Whether a group is before a fence of the topic, or has passed one so recently that its rates include the wait. */
+export function isNearFence({ partitions, worst }: Backlog, { growths = [] }: Pick<GrownTopic, "growths">): boolean {
+  return partitions.some(({ topic, partition, offset, lagRecords, recordsPerSecond }) => {
+    if (topic !== worst.topic || lagRecords + recordsPerSecond === 0) return false;
+    const measuredFrom = offset - (recordsPerSecond * RATE_SPAN_MS_MAX) / 1_000;
+    return growths.some(
+      ({ from, fences }) => partition < from && measuredFrom < (fences[partition] ?? Number.POSITIVE_INFINITY),
+    );
+  });
 }
 
 function moreAtATime({ clients, topicPartitions, backlog: { worst, sample } }: LaggingGroup): string {

@@ -42,6 +42,14 @@ export const amqpMutants: readonly Mutant[] = [
     "refusals.get(position)",
     "undefined",
   ]),
+  leftTo(
+    "test/protocols/amqp/scenarios/grown-topics.slow.test.ts",
+    mutant("a queue in a child does not wait for its ancestors", [
+      "protocols/amqp/state/consumers/consumers.js",
+      "FencedQueue.of(dispatcher)",
+      "undefined",
+    ]),
+  ),
   mutant("the controller grants a name twice", [
     "protocols/amqp/service/temporary/names/grant-table.js",
     "(this.#byName.get(key) ?? holder) !== holder",

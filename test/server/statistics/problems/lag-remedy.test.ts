@@ -4,7 +4,7 @@ import { setImmediate } from "node:timers/promises";
 import type { Backlog, KeySample, PartitionBacklog } from "../../../../src/core/broker/group-offsets/backlog.js";
 import type { GroupFacts } from "../../../../src/server/statistics/group-facts.js";
 import { Backlogs } from "../../../../src/server/statistics/problems/backlogs.js";
-import { type LaggingGroup, lagRemedy } from "../../../../src/server/statistics/problems/lag-remedy.js";
+import { isNearFence, type LaggingGroup, lagRemedy } from "../../../../src/server/statistics/problems/lag-remedy.js";
 import { FakeClock } from "../../../support/fake-clock.js";
 
 /** 200 records arrive per second. */
@@ -70,6 +70,17 @@ for (const [name, [given, remedy]] of Object.entries(cases)) {
     assert.match(lagRemedy({ members, clients, topicPartitions: partitions.length, backlog }), remedy);
   });
 }
+
+test("rates count as from the wait until a minute after the group has passed the fence", () => {
+  const isNear = (parent: Partial<PartitionBacklog>, fence: number | null = 1_000) =>
+    isNearFence(backlogOf([parent, {}], undefined), { growths: [{ from: 1, to: 2, fences: [fence] }] });
+  assert.deepEqual(
+    [999, 6_999, 7_000].map((offset) => isNear({ offset })),
+    [true, true, false],
+  );
+  assert.equal(isNear({ offset: 7_000 }, null), true);
+  assert.equal(isNear({ offset: 999, ...CURRENT, recordsPerSecond: 0 }), false);
+});
 
 test("a group is examined once in 30 seconds while it is asked for, and then forgotten", async () => {
   const clock = new FakeClock();

@@ -144,6 +144,34 @@ export class JobCounter {
     };
   }
 
+  /** Counts the unfinished jobs before an offset that are not due, or are on their way to the dead letters. */
+  async countUndue(end: number): Promise<number> {
+    const { services, state } = this.#partition;
+    const { tried, leased } = this.#state;
+    let [undue, decoded] = [0, 0];
+    for (const page of state.marks.pages.filter(({ from }) => from < end)) {
+      const [known, nowMs] = [this.#pages.get(page), services.nowMs()];
+      if (page.to > end) {
+        readPage(page, page.from, end, ({ offset, isDelayed, timeMs }) => {
+          if (offset < end && isDelayed && timeMs > nowMs && this.#state.isUntouched(offset)) undue += 1;
+        });
+        continue;
+      }
+      const counts = this.#countsOf(page, nowMs);
+      undue += counts.delayed;
+      if (counts !== known && ++decoded % PAGES_PER_SLICE === 0) await this.#pause();
+    }
+    const { size } = tried.all;
+    const nowMs = services.nowMs();
+    let visited = 0;
+    for (const [offset, { deadReason, dueMs }] of tried.all) {
+      if (++visited > size) break;
+      if (offset < end && !leased.has(offset) && (deadReason !== undefined || dueMs > nowMs)) undue += 1;
+      if (visited % OFFSETS_PER_SLICE === 0) await this.#pause();
+    }
+    return undue;
+  }
+
   /**
    * Jobs with random delays change all pages while `count` pauses, and decoding them again at once would block the
    * broker. Beyond one slice, pages therefore count as they were then. `begunSince` is the number of jobs in their

@@ -28,7 +28,19 @@ export interface HasPassedRequest {
   readonly ancestor: number;
 }
 
+export interface DueJobsRequest {
+  readonly group: number;
+  readonly fence: number;
+}
+
+/** The unfinished jobs before a fence, without those that are not due or are becoming dead letters. */
+export interface DueJobs {
+  readonly waiting: number;
+  readonly running: number;
+}
+
 export interface OrderRequests {
+  "due-jobs"(request: DueJobsRequest): DueJobs;
   "held-keys"(request: HeldKeysRequest): HeldKeysAnswer;
   /** Whether a descendant has got the answer `passed`, and therefore asks no more. */
   "has-passed"(request: HasPassedRequest): boolean;

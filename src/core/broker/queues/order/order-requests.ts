@@ -1,8 +1,9 @@
-/** Answers the requests of related partitions about an ordered group. */
+/** Answers the requests of related partitions about an ordered group or a served queue. */
 import { QuireError } from "../../../../base/errors.js";
+import type { Dispatcher } from "../dispatch/dispatcher.js";
 import type { QueuePartition } from "../leader/queue-partition.js";
 import type { FencedOrder } from "./fenced-order.js";
-import type { HasPassedRequest, HeldKeysAnswer, HeldKeysRequest } from "./order-port.js";
+import type { DueJobs, DueJobsRequest, HasPassedRequest, HeldKeysAnswer, HeldKeysRequest } from "./order-port.js";
 
 export async function answerHeldKeys(led: QueuePartition, request: HeldKeysRequest): Promise<HeldKeysAnswer> {
   // A replaced leader does not know which keys its successor has taken.
@@ -15,9 +16,22 @@ export async function answerHasPassed(led: QueuePartition, { group, ancestor }: 
   return orderOf(led, group).hasPassed(ancestor);
 }
 
-function orderOf({ dispatchers, isLed, topic, partition }: QueuePartition, group: number): FencedOrder {
-  const order = isLed ? dispatchers.get(group)?.order : undefined;
-  if (order !== undefined) return order;
+export async function answerDueJobs(led: QueuePartition, { group, fence }: DueJobsRequest): Promise<DueJobs> {
+  // A replaced leader does not know which jobs have returned.
+  await led.replica.readIndex();
+  const { state, leases, counter } = dispatcherOf(led, group) ?? refuseEarly(led);
+  const undue = await counter.countUndue(fence);
+  const running = state.leased.count(0, fence) + leases.granting.count(0, fence);
+  return { waiting: Math.max(0, state.countUnfinished(0, fence) - running - undue), running };
+}
+
+const dispatcherOf = ({ dispatchers, isLed }: QueuePartition, group: number): Dispatcher | undefined =>
+  isLed ? dispatchers.get(group) : undefined;
+
+const orderOf = (led: QueuePartition, group: number): FencedOrder =>
+  dispatcherOf(led, group)?.order ?? refuseEarly(led);
+
+function refuseEarly({ topic, partition }: QueuePartition): never {
   throw new QuireError(
     "NOT_READY",
     `the queue group is just beginning in ${topic}/${partition}; try again in a moment`,

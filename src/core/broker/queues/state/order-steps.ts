@@ -8,11 +8,14 @@ export interface Descendant {
   readonly fence: number;
 }
 
-/** The steps of an ordered group in a topic that has grown; see order/README.md. From feature level 10 on. */
+/**
+ * The steps of an ordered group or a served queue in a topic that has grown; see order/README.md. From feature level 10
+ * on.
+ */
 export type OrderStep =
   /** From now on, a job before the fence needs its key from this descendant. */
   | { readonly kind: "share-keys"; readonly group: number; readonly descendant: Descendant }
-  /** No ancestor has a job or a dead letter before its fence. */
+  /** The jobs of this partition wait for no ancestor any more. */
   | { readonly kind: "pass-ancestors"; readonly group: number };
 
 export function applyOrderStep(group: GroupState, step: OrderStep): void {

@@ -37,6 +37,7 @@ export async function answerConsumerRequest(
     case "get":
       use(dispatcher, consumers);
       await awaitMarkers(dispatcher);
+      if (consumers.fenced?.isHeld === true && !(await consumers.fenced.mayGet())) return null;
       return await get(dispatcher, consumers, request.worker);
     case "purge":
       await awaitMarkers(dispatcher);

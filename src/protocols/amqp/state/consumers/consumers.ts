@@ -3,11 +3,13 @@ import type { Timer } from "../../../../base/ports.js";
 import type { Dispatcher } from "../../../../core/broker/queues/dispatch/dispatcher.js";
 import type { JobLoader } from "../../../../core/broker/queues/dispatch/job-loader.js";
 import type { LeaseDraft } from "../../../../core/broker/queues/dispatch/lease-draft.js";
+import { FencedQueue } from "../../../../core/broker/queues/order/fenced-queue.js";
 import type { ConsumerRules } from "../../../../core/broker/queues/queue-policy.js";
 import type {
   ConsumerRequests,
   PartitionAnswer,
   PartitionRequest,
+  QueueWait,
   Taker,
 } from "../../../../core/broker/queues/queues-port.js";
 import type {
@@ -35,6 +37,8 @@ export class Consumers implements ConsumerRules {
   readonly turns: ConsumerTurns;
   readonly expiry: QueueExpiry;
   readonly closer: QueueCloser;
+  /** Present in a partition that a growth has added, unless an earlier leader has ended its wait. */
+  readonly fenced: FencedQueue | undefined;
   readonly #horizon: SendHorizon;
   readonly #dispatcher: Dispatcher;
   readonly #state: ServedGroupState;
@@ -67,6 +71,7 @@ export class Consumers implements ConsumerRules {
     this.closer = new QueueCloser(ending);
     this.expiry = new QueueExpiry({ ...ending, closer: this.closer, isUsed: () => this.count + this.#joining > 0 });
     this.closer.start();
+    this.fenced = FencedQueue.of(dispatcher);
     if (dispatcher.state.nextUnleased(0) < this.#horizon.doubtfulEnd) this.#awaitConsumers();
     this.limits = group.info.amqp && new MessageLimits(dispatcher, loader, this.turns, group.info.amqp);
   }
@@ -90,7 +95,11 @@ export class Consumers implements ConsumerRules {
 
   /** Whether no job may be handed out yet. */
   get isAwaiting(): boolean {
-    return this.#awaited !== undefined;
+    return this.#awaited !== undefined || this.fenced?.isHeld === true;
+  }
+
+  get wait(): QueueWait | undefined {
+    return this.fenced?.wait;
   }
 
   get isClosing(): boolean {
@@ -213,6 +222,7 @@ export class Consumers implements ConsumerRules {
 
   close(): void {
     this.#awaited?.timer.cancel();
+    this.fenced?.close();
     this.expiry.close();
     this.closer.stop();
     for (const run of this.#onAdvance.splice(0)) run();

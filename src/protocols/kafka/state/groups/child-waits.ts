@@ -85,8 +85,20 @@ export class ChildWaits {
     return id !== undefined && this.#children.get(id)?.releasedMs === undefined;
   }
 
-  waitOf(child: ReplicaSetId): PartitionWait | undefined {
-    return this.#children.get(child)?.wait;
+  /** The result of the last check, corrected by the commits since then. */
+  waitOf(id: ReplicaSetId): PartitionWait | undefined {
+    const child = this.#children.get(id);
+    if (child?.wait?.offset === undefined) return child?.wait;
+    const { topic, wait } = child;
+    const ancestors = ancestorsOf(this.#options.view.topic(topic) ?? {}, child.partition);
+    for (const { partition, fence } of ancestors.filter((each) => each.partition >= wait.partition).reverse()) {
+      if (fence === null) return { partition };
+      const left = fence - (this.#offsetAt({ topic, partition }) ?? 0);
+      if (left <= 0) continue;
+      if (partition !== wait.partition) return { partition, offset: fence };
+      return wait.remaining === undefined ? wait : { ...wait, remaining: Math.min(wait.remaining, left) };
+    }
+    return undefined;
   }
 
   /** Call it for an empty group, whose offsets may be reset. */

@@ -97,6 +97,32 @@ test("a child is assigned when the group has committed its parent's fence, and b
   assert.deepEqual(await after(2), [0, 1, 2, 3]);
 });
 
+test("the description of a wait follows the commits since the last check", async () => {
+  const clock = new FakeClock();
+  const view = new FakeView(1);
+  const growths = [
+    { from: 1, to: 2, fences: [200] },
+    { from: 2, to: 4, fences: [300, 50] },
+  ];
+  const ids = view.addTopic("t", 4, { growths }).assignments.map(({ replicaSetId }) => replicaSetId);
+  const offsets = [193, 0, 0, 0];
+  const findWaits = async () => [1, 2, 3].map(() => ({ partition: 0, offset: 200, remaining: 7 }));
+  const requests = { ...withoutGrowth, findWaits };
+  const waits = new ChildWaits({
+    view,
+    clock,
+    requests,
+    offsetOf: (id) => offsets[ids.indexOf(id)],
+    commit: async () => {},
+  });
+  await waits.check(["t"], { owned: () => [] });
+  const waitOf = (child: number) => waits.waitOf(ids[child] ?? assert.fail());
+  offsets[0] = 198;
+  assert.deepEqual(waitOf(1), { partition: 0, offset: 200, remaining: 2 });
+  offsets[0] = 212;
+  assert.deepEqual([waitOf(1), waitOf(3)], [undefined, { partition: 1, offset: 50 }]);
+});
+
 test("a new group that begins at the end of a parent gets no offset in the child", async () => {
   const { offsets, beat, after } = setUp(DOUBLED, {});
   assert.deepEqual(await beat(), [0, 1]);

@@ -1,0 +1,89 @@
+/** Queues and streams whose adopted topic grows. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { growthOutlook } from "../../../../src/console/api/growth-outlook.js";
+import { tableOfJson } from "../../../../src/protocols/amqp/model/table-json.js";
+import type { Disposition } from "../../../../src/protocols/amqp/service/amqp-queue.js";
+import { DAY_MS, numbers, Scenario, type ScenarioClient, SECOND_MS } from "../../../simulation/scenarios/scenario.js";
+import { keyIn } from "../../../support/grown-topic.js";
+import { call, ScenarioConsumer, ScenarioQueue, valuesOf } from "./stored-queue-support.js";
+
+const ADOPTED = { "x-quire-topic": "jobs" };
+/** It moves from partition 0 to 1, and then to 3. */
+const key = keyIn(3, 4);
+
+/** Sends ten numbers before each growth, and ten after the last. */
+async function growWithBacklog({ topic }: ScenarioClient, counts: readonly number[]): Promise<void> {
+  for (const [round, partitions] of [1, ...counts].entries()) {
+    if (round > 0) await topic.update({ partitions, keepOrder: true });
+    await Promise.all(numbers(10).map((at) => topic.send(10 * round + at, { key })));
+  }
+}
+
+test("a consumer gets a key in order across two growths, a requeue and a failover, and the wait is shown", () =>
+  Scenario.run(async (scenario, client) => {
+    const queue = await ScenarioQueue.declare(scenario, "q", { ...ADOPTED, "x-single-active-consumer": true });
+    const consumer = await queue.consume(queue.followers[0], { prefetch: 1 });
+    await growWithBacklog(client, [2, 4]);
+    await scenario.sleep(10 * SECOND_MS);
+    const [described] = await client.quire.queues({ topic: "jobs" });
+    const waitsFor = { partition: 0, offset: 10, remaining: 10 };
+    assert.deepEqual(
+      described?.waits,
+      [1, 3].map((partition) => ({ partition, waitsFor })),
+    );
+    const { waiting } = await growthOutlook(client.quire, "jobs");
+    assert.deepEqual(waiting, ["AMQP queue 'q' in vhost '/': 30 unfinished messages"]);
+
+    await scenario.failOver();
+    const acknowledged = new Set<number>();
+    while (acknowledged.size < 30) {
+      await scenario.until(() => consumer.unsettled.length > 0);
+      const { value, redelivered } = consumer.seen.at(-1) ?? assert.fail();
+      const isRequeued = value % 10 === 9 && !redelivered;
+      if (isRequeued) await scenario.sleep(2 * SECOND_MS);
+      else acknowledged.add(value);
+      await consumer.settle(isRequeued ? "requeue" : "ack");
+    }
+    assert.deepEqual([...acknowledged], numbers(30));
+    assert.deepEqual(
+      consumer.values,
+      consumer.values.toSorted((a, b) => a - b),
+    );
+  }));
+
+test("a queue waits for a consumer, but not for a delayed message or one that is never acknowledged", () =>
+  Scenario.run(async (scenario, client) => {
+    const queue = await ScenarioQueue.declare(scenario, "q", ADOPTED);
+    await queue.publish([100], { delayMs: DAY_MS });
+    await growWithBacklog(client, [2]);
+    await scenario.sleep(30 * SECOND_MS);
+    const consumer = await queue.consume(queue.followers[0], {
+      prefetch: 2,
+      handle: ({ value }) => (value === 3 ? new Promise<Disposition>(() => {}) : scenario.sleep(50).then(() => "ack")),
+    });
+    await scenario.until(() => consumer.seen.length === 20, 8 * SECOND_MS);
+    assert.deepEqual(consumer.values, numbers(20));
+  }));
+
+test("basic.get returns a key in order, and finds the queue empty only at its end", () =>
+  Scenario.run(async (scenario, client) => {
+    const queue = await ScenarioQueue.declare(scenario, "q", ADOPTED);
+    await growWithBacklog(client, [2, 4]);
+    assert.deepEqual(valuesOf(await queue.getAll()), numbers(30));
+  }));
+
+test("a stream delivers a key in order", () =>
+  Scenario.run(async (scenario, client) => {
+    const stream = await ScenarioQueue.declare(scenario, "s", { ...ADOPTED, "x-queue-type": "stream" });
+    const consumer = Object.assign(new ScenarioConsumer({ prefetch: 1, handle: async () => "ack" }), {
+      arguments: tableOfJson({ "x-stream-offset": "first" }),
+      isCongested: true,
+    });
+    consumer.subscription = await stream.on().consume(consumer, call);
+    await growWithBacklog(client, [2, 4]);
+    consumer.isCongested = false;
+    consumer.subscription.offer();
+    await scenario.until(() => consumer.seen.length === 30);
+    assert.deepEqual(consumer.values, numbers(30));
+  }));
