@@ -187,6 +187,11 @@ export const logTargets: readonly Target[] = [
   entry("carried records", decodeCarriedRecords, encodeCarried({ from: 8, to: 20 }, carried)),
   entry("a chunk of compaction", decodeCompactionStep, encodedChunk()),
   entry("the end of a pass of compaction", decodeCompactionStep, encodeStep({ pass: 4, sequence: 2, step: passEnd })),
+  entry(
+    "the end of a pass of compaction in an ancestor",
+    decodeCompactionStep,
+    encodeStep({ pass: 4, sequence: 2, step: { ...passEnd, passed: { offsets: { 2: 70 }, retainedSinceMs: 9 } } }),
+  ),
   entry("steps of queue groups", queueSteps.decodeSteps, queueSteps.encodeSteps([grant, { kind: "drain", group: 1 }])),
   entry(
     "steps of transactions",

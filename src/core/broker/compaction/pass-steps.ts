@@ -68,7 +68,7 @@ export function encodeStep({ pass, sequence, step }: NumberedStep): Buffer {
   if (step.kind === "end") {
     for (const value of [step.cleanTo, step.tombstonesTo, Number(step.hasTombstones), Number(step.isPartial)])
       writer.number(value);
-    if (step.passed !== undefined) writer.text(JSON.stringify(step.passed));
+    if (step.passed !== undefined) writePassed(writer, step.passed);
     return writer.written;
   }
   for (const value of [step.from, step.to, step.wholeTo, step.fragmentsFrom, step.fragmentsTo, step.uncompressedBytes])
@@ -127,5 +127,20 @@ const readEnd = (reader: ByteReader): EndStep => ({
   tombstonesTo: reader.number(),
   hasTombstones: reader.number() === 1,
   isPartial: reader.number() === 1,
-  ...(reader.hasMore && { passed: JSON.parse(reader.text()) as PassedStep }),
+  ...(reader.hasMore && { passed: readPassed(reader) }),
 });
+
+function writePassed(writer: ByteWriter, { offsets, retainedSinceMs }: PassedStep): void {
+  writer.number(Math.max(0, Math.floor(retainedSinceMs)));
+  for (const [descendant, offset] of Object.entries(offsets)) {
+    writer.number(Number(descendant));
+    writer.number(offset);
+  }
+}
+
+function readPassed(reader: ByteReader): PassedStep {
+  const retainedSinceMs = reader.number();
+  const offsets: [descendant: number, offset: number][] = [];
+  while (reader.hasMore) offsets.push([reader.number(), reader.number()]);
+  return { offsets: Object.fromEntries(offsets), retainedSinceMs };
+}
