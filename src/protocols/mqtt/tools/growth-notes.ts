@@ -13,7 +13,7 @@ export const mqttGrowthNotes = {
       .map(
         ({ filter, partitions }) =>
           `The MQTT mapping ${printable(filter)} keeps its ${plural(partitions, "partition")}. ` +
-          "Spreading it with quire mqtt map --partitions does not keep the order.",
+          "Mapping it to more partitions does not keep the order.",
       );
   },
 };
