@@ -1,6 +1,5 @@
 /**
- * The two snapshots have every section, and were written before protocols installed their state. Never write them
- * again: a new section needs a further file.
+ * The saved snapshots together have every section. Never write them again: a new section needs a further file.
  */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
@@ -18,10 +17,10 @@ const fields = Object.entries(JSON.parse(readFileSync("test/installed/metadata-s
 const metadata = Buffer.from(
   JSON.stringify(Object.fromEntries(fields.filter(([name]) => !lacking.some((field) => field === name)))),
 );
-const { version, sections } = decodeSnapshot(
-  Buffer.from(readFileSync("test/installed/partition-snapshot.txt", "utf8"), "base64"),
-);
-const installed = sections.filter(
+const saved = (name: string) =>
+  decodeSnapshot(Buffer.from(readFileSync(`test/installed/${name}.txt`, "utf8"), "base64"));
+const { version, sections } = saved("partition-snapshot");
+const installed = [...sections, ...saved("fence-snapshot").sections.slice(1)].filter(
   ({ tag }) => tag === 1 || installedModules.some(({ section }) => section.tag === tag),
 );
 const partition = encodeSnapshot(version, installed);

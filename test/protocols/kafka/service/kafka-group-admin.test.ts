@@ -59,7 +59,11 @@ test("the members of a group whose pattern matches many topics are described in 
     partitions: [],
   }));
   const kafkaGroups = {
-    of: () => ({ describe: () => ({ groupId: "g", state: "Stable", members }), stored: { groups: new Map() } }),
+    of: () => ({
+      describe: () => ({ groupId: "g", state: "Stable", members }),
+      membership() {},
+      stored: { groups: new Map() },
+    }),
   };
   const large = { ...routing, dataPlane: { parts: { get: () => kafkaGroups } } } as unknown as Routing;
   const described: string[] = [];

@@ -48,7 +48,8 @@ test("a compressed batch without a possible largest timestamp gets the true one,
   const stored: number[] = [];
   const produce = ({ batch }: Write, done: (outcome: object) => void) =>
     done({ baseOffset: stored.push(batch.maxTimestampMs) - 1 });
-  const routing = { clock: new FakeClock(), dataPlane: { inflightBytes: 0, inflightBytesMax: 1, produce } };
+  const dataPlane = { inflightBytes: 0, inflightBytesMax: 1, produce };
+  const routing = { clock: new FakeClock(), view: { topic() {} }, dataPlane };
   const handler = new ProduceHandler({ routing, metrics: noOpMetrics, logger: silentLogger } as unknown as KafkaEdge);
   const call = { version: 11, connection: {}, caller: { address: "127.0.0.1:1" }, charge() {} } as unknown as KafkaCall;
   const timed = (...timestamps: number[]) => timestamps.map((timestampMs) => kafkaRecord(null, "a", timestampMs));
