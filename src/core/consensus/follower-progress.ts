@@ -40,8 +40,9 @@ export class FollowerProgress {
   /** The member's last reply has said that clients read from it. */
   hasReaders = false;
   /**
-   * A reply in this term has said so, which also shows that the member understands `isLagging`. The member is told of
-   * its lag even after its readers have left, or a reader that seldom asks would be served by it each time.
+   * The member has reported readers at some time in this term, so its release understands `isLagging` in heartbeats.
+   * The leader keeps reporting the member's lag after the readers have left. Otherwise a client that fetches seldom
+   * would always read from a stalled follower.
    */
   hadReaders = false;
   /** See `trackLag`. */
