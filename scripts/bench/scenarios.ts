@@ -1,6 +1,7 @@
 /** All scenarios of `npm run bench`. Each backs a figure of the manual, or measures a property on which users rely. */
 
 import { missingJava } from "./java.js";
+import { amqpQueues } from "./loads/amqp.js";
 import { bystander } from "./loads/bystander.js";
 import { compression } from "./loads/compression.js";
 import { coldBrokers, goClients, likeForLike } from "./loads/go-clients.js";
@@ -144,6 +145,15 @@ export const SCENARIOS: ReadonlyMap<string, Scenario> = new Map(
     "cold-brokers": {
       title: "Like go-many-clients, in the first ten seconds of new brokers and a minute later",
       ...coldBrokers,
+    },
+
+    "amqp-one-at-a-time": {
+      title: "An AMQP publisher that awaits the confirm of each 1 KiB message, and a consumer",
+      ...amqpQueues({ queues: 1, unconfirmed: 1 }),
+    },
+    "amqp-queues": {
+      title: "6 AMQP queues, each with a publisher (500 unconfirmed 1 KiB messages) and a consumer (prefetch 500)",
+      ...amqpQueues({ queues: 6, unconfirmed: 500 }),
     },
 
     "mqtt-publish-1": {

@@ -1,5 +1,5 @@
 import { once } from "node:events";
-import { mkdirSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { freePorts } from "../../../src/tools/local-cluster/free-ports.js";
 import { condaPackage } from "../../../test/support/outside-clients/installation.js";
@@ -13,8 +13,13 @@ export interface AmqpServers extends AsyncDisposable {
   readonly addresses: readonly string[];
 }
 
+interface RabbitmqCluster extends AmqpServers {
+  /** The Erlang machine of each node. It is a child of the start script, whose CPU time does not include it. */
+  readonly processes: readonly { readonly pid: number }[];
+}
+
 /** Starts a cluster of three nodes on the loopback interface. */
-export async function startRabbitmq({ fsync }: Setup): Promise<AmqpServers> {
+export async function startRabbitmq({ fsync }: Setup): Promise<RabbitmqCluster> {
   if (!fsync) throw new Error("quorum queues always sync; leave out --no-fsync");
   await RABBITMQ.install();
   const missing = RABBITMQ.lacks();
@@ -54,6 +59,7 @@ export async function startRabbitmq({ fsync }: Setup): Promise<AmqpServers> {
       RABBITMQ_DIST_PORT: String(peerPort),
       RABBITMQ_CONFIG_FILE: join(folder, "rabbitmq.conf"),
       RABBITMQ_MNESIA_BASE: folder,
+      RABBITMQ_PID_FILE: join(folder, "pid"),
       RABBITMQ_LOG_BASE: folder,
       RABBITMQ_ENABLED_PLUGINS_FILE: join(folder, "plugins"),
     };
@@ -61,6 +67,7 @@ export async function startRabbitmq({ fsync }: Setup): Promise<AmqpServers> {
   }
   return {
     addresses: nodes.map(({ port }) => `127.0.0.1:${port}`),
+    processes: nodes.map(({ name }) => ({ pid: Number(readFileSync(join(home, name, "pid"), "utf8")) })),
     async [Symbol.asyncDispose]() {
       const running = programs.filter(({ exitCode, signalCode }) => exitCode === null && signalCode === null);
       for (const program of running) signalProgram(program, "SIGKILL");
