@@ -5,6 +5,7 @@ import { limits, MIB } from "../../base/limits.js";
 import type { Clock, Timer } from "../../base/ports.js";
 import { isLarge } from "../../base/topics/size-limits.js";
 import { openBidi } from "../../wire/call.js";
+import { joiningWriter, partsWriter, type WriteParts } from "../../wire/channel/parts-writer.js";
 import { EXPECTED_NODE, ON_TLS_HANDSHAKE, peerChannelOptions } from "../../wire/channel-options.js";
 import { fromGrpcError } from "../../wire/status.js";
 import type { Channel, Dial } from "../../wire/transport.js";
@@ -13,7 +14,7 @@ import { frameOf } from "./envelope-codec.js";
 import {
   decodePeerMessage,
   type EnvelopePart,
-  encodePeerMessage,
+  encodePeerMessageInParts,
   type Hello,
   PROTOCOL_VERSION,
   partsOf,
@@ -26,7 +27,7 @@ import { PieceQueue } from "./piece-queue.js";
 const SEND_QUEUE_BYTES_MAX: Readonly<Record<StreamKind, number>> = { bulk: 32 * MIB, control: 4 * MIB };
 /** The maximum number of unanswered heartbeats. More of them would only fill the connection until the timeout. */
 const UNANSWERED_HEARTBEATS_MAX = 32;
-const HEARTBEAT = Buffer.alloc(0);
+const HEARTBEAT = [Buffer.alloc(0)];
 /** The slowest link for which a heartbeat gets more time. */
 const BYTES_PER_MS_MIN = 25;
 
@@ -59,6 +60,7 @@ export class OutgoingStream {
   readonly #events: OutgoingStreamEvents;
   readonly #channel: Channel;
   readonly #call: grpc.ClientDuplexStream<Uint8Array, Buffer>;
+  #writeParts: WriteParts;
   #handshake: Timer;
   #peer: Hello | undefined;
   #closed = false;
@@ -90,17 +92,18 @@ export class OutgoingStream {
       [ON_TLS_HANDSHAKE]: () => this.#extendHandshake(),
     });
     this.#call = openBidi(this.#channel, options.kind === "bulk" ? peerService.Bulk : peerService.Control);
+    this.#writeParts = joiningWriter(this.#call);
     this.#call.on("data", (bytes: Buffer) => this.#received(bytes));
     this.#call.on("error", (error) => this.fail(fromGrpcError(error)));
     this.#call.on("end", () => this.fail(new QuireError("BROKER_UNREACHABLE", "the peer ended the stream")));
-    this.sendQueue = new PeerSendQueue(SEND_QUEUE_BYTES_MAX[options.kind], (message, taken) =>
-      this.#write(message, () => {
+    this.sendQueue = new PeerSendQueue(SEND_QUEUE_BYTES_MAX[options.kind], (parts, taken) =>
+      this.#write(parts, () => {
         taken();
         this.#sendPieces();
       }),
     );
     this.#handshake = this.#failAfter(options.timing.handshakeMs);
-    this.#write(encodePeerMessage({ hello: options.hello }), () => {});
+    this.#write(encodePeerMessageInParts({ hello: options.hello }), () => {});
   }
 
   /** The Hello of the peer; undefined before it arrives and after the stream has closed. */
@@ -233,7 +236,7 @@ export class OutgoingStream {
     while (this.#heartbeats.length < UNANSWERED_HEARTBEATS_MAX) {
       const piece = this.#pieces.take(this.sendQueue.dequeuedBytes);
       if (piece === undefined) return;
-      this.#write(encodePeerMessage({ piece }), () => {});
+      this.#write(encodePeerMessageInParts({ piece }), () => {});
       this.#sendHeartbeat(this.#options.clock.monotonicMs());
     }
   }
@@ -244,11 +247,11 @@ export class OutgoingStream {
     );
   }
 
-  #write(message: Buffer, taken: () => void): void {
+  #write(parts: readonly Uint8Array[], taken: () => void): void {
     if (this.#closed) return;
-    // The serializer of this stream also takes parts.
-    this.#call.write(message as Uint8Array, () => {
-      if (!this.#closed) taken();
+    this.#writeParts(parts, (error) => {
+      if (error) this.fail(new QuireError("BROKER_UNREACHABLE", `a write to the peer failed: ${error.message}`));
+      else if (!this.#closed) taken();
     });
   }
 
@@ -282,6 +285,8 @@ export class OutgoingStream {
     }
     this.#handshake.cancel();
     this.#peer = hello;
+    // The peer has answered the Hello, which is the only message so far.
+    this.#writeParts = partsWriter(this.#call);
     this.#events.onOpen();
   }
 }

@@ -1,8 +1,9 @@
 import { limits, MIB } from "../../base/limits.js";
+import { bytesOfParts } from "../../wire/channel/parts-writer.js";
 import type { ReplicaEnvelope } from "../replica/replica-ports.js";
 import {
   type EnvelopePart,
-  encodePeerMessage,
+  encodePeerMessageInParts,
   type LeadershipsMessage,
   type OutgoingMessage,
   partsOf,
@@ -21,7 +22,7 @@ const IN_FLIGHT_BYTES_MAX = 2 * MIB;
 /**
  * Writes one message. Calls `taken` when the connection has accepted the message, which makes room for the next one.
  */
-export type WriteMessage = (message: Buffer, taken: () => void) => void;
+export type WriteMessage = (parts: readonly Uint8Array[], taken: () => void) => void;
 
 type Status = Pick<OutgoingMessage, "diskRoom" | "wallMs">;
 
@@ -116,15 +117,16 @@ export class PeerSendQueue {
       this.#status = undefined;
       const notes = this.#notes.length === 0 ? undefined : this.#notes.splice(0);
       this.#notesBytes = 0;
-      const message = encodePeerMessage({
+      const parts = encodePeerMessageInParts({
         envelopes: this.#take(),
         notes,
         ...(leaderships && { leaderships }),
         ...status,
       });
-      this.#inFlightBytes += message.length;
-      this.#write(message, () => {
-        this.#inFlightBytes -= message.length;
+      const bytes = bytesOfParts(parts);
+      this.#inFlightBytes += bytes;
+      this.#write(parts, () => {
+        this.#inFlightBytes -= bytes;
         this.flush();
       });
     }

@@ -10,7 +10,10 @@ import { appendEnvelope, heartbeatEnvelope, snapshotEnvelope } from "./peer-arbi
 
 function sendQueue(bytesMax = 8 * MIB) {
   const written: { readonly message: Buffer; readonly taken: () => void }[] = [];
-  return { written, box: new PeerSendQueue(bytesMax, (message, taken) => written.push({ message, taken })) };
+  return {
+    written,
+    box: new PeerSendQueue(bytesMax, (parts, taken) => written.push({ message: Buffer.concat(parts), taken })),
+  };
 }
 
 test("a thousand envelopes of one turn are sent in one message", () => {
