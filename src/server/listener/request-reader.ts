@@ -20,7 +20,7 @@ export interface RequestReaderOptions {
 
 /**
  * Cuts the bytes of a connection into requests that each follow their length of four bytes. A request inside one chunk
- * is a slice of it, and any other is copied once.
+ * is a slice of it, and any other is copied once, apart from the bytes that were read into its `room`.
  */
 export class RequestReader {
   readonly #options: RequestReaderOptions;
@@ -51,7 +51,26 @@ export class RequestReader {
     return this.#length >= 0 && !this.#isWaiting;
   }
 
+  /**
+   * Returns the memory in which the next bytes of the connection belong, if a request is partly read. The caller may
+   * read into its beginning, and then passes that part to `add`.
+   */
+  room(): Buffer | undefined {
+    const request = this.#partial;
+    if (request === undefined || this.#unreadBytes > 0 || this.#filled === request.length) return undefined;
+    return request.subarray(this.#filled);
+  }
+
   add(chunk: Buffer): void {
+    const request = this.#partial;
+    if (
+      request?.buffer === chunk.buffer &&
+      chunk.byteOffset === request.byteOffset + this.#filled &&
+      this.#filled < request.length
+    ) {
+      this.#filled += chunk.length;
+      return;
+    }
     this.#chunks.push(chunk);
     this.#unreadBytes += chunk.length;
   }
@@ -71,7 +90,7 @@ export class RequestReader {
       this.#length = -1;
       return request;
     }
-    if (first === undefined && length > 0) return undefined;
+    if (first === undefined && this.#filled < length) return undefined;
     this.#partial ??= Buffer.allocUnsafe(length);
     const request = this.#partial;
     for (let chunk = first; chunk !== undefined && this.#filled < length; chunk = this.#chunks.at(0)) {

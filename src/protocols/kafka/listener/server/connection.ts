@@ -6,6 +6,7 @@ import type { Lane } from "../../../../base/scheduler/scheduler.js";
 import { ConnectionRefusal } from "../../../../server/listener/connection-refusal.js";
 import type { AcceptedSocket, ProtocolConnection } from "../../../../server/listener/listener.js";
 import { type ListenerLimits, SMALL_REQUEST_BYTES } from "../../../../server/listener/listener-limits.js";
+import { readInPlace } from "../../../../server/listener/read-in-place.js";
 import type { RequestBudget } from "../../../../server/listener/request-budget.js";
 import { RequestReader } from "../../../../server/listener/request-reader.js";
 import { ResponseWriter } from "../../../../server/listener/response-writer.js";
@@ -115,6 +116,7 @@ export class Connection implements ProtocolConnection {
       this.#reader.add(chunk);
       this.#advance();
     });
+    readInPlace(socket, this.#reader);
     socket.on("drain", () => {
       this.#stalledMs = 0;
       this.#writer.step();
