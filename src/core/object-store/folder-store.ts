@@ -45,9 +45,9 @@ export class FolderStore implements Store {
     }
   }
 
-  async get(key: string, range?: ByteRange): Promise<Buffer | undefined> {
+  async get(key: string, range?: ByteRange, into?: Buffer): Promise<Buffer | undefined> {
     const file = this.#path(key);
-    return await (range === undefined ? fs.readFile(file) : readRange(file, range)).catch(
+    return await (range === undefined && into === undefined ? fs.readFile(file) : readRange(file, range, into)).catch(
       unlessMissing(this.#use, "read", file),
     );
   }
@@ -87,10 +87,12 @@ export class FolderStore implements Store {
   }
 }
 
-async function readRange(file: string, { from, to }: ByteRange): Promise<Buffer> {
+async function readRange(file: string, range: ByteRange | undefined, into: Buffer | undefined): Promise<Buffer> {
   const handle = await fs.open(file, "r");
   try {
-    const content = Buffer.allocUnsafeSlow(to - from);
+    const { from, to } = range ?? { from: 0, to: (await handle.stat()).size };
+    const content =
+      into !== undefined && to - from <= into.length ? into.subarray(0, to - from) : Buffer.allocUnsafeSlow(to - from);
     for (let bytes = 0; ; ) {
       const { bytesRead } = await handle.read(content, bytes, content.length - bytes, from + bytes);
       bytes += bytesRead;

@@ -51,9 +51,9 @@ export class SharedFolder implements Store {
     });
   }
 
-  get(key: string, range?: ByteRange): Promise<Buffer | undefined> {
+  get(key: string, range?: ByteRange, into?: Buffer): Promise<Buffer | undefined> {
     return this.#call("read", key, 0, async () => {
-      const content = await this.#files.get(key, range);
+      const content = await this.#files.get(key, range, into);
       if (content === undefined) await this.#checkMount();
       return content;
     });

@@ -41,6 +41,10 @@ async function keepsContract(store: Store): Promise<void> {
     "",
     "",
   ]);
+  for (const bytes of [1, 5, 9]) {
+    assert.equal(String(await store.get("a/1", undefined, Buffer.alloc(bytes))), "newer");
+    assert.equal(String(await store.get("a/1", { from: 1, to: 3 }, Buffer.alloc(bytes))), "ew");
+  }
   assert.equal(await store.get("a/missing", { from: 0, to: 1 }), undefined);
   for (const _ of [1, 2]) await store.delete("a/1");
   assert.deepEqual(await listed("a"), [["a/b/2", large.length]]);
@@ -55,6 +59,9 @@ test("a folder keeps the contract, is private, and refuses keys that lead out of
     ["new", "new/a/b", "new/a/b/2"].map((name) => fs.statSync(path.join(folder, name)).mode & 0o777),
     [0o700, 0o700, 0o600],
   );
+  const into = Buffer.alloc(3_000_000);
+  for (const range of [undefined, { from: 1, to: 3 }])
+    assert.equal((await store.get("a/b/2", range, into))?.buffer, into.buffer);
   await assert.rejects(store.get("a/../../outside"), { reason: "BACKUP_DAMAGED" });
   await assert.rejects(store.put("a/b/2/below-a-file", Buffer.alloc(1)), {
     reason: "BACKUP_STORE_FAILED",

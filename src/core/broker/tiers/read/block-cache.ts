@@ -1,24 +1,40 @@
 import type { Clock } from "../../../../base/ports.js";
 
-/** A block that was read ahead counts as abandoned after this time. */
+/** An extent that was read ahead counts as abandoned after this time. */
 const UNREAD_MS = 10_000;
+/** A new extent looks for memory among this many of the least recently used ones. */
+const CANDIDATES_MAX = 16;
 
-export interface CachedBlock<Content> {
-  readonly content: Promise<Content>;
-  /** The memory that it takes. */
+/** The consecutive blocks of one request. They share their memory, and leave the cache together. */
+interface Extent {
+  readonly keys: readonly string[];
+  /** The accounted size. */
   bytes: number;
+  memory: Buffer | undefined;
+  /** The reads in progress, plus the blocks that are not loaded. A failed request may still write to the memory. */
+  users: number;
+}
+
+interface CachedBlock {
+  readonly extent: Extent;
+  readonly content: Promise<unknown>;
   /** The number of consecutive blocks that were read up to this one; 0 while it is only read ahead. */
   run: number;
 }
 
-/** The one cache of a broker for the contents of objects. It evicts the least recently used. */
+/**
+ * The one cache of a broker for the contents of objects. It evicts the least recently used extents, and reuses their
+ * memory. V8 frees a buffer of that age only when it collects the whole heap, which it would do for every 64 MiB.
+ */
 export class BlockCache {
   bytes = 0;
   readonly #bytesMax: number;
   readonly #clock: Clock;
-  readonly #blocks = new Map<string, CachedBlock<unknown>>();
-  /** The blocks that were read ahead and not used yet, oldest first. */
-  readonly #unread = new Map<string, { readonly sinceMs: number; readonly bytes: number }>();
+  readonly #blocks = new Map<string, CachedBlock>();
+  /** Least recently used first. */
+  readonly #extents = new Set<Extent>();
+  /** The extents whose last block was not used yet, oldest first. */
+  readonly #unread = new Map<Extent, { readonly sinceMs: number; readonly bytes: number }>();
   #unreadBytes = 0;
 
   constructor(bytesMax: number, clock: Clock) {
@@ -28,64 +44,113 @@ export class BlockCache {
 
   /** Half of the cache may be read ahead. With more, many readers would evict each other's blocks before their use. */
   get roomAhead(): number {
-    for (const [key, { sinceMs }] of this.#unread) {
+    for (const [extent, { sinceMs }] of this.#unread) {
       if (this.#clock.monotonicMs() < sinceMs + UNREAD_MS) break;
-      this.#noteRead(key);
+      this.#noteRead(extent);
     }
     return this.#bytesMax / 2 - this.#unreadBytes;
   }
 
-  peek(key: string): CachedBlock<unknown> | undefined {
+  peek(key: string): Pick<CachedBlock, "run"> | undefined {
     return this.#blocks.get(key);
   }
 
-  use<Content>(key: string): CachedBlock<Content> | undefined {
-    const block = this.#blocks.get(key);
-    if (block === undefined) return undefined;
-    this.#noteRead(key);
-    this.#blocks.delete(key);
-    this.#blocks.set(key, block);
-    return block as CachedBlock<Content>;
+  /** Waits for a block that is in the cache. `take` must copy the bytes that it keeps, because memory is reused. */
+  async use<Content, Result>(key: string, take: (content: Content) => Result): Promise<Result> {
+    const { extent, content } = this.#blocks.get(key) as CachedBlock;
+    if (key === extent.keys.at(-1)) this.#noteRead(extent);
+    this.#extents.delete(extent);
+    this.#extents.add(extent);
+    extent.users += 1;
+    try {
+      return take((await content) as Content);
+    } finally {
+      extent.users -= 1;
+    }
   }
 
-  /** A failed block leaves the cache. @param extraBytesOf returns the memory that the content takes beyond `bytes` */
+  /**
+   * Adds blocks that are not in the cache. A failed block leaves it again.
+   *
+   * @param load returns the content for each key; `memory` returns at least `bytes` bytes for all of them
+   * @param extraBytesOf returns the memory that a content takes beyond that
+   */
   add<Content>(
-    key: string,
-    bytes: number,
-    content: Promise<Content>,
+    { keys, bytes }: { readonly keys: readonly string[]; readonly bytes: number },
+    load: (memory: () => Buffer) => readonly Promise<Content>[],
     extraBytesOf: (content: Content) => number,
   ): void {
-    const block = { content, bytes: 0, run: 0 };
-    const isCached = (): boolean => this.#blocks.get(key) === block;
-    this.#blocks.set(key, block);
-    this.#unread.set(key, { sinceMs: this.#clock.monotonicMs(), bytes });
-    this.#unreadBytes += bytes;
-    this.#grow(block, bytes);
-    content.then(
-      (loaded) => isCached() && this.#grow(block, extraBytesOf(loaded)),
-      () => isCached() && this.#delete(key),
-    );
+    const extent: Extent = { keys, bytes: 0, memory: this.#reclaim(bytes), users: keys.length };
+    const capacity = extent.memory?.length ?? capacityFor(bytes);
+    this.#extents.add(extent);
+    this.#unread.set(extent, { sinceMs: this.#clock.monotonicMs(), bytes: capacity });
+    this.#unreadBytes += capacity;
+    this.#grow(extent, capacity);
+    const memory = (): Buffer => {
+      extent.memory ??= Buffer.allocUnsafeSlow(capacity);
+      return extent.memory;
+    };
+    for (const [at, content] of load(memory).entries()) {
+      const key = keys[at] as string;
+      this.#blocks.set(key, { extent, content, run: 0 });
+      content.then(
+        (loaded) => {
+          extent.users -= 1;
+          if (this.#extents.has(extent)) this.#grow(extent, extraBytesOf(loaded));
+        },
+        () => {
+          if (this.#holds(extent, key)) this.#blocks.delete(key);
+          if (!keys.some((other) => this.#holds(extent, other))) this.#evict(extent);
+        },
+      );
+    }
   }
 
-  #grow(block: CachedBlock<unknown>, bytes: number): void {
-    block.bytes += bytes;
+  /** If the cache is full, evicts an extent of the older half whose memory fits, and returns that memory. */
+  #reclaim(bytes: number): Buffer | undefined {
+    if (this.bytes + capacityFor(bytes) <= this.#bytesMax) return undefined;
+    let candidates = Math.min(CANDIDATES_MAX, this.#extents.size / 2);
+    for (const extent of this.#extents) {
+      if (candidates-- <= 0) break;
+      const capacity = extent.memory?.length ?? 0;
+      if (extent.users > 0 || this.#unread.has(extent) || capacity < bytes || capacity > 1.5 * bytes) continue;
+      this.#evict(extent);
+      return extent.memory;
+    }
+    return undefined;
+  }
+
+  #grow(extent: Extent, bytes: number): void {
+    extent.bytes += bytes;
     this.bytes += bytes;
     for (const sparesUnread of [true, false]) {
-      for (const [key, other] of this.#blocks) {
+      for (const other of this.#extents) {
         if (this.bytes <= this.#bytesMax) return;
-        if (other !== block && !(sparesUnread && this.#unread.has(key))) this.#delete(key);
+        if (other !== extent && !(sparesUnread && this.#unread.has(other))) this.#evict(other);
       }
     }
   }
 
-  #delete(key: string): void {
-    this.bytes -= this.#blocks.get(key)?.bytes ?? 0;
-    this.#blocks.delete(key);
-    this.#noteRead(key);
+  #evict(extent: Extent): void {
+    if (!this.#extents.delete(extent)) return;
+    this.bytes -= extent.bytes;
+    for (const key of extent.keys) if (this.#holds(extent, key)) this.#blocks.delete(key);
+    this.#noteRead(extent);
   }
 
-  #noteRead(key: string): void {
-    this.#unreadBytes -= this.#unread.get(key)?.bytes ?? 0;
-    this.#unread.delete(key);
+  /** After a failure or an eviction, another extent may have the block. */
+  #holds(extent: Extent, key: string): boolean {
+    return this.#blocks.get(key)?.extent === extent;
   }
+
+  #noteRead(extent: Extent): void {
+    this.#unreadBytes -= this.#unread.get(extent)?.bytes ?? 0;
+    this.#unread.delete(extent);
+  }
+}
+
+/** Rounds up by at most an eighth, so that the memory also fits other requests of a similar size. */
+function capacityFor(bytes: number): number {
+  const step = 2 ** Math.max(0, Math.floor(Math.log2(bytes)) - 3);
+  return Math.ceil(bytes / step) * step;
 }

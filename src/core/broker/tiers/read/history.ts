@@ -82,7 +82,7 @@ export class TieredHistory implements History {
         const object = await this.#open(({ endOffset }) => endOffset > offset);
         const at = object?.outline.blocks.findLastIndex(({ startOffset }) => startOffset <= offset) ?? -1;
         const frame =
-          object && at >= 0 ? (await this.#block(object, at)).find((each) => endOffsetOf(each) > offset) : undefined;
+          object && at >= 0 ? await this.#find(object, at, (each) => endOffsetOf(each) > offset) : undefined;
         if (frame === undefined)
           throw offset < this.startOffset ? dropped(`offset ${offset}`, this.startOffset) : this.#hole(object);
         return frame.index;
@@ -155,15 +155,16 @@ export class TieredHistory implements History {
     const at = object?.outline.blocks.findLastIndex(({ first }) => first <= from) ?? -1;
     if (object === undefined || at < 0)
       throw from <= this.logStart.index ? dropped(`entry ${from}`, this.logStart.index + 1) : this.#hole(object);
-    const frames = await this.#block(object, at);
-    const taken: Frame[] = [];
-    for (let [i, bytes] = [from - (frames[0] as Frame).index, 0]; i < frames.length; i++) {
-      const frame = frames[i] as Frame;
-      bytes += frameBytes(frame);
-      if (frame.index > through || (bytes > bytesMax && taken.length > 0)) break;
-      taken.push(frame);
-    }
-    return taken;
+    return await this.#frames(object, at, (frames) => {
+      const taken: Frame[] = [];
+      for (let [i, bytes] = [from - (frames[0] as Frame).index, 0]; i < frames.length; i++) {
+        const frame = frames[i] as Frame;
+        bytes += frameBytes(frame);
+        if (frame.index > through || (bytes > bytesMax && taken.length > 0)) break;
+        taken.push(frame);
+      }
+      return taken;
+    });
   }
 
   async #findStored(timestampMs: number, from: number, through: number): Promise<Found> {
@@ -177,7 +178,7 @@ export class TieredHistory implements History {
       const { blocks } = object.outline;
       for (const [at, { maxTimestampMs }] of blocks.entries()) {
         if (maxTimestampMs < timestampMs || (blocks[at + 1]?.first ?? Number.POSITIVE_INFINITY) <= from) continue;
-        const frame = (await this.#block(object, at)).find(isWanted);
+        const frame = await this.#find(object, at, isWanted);
         if (frame !== undefined) return { index: frame.index, baseOffset: frame.baseOffset };
       }
       next = object.part.last + 1;
@@ -191,8 +192,16 @@ export class TieredHistory implements History {
     return part && (await reader.open(folder, part));
   }
 
-  #block(object: OpenObject, at: number): Promise<readonly Frame[]> {
-    return this.#parts.reader.block(object, at, ({ part }) =>
+  async #find(object: OpenObject, at: number, isWanted: (frame: Frame) => boolean): Promise<Frame | undefined> {
+    const [found] = await this.#frames(object, at, (frames) => {
+      const frame = frames.find(isWanted);
+      return frame === undefined ? [] : [frame];
+    });
+    return found;
+  }
+
+  #frames(object: OpenObject, at: number, select: (frames: readonly Frame[]) => Frame[]): Promise<Frame[]> {
+    return this.#parts.reader.frames(object, at, select, ({ part }) =>
       this.#open(({ first, last }) => last > part.last && first <= localStartOf(this.#replica).index),
     );
   }

@@ -1,4 +1,5 @@
 import { Slots, withSlot } from "../../../../base/algorithms/slots.js";
+import { sumOf } from "../../../../base/algorithms/sum-of.js";
 import { QuireError } from "../../../../base/errors.js";
 import { MIB } from "../../../../base/limits.js";
 import type { Clock } from "../../../../base/ports.js";
@@ -10,7 +11,7 @@ import { keyOf } from "../objects/object-names.js";
 import { DamagedPart } from "../objects/pages.js";
 import type { StoredPart } from "../state/stored-part.js";
 import { type TierStore, tierLimits } from "../tiers-port.js";
-import { BlockCache, type CachedBlock } from "./block-cache.js";
+import { BlockCache } from "./block-cache.js";
 
 /** The size of one request that reads ahead, and the distance that a reader reaches after a few blocks. */
 const REQUEST_BYTES = 4 * MIB;
@@ -47,38 +48,43 @@ export class ObjectReader {
   async open(folder: string, part: StoredPart): Promise<OpenObject> {
     const key = keyOf(folder, part.name);
     if (this.cache.peek(key) === undefined) {
-      const bytes = this.#get(folder, part, { from: part.bytes, to: part.bytes + part.outlineBytes });
-      const outline = bytes.then(
-        (read) => readOutline(read) ?? Promise.reject(new DamagedPart(folder, part, "has a damaged outline")),
+      const range = { from: part.bytes, to: part.bytes + part.outlineBytes };
+      const outlineOf = (bytes: Buffer): Outline | Promise<never> =>
+        readOutline(bytes) ?? Promise.reject(new DamagedPart(folder, part, "has a damaged outline"));
+      this.cache.add(
+        { keys: [key], bytes: part.outlineBytes },
+        (memory) => [this.#get(folder, part, range, memory).then(outlineOf)],
+        () => part.outlineBytes + FRAME_BYTES,
       );
-      this.cache.add(key, part.outlineBytes, outline, () => FRAME_BYTES);
     }
-    return { folder, part, outline: await (this.cache.use(key) as CachedBlock<Outline>).content };
+    return await this.cache.use(key, (outline: Outline) => ({ folder, part, outline }));
   }
 
   /**
-   * Returns the frames of a block, and reads ahead if the blocks before it were read too. `after` opens the next
-   * object, if there is one.
+   * Returns copies of the frames that `select` chooses from a block, and reads ahead if the blocks before it were read
+   * too. `after` opens the next object, if there is one.
    */
-  block(
+  frames(
     object: OpenObject,
     at: number,
+    select: (frames: readonly Frame[]) => readonly Frame[],
     after: (object: OpenObject) => Promise<OpenObject | undefined>,
-  ): Promise<readonly Frame[]> {
+  ): Promise<Frame[]> {
     const { folder, outline } = object;
     const key = blockKey(folder, lastOf(object, at));
     const run = (this.cache.peek(blockKey(folder, (outline.blocks[at] as Block).first - 1))?.run ?? 0) + 1;
     const isHit = this.cache.peek(key) !== undefined;
     this.counts[isHit ? "hits" : "misses"] += 1;
     if (!isHit) this.#load(object, at, at + 1);
-    const block = this.cache.use(key) as CachedBlock<readonly Frame[]>;
+    const block = this.cache.peek(key) as { run: number };
+    const copies = this.cache.use(key, (frames: readonly Frame[]) => copiesOf(select(frames)));
     // The reader that needs a block reports its failure.
     if (block.run === 0 && run > 1)
       this.#readAhead(object, at + 1, Math.min(2 ** run * tierLimits.blockBytes, AHEAD_BYTES_MAX), after).catch(
         () => {},
       );
     block.run = run;
-    return block.content;
+    return copies;
   }
 
   async #readAhead(
@@ -113,24 +119,49 @@ export class ObjectReader {
 
   #load(object: OpenObject, from: number, to: number): void {
     const { folder, part } = object;
-    const start = positionOf(object, from);
-    const read = this.#get(folder, part, { from: start, to: positionOf(object, to) });
-    for (let at = from; at < to; at++) {
-      const [begin, end] = [positionOf(object, at) - start, positionOf(object, at + 1) - start];
-      // A copy, or one cached block would keep the whole response in memory.
-      const frames = read.then((bytes) =>
-        framesOf(object, at, to - from === 1 ? bytes : Buffer.from(bytes.subarray(begin, end))),
-      );
-      this.cache.add(blockKey(folder, lastOf(object, at)), end - begin, frames, ({ length }) => length * FRAME_BYTES);
-    }
+    const range = { from: positionOf(object, from), to: positionOf(object, to) };
+    const blocks = Array.from({ length: to - from }, (_, n) => from + n);
+    const blockIn = (bytes: Buffer, at: number): Buffer =>
+      bytes.subarray(positionOf(object, at) - range.from, positionOf(object, at + 1) - range.from);
+    this.cache.add(
+      { keys: blocks.map((at) => blockKey(folder, lastOf(object, at))), bytes: range.to - range.from },
+      (memory) => {
+        const read = this.#get(folder, part, range, memory);
+        return blocks.map((at) => read.then((bytes) => framesOf(object, at, blockIn(bytes, at))));
+      },
+      ({ length }) => length * FRAME_BYTES,
+    );
   }
 
-  async #get(folder: string, part: StoredPart, range: { readonly from: number; readonly to: number }): Promise<Buffer> {
-    const bytes = await withSlot(this.#requests, () => this.#store.get(keyOf(folder, part.name), range));
+  /** The result is a part of `memory`, which a request takes only when its turn has come. */
+  async #get(
+    folder: string,
+    part: StoredPart,
+    range: { readonly from: number; readonly to: number },
+    memory: () => Buffer,
+  ): Promise<Buffer> {
+    const bytes = await withSlot(this.#requests, () => this.#store.get(keyOf(folder, part.name), range, memory()));
     if (bytes?.length !== range.to - range.from)
       throw new DamagedPart(folder, part, bytes === undefined ? "is missing" : "is too short");
-    return bytes;
+    return bytes.buffer === memory().buffer ? bytes : memory().subarray(0, bytes.copy(memory()));
   }
+}
+
+/** The copies share one buffer, like the frames of a read from disk. */
+function copiesOf(frames: readonly Frame[]): Frame[] {
+  const memory = Buffer.allocUnsafeSlow(
+    sumOf(frames, ({ recordIndex, body }) => (recordIndex?.bytes.length ?? 0) + body.length),
+  );
+  let end = 0;
+  const copyOf = (bytes: Buffer): Buffer => {
+    end += bytes.copy(memory, end);
+    return memory.subarray(end - bytes.length, end);
+  };
+  return frames.map((frame) => ({
+    ...frame,
+    recordIndex: frame.recordIndex && { bytes: copyOf(frame.recordIndex.bytes), crc32: frame.recordIndex.crc32 },
+    body: copyOf(frame.body),
+  }));
 }
 
 const isAborted = ({ isTransactional, baseOffset }: Frame, { aborted }: Outline): boolean =>
