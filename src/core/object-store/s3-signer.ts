@@ -1,5 +1,4 @@
-import { type BinaryLike, createHash, createHmac, getFips, type Hash } from "node:crypto";
-import { systemClock } from "../../base/system-ports.js";
+import { type BinaryLike, createHash, createHmac, type Hash } from "node:crypto";
 import type { Keys } from "./credentials.js";
 import type { BucketLocation } from "./locate-bucket.js";
 
@@ -11,9 +10,6 @@ export interface S3Request {
   readonly headers?: Readonly<Record<string, string>>;
   readonly body?: Buffer;
 }
-
-/** About half a millisecond of work. */
-const SLICE_BYTES = 256 * 1_024;
 
 /** The hash in the form that the signer expects. */
 class Sha256 {
@@ -60,19 +56,4 @@ export async function signed(
   });
   const pairs = Object.entries(query).map(([name, value]) => `${name}=${encodeURIComponent(value)}`);
   return { url: pairs.length === 0 ? href : `${href}?${pairs.join("&")}`, headers: request.headers };
-}
-
-/**
- * The service refuses a damaged upload by this header, and Object Lock requires one. Every service knows MD5, but
- * Node.js lacks it in FIPS mode. The event loop runs between the slices. `crypto.subtle` would use another thread, but
- * copies its input first, and has no MD5.
- */
-export async function checksumHeader(content: Buffer): Promise<Record<string, string>> {
-  const [name, algorithm] = getFips() === 0 ? ["content-md5", "md5"] : ["x-amz-checksum-sha256", "sha256"];
-  const hash = createHash(algorithm);
-  for (let at = 0; at < content.length; at += SLICE_BYTES) {
-    if (at > 0) await new Promise<void>((resolve) => systemClock.soon(resolve));
-    hash.update(content.subarray(at, at + SLICE_BYTES));
-  }
-  return { [name]: hash.digest("base64") };
 }

@@ -1,16 +1,18 @@
 import type { QuireError } from "../../base/errors.js";
 import type { Clock } from "../../base/ports.js";
 import { retryDelayMs } from "../../base/retry.js";
+import { StoreFull } from "../../base/store-failures.js";
 import { holdProcess, systemClock, systemRandom } from "../../base/system-ports.js";
 import { pause } from "../../base/waiting.js";
 import { type Credentials, type Keys, NoCredentials } from "./credentials.js";
 import type { BucketLocation } from "./locate-bucket.js";
 import { Patience } from "./patience.js";
 import { checked, pageOf, rangeOf, S3Refusal } from "./s3-answers.js";
-import { checksumHeader, type S3Request, signed } from "./s3-signer.js";
+import { type S3Request, signed } from "./s3-signer.js";
 import { type HttpAnswer, sendHttp } from "./send-http.js";
 import { type ByteRange, checkedKey, listAll, type Store, type StoredFile } from "./store.js";
 import { type StoreUse, storeError, storeFull, type Verb, within } from "./store-use.js";
+import { CrcOffers, digestHeader } from "./upload-checksums.js";
 
 export interface S3Options extends BucketLocation {
   readonly credentials: Credentials;
@@ -29,6 +31,7 @@ interface Call<Result> extends S3Request {
   readonly key: string;
   readonly bytes: number | undefined;
   readonly into?: Buffer | undefined;
+  readonly isSingleAttempt?: boolean;
   /** @throws S3Refusal */
   readonly resultOf: (answer: HttpAnswer) => Result;
 }
@@ -44,6 +47,7 @@ export class S3Store implements Store {
   readonly #options: S3Options;
   readonly #ports: S3Ports;
   readonly #patience: Patience;
+  readonly #crcOffers: CrcOffers;
   #hasAnswered = false;
 
   constructor(options: S3Options, ports: S3Ports = { send: sendHttp, clock: systemClock }) {
@@ -51,20 +55,18 @@ export class S3Store implements Store {
     this.#options = options;
     this.#ports = ports;
     this.#patience = new Patience(options.use, ports.clock);
+    this.#crcOffers = new CrcOffers(options.url);
   }
 
   async put(key: string, body: Buffer): Promise<void> {
-    const path = this.#path(key);
-    await this.#call({
-      verb: "write",
-      key,
-      bytes: body.length,
-      method: "PUT",
-      path,
-      headers: await checksumHeader(body),
-      body,
-      resultOf: checked,
-    });
+    const call = { verb: "write", key, bytes: body.length, method: "PUT", path: this.#path(key), body } as const;
+    const isStored = await this.#crcOffers.offer(body, (headers) =>
+      // A service that refuses a header may just close the connection, so any failure can have this cause.
+      this.#call({ ...call, headers, resultOf: checked, isSingleAttempt: true }).catch((thrown: unknown) =>
+        thrown instanceof StoreFull ? Promise.reject(thrown) : undefined,
+      ),
+    );
+    if (!isStored) await this.#call({ ...call, headers: await digestHeader(body), resultOf: checked });
   }
 
   async get(key: string, range?: ByteRange, into?: Buffer): Promise<Buffer | undefined> {
@@ -156,7 +158,7 @@ export class S3Store implements Store {
         return call.resultOf(await this.#send(call, keys, signal));
       } catch (thrown) {
         const refusal = thrown instanceof S3Refusal ? thrown : undefined;
-        if (refusal?.isFull) throw thrown;
+        if (refusal?.isFull || call.isSingleAttempt) throw thrown;
         const mayPass = refusal === undefined || refusal.isTransient || (refusal.isDenial && credentials.renew(keys));
         if (!mayPass || attempt >= use.attemptsMax || (!this.#hasAnswered && attempt >= UNANSWERED_ATTEMPTS_MAX))
           throw thrown;

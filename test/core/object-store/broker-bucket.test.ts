@@ -3,10 +3,10 @@ import { createHash } from "node:crypto";
 import { test } from "node:test";
 import { StoreFull } from "../../../src/base/store-failures.js";
 import { locateBucket } from "../../../src/core/object-store/locate-bucket.js";
-import { checksumHeader } from "../../../src/core/object-store/s3-signer.js";
 import { S3Store } from "../../../src/core/object-store/s3-store.js";
 import type { HttpRequest } from "../../../src/core/object-store/send-http.js";
 import { BROKER_USE, NoAnswer } from "../../../src/core/object-store/store-use.js";
+import { digestHeader } from "../../../src/core/object-store/upload-checksums.js";
 import { FakeClock } from "../../support/fake-clock.js";
 import { until } from "../../support/until.js";
 import { bucketAt, localService, PATIENT_USE, type Respond } from "./local-service.js";
@@ -82,7 +82,7 @@ test("the event loop runs while an upload is hashed", async () => {
     hasRun = true;
   });
   assert.deepEqual(
-    [await checksumHeader(content), hasRun],
+    [await digestHeader(content), hasRun],
     [{ "content-md5": createHash("md5").update(content).digest("base64") }, true],
   );
 });
