@@ -23,6 +23,8 @@ export interface ActiveCallOptions {
   readonly remainingMs: () => number;
 }
 
+const UNGUARDED: Omit<SessionCall, keyof CallContext> = { ...FULL_ACCESS, ...NO_QUOTA, auditChange() {} };
+
 /** The state of one call, from its arrival to its end. Every step of the pipeline receives it. */
 export class ActiveCall {
   /** The path of the method, for example `/quire.v1.ProduceService/Append`. */
@@ -80,7 +82,8 @@ export class ActiveCall {
 
   /** The call for functions that check permissions and charge quotas themselves. Read it after the last step. */
   get session(): SessionCall {
-    return { ...FULL_ACCESS, ...NO_QUOTA, auditChange() {}, ...this.guards, ...this.context };
+    // Several spreads in one literal take many times as long.
+    return Object.assign({}, UNGUARDED, this.guards, this.context);
   }
 
   get hasEnded(): boolean {

@@ -161,7 +161,7 @@ export class Connection implements ProtocolConnection {
     this.#stalledMs = isStalled ? this.#stalledMs + elapsedMs : 0;
     this.#incompleteMs = isIncomplete ? this.#incompleteMs + elapsedMs : 0;
     this.#silentMs = isIncomplete ? this.#silentMs + elapsedMs : 0;
-    this.#idleMs = this.#isBusy || isWaitingForMemory || isStalled ? 0 : this.#idleMs + elapsedMs;
+    this.#idleMs = this.#isBusy() || isWaitingForMemory || isStalled ? 0 : this.#idleMs + elapsedMs;
     this.#crowdingMs = isNeeded && !this.#makeRoom() ? this.#crowdingMs + elapsedMs : 0;
     if (this.#hasInputEnded) this.#lingeringMs += elapsedMs;
     const stalledMsMax = hasTooMuchUnsent ? stalledMs : idleMs;
@@ -198,11 +198,11 @@ export class Connection implements ProtocolConnection {
     this.#inputEnded();
   }
 
-  get #isBusy(): boolean {
+  #isBusy(): boolean {
     return this.#requests > 0 || this.#pollsBytes > 0 || this.#holds > 0 || this.#isInLane;
   }
 
-  get #isBlocked(): boolean {
+  #isBlocked(): boolean {
     const requests = this.#requests;
     return (
       this.#holds > 0 ||
@@ -245,9 +245,9 @@ export class Connection implements ProtocolConnection {
     this.#isAdvancing = true;
     try {
       // A request that has its memory is read to its end in any case.
-      while (!this.#isClosing && !this.#isInLane && (!this.#isBlocked || this.#reader.isIncomplete)) {
+      while (!this.#isClosing && !this.#isInLane && (!this.#isBlocked() || this.#reader.isIncomplete)) {
         this.#next ??= this.#reader.next();
-        if (this.#next === undefined || this.#isBlocked) break;
+        if (this.#next === undefined || this.#isBlocked()) break;
         this.#isInLane = true;
         session.lane.run(this.#startNext);
       }
@@ -257,7 +257,7 @@ export class Connection implements ProtocolConnection {
     this.#isAdvancing = false;
     if (this.#reader.unreadBytes > UNREAD_BYTES_MAX) socket.pause();
     else if (socket.isPaused()) socket.resume();
-    if (this.#isBusy || !(this.#isClosing || this.#hasInputEnded)) return;
+    if (this.#isBusy() || !(this.#isClosing || this.#hasInputEnded)) return;
     if (this.#isClosing || !(this.#reader.isWaitingForMemory || socket.writableNeedDrain)) this.#end();
   }
 

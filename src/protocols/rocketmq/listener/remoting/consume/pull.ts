@@ -82,7 +82,7 @@ async function answerPull(pull: Pull): Promise<Answer> {
   cursor.refreshEarliest(call);
   if (messages.length > 0) {
     const whenLagging = answerOf(ResponseCode.PULL_RETRY_IMMEDIATELY, offset, cursor);
-    return { ...answerOf(ResponseCode.SUCCESS, cursor.position, cursor, messages), whenLagging };
+    return { whenLagging, ...answerOf(ResponseCode.SUCCESS, cursor.position, cursor, messages) };
   }
   if (cursor.position > offset || cursor.next !== undefined)
     return answerOf(ResponseCode.PULL_RETRY_IMMEDIATELY, cursor.position, cursor);
