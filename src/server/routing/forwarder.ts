@@ -51,7 +51,7 @@ export interface ForwardableItems<Item extends TopicPartition, Answer> {
   readonly writes: boolean;
   local(item: Item): Promise<Answer>;
   /** Returns one outcome for each item, in the same order. */
-  remote(broker: RemoteBroker, items: readonly Item[]): Promise<readonly (Answer | QuireError)[]>;
+  remote(broker: RemoteBroker, items: readonly Item[], nodeId: NodeId): Promise<readonly (Answer | QuireError)[]>;
   readonly itemsPerCall: number;
 }
 
@@ -216,7 +216,7 @@ export class Forwarder {
         const asked = positions.map((position) => items[position] as Item);
         const topicIds = asked.map((item) => this.#topicIdOf(item));
         const answers = await request
-          .remote(this.#options.connect(broker, context), asked)
+          .remote(this.#options.connect(broker, context), asked, broker.nodeId)
           .catch((thrown: unknown) => judgeFailure(thrown, request));
         const judged = positions.map(async (position, i) => {
           const isAnswered = !("isOpen" in answers);

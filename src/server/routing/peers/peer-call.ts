@@ -63,6 +63,8 @@ export interface PartitionCall<Request extends TopicPartition, Answer>
   extends Omit<BrokerCall<Request, Answer>, "queueId" | "isFrequent"> {
   /** Returns the number of these requests that fit into one call, with their answers. */
   requestsPerCall(requests: readonly Request[]): number;
+  /** Like `BrokerCall.isFrequent`, for a call of which all requests are frequent. */
+  isFrequent?(request: Request): boolean;
   /** Default: the receiver answers all requests of a call concurrently. */
   readonly answersAtATime?: number;
 }

@@ -38,6 +38,7 @@ export interface PeersOptions {
 /** The part of a row that serves other brokers. */
 type Served<Request> = Pick<BrokerCall<Request, unknown>, "needs" | "queueId" | "answer">;
 type Named = Pick<BrokerCall<never, unknown>, "kind" | "rpc" | "featureLevel" | "notEnabled">;
+type Remote = { readonly broker: RemoteBroker; readonly nodeId: NodeId };
 
 /**
  * Carries the requests and streams between brokers. Every broker defines every kind when it starts, because any broker
@@ -97,8 +98,11 @@ export class Peers {
   ): AskPartitions<Request, Answer> {
     const { forwarder } = this.#options;
     const local = async (request: Request, call: CallContext): Promise<Answer> => await row.answer(request, call);
-    const remote = async (broker: RemoteBroker, requests: readonly Request[]): Promise<(Answer | QuireError)[]> =>
-      ((await send(broker, row, { requests })) as readonly Outcome[]).map(fromOutcome) as (Answer | QuireError)[];
+    const remote = async (to: Remote, requests: readonly Request[], call: CallContext) => {
+      const isFrequent = row.isFrequent !== undefined && requests.every(row.isFrequent);
+      const outcomes = (await this.#send(to, row, { requests }, { call, isFrequent })) as readonly Outcome[];
+      return outcomes.map(fromOutcome) as (Answer | QuireError)[];
+    };
     const writes = (requests: readonly Request[]): boolean => requests.some((request) => isWrite(row, request));
     this.#serve<{ readonly requests: readonly Request[] }>(row, {
       needs: ({ requests }) => requests.flatMap((request) => row.needs(request)),
@@ -113,8 +117,8 @@ export class Peers {
     return {
       one: async (request, call) => {
         this.#checkEnabled(row);
-        const only = async (broker: RemoteBroker): Promise<Answer> => {
-          const [outcome] = await remote(broker, [request]);
+        const only = async (broker: RemoteBroker, nodeId: NodeId): Promise<Answer> => {
+          const [outcome] = await remote({ broker, nodeId }, [request], call);
           if (outcome instanceof QuireError) throw outcome;
           return outcome as Answer;
         };
@@ -133,7 +137,7 @@ export class Peers {
           writes: writes(items),
           itemsPerCall,
           local: (request) => local(request, call),
-          remote,
+          remote: (broker, requests, nodeId) => remote({ broker, nodeId }, requests, call),
         });
       },
       at: async (nodeId, requests, call) => {
@@ -143,7 +147,7 @@ export class Peers {
         return await forwarder.runAt(nodeId, call, {
           writes: writes(requests),
           local: all,
-          remote: (broker) => remote(broker, requests),
+          remote: (broker) => remote({ broker, nodeId }, requests, call),
         });
       },
     };
@@ -200,17 +204,26 @@ export class Peers {
   }
 
   #attemptsOf<Request extends object, Answer>(row: BrokerCall<Request, Answer>, request: Request, call: CallContext) {
-    const { view, clock } = this.#options;
-    const ask = (broker: RemoteBroker, nodeId: NodeId): Promise<unknown> => {
-      if (!row.isFrequent || !isOwn(call) || view.featureLevel < LINE_CALLS_LEVEL) return send(broker, row, request);
-      const greeting = { rpc: rpcOf(row), request: { kind: row.kind, ...request } };
-      return askOverLine({ dial: this.#dialCall, clock }, nodeId, greeting, call);
-    };
+    const isFrequent = row.isFrequent === true;
     return {
       local: async (): Promise<Answer> => await row.answer(request, call),
       // The other broker answers with the same row.
-      remote: (broker: RemoteBroker, nodeId: NodeId) => ask(broker, nodeId) as Promise<Answer>,
+      remote: (broker: RemoteBroker, nodeId: NodeId) =>
+        this.#send({ broker, nodeId }, row, request, { call, isFrequent }) as Promise<Answer>,
     };
+  }
+
+  #send(
+    { broker, nodeId }: Remote,
+    row: Named,
+    fields: object,
+    { call, isFrequent }: { readonly call: CallContext; readonly isFrequent: boolean },
+  ): Promise<unknown> {
+    const { view, clock } = this.#options;
+    const [rpc, request] = [rpcOf(row), { kind: row.kind, ...fields }];
+    return isFrequent && isOwn(call) && view.featureLevel >= LINE_CALLS_LEVEL
+      ? askOverLine({ dial: this.#dialCall, clock }, nodeId, { rpc, request }, call)
+      : broker.ask(rpc, request);
   }
 
   #serve<Request>(row: Named, served: Served<Request>): void {
@@ -243,9 +256,6 @@ const keyOf = (rpc: PeerRpc, { kind }: PeerMessage): string => `${rpc}/${kind}`;
 
 const isWrite = <Request>({ writes }: Pick<BrokerCall<Request, unknown>, "writes">, request: Request): boolean =>
   typeof writes === "boolean" ? writes : writes(request);
-
-const send = (broker: RemoteBroker, row: Named, request: object): Promise<unknown> =>
-  broker.ask(rpcOf(row), { kind: row.kind, ...request });
 
 /** A client without a login has an address, so its requests do not count as a broker's own. */
 const isOwn = ({ caller, permissions }: CallContext): boolean =>

@@ -24,6 +24,7 @@ import { type TakeTerms, takeJobs } from "../../../core/broker/queues/take-jobs.
 import type { TenantReport } from "../../../core/broker/queues/tenants/permit-messages.js";
 import type { QueueCommand } from "../../../core/cluster/queue-info.js";
 import { awaitView } from "../await-view.js";
+import { awaitIds } from "../issued-ids.js";
 import {
   brokersOnly,
   type Lookup,
@@ -112,6 +113,7 @@ function leaderCalls(routing: Routing) {
       kind: "partitions",
       ...QUEUES,
       writes: ({ kind }) => !REPEATABLE.has(kind),
+      isFrequent: ({ kind }) => kind === "receipt",
       requestsPerCall: (all) =>
         all[0]?.kind === "list"
           ? 1
@@ -172,7 +174,11 @@ function brokerCalls(routing: Routing) {
       kind: "peek",
       ...ofJobs,
       writes: false,
-      answer: (request, call) => peek(routing, request, call),
+      isFrequent: true,
+      // Only an RPC waits for its `queueId` by itself.
+      answer: (request, call) =>
+        awaitIds(routing, { queueId: request.group, producerId: 0 }, call)?.then(() => peek(routing, request, call)) ??
+        peek(routing, request, call),
     }),
     /** The records of the answer are in base64. */
     take: peers.defineForBrokers({

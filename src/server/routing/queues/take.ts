@@ -48,6 +48,8 @@ export async function take(
   const waitMsMin = isLimited(group.settings) || hasTenantLimits(group.settings) ? LIMITED_WAIT_MS_MIN : 0;
   const endMs = clock.monotonicMs() + Math.min(Math.max(waitMsMin, request.waitMs), context.remainingMs() * 0.9);
   const look = { group: group.id, waitMs: 0, attempt: receipts?.attempt } as const;
+  // With receipts, the caller has checked the permissions. The broker's own questions are cheaper: see `isFrequent`.
+  const asking = receipts === undefined ? context : ownCall(context.remainingMs, context.signal);
   for (;;) {
     // One job wakes all polls of its group.
     await context.lane?.pace();
@@ -56,7 +58,7 @@ export async function take(
     if (receipts !== undefined && filterVersion > receipts.filterVersion) return [];
     const brokers = leadersOf(routing, [group.topic]);
     const peeked = await Promise.all(
-      brokers.map(async (nodeId) => ({ nodeId, priority: highestOf(await peek(routing, nodeId, look, context)) })),
+      brokers.map(async (nodeId) => ({ nodeId, priority: highestOf(await peek(routing, nodeId, look, asking)) })),
     );
     const weight = random.below(FAIR_TURNS) === 0 ? 0 : 1_000;
     const ranked = peeked
@@ -75,7 +77,7 @@ export async function take(
     if (waitMs <= 0 || context.signal.aborted) return [];
     // A leader whose filter lags keeps announcing its jobs, so waiting for jobs would not pause.
     if (receipts !== undefined && ranked.length > 0) await awaitView(routing, LAG_MS, context.signal, () => true);
-    else await waitForJobs(routing, brokers, group, waitMs, context);
+    else await waitForJobs(routing, brokers, group, waitMs, asking);
   }
 }
 

@@ -130,6 +130,32 @@ test("a frequent request is an RPC only for a client, and passes its answer or i
     assert.equal(lines.mock.callCount(), 1);
   }));
 
+test("requests to partitions travel over a line only if all of a call are frequent", (t) =>
+  Scenario.run(async (scenario, { topic }) => {
+    const lines = t.mock.method(Lines.prototype, "accept");
+    const leader = scenario.leader?.nodeId;
+    type Request = { readonly topic: string; readonly partition: number; readonly isSmall: boolean };
+    const define = ({ peers, view }: Routing) =>
+      peers.defineForPartitions<Request, number>({
+        ...{ kind: "locate", featureLevel: NEWEST_FEATURE_LEVEL, writes: false },
+        isFrequent: ({ isSmall }) => isSmall,
+        requestsPerCall: () => 10,
+        needs: () => [],
+        answer() {
+          if (view.self !== leader) throw new QuireError("NOT_LEADER", "another broker");
+          return view.self;
+        },
+      });
+    const asks = scenario.brokers.map(({ routing }) => define(routing ?? assert.fail()));
+    const ask = asks[scenario.brokers.findIndex((broker) => broker.nodeId !== leader)] ?? assert.fail();
+    const locate = async (...areSmall: boolean[]) => {
+      const requests = areSmall.map((isSmall) => ({ topic: topic.name, partition: 0, isSmall }));
+      return [await ask.each(requests, call), lines.mock.callCount()];
+    };
+    assert.deepEqual(await locate(true, false), [[leader, leader], 0]);
+    assert.deepEqual(await locate(true, true), [[leader, leader], 1]);
+  }));
+
 test("a frequent write has an unknown outcome after its deadline or a lost answer, and is not repeated", () =>
   Scenario.run(async (scenario) => {
     const calls: CallContext[] = [];
