@@ -63,7 +63,7 @@ export function distributeRecords(
   let anywhere = keyless;
   records.forEach((record, position) => {
     const key = routingKeyOf(record);
-    if (key === undefined) anywhere ??= randomPartition(routing, topic, openPartitionsOf(info, info.partitions));
+    if (key === undefined) anywhere ??= randomPartition(routing, topic, info);
     else if (!view.ready) throw metadataNotRead(view.self);
     const among = key === undefined ? (anywhere ?? 0) : partitionOfKey(key, info.partitions);
     const routedBy = key === undefined ? undefined : routedByFor(info, among, queuedBy);
@@ -77,8 +77,9 @@ export function distributeRecords(
   return [...parts.values()];
 }
 
-/** Returns a random partition that has a leader, or any partition if none has a leader. */
-function randomPartition({ view, random }: Routing, topic: string, partitions: number): number {
+/** Returns a random open partition that has a leader, or any open one if none has a leader. */
+export function randomPartition({ view, random }: Routing, topic: string, info: GrownTopic): number {
+  const partitions = openPartitionsOf(info, info.partitions);
   const start = random.below(partitions);
   for (let i = 0; i < partitions; i++) {
     const partition = (start + i) % partitions;

@@ -53,7 +53,8 @@ function store(
   records: readonly PlainRecord[],
   call: SessionCall,
 ): Promise<readonly StoredPart[]> {
-  if (!routing.remotingTopics.has(topic) || !records.some(isDelayed)) return write(routing, topic, records, call);
+  if (!routing.remotingTopics.has(topic) || !records.some(isDelayed))
+    return write(routing, topic, records, call, { sharesRounds: records.length === 1 });
   const storeSome = async (areDelayed: boolean): Promise<StoredPart[]> => {
     const positions = records.flatMap((record, position) => (isDelayed(record) === areDelayed ? position : []));
     const some = records.filter((record) => isDelayed(record) === areDelayed);

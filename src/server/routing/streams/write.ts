@@ -9,7 +9,7 @@ import { isLarge } from "../../../base/topics/size-limits.js";
 import type { TopicInfo } from "../../../core/cluster/view.js";
 import { bytesOfRecords } from "../../security/quotas/bytes-of-records.js";
 import type { SessionCall } from "../../security/session-call.js";
-import { distributeRecords } from "../append.js";
+import { distributeRecords, randomPartition } from "../append.js";
 import { awaitView } from "../await-view.js";
 import { checkRecords, encodeBatches, invalidField, type PlainBatch, sizeLimitsFor } from "../encode-batch.js";
 import type { PartitionRecords, PlainRecord, WrittenRecords } from "../plain-record.js";
@@ -35,7 +35,8 @@ export interface WriteOptions {
   readonly mayOverflow?: boolean | undefined;
   /**
    * For clients that spread single records over all partitions. While the topic is busy, the records wait briefly for
-   * its other partitions, and are sent together with theirs.
+   * its other partitions, and are sent together with theirs. Records without a key that are sent together share a
+   * partition, and thus an entry.
    */
   readonly sharesRounds?: boolean | undefined;
 }
@@ -219,7 +220,7 @@ const leftBehind = (topic: string): QuireError =>
 
 /** Refuses everything that the leader would refuse, so that a shared batch seldom has to be split. */
 function checkedParts(
-  { routing, records, partition }: Write,
+  { routing, records, partition, sharesRounds }: Write,
   topic: TopicInfo,
   nowMs: number,
 ): readonly PartitionRecords[] {
@@ -233,8 +234,14 @@ function checkedParts(
       `records[${keyless}].key`,
       `is missing, and topic ${topic.name} is compacted; give every record a key`,
     );
+  const { writer } = routing;
   if (partition === undefined)
-    return distributeRecords(routing, topic.name, records, { queuedBy: routing.writer.queuedByOf(topic) });
+    return distributeRecords(routing, topic.name, records, {
+      keyless: sharesRounds
+        ? writer.sharedPartition(topic, () => randomPartition(routing, topic.name, topic))
+        : undefined,
+      queuedBy: writer.queuedByOf(topic),
+    });
   if (topic.assignments[partition] === undefined) throw partitionNotFound(topic.name, partition, topic.partitions);
   return [{ partition, positions: records.map((_, position) => position), records }];
 }

@@ -55,3 +55,38 @@ test("a stalled partition delays the others once, and briefly", async (context) 
   share("b", 1);
   assert.deepEqual(await sentPartitions(), [1]);
 });
+
+test("records without a key share a partition until their round begins", async (context) => {
+  const { send, routing, first, arrive, sentPartitions, deliver, stored } = await withWritesInFlight(
+    context,
+    ROUND_WRITES_MIN,
+  );
+  let choices = 0;
+  context.mock.method(routing.random, "below", () => ++choices % 2);
+  const spread = (value: string) => void send(value, { partition: undefined, sharesRounds: true });
+  spread("a");
+  await settle();
+  spread("b");
+  first.answer(await arrive(first));
+  assert.deepEqual(await sentPartitions(), [1]);
+  spread("c");
+  spread("d");
+  await deliver();
+  assert.deepEqual(
+    [stored(1), stored(0).slice(ROUND_WRITES_MIN)],
+    [
+      ["a", "b"],
+      ["c", "d"],
+    ],
+  );
+});
+
+test("a stalled partition does not keep the records without a key", async (context) => {
+  const { send, routing, advance, sentPartitions } = await withWritesInFlight(context, ROUND_WRITES_MIN);
+  let choices = 0;
+  context.mock.method(routing.random, "below", () => choices++ % 2);
+  void send("a", { partition: undefined, sharesRounds: true });
+  await advance(ROUND_MS_MAX);
+  void send("b", { partition: undefined, sharesRounds: true });
+  assert.deepEqual(await sentPartitions(), [1]);
+});

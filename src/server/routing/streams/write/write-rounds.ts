@@ -9,6 +9,7 @@ export const ROUND_MS_MAX = 25;
 interface Round<Queue> {
   readonly running: Set<Queue>;
   readonly waiting: Set<Queue>;
+  readonly onEnd: (() => void)[];
   /** The number of writes in the running batches. */
   writes: number;
   /** Present from the moment at which the topic is busy. */
@@ -37,6 +38,13 @@ export class WriteRounds<Queue> {
     return true;
   }
 
+  /** Calls `run` at the end of the round for which the topic's queues wait, or at once if they need not wait. */
+  whenFree(topic: string, run: () => void): void {
+    const round = this.#byTopic.get(topic);
+    if (round?.deadline === undefined) run();
+    else round.onEnd.push(run);
+  }
+
   /** Adds an attempt to the topic's round. Returns the function that reports its end. */
   begin(topic: string, queue: Queue, writes: number): () => void {
     const round = this.#byTopic.get(topic) ?? newRound<Queue>();
@@ -56,12 +64,14 @@ export class WriteRounds<Queue> {
     round.deadline?.cancel();
     round.running.clear();
     for (const queue of round.waiting) this.#resume(queue);
+    for (const run of round.onEnd) run();
   }
 }
 
 const newRound = <Queue>(): Round<Queue> => ({
   running: new Set(),
   waiting: new Set(),
+  onEnd: [],
   writes: 0,
   deadline: undefined,
 });

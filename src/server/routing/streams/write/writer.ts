@@ -53,6 +53,8 @@ export class Writer {
   readonly timeoutMs: number;
   readonly #services: QueueServices;
   readonly #queues = new Map<ReplicaSetId, WriteQueue>();
+  /** The results of `sharedPartition`, by the id of their topic, because a name can pass to a smaller topic. */
+  readonly #shared = new Map<string, number>();
   #due = new Set<WriteQueue>();
   #stopWatching: (() => void) | undefined;
   #isClosed = false;
@@ -103,6 +105,20 @@ export class Writer {
       this.#stopWatching ??= this.#watch();
     }
     return queue;
+  }
+
+  /**
+   * Returns the partition for records without a key. It lasts until the topic's queues send: to the end of this turn,
+   * or of the round for which they wait. A stalled partition thus attracts no more records than any other.
+   */
+  sharedPartition({ topicId, name }: TopicInfo, choose: () => number): number {
+    const known = this.#shared.get(topicId);
+    if (known !== undefined) return known;
+    const { clock, rounds } = this.#services;
+    const partition = choose();
+    this.#shared.set(topicId, partition);
+    rounds.whenFree(name, () => clock.soon(() => this.#shared.delete(topicId)));
+    return partition;
   }
 
   /** Returns the `queuedBy` for `routedByFor`, or undefined if the topic has no growth. */
