@@ -1,8 +1,10 @@
 import { queueLimits } from "../../../../base/limits.js";
 
 export const consumeLimits = {
-  /** What push consumers are told to ask for. */
+  /** The most that a slow push consumer gets at a time, and that a FIFO one asks for. */
   pushBatchSize: 32,
+  /** What other push consumers are told to ask for. `PushPace` decides how many they get. */
+  pushBatchSizeMax: 512,
   pushWaitMs: 20_000,
   waitMsMax: 60_000,
   invisibleMsMin: 100,

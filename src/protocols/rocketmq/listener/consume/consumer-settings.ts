@@ -52,7 +52,8 @@ export async function consumerSettings(
     subscription: {
       ...subscription,
       fifo,
-      receiveBatchSize: consumeLimits.pushBatchSize,
+      // A FIFO client handles the messages of one receive in sequence, so larger batches would idle its threads.
+      receiveBatchSize: fifo ? consumeLimits.pushBatchSize : consumeLimits.pushBatchSizeMax,
       longPollingTimeout: protoTimeOf(consumeLimits.pushWaitMs),
     },
   };

@@ -1,3 +1,4 @@
+import { PushPace } from "./push-pace.js";
 import { ReceiptSender } from "./receipt-sender.js";
 import { Renewer, type RenewerParts } from "./renewer.js";
 import { WaitingLines } from "./waiting-lines.js";
@@ -7,9 +8,11 @@ export interface Consumers {
   readonly receipts: ReceiptSender;
   readonly renewer: Renewer;
   readonly lines: WaitingLines;
+  readonly pace: PushPace;
 }
 
 export function createConsumers(parts: RenewerParts): Consumers {
+  const { clock } = parts.routing;
   const receipts = new ReceiptSender(parts.routing);
-  return { receipts, renewer: new Renewer(parts, receipts), lines: new WaitingLines(parts.routing.clock) };
+  return { receipts, renewer: new Renewer(parts, receipts), lines: new WaitingLines(clock), pace: new PushPace(clock) };
 }

@@ -4,6 +4,7 @@ import type { NodeId } from "../../../../base/ids.js";
 import { queueLimits } from "../../../../base/limits.js";
 import type { PartitionRequest } from "../../../../core/broker/queues/queues-port.js";
 import { askPartitions } from "../../../../server/routing/queues/ask-partitions.js";
+import { WriteRounds } from "../../../../server/routing/streams/write/write-rounds.js";
 import type { RocketmqRouting } from "../../service/rocketmq-routing.js";
 import { consumeLimits } from "./consume-limits.js";
 
@@ -17,39 +18,84 @@ interface Pending {
   readonly waiters: ((outcome: ReceiptOutcome) => void)[];
 }
 
+/** The unsent receipts of one group. */
+interface Unsent {
+  readonly group: number;
+  readonly byKey: Map<string, Pending>;
+  /** Whether all of them may wait for a round. */
+  sharesRounds: boolean;
+}
+
 /**
  * Clients settle each message with a call of its own. The receipts of one turn of the event loop share one request to
- * each leader, and one step for each lease.
+ * each leader, and one step for each lease. Each group has its own rounds, so a busy group delays no other.
  */
 export class ReceiptSender {
   readonly #routing: RocketmqRouting;
-  #byLeader = new Map<NodeId | undefined, Map<string, Pending>>();
+  readonly #rounds: WriteRounds<Unsent>;
+  readonly #byGroup = new Map<number, Unsent>();
+  #due = new Set<Unsent>();
 
   constructor(routing: RocketmqRouting) {
     this.#routing = routing;
+    this.#rounds = new WriteRounds(routing.clock, (unsent) => this.#schedule(unsent));
   }
 
-  /** Never rejects. */
-  send(receipt: AddressedReceipt): Promise<ReceiptOutcome> {
-    const { view, clock } = this.#routing;
+  /**
+   * Never rejects.
+   *
+   * @param sharesRounds whether the receipt waits briefly while many of its group are in flight, and is then sent with
+   *   all that have arrived meanwhile
+   */
+  send(receipt: AddressedReceipt, { sharesRounds = false } = {}): Promise<ReceiptOutcome> {
     const { group, partition, leaseId, outcome, delayMs, error, offsets } = receipt;
-    const replicaSetId = view.partition(receipt)?.replicaSetId;
-    const leader = replicaSetId === undefined ? undefined : view.leader(replicaSetId)?.nodeId;
-    if (this.#byLeader.size === 0) clock.soon(() => this.#flush());
-    const byKey = this.#byLeader.get(leader) ?? new Map<string, Pending>();
-    const key = `${group} ${partition} ${leaseId} ${outcome} ${delayMs} ${error}`;
-    const pending: Pending = byKey.get(key) ?? { request: { ...receipt, kind: "receipt", offsets: [] }, waiters: [] };
-    this.#byLeader.set(leader, byKey.set(key, pending));
+    const unsent: Unsent = this.#byGroup.get(group) ?? { group, byKey: new Map(), sharesRounds };
+    this.#byGroup.set(group, unsent);
+    unsent.sharesRounds &&= sharesRounds;
+    const key = `${partition} ${leaseId} ${outcome} ${delayMs} ${error}`;
+    const pending: Pending = unsent.byKey.get(key) ?? {
+      request: { kind: "receipt", ...receipt, offsets: [] },
+      waiters: [],
+    };
+    unsent.byKey.set(key, pending);
     pending.request.offsets.push(...offsets);
     const answered = new Promise<ReceiptOutcome>((resolve) => pending.waiters.push(resolve));
-    if (pending.request.offsets.length >= queueLimits.jobsAtOnce) this.#flush();
+    if (pending.request.offsets.length >= queueLimits.jobsAtOnce) this.#flush([unsent]);
+    else this.#schedule(unsent);
     return answered;
   }
 
-  #flush(): void {
-    const byLeader = this.#byLeader;
-    this.#byLeader = new Map();
-    for (const byKey of byLeader.values()) void this.#ask([...byKey.values()]);
+  #schedule(unsent: Unsent): void {
+    if (this.#due.size === 0) this.#routing.clock.soon(() => this.#flushDue());
+    this.#due.add(unsent);
+  }
+
+  #flushDue(): void {
+    const due = [...this.#due].filter((unsent) => this.#byGroup.get(unsent.group) === unsent);
+    this.#due = new Set();
+    this.#flush(due.filter((unsent) => !(unsent.sharesRounds && this.#rounds.holds(String(unsent.group), unsent))));
+  }
+
+  #flush(groups: readonly Unsent[]): void {
+    const { view } = this.#routing;
+    const byLeader = new Map<NodeId | undefined, Pending[]>();
+    for (const unsent of groups) {
+      this.#byGroup.delete(unsent.group);
+      let receipts = 0;
+      const answers: Promise<unknown>[] = [];
+      for (const pending of unsent.byKey.values()) {
+        const replicaSetId = view.partition(pending.request)?.replicaSetId;
+        const leader = replicaSetId === undefined ? undefined : view.leader(replicaSetId)?.nodeId;
+        const all = byLeader.get(leader) ?? [];
+        all.push(pending);
+        byLeader.set(leader, all);
+        if (!unsent.sharesRounds) continue;
+        receipts += pending.waiters.length;
+        answers.push(new Promise((resolve) => pending.waiters.push(resolve)));
+      }
+      if (receipts > 0) void Promise.all(answers).then(this.#rounds.begin(String(unsent.group), unsent, receipts));
+    }
+    for (const all of byLeader.values()) void this.#ask(all);
   }
 
   async #ask(all: readonly Pending[]): Promise<void> {

@@ -63,10 +63,11 @@ export const receiveMessage: ReceiveHandler = async (edge, request, call) => {
   await call.require(needed);
   const receipts = receiptTermsOf(edge, group, request, call);
   if (receipts.attempt !== undefined) consumers.renewer.repeated(receipts.attempt);
+  const countMax = isPushed ? consumers.pace.countMax(group.id, call.clientId, terms.countMax) : terms.countMax;
   const leases = await takeInTurn(
     edge,
     group,
-    { ...terms, receipts, waitMs: waitMsLeft() },
+    { countMax, leaseMs: terms.leaseMs, receipts, waitMs: waitMsLeft() },
     { ...call, signal: ended.signal },
   );
   const places = leases.map(({ partition, leaseId, offsets }) => ({

@@ -107,17 +107,15 @@ async function settle(
       partition >= info.partitions
     )
       return FOREIGN;
-    const outcome = await consumers.receipts.send({
-      topic,
-      group: group.id,
-      partition,
-      leaseId,
-      offsets: [offset],
-      ...decide(handle, group),
-    });
+    const receipt = { topic, group: group.id, partition, leaseId, offsets: [offset], ...decide(handle, group) };
+    const isPushedAck = handle.pushAttempt > 0 && receipt.outcome === "done";
+    // A simple consumer's invisible time may be about to end, and in an ordered group the next message waits.
+    const outcome = await consumers.receipts.send(receipt, { sharesRounds: isPushedAck && !group.settings.orderByKey });
     if (outcome instanceof QuireError) return statusOf(outcome);
     if (handle.pushAttempt > 0) consumers.renewer.settled(handle, [offset]);
-    return outcome.includes(offset) ? ENDED : OK;
+    if (outcome.includes(offset)) return ENDED;
+    if (isPushedAck) consumers.pace.acknowledged(group.id, call.clientId);
+    return OK;
   };
   return await Promise.all(handles.map(settleOne));
 }

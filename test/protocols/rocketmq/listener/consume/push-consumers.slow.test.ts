@@ -109,6 +109,23 @@ describe("a push consumer", () => {
       await scenario.until(async () => (await queue.describe()).dead === 1);
     }));
 
+  it("gets large batches only while it acknowledges many messages, and never all that it has room for", () =>
+    onStage(async ({ scenario, topic, consumer }) => {
+      await topic.sendAll(Array.from({ length: 400 }, (_, at) => at));
+      const [fast, slow] = [consumer(), consumer()];
+      const batchSize = (await fast.connect()).settings.subscription.receiveBatchSize ?? assert.fail();
+      const receive = (by: typeof fast, room = batchSize) => by.receive({ ...PUSHED, batchSize: room });
+      const first = [await receive(fast), await receive(fast), await receive(fast)].flat();
+      assert.deepEqual([first.length, await fast.ack(...first)], [96, "OK"]);
+      const batches = [await receive(fast), await receive(fast, 100), await receive(fast, 5), await receive(slow)];
+      await scenario.sleep(2_000);
+      batches.push(await receive(fast));
+      assert.deepEqual(
+        batches.map(({ length }) => length),
+        [96, 50, 5, 32, 32],
+      );
+    }));
+
   it("learns the order and the retries of its group, in the form that its language reads", () =>
     onStage(async ({ queue, consumer }) => {
       const { settings: unknown } = await consumer().connect();
@@ -116,6 +133,7 @@ describe("a push consumer", () => {
       await queue.create({ order: "key", retries: { attempts: 4, delayMsMax: 5_000 } });
       const { subscription, backoffPolicy } = (await consumer(2).connect()).settings;
       assert.ok(subscription.fifo && backoffPolicy?.strategy === "customizedBackoff");
+      assert.equal(subscription.receiveBatchSize, 32);
       assert.deepEqual(backoffPolicy.customizedBackoff.next.map(msOf), [1_000, 2_000, 4_000, 5_000]);
       assert.equal(
         (await consumer(3).connect({ language: Language.NODE_JS })).settings.backoffPolicy?.strategy,
