@@ -58,14 +58,14 @@ export class Requests {
   }
 
   get isWaiting(): boolean {
-    return this.#held !== undefined || this.#isBlocked;
+    return this.#held !== undefined || this.#isBlocked();
   }
 
   get isFull(): boolean {
     return this.#heldBytes > packetLimits.readAheadBytes || (this.#releases?.size ?? 0) >= this.#receiveMax;
   }
 
-  get #isBlocked(): boolean {
+  #isBlocked(): boolean {
     return this.#awaited !== undefined || (this.#publishes?.size ?? 0) >= this.#receiveMax;
   }
 
@@ -80,7 +80,7 @@ export class Requests {
   }
 
   proceed(): void {
-    while (!this.#isBlocked) {
+    while (!this.#isBlocked()) {
       const next = this.#takeHeld();
       if (next === undefined) return;
       if (next.kind === "subscribe") this.#subscribe(this.#joinedWith(next));

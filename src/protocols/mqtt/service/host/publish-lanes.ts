@@ -11,11 +11,11 @@ import { mqttLimits } from "../../model/mqtt-limits.js";
 import type { Source } from "../mappings-port.js";
 import type { MqttRouting } from "../mqtt-routing.js";
 import { expected } from "../retrying.js";
+import { Wave, type WaveRecord } from "./wave.js";
 
-export interface LaneRecord {
+export interface LaneRecord extends WaveRecord {
   readonly record: MessageRecord;
   readonly job: JobOptions | null;
-  readonly bytes: number;
   readonly writer: LaneWriter;
 }
 
@@ -28,6 +28,11 @@ export interface LaneWriter {
   written(record: LaneRecord, error: QuireError | undefined): void;
 }
 
+interface Lane {
+  readonly records: Fifo<LaneRecord>;
+  readonly wave: Wave;
+}
+
 const PURGE_MS = 100;
 
 /**
@@ -36,7 +41,7 @@ const PURGE_MS = 100;
  */
 export class PublishLanes {
   readonly #routing: MqttRouting;
-  readonly #lanes = new Map<ReplicaSetId, Fifo<LaneRecord>>();
+  readonly #lanes = new Map<ReplicaSetId, Lane>();
   #purging: Timer | undefined;
 
   constructor(routing: MqttRouting) {
@@ -45,8 +50,9 @@ export class PublishLanes {
 
   add(source: Source, record: LaneRecord): void {
     const known = this.#lanes.get(source.id);
-    const lane = known ?? new Fifo();
-    lane.push(record);
+    const lane = known ?? { records: new Fifo(), wave: new Wave(this.#routing.clock) };
+    lane.records.push(record);
+    lane.wave.add(record);
     if (known !== undefined) return;
     this.#lanes.set(source.id, lane);
     this.#routing.clock.soon(() => void this.#run(source, lane));
@@ -57,7 +63,7 @@ export class PublishLanes {
     this.#purging ??= this.#routing.clock.after(PURGE_MS, () => {
       this.#purging = undefined;
       const failed: LaneRecord[] = [];
-      for (const lane of this.#lanes.values()) {
+      for (const { records: lane } of this.#lanes.values()) {
         for (let left = lane.size; left > 0; left--) {
           const record = lane.shift() as LaneRecord;
           (record.writer.failure === undefined ? lane : failed).push(record);
@@ -67,17 +73,21 @@ export class PublishLanes {
     });
   }
 
-  async #run({ id, topic, partition }: Source, lane: Fifo<LaneRecord>): Promise<void> {
+  async #run({ id, topic, partition }: Source, { records: lane, wave }: Lane): Promise<void> {
+    const { clock } = this.#routing;
     const call = ownSessionCall();
     // No topic has an empty id, so the records of a deleted source are refused.
     const topicId = this.#routing.view.partitionOf(id)?.topic.topicId ?? "";
     for (let batch = this.#take(topic, lane); batch.length > 0; batch = this.#take(topic, lane)) {
       const records = batch.map(({ record, job }) => (job === null ? record : { ...record, job }));
+      const beganMs = clock.monotonicMs();
       const outcome = await write(this.#routing, topic, records, call, { topicId, partition }).then(
         (parts) => parts[0]?.outcome,
         expected,
       );
+      const gathering = wave.after(batch, clock.monotonicMs() - beganMs, lane);
       for (const each of batch) each.writer.written(each, outcome instanceof QuireError ? outcome : undefined);
+      if (gathering !== undefined) await gathering;
     }
     this.#lanes.delete(id);
   }

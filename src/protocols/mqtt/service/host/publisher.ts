@@ -79,6 +79,8 @@ export class Publisher implements LaneWriter {
       bytes,
       job: host.routing.mqttBroker.strictMessages ? jobOfExpiry(message.properties.expirySeconds) : null,
       writer: this,
+      isAnswered: message.qos > 0,
+      isPrompt: false,
       message,
       packetId,
       done,
