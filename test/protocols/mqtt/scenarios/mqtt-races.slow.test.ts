@@ -21,6 +21,10 @@ const delay = ({ run }: MqttStage, from: SimBroker, to: SimBroker): void =>
 const tablesOf = ({ routing }: SimBroker) =>
   [...(routing?.mqtt.coordinators.led.values() ?? [])][0]?.tables ?? assert.fail("the broker coordinates");
 
+const coordinatorReplicaOf = ({ replicas }: SimBroker) =>
+  [...(replicas?.all() ?? [])].find((replica) => replica.serving && findState(replica, CoordinatorState)) ??
+  assert.fail("it leads");
+
 const cutOffHost = ({ run: { scenario, accepting, leader, coordinator } }: MqttStage): void =>
   scenario.network.faults.isolate(accepting.machine.name, [leader.machine.name, coordinator.machine.name]);
 
@@ -102,10 +106,7 @@ testOnStage("a subscription whose answer is lost with its coordinator keeps its 
   await stage.delivered(publisher);
   stage.connect(subscriber);
   await stage.until(() => subscriber.isConnected);
-  const { log } =
-    [...(coordinator.replicas?.all() ?? [])].find(
-      (replica) => replica.serving && findState(replica, CoordinatorState),
-    ) ?? assert.fail("it leads");
+  const { log } = coordinatorReplicaOf(coordinator);
   const { lastIndex } = log;
   await stage.when(() => log.lastIndex > lastIndex);
   scenario.network.faults.oneWay([coordinator.machine.name], [accepting.machine.name]);
@@ -183,6 +184,40 @@ testOnStage(
     assert.deepEqual(subscriber.received, [sent]);
   },
 );
+
+testOnStage("a message with QoS 2 takes two entries of its coordinator", async (stage) => {
+  const publisher = await stage.connected("publisher");
+  const publish = (): Promise<void> => {
+    publisher.publish(2);
+    return stage.delivered(publisher);
+  };
+  // The first message waits for a producer id.
+  await publish();
+  const { log } = coordinatorReplicaOf(stage.run.coordinator);
+  const { lastIndex } = log;
+  for (const _ of numbers(5)) await publish();
+  assert.equal(log.lastIndex - lastIndex, 10);
+});
+
+testOnStage("a message is stored once if its coordinator dies before it commits the append", async (stage) => {
+  const { coordinator } = stage.run;
+  const subscriber = await stage.connected("subscriber", { subscribes, isClean: true });
+  const publisher = await stage.connected("publisher");
+  const sent = [publisher.publish(2)];
+  await stage.delivered(publisher);
+  const { outboxRelay, tables } = [...(coordinator.routing?.mqtt.coordinators.led.values() ?? [])][0] ?? assert.fail();
+  sent.push(publisher.publish(2));
+  await stage.when(() => tables.outbox.batches.size > 0);
+  let isAppended = false;
+  outboxRelay.after(tables.outbox.entries.keys(), () => (isAppended = true));
+  await stage.when(() => isAppended);
+  assert.equal(tables.outbox.batches.size, 1, "the end of the batch is not committed");
+  coordinator.process?.die();
+  sent.push(publisher.publish(2));
+  await stage.delivered(publisher);
+  await stage.settle();
+  assert.deepEqual(subscriber.received, sent);
+});
 
 testOnStage("a packet id is free on every broker after its PUBCOMP", async (stage) => {
   const { accepting, coordinator } = stage.run;

@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ownCall } from "../../../../src/base/call-context.js";
-import type { HostParts } from "../../../../src/protocols/mqtt/service/host/session-parts.js";
+import { Publisher } from "../../../../src/protocols/mqtt/service/host/publisher.js";
+import type { HostParts, SessionParts } from "../../../../src/protocols/mqtt/service/host/session-parts.js";
 import { SubscriptionRoom } from "../../../../src/protocols/mqtt/service/host/subscription-room.js";
 import { importUsers } from "../../../../src/protocols/mqtt/service/import-users.js";
 import { setMappings } from "../../../../src/protocols/mqtt/service/mappings/change-mappings.js";
@@ -52,4 +53,18 @@ test("an import is refused below feature level 10, with the remedy", async () =>
     ),
     /an import from Mosquitto needs feature level 10.*quire cluster upgrade/,
   );
+});
+
+test("the PUBRELs of one read share a step only from feature level 10 on", async () => {
+  const requestsAt = async (featureLevel: number): Promise<string[]> => {
+    const requests: string[] = [];
+    const line = { ask: (_connectionId: number, request: object) => requests.push(JSON.stringify(request)) };
+    const session = { isStored: true, line, host: { routing: routingAt(featureLevel) } };
+    const publisher = new Publisher(session as unknown as SessionParts);
+    for (const packetId of [1, 2]) publisher.release(packetId, () => {});
+    await Promise.resolve();
+    return requests;
+  };
+  assert.deepEqual(await requestsAt(9), ['{"kind":"release","packetId":1}', '{"kind":"release","packetId":2}']);
+  assert.deepEqual(await requestsAt(10), ['{"kind":"release","packetId":1,"more":[2]}']);
 });

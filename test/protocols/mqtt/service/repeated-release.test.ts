@@ -16,3 +16,19 @@ test("a client that has missed its PUBCOMP gets a successful one from the next b
 
     assert.equal((await second.next("pubcomp", 7)).reasonCode, 0);
   }));
+
+test("PUBRELs that arrive together free all their packet ids", () =>
+  MqttScenario.run(async (mqtt) => {
+    const [subscriber, publisher] = [await mqtt.raw(1), await mqtt.raw(2, persistent("device"))];
+    await subscriber.subscribe("a", { qos: 0 });
+    const ids = [1, 2, 3];
+    for (const payload of ["first", "second"]) {
+      for (const messageId of ids)
+        publisher.send({ cmd: "publish", topic: "a", payload, qos: 2, messageId, dup: false, retain: false });
+      for (const id of ids) await publisher.next("pubrec", id);
+      publisher.socket.write(Buffer.from(ids.flatMap((id) => [0x62, 2, 0, id])));
+      for (const id of ids) await publisher.next("pubcomp", id);
+    }
+
+    assert.deepEqual(await mqtt.payloads(subscriber), ["first", "first", "first", "second", "second", "second"]);
+  }));

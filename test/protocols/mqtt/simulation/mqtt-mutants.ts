@@ -77,7 +77,7 @@ const raceMutants: readonly Mutant[] = [
     "5: PUBCOMP does not wait for the release",
     "publisher",
     'line.ask(connectionId, { kind: "release"',
-    'done(true); done = () => {}; line.ask(connectionId, { kind: "release"',
+    'for (const each of releases) { each.done(true); each.done = () => {}; } line.ask(connectionId, { kind: "release"',
   ),
   inCoordinator(
     "6: CONNACK does not wait for the former will",

@@ -1,7 +1,6 @@
 import { setMaxListeners } from "node:events";
 import { QuireError } from "../../../../base/errors.js";
 import type { Timer } from "../../../../base/ports.js";
-import type { CoordinatorState } from "../../state/sessions/coordinator-state.js";
 import type { Tables } from "../../state/sessions/tables.js";
 import type { MqttRouting } from "../mqtt-routing.js";
 import type { CoordinatorParts } from "./coordinators.js";
@@ -34,11 +33,21 @@ export class Coordinator implements RequestParts {
   readonly #unwatch: () => void;
   #ticks = 0;
 
-  constructor(routing: MqttRouting<CoordinatorParts>, replica: StepLog["replica"], state: CoordinatorState) {
+  constructor(
+    routing: MqttRouting<CoordinatorParts>,
+    { replica, state, rounds }: Pick<StepLog, "replica" | "state" | "rounds">,
+  ) {
     setMaxListeners(0, this.signal);
     this.routing = routing;
     this.tables = state.tables;
-    this.writer = new StepWriter(routing, { replica, state, signal: this.signal, failed: () => this.close() });
+    this.writer = new StepWriter(routing, {
+      replica,
+      state,
+      rounds,
+      completing: (steps) => this.outboxRelay.shipWith(steps),
+      signal: this.signal,
+      failed: () => this.close(),
+    });
     this.hosts = new Hosts(this);
     this.matcher = new Matcher(this);
     this.outboxRelay = new OutboxRelay(this);

@@ -17,6 +17,7 @@ import { WillOrder } from "../will-order.js";
 import { Coordinator } from "./coordinator.js";
 import { HostRequests } from "./host-requests.js";
 import { TICK_MS } from "./leadership.js";
+import { StepRounds } from "./step-rounds.js";
 
 export interface CoordinatorParts extends SharedParts {
   readonly coordinators: Coordinators;
@@ -31,11 +32,13 @@ export class Coordinators {
   readonly willOrder: WillOrder;
   readonly #routing: MqttRouting<CoordinatorParts>;
   readonly #led = new Map<ReplicaSetId, Coordinator>();
+  readonly #rounds: StepRounds;
   readonly #unwatch: () => void;
   #preparing: Promise<void> | undefined;
 
   constructor(routing: MqttRouting<CoordinatorParts>, calls: LeaderCalls) {
     this.#routing = routing;
+    this.#rounds = new StepRounds(routing.clock);
     // A new leader starts without a request, because backlogs, wills and expiry need no client.
     this.#unwatch = routing.view.watch(() => this.#refresh());
     this.dial = routing.peers.stream(
@@ -61,11 +64,8 @@ export class Coordinators {
     this.#led.get(id)?.closeIfLost();
     const known = this.#led.get(id);
     if (known !== undefined) return known;
-    const coordinator = new Coordinator(
-      this.#routing,
-      replica,
-      (replica.machine as PartitionState).stateOf(CoordinatorState),
-    );
+    const state = (replica.machine as PartitionState).stateOf(CoordinatorState);
+    const coordinator = new Coordinator(this.#routing, { replica, state, rounds: this.#rounds });
     this.#led.set(id, coordinator);
     onAbort(coordinator.signal, () => {
       this.#led.delete(id);

@@ -1,12 +1,11 @@
 import type { Author } from "../../../../base/access/authors.js";
 import { WRITER_OWNER } from "../../../../base/access/producer-owner.js";
 import { Fifo } from "../../../../base/algorithms/fifo.js";
-import { countdown, ownCall } from "../../../../base/call-context.js";
 import type { QuireError, Reason } from "../../../../base/errors.js";
+import { EARLY_BATCHES_LEVEL } from "../../../../base/feature-level.js";
 import type { ReplicaSetId } from "../../../../base/ids.js";
 import { limits } from "../../../../base/limits.js";
 import { withBody } from "../../../../base/records/record-batch.js";
-import { append } from "../../../../server/routing/append.js";
 import { encodeRecords, sizeLimitsFor } from "../../../../server/routing/encode-batch.js";
 import type { PlainRecord } from "../../../../server/routing/plain-record.js";
 import { mayPublishAs } from "../../../../server/security/name-access.js";
@@ -14,14 +13,14 @@ import { jobOfExpiry } from "../../model/job-of-expiry.js";
 import { MqttHeader } from "../../model/message-record.js";
 import { mqttLimits } from "../../model/mqtt-limits.js";
 import type { OutboxEntry } from "../../state/sessions/publish-outbox.js";
-import type { OutboxBatch, StepOf } from "../../state/sessions/steps.js";
+import type { OutboxBatch, Step, StepOf } from "../../state/sessions/steps.js";
 import type { ExchangeLink } from "../crossing/exchange-link.js";
 import { newestPartitionAt } from "../feed/source-ranges.js";
 import { preparedHome } from "../message-checks.js";
 import { expected, retrying } from "../retrying.js";
+import { appendBatch } from "./append-batch.js";
 import type { Leadership } from "./leadership.js";
 
-const APPEND_MS_MAX = 3_000;
 /** The producer is replaced after this many batches. */
 const EPOCHS_MAX = limits.sequenceMax >>> 1;
 /**
@@ -61,7 +60,45 @@ export class OutboxRelay {
     routing.clock.soon(() => void retrying(routing, signal, () => this.#sort()).catch(expected));
   }
 
-  /** Calls `run` when these entries have left the outbox, possibly at once. */
+  /**
+   * Begins the batches of the messages that these steps receive, in the same log entry, which saves them a commit. A
+   * message that could overtake an earlier one is left to its lane.
+   */
+  shipWith(steps: readonly Step[]): void {
+    const { view, mqtt } = this.#leadership.routing;
+    if (view.featureLevel < EARLY_BATCHES_LEVEL || this.#unsorted.size > 0) return;
+    const early = new Map<ReplicaSetId, { readonly receives: number[]; room: number }>();
+    for (const [at, { parcel }] of steps.filter((step) => step.kind === "receive").entries()) {
+      const source = mqtt.mappings.targetOf(parcel.name, Buffer.from(parcel.name))?.id;
+      if (source === undefined || parcel.caller !== undefined) break;
+      if (this.#lanes.has(source)) continue;
+      const batch = early.get(source) ?? { receives: [], room: this.#batchChars(source) };
+      early.set(source, batch);
+      batch.room -= parcel.record.length;
+      if (batch.room >= 0) batch.receives.push(at);
+    }
+    for (const [source, { receives }] of early)
+      if (receives.length > 0 && this.#hasProducer()) this.#shipEarly(source, receives);
+  }
+
+  #shipEarly(source: ReplicaSetId, receives: readonly number[]): void {
+    const { writer, tables } = this.#leadership;
+    const lane = new Fifo<OutboxEntry>();
+    this.#lanes.set(source, lane);
+    const { producerId } = this.#producer;
+    writer.write({ kind: "ship", source, parcels: [], receives, producerId, epoch: ++this.#producer.epoch }, () => {
+      const underway = tables.outbox.batches.get(source);
+      // `#unsorted` has only the entries of this log entry, and their sorting begins in a later turn.
+      const shipped = new Set(underway?.parcels);
+      for (let left = this.#unsorted.size; left > 0; left--) {
+        const serial = this.#unsorted.shift() as number;
+        if (!shipped.has(serial)) this.#unsorted.push(serial);
+      }
+      this.#runLane(source, lane, underway).catch(expected);
+    });
+  }
+
+  /** Calls `run` when these entries are appended or have left the outbox, possibly at once. */
   after(serials: Iterable<number>, run: () => void): void {
     const waiting = [...serials].filter((serial) => this.#leadership.tables.outbox.entries.has(serial));
     let left = waiting.length;
@@ -136,21 +173,29 @@ export class OutboxRelay {
     return serials.filter((_, at) => areAllowed[at] !== false);
   }
 
+  #hasProducer(): boolean {
+    return this.#producer.producerId !== 0 && this.#producer.epoch < EPOCHS_MAX;
+  }
+
   async #ensureProducer(): Promise<void> {
-    if (this.#producer.producerId !== 0 && this.#producer.epoch < EPOCHS_MAX) return;
+    if (this.#hasProducer()) return;
     const { producerId } = await this.#leadership.routing.mqtt.producerIds.take(WRITER_OWNER);
     this.#producer = { producerId, epoch: 0 };
   }
 
-  #takeBatch(source: ReplicaSetId, lane: Fifo<OutboxEntry>): number[] {
+  /** The size of a batch in base64. The third that base64 adds leaves room for the timestamps. */
+  #batchChars(source: ReplicaSetId): number {
     const { view, writer } = this.#leadership.routing;
     const { batchBytesMax } = sizeLimitsFor(
       { limits: writer.limits, view },
       view.partitionOf(source)?.topic.name ?? "",
     );
+    return Math.min(mqttLimits.batchBytes, batchBytesMax);
+  }
+
+  #takeBatch(source: ReplicaSetId, lane: Fifo<OutboxEntry>): number[] {
     const entries: number[] = [];
-    // The third that base64 adds leaves room for the timestamps.
-    let room = Math.min(mqttLimits.batchBytes, batchBytesMax);
+    let room = this.#batchChars(source);
     for (
       let next = lane.at(0);
       next !== undefined && (entries.length === 0 || next.record.length <= room);
@@ -164,7 +209,7 @@ export class OutboxRelay {
   }
 
   async #deliver(outboxBatch: OutboxBatch): Promise<void> {
-    const { routing, signal } = this.#leadership;
+    const { routing, tables, signal } = this.#leadership;
     const isFinal = ({ reason }: QuireError): boolean => FINAL.has(reason);
     const isAppended = await retrying(routing, signal, () => this.#append(outboxBatch), isFinal).catch(
       (thrown: unknown) => {
@@ -172,12 +217,14 @@ export class OutboxRelay {
         return false;
       },
     );
-    this.#finish({
-      kind: "shipped",
-      source: outboxBatch.source,
-      parcels: outboxBatch.parcels,
-      ...(!isAppended && { failure: "refused" }),
-    });
+    const { source, parcels } = outboxBatch;
+    if (!isAppended) return this.#finish({ kind: "shipped", source, parcels, failure: "refused" });
+    if (parcels.some((serial) => tables.outbox.entries.get(serial)?.packetId === 0))
+      return this.#finish({ kind: "shipped", source, parcels });
+    // PUBREC need not wait for this step: a successor that lacks it repeats the identical batch, which is not stored
+    // again. The step shares the entry of the PUBRELs.
+    this.#finish({ kind: "shipped", source, parcels }, { mayLinger: true });
+    if (!signal.aborted) this.#wake(parcels);
   }
 
   /** Returns false if the source is deleted. */
@@ -202,20 +249,18 @@ export class OutboxRelay {
     if (at === undefined || topicId === undefined) return false;
     const plain = encodeRecords(records, 0);
     const batch = withBody(plain, plain.body, { producerId, producerEpoch: epoch, baseSequence: 0 });
-    await append(
-      routing,
-      { ...at, topicId, acks: "quorum", batch, records },
-      ownCall(countdown(routing.clock, APPEND_MS_MAX), signal),
-    );
+    await appendBatch(routing, source, { ...at, topicId, acks: "quorum", batch, records }, signal);
     return true;
   }
 
-  #finish(step: StepOf<"shipped">): void {
-    this.#leadership.writer.write(step, () => {
-      for (const serial of step.parcels) {
-        for (const done of this.#waiters.get(serial) ?? []) done();
-        this.#waiters.delete(serial);
-      }
-    });
+  #finish(step: StepOf<"shipped">, { mayLinger = false } = {}): void {
+    this.#leadership.writer.write(step, () => this.#wake(step.parcels), { mayLinger });
+  }
+
+  #wake(serials: readonly number[]): void {
+    for (const serial of serials) {
+      for (const done of this.#waiters.get(serial) ?? []) done();
+      this.#waiters.delete(serial);
+    }
   }
 }

@@ -8,6 +8,7 @@ import { encodeSteps } from "../../../../core/broker/transactions/steps-codec.js
 import type { CoordinatorState } from "../../state/sessions/coordinator-state.js";
 import type { Refusal, Step } from "../../state/sessions/steps.js";
 import type { MqttRouting } from "../mqtt-routing.js";
+import type { StepRounds } from "./step-rounds.js";
 
 /** The approximate maximum size of an entry. */
 const ENTRY_CHARS = 256 * KIB;
@@ -16,12 +17,28 @@ const BUSY_CHARS = 2 * MIB;
  * A step that holds nothing up waits this long for others, because a round of replication costs more than many steps.
  */
 const LINGER_MS = 50;
+/** After an entry with this many steps, a coordinator shares rounds for a while. A quiet one waits for no other. */
+const LARGE_ENTRY_STEPS = 8;
+const SHARING_MS = 1_000;
 
 type Applied = (refusal: Refusal | undefined) => void;
+
+interface Waiting {
+  readonly step: Step;
+  readonly json: string;
+  readonly applied: Applied | undefined;
+}
 
 export interface StepLog {
   readonly replica: ServedPartition["replica"];
   readonly state: CoordinatorState;
+  /** Shared by the coordinators of a broker. */
+  readonly rounds: StepRounds;
+  /**
+   * Gets the steps of an entry that is about to be proposed. All earlier steps are applied, and no later one is written
+   * yet. Steps that it writes end this entry.
+   */
+  completing(steps: readonly Step[]): void;
   /** Ends the writer. Steps without an outcome get none. */
   readonly signal: AbortSignal;
   /** Must abort the signal. */
@@ -36,7 +53,7 @@ export class StepWriter {
   readonly #routing: MqttRouting;
   readonly #log: StepLog;
   readonly #term: number;
-  readonly #waiting = new Fifo<{ readonly json: string; readonly applied: Applied | undefined }>();
+  readonly #waiting = new Fifo<Waiting>();
   #chars = 0;
   #isUrgent = false;
   #isWriting = false;
@@ -44,6 +61,7 @@ export class StepWriter {
   /** The calls of `whileUnchanged` that hold the next entry back. */
   #holds = 0;
   #lingering: Timer | undefined;
+  #sharesRoundsUntilMs = Number.NEGATIVE_INFINITY;
 
   constructor(routing: MqttRouting, log: StepLog) {
     this.#routing = routing;
@@ -63,7 +81,7 @@ export class StepWriter {
   write(step: Step, applied?: Applied, { mayLinger = false } = {}): void {
     if (this.#log.signal.aborted || this.#isSealed) return;
     const json = JSON.stringify(step);
-    this.#waiting.push({ json, applied });
+    this.#waiting.push({ step, json, applied });
     this.#chars += json.length;
     if (mayLinger) this.#lingering ??= this.#routing.clock.after(LINGER_MS, () => this.#hurry());
     else this.#hurry();
@@ -104,33 +122,43 @@ export class StepWriter {
     this.#isUrgent = true;
     if (this.#isWriting || this.#holds > 0) return;
     this.#isWriting = true;
-    this.#routing.clock.soon(() => this.#propose());
+    const { clock } = this.#routing;
+    if (clock.monotonicMs() < this.#sharesRoundsUntilMs) this.#log.rounds.join((done) => this.#propose(done));
+    else clock.soon(() => this.#propose());
   }
 
-  #propose(): void {
+  #take(chars: number): Waiting[] {
+    const entry: Waiting[] = [];
+    const rest = this.#chars - chars;
+    while (this.#waiting.size > 0 && this.#chars > rest) {
+      const next = this.#waiting.shift() as Waiting;
+      entry.push(next);
+      this.#chars -= next.json.length;
+    }
+    return entry;
+  }
+
+  #propose(leaveRound?: () => void): void {
     const { replica, state, signal, failed } = this.#log;
     this.#lingering?.cancel();
     this.#lingering = undefined;
-    if (signal.aborted) return;
-    if (!this.isLed) return failed();
+    if (!signal.aborted && !this.isLed) failed();
+    if (signal.aborted) return leaveRound?.();
     const { earliestMs, latestMs } = this.#routing.time.now();
-    const steps = [JSON.stringify({ kind: "time", earliestMs, latestMs } satisfies Step)];
-    const callbacks: (Applied | undefined)[] = [undefined];
-    const rest = this.#chars - ENTRY_CHARS;
-    for (
-      let next = this.#waiting.shift();
-      next !== undefined;
-      next = this.#chars > rest ? this.#waiting.shift() : undefined
-    ) {
-      steps.push(next.json);
-      callbacks.push(next.applied);
-      this.#chars -= next.json.length;
+    const entry = this.#take(ENTRY_CHARS);
+    if (this.#waiting.size === 0 && !this.#isSealed) {
+      this.#log.completing(entry.map(({ step }) => step));
+      entry.push(...this.#take(Number.POSITIVE_INFINITY));
     }
     this.#isUrgent = this.#waiting.size > 0;
-    replica.propose({ kind: EntryKind.mqttSteps, body: encodeSteps(steps) }, (outcome) => {
+    const time = JSON.stringify({ kind: "time", earliestMs, latestMs } satisfies Step);
+    const body = encodeSteps([time, ...entry.map(({ json }) => json)]);
+    if (entry.length >= LARGE_ENTRY_STEPS) this.#sharesRoundsUntilMs = this.#routing.clock.monotonicMs() + SHARING_MS;
+    replica.propose({ kind: EntryKind.mqttSteps, body }, (outcome) => {
+      leaveRound?.();
       if (signal.aborted) return;
       if (outcome instanceof Error || !this.isLed) return failed();
-      for (const [at, applied] of callbacks.entries()) applied?.(state.results[at]);
+      entry.forEach(({ applied }, at) => void applied?.(state.results[at + 1]));
       this.#isWriting = false;
       if (this.#isUrgent) this.#hurry();
     });

@@ -1,5 +1,6 @@
 import { Fifo } from "../../../../base/algorithms/fifo.js";
 import { QuireError } from "../../../../base/errors.js";
+import { JOINED_RELEASES_LEVEL } from "../../../../base/feature-level.js";
 import { limits } from "../../../../base/limits.js";
 import { jobOfExpiry } from "../../model/job-of-expiry.js";
 import type { Message } from "../../model/message.js";
@@ -34,6 +35,7 @@ interface Release {
 const MESSAGE_BYTES = 700;
 /** More PUBRELs than there are packet ids. */
 const WAITING_MAX = 0x1_0000;
+const RELEASES_PER_STEP = 1_000;
 
 /** Stores the messages of one connection in their order, and keeps the packet ids of those with QoS 2. */
 export class Publisher implements LaneWriter {
@@ -58,6 +60,8 @@ export class Publisher implements LaneWriter {
    * reuse an id that the coordinator has.
    */
   #receivedIds: Set<number> | undefined;
+  /** The PUBRELs of the present read, which share a step of the coordinator. */
+  #releases: Release[] | undefined;
   #bytes = 0;
   #waiters: { readonly isDue: () => boolean; readonly resolve: () => void }[] | undefined;
 
@@ -105,6 +109,7 @@ export class Publisher implements LaneWriter {
 
   /** Resolves when all messages so far have an outcome. */
   settled(): Promise<void> | undefined {
+    this.#sendReleases();
     return this.isBusy ? this.#until(() => !this.isBusy) : undefined;
   }
 
@@ -232,23 +237,37 @@ export class Publisher implements LaneWriter {
     const { host, line, connectionId } = this.#session;
     const { packetId, message, record } = publish;
     if (lane !== undefined) return host.lanes.add(lane, publish);
+    this.#sendReleases();
     line.ask(connectionId, { kind: "receive", packetId, parcel: pendingPublishOf(message.name, record) }, (error) => {
       this.#inOutbox -= 1;
       this.#answered(publish, error ?? undefined);
     });
   }
 
-  #release({ packetId, done }: Release): void {
-    const { isStored, line, connectionId } = this.#session;
+  #release(release: Release): void {
+    const { isStored, host } = this.#session;
+    const { packetId, done } = release;
     const wasKnown = this.#receivedIds?.delete(packetId) ?? false;
     if (!isStored) return done(wasKnown);
     this.#occupy(packetId);
-    line.ask(connectionId, { kind: "release", packetId }, (outcome) => {
-      this.#busyIds?.delete(packetId);
+    this.#releases ??= [];
+    const count = this.#releases.push(release);
+    if (count === RELEASES_PER_STEP || host.routing.view.featureLevel < JOINED_RELEASES_LEVEL) this.#sendReleases();
+    else if (count === 1) void Promise.resolve().then(() => this.#sendReleases());
+  }
+
+  #sendReleases(): void {
+    const { line, connectionId } = this.#session;
+    const releases = this.#releases;
+    if (releases === undefined) return;
+    this.#releases = undefined;
+    const [packetId, ...more] = releases.map((each) => each.packetId) as [number, ...number[]];
+    line.ask(connectionId, { kind: "release", packetId, more: more.length > 0 ? more : undefined }, (outcome) => {
+      for (const each of releases) this.#busyIds?.delete(each.packetId);
       // After a failover, the id may be unknown because the first attempt has released it. Clients take 0x92 for a
       // failure, and would publish again.
       if (outcome instanceof QuireError) this.#fail(outcome);
-      else done(true);
+      else for (const { done } of releases) done(true);
       this.#run();
     });
   }

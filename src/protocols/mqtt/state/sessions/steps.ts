@@ -141,7 +141,8 @@ export type HostRequest =
     }
   /** An incoming PUBLISH with QoS 2, and its PUBREL. */
   | { readonly kind: "receive"; readonly packetId: number; readonly parcel: PendingPublish }
-  | { readonly kind: "release"; readonly packetId: number }
+  /** `more` has further ids, from feature level 10 on. */
+  | { readonly kind: "release"; readonly packetId: number; readonly more?: readonly number[] | undefined }
   /** Moves claimed shared deliveries into the member's session. */
   | { readonly kind: "adopt"; readonly filter: string; readonly loans: readonly SharedDelivery[] }
   | ({ readonly kind: "join"; readonly isStored: boolean; readonly window: number; readonly cut: Cut } & Membership)
@@ -202,7 +203,12 @@ export type LeaderStep =
   /** Removes an offline member whose session no longer has the subscription. */
   | ({ readonly kind: "expel" } & Membership)
   | RestoreStep
-  | ({ readonly kind: "ship" } & OutboxBatch)
+  /**
+   * Begins a batch, unless it is empty. `receives` adds the messages that steps of the same entry have put into the
+   * outbox, whose serials the leader cannot know yet. They are places among the entry's steps `receive`, counted from
+   * 0. From feature level 10 on.
+   */
+  | ({ readonly kind: "ship"; readonly receives?: readonly number[] } & OutboxBatch)
   /** Removes entries from the outbox, and ends the batch for `source`. */
   | {
       readonly kind: "shipped";

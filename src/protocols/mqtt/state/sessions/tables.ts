@@ -6,7 +6,7 @@ import { Ledger } from "./ledger.js";
 import { PublishOutbox } from "./publish-outbox.js";
 import { SessionTable } from "./session-table.js";
 import { type Member, SharedGroup, SharedGroups } from "./shared-groups.js";
-import type { HostStep, LeaderStep, Refusal, Step } from "./steps.js";
+import type { HostStep, LeaderStep, Refusal, Step, StepOf } from "./steps.js";
 import type { StoredSession } from "./stored-session.js";
 
 /** The parts of a coordinator's state, and the part that applies each step. */
@@ -18,11 +18,18 @@ export class Tables {
   readonly sessions = new SessionTable(this.ledger, this.deliveries, this.outbox);
   readonly groups = new SharedGroups(this.ledger, this.backlogs);
   readonly restores: Restores = new Restores(this, () => new Tables());
+  /**
+   * The outbox entry that each step `receive` of the present log entry has added. A repeated or refused one has none.
+   * No snapshot needs this list, because none divides an entry.
+   */
+  #received: (number | undefined)[] = [];
 
   apply(step: Step): Refusal | undefined {
     const { ledger } = this;
     ledger.isCrowded = ledger.counts.flights >= ledger.limits.flights;
+    const { serial } = ledger.counts;
     const refusal = "seat" in step ? this.#applyOfHost(step) : this.#applyOfLeader(step);
+    if (step.kind === "receive") this.#received.push(ledger.counts.serial > serial ? ledger.counts.serial : undefined);
     this.backlogs.tidy();
     return refusal;
   }
@@ -41,6 +48,7 @@ export class Tables {
       case "receive":
         return sessions.receive(session, step);
       case "release":
+        for (const packetId of step.more ?? []) sessions.release(session, packetId);
         return sessions.release(session, step.packetId);
       case "subscribe":
         return void deliveries.subscribe(session, step);
@@ -64,10 +72,11 @@ export class Tables {
   }
 
   #applyOfLeader(step: LeaderStep): Refusal | undefined {
-    const { ledger, backlogs, outbox, sessions, deliveries, groups } = this;
+    const { ledger, backlogs, sessions, deliveries, groups } = this;
     switch (step.kind) {
       case "time":
         ledger.time = step;
+        this.#received = [];
         return void this.restores.expire();
       case "confirm":
         return undefined;
@@ -98,11 +107,18 @@ export class Tables {
       case "restore":
         return this.restores.restore(step);
       case "ship":
-        return void outbox.beginBatch(step);
+        return void this.#ship(step);
       case "shipped":
         return void sessions.endBatch(step);
       default:
         return unreachable(step);
     }
+  }
+
+  #ship(step: StepOf<"ship">): void {
+    if (step.receives === undefined) return this.outbox.beginBatch(step);
+    const added = step.receives.map((at) => this.#received[at]).filter((serial) => serial !== undefined);
+    const parcels = [...step.parcels, ...added];
+    if (parcels.length > 0) this.outbox.beginBatch({ ...step, parcels });
   }
 }

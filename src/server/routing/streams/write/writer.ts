@@ -51,6 +51,8 @@ export class Writer {
   readonly lines = new WriteLines();
   readonly limits: SizeLimits;
   readonly timeoutMs: number;
+  /** Also for services that repeat their own idempotent batches. */
+  readonly relay: WriteRelay;
   readonly #services: QueueServices;
   readonly #queues = new Map<ReplicaSetId, WriteQueue>();
   /** The results of `sharedPartition`, by the id of their topic, because a name can pass to a smaller topic. */
@@ -62,6 +64,7 @@ export class Writer {
   constructor(options: WriterOptions) {
     this.limits = options.limits;
     this.timeoutMs = options.timeoutMs;
+    this.relay = options.relay;
     const producer = new WriteProducer(options.takeProducerId, () => this.#wakeAll());
     const schedule = (queue: WriteQueue): void => this.#schedule(queue);
     this.#services = {

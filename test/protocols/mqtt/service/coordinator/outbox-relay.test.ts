@@ -2,8 +2,10 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate } from "node:timers/promises";
 import { Scheduler } from "../../../../../src/base/scheduler/scheduler.js";
+import { mqttLimits } from "../../../../../src/protocols/mqtt/model/mqtt-limits.js";
 import type { Leadership } from "../../../../../src/protocols/mqtt/service/coordinator/leadership.js";
 import { OutboxRelay } from "../../../../../src/protocols/mqtt/service/coordinator/outbox-relay.js";
+import type { Step } from "../../../../../src/protocols/mqtt/state/sessions/steps.js";
 import { FakeClock } from "../../../../support/fake-clock.js";
 
 test("the wills of a whole fleet find their topics in several turns, and in their order", async () => {
@@ -31,4 +33,40 @@ test("the wills of a whole fleet find their topics in several turns, and in thei
   }
   assert.deepEqual(sorted, names);
   assert.ok(turns >= 5, `${turns} turns`);
+});
+
+function setUp(featureLevel: number) {
+  const clock = new FakeClock();
+  const written: Step[] = [];
+  const mappings = { targetOf: (name: string) => (name === "unmapped" ? undefined : { id: Number(name) }) };
+  const view = { featureLevel, partitionOf() {} };
+  const relay = new OutboxRelay({
+    routing: { clock, view, writer: { limits: {} }, mqtt: { mappings } },
+    tables: { outbox: { batches: new Map(), entries: new Map(), producer: { producerId: 1, epoch: 0 } } },
+    writer: { write: (step: Step) => written.push(step) },
+  } as unknown as Leadership);
+  clock.soon = () => {};
+  /** Returns the source and the messages of each batch that the entry begins. */
+  const ship = (...messages: [name: string, chars?: number][]) => {
+    relay.shipWith(
+      messages.map(([name, chars = 4]) => ({ kind: "receive", parcel: { name, record: "A".repeat(chars) } }) as Step),
+    );
+    return written.splice(0).map((step) => step.kind === "ship" && [step.source, step.receives]);
+  };
+  return { relay, ship };
+}
+
+test("a message joins a batch in its own log entry only if it overtakes no earlier one", () => {
+  const { relay, ship } = setUp(10);
+  assert.deepEqual(ship(["1"], ["2"], ["1"], ["2", mqttLimits.batchBytes], ["2"], ["unmapped"], ["1"]), [
+    [1, [0, 2]],
+    [2, [1]],
+  ]);
+  assert.deepEqual(ship(["1"], ["3"]), [[3, [1]]], "a source has one batch at a time");
+  relay.add(7);
+  assert.deepEqual(ship(["4"]), [], "an entry has not found its source yet");
+});
+
+test("below feature level 10, a batch has a log entry of its own", () => {
+  assert.deepEqual(setUp(9).ship(["1"]), []);
 });

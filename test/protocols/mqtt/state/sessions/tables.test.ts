@@ -314,6 +314,26 @@ test("no message overtakes one that a full outbox has refused", () => {
   assert.equal(receive(2), undefined);
 });
 
+test("a batch takes the messages of its own log entry, but no repeated or refused one", () => {
+  const { tables } = new Replicas();
+  const connection = { host: "1:x", seat: 1 };
+  const applyEntry = (packetIds: number[], receives: number[], epoch: number) => {
+    tables.apply({ kind: "time", earliestMs: 0, latestMs: 0 });
+    tables.apply({ kind: "receive", packetId: 9, parcel: PENDING_PUBLISH, ...connection, seat: 2 });
+    for (const packetId of packetIds)
+      tables.apply({ kind: "receive", packetId, parcel: PENDING_PUBLISH, ...connection });
+    tables.apply({ kind: "ship", source: SOURCE, parcels: [], receives, producerId: 1, epoch });
+    const parcels = tables.outbox.batches.get(SOURCE)?.parcels;
+    const shipped = parcels?.map((serial) => tables.outbox.entries.get(serial)?.packetId);
+    tables.apply({ kind: "shipped", source: SOURCE, parcels: parcels ?? [] });
+    return shipped;
+  };
+  tables.apply({ kind: "connect", clientId: "a", user: "", cleanStart: false, expiryMs: 1, window: 1, ...connection });
+  assert.deepEqual(applyEntry([1, 1, 2, 3], [0, 1, 2, 3], 1), [1, 2]);
+  assert.deepEqual(applyEntry([3, 4], [1, 2], 2), [4]);
+  assert.equal(applyEntry([4], [0, 1], 3), undefined);
+});
+
 test("a full coordinator refuses only new persistent sessions", () => {
   const replicas = new Replicas({ sessionBytes: 200 });
   replicas.subscribed("a", "f");

@@ -1,0 +1,49 @@
+/** Appends a batch of the outbox to its source. */
+import { countdown, ownCall } from "../../../../base/call-context.js";
+import { QuireError } from "../../../../base/errors.js";
+import type { ReplicaSetId } from "../../../../base/ids.js";
+import { append } from "../../../../server/routing/append.js";
+import { jobsOf, type PartitionAppend } from "../../../../server/routing/plain-record.js";
+import { otherBroker } from "../../../../server/routing/remote-broker.js";
+import type { MqttRouting } from "../mqtt-routing.js";
+
+const APPEND_MS_MAX = 3_000;
+
+/**
+ * The batch must be idempotent. It first tries the broker's Produce stream, where the batches of all coordinators share
+ * a message. After a failure, `append` finds the leader and judges the error.
+ *
+ * @throws QuireError
+ */
+export async function appendBatch(
+  routing: MqttRouting,
+  source: ReplicaSetId,
+  request: PartitionAppend,
+  signal: AbortSignal,
+): Promise<void> {
+  if (await isRelayed(routing, source, request)) return;
+  signal.throwIfAborted();
+  await append(routing, request, ownCall(countdown(routing.clock, APPEND_MS_MAX), signal));
+}
+
+function isRelayed(
+  { view, clock, writer: { relay } }: MqttRouting,
+  source: ReplicaSetId,
+  { topic, topicId, partition, acks, batch, records }: PartitionAppend,
+): Promise<boolean> | false {
+  const leader = otherBroker(view, view.leader(source)?.nodeId);
+  if (leader === undefined) return false;
+  const jobs = records.some(({ job }) => job != null) ? jobsOf(records) : undefined;
+  const request = { topic, topicId, partition, acks, timeoutMs: APPEND_MS_MAX, batch, jobs };
+  return new Promise((resolve) => {
+    const timer = clock.after(APPEND_MS_MAX, () => {
+      cancel();
+      resolve(false);
+    });
+    const cancel = relay.produce(leader, request, (outcome) => {
+      timer.cancel();
+      resolve(!(outcome instanceof QuireError));
+    });
+    clock.soon(() => relay.flush());
+  });
+}
