@@ -1,7 +1,7 @@
 import { QuireError } from "../../base/errors.js";
 import { JOB_FEATURES_LEVEL, QUEUES_LEVEL } from "../../base/feature-level.js";
 import { limits } from "../../base/limits.js";
-import { hasJobFeatures } from "../../base/queues/job-options.js";
+import { hasJobFeatures, type JobOptions } from "../../base/queues/job-options.js";
 import { jobFeaturesNotEnabled, partitionNotFound, queuesNotEnabled } from "../../base/refusals.js";
 import { openPartitionsOf, routedByFor, routingKeyOf } from "../../base/topics/key-routing.js";
 import { LARGE_RECORD_REMEDY } from "../../base/topics/size-limits.js";
@@ -145,7 +145,7 @@ export class TopicWriter {
     const isPlain =
       request.key === undefined &&
       request.partition === undefined &&
-      request.job === undefined &&
+      (request.job === undefined || this.#mayJoinRun(request.job)) &&
       request.validation === undefined;
     const bytesAtMost = recordSizeAtMost(request);
     if (run === undefined || !isPlain || bytesAtMost > run.recordBytesMax)
@@ -154,6 +154,11 @@ export class TopicWriter {
     const bytes = run.producer.extend(request, completion, Math.min(batchBytes, batchBytesMax) - bytesAtMost);
     if (bytes === 0) this.write(request, completion, sentMs);
     else this.#count(run, bytes);
+  }
+
+  /** A job id chooses the partition, and `#check` refuses options that the cluster does not know. */
+  #mayJoinRun(job: JobOptions): boolean {
+    return job.jobId === "" && this.#metadata.cache.featureLevel >= JOB_FEATURES_LEVEL;
   }
 
   /**

@@ -7,6 +7,7 @@
  */
 import { assert } from "../../base/assert.js";
 import { KIB } from "../../base/limits.js";
+import { shortTextBytes, writeShortText } from "../../base/text/short-text.js";
 
 /** From this size on, a further part costs less than a copy. */
 const SHARED_BYTES_MIN = 32 * KIB;
@@ -86,7 +87,8 @@ class Sizer implements Sink {
   sharedBytes = 0;
   /** The lengths of strings and nested messages, in the order in which the second pass writes them. */
   readonly lengths: number[] = [];
-  readonly #open: { readonly slot: number; readonly start: number }[] = [];
+  /** The positions in `lengths` of the open messages. Until its end, a message has its start there. */
+  readonly #open: number[] = [];
 
   integer(tag: number, value: number | undefined): void {
     if (value !== undefined && value !== 0) this.alwaysInteger(tag, value);
@@ -111,7 +113,7 @@ class Sizer implements Sink {
 
   string(tag: number, value: string | undefined): void {
     if (value === undefined || value === "") return;
-    const length = Buffer.byteLength(value);
+    const length = shortTextBytes(value);
     this.lengths.push(length);
     this.size += varintSize(tag) + varintSize(length) + length;
   }
@@ -140,15 +142,15 @@ class Sizer implements Sink {
 
   begin(tag: number): void {
     this.size += varintSize(tag);
-    this.#open.push({ slot: this.lengths.length, start: this.size });
-    this.lengths.push(0);
+    this.#open.push(this.lengths.length);
+    this.lengths.push(this.size);
   }
 
   end(): void {
-    const open = this.#open.pop();
-    assert(open !== undefined, "every end has its begin");
-    const length = this.size - open.start;
-    this.lengths[open.slot] = length;
+    const slot = this.#open.pop();
+    assert(slot !== undefined, "every end has its begin");
+    const length = this.size - (this.lengths[slot] as number);
+    this.lengths[slot] = length;
     this.size += varintSize(length);
   }
 }
@@ -203,7 +205,7 @@ class Writer implements Sink {
   string(tag: number, value: string | undefined): void {
     if (value === undefined || value === "") return;
     this.begin(tag);
-    this.position += this.buffer.write(value, this.position, "utf8");
+    this.position = writeShortText(this.buffer, this.position, value);
   }
 
   bytes(tag: number, value: Uint8Array | undefined): void {
