@@ -14,7 +14,8 @@ export class ByteWriter {
   number(value: number): void {
     this.#reserve(NUMBER_BYTES_MAX);
     let rest = value;
-    for (; rest >= 128; rest = Math.floor(rest / 128)) this.#buffer[this.#length++] = (rest % 128) + 128;
+    // A byte keeps the lowest bits of any safe integer, and `%` is slow beyond 32 bits.
+    for (; rest >= 128; rest = Math.floor(rest / 128)) this.#buffer[this.#length++] = rest | 128;
     this.#buffer[this.#length++] = rest;
   }
 

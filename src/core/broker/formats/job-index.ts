@@ -176,25 +176,36 @@ function writeFeatures(writer: ByteWriter, { retries, flow }: IndexedJob): void 
   if (flow !== undefined) writeLink(writer, flow);
 }
 
-/** @throws QuireError UNSUPPORTED for the index of a newer release; LOG_CORRUPT */
-export function decodeJobIndex(bytes: Buffer): JobIndex {
+/** Receives the fields of a job whose only option is its tenant. */
+export type TenantVisitor = (position: number, key: number, tenant: number, tenantCheck: number) => void;
+
+/**
+ * With `visitTenant`, the result lacks the jobs whose only option is their tenant. They change no replicated state, and
+ * an object for each of them would be most of the garbage of a busy topic.
+ *
+ * @throws QuireError UNSUPPORTED for the index of a newer release; LOG_CORRUPT
+ */
+export function decodeJobIndex(bytes: Buffer, visitTenant?: TenantVisitor): JobIndex {
   const reader = new ByteReader(bytes);
   checkVersion("a record index", reader.number(), VERSION);
   const scheduleId = reader.number();
   const occurrence = scheduleId === 0 ? undefined : { scheduleId, timeMs: reader.number() };
   const jobs: IndexedJob[] = [];
-  while (reader.hasMore) {
-    const job = readJob(reader);
-    if (job.position <= (jobs.at(-1)?.position ?? -1))
-      throw corruptEntry("the positions in a record index do not rise");
-    jobs.push(job);
+  for (let previous = -1; reader.hasMore; ) {
+    const position = reader.number();
+    if (position <= previous) throw corruptEntry("the positions in a record index do not rise");
+    previous = position;
+    const flags = reader.number();
+    if (visitTenant !== undefined && (flags & (TENANT_CHECK_UNIT - 1) & ~Flag.key) === Flag.tenant)
+      visitTenant(position, flags & Flag.key ? reader.hash() : 0, reader.hash(), tenantCheckIn(flags));
+    else jobs.push(readJob(reader, position, flags));
   }
   return { occurrence, jobs };
 }
 
-function readJob(reader: ByteReader): IndexedJob {
-  const position = reader.number();
-  const flags = reader.number();
+const tenantCheckIn = (flags: number): number => (flags / TENANT_CHECK_UNIT) & 0xfffff;
+
+function readJob(reader: ByteReader, position: number, flags: number): IndexedJob {
   const job: { -readonly [Name in keyof IndexedJob]: IndexedJob[Name] } = {
     position,
     priority: flags & PRIORITY,
@@ -211,7 +222,7 @@ function readJob(reader: ByteReader): IndexedJob {
   if (flags & Flag.retries)
     job.retries = { failuresMax: reader.number(), retryDelayMsMin: reader.number(), retryDelayMsMax: reader.number() };
   if (flags & Flag.flow) job.flow = readLink(reader);
-  if (flags >= TENANT_CHECK_UNIT) job.tenantCheck = Math.floor(flags / TENANT_CHECK_UNIT) % 2 ** 20;
+  if (flags >= TENANT_CHECK_UNIT) job.tenantCheck = tenantCheckIn(flags);
   const demotion = (flags >> DEMOTION_SHIFT) & DEMOTION_MAX;
   if (demotion !== 0) job.demotion = demotion;
   return job;

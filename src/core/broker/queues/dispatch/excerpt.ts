@@ -1,7 +1,6 @@
 import { firstPosition } from "../../formats/first-position.js";
 import type { IndexedJob } from "../../formats/job-index.js";
 import type { JobBatch, JobRecords } from "../leader/job-batch.js";
-import { tenantInOptions } from "../tenants/tenant-id.js";
 
 const RECORD_BYTES = 24;
 const TENANT_BYTES = 8;
@@ -36,7 +35,7 @@ export class Excerpt implements JobRecords {
     const job = keptJob(batch, position);
     return (
       RECORD_BYTES +
-      (batch.job(position)?.tenant ? TENANT_BYTES : 0) +
+      (batch.tenant(position) === 0 ? 0 : TENANT_BYTES) +
       batch.size(position) +
       (job === undefined ? 0 : OPTIONS_BYTES + job.jobId.length)
     );
@@ -50,8 +49,8 @@ export class Excerpt implements JobRecords {
     this.createdMs = createdMs;
     this.#offsets = offsets;
     this.#baseTimestampsMs = positions.map((position) => batch.baseTimestampMs(position));
-    if (positions.some((position) => batch.job(position)?.tenant))
-      this.#tenants = positions.map((position) => tenantInOptions(batch.job(position)));
+    if (positions.some((position) => batch.tenant(position) !== 0))
+      this.#tenants = positions.map((position) => batch.tenant(position));
     // A buffer from Node's pool would keep the whole pool alive.
     this.#body = Buffer.allocUnsafeSlow(positions.reduce((sum, position) => sum + batch.size(position), 0));
     let end = 0;
@@ -83,7 +82,10 @@ export class Excerpt implements JobRecords {
     return this.#jobs.get(position);
   }
 
-  /** Returns the `tenantInOptions`. */
+  options(position: number): IndexedJob | undefined {
+    return this.job(position);
+  }
+
   tenant(position: number): number {
     return this.#tenants?.[position] ?? 0;
   }
@@ -106,6 +108,6 @@ export class Excerpt implements JobRecords {
 }
 
 function keptJob(batch: JobBatch, position: number): IndexedJob | undefined {
-  const job = batch.job(position);
+  const job = batch.options(position);
   return job !== undefined && (job.jobId !== "" || job.expiresMs !== 0 || job.retries !== undefined) ? job : undefined;
 }

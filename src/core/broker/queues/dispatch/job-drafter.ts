@@ -57,7 +57,7 @@ export class JobDrafter {
     }
     const at = batch.positionOf(offset);
     if (inFlow?.link.parent != null && inFlow.link.group === group.info.name) draft.wantsResults = true;
-    const expiresMs = job?.mayExpire === false || limits !== undefined ? 0 : (batch.job(at)?.expiresMs ?? 0);
+    const expiresMs = job?.mayExpire === false || limits !== undefined ? 0 : (batch.options(at)?.expiresMs ?? 0);
     if (this.#isUnfit(offset, batch.problem(at), expiresMs !== 0 && expiresMs <= nowMs)) return "dropped";
     if (job !== undefined && consumers === undefined && isSuspect(job, group.info.settings)) {
       if (draft.offsets.length > 0 || draft.hasCompany) return "alone";

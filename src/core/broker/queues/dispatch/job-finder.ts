@@ -5,6 +5,7 @@ import { type JobBatch, withRecord } from "../leader/job-batch.js";
 import type { LedQueuePartition } from "../leader/led-partition.js";
 import type { GroupState } from "../state/group-state.js";
 import { appendTo, type Mark, type MarkPage } from "../state/marks.js";
+import { hashOfTenant } from "../tenants/tenant-id.js";
 import type { JobFilter } from "./job-filter.js";
 import type { JobLanes } from "./job-lanes.js";
 import type { KeyReader } from "./key-reader.js";
@@ -290,7 +291,7 @@ export class JobFinder {
       if (!this.#isNewJob(offset)) continue;
       const at = batch.positionOf(offset);
       if (at < 0 || !this.#replayUntil(Math.min(batch.acceptedMs(at), nowMs))) break;
-      const job = batch.job(at);
+      const job = batch.options(at);
       // The job gets a mark when the partition has room for it.
       if (job?.flow !== undefined && this.#partition.state.flowEntries.isBacklogged(offset, job)) continue;
       if (this.#times !== undefined)
@@ -305,7 +306,7 @@ export class JobFinder {
           offset,
           0,
           group.isOrdered ? batch.key(at) : 0,
-          batch.key(at),
+          hashOfTenant(batch.tenant(at)) || batch.key(at),
           0,
           false,
           this.#keys.fingerprintOf(batch, at),

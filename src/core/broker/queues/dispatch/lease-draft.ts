@@ -71,7 +71,7 @@ export class LeaseDraft {
     note(this.#keys, at, key, 0);
     note(this.#earlierAttempts, at, earlierAttempts, 0);
     note(this.#expiresMs, at, expiresMs, 0);
-    const job = batch.job(position);
+    const job = batch.options(position);
     if (job?.retries !== undefined) this.retries = withOwnRetries(this.retries ?? [], offset, job.retries);
     this.bytes += JOB_BYTES + batch.size(position) + (job?.jobId.length ?? 0);
   }
@@ -106,7 +106,7 @@ export class LeaseDraft {
     const jobIds: string[] = [];
     const slices = this.#runs.splice(0).map(({ batch, first, last }) => {
       for (let position = first; position <= last; position++) {
-        note(jobIds, baseTimestampsMs.length, batch.job(position)?.jobId ?? "", "");
+        note(jobIds, baseTimestampsMs.length, batch.options(position)?.jobId ?? "", "");
         baseTimestampsMs.push(batch.baseTimestampMs(position));
       }
       return batch.slice(first, last);

@@ -8,6 +8,7 @@ import { jobIndexOf } from "../../formats/merged-index.js";
 import type { RecordCodec, RecordLayout } from "../../formats/record-codec.js";
 import { type CarriedRecord, decodeCarriedRecords } from "../state/carried-entry.js";
 import type { CarriedPiece } from "../state/carried-pieces.js";
+import { checkOfTenant, hashOfTenant, tenantId, tenantInOptions } from "../tenants/tenant-id.js";
 import type { Cached } from "./batch-cache.js";
 
 /** Records that are ready to be handed out. A record is found by its position, which `positionOf` returns. */
@@ -17,6 +18,10 @@ export interface JobRecords extends Cached {
   /** Says why the record cannot be read; undefined if it can. */
   problem(position: number): string | undefined;
   job(position: number): IndexedJob | undefined;
+  /** Like `job`, but may return undefined for a job whose only option is its tenant, and so needs no object for it. */
+  options(position: number): IndexedJob | undefined;
+  /** Returns the `tenantInOptions`. */
+  tenant(position: number): number;
   baseTimestampMs(position: number): number;
   /** The records from `first` through `last` as a `Records` message. More than one record only if `isContiguous`. */
   slice(first: number, last: number): Buffer;
@@ -45,6 +50,19 @@ const BATCH_BYTES = 600;
 const RECORD_BYTES = 8;
 const OBJECT_BYTES = 200;
 const NO_BYTES = Buffer.alloc(0);
+
+const jobOfTenant = (position: number, key: number, id: number): IndexedJob => ({
+  position,
+  priority: 0,
+  dueMs: 0,
+  expiresMs: 0,
+  key,
+  tenant: hashOfTenant(id),
+  jobId: "",
+  uniqueUntilMs: 0,
+  isDuplicate: false,
+  ...(checkOfTenant(id) !== 0 && { tenantCheck: checkOfTenant(id) }),
+});
 
 /**
  * A compressed batch that was read together with another one. It is uncompressed only on demand, because it may grow a
@@ -84,6 +102,8 @@ export class AppendedBatch implements JobBatch {
   readonly #problem: string | undefined;
   /** By position. */
   readonly #jobs: (IndexedJob | undefined)[] | undefined;
+  /** By position, the tenants of the jobs that have no other option. These are not in `#jobs`. */
+  #tenants: Float64Array | undefined;
   readonly #baseTimestampMs: number;
   readonly #acceptedMs: number;
 
@@ -99,7 +119,7 @@ export class AppendedBatch implements JobBatch {
     this.#problem = records instanceof QuireError ? records.message : undefined;
     this.unsupported = records instanceof QuireError && records.reason === "UNSUPPORTED" ? records : undefined;
     const index = jobIndexOf(frame);
-    const jobs = index === undefined ? [] : decodeJobIndex(index).jobs;
+    const jobs = index === undefined ? [] : this.#readIndex(index, recordCount);
     if (jobs.length > 0) {
       this.#jobs = new Array(recordCount);
       for (const job of jobs) {
@@ -110,6 +130,7 @@ export class AppendedBatch implements JobBatch {
     }
     const objects = jobs.reduce((sum, { flow }) => sum + (flow === undefined ? 1 : 2 + flow.children.length / 2), 0);
     this.bytes = BATCH_BYTES + this.#body.length + recordCount * RECORD_BYTES + objects * OBJECT_BYTES;
+    this.bytes += this.#tenants?.byteLength ?? 0;
   }
 
   positionOf(offset: number): number {
@@ -125,7 +146,16 @@ export class AppendedBatch implements JobBatch {
   }
 
   job(position: number): IndexedJob | undefined {
+    const id = this.#tenants?.[position] ?? 0;
+    return id === 0 ? this.options(position) : jobOfTenant(position, this.key(position), id);
+  }
+
+  options(position: number): IndexedJob | undefined {
     return this.#jobs?.[position];
+  }
+
+  tenant(position: number): number {
+    return this.#tenants?.[position] || tenantInOptions(this.options(position));
   }
 
   baseTimestampMs(): number {
@@ -142,6 +172,17 @@ export class AppendedBatch implements JobBatch {
 
   size(position: number): number {
     return this.#end(position) - this.#end(position - 1);
+  }
+
+  /** Fills `#tenants`, and returns the other jobs. */
+  #readIndex(index: Buffer, recordCount: number): IndexedJob[] {
+    const withOtherKeys: IndexedJob[] = [];
+    const { jobs } = decodeJobIndex(index, (position, key, hash, check) => {
+      this.#tenants ??= new Float64Array(recordCount);
+      if (key === 0 || key === this.key(position)) this.#tenants[position] = tenantId(hash, check);
+      else withOtherKeys.push(jobOfTenant(position, key, tenantId(hash, check)));
+    });
+    return withOtherKeys.concat(jobs);
   }
 
   #end(position: number): number {
@@ -192,6 +233,14 @@ export class CarriedBatch implements JobBatch {
 
   job(position: number): IndexedJob | undefined {
     return this.#record(position).job;
+  }
+
+  options(position: number): IndexedJob | undefined {
+    return this.job(position);
+  }
+
+  tenant(position: number): number {
+    return tenantInOptions(this.job(position));
   }
 
   baseTimestampMs(position: number): number {

@@ -1,5 +1,4 @@
 import { crc32 } from "../../../../base/algorithms/crc32.js";
-import { murmur2 } from "../../../../base/algorithms/murmur2.js";
 import { QuireError } from "../../../../base/errors.js";
 import { JOB_FEATURES_LEVEL } from "../../../../base/feature-level.js";
 import { limits, queueLimits } from "../../../../base/limits.js";
@@ -26,7 +25,7 @@ import { BatchIds, type IdGroups, type PlacedId } from "../ids/batch-ids.js";
 import type { InheritedIds } from "../ids/inherited-ids.js";
 import { type HasReplaced, InheritedJobs } from "../ids/inherited-jobs.js";
 import { timeUnknown } from "../queue-services.js";
-import { tenantCheck } from "../tenants/tenant-id.js";
+import { checkOfTenant, hashOfTenant, tenantOfName } from "../tenants/tenant-id.js";
 import type { LedQueuePartition } from "./led-partition.js";
 
 /** A refusal names this many records, so that it fits into the trailers of a call. */
@@ -95,11 +94,13 @@ export class JobIntake {
     const ids = new BatchIds(this.#partition, this.#groups, this.#unappliedIds, owner);
     const duplicates: Duplicate[] = [];
     const repetitions: Repetition[] = [];
+    // Older brokers ignore the check. Leaving it out while the level is unknown would split a tenant in two.
+    const storesChecks = !services.view.ready || services.view.featureLevel >= JOB_FEATURES_LEVEL;
     const jobs = given.map(({ position, keyHash: hash, options }): IndexedJob => {
       const { priority, delayMs, deliverAtMs, expiresAtMs, jobId, deduplicateMs, tenant, ttlMs } =
         options ?? NO_JOB_OPTIONS;
       const dueMs = delayMs > 0 ? nowMs + delayMs : deliverAtMs > nowMs ? deliverAtMs : 0;
-      const name = tenant === "" ? undefined : Buffer.from(tenant);
+      const tenantId = tenantOfName(tenant);
       const job = {
         position,
         priority,
@@ -109,12 +110,8 @@ export class JobIntake {
             ? expiresAtMs
             : Math.min((dueMs || nowMs) + ttlMs, expiresAtMs || Number.POSITIVE_INFINITY),
         key: keys?.[position] ?? (hash ? keyHash(hash) : 0),
-        tenant: name === undefined ? 0 : keyHash(murmur2(name)),
-        // Older brokers ignore the check. Leaving it out while the level is unknown would split a tenant in two.
-        tenantCheck:
-          name === undefined || (services.view.ready && services.view.featureLevel < JOB_FEATURES_LEVEL)
-            ? 0
-            : tenantCheck(name),
+        tenant: hashOfTenant(tenantId),
+        tenantCheck: storesChecks ? checkOfTenant(tenantId) : 0,
         jobId,
         uniqueUntilMs: options?.idMode ? 0 : nowMs + (deduplicateMs || queueLimits.deduplicateMs),
         isDuplicate: false,

@@ -42,6 +42,8 @@ interface SavedState extends SavedFlowEntries {
   readonly indexedTo?: number | undefined;
 }
 
+const ignoreTenant = (): void => undefined;
+
 /** The replicated state of all queue groups and schedules in one partition. */
 export class QueueState implements ModuleState {
   /** By the id of the group. */
@@ -286,7 +288,7 @@ export class QueueState implements ModuleState {
   #applyIndex(entry: Frame): void {
     const index = jobIndexOf(entry);
     if (index === undefined) return;
-    const { occurrence, jobs } = decodeJobIndex(index);
+    const { occurrence, jobs } = decodeJobIndex(index, ignoreTenant);
     if (occurrence !== undefined) this.occurrences.set(occurrence.scheduleId, occurrence.timeMs);
     if (occurrence !== undefined) this.scheduledJobs.appended(occurrence.scheduleId, entry.baseOffset);
     noteJobs(this, jobs, entry);

@@ -3,13 +3,15 @@
  * million tenants have about 100 equal pairs.
  */
 import { murmur2 } from "../../../../base/algorithms/murmur2.js";
+import { queueLimits } from "../../../../base/limits.js";
+import { writeShortText } from "../../../../base/text/short-text.js";
 import type { IndexedJob } from "../../formats/job-index.js";
 import { keyHash, type RecordCodec } from "../../formats/record-codec.js";
 
 /** The tenant of all jobs that have neither a tenant nor a key. No name has this id, because no hash is 0. */
 const NAMELESS = 2 ** 32;
 
-const idOf = (hash: number, check: number): number => (hash >>> 0) + check * 2 ** 32;
+export const tenantId = (hash: number, check: number): number => (hash >>> 0) + check * 2 ** 32;
 
 /** FNV-1a, folded to 20 bits. Logs contain its results, so it must not change. */
 export function tenantCheck(bytes: Uint8Array, start = 0, end = bytes.length): number {
@@ -18,9 +20,23 @@ export function tenantCheck(bytes: Uint8Array, start = 0, end = bytes.length): n
   return (hash ^ (hash >>> 20)) & 0xfffff;
 }
 
+/** The parts of an id, as a record index has them. */
+export const hashOfTenant = (id: number): number => id | 0;
+export const checkOfTenant = (id: number): number => (id / 2 ** 32) | 0;
+
+/** Holds a name while it is hashed. */
+const nameBytes = Buffer.alloc(queueLimits.nameBytes);
+
+/** Returns the id for a name that `checkJobOptions` has accepted, or 0 for the empty one. */
+export function tenantOfName(name: string): number {
+  if (name === "") return 0;
+  const end = writeShortText(nameBytes, 0, name);
+  return tenantId(keyHash(murmur2(nameBytes, 0, end)), tenantCheck(nameBytes, 0, end));
+}
+
 /** Returns 0 if the options name no tenant. */
 export const tenantInOptions = (job: IndexedJob | undefined): number =>
-  job === undefined || job.tenant === 0 ? 0 : idOf(job.tenant, job.tenantCheck ?? 0);
+  job === undefined || job.tenant === 0 ? 0 : tenantId(job.tenant, job.tenantCheck ?? 0);
 
 /** Returns the tenant of a readable record whose options name none. */
 export function tenantOfKey(record: Buffer, codec: RecordCodec): number {
@@ -29,5 +45,5 @@ export function tenantOfKey(record: Buffer, codec: RecordCodec): number {
   const { keyStart, keyEnd } = cursor;
   return keyStart < 0
     ? NAMELESS
-    : idOf(keyHash(murmur2(record, keyStart, keyEnd)), tenantCheck(record, keyStart, keyEnd));
+    : tenantId(keyHash(murmur2(record, keyStart, keyEnd)), tenantCheck(record, keyStart, keyEnd));
 }
