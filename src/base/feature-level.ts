@@ -258,6 +258,12 @@ export const LEASE_HOLDERS_LEVEL = 10;
 /** An attached topic knows its cancelled and replaced jobs, and a restore can add records and groups to it. */
 export const ATTACHED_JOBS_LEVEL = 10;
 
+/** An entry with steps of queue groups has its tenants and results as bytes, after the JSON. */
+export const STEP_COLUMNS_LEVEL = 10;
+
+/** The claims in a request for the permits of tenants are numbers of variable length. */
+export const SHORT_CLAIMS_LEVEL = 10;
+
 /** Frequent requests between brokers travel over lines, and a broker can be asked for its version of AMQP's objects. */
 export const LINE_CALLS_LEVEL = 10;
 

@@ -2,6 +2,7 @@
 
 import { crc32 } from "../../src/base/algorithms/crc32.js";
 import { nodeId, offset, replicaId, replicaSetId } from "../../src/base/ids.js";
+import { PackedResults } from "../../src/base/queues/packed-results.js";
 import { decodeFrames, frameBytes, writeFrame } from "../../src/base/records/frame-codec.js";
 import { decodeFragments, type Fragment, FragmentTableWriter } from "../../src/core/broker/compaction/fragments.js";
 import { decodeStep, encodeStep } from "../../src/core/broker/compaction/pass-steps.js";
@@ -193,6 +194,17 @@ export const logTargets: readonly Target[] = [
     encodeStep({ pass: 4, sequence: 2, step: { ...passEnd, passed: { offsets: { 2: 70 }, retainedSinceMs: 9 } } }),
   ),
   entry("steps of queue groups", queueSteps.decodeSteps, queueSteps.encodeSteps([grant, { kind: "drain", group: 1 }])),
+  entry(
+    "steps of queue groups with columns",
+    queueSteps.decodeSteps,
+    queueSteps.encodeSteps(
+      [
+        { ...grant, tenants: [1, 2, 2 ** 40] },
+        { kind: "settle", group: 1, lease: 2, ending: "done", results: PackedResults.of([Buffer.of(1), Buffer.of()]) },
+      ],
+      10,
+    ),
+  ),
   entry(
     "steps of transactions",
     (bytes) => transactionSteps.decodeSteps<{ kind: string }>(bytes).map(({ kind }) => kind),

@@ -1,5 +1,6 @@
 /** Checks of the results that workers send. */
 import { type EncodedResults, resultBytesOf, resultLimits, resultTooLarge } from "../../base/queues/job-results.js";
+import { PackedResults } from "../../base/queues/packed-results.js";
 import type { Settlement } from "../../core/broker/queues/queues-port.js";
 import { refuseField } from "../validate.js";
 
@@ -27,7 +28,7 @@ export function singleResult(result: Buffer | undefined): {
 export function resultList(
   { offsets, results }: { readonly offsets: readonly number[]; readonly results: readonly Buffer[] },
   field: string,
-): { readonly results: EncodedResults } | undefined {
+): { readonly results: PackedResults } | undefined {
   if (results.length === 0) return undefined;
   const name = `${field}.results`;
   if (results.length !== offsets.length)
@@ -42,5 +43,5 @@ export function resultList(
       `has an item of ${large.length} bytes`,
       `the limit is ${resultLimits.resultBytes}: send an error in its place`,
     );
-  return { results: results.map((result) => (result.length === 0 ? null : result.toString("base64"))) };
+  return { results: PackedResults.of(results) };
 }

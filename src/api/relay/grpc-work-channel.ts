@@ -53,7 +53,8 @@ export function grpcWorkChannels(streams: BrokerStreams<BrokerInfo>): OpenWorkCh
 const settlementMessage = (settlement: NumberedSettlement): Init<SettlementMessage> => ({
   ...settlement,
   outcome: OUTCOMES.indexOf(settlement.outcome),
-  results: settlement.results?.map((result) => Buffer.from(result ?? "", "base64")),
+  results:
+    settlement.results && settlement.offsets.map((_, at) => Buffer.from(settlement.results?.at(at) ?? "", "base64")),
 });
 
 const reportOf = ({

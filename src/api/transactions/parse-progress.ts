@@ -65,7 +65,11 @@ function parseJobs(item: ProgressMessage["jobs"][number], field: string): Progre
   const offsets = [...new Set(item.offsets.map((offset) => offsetField(offset, `${field}.offsets`)))].sort(
     (a, b) => a - b,
   );
-  const results = new Map(resultList(item, field)?.results.map((result, at) => [item.offsets[at], result]));
+  const results = new Map(
+    resultList(item, field)
+      ?.results.toJSON()
+      .map((result, at) => [item.offsets[at], result]),
+  );
   return {
     group: integer(item.queueId, `${field}.queue_id`, 1, Number.MAX_SAFE_INTEGER),
     partition: partitionNumber(item.partition, `${field}.partition`),

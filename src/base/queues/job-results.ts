@@ -1,5 +1,6 @@
 /** The limits of what jobs leave behind: results, stack traces and the list of finished jobs. */
 import { KIB, MIB } from "../limits.js";
+import { PackedResults } from "./packed-results.js";
 
 export const resultLimits = {
   resultBytes: 64 * KIB,
@@ -32,18 +33,24 @@ export type JobOutcome = (typeof JOB_OUTCOMES)[number];
 /** One result for each job, in base64. Null for a job without one. */
 export type EncodedResults = readonly (string | null)[];
 
+/** The results of a Work stream are packed, because it settles many jobs at once. */
+export type JobResults = EncodedResults | PackedResults;
+
 export const resultTooLarge = (bytes: number): string =>
   `the result has ${bytes} bytes, and the limit is ${resultLimits.resultBytes}; ` +
   "store it elsewhere, and return its address";
 
 interface WithResults {
-  readonly results?: readonly ({ readonly length: number } | null | undefined)[] | undefined;
+  readonly results?: PackedResults | readonly ({ readonly length: number } | null | undefined)[] | undefined;
   readonly stack?: string | undefined;
 }
 
-/** Returns the maximum size of the results and the stack trace in a message. */
+/** Returns the maximum size of the results and the stack trace in a message. Packed results count as base64. */
 export const resultBytesOf = ({ results, stack }: WithResults): number =>
-  (results?.reduce((sum, result) => sum + (result?.length ?? 0), 0) ?? 0) + 3 * (stack?.length ?? 0);
+  3 * (stack?.length ?? 0) +
+  (results instanceof PackedResults
+    ? Math.ceil((4 * results.bytes.length) / 3) + 3 * results.ends.length
+    : (results?.reduce((sum, result) => sum + (result?.length ?? 0), 0) ?? 0));
 
 /** Removes and returns the first items whose results fit into one message: at least one, and at most `countMax`. */
 export function takeMessage<Item>(items: Item[], countMax: number, bytesOf: (item: Item) => number): Item[] {

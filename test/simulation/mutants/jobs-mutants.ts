@@ -27,8 +27,8 @@ export const jobsMutants: readonly Mutant[] = [
   ]),
   mutant("a parent gets the result of another job in the lease of its child", [
     FLOW_STATE,
-    "step.results?.[at]",
-    "step.results?.[0]",
+    "step.results?.at(at)",
+    "step.results?.at(0)",
   ]),
   mutant("a wait gets the result of an attempt that was refused", [
     "core/broker/queues/results/note-results.js",

@@ -41,8 +41,8 @@ const inLookups: readonly Mutant[] = [
 const inWaits: readonly Mutant[] = [
   mutant("results: a job gets that of its neighbour", [
     "core/broker/queues/results/note-results.js",
-    "results?.[at]",
-    "results?.[0]",
+    "results.bytesAt(at)",
+    "results.bytesAt(0)",
   ]),
   mutant("results: the end of a job wakes no wait", [DISPATCHER, "this.results.finished(offset);", ""]),
 ];

@@ -4,7 +4,7 @@
  */
 
 import type { QuireError } from "../../../base/errors.js";
-import type { EncodedResults, JobOutcome } from "../../../base/queues/job-results.js";
+import type { JobOutcome, JobResults } from "../../../base/queues/job-results.js";
 import type { PrioritySet } from "../../../base/queues/priority-share.js";
 import type { ScheduleHolder } from "../../../base/queues/schedule-rules.js";
 import type { ServedQueue } from "../../../base/queues/served-queue.js";
@@ -105,7 +105,7 @@ export interface Settlement extends LeasedOffsets {
   readonly tenant?: number;
   /** From 0 to 1. Undefined only extends the lease. */
   readonly progress: number | undefined;
-  readonly results?: EncodedResults;
+  readonly results?: JobResults;
   readonly stack?: string;
   /** With `fail`, whether a success is accepted until the next attempt begins. */
   readonly awaitsResult?: boolean;

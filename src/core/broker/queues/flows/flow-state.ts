@@ -140,7 +140,7 @@ export class FlowState implements ModuleState {
       if (accepted.get(offset) !== 1) return;
       accepted.delete(offset);
       if (step.kind === "settle")
-        this.#end(group, offset, "done", { result: step.results?.[at] ?? "", error: step.error });
+        this.#end(group, offset, "done", { result: step.results?.at(at) ?? "", error: step.error });
       else this.#end(group, offset, step.kind === "revive" ? "pending" : "cancelled", {});
     });
   }

@@ -12,6 +12,11 @@ import { encodeSteps, type QueueStep } from "../state/queue-steps.js";
 
 export type StepOutcome = (outcome: StepResult | Error) => void;
 
+interface WriterServices {
+  readonly clock: Clock;
+  readonly view: { readonly featureLevel: number };
+}
+
 interface Pending {
   readonly step: QueueStep;
   readonly done: StepOutcome | undefined;
@@ -62,6 +67,7 @@ export class StepWriter {
   readonly #replica: Pick<Replica, "propose">;
   readonly #state: QueueState;
   readonly #clock: Clock;
+  readonly #view: WriterServices["view"];
   readonly #resumed: () => void;
   #pending: Pending[] = [];
   readonly #proposed = new InFlightMap<number, readonly Pending[]>();
@@ -80,10 +86,16 @@ export class StepWriter {
   #isStalled = false;
   #closed: Error | undefined;
 
-  constructor(replica: Pick<Replica, "propose">, state: QueueState, clock: Clock, resumed: () => void) {
+  constructor(
+    replica: Pick<Replica, "propose">,
+    state: QueueState,
+    { clock, view }: WriterServices,
+    resumed: () => void,
+  ) {
     this.#replica = replica;
     this.#state = state;
     this.#clock = clock;
+    this.#view = view;
     this.#resumed = resumed;
   }
 
@@ -184,7 +196,13 @@ export class StepWriter {
     this.#proposed.set(proposal, steps);
     this.#returning += returned;
     this.#replica.propose(
-      { kind: EntryKind.queueSteps, body: encodeSteps(steps.map(({ step }) => step)) },
+      {
+        kind: EntryKind.queueSteps,
+        body: encodeSteps(
+          steps.map(({ step }) => step),
+          this.#view.featureLevel,
+        ),
+      },
       (outcome) => {
         this.#proposed.delete(proposal);
         this.#returning -= returned;

@@ -1,5 +1,6 @@
 import { KIB } from "../../../../base/limits.js";
 import { JOB_OUTCOMES, type JobOutcome } from "../../../../base/queues/job-results.js";
+import type { ResultBytes } from "../../../../base/queues/packed-results.js";
 import { ownCopy } from "../../formats/bytes.js";
 import { firstPosition } from "../../formats/first-position.js";
 
@@ -17,6 +18,8 @@ export interface FinishedJob {
   readonly result: string;
 }
 
+export type NewFinishedJob = Omit<FinishedJob, "result"> & { readonly result: string | ResultBytes };
+
 /** A row has these little-endian fields, then the error, then the result. */
 const At = {
   offset: 0,
@@ -31,6 +34,29 @@ const At = {
 } as const;
 const PAGE_BYTES = 32 * KIB;
 const NO_ROWS = Buffer.alloc(0);
+
+/** Up to this size, a loop copies faster than a call into Node. */
+const LOOPED_BYTES_MAX = 128;
+
+/** `Buffer.writeUIntLE` would check its arguments for each field of each job. */
+function writeNumber(buffer: Buffer, at: number, value: number, bytes: 2 | 3 | 4 | 6): void {
+  buffer[at] = value;
+  buffer[at + 1] = value >>> 8;
+  if (bytes > 2) buffer[at + 2] = value >>> 16;
+  if (bytes > 3) buffer[at + 3] = value >>> 24;
+  if (bytes < 6) return;
+  buffer[at + 4] = value / 2 ** 32;
+  buffer[at + 5] = value / 2 ** 40;
+}
+
+/** Returns the number of bytes. */
+function writeResult(buffer: Buffer, at: number, result: string | ResultBytes): number {
+  if (typeof result === "string") return result === "" ? 0 : buffer.write(result, at, "base64");
+  const { bytes, start, end } = result;
+  if (end - start > LOOPED_BYTES_MAX) return bytes.copy(buffer, at, start, end);
+  for (let from = start, to = at; from < end; ) buffer[to++] = bytes[from++] as number;
+  return end - start;
+}
 
 const rowEnd = (rows: Buffer, row: number): number =>
   row + At.end + rows.readUInt16LE(row + At.errorBytes) + rows.readUIntLE(row + At.resultBytes, 3);
@@ -73,23 +99,26 @@ export class FinishedPage {
     return this.#length >= PAGE_BYTES;
   }
 
-  /** Returns the size of the row. */
-  add({ offset, timeMs, id, outcome, attempts, error, result }: FinishedJob): number {
+  /** Returns the size of the row. With `willFill`, the page takes its whole memory at once instead of growing. */
+  add({ offset, timeMs, id, outcome, attempts, error, result }: NewFinishedJob, willFill = false): number {
     const row = this.#length;
-    const bytesMax = row + At.end + 3 * error.length + result.length;
-    if (bytesMax > this.#buffer.length)
-      this.#buffer = Buffer.concat([this.bytes], Math.max(bytesMax, Math.min(4 * bytesMax, PAGE_BYTES + KIB)));
+    const bytesMax =
+      row + At.end + 3 * error.length + (typeof result === "string" ? result.length : result.end - result.start);
+    if (bytesMax > this.#buffer.length) {
+      const roomBytes = Math.min(willFill ? Number.POSITIVE_INFINITY : 4 * bytesMax, PAGE_BYTES + KIB);
+      this.#buffer = Buffer.concat([this.bytes], Math.max(bytesMax, roomBytes));
+    }
     const buffer = this.#buffer;
     const errorBytes = error === "" ? 0 : buffer.write(error, row + At.end);
-    const resultBytes = result === "" ? 0 : buffer.write(result, row + At.end + errorBytes, "base64");
-    buffer.writeUIntLE(offset, row + At.offset, 6);
-    buffer.writeUIntLE(timeMs, row + At.timeMs, 6);
-    buffer.writeInt32LE(id[0], row + At.idLow);
-    buffer.writeInt32LE(id[1], row + At.idHigh);
-    buffer.writeUInt8(JOB_OUTCOMES.indexOf(outcome), row + At.outcome);
-    buffer.writeUInt32LE(Math.min(attempts, 2 ** 31 - 1), row + At.attempts);
-    buffer.writeUInt16LE(errorBytes, row + At.errorBytes);
-    buffer.writeUIntLE(resultBytes, row + At.resultBytes, 3);
+    const resultBytes = writeResult(buffer, row + At.end + errorBytes, result);
+    writeNumber(buffer, row + At.offset, offset, 6);
+    writeNumber(buffer, row + At.timeMs, timeMs, 6);
+    writeNumber(buffer, row + At.idLow, id[0], 4);
+    writeNumber(buffer, row + At.idHigh, id[1], 4);
+    buffer[row + At.outcome] = JOB_OUTCOMES.indexOf(outcome);
+    writeNumber(buffer, row + At.attempts, Math.min(attempts, 2 ** 31 - 1), 4);
+    writeNumber(buffer, row + At.errorBytes, errorBytes, 2);
+    writeNumber(buffer, row + At.resultBytes, resultBytes, 3);
     this.#length += At.end + errorBytes + resultBytes;
     this.#include(offset, timeMs);
     if (this.isFull && buffer.length > this.#length + KIB) this.#buffer = ownCopy(this.bytes);

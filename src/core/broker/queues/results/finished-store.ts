@@ -2,7 +2,7 @@ import { KIB } from "../../../../base/limits.js";
 import type { JobOutcome } from "../../../../base/queues/job-results.js";
 import { type ByteReader, type ByteWriter, ownCopy } from "../../formats/bytes.js";
 import { UNTRIED } from "../state/tried-jobs.js";
-import { type FinishedJob, FinishedPage, type IdHashes } from "./finished-page.js";
+import { type FinishedJob, FinishedPage, type IdHashes, type NewFinishedJob } from "./finished-page.js";
 import type { Keeping } from "./finished-steps.js";
 
 /** What the stores of one partition share. */
@@ -15,7 +15,7 @@ export interface StoreOwner {
   pageFilled(): void;
 }
 
-type JobEnding = Pick<FinishedJob, "attempts" | "error" | "result">;
+type JobEnding = Pick<NewFinishedJob, "attempts" | "error" | "result">;
 
 /** The approximate size of the rows of one export. */
 const EXPORT_BYTES = 256 * KIB;
@@ -155,10 +155,10 @@ export class FinishedStore {
     this.#bytes = this.#pages.reduce((sum, { length }) => sum + length, 0);
   }
 
-  #append(job: FinishedJob): void {
+  #append(job: NewFinishedJob): void {
     if (this.#pages.at(-1)?.isFull !== false) this.#pages.push(new FinishedPage());
     const page = this.#pages.at(-1) as FinishedPage;
-    this.#bytes += page.add(job);
+    this.#bytes += page.add(job, this.#pages.length > 1);
     while (this.#bytes > this.#keeping.bytes) this.dropOldest();
     if (page.isFull) this.#owner.pageFilled();
   }

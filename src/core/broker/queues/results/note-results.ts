@@ -1,4 +1,5 @@
 /** Notes in the state of a group how its jobs end. Deterministic. */
+import { PackedResults } from "../../../../base/queues/packed-results.js";
 import type { GroupState } from "../state/group-state.js";
 import type { DeadLetter, SettleStep } from "../state/queue-steps.js";
 import type { TriedJob } from "../state/tried-jobs.js";
@@ -26,8 +27,8 @@ function noteSuccesses(group: GroupState, { offsets = [], results, error = "" }:
   offsets.forEach((offset, at) => {
     const isAccepted =
       areAllDone || (attempts[at] !== 0 && !group.isUnfinished(offset) && offsets.indexOf(offset) === at);
-    if (isAccepted)
-      group.finished?.add(offset, "done", { attempts: attempts[at] as number, error, result: results?.[at] ?? "" });
+    const result = results instanceof PackedResults ? results.bytesAt(at) : (results?.[at] ?? "");
+    if (isAccepted) group.finished?.add(offset, "done", { attempts: attempts[at] as number, error, result });
   });
 }
 

@@ -2,16 +2,16 @@ import { JOB_FEATURES_LEVEL } from "../../../../base/feature-level.js";
 import type { Settlement } from "../queues-port.js";
 import type { SettleStep } from "../state/queue-steps.js";
 
-export type Reported = Pick<SettleStep, "results" | "error" | "stack">;
+type Reported<Results> = Pick<SettleStep, "error" | "stack"> & { readonly results?: Results };
 
 /**
  * Returns the results or the stack trace of a settlement for its step. Below their feature level they are dropped,
  * because a refusal would repeat the job.
  */
-export function reportedBy(
-  settlement: Pick<Settlement, "outcome" | "offsets"> & Reported,
+export function reportedBy<Results>(
+  settlement: Pick<Settlement, "outcome" | "offsets"> & Reported<Results>,
   featureLevel: number,
-): Reported | undefined {
+): Reported<Results> | undefined {
   const { outcome, offsets, results, error, stack } = settlement;
   if (featureLevel < JOB_FEATURES_LEVEL) return undefined;
   if (outcome === "done") return results !== undefined ? { results } : error ? { error } : undefined;

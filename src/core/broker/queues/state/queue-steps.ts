@@ -2,10 +2,14 @@
  * The steps that change the state of queue groups. An entry of kind `queueSteps` is a version byte and a list of steps
  * as JSON, with `offsets` as differences. A step is checked when it is applied, because other steps may have been
  * applied since the leader chose it. It then skips the offsets that it does not fit.
+ *
+ * From feature level 10 on, an entry with tenants or packed results has version 2. A zero byte and its columns
+ * (`step-columns.ts`) then follow the JSON, which never contains such a byte.
  */
 
-import type { EncodedResults } from "../../../../base/queues/job-results.js";
-import { fromDifferences, toDifferences } from "../../formats/bytes.js";
+import { STEP_COLUMNS_LEVEL } from "../../../../base/feature-level.js";
+import type { JobResults } from "../../../../base/queues/job-results.js";
+import { ByteReader, ByteWriter, fromDifferences, toDifferences } from "../../formats/bytes.js";
 import { corruptEntry, readEntrySteps } from "../../formats/corrupt-entry.js";
 import { checkVersion } from "../../formats/job-index.js";
 import type { BacklogStep, FlowStep, ImportFlowsStep, NameGroupStep } from "../flows/flow-steps.js";
@@ -16,6 +20,7 @@ import type { OrderStep } from "./order-steps.js";
 import type { OwnRetries } from "./own-retries.js";
 import type { PassScheduleStep } from "./scheduled-jobs.js";
 import type { ServedStep } from "./served-group-state.js";
+import { hasColumn, readColumn, writeColumn } from "./step-columns.js";
 
 /** Only the group of a served queue uses the last two. */
 export const DEAD_REASONS = [
@@ -93,7 +98,7 @@ export interface SettleStep {
   /** With `done`, why the jobs have no results. */
   readonly error?: string;
   /** With `done`, in the order of `offsets`. From feature level 9 on, like `stack`. */
-  readonly results?: EncodedResults;
+  readonly results?: JobResults;
   readonly stack?: string;
   /** Set if the jobs become dead letters instead of waiting again. */
   readonly deadReason?: DeadReason;
@@ -285,22 +290,33 @@ export type QueueStep =
   | { readonly kind: "end-schedule"; readonly schedule: number; readonly version: number };
 
 const VERSION = 1;
+const VERSION_WITH_COLUMNS = 2;
 
 const mapOffsets = (step: QueueStep, map: (offsets: readonly number[]) => number[]): QueueStep =>
   "offsets" in step && step.offsets !== undefined && step.offsets.length > 1
     ? { ...step, offsets: map(step.offsets) }
     : step;
 
-export function encodeSteps(steps: readonly QueueStep[]): Buffer {
-  return Buffer.from(
-    String.fromCharCode(VERSION) + JSON.stringify(steps.map((step) => mapOffsets(step, toDifferences))),
-  );
+export function encodeSteps(steps: readonly QueueStep[], featureLevel = 0): Buffer {
+  const shortened = steps.map((step) => mapOffsets(step, toDifferences));
+  if (featureLevel < STEP_COLUMNS_LEVEL || !steps.some(hasColumn))
+    return Buffer.from(String.fromCharCode(VERSION) + JSON.stringify(shortened));
+  const columns = new ByteWriter();
+  const json = JSON.stringify(shortened.map((step) => writeColumn(step, columns)));
+  return Buffer.concat([Buffer.from(`${String.fromCharCode(VERSION_WITH_COLUMNS)}${json}\0`), columns.written]);
+}
+
+function readStepsWithColumns(body: Buffer): object[] {
+  const jsonEnd = body.indexOf(0);
+  if (jsonEnd < 0) throw corruptEntry("its steps have no end");
+  const columns = new ByteReader(body.subarray(jsonEnd + 1));
+  return readEntrySteps(body.subarray(0, jsonEnd)).map((step) => readColumn(step, columns));
 }
 
 /** @throws QuireError UNSUPPORTED for the entry of a newer release; LOG_CORRUPT */
 export function decodeSteps(body: Buffer): QueueStep[] {
-  checkVersion("an entry of queue groups", body[0] ?? 0, VERSION);
-  return readEntrySteps(body).map((step) => {
+  if (body[0] !== VERSION) checkVersion("an entry of queue groups", body[0] ?? 0, VERSION_WITH_COLUMNS);
+  return (body[0] === VERSION ? readEntrySteps(body) : readStepsWithColumns(body)).map((step) => {
     if ("offsets" in step && !(Array.isArray(step.offsets) && step.offsets.every(Number.isInteger)))
       throw corruptEntry("the offsets of a step are not numbers");
     return mapOffsets(step as QueueStep, fromDifferences);

@@ -14,7 +14,7 @@ function lingerMs({ jobs, periodMs }: { jobs: number; periodMs: number }): numbe
   const propose = (): undefined => {
     proposedMs = clock.monotonicMs();
   };
-  const writer = new StepWriter({ propose }, new QueueState(), clock, () => {});
+  const writer = new StepWriter({ propose }, new QueueState(), { clock, view: { featureLevel: 9 } }, () => {});
   const nextBatch = (): void => {
     clock.advance(periodMs);
     writer.batchProposed();
@@ -41,7 +41,7 @@ async function endingLeases(ending: "lost" | "done" | "released") {
   const state = new QueueState();
   const uncommitted: (() => void)[] = [];
   const propose: Replica["propose"] = (_, done) => void uncommitted.push(() => done({} as never));
-  const writer = new StepWriter({ propose }, state, new FakeClock(), () => {});
+  const writer = new StepWriter({ propose }, state, { clock: new FakeClock(), view: { featureLevel: 9 } }, () => {});
   const applied: number[] = [];
   const offsets = [...Array(1_000).keys()];
   state.groups.set(1, { leases: { get: () => ({ size: offsets.length }) } } as never);
