@@ -1,8 +1,15 @@
 /** The messages between the partitions of a group and its `TenantAllocator`. From feature level 9 on. */
 import type { TenantLimits } from "../../../../base/queues/tenant-limits.js";
+import { ByteReader, ByteWriter } from "../../formats/bytes.js";
 
-/** Rows of numbers as doubles in base64. JSON takes several times as long for the ids of tenants. */
+/**
+ * Rows of numbers in base64, because JSON takes several times as long for the ids of tenants. They are doubles, or,
+ * after `SHORT` and from feature level 10 on, signed numbers of `bytes.ts`.
+ */
 type Rows = string;
+
+/** No character of base64. */
+const SHORT = ".";
 
 export interface TenantReport {
   readonly partition: number;
@@ -58,9 +65,24 @@ export function packRows(values: readonly number[]): Rows {
   return Buffer.from(view.buffer).toString("base64");
 }
 
+/** Like `packRows`, for whole numbers. A claim then takes about 13 bytes instead of 48. */
+export function packShortRows(values: readonly number[]): Rows {
+  if (values.length === 0) return "";
+  const writer = new ByteWriter();
+  for (let at = 0; at < values.length; at++) writer.signed(values[at] as number);
+  return SHORT + writer.written.toString("base64");
+}
+
+function readShortRows(rows: Rows, visit: (next: () => number) => void): void {
+  const reader = new ByteReader(Buffer.from(rows.slice(SHORT.length), "base64"));
+  const next = (): number => reader.signed();
+  while (reader.hasMore) visit(next);
+}
+
 /** Calls `visit` for each row. It must call `next` once for each column. */
 export function readRows(rows: Rows | Buffer, visit: (next: () => number) => void): void {
   if (rows.length === 0) return;
+  if (typeof rows === "string" && rows.startsWith(SHORT)) return readShortRows(rows, visit);
   const bytes = typeof rows === "string" ? Buffer.from(rows, "base64") : rows;
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   let at = 0;

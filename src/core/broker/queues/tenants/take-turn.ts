@@ -16,17 +16,16 @@ const OUTRANKED_MAX = 15;
 export function takeTurn(table: TenantTable, tenant: number, isWaiting: (row: number) => boolean): number {
   const first = table.first(tenant);
   if (first === NO_ROW || table.next(first) === NO_ROW) return first !== NO_ROW && isWaiting(first) ? first : NO_ROW;
-  const rows: number[] = [];
   let highest = 0;
   let isOverdue = false;
   for (let row = first; row !== NO_ROW; row = table.next(row)) {
     if (!isWaiting(row)) continue;
-    rows.push(row);
     highest = Math.max(highest, table.get(row, Turn.priority));
     isOverdue ||= table.get(row, Turn.outranked) >= OUTRANKED_MAX;
   }
   let chosen = NO_ROW;
-  for (const row of rows) {
+  for (let row = first; row !== NO_ROW; row = table.next(row)) {
+    if (!isWaiting(row)) continue;
     const isHighest = table.get(row, Turn.priority) === highest;
     const outranked = table.get(row, Turn.outranked);
     table.raise(row, Turn.passed, 1);
@@ -36,4 +35,11 @@ export function takeTurn(table: TenantTable, tenant: number, isWaiting: (row: nu
   }
   if (chosen !== NO_ROW) table.set(chosen, Turn.passed, 0);
   return chosen;
+}
+
+/** Like `takeTurn`, if the caller knows that only this row waits. */
+export function takeOnlyTurn(table: TenantTable, row: number): number {
+  table.set(row, Turn.passed, 0);
+  table.set(row, Turn.outranked, 0);
+  return row;
 }

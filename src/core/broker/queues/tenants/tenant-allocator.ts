@@ -12,7 +12,7 @@ import {
   type TenantAnswer,
   type TenantReport,
 } from "./permit-messages.js";
-import { Turn, takeTurn } from "./take-turn.js";
+import { Turn, takeOnlyTurn, takeTurn } from "./take-turn.js";
 import { TenantRates } from "./tenant-rates.js";
 import { NO_ROW, TenantTable } from "./tenant-table.js";
 
@@ -24,6 +24,7 @@ const Claim = { ...Turn, partition: 3, account: 4, running: 5, unused: 6, wanted
 
 /** The claims that one call reviews, and the tenants that it wakes. */
 const SLICE = 16_384;
+const SHRINK_MS = 1_000;
 
 /** One session of a partition. */
 interface Account extends Pick<TenantReport, "partition" | "term" | "session"> {
@@ -59,6 +60,7 @@ export class TenantAllocator {
   readonly #stopClock = (): void => undefined;
   #lastAccount = 0;
   #nowMs = 0;
+  #shrunkMs = 0;
   #isOpen = false;
   /** The claims before this row may be obsolete, or may wait for permits that are free. */
   #unreviewed = 0;
@@ -85,6 +87,7 @@ export class TenantAllocator {
     const accounts = reports.map((report) => this.#receive(report));
     this.#checkAccounts(partitions);
     this.#review();
+    this.#shrink();
     this.#rates.wakeDue(SLICE, (tenant) => this.#offer(tenant));
     calendar?.wakeAt(Math.ceil(this.#clock.wallMs() + this.#rates.pauseMs), this.#stopClock);
     let rows = 0;
@@ -177,16 +180,24 @@ export class TenantAllocator {
     let running = 0;
     let permits = 0;
     let wanted = 0;
+    let wantingRow = NO_ROW;
     for (let row = claims.first(tenant); row !== NO_ROW; row = claims.next(row)) {
       running += claims.get(row, Claim.running);
       permits += claims.get(row, Claim.unused) + claims.get(row, Claim.offered);
-      wanted += this.#lackOf(row);
+      const lack = this.#lackOf(row);
+      wanted += lack;
+      if (lack > 0) wantingRow = row;
     }
     if (wanted === 0) return;
     const permitsMax = Math.min(this.#concurrency - running, permits + wanted);
     const allowed = Math.min(permitsMax, this.#rates.allowed(tenant));
+    const isUnrivalled = this.#lackOf(wantingRow) === wanted;
     while (permits < allowed) {
-      const row = takeTurn(claims, tenant, this.#isWaiting);
+      // A tenant within its limits is usually wanted by one partition at a time.
+      const row =
+        isUnrivalled && this.#isWaiting(wantingRow)
+          ? takeOnlyTurn(claims, wantingRow)
+          : takeTurn(claims, tenant, this.#isWaiting);
       if (row === NO_ROW) return;
       const count = Math.min(allowed - permits, this.#lackOf(row));
       if (claims.get(row, Claim.offered) === 0) this.#accountAt(row)?.offers.push(tenant);
@@ -259,6 +270,13 @@ export class TenantAllocator {
         claims.delete(row);
       this.#offer(tenant);
     }
+  }
+
+  #shrink(): void {
+    if (this.#nowMs - this.#shrunkMs < SHRINK_MS) return;
+    this.#shrunkMs = this.#nowMs;
+    this.#claims.shrink();
+    this.#rates.shrink();
   }
 
   readonly #isWaiting = (row: number): boolean => {

@@ -1,18 +1,26 @@
 import { NO_FLOAT64S } from "../../../../base/empty-arrays.js";
+import { SHORT_CLAIMS_LEVEL } from "../../../../base/feature-level.js";
 import { queueLimits } from "../../../../base/limits.js";
 import { type TenantLimits, tenantLimitsOf } from "../../../../base/queues/tenant-limits.js";
 import type { DispatcherGroup } from "../dispatch/dispatcher-group.js";
-import { Excerpt } from "../dispatch/excerpt.js";
 import type { JobLoader } from "../dispatch/job-loader.js";
 import type { UnfitJobs } from "../dispatch/unfit-jobs.js";
 import { type JobBatch, withRecord } from "../leader/job-batch.js";
 import type { LedQueuePartition } from "../leader/led-partition.js";
 import type { GroupState } from "../state/group-state.js";
-import { packRows, RECALL, readRows, signatureOf, type TenantAnswer, type TenantReport } from "./permit-messages.js";
-import { tenantInOptions, tenantOfKey } from "./tenant-id.js";
+import {
+  packRows,
+  packShortRows,
+  RECALL,
+  readRows,
+  signatureOf,
+  type TenantAnswer,
+  type TenantReport,
+} from "./permit-messages.js";
+import { tenantOfKey } from "./tenant-id.js";
 import { DEMAND_MAX, type Identity, TenantLanes, WINDOW } from "./tenant-lanes.js";
 import { Count, TenantLedger } from "./tenant-ledger.js";
-import { BURST_MS, intervalOf } from "./tenant-rates.js";
+import { BURST_MS, intervalOf, mayReportStartsLate } from "./tenant-rates.js";
 import type { TenantObserver, TenantState } from "./tenant-state.js";
 import { tenantTime } from "./tenant-steps.js";
 
@@ -102,6 +110,8 @@ export class TenantGate implements TenantObserver {
 
   /** Called every second. */
   tick(): void {
+    this.#ledger.shrink();
+    this.#lanes?.shrink();
     const { isFull } = this.#owner.state;
     if (this.#lanes === undefined || this.#lanes.isTriedOnly === isFull) return;
     this.#lanes.isTriedOnly = isFull;
@@ -127,7 +137,7 @@ export class TenantGate implements TenantObserver {
     this.#unclaimed = after(this.#unclaimed, unclaimed.length);
     for (; rows < rowsMax && this.#ledger.changes > 0; rows++, session.owedClaims--)
       this.#ledger.reportNext(claims, this.#lanes);
-    const { partition, term } = this.#owner.partition;
+    const { partition, term, services } = this.#owner.partition;
     this.#expectsAnswer = false;
     session.unanswered = {
       partition,
@@ -138,7 +148,7 @@ export class TenantGate implements TenantObserver {
       limits: signatureOf(this.#limits),
       isComplete: session.timed.length === 0 && session.owedClaims <= 0,
       times: packRows(times),
-      claims: packRows(claims),
+      claims: services.view.featureLevel >= SHORT_CLAIMS_LEVEL ? packShortRows(claims) : packRows(claims),
     };
     return { report: session.unanswered, rows };
   }
@@ -163,7 +173,7 @@ export class TenantGate implements TenantObserver {
     return (refused) => {
       // A concurrency counts permits and running jobs alike, so a start is no news unless the tenant may want further
       // permits.
-      const isNews = refused > 0 || this.#limits.rate > 0 || this.#limits.concurrency > DEMAND_MAX;
+      const isNews = refused > 0 || !mayReportStartsLate(this.#limits) || this.#limits.concurrency > DEMAND_MAX;
       for (const tenant of tenants) {
         if (isNews) this.#ledger.change(tenant, Count.granting, -1);
         else this.#ledger.adjust(tenant, Count.granting, -1);
@@ -181,8 +191,7 @@ export class TenantGate implements TenantObserver {
     for (const tenant of tenants) {
       // Without lanes, the lease is that of a former gate.
       if (this.#lanes === undefined) this.#ledger.touch(tenant);
-      this.#ledger.adjust(tenant, Count.running, 1);
-      if (this.#limits.rate > 0) this.#ledger.adjust(tenant, Count.starts, 1);
+      this.#ledger.run(tenant, this.#limits.rate > 0 ? 1 : 0);
     }
   }
 
@@ -269,8 +278,7 @@ export class TenantGate implements TenantObserver {
       this.#unfit.unreadable(offset, problem);
       return "dropped";
     }
-    const named = records instanceof Excerpt ? records.tenant(at) : tenantInOptions(records.job(at));
-    return named || tenantOfKey(records.slice(at, at), partition.services.records);
+    return records.tenant(at) || tenantOfKey(records.slice(at, at), partition.services.records);
   }
 }
 

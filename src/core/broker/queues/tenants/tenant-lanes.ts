@@ -5,6 +5,7 @@ import { OffsetSet } from "../../formats/offset-set.js";
 import { JobLanes, TRIED } from "../dispatch/job-lanes.js";
 import { EMPTY, filled } from "../dispatch/job-slots.js";
 import { Turn, takeTurn } from "./take-turn.js";
+import { hashOfTenant } from "./tenant-id.js";
 import { Count, type TenantLedger } from "./tenant-ledger.js";
 import { NO_ROW, TenantTable } from "./tenant-table.js";
 
@@ -86,13 +87,21 @@ export class TenantLanes extends JobLanes {
     return this.#lines.tenants();
   }
 
+  shrink(): void {
+    this.#lines.shrink();
+  }
+
   override tenantAt(slot: number): number {
     return this.#tenants[slot] as number;
   }
 
   /** Returns the number of permits that the tenant could use. */
   demandOf(tenant: number): number {
-    return Math.min(DEMAND_MAX, this.#sum(tenant, Line.held) + this.#sum(tenant, Line.permitted));
+    const lines = this.#lines;
+    let jobs = 0;
+    for (let row = lines.first(tenant); row !== NO_ROW; row = lines.next(row))
+      if (this.#mayRun(row)) jobs += lines.get(row, Line.held) + lines.get(row, Line.permitted);
+    return Math.min(DEMAND_MAX, jobs);
   }
 
   priorityOf(tenant: number): number {
@@ -142,7 +151,7 @@ export class TenantLanes extends JobLanes {
 
   /** Lets a job pass for each permit of the tenant, and gives back the permits that are left. */
   usePermits(tenant: number): void {
-    for (let left = this.#ledger.permitsOf(tenant) - this.#sum(tenant, Line.permitted); left > 0; left--) {
+    for (let left = this.#ledger.permitsOf(tenant) - this.#permittedOf(tenant); left > 0; left--) {
       const row = takeTurn(this.#lines, tenant, this.#isWaiting);
       if (row === NO_ROW) return this.#ledger.change(tenant, Count.permits, -left);
       this.#permit(row, this.#shift(row));
@@ -160,8 +169,7 @@ export class TenantLanes extends JobLanes {
 
   override begin(slot: number): void {
     const priority = this.slots.priorities[slot] as number;
-    this.#ledger.adjust(this.tenantAt(slot), Count.permits, -1);
-    this.#ledger.adjust(this.tenantAt(slot), Count.granting, 1);
+    this.#ledger.usePermit(this.tenantAt(slot));
     this.#leave(slot);
     this.#permitted.begin(slot);
     // Long lines could otherwise keep the window full, and new tenants out.
@@ -279,7 +287,7 @@ export class TenantLanes extends JobLanes {
       this.#overflows.delete(lines.get(row, Line.overflow));
       lines.set(row, Line.overflow, 0);
     }
-    const hash = tenant | 0;
+    const hash = hashOfTenant(tenant);
     const slot = this.slots.create(offset, lines.get(row, Line.priority), 0, hash === TRIED ? 0 : hash);
     this.#setTenant(slot, tenant);
     return slot;
@@ -301,9 +309,10 @@ export class TenantLanes extends JobLanes {
     const lines = this.#lines;
     const priority = this.slots.priorities[slot] as number;
     const rank = 2 * priority + Number(this.isTried(slot));
-    const known = lines.find(this.tenantAt(slot), Line.rank, rank);
+    const tenant = this.tenantAt(slot);
+    const known = lines.find(tenant, Line.rank, rank);
     if (known !== NO_ROW) return known;
-    const row = lines.add(this.tenantAt(slot));
+    const row = lines.add(tenant);
     lines.set(row, Line.priority, priority);
     lines.set(row, Line.rank, rank);
     lines.set(row, Line.list, EMPTY);
@@ -317,10 +326,10 @@ export class TenantLanes extends JobLanes {
     this.#tenants[slot] = tenant;
   }
 
-  #sum(tenant: number, column: number): number {
+  #permittedOf(tenant: number): number {
     let sum = 0;
     for (let row = this.#lines.first(tenant); row !== NO_ROW; row = this.#lines.next(row))
-      if (this.#mayRun(row)) sum += this.#lines.get(row, column);
+      if (this.#mayRun(row)) sum += this.#lines.get(row, Line.permitted);
     return sum;
   }
 

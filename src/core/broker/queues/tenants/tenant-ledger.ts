@@ -34,6 +34,23 @@ export class TenantLedger {
     this.#rows.set(row, Count.isChanged, 1);
   }
 
+  usePermit(tenant: number): void {
+    const row = this.#rows.firstOrAdd(tenant);
+    this.#rows.raise(row, Count.permits, -1);
+    this.#rows.raise(row, Count.granting, 1);
+  }
+
+  /** Counts a running job, and the starts that it takes from the rate. */
+  run(tenant: number, starts: 0 | 1): void {
+    const row = this.#rows.firstOrAdd(tenant);
+    this.#rows.raise(row, Count.running, 1);
+    this.#rows.raise(row, Count.starts, starts);
+  }
+
+  shrink(): void {
+    this.#rows.shrink();
+  }
+
   touch(tenant: number): void {
     this.change(tenant, Count.permits, 0);
   }

@@ -16,6 +16,15 @@ const Column = { startMs: 0, resumeMs: 1, wakeMs: 2 } as const;
 /** The time between two starts of a tenant; 0 without a rate. */
 export const intervalOf = ({ rate, ratePeriodMs }: TenantLimits): number => (rate === 0 ? 0 : ratePeriodMs / rate);
 
+const burstOf = (limits: TenantLimits): number => Math.max(1, Math.floor(BURST_MS / intervalOf(limits)));
+
+/**
+ * Whether the start of a job need not be reported before its end. The allocator counts the permit meanwhile, so no
+ * limit is exceeded. No start is delayed either if a burst has room for these permits and for as many further ones.
+ */
+export const mayReportStartsLate = (limits: TenantLimits): boolean =>
+  limits.concurrency > 0 && 2 * limits.concurrency <= burstOf(limits);
+
 /**
  * The rates and pauses of a group's tenants, by the generic cell rate algorithm. Only a tenant that is held back by
  * them has a row.
@@ -31,7 +40,7 @@ export class TenantRates {
 
   constructor(limits: TenantLimits) {
     this.#intervalMs = intervalOf(limits);
-    this.#burst = Math.max(1, Math.floor(BURST_MS / this.#intervalMs));
+    this.#burst = burstOf(limits);
   }
 
   get size(): number {
@@ -54,6 +63,10 @@ export class TenantRates {
         rows.delete(row);
     }
     this.#added = 0;
+  }
+
+  shrink(): void {
+    this.#rows.shrink();
   }
 
   /** Calls `wake` for up to `countMax` tenants whose time from `wakeForNext` has come. */

@@ -81,6 +81,8 @@ export class TenantState {
       const { size } = rows;
       for (let row = size - 1; row >= 0 && size - rows.size < SWEPT_MAX; row--)
         if (this.#isExpired(row, step)) rows.delete(row);
+      // Sweeps are rare, so the former peak need not count.
+      rows.shrink(rows.size);
       return size - rows.size;
     }
     for (const tenant of step.tenants) {

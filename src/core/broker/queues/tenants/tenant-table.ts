@@ -2,6 +2,11 @@ import { NO_FLOAT64S, NO_INT32S } from "../../../../base/empty-arrays.js";
 
 export const NO_ROW = -1;
 const CAPACITY_MIN = 16;
+/**
+ * Up to this capacity, only `shrink` frees memory. A busy table fills and empties many times a second, and would
+ * otherwise move each of its rows several times.
+ */
+const KEPT_CAPACITY_MAX = 32_768;
 
 type Cells = Int32ArrayConstructor | Float64ArrayConstructor;
 
@@ -17,6 +22,8 @@ export class TenantTable {
   #nexts = NO_INT32S;
   #heads = NO_INT32S;
   #size = 0;
+  /** The highest size since the last call to `shrink`. */
+  #peakSize = 0;
 
   constructor(cells: Cells, columns: object) {
     this.#Cells = cells;
@@ -76,6 +83,7 @@ export class TenantTable {
   add(tenant: number): number {
     if (this.#size === this.#tenants.length) this.#resize();
     const row = this.#size++;
+    if (row === this.#peakSize) this.#peakSize += 1;
     for (let column = 0; column < this.#columns; column++) this.set(row, column, 0);
     this.#tenants[row] = tenant;
     this.#link(row);
@@ -92,7 +100,17 @@ export class TenantTable {
       this.#tenants[row] = this.tenantAt(last);
       this.#link(row);
     }
-    if (8 * Math.max(CAPACITY_MIN, this.#size) < this.#tenants.length) this.#resize();
+    if (this.#tenants.length > KEPT_CAPACITY_MAX && this.#isOversized(this.#size)) this.#resize();
+  }
+
+  /** Frees the memory if little of it was used since the last call. Rows keep their numbers. */
+  shrink(usedRows = this.#peakSize): void {
+    if (this.#isOversized(usedRows)) this.#resize();
+    this.#peakSize = this.#size;
+  }
+
+  #isOversized(size: number): boolean {
+    return 8 * Math.max(CAPACITY_MIN, size) < this.#tenants.length;
   }
 
   #search(from: number, tenant: number): number {

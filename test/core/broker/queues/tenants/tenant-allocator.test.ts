@@ -7,6 +7,7 @@ import {
   type TenantReport,
 } from "../../../../../src/core/broker/queues/tenants/permit-messages.js";
 import { TenantAllocator } from "../../../../../src/core/broker/queues/tenants/tenant-allocator.js";
+import { mayReportStartsLate } from "../../../../../src/core/broker/queues/tenants/tenant-rates.js";
 
 const TENANT = 7;
 
@@ -92,6 +93,22 @@ test("a rate is reached although reports are late, and an idle tenant is forgott
     report({});
     report();
     assert.equal(allocator.size, 0);
+  }
+});
+
+test("starts that are reported with the ends of their jobs neither exceed nor lower a fast rate", () => {
+  const limits = { concurrency: 10, rate: 200, ratePeriodMs: 1_000 };
+  assert.deepEqual(
+    [{}, { rate: 0 }, { rate: 199 }, { concurrency: 0 }].map((other) => mayReportStartsLate({ ...limits, ...other })),
+    [true, true, false, false],
+  );
+  for (const jobMs of [5, 50, 1_000]) {
+    const { time, leader } = allocatorOf(1, limits);
+    const report = leader(0);
+    let total = 0;
+    for (let starts = 0; time.ms < 10_000; time.ms += jobMs, total += starts) starts = report({ wanted: 99, starts });
+    const expected = Math.min(2_000, (10 * 10_000) / jobMs);
+    assert.ok(total >= expected && total <= expected + 20, `${total} starts of jobs that take ${jobMs} ms`);
   }
 });
 
