@@ -2,6 +2,7 @@
 import { once } from "node:events";
 import { type ConfirmChannel, connect } from "amqplib";
 import { serveParent } from "../../../src/tools/bench/workers/worker-process.js";
+import { ownCpuUs } from "../costs.js";
 import { perSecond, quantile, type Work } from "../scenario.js";
 
 const EXCHANGE = "amq.direct";
@@ -107,7 +108,7 @@ const calls = {
   async run(locator: Locator, durationMs: number): Promise<Work> {
     const tally: Tally = { confirmsMs: [], deliveriesMs: [] };
     const shifts = locator === "balanced" ? plan.addresses.length : 1;
-    const startMs = performance.now();
+    const [startMs, startCpuUs] = [performance.now(), ownCpuUs()];
     for (let shift = 0; shift < shifts; shift++) {
       const endMs = performance.now() + durationMs / shifts;
       await Promise.all(Array.from({ length: plan.queues }, (_, at) => runQueue(at, locator, shift, endMs, tally)));
@@ -120,7 +121,8 @@ const calls = {
       "delivery, p50, ms": quantile(tally.deliveriesMs, 0.5),
       "delivery, p99, ms": quantile(tally.deliveriesMs, 0.99),
     };
-    return { count, figures: plan.unconfirmed === 1 ? { ...waits, ...rate } : { ...rate, ...waits } };
+    const cpu = { "CPU of all clients, µs per message": (ownCpuUs() - startCpuUs) / count };
+    return { count, figures: plan.unconfirmed === 1 ? { ...waits, ...rate, ...cpu } : { ...rate, ...waits, ...cpu } };
   },
 };
 
