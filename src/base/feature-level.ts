@@ -167,6 +167,9 @@ export const AMQP_RULES_LEVEL = 10;
  */
 export const AMQP_DURABILITY_LEVEL = 10;
 
+/** The declaration of an AMQP queue may name the broker that is to lead it. */
+export const LOCAL_LEADERS_LEVEL = 10;
+
 /**
  * The mappings of MQTT topics in the metadata, sessions and retained messages in partitions, and the messages between
  * brokers about them.

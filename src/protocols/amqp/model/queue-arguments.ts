@@ -78,3 +78,9 @@ export const QUEUE_ARGUMENTS: ReadonlyMap<string, QueueArgument> = new Map<strin
 
 export const consumerPriorityOf = (consumerArguments: FieldTable): number =>
   integerOf(fieldOf(consumerArguments, "x-priority")) ?? 0;
+
+/** Whether the declaring client's broker should lead the queue. The second name is RabbitMQ's older one. */
+export function isClientLocal(queueArguments: FieldTable): boolean {
+  const field = fieldOf(queueArguments, "x-queue-leader-locator") ?? fieldOf(queueArguments, "x-queue-master-locator");
+  return field?.type === "S" && textOf(field.value) === "client-local";
+}

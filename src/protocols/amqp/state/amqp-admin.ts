@@ -1,7 +1,8 @@
 import { AMQP_LEVEL } from "../../../base/feature-level.js";
+import type { NodeId } from "../../../base/ids.js";
 import type { Clock, Random } from "../../../base/ports.js";
 import { majority } from "../../../base/topics/quorum-settings.js";
-import { candidatesFor, defaultReplicas, place } from "../../../core/cluster/controller/placement.js";
+import { type Candidate, candidatesFor, defaultReplicas, place } from "../../../core/cluster/controller/placement.js";
 import type { SectionsAdmin } from "../../../core/cluster/section-info.js";
 import type { ClusterView, TopicSettings } from "../../../core/cluster/view.js";
 import { amqpNotEnabled } from "../model/amqp-refusals.js";
@@ -27,11 +28,10 @@ export function amqpAdmin(options: Options): AmqpAdmin {
         // A pattern that does not compile would stop every broker that applies the command.
         if (command.kind === "set-policy") checkPolicyPattern(command.policy);
         if (command.kind !== "declare-amqp-queue") return command;
-        const { topic } = command;
-        return {
-          ...command,
-          topic: "mayNameTopic" in topic ? { ...topic, ...newTopic(options, topicDefaults, rotation++) } : topic,
-        };
+        const { topic, leader, ...declaration } = command;
+        if (!("mayNameTopic" in topic)) return { ...declaration, topic };
+        const first = (candidates: readonly Candidate[]): number => rotationTo(leader, candidates, view) ?? rotation++;
+        return { ...declaration, topic: { ...topic, ...newTopic(options, topicDefaults, first) } };
       }),
     async newestAmqpVersion() {
       await operationsAdmin.newestMetadataIndex();
@@ -40,11 +40,22 @@ export function amqpAdmin(options: Options): AmqpAdmin {
   };
 }
 
+/** Returns the rotation that makes a broker the preferred leader, or undefined if that broker should not lead. */
+function rotationTo(
+  leader: NodeId | undefined,
+  candidates: readonly Candidate[],
+  view: ClusterView,
+): number | undefined {
+  if (leader === undefined || view.broker(leader)?.state !== undefined) return undefined;
+  const isCandidate = candidates.some(({ nodeId }) => nodeId === leader);
+  return isCandidate ? candidates.filter(({ nodeId }) => nodeId < leader).length : undefined;
+}
+
 /** The brokers take turns, because their loads would place queues that are declared together alike. */
 function newTopic(
   { view, clock, random }: Options,
   topicDefaults: TopicSettings,
-  rotation: number,
+  rotationAmong: (candidates: readonly Candidate[]) => number,
 ): Omit<NewTopic, "mayNameTopic"> {
   const replicas = defaultReplicas(view);
   const candidates = candidatesFor(replicas, view);
@@ -58,6 +69,6 @@ function newTopic(
       readQuorum: majority(replicas),
       settings: topicDefaults,
     },
-    placements: place({ partitions: 1, replicas, candidates, rotation }),
+    placements: place({ partitions: 1, replicas, candidates, rotation: rotationAmong(candidates) }),
   };
 }

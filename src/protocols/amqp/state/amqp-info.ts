@@ -3,6 +3,7 @@
  * Temporary queues are not stored.
  */
 import type { Authors } from "../../../base/access/authors.js";
+import type { NodeId } from "../../../base/ids.js";
 import type { MetadataChange } from "../../../core/cluster/metadata/metadata-change.js";
 import type { Packed } from "../model/packed.js";
 import type { PolicyTarget } from "../model/policy-definition.js";
@@ -102,6 +103,8 @@ export interface DeclareAmqpQueue {
   readonly queue: Packed<AmqpQueueSpec>;
   /** For a new topic, whether the caller may use a topic with the queue's name. */
   readonly topic: { readonly mayNameTopic: boolean } | ExistingTopic;
+  /** The broker that should lead a new topic. From feature level 10 on. The log has only the placement. */
+  readonly leader?: NodeId | undefined;
 }
 
 /** A queue or an exchange, which share their ids, or a binding. */

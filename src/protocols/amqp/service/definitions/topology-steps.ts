@@ -52,7 +52,7 @@ function lostOfVhost({ metadata }: FileEntry<"vhosts">): string | false {
   return lost.length > 0 && `Quire does not keep its ${lost.join(", ")}`;
 }
 
-/** Quire stores these arguments of a queue, which have an effect only in RabbitMQ. */
+/** Quire stores these arguments of an imported queue, which have an effect only in RabbitMQ. */
 const IGNORED_ARGUMENTS = [
   "x-initial-cluster-size",
   "x-max-in-memory-bytes",

@@ -4,7 +4,7 @@ import type { Operation, Permission } from "../../../../base/access/access.js";
 import { onQueue } from "../../../../base/access/scoped-rule-names.js";
 import { countdown } from "../../../../base/call-context.js";
 import { QuireError, toRefusal } from "../../../../base/errors.js";
-import { CLOSED_QUEUES_LEVEL } from "../../../../base/feature-level.js";
+import { CLOSED_QUEUES_LEVEL, LOCAL_LEADERS_LEVEL } from "../../../../base/feature-level.js";
 import { queueLimits } from "../../../../base/limits.js";
 import { checkTopicName } from "../../../../base/names.js";
 import { checkNotCompanion } from "../../../../base/topics/companion-topic.js";
@@ -13,6 +13,7 @@ import { onExchange, onServerNamedQueues } from "../../model/amqp-permissions.js
 import { amqpQueueNotFound, describeObject, preconditionFailed } from "../../model/amqp-refusals.js";
 import { fieldOf } from "../../model/field-table.js";
 import { pack } from "../../model/packed.js";
+import { isClientLocal } from "../../model/queue-arguments.js";
 import {
   adoptedTopicOf,
   checkQueueSpec,
@@ -140,7 +141,10 @@ async function createStored(
   existing: ExistingTopic | undefined,
 ): Promise<DeclaredQueue> {
   const topic = await topicFor(spec, by, existing);
-  const { isChanged } = await change(known, { kind: "declare-amqp-queue", queue: pack(spec), topic }, by);
+  const { self, featureLevel } = known.routing.view;
+  const isLocal = by.connection !== undefined && featureLevel >= LOCAL_LEADERS_LEVEL && isClientLocal(spec.arguments);
+  const command = { kind: "declare-amqp-queue", queue: pack(spec), topic, ...(isLocal && { leader: self }) } as const;
+  const { isChanged } = await change(known, command, by);
   if (!isChanged) await joinQueueAuthors(known, spec, by);
   const queue = known.storedQueue(spec);
   if (queue === undefined) throw amqpQueueNotFound(spec);
