@@ -62,6 +62,8 @@ export const amqpLimits = {
   formerTtls: 8,
   /** The time for which deliveries wait for a consumer whose room has shrunk. */
   surplusMs: 100,
+  /** A consumer passes on its acknowledgements at most once in this time, unless somebody waits for them. */
+  acknowledgementPauseMs: 20,
   /** The time for which a count, a get or a purge waits for the end of the transactions that it finds open. */
   markerWaitMs: 1_000,
   /** The nesting of tables and arrays. It bounds the recursion of the parser. */

@@ -34,6 +34,11 @@ export interface WorkTaker
   /** Whether the client reads too slowly. It then gets only the jobs that are on their way already. */
   readonly isCongested?: boolean;
   /**
+   * Whether the worker is about to settle some jobs. More credit then waits for that message, as long as the leader
+   * has most of its credit left.
+   */
+  readonly isHoldingResults?: boolean;
+  /**
    * Whether the worker also takes the jobs that were on their way when its room shrank. Releasing them would let later
    * ones overtake them.
    */
@@ -142,12 +147,12 @@ class RelayedWork implements Work {
     this.#links = new WorkLinks(routing, group.topic, worker, {
       receive: (link, report) => this.#receive(link, report),
       broken: () => this.#follow(),
-      relinked: () => this.#isOpen && taker.relinked?.(),
+      relinked: () => this.#isOpen() && taker.relinked?.(),
       refused: (error) => this.#fail(error),
     });
     this.#settlements = new Settlements((partition) => this.#links.toLeader(partition));
     this.#held = new HeldJobs({
-      revoke: (jobs, why) => this.#isOpen && taker.revoke(jobs, why),
+      revoke: (jobs, why) => this.#isOpen() && taker.revoke(jobs, why),
       giveBack: (jobs, outcome) => this.#giveBack(jobs, taker.countsUnreceived === true ? "retry" : outcome),
     });
     // The result for a partition that does not exist would wait for its leader for ever.
@@ -215,11 +220,11 @@ class RelayedWork implements Work {
     });
   }
 
-  get #isQuiet(): boolean {
+  #isQuiet(): boolean {
     return this.#settlements.isIdle && this.#links.isQuiet;
   }
 
-  get #isOpen(): boolean {
+  #isOpen(): boolean {
     return this.#phase === "admitting" || this.#phase === "working";
   }
 
@@ -245,14 +250,14 @@ class RelayedWork implements Work {
 
   /** The results that were sent with the permission still count. */
   #withdrawn(refusal: QuireError): void {
-    if (!this.#isOpen) return;
+    if (!this.#isOpen()) return;
     this.#failure = refusal;
     void this.close(false);
     this.#taker.end(refusal);
   }
 
   #fail(error: QuireError): void {
-    const wasOpen = this.#isOpen;
+    const wasOpen = this.#isOpen();
     this.#failure ??= error;
     this.#finish();
     if (wasOpen) this.#taker.end(error);
@@ -273,7 +278,7 @@ class RelayedWork implements Work {
   }
 
   #checkSettlement(settlement: Settlement): void {
-    if (!this.#isOpen) throw this.#failure ?? new QuireError("CANCELLED", "the worker has closed");
+    if (!this.#isOpen()) throw this.#failure ?? new QuireError("CANCELLED", "the worker has closed");
     const { topic } = this.#group;
     const { partition, offsets } = settlement;
     const partitions = this.#routing.view.topic(topic)?.partitions ?? 0;
@@ -312,7 +317,7 @@ class RelayedWork implements Work {
 
   #askBack(jobs: LeasedOffsets): void {
     const running = this.#held.runningOf(jobs);
-    if (running.offsets.length > 0 && this.#isOpen) this.#taker.askBack?.(running);
+    if (running.offsets.length > 0 && this.#isOpen()) this.#taker.askBack?.(running);
   }
 
   #received(link: WorkLink, lease: LeaseDelivery): void {
@@ -320,7 +325,8 @@ class RelayedWork implements Work {
     const nowMs = this.#routing.clock.monotonicMs();
     // A lease that was long on its way may have ended. One of an overdue leader may find its room taken.
     const isValid = !this.#held.hasEndedUnreceived(lease) && link.isConfirmed(nowMs);
-    const isRefused = taker.takesSurplus === true ? !this.#isOpen : !this.#isOpen || lease.offsets.length > taker.room;
+    const isRefused =
+      taker.takesSurplus === true ? !this.#isOpen() : !this.#isOpen() || lease.offsets.length > taker.room;
     if (!isValid || isRefused)
       return this.#giveBack(lease, !isValid && taker.countsUnreceived === true ? "retry" : "release");
     this.#held.add(lease, link);
@@ -356,9 +362,9 @@ class RelayedWork implements Work {
       this.#settlements.retry();
     }
     const retryMs = this.#settlements.flush(nowMs);
-    const divideMs = this.#links.flush(this.#room(nowMs), nowMs);
-    if (!this.#isOpen && this.#isQuiet) return this.#finish();
-    for (const [end, state] of this.#waiters) if (state === "linked" ? this.#links.isLinked : this.#isQuiet) end();
+    const divideMs = this.#links.flush(this.#room(nowMs), nowMs, this.#taker.isHoldingResults === true);
+    if (!this.#isOpen() && this.#isQuiet()) return this.#finish();
+    for (const [end, state] of this.#waiters) if (state === "linked" ? this.#links.isLinked : this.#isQuiet()) end();
     this.#wakeAt(Math.min(this.#followMs, retryMs, divideMs), nowMs);
   }
 

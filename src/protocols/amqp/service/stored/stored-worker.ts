@@ -23,6 +23,13 @@ const RENEWAL_MS = amqpLimits.leaseMs / 3;
 const areTransacted = ({ transacted }: HeldLease, offsets: readonly number[]): boolean =>
   offsets.every((offset) => transacted?.has(offset) === true);
 
+/** Results that leave together. Those of one lease share a settlement. */
+interface UnsentResults {
+  readonly offsets: Map<HeldLease, number[]>;
+  readonly answered: Promise<void>;
+  readonly resolve: (answered: Promise<void>) => void;
+}
+
 /** A consumer or a getter, as its worker sees it. */
 export interface WorkerUser {
   readonly description: string;
@@ -56,11 +63,10 @@ export class StoredWorker implements WorkTaker, Omit<DeliverySource, "close"> {
   readonly #held = new HeldDeliveries();
   readonly #stop = new AbortController();
   readonly #renewals: Timer;
-  /** The results of one turn of the event loop. Those of one lease share a settlement. */
-  readonly #unsent = new Map<
-    Disposition,
-    { readonly offsets: Map<HeldLease, number[]>; readonly sent: Promise<void> }
-  >();
+  readonly #unsent = new Map<Disposition, UnsentResults>();
+  /** Present while acknowledgements wait for `#nextAcksMs`. */
+  #acksTimer: Timer | undefined;
+  #nextAcksMs = 0;
   #newestTerm = 0;
   /** The time since the last periodic renewal, and whether the worker has had a result since. */
   #unrenewedMs = 0;
@@ -100,6 +106,10 @@ export class StoredWorker implements WorkTaker, Omit<DeliverySource, "close"> {
     return !this.#user.asksForEach;
   }
 
+  get isHoldingResults(): boolean {
+    return this.#acksTimer !== undefined;
+  }
+
   get holdsNothing(): boolean {
     return this.#held.isEmpty;
   }
@@ -120,11 +130,13 @@ export class StoredWorker implements WorkTaker, Omit<DeliverySource, "close"> {
    * not hand them out again.
    */
   relinked(): void {
+    this.#flushAcks();
     for (const lease of this.#held.all) void this.#send(lease, [...lease.offsets], "progress");
     this.#user.relinked();
   }
 
   end(error: QuireError): void {
+    this.#flushAcks();
     const hasLost = !this.#held.isEmpty && !isGone(error);
     this.#halt();
     if (hasLost) this.#user.lost(error);
@@ -132,21 +144,14 @@ export class StoredWorker implements WorkTaker, Omit<DeliverySource, "close"> {
   }
 
   settle(deliveries: readonly Delivery[], disposition: Disposition): Promise<void> {
-    const unsent = this.#unsent.get(disposition) ?? {
-      offsets: new Map<HeldLease, number[]>(),
-      sent: this.#queue.track(
-        Promise.resolve().then(() => this.#flush(disposition)),
-        disposition === "requeue" || disposition === "release",
-        this,
-      ),
-    };
-    this.#unsent.set(disposition, unsent);
+    const unsent = this.#unsent.get(disposition) ?? this.#collect(disposition);
     byLease(deliveries, unsent.offsets);
-    return unsent.sent;
+    return unsent.answered;
   }
 
-  /** A leader lets acknowledgements linger for up to 150 ms, or until a renewal follows them. */
+  /** A leader lets acknowledgements linger for up to 150 ms more, or until a renewal follows them. */
   hurry(): void {
+    this.#flushAcks();
     this.work.renew();
   }
 
@@ -170,6 +175,7 @@ export class StoredWorker implements WorkTaker, Omit<DeliverySource, "close"> {
   async requeueAll(): Promise<void> {
     // Results of this turn come first.
     await Promise.resolve();
+    this.#flushAcks();
     const requeued = Promise.all(
       this.#held.all.map((lease) => this.#send(lease, this.#held.remove(lease, [...lease.offsets]), "retry")),
     );
@@ -179,6 +185,7 @@ export class StoredWorker implements WorkTaker, Omit<DeliverySource, "close"> {
 
   /** The worker must hold nothing, because its remaining jobs would count as never delivered. */
   async stop(): Promise<void> {
+    this.#flushAcks();
     await this.work.close(true);
     this.#halt();
   }
@@ -200,13 +207,46 @@ export class StoredWorker implements WorkTaker, Omit<DeliverySource, "close"> {
     this.#stop.abort(new QuireError("CANCELLED", "the consumer has closed"));
   }
 
-  async #flush(disposition: Disposition): Promise<void> {
-    const leases = [...(this.#unsent.get(disposition)?.offsets ?? [])];
+  /**
+   * Results leave at the end of the turn. Only a consumer's acknowledgements that follow others closely wait longer,
+   * because each turn would otherwise cost a message to the leader and a step in its log.
+   */
+  #collect(disposition: Disposition): UnsentResults {
+    const { clock } = this.#queue.routing;
+    let resolve: UnsentResults["resolve"] = () => {};
+    const answered = new Promise<void>((given) => (resolve = given));
+    const unsent: UnsentResults = { offsets: new Map(), answered, resolve };
+    this.#unsent.set(disposition, unsent);
+    void this.#queue.track(answered, disposition === "requeue" || disposition === "release", this);
+    const waitMs = disposition === "ack" && !this.#user.asksForEach ? this.#nextAcksMs - clock.monotonicMs() : 0;
+    if (waitMs > 0) this.#acksTimer = clock.after(Math.ceil(waitMs), () => this.#flushAcks());
+    else void Promise.resolve().then(() => this.#flush(disposition));
+    return unsent;
+  }
+
+  #flushAcks(): void {
+    if (this.#acksTimer === undefined) return;
+    this.#acksTimer.cancel();
+    this.#acksTimer = undefined;
+    this.#flush("ack");
+  }
+
+  #flush(disposition: Disposition): void {
+    // No result overtakes an acknowledgement.
+    this.#flushAcks();
+    const unsent = this.#unsent.get(disposition);
+    if (unsent === undefined) return;
     this.#unsent.delete(disposition);
-    await Promise.all(
-      leases.map(([lease, offsets]) => this.#send(lease, this.#held.remove(lease, offsets), OUTCOMES[disposition])),
+    if (disposition === "ack")
+      this.#nextAcksMs = this.#queue.routing.clock.monotonicMs() + amqpLimits.acknowledgementPauseMs;
+    const answers = Array.from(unsent.offsets, ([lease, offsets]) =>
+      this.#send(lease, this.#held.remove(lease, offsets), OUTCOMES[disposition]),
     );
-    if (this.#held.isEmpty) this.#user.holdsNothing("result");
+    unsent.resolve(
+      Promise.all(answers).then(() => {
+        if (this.#held.isEmpty) this.#user.holdsNothing("result");
+      }),
+    );
   }
 
   async #send(lease: HeldLease, offsets: readonly number[], outcome: Outcome): Promise<void> {

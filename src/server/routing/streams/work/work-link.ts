@@ -21,6 +21,8 @@ const PINGS_PER_MS = 1_000;
  * the time.
  */
 const REST_FACTOR = 4;
+/** Credit is not deferred when the leader has less than this share of it, so a small window is always used in full. */
+const CREDIT_SHARE_MIN = 0.75;
 
 /**
  * One channel of a worker to a leader, with the credit that this leader has. It is not opened again after it has ended.
@@ -98,7 +100,7 @@ export class WorkLink {
   get overdueMs(): number {
     return (
       (this.#askedMs ?? Number.POSITIVE_INFINITY) +
-      (this.#owesJobs ? this.#patienceMs : relayedWorkLimits.patienceMsMin)
+      (this.#owesJobs() ? this.#patienceMs : relayedWorkLimits.patienceMsMin)
     );
   }
 
@@ -128,18 +130,15 @@ export class WorkLink {
   }
 
   /** Sends the settlements, the credit if it has changed, and a ping if one is due. */
-  flush(nowMs: number): void {
+  flush(nowMs: number, mayDeferCredit: boolean): void {
     const creditTotal = this.#creditTotal;
     const isRecall = Math.max(creditTotal, this.#received) < this.#sentCreditTotal;
     const ping = this.#isPingDue || isRecall ? Math.max(this.#ping + 1, Math.floor(nowMs * PINGS_PER_MS)) : 0;
     if (isRecall) this.#recall = { creditTotal: this.#received + this.claimed, ping };
-    if (this.#owesJobs || this.#recall !== undefined) this.#askedMs ??= nowMs;
-    if (
-      ping === 0 &&
-      this.#settlements.length === 0 &&
-      Math.max(creditTotal, this.#received) === Math.max(this.#sentCreditTotal, this.#received)
-    )
-      return;
+    if (this.#owesJobs() || this.#recall !== undefined) this.#askedMs ??= nowMs;
+    const left = Math.max(0, this.#sentCreditTotal - this.#received);
+    const hasEnough = left >= (mayDeferCredit ? CREDIT_SHARE_MIN : 1) * this.credit;
+    if (ping === 0 && this.#settlements.length === 0 && hasEnough) return;
     this.#ping = ping || this.#ping;
     this.#isPingDue = false;
     this.#sentCreditTotal = creditTotal;
@@ -152,7 +151,7 @@ export class WorkLink {
     this.#channel.close();
   }
 
-  get #owesJobs(): boolean {
+  #owesJobs(): boolean {
     return this.waitingPriority >= 0 && this.credit > 0;
   }
 
@@ -166,7 +165,7 @@ export class WorkLink {
     }
     for (const { offsets } of leases) this.#received += offsets.length;
     if (leases.length > 0) this.#served(nowMs);
-    if (leases.length > 0 || !(this.#owesJobs || this.#recall !== undefined)) this.#askedMs = undefined;
+    if (leases.length > 0 || !(this.#owesJobs() || this.#recall !== undefined)) this.#askedMs = undefined;
   }
 
   /** With a fixed patience, the jobs of a slow leader would always arrive after their room has gone to the others. */

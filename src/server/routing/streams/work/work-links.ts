@@ -54,7 +54,7 @@ export class WorkLinks {
 
   /** Whether no further job can arrive. */
   get isQuiet(): boolean {
-    return this.#all.every(({ claimed }) => claimed === 0);
+    return this.#all().every(({ claimed }) => claimed === 0);
   }
 
   /** Whether every leader has answered on a link, so that credit would reach it at once. */
@@ -66,13 +66,13 @@ export class WorkLinks {
 
   /** Whether `tick` has nothing to do until a link sends or a leader changes. */
   get isAtRest(): boolean {
-    return this.isLinked && this.#all.every((link) => link.isAnswered && !this.#failures.has(link.nodeId));
+    return this.isLinked && this.#all().every((link) => link.isAnswered && !this.#failures.has(link.nodeId));
   }
 
   /** Whether some leader renews the worker's leases. */
   hasLeader(nowMs: number): boolean {
     const leaders = this.#leaders();
-    return this.#all.some((link) => leaders.has(link.nodeId) && link.isConfirmed(nowMs));
+    return this.#all().some((link) => leaders.has(link.nodeId) && link.isConfirmed(nowMs));
   }
 
   toLeader(partition: number): WorkLink | undefined {
@@ -89,7 +89,7 @@ export class WorkLinks {
   follow(nowMs: number): number {
     const leaders = this.#leaders();
     // A partition without a known leader may still be served through its link.
-    if (!leaders.has(undefined)) for (const link of this.#all) if (!leaders.has(link.nodeId)) this.#drop(link);
+    if (!leaders.has(undefined)) for (const link of this.#all()) if (!leaders.has(link.nodeId)) this.#drop(link);
     let nextMs = Number.POSITIVE_INFINITY;
     for (const nodeId of leaders) {
       if (nodeId === undefined || this.#links.has(nodeId)) continue;
@@ -113,12 +113,12 @@ export class WorkLinks {
    * Gives the leaders credit for `room` jobs, and sends what the links have. Returns the time at which the room must be
    * divided again, or Infinity.
    */
-  flush(room: number, nowMs: number): number {
-    const links = this.#all;
+  flush(room: number, nowMs: number, mayDeferCredit: boolean): number {
+    const links = this.#all();
     if (links.every(({ hasReported }) => hasReported)) this.#lookUntilMs &&= 0;
     const lookUntilMs = this.#lookUntilMs ?? 0;
     if (nowMs >= lookUntilMs) this.#divide(links, room, nowMs);
-    for (const link of links) link.flush(nowMs);
+    for (const link of links) link.flush(nowMs, mayDeferCredit);
     return Math.min(...[lookUntilMs, ...links.map(({ overdueMs }) => overdueMs)].filter((ms) => ms > nowMs));
   }
 
@@ -128,7 +128,7 @@ export class WorkLinks {
    */
   served(link: WorkLink, { priorities, offsets }: LeaseDelivery): void {
     const priority = Math.max(link.waitingPriority, priorities[0] ?? 0);
-    this.#share.served(prioritiesOf(this.#all) | (1 << priority), priority, offsets.length);
+    this.#share.served(prioritiesOf(this.#all()) | (1 << priority), priority, offsets.length);
   }
 
   renew(): void {
@@ -141,7 +141,7 @@ export class WorkLinks {
    */
   tick(): void {
     const { tickMs, silenceMs } = relayedWorkLimits;
-    for (const link of this.#all) {
+    for (const link of this.#all()) {
       link.tick();
       if (link.silentTicks * tickMs > silenceMs)
         this.#ended(link, new QuireError("BROKER_UNREACHABLE", `broker ${link.nodeId} does not answer`));
@@ -150,10 +150,10 @@ export class WorkLinks {
   }
 
   close(): void {
-    for (const link of this.#all) this.#drop(link);
+    for (const link of this.#all()) this.#drop(link);
   }
 
-  get #all(): WorkLink[] {
+  #all(): WorkLink[] {
     return [...this.#links.values()];
   }
 

@@ -1,0 +1,59 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { LocalQueue } from "../../../../src/core/broker/queues/local-queue.js";
+import { numbers, Scenario } from "../../../simulation/scenarios/scenario.js";
+import { queueSpec } from "../support/specs.js";
+import { call, ScenarioQueue } from "./stored-queue-support.js";
+
+test("a client-local queue prefers the broker of its declaration as leader, and other queues take turns", () =>
+  Scenario.run(async (scenario) => {
+    const connection = { id: "client", closed: new AbortController().signal };
+    for (const { nodeId, routing = assert.fail() } of scenario.brokers) {
+      const preferredOf = async (name: string, table: object): Promise<number | undefined> => {
+        const spec = queueSpec(`${name}-${nodeId}`, table);
+        const { topic = "" } = (await routing.amqp.topology.declareQueue(spec, { call, connection })).queue;
+        return routing.view.partition({ topic, partition: 0 })?.replicas[0]?.nodeId;
+      };
+      assert.equal(await preferredOf("local", { "x-queue-leader-locator": "client-local" }), nodeId);
+      assert.equal(await preferredOf("master", { "x-queue-master-locator": "client-local" }), nodeId);
+      const others = [];
+      for (const name of ["a", "b", "c"])
+        others.push(await preferredOf(name, { "x-queue-leader-locator": "balanced" }));
+      assert.deepEqual(others.sort(), [1, 2, 3]);
+    }
+  }));
+
+test("acknowledgements in quick succession share their messages to the leader, and a close requeues none of them", (t) =>
+  Scenario.run(async (scenario) => {
+    const queue = await ScenarioQueue.declare(scenario, "q");
+    const [broker] = queue.followers;
+    await queue.publish(numbers(100));
+    const consumer = await queue.consume(broker, { prefetch: 500 });
+    await scenario.until(() => consumer.seen.length === 100);
+    const acknowledge = async (count: number): Promise<void> => {
+      for (const delivery of consumer.unsettled.slice(0, count)) {
+        await scenario.sleep(1);
+        void consumer.settle("ack", [delivery]);
+      }
+    };
+
+    const offers = t.mock.method(LocalQueue.prototype, "offer").mock;
+    await acknowledge(50);
+    assert.ok(offers.callCount() <= 5, `${offers.callCount()} messages have reached the leader`);
+    assert.deepEqual(await queue.on(broker).count(call), { ready: 0, unacknowledged: 50, consumers: 1 });
+    await acknowledge(5);
+    await consumer.subscription.close();
+    assert.deepEqual(await queue.on(broker).count(call), { ready: 45, unacknowledged: 0, consumers: 0 });
+    assert.deepEqual(consumer.ends, []);
+  }));
+
+test("the credit of a small prefetch does not wait for the acknowledgements", () =>
+  Scenario.run(async (scenario) => {
+    const queue = await ScenarioQueue.declare(scenario, "q");
+    await queue.publish(numbers(100));
+    const consumer = await queue.consume(queue.followers[0], { prefetch: 1, handle: async () => "ack" });
+    const beganMs = scenario.nowMs;
+    await scenario.until(() => consumer.seen.length === 100);
+    const meanMs = (scenario.nowMs - beganMs) / 100;
+    assert.ok(meanMs < 10, `a message takes ${meanMs} ms of simulated time`);
+  }));
