@@ -7,6 +7,8 @@
  */
 import { QuireError } from "../../base/errors.js";
 import { KIB, limits } from "../../base/limits.js";
+import { recentText } from "../../base/text/recent-text.js";
+import { shortTextBytes, writeShortText } from "../../base/text/short-text.js";
 import type { Header } from "../messages/messages.js";
 import { ProtoReader } from "../protobuf/proto-reader.js";
 import { varintSize, writeVarint } from "../protobuf/proto-writer.js";
@@ -40,7 +42,7 @@ export interface HeaderContent {
 const NULL_BYTES = 2;
 const NO_HEADERS: readonly HeaderContent[] = [];
 const sizeOf = (content: Uint8Array | string): number =>
-  typeof content === "string" ? Buffer.byteLength(content) : content.length;
+  typeof content === "string" ? shortTextBytes(content) : content.length;
 /** Returns the size of a field of `length` bytes, with its tag and length. */
 export const fieldSize = (length: number): number => 1 + varintSize(length) + length;
 
@@ -151,7 +153,7 @@ export class RecordsEncoder {
   #write(tag: number, content: Uint8Array | string, size: number): void {
     this.#buffer[this.#length] = tag;
     const at = writeVarint(this.#buffer, this.#length + 1, size);
-    if (typeof content === "string") this.#buffer.write(content, at, size, "utf8");
+    if (typeof content === "string") writeShortText(this.#buffer, at, content);
     else this.#buffer.set(content, at);
     this.#length = at + size;
   }
@@ -343,12 +345,17 @@ export function readHeader(reader: ProtoReader): Header {
   let { key, value } = EMPTY_HEADER;
   let isNull = false;
   for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
-    if (tag === HeaderField.key) key = reader.string();
+    if (tag === HeaderField.key) key = readName(reader);
     else if (tag === HeaderField.value) value = reader.bytes();
     else if (tag === HeaderField.isNull) isNull = reader.bool();
     else reader.skip(tag);
   }
   return isNull && value.length === 0 ? { key, value, isNull } : { key, value };
+}
+
+function readName(reader: ProtoReader): string {
+  const start = reader.span();
+  return recentText(reader.buffer, start, reader.position) ?? reader.buffer.toString("utf8", start, reader.position);
 }
 
 /** Skips a nested message field by field, and thereby checks it. */

@@ -11,7 +11,7 @@ import { limits } from "../../../base/limits.js";
 import { amqpLimits } from "./amqp-limits.js";
 import type { Field, FieldTable, FieldValue } from "./field-table.js";
 import type { AmqpMessage, MessageProperties } from "./message.js";
-import { bytesOf, hasEscapedBytes, textOf } from "./short-text.js";
+import { bytesOf, hasEscapedBytes, recurringTextOf } from "./short-text.js";
 import { encodeTable, readTable } from "./table-codec.js";
 import { jsonOfField } from "./table-json.js";
 
@@ -38,6 +38,7 @@ const TRUE = Buffer.from("true");
 /** The header in which AMQP consumers get the key of a record of another protocol. */
 const KEY = "quire-key";
 const PERSISTENT = 2;
+const EMPTY_TABLE: RecordHeader = { key: TYPES, value: Buffer.alloc(0) };
 
 type Property = Exclude<keyof MessageProperties, "headers">;
 
@@ -57,22 +58,39 @@ const PROPERTIES: ReadonlyMap<string, Property> = new Map([
   ["amqp-cluster-id", "clusterId"],
 ]);
 
+/** Returns a function that makes headers with this key. Most messages repeat the last value, and share its header. */
+function headersWith(key: string): (value: string | number | bigint) => RecordHeader {
+  let lastValue: unknown;
+  let last: RecordHeader | undefined;
+  return (value) => {
+    if (last === undefined || value !== lastValue) last = { key, value: bytesOf(String(value)) };
+    lastValue = value;
+    return last;
+  };
+}
+
+const routingKeyHeader = headersWith(ROUTING_KEY);
+const exchangeHeader = headersWith(EXCHANGE);
+const PROPERTY_HEADERS = Array.from(PROPERTIES, ([key, property]) => ({ property, header: headersWith(key) }));
+
 export function recordOfMessage(message: AmqpMessage): { readonly value: Buffer; readonly headers: RecordHeader[] } {
   const { exchange, routingKey, properties, body, isDeadLetter, hasCrossed, copies } = message;
-  const headers: RecordHeader[] = [{ key: ROUTING_KEY, value: bytesOf(routingKey) }];
-  if (exchange !== "") headers.push({ key: EXCHANGE, value: bytesOf(exchange) });
+  const headers: RecordHeader[] = [routingKeyHeader(routingKey)];
+  if (exchange !== "") headers.push(exchangeHeader(exchange));
   if (isDeadLetter === true) headers.push({ key: DEAD_LETTER, value: TRUE });
   if (hasCrossed === true) headers.push({ key: CROSSED, value: TRUE });
   if (copies !== undefined) headers.push({ key: COPIES, value: encodeTable(copies) });
-  for (const [key, property] of PROPERTIES) {
+  for (const { property, header } of PROPERTY_HEADERS) {
     const value = properties[property];
-    if (value !== undefined) headers.push({ key, value: bytesOf(String(value)) });
+    if (value !== undefined) headers.push(header(value));
   }
   if (properties.headers !== undefined) addTable(headers, properties.headers);
   return { value: body, headers };
 }
 
 function addTable(headers: RecordHeader[], table: FieldTable): void {
+  // amqplib gives every message a table.
+  if (table.length === 0) return void headers.push(EMPTY_TABLE);
   const names = new Set<string>();
   for (const [name, field] of table) {
     if (
@@ -87,7 +105,7 @@ function addTable(headers: RecordHeader[], table: FieldTable): void {
   }
   // If a header is left out, only the whole table keeps the order.
   const typed = names.size < table.length ? table : table.filter(([, { type }]) => type !== "S");
-  if (typed.length > 0 || table.length === 0) headers.push({ key: TYPES, value: encodeTable(typed) });
+  if (typed.length > 0) headers.push({ key: TYPES, value: encodeTable(typed) });
 }
 
 const readable = (field: FieldValue): Buffer =>
@@ -109,8 +127,8 @@ export function messageOfRecord({ key, value, headers }: MessageRecord, queue: s
     const table = header.key === TYPES || header.key === COPIES ? tableOrUndefined(header.value) : undefined;
     if (table !== undefined && header.key === COPIES) copies = table;
     else if (table !== undefined) typed = table;
-    else if (isShort && header.key === ROUTING_KEY) routingKey = textOf(header.value);
-    else if (isShort && header.key === EXCHANGE) exchange = textOf(header.value);
+    else if (isShort && header.key === ROUTING_KEY) routingKey = recurringTextOf(header.value);
+    else if (isShort && header.key === EXCHANGE) exchange = recurringTextOf(header.value);
     else if (header.key === DEAD_LETTER) isDeadLetter = true;
     else if (header.key === CROSSED) hasCrossed = true;
     else if (!(isShort && setProperty(properties, header))) {
@@ -138,7 +156,7 @@ export function messageOfRecord({ key, value, headers }: MessageRecord, queue: s
 function setProperty(properties: MessageProperties, { key, value }: RecordHeader): boolean {
   const property = PROPERTIES.get(key);
   if (property === undefined) return false;
-  const text = textOf(value);
+  const text = recurringTextOf(value);
   if (property === "timestamp") {
     if (!/^\d{1,20}$/.test(text) || BigInt(text) >= 2n ** 64n) return false;
     properties.timestamp = BigInt(text);

@@ -4,6 +4,7 @@
  * yields.
  */
 import { isUtf8 } from "node:buffer";
+import { recentText } from "../../../base/text/recent-text.js";
 
 const ESCAPE = 0xdc00;
 const ESCAPED = /[\udc80-\udcff]/u;
@@ -16,6 +17,10 @@ export function textOf(bytes: Buffer, start = 0, end = bytes.length): string {
   );
 }
 
+/** Like `textOf`, for a name that later messages probably have too. */
+export const recurringTextOf = (bytes: Buffer, start = 0, end = bytes.length): string =>
+  recentText(bytes, start, end) ?? textOf(bytes, start, end);
+
 export const hasEscapedBytes = (text: string): boolean => ESCAPED.test(text);
 
 /** Latin-1 keeps the low byte of each code unit. */
@@ -27,6 +32,10 @@ export const byteLengthOf = (text: string): number => Buffer.byteLength(text, en
 
 /** Writes the length and the bytes, and returns the position after them. The text must have at most 255 bytes. */
 export function writeShortText(target: Buffer, at: number, text: string): number {
-  const length = target.write(text, at + 1, encodingOf(text));
+  let length = 0;
+  // Most texts are ASCII, and a loop copies them faster than a call into Node.
+  for (; length < text.length && text.charCodeAt(length) < 0x80; length++)
+    target[at + 1 + length] = text.charCodeAt(length);
+  if (length < text.length) length = target.write(text, at + 1, encodingOf(text));
   return target.writeUInt8(length, at) + length;
 }

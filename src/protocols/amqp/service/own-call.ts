@@ -4,7 +4,7 @@
  */
 import { implied, type Permission } from "../../../base/access/access.js";
 import { hasDenials } from "../../../base/access/check-permissions.js";
-import type { SessionCall } from "../../../server/security/session-call.js";
+import type { CallQuota, SessionCall } from "../../../server/security/session-call.js";
 
 /**
  * All queues with a topic of their own share the name of their group, so a rule for the group says nothing about one
@@ -16,15 +16,33 @@ const lifted = (needed: readonly Permission[]): Permission[] =>
 /**
  * Returns the call with which a client uses the topic and the group of a queue. Quotas and denials of the topic still
  * apply, and all rules of an adopted one.
+ *
+ * @param quota replaces that of the call
  */
-export function topicCall(call: SessionCall, { ownsTopic }: { readonly ownsTopic: boolean }): SessionCall {
-  if (!ownsTopic) return call;
-  const { permissions, ...rest } = call;
+export function topicCall(
+  call: SessionCall,
+  { ownsTopic }: { readonly ownsTopic: boolean },
+  quota: CallQuota = call,
+): SessionCall {
+  if (!ownsTopic) return quota === call ? call : { ...call, ...quota };
+  const { permissions } = call;
+  // Each batch of messages needs such a call, and spreads would take far longer than this list.
   return {
-    ...rest,
+    caller: call.caller,
+    subscriptions: call.subscriptions,
+    lane: call.lane,
+    forwarded: call.forwarded,
+    signal: call.signal,
+    remainingMs: call.remainingMs,
+    auditChange: call.auditChange,
+    isLimited: quota.isLimited,
+    perSecond: quota.perSecond,
+    turn: quota.turn,
+    charge: quota.charge,
+    outflow: quota.outflow,
     may: async (operation, resource, name) =>
       permissions?.refusal(lifted([{ operation, resource, name }])) === undefined,
-    require: (needed) => (hasDenials(permissions) ? rest.require(lifted(needed)) : undefined),
-    whenWithdrawn: (needed, withdrawn) => rest.whenWithdrawn(lifted(needed), withdrawn),
+    require: (needed) => (hasDenials(permissions) ? call.require(lifted(needed)) : undefined),
+    whenWithdrawn: (needed, withdrawn) => call.whenWithdrawn(lifted(needed), withdrawn),
   };
 }

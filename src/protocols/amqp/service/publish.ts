@@ -10,6 +10,7 @@ import type { SessionCall } from "../../../server/security/session-call.js";
 import { amqpLimits } from "../model/amqp-limits.js";
 import { onExchange } from "../model/amqp-permissions.js";
 import { describeObject, exchangeNotFound, preconditionFailed } from "../model/amqp-refusals.js";
+import { isHashing } from "../model/exchange-rules.js";
 import { fieldOf, longField, withField } from "../model/field-table.js";
 import type { AmqpMessage } from "../model/message.js";
 import { messageBytes } from "../model/message-bytes.js";
@@ -23,7 +24,7 @@ import type { SubscribersTarget, Target } from "./crossing/subscribers-target.js
 import { publishAll } from "./publish-in-turns.js";
 import { mayImpersonate } from "./rights/may-impersonate.js";
 import { heldRefusal, publisherRefusal } from "./rights/publisher-refusal.js";
-import type { Origin, TopologyView } from "./topology-port.js";
+import type { Origin, Route, TopologyView } from "./topology-port.js";
 
 export interface RoutedMessage {
   /** Each target once. */
@@ -53,8 +54,19 @@ export interface Publisher {
 
 const QUEUES_PER_YIELD = 128;
 
+/** Whether no header or property of the message affects its route or needs a check. */
+const isPlain = ({ properties: { headers, expiration, priority, userId }, copies }: AmqpMessage): boolean =>
+  !headers?.length && copies === undefined && expiration === undefined && !priority && userId === undefined;
+
+/** A consistent-hash exchange may choose by any property. */
+function dependsOnlyOnKey({ exchanges = [] }: Route): boolean {
+  for (const exchange of exchanges) if (isHashing(exchange)) return false;
+  return true;
+}
+
 /**
- * Routes the messages that arrive together. It checks the permission for each exchange once, so it must not be kept.
+ * Routes the messages that arrive together. It checks the permission for each exchange once, and plain messages with
+ * the same exchange and key share a route, so it must not be kept.
  */
 export class MessageRouter {
   /** The bindings that all messages so far have examined. */
@@ -63,6 +75,8 @@ export class MessageRouter {
   readonly #publisher: Publisher;
   readonly #allowed = new Set<string>();
   #mayImpersonate: boolean | undefined;
+  /** The last route that further plain messages can take. */
+  #shared: { readonly routed: RoutedMessage; readonly isConfirmed: boolean } | undefined;
 
   constructor(topology: TopologyView, publisher: Publisher) {
     this.#topology = topology;
@@ -77,6 +91,11 @@ export class MessageRouter {
    * @throws QuireError PERMISSION_DENIED, EXCHANGE_NOT_FOUND, PRECONDITION_FAILED, NOT_READY
    */
   route(message: AmqpMessage, isConfirmed = false): RoutedMessage | Promise<RoutedMessage> {
+    if (this.#shared?.isConfirmed === isConfirmed && isPlain(message)) {
+      const { queues, delayed, message: earlier } = this.#shared.routed;
+      if (earlier.routingKey === message.routingKey && earlier.exchange === message.exchange)
+        return { queues, delayed, message };
+    }
     const waiting = this.#checkPermission(message.exchange);
     if (waiting !== undefined) return waiting.then(() => this.route(message, isConfirmed));
     const { call } = this.#publisher;
@@ -118,7 +137,11 @@ export class MessageRouter {
     const first = routing.next();
     if (first.done === true) return first.value;
     const wasBehind = !this.#topology.isCurrent;
-    return runSliced(this.#publisher.lane, routing).then((routed) => routed && { ...routed, wasBehind });
+    return runSliced(this.#publisher.lane, routing).then((routed) => {
+      // The bindings may have changed during the walk.
+      this.#shared = undefined;
+      return routed && { ...routed, wasBehind };
+    });
   }
 
   *#route(message: AmqpMessage, isConfirmed: boolean): Sliced<RoutedMessage | undefined> {
@@ -145,6 +168,8 @@ export class MessageRouter {
     const routed = { queues, delayed, message: isTaken ? { ...visible, hasCrossed: true } : visible };
     if (delayed.size > 0 || message.properties.priority) yield* inParts(queues, (part) => checkOptions(routed, part));
     if (queues.length > 1) checkCopies(routed);
+    if (!isTaken && queues.length > 0 && delayed.size === 0 && isPlain(message) && dependsOnlyOnKey(route))
+      this.#shared = { routed, isConfirmed };
     if (subscribers === undefined || !isTaken) return routed;
     const name = nameOf(message.routingKey);
     return { ...routed, queues: [...queues.filter((queue) => !subscribers.feeds(queue, name)), subscribers] };

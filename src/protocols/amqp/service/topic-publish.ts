@@ -39,7 +39,8 @@ export async function publishToTopic(
   refusalAfterDeletion?: () => QuireError | undefined,
 ): Promise<Refusals> {
   if (queue === undefined) return refuseAll(messages.keys(), refusalAfterDeletion?.());
-  const writing = writingCall(call, queue);
+  // The caller has charged the quota.
+  const writing = topicCall(call, queue, NO_QUOTA);
   const records = recordsFor(routing, queue, messages);
   const topic = routing.view.topic(queue.topic);
   // Dead letters are not checked earlier, and the leader refuses a write as a whole.
@@ -69,16 +70,6 @@ export async function publishToTopic(
     return refuseAll(refusals.keys(), refusalAfterDeletion?.());
   if (queue.rules.overflow === "reject-publish-dlx") await deadLetterOverflow(routing, queue, messages, refusals);
   return refusals;
-}
-
-/** A message for thousands of queues needs the call once, and copying its fields costs more than encoding a record. */
-const ownTopicCalls = new WeakMap<SessionCall, SessionCall>();
-
-/** The caller has charged the quota. */
-function writingCall(call: SessionCall, queue: StoredQueueInfo): SessionCall {
-  const writing = (queue.ownsTopic && ownTopicCalls.get(call)) || { ...topicCall(call, queue), ...NO_QUOTA };
-  if (queue.ownsTopic) ownTopicCalls.set(call, writing);
-  return writing;
 }
 
 export const refuseAll = (positions: Iterable<number>, error: QuireError | undefined): Refusals =>

@@ -30,28 +30,28 @@ class LocalAmqp implements AmqpView {
     this.#source = source;
   }
 
-  get #section(): Readonly<AmqpObjects> {
+  #section(): Readonly<AmqpObjects> {
     return this.#source.section(AmqpObjects);
   }
 
   #vhost(name: string): Vhost | undefined {
-    return this.#section.vhosts.get(name);
+    return this.#section().vhosts.get(name);
   }
 
   get version(): number {
-    return this.#section.version;
+    return this.#section().version;
   }
 
   get nextId(): number {
-    return this.#section.nextId;
+    return this.#section().nextId;
   }
 
   get totals(): StoredTotals {
-    return this.#section.totals;
+    return this.#section().totals;
   }
 
   vhosts(): readonly string[] {
-    return [...this.#section.vhosts.keys()];
+    return [...this.#section().vhosts.keys()];
   }
 
   hasVhost(vhost: string): boolean {
@@ -108,7 +108,7 @@ class LocalAmqp implements AmqpView {
   }
 
   queuesOfTopic(topic: string): readonly StoredQueueInfo[] {
-    return this.#section.queuesOfTopic(topic);
+    return this.#section().queuesOfTopic(topic);
   }
 
   policyFor(target: PolicyTarget, { vhost, name }: AmqpName): PolicySpec | undefined {
@@ -116,7 +116,7 @@ class LocalAmqp implements AmqpView {
   }
 
   isExchangeDeleted(id: number): boolean {
-    return this.#section.isExchangeDeleted(id);
+    return this.#section().isExchangeDeleted(id);
   }
 
   watch(changed: (changes: readonly AmqpChange[]) => void): () => void {

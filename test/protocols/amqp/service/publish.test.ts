@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Sliced } from "../../../../src/base/scheduler/sliced.js";
-import { MessageRouter } from "../../../../src/protocols/amqp/service/publish.js";
+import type { AmqpMessage } from "../../../../src/protocols/amqp/model/message.js";
+import { MessageRouter, type RoutedMessage } from "../../../../src/protocols/amqp/service/publish.js";
 import type { TopologyView } from "../../../../src/protocols/amqp/service/topology-port.js";
 import { ownSessionCall } from "../../../../src/server/routing/streams/own-session-call.js";
 import { immediateLane } from "../../../support/immediate-lane.js";
@@ -50,4 +51,33 @@ test("a route of several turns is not trusted more because the broker has caught
   const router = new MessageRouter(topology as unknown as TopologyView, publisher);
   assert.equal((await router.route(messageTo("x"))).wasBehind, true);
   assert.equal((await router.route(messageTo("x"))).queues.length, 1, "an empty route is walked again");
+});
+
+test("plain messages with the same exchange and key share a walk, unless an exchange hashes", () => {
+  const walksFor = (type: "direct" | "x-consistent-hash", messages: readonly AmqpMessage[]): number => {
+    let walks = 0;
+    const topology = {
+      exchange: () => exchangeSpec("x"),
+      catchUpIfPossible() {},
+      route() {
+        walks += 1;
+        return sliced(0, { queues: [{}], delayed: new Set(), exchanges: [exchangeSpec("x"), exchangeSpec("y", type)] });
+      },
+    };
+    const publisher = { vhost: "/", user: "guest", call: ownSessionCall(), lane: immediateLane };
+    const router = new MessageRouter(topology as unknown as TopologyView, publisher);
+    for (const message of messages) assert.equal((router.route(message) as RoutedMessage).message, message);
+    return walks;
+  };
+  const plain = messageTo("x", "a");
+  const like = (properties: AmqpMessage["properties"]): AmqpMessage => ({ ...plain, properties });
+  assert.equal(walksFor("direct", [plain, like({ messageId: "1" }), like({ headers: [] })]), 1);
+  assert.equal(walksFor("x-consistent-hash", [plain, like({ messageId: "1" })]), 2);
+  const checked = [like({ expiration: "1" }), like({ priority: 1 }), like({ userId: "guest" })];
+  for (const other of [messageTo("x", "b"), messageTo("z", "a"), messageTo("x", "a", { CC: ["b"] }), ...checked])
+    for (const pair of [
+      [plain, other],
+      [other, plain],
+    ])
+      assert.equal(walksFor("direct", pair), 2);
 });

@@ -1,6 +1,6 @@
 import { QuireError } from "../../../../base/errors.js";
 import type { FieldTable } from "../../model/field-table.js";
-import { textOf } from "../../model/short-text.js";
+import { recurringTextOf } from "../../model/short-text.js";
 import { readTable } from "../../model/table-codec.js";
 import { AmqpException } from "../reply-codes.js";
 
@@ -44,7 +44,7 @@ export class FieldReader {
 
   shortstr(): string {
     const length = this.octet();
-    return length === 0 ? "" : textOf(this.#bytes, this.#take(length), this.#at);
+    return length === 0 ? "" : recurringTextOf(this.#bytes, this.#take(length), this.#at);
   }
 
   longstr(): Buffer {

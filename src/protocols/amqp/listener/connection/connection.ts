@@ -120,7 +120,7 @@ export class Connection implements ProtocolConnection {
     this.#inputEnded();
   }
 
-  get #isClosing(): boolean {
+  #isClosing(): boolean {
     return this.#state === "closing" || this.#state === "closed";
   }
 
@@ -177,7 +177,7 @@ export class Connection implements ProtocolConnection {
   #mayRead(): boolean {
     const memory = this.#memory;
     const isCovered = memory.cover();
-    if (this.#isClosing) return true;
+    if (this.#isClosing()) return true;
     const isBehind =
       (memory.queuedBytes > 0 || this.#vhost?.holds.isHeld === true) && memory.pendingBytes > amqpLimits.readAheadBytes;
     return isCovered && !isBehind && this.#step === undefined && !this.#output.isBackedUp;
@@ -206,7 +206,7 @@ export class Connection implements ProtocolConnection {
     const frame = this.#reader.next();
     if (frame === undefined) return false;
     const { type, channel, bytes, start, end } = frame;
-    if (this.#isClosing && (channel !== 0 || type !== FrameType.method)) return true;
+    if (this.#isClosing() && (channel !== 0 || type !== FrameType.method)) return true;
     const method = type === FrameType.method ? readMethod(bytes, start, end) : undefined;
     this.#cause = method?.kind;
     if (channel === 0 && method !== undefined) this.#receive(method);
@@ -239,7 +239,7 @@ export class Connection implements ProtocolConnection {
     const limited = this.#edge.routing.amqp.limits.toOpenChannel(user);
     if (limited === undefined) return channels.receive(frame, method);
     const open = (check: LimitCheck): void => {
-      if (this.#isClosing) return;
+      if (this.#isClosing()) return;
       const refusal = check();
       if (refusal !== undefined) throw new AmqpException("NOT_ALLOWED", refusal);
       channels.receive(frame, method);
@@ -249,7 +249,7 @@ export class Connection implements ProtocolConnection {
 
   #receive(method: Method): void {
     if (method.kind === "connection.close") return this.#clientCloses();
-    if (this.#isClosing)
+    if (this.#isClosing())
       return method.kind === "connection.close-ok" && this.#state === "closed" ? this.#output.close() : undefined;
     if (this.#vhost === undefined) return this.#await(this.#handshake.receive(method), method.kind);
     if (method.kind === "connection.update-secret") return this.#await(this.#vhost.updateSecret(method), method.kind);
@@ -266,7 +266,7 @@ export class Connection implements ProtocolConnection {
   }
 
   #open(agreed: Agreed): void {
-    if (this.#isClosing) return;
+    if (this.#isClosing()) return;
     const [edge, output, memory] = [this.#edge, this.#output, this.#memory];
     this.#vhost = new VhostSession({
       edge,
@@ -290,12 +290,12 @@ export class Connection implements ProtocolConnection {
   }
 
   readonly #fail = (error: unknown, cause: MethodKind | undefined): void => {
-    if (!this.#isClosing || !(error instanceof AmqpException)) this.#report(refusalOf(error));
+    if (!this.#isClosing() || !(error instanceof AmqpException)) this.#report(refusalOf(error));
     const reply = replyOf(error);
     // A channel has lost a message or an ack while the client waits for its close-ok.
     if (this.#state === "closing" && this.#hasClientClosed && reply.replyCode === REPLY_CODES.INTERNAL_ERROR)
       this.#refusal ??= { kind: "connection.close", ...closeFieldsOf(reply, cause) };
-    if (this.#isClosing) return;
+    if (this.#isClosing()) return;
     // A client without this capability takes the end of the socket for a refused login.
     const isSilent =
       cause === "connection.start-ok" &&
@@ -325,7 +325,7 @@ export class Connection implements ProtocolConnection {
    * through any broker.
    */
   async #finish(): Promise<void> {
-    if (this.#isClosing) return;
+    if (this.#isClosing()) return;
     this.#state = "closing";
     this.#accepted.session.cancel(clientGone);
     const ended = this.#vhost?.end();

@@ -1,8 +1,7 @@
 import type { LeaseDelivery, LeasedOffsets } from "../../../../core/broker/queues/queues-port.js";
-import { RecordsCursor } from "../../../../wire/codecs/records-codec.js";
 import { longField, withField } from "../../model/field-table.js";
 import type { AmqpMessage } from "../../model/message.js";
-import { messageOfRecord } from "../../model/message-record.js";
+import { MessageReader } from "../../model/message-reader.js";
 import type { ServedQueue } from "../../model/topology.js";
 import type { Delivery } from "../amqp-queue.js";
 import { BriefDelivery } from "../brief-delivery.js";
@@ -66,10 +65,9 @@ export class HeldDeliveries {
   ): Delivery[] {
     const lease: HeldLease = { partition, leaseId, offsets: new Set(offsets) };
     this.#leases.set(keyOf(lease), lease);
-    const cursor = new RecordsCursor(records);
+    const reader = new MessageReader(records, name);
     return offsets.map((offset, at) => {
-      cursor.next();
-      const message = messageOfRecord({ key: cursor.key, value: cursor.value, headers: cursor.headers() }, name);
+      const message = reader.next();
       const count = earlierAttempts[at] ?? 0;
       return new StoredDelivery(
         count > 0 && rules.type === "quorum" ? withDeliveryCount(message, count) : message,

@@ -32,7 +32,7 @@ export class ConsumerTurns {
 
   /** The number of workers among which the available jobs are shared. */
   get size(): number {
-    return this.#isSingle ? 1 : (this.#takersWithRoom.get(this.#highest)?.size ?? 1);
+    return this.#isSingle() ? 1 : (this.#takersWithRoom.get(this.#highest())?.size ?? 1);
   }
 
   /** Must be called after a consumer has joined or left. One that only stands by costs no visit of the others. */
@@ -47,7 +47,7 @@ export class ConsumerTurns {
 
   /** Returns the number of jobs that the workers would take now. Stops counting at `enough`. */
   wanted(enough: number): number {
-    if (this.#isSingle) return Math.max(0, this.#group.takerOf(this.#active() ?? "")?.room ?? 0);
+    if (this.#isSingle()) return Math.max(0, this.#group.takerOf(this.#active() ?? "")?.room ?? 0);
     let wanted = 0;
     for (const [priority, takers] of this.#takersWithRoom) {
       for (const taker of takers) {
@@ -61,7 +61,7 @@ export class ConsumerTurns {
   }
 
   mayTake({ workerId }: Taker): boolean {
-    return this.#isSingle ? workerId === this.#active() : this.#priorityOf(workerId) !== undefined;
+    return this.#isSingle() ? workerId === this.#active() : this.#priorityOf(workerId) !== undefined;
   }
 
   offer(taker: Taker): void {
@@ -77,12 +77,12 @@ export class ConsumerTurns {
 
   /** Returns the worker whose turn it is. One that is not ready loses its place until it offers room again. */
   next(isReady: (taker: Taker) => boolean): Taker | undefined {
-    if (this.#isSingle) {
+    if (this.#isSingle()) {
       const taker = this.#group.takerOf(this.#active() ?? "");
       return taker !== undefined && isReady(taker) ? taker : undefined;
     }
     while (this.#takersWithRoom.size > 0) {
-      const priority = this.#highest;
+      const priority = this.#highest();
       for (const taker of this.#takersWithRoom.get(priority) ?? []) {
         if (this.mayTake(taker) && isReady(taker)) return taker;
         this.#delete(priority, taker);
@@ -97,14 +97,14 @@ export class ConsumerTurns {
     this.offer(taker);
   }
 
-  get #isSingle(): boolean {
+  #isSingle(): boolean {
     return (
       this.#state.consumers.size > 0 &&
       (this.#group.info.amqp?.rules.singleActiveConsumer === true || this.#state.hasExclusive)
     );
   }
 
-  get #highest(): number {
+  #highest(): number {
     let highest = Number.NEGATIVE_INFINITY;
     for (const priority of this.#takersWithRoom.keys()) highest = Math.max(highest, priority);
     return highest;

@@ -84,12 +84,12 @@ export class Consumer implements QueueConsumer, Origin, Sharer {
     return this.#host.port.connection.isBrokerStopping();
   }
 
-  get #heldMax(): number {
+  #heldMax(): number {
     return this.#noAck || this.#prefetch === 0 ? amqpLimits.unacknowledgedMessages : this.#prefetch;
   }
 
   get hasOwnRoom(): boolean {
-    return this.#held < this.#heldMax;
+    return this.#held < this.#heldMax();
   }
 
   /**
@@ -98,7 +98,7 @@ export class Consumer implements QueueConsumer, Origin, Sharer {
   get room(): number {
     const { port, shared } = this.#host;
     if (this.#state !== "active" || port.unsentBytes > amqpLimits.unsentGrantedBytes || shared.isExhausted) return 0;
-    const own = Math.min(Math.max(0, this.#heldMax - this.#held), amqpLimits.deliveriesPerTurn - this.#burst);
+    const own = Math.min(Math.max(0, this.#heldMax() - this.#held), amqpLimits.deliveriesPerTurn - this.#burst);
     return this.#noAck ? own : Math.min(own, shared.roomOf(this));
   }
 
