@@ -2,6 +2,7 @@
 
 import { decodeCursor, encodeCursor } from "../../src/core/broker/backup/details/details-cursor.js";
 import { decodeDetails, encodeDetails } from "../../src/core/broker/backup/details/details-page.js";
+import { DirectBody } from "../../src/core/object-store/direct-body.js";
 import { decodeDocument, encodeDocument } from "../../src/tools/backup/document.js";
 import { DETAILS, POSTPONEMENTS } from "../support/job-details.js";
 import type { Target } from "./target.js";
@@ -27,5 +28,11 @@ export const backupTargets: readonly Target[] = [
     valid: () => [Buffer.of(1, 2, 3, 4, 5, 6, 7, 8, 1, 2, 3)],
     parse: (bytes) => encodeCursor(decodeCursor(bytes, 1)),
     refusals: ["INVALID_FIELD"],
+  },
+  {
+    name: "the start of an answer of an object store",
+    valid: () => [Buffer.from("HTTP/1.1 206 Partial Content\r\nContent-Length: 4\r\n\r\nbody")],
+    parse: (bytes) => new DirectBody(Buffer.alloc(8)).take(bytes),
+    refusals: [],
   },
 ];

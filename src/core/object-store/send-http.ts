@@ -1,6 +1,7 @@
 import http, { type IncomingHttpHeaders, type IncomingMessage } from "node:http";
 import https from "node:https";
 import { systemClock } from "../../base/system-ports.js";
+import { DirectBody, directReads } from "./direct-body.js";
 import { NoAnswer } from "./store-use.js";
 
 export interface HttpRequest {
@@ -23,38 +24,41 @@ export interface HttpAnswer {
 const BODY_BYTES_MAX = 2 ** 30;
 
 /**
- * Unlike `fetch`, this does not copy an upload, and copies an answer once. It follows no redirect, and rejects a body
- * that is cut short.
+ * Unlike `fetch`, this copies neither an upload nor the usual answer with `into`. It follows no redirect, and rejects a
+ * body that is cut short.
  */
 export function sendHttp({ method, url, headers, body, into, silenceMs, signal }: HttpRequest): Promise<HttpAnswer> {
   return new Promise((resolve, reject) => {
-    const request = (url.startsWith("https:") ? https : http).request(url, {
-      method,
-      headers,
-      signal,
-      timeout: silenceMs,
-    });
+    // Every request passes `onread`, because a later one may get its connection.
+    const options = { method, headers, signal, timeout: silenceMs, onread: directReads() };
+    const request = (url.startsWith("https:") ? https : http).request(url, options);
+    const direct = into && new DirectBody(into);
+    request.on("socket", (socket) => direct?.expectOn(socket));
     const fail = (error: unknown): void => {
       reject(error);
       request.destroy();
     };
     // The option covers the time to connect. This call also covers a connection that is used again.
     request.setTimeout(silenceMs, () => fail(new NoAnswer(silenceMs)));
-    request.on("error", fail).on("response", (response) => {
+    request.on("error", (error) => fail(direct?.room === undefined ? error : cut(direct.bytes, error)));
+    request.on("response", (response) => {
       bodyOf(response, into).then((content) => {
-        resolve({ status: response.statusCode as number, headers: response.headers, body: content });
+        resolve({ status: response.statusCode as number, headers: response.headers, body: direct?.content ?? content });
         // A service may refuse an upload before its end, and read no further.
         if (!request.writableFinished) request.destroy();
       }, fail);
     });
     if (body === undefined) {
       // Node lets the first timeout pass while a write is pending, as in a TLS handshake that gets no answer.
+      // The timer ends with that write, because the response to a direct read follows its whole body.
       const timer = systemClock.after(silenceMs, () => fail(new NoAnswer(silenceMs)));
-      for (const event of ["response", "close"]) request.on(event, () => timer.cancel());
+      for (const event of ["finish", "response", "close"]) request.on(event, () => timer.cancel());
     }
     request.end(body);
   });
 }
+
+const cut = (bytes: number, cause: unknown): Error => new Error(`the answer was cut after ${bytes} bytes`, { cause });
 
 function bodyOf(response: IncomingMessage, into: Buffer | undefined): Promise<Buffer> {
   return new Promise((resolve, reject) => {
@@ -69,7 +73,7 @@ function bodyOf(response: IncomingMessage, into: Buffer | undefined): Promise<Bu
       bytes += chunk.length;
       if ((announced || bytes) > BODY_BYTES_MAX) reject(new Error("the answer is larger than 1 GiB"));
     });
-    response.on("error", (cause) => reject(new Error(`the answer was cut after ${bytes} bytes`, { cause })));
+    response.on("error", (cause) => reject(cut(bytes, cause)));
     response.on("end", () => resolve(whole?.subarray(0, bytes) ?? Buffer.concat(chunks)));
   });
 }
