@@ -7,6 +7,7 @@ import type { TopicSettings } from "../../cluster/view.js";
 import type { Committed, Placed, Replica } from "../../replica/replica-ports.js";
 import type { RecordCodec } from "../formats/record-codec.js";
 import type { Deadlines } from "../partition/deadlines.js";
+import { Congestion } from "./congestion.js";
 import type { Part } from "./part.js";
 import { type RoundMember, Rounds } from "./rounds.js";
 import { type WaitingBatch, WaitingParts } from "./waiting-parts.js";
@@ -48,8 +49,13 @@ export class BatchMerger implements RoundMember {
   readonly #place = new AppendPlace(() => this.#placeGranted());
   /** The entry whose outcome frees the place. Undefined if this is the entry of the waiting batches. */
   #placeHolder: EntryProgress | undefined;
+  readonly #clock: Pick<Clock, "monotonicMs">;
+  readonly #congestion = new Congestion();
+  /** The number of batches in entries without an outcome. */
+  #proposedBatches = 0;
 
-  constructor(replica: Replica, records: RecordCodec) {
+  constructor(replica: Replica, records: RecordCodec, clock: Pick<Clock, "monotonicMs">) {
+    this.#clock = clock;
     this.#records = records;
     this.#waiting = new WaitingParts(records);
     this.#replica = replica;
@@ -96,7 +102,7 @@ export class BatchMerger implements RoundMember {
   }
 
   #join(): void {
-    if (this.#mayJoin && !this.#isWriting()) this.#rounds?.join(this);
+    if (this.#mayJoin && !this.#isWriting()) this.#rounds?.join(this, this.#congestion.pauseMs);
   }
 
   proposeInRound(written: () => void): boolean {
@@ -124,8 +130,13 @@ export class BatchMerger implements RoundMember {
     this.#mayJoin = false;
     if (this.#place.isHeld) this.#placeHolder ??= entry;
     for (const part of parts) part.waits(false);
+    const proposedMs = this.#clock.monotonicMs();
+    this.#proposedBatches += parts.length;
     const settle = (outcome: Committed | Error): void => {
       entry.hasOutcome = true;
+      const batches = this.#proposedBatches + this.#waiting.batches.length;
+      this.#proposedBatches -= parts.length;
+      if (!(outcome instanceof Error)) this.#congestion.committed(proposedMs, this.#clock.monotonicMs(), batches);
       if (entry === this.#placeHolder) {
         this.#placeHolder = undefined;
         this.#place.leave(!(outcome instanceof Error));
@@ -165,8 +176,10 @@ export class BatchMergers {
   readonly rounds: RoundsByFlush;
   readonly #mergers = new WeakMap<Replica, BatchMerger>();
   readonly #records: RecordCodec;
+  readonly #clock: Clock;
 
   constructor(records: RecordCodec, clock: Clock, deadlines: Deadlines) {
+    this.#clock = clock;
     this.#records = records;
     this.rounds = { batch: new Rounds(clock, deadlines), interval: new Rounds(clock, deadlines) };
   }
@@ -174,7 +187,7 @@ export class BatchMergers {
   of(replica: Replica): BatchMerger {
     const known = this.#mergers.get(replica);
     if (known?.term === replica.term) return known;
-    const merger = new BatchMerger(replica, this.#records);
+    const merger = new BatchMerger(replica, this.#records, this.#clock);
     this.#mergers.set(replica, merger);
     known?.flush();
     return merger;

@@ -10,6 +10,8 @@ export const ROUND_MS_MAX = 10;
 /** A round is one step of the event loop, here and at each follower. Further partitions follow in the next turn. */
 const ROUND_PARTITIONS_MAX = 32;
 
+type RoundsClock = Pick<Clock, "soon" | "after" | "monotonicMs">;
+
 /** A partition with waiting batches. */
 export interface RoundMember {
   /**
@@ -25,20 +27,42 @@ export interface RoundMember {
  * its first entry is written. See README.md.
  */
 export class Rounds {
-  readonly #clock: Pick<Clock, "soon">;
+  readonly #clock: RoundsClock;
   readonly #deadlines: Deadlines;
   readonly #members = new Set<RoundMember>();
   /** Whether a round is scheduled or in progress. */
   #isBusy = false;
+  /** The congested partitions, which wait for one timer and then join a round together. */
+  readonly #paced = new Set<RoundMember>();
+  #releasedMs = Number.NEGATIVE_INFINITY;
 
-  constructor(clock: Pick<Clock, "soon">, deadlines: Deadlines) {
+  constructor(clock: RoundsClock, deadlines: Deadlines) {
     this.#clock = clock;
     this.#deadlines = deadlines;
   }
 
-  /** Adds a partition to the next round. */
-  join(member: RoundMember): void {
-    this.#members.add(member);
+  /**
+   * Adds a partition to the next round.
+   *
+   * @param pauseMs if above 0, the partition first waits until this time has passed since paced partitions last joined
+   */
+  join(member: RoundMember, pauseMs = 0): void {
+    if (pauseMs === 0 || this.#members.has(member)) {
+      this.#members.add(member);
+      return this.#schedule();
+    }
+    const hasTimer = this.#paced.size > 0;
+    this.#paced.add(member);
+    if (hasTimer) return;
+    const leftMs = Math.floor(this.#releasedMs + pauseMs - this.#clock.monotonicMs());
+    if (leftMs > 0) this.#clock.after(leftMs, () => this.#release());
+    else this.#release();
+  }
+
+  #release(): void {
+    this.#releasedMs = this.#clock.monotonicMs();
+    for (const member of this.#paced) this.#members.add(member);
+    this.#paced.clear();
     this.#schedule();
   }
 

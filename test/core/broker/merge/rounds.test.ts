@@ -4,6 +4,7 @@ import { QuireError } from "../../../../src/base/errors.js";
 import { MERGED_BATCHES_LEVEL } from "../../../../src/base/feature-level.js";
 import { term } from "../../../../src/base/ids.js";
 import { limits } from "../../../../src/base/limits.js";
+import { PAUSE_MS_MAX } from "../../../../src/core/broker/merge/congestion.js";
 import { Rounds } from "../../../../src/core/broker/merge/rounds.js";
 import { Deadlines } from "../../../../src/core/broker/partition/deadlines.js";
 import { batchOf } from "../../../support/batches.js";
@@ -93,11 +94,36 @@ test("a round whose batches are all refused holds up nothing", async () => {
 
 test("a round has at most 32 partitions, and the others follow in the next turn without waiting for its sync", () => {
   const due: (() => void)[] = [];
-  const rounds = new Rounds({ soon: (run) => due.push(run) }, new Deadlines(new FakeClock()));
+  const rounds = new Rounds(
+    { soon: (run) => due.push(run), after: () => assert.fail(), monotonicMs: () => 0 },
+    new Deadlines(new FakeClock()),
+  );
   let proposed = 0;
   for (let left = 40; left > 0; left--) rounds.join({ proposeInRound: () => ++proposed > 0 });
   due.shift()?.();
   assert.equal(proposed, 32);
   due.shift()?.();
   assert.deepEqual([proposed, due.length], [40, 0]);
+});
+
+test("congested partitions propose together after a pause, and a quiet one does not wait for it", async () => {
+  const { a, b, c, clock, entries } = leader();
+  const counts = async (): Promise<number[]> => (await entries()).slice(0, 3).map(({ length }) => length);
+  const sendMany = () => Promise.all([a, b].flatMap(({ send }) => Array.from({ length: 20 }, () => send())));
+  for (const tookMs of [1, 200, 200, 200, 200]) {
+    await sendMany();
+    clock.advance(tookMs);
+    for (const { replica } of [a, b]) replica.commitAll();
+  }
+  await sendMany();
+  for (const { replica } of [a, b]) replica.commitAll();
+  const [ofA = 0, ofB = 0] = await counts();
+
+  for (const topic of [a, b, c, a]) await topic.send();
+  assert.deepEqual(await counts(), [ofA, ofB, 1]);
+  c.replica.commitAll();
+  clock.advance(PAUSE_MS_MAX);
+
+  assert.deepEqual(await counts(), [ofA + 1, ofB + 1, 1]);
+  assert.equal(a.replica.frames.at(-1)?.batch.recordCount, 2);
 });
