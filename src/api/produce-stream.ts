@@ -223,7 +223,9 @@ export class ProduceStream implements BidiHandler<ProduceRequest> {
   #answer(result: Init<ProduceResult>): void {
     if (this.#stream.hasEnded) return;
     this.#results.push(result);
-    this.#scheduleFlush();
+    // No further outcome can join the response then.
+    if (this.#order.underWay === 0 && this.#held === undefined && this.#ending === undefined) this.#flush();
+    else this.#scheduleFlush();
   }
 
   #scheduleFlush(): void {
