@@ -126,16 +126,28 @@ export class ClientSession {
     if (this.#options.fleet !== undefined && signal === undefined && timeoutMs === Number.POSITIVE_INFINITY) {
       return new LongLivedCall({ guards: this.#guards, session: this, caller, method, quota, subscriptions });
     }
-    const context = {
+    const context = { caller, signal: signal ?? this.signal, remainingMs: countdown(this.#clock, timeoutMs) };
+    const access = authorizer.accessOf(context, method);
+    const { isLimited, perSecond, turn, charge, outflow } = quota.ofCall(context);
+    // Each Kafka request has a call, and a literal costs a fraction of `Object.assign`.
+    return {
       caller,
       forwarded: false,
-      signal: signal ?? this.signal,
-      remainingMs: countdown(this.#clock, timeoutMs),
+      signal: context.signal,
+      remainingMs: context.remainingMs,
       subscriptions,
       lane: this.lane,
+      permissions: access.permissions,
+      may: access.may,
+      require: access.require,
+      whenWithdrawn: access.whenWithdrawn,
+      isLimited,
+      perSecond,
+      turn,
+      charge,
+      outflow,
+      auditChange: (object, outcome) => audit(changeEvent(caller, method, object, outcome)),
     };
-    const auditChange = (object: object, outcome: string): void => audit(changeEvent(caller, method, object, outcome));
-    return Object.assign(context, authorizer.accessOf(context, method), quota.ofCall(context), { auditChange });
   }
 
   /** The id with which a device of a fleet has logged in. It may be too long for a quota. */

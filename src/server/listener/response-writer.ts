@@ -26,7 +26,13 @@ export class ResponseWriter {
     return this.#waitingBytes;
   }
 
-  write(parts: readonly Buffer[]): void {
+  /** @param isLast whether no other response can follow in this turn. A single part then leaves at once */
+  write(parts: readonly Buffer[], isLast = false): void {
+    const only = isLast && parts.length === 1 && this.#waitingBytes === 0 ? parts[0] : undefined;
+    if (only !== undefined && only.length <= STEP_BYTES && this.#socket.writable && this.#socket.writableLength === 0) {
+      this.#socket.write(only);
+      return;
+    }
     for (const part of parts) {
       this.#parts.push(part);
       this.#waitingBytes += part.length;

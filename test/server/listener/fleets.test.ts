@@ -125,7 +125,7 @@ test("the long-lived call of a device can be copied, obeys a later quota, and en
   await session.login.logIn(undefined, "");
   const copy = { ...session.call("Connect", LASTING) };
   const missing = Object.keys(session.call("Request", { ...LASTING, timeoutMs: 1 })).filter((name) => !(name in copy));
-  assert.deepEqual(missing, ["newestRules"]);
+  assert.deepEqual(missing, []);
   const { turn, charge, signal } = copy;
   assert.equal(turn({ bytesInPerSecond: 1_000 }), undefined);
   fixture.view.access.apply({

@@ -19,7 +19,11 @@ import { produceTransactional } from "../transactions/produce-transactional.js";
 import { produceErrorCode } from "./produce-error-code.js";
 import { topicRefusal } from "./topic-refusal.js";
 
-const ACKS: Readonly<Record<number, AcksName>> = { [-1]: "quorum", 0: "none", 1: "leader" };
+const ACKS: ReadonlyMap<number, AcksName> = new Map([
+  [-1, "quorum"],
+  [0, "none"],
+  [1, "leader"],
+]);
 const TIMEOUT_MS_MAX = 300_000;
 const TIMEOUT_MS_DEFAULT = 30_000;
 const NO_RECORDS = Buffer.alloc(0);
@@ -59,51 +63,33 @@ export class ProduceHandler {
     );
   }
 
-  async produce(request: ProduceRequest, call: KafkaCall): Promise<ProduceResponse | undefined> {
-    const { clock } = this.#edge.routing;
-    const receivedMs = clock.monotonicMs();
+  produce(request: ProduceRequest, call: KafkaCall): Promise<ProduceResponse | undefined> {
+    const receivedMs = this.#edge.routing.clock.monotonicMs();
     const line = this.#lineOf(call);
-    const admit = (): Promise<Admitted> => this.#admit(request, call, line);
-    const admitted = line.length++ === 0 ? admit() : line.last.then(admit, admit);
-    line.last = admitted;
-    const { response, batches } = await admitted;
-    let outdated: QuireError | undefined;
-    for (const { topic, result, outcome: written } of batches) {
-      const outcome = await written;
-      if (outcome instanceof Error) {
-        const error = this.#refuse(result, outcome);
-        if (error.retry === "refresh" || isMissing(error)) outdated = error;
-        else if (request.acks === 0 || LOGGED_CODES.has(result.errorCode))
-          this.#logRefusal(hostOf(call.caller.address), `topic ${topic}: ${error.message}`);
-      } else {
-        result.baseOffset = outcome.baseOffset;
-        if (outcome.appendTimeMs !== undefined) result.appendTimeMs = outcome.appendTimeMs;
-        this.#metrics.produceSeconds.record((clock.monotonicMs() - receivedMs) / 1_000);
-      }
-    }
-    if (request.acks !== 0) return response;
-    // Without a response, only a closed connection makes the client refresh its metadata.
-    if (outdated !== undefined) throw outdated;
-    return undefined;
+    return new Promise((resolve, reject) => {
+      const pending: Pending = { request, call, receivedMs, topics: [], open: 1, outdated: undefined, resolve, reject };
+      line.last = line.length++ === 0 ? this.#admit(pending, line) : line.last.then(() => this.#admit(pending, line));
+    });
   }
 
   #lineOf({ connection }: KafkaCall): Line {
-    const line = this.#lines.get(connection) ?? { length: 0, last: Promise.resolve() };
+    const known = this.#lines.get(connection);
+    if (known !== undefined) return known;
+    const line = { length: 0, last: Promise.resolve() };
     this.#lines.set(connection, line);
     return line;
   }
 
-  /** Usually runs to its end without a wait. */
-  async #admit(request: ProduceRequest, call: KafkaCall, line: Line): Promise<Admitted> {
+  /** Usually runs to its end without a wait. Never rejects. */
+  async #admit(pending: Pending, line: Line): Promise<void> {
     const { dataPlane } = this.#edge.routing;
-    const topics: { name: string; partitions: PartitionResult[] }[] = [];
-    const batches: Admitted["batches"] = [];
+    const { request, call } = pending;
     try {
       for (const { name, partitions } of request.topics) {
         const refusal = requestRefusal(request) || topicRefusal(call, "write", name);
         const errorCode = typeof refusal === "number" ? refusal : await refusal;
         const results: PartitionResult[] = [];
-        topics.push({ name, partitions: results });
+        pending.topics.push({ name, partitions: results });
         for (const { index, records } of partitions) {
           const result: PartitionResult = { index, errorCode, errorMessage: null, baseOffset: -1 };
           results.push(result);
@@ -116,66 +102,92 @@ export class ProduceHandler {
             full !== undefined;
             full = fullAdmissionFor(dataPlane, bytes)
           ) {
-            await new Promise<void>((resolve) => full?.onDrain(resolve));
+            await drained(full);
           }
-          let waiting: Promise<void> | undefined;
-          const outcome = new Promise<Outcome>((done) => {
-            const written = { topic: name, partition: index, records: records ?? NO_RECORDS };
-            waiting = isMessageSet(written.records, call.version)
-              ? this.#writeMessages(request, call, written, done)
-              : this.#write(request, call, written, done);
-          });
-          batches.push({ topic: name, result, outcome });
+          const waiting = this.#begin(pending, name, result, records ?? NO_RECORDS);
           if (waiting !== undefined) await waiting;
         }
       }
-    } finally {
-      line.length -= 1;
-    }
-    return { response: { topics }, batches };
-  }
-
-  async #writeMessages(
-    request: ProduceRequest,
-    call: KafkaCall,
-    written: Written,
-    done: (outcome: Outcome) => void,
-  ): Promise<void> {
-    try {
-      await this.#write(request, call, { ...written, records: await this.#messageSets.toBatch(written.records) }, done);
+      closeOne(pending);
     } catch (thrown) {
-      // A failed conversion has cost time too.
-      call.charge({ bytesInPerSecond: written.records.length });
-      done(thrown instanceof InvariantError ? thrown : toQuireError(thrown));
+      pending.reject(thrown);
     }
+    line.length -= 1;
   }
 
   /** Returns a promise if the batch has not reached the data plane yet. */
-  #write(
-    request: ProduceRequest,
-    call: KafkaCall,
-    { topic, partition, records }: Written,
-    done: (outcome: Outcome) => void,
-  ): Promise<void> | undefined {
-    const fail = (thrown: unknown): void => done(thrown instanceof InvariantError ? thrown : toQuireError(thrown));
-    const pass = (batch: OfferedKafkaBatch): Promise<void> | undefined => {
-      const timeoutMs = request.timeoutMs > 0 ? Math.min(request.timeoutMs, TIMEOUT_MS_MAX) : TIMEOUT_MS_DEFAULT;
-      const write = { topic, partition, acks: ACKS[request.acks] ?? "quorum", timeoutMs, batch, lane: call.lane };
-      if (batch.isTransactional) return produceTransactional(this.#edge, request.transactionalId, write, call, done);
-      this.#edge.routing.dataPlane.produce(write, done);
-      return undefined;
+  #begin(pending: Pending, topic: string, result: PartitionResult, records: Buffer): Promise<void> | undefined {
+    pending.open += 1;
+    let hasOutcome = false;
+    const done = (outcome: Outcome): void => {
+      // A second outcome must not count, or the response would leave before another batch has its own.
+      if (hasOutcome) return;
+      hasOutcome = true;
+      this.#settle(pending, topic, result, outcome);
     };
+    const written = { topic, partition: result.index, records, done };
+    return isMessageSet(records, pending.call.version)
+      ? this.#writeMessages(pending, written)
+      : this.#write(pending, written);
+  }
+
+  #settle(pending: Pending, topic: string, result: PartitionResult, outcome: Outcome): void {
+    if (outcome instanceof QuireError) {
+      this.#metrics.refused(outcome);
+      result.errorCode = produceErrorCode(outcome);
+      result.errorMessage = outcome.message;
+      if (outcome.retry === "refresh" || isMissing(outcome)) pending.outdated = outcome;
+      else if (pending.request.acks === 0 || LOGGED_CODES.has(result.errorCode))
+        this.#logRefusal(hostOf(pending.call.caller.address), `topic ${topic}: ${outcome.message}`);
+    } else if (outcome instanceof Error) pending.reject(outcome);
+    else {
+      result.baseOffset = outcome.baseOffset;
+      if (outcome.appendTimeMs !== undefined) result.appendTimeMs = outcome.appendTimeMs;
+      this.#metrics.produceSeconds.record((this.#edge.routing.clock.monotonicMs() - pending.receivedMs) / 1_000);
+    }
+    closeOne(pending);
+  }
+
+  async #writeMessages(pending: Pending, written: Written): Promise<void> {
     try {
-      const batch = offerKafkaBatch(records);
+      await this.#write(pending, { ...written, records: await this.#messageSets.toBatch(written.records) });
+    } catch (thrown) {
+      // A failed conversion has cost time too.
+      pending.call.charge({ bytesInPerSecond: written.records.length });
+      fail(written, thrown);
+    }
+  }
+
+  #write(pending: Pending, written: Written): Promise<void> | undefined {
+    const { call } = pending;
+    const { topic } = written;
+    try {
+      const batch = offerKafkaBatch(written.records);
       this.#checkProducer(batch, call);
       if (batch.kafka?.firstKeyless !== 0 && this.#edge.routing.view.topic(topic) !== undefined)
         call.subscriptions?.touch(keyedWrites(topic));
       call.charge({ bytesInPerSecond: batch.body.length, recordsInPerSecond: batch.recordCount });
-      return batch.lacksMaxTimestamp ? this.#timestamps.complete(batch).then(pass).catch(fail) : pass(batch);
+      if (!batch.lacksMaxTimestamp) return this.#pass(pending, written, batch);
+      return this.#timestamps
+        .complete(batch)
+        .then((completed) => this.#pass(pending, written, completed))
+        .catch((thrown: unknown) => fail(written, thrown));
     } catch (thrown) {
-      fail(thrown);
+      fail(written, thrown);
       return undefined;
     }
+  }
+
+  #pass(
+    { request, call }: Pending,
+    { topic, partition, done }: Written,
+    batch: OfferedKafkaBatch,
+  ): Promise<void> | undefined {
+    const timeoutMs = request.timeoutMs > 0 ? Math.min(request.timeoutMs, TIMEOUT_MS_MAX) : TIMEOUT_MS_DEFAULT;
+    const write = { topic, partition, acks: ACKS.get(request.acks) ?? "quorum", timeoutMs, batch, lane: call.lane };
+    if (batch.isTransactional) return produceTransactional(this.#edge, request.transactionalId, write, call, done);
+    this.#edge.routing.dataPlane.produce(write, done);
+    return undefined;
   }
 
   /**
@@ -194,27 +206,43 @@ export class ProduceHandler {
         : call.permissions?.refusal([{ operation: "write", resource: "producer", name, via: `id ${producerId}` }]);
     if (refusal !== undefined) throw refusal;
   }
-
-  #refuse(result: PartitionResult, error: Error): QuireError {
-    if (!(error instanceof QuireError)) throw error;
-    this.#metrics.refused(error);
-    result.errorCode = produceErrorCode(error);
-    result.errorMessage = error.message;
-    return error;
-  }
 }
 
-interface Admitted {
-  readonly response: ProduceResponse;
-  readonly batches: { readonly topic: string; readonly result: PartitionResult; readonly outcome: Promise<Outcome> }[];
+/** A request without a response yet. Its batches are counted, because a promise for each would cost more. */
+interface Pending {
+  readonly request: ProduceRequest;
+  readonly call: KafkaCall;
+  readonly receivedMs: number;
+  readonly topics: ProduceResponse["topics"][number][];
+  /** The batches without an outcome, plus 1 until all batches have begun. */
+  open: number;
+  /** A refusal which shows that the client's metadata is outdated. */
+  outdated: QuireError | undefined;
+  readonly resolve: (response: ProduceResponse | undefined) => void;
+  readonly reject: (thrown: unknown) => void;
 }
 
 interface Written {
   readonly topic: string;
   readonly partition: number;
   readonly records: Buffer;
+  readonly done: (outcome: Outcome) => void;
 }
 
+function closeOne(pending: Pending): void {
+  if (--pending.open > 0) return;
+  if (pending.request.acks !== 0) pending.resolve({ topics: pending.topics });
+  // Without a response, only a closed connection makes the client refresh its metadata.
+  else if (pending.outdated !== undefined) pending.reject(pending.outdated);
+  else pending.resolve(undefined);
+}
+
+const fail = ({ done }: Written, thrown: unknown): void =>
+  done(thrown instanceof InvariantError ? thrown : toQuireError(thrown));
+
+const drained = (full: { onDrain(run: () => void): unknown }): Promise<void> =>
+  new Promise((resolve) => full.onDrain(resolve));
+
 function requestRefusal({ acks }: ProduceRequest): number {
-  return ACKS[acks] === undefined ? ErrorCode.INVALID_REQUIRED_ACKS : ErrorCode.NONE;
+  return ACKS.has(acks) ? ErrorCode.NONE : ErrorCode.INVALID_REQUIRED_ACKS;
 }

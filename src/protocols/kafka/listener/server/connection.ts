@@ -202,7 +202,7 @@ export class Connection implements ProtocolConnection {
     if (this.#reader.unreadBytes > UNREAD_BYTES_MAX) socket.pause();
     else if (socket.isPaused()) socket.resume();
     if (this.#pending.size > 0) return;
-    const hasWork = this.#next !== undefined || this.#reader.isWaitingForMemory || this.#isBackedUp;
+    const hasWork = this.#next !== undefined || this.#reader.isWaitingForMemory || this.#isBackedUp();
     if (this.#isClosing || (this.#hasInputEnded && !hasWork)) this.#finish();
   }
 
@@ -214,7 +214,7 @@ export class Connection implements ProtocolConnection {
     this.#options.handler.queued(request);
   }
 
-  get #isBackedUp(): boolean {
+  #isBackedUp(): boolean {
     return this.#socket.writableNeedDrain;
   }
 
@@ -222,12 +222,12 @@ export class Connection implements ProtocolConnection {
     const { handler, budget } = this.#options;
     const running = this.#pending.size;
     // A login in progress changes what the next bytes mean, so they are not read ahead.
-    if ((running > 0 && this.#isExclusive) || (this.#isBackedUp && !this.#reader.isIncomplete)) return false;
+    if ((running > 0 && this.#isExclusive) || (this.#isBackedUp() && !this.#reader.isIncomplete)) return false;
     this.#next ??= this.#reader.next();
     const request = this.#next;
     if (request === undefined) return false;
     const concurrency = handler.concurrency(request);
-    if (this.#isBackedUp || running >= concurrency || (running > 0 && budget.isExhausted)) return false;
+    if (this.#isBackedUp() || running >= concurrency || (running > 0 && budget.isExhausted)) return false;
     if (this.#turn === "awaited") return false;
     if (this.#turn === undefined) return this.#startInTurn(request, concurrency);
     this.#start(request, concurrency);
@@ -304,7 +304,8 @@ export class Connection implements ProtocolConnection {
   }
 
   #send({ parts, refusal }: Reply): void {
-    if (!this.#isMute && this.#socket.writable) this.#writer.write(parts);
+    const isLast = this.#pending.size === 0 && this.#next === undefined && this.#reader.unreadBytes === 0;
+    if (!this.#isMute && this.#socket.writable) this.#writer.write(parts, isLast);
     if (refusal === undefined) return;
     this.#isMute = true;
     // A wait that the client's close has cancelled must not discard the records that it has sent afterwards.

@@ -48,6 +48,8 @@ export class Session implements RequestHandler {
   /** That of the latest request. */
   #quota: SessionQuota | undefined;
   #interrupt = new AbortController();
+  /** Each signal has a hidden class of its own, so reading `aborted` for each request would be slow. */
+  #isInterrupted = false;
 
   constructor(apis: ApiTable, client: ClientSession, stopped: AbortSignal) {
     this.#apis = apis;
@@ -85,7 +87,8 @@ export class Session implements RequestHandler {
   }
 
   accept(bytes: Buffer): Accepted | Promise<Accepted> {
-    if (this.#interrupt.signal.aborted) this.#interrupt = new AbortController();
+    if (this.#isInterrupted) this.#interrupt = new AbortController();
+    this.#isInterrupted = false;
     const sasl = this.#sasl;
     if (sasl.expectsBareToken) return { run: () => sasl.bareToken(bytes) };
     const apis = this.#apis;
@@ -105,7 +108,9 @@ export class Session implements RequestHandler {
     // Before the login, no fetch can be interrupted, and only the requests of the login are decoded.
     if (this.#client.login.isStranger) return;
     // Two idle consumers that share a connection would interrupt each other without a pause.
-    if (!asksForRecords(request)) this.#interrupt.abort();
+    if (asksForRecords(request)) return;
+    this.#isInterrupted = true;
+    this.#interrupt.abort();
   }
 
   cancel(why: QuireError): void {

@@ -105,3 +105,31 @@ test("a batch needs a producer id of its user, or in a transaction one of its tr
     assert.equal(await codeOf(owner, "other"), ErrorCode.INVALID_PRODUCER_ID_MAPPING);
   }
 });
+
+test("a response waits for the outcomes of all its batches, in whichever order they come", async () => {
+  const answers: ((outcome: object) => void)[] = [];
+  const produce = (_write: Write, done: (typeof answers)[number]) => answers.push(done);
+  const routing = {
+    clock: new FakeClock(),
+    view: { producerName() {}, topic() {} },
+    dataPlane: { inflightBytes: 0, inflightBytesMax: 1, produce },
+  };
+  const handler = new ProduceHandler({ routing, metrics: noOpMetrics } as unknown as KafkaEdge);
+  const call = { version: 11, connection: {}, charge() {} } as unknown as KafkaCall;
+  const partitions = [0, 1].map((index) => ({ index, records: kafkaBatch([kafkaRecord(null, "a")]) }));
+  let offsets: number[] | undefined;
+  void handler
+    .produce({ transactionalId: null, acks: -1, timeoutMs: 1_000, topics: [{ name: "orders", partitions }] }, call)
+    .then((response) => {
+      offsets = response?.topics[0]?.partitions.map(({ baseOffset }) => baseOffset);
+    });
+
+  answers[1]?.({ baseOffset: 7 });
+  answers[1]?.({ baseOffset: 8 });
+  await settle();
+  assert.equal(offsets, undefined);
+
+  answers[0]?.({ baseOffset: 3 });
+  await settle();
+  assert.deepEqual(offsets, [3, 7]);
+});
