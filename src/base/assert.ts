@@ -24,6 +24,6 @@ export function unreachable(value: never): never {
 
 /** Asserts that `value` is a safe integer, and returns it. Other 64-bit integers may lose digits as a `number`. */
 export function assertSafeInteger(value: number, what: string): number {
-  assert(Number.isSafeInteger(value), () => `${what} is ${value}, which a number cannot hold exactly`);
+  if (!Number.isSafeInteger(value)) throw new InvariantError(`${what} is ${value}, which a number cannot hold exactly`);
   return value;
 }

@@ -30,7 +30,7 @@ export interface CallContext {
   /** The original caller, even if another broker forwarded the request. */
   readonly caller: Caller;
   /** Absent if the caller may do everything. */
-  readonly permissions?: Permissions;
+  readonly permissions?: Permissions | undefined;
   /**
    * The subscriptions of the caller's connection. Absent for a forwarded request, and for the calls of a broker itself.
    */

@@ -9,7 +9,8 @@ export { constants as performanceConstants, monitorEventLoopDelay, PerformanceOb
 
 export const systemClock: Clock = {
   wallMs: () => Date.now(),
-  monotonicMs: () => performance.now(),
+  // The global `performance` is a getter, which V8 calls each time.
+  monotonicMs: () => nodePerformance.now(),
   idleMs: () => nodePerformance.nodeTiming.idleTime,
   after(delayMs, run): Timer {
     const handle = setTimeout(run, delayMs);

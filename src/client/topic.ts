@@ -113,7 +113,7 @@ export class Topic<Value, Input = Value> {
       const request = writeRequest(value, this.#inputSerializer, ports.clock.wallMs(), options, options);
       const isTraced = tracing.isActive;
       if (signal === undefined && !isTraced) {
-        return this.#writer.write(
+        return this.#writer().write(
           request,
           new SendCompletion(resolve, reject, request.timestampMs),
           ports.clock.monotonicMs(),
@@ -121,7 +121,11 @@ export class Topic<Value, Input = Value> {
       }
       const write = (written: WriteRequest): Promise<SendResult> => {
         const sent = new Promise<SendResult>((done, failed) =>
-          this.#writer.write(written, new SendCompletion(done, failed, request.timestampMs), ports.clock.monotonicMs()),
+          this.#writer().write(
+            written,
+            new SendCompletion(done, failed, request.timestampMs),
+            ports.clock.monotonicMs(),
+          ),
         );
         return signal === undefined ? sent : abortable(sent, signal);
       };
@@ -182,7 +186,7 @@ export class Topic<Value, Input = Value> {
     if (request.validation instanceof Error) throw request.validation;
     const write = (written: WriteRequest): Promise<SendResult> =>
       new Promise((resolve, reject) =>
-        this.#writer.write(
+        this.#writer().write(
           written,
           new SendCompletion(resolve, reject, request.timestampMs),
           ports.clock.monotonicMs(),
@@ -207,7 +211,7 @@ export class Topic<Value, Input = Value> {
     options: SendAllOptions<Input> = {},
   ): Promise<SendAllResult> {
     const { ports, tracing } = this.#parts;
-    const writer = this.#writer;
+    const writer = this.#writer();
     const send = (sendOptions: SendAllOptions<Input>, addHeaders?: AddHeaders): Promise<SendAllResult> =>
       sendAll(values, sendOptions, { serializer: this.#inputSerializer, writer, clock: ports.clock, addHeaders });
     return await writer.hold(() => (tracing.isActive ? tracing.sendAll(this.name, options, send) : send(options)));
@@ -467,7 +471,7 @@ export class Topic<Value, Input = Value> {
     return this.#parts.admin.trim(this.name, partition, beforeOffset, limits);
   }
 
-  get #writer(): TopicWriter {
+  #writer(): TopicWriter {
     if (this.#lastWriter === undefined || this.#lastWriter.isReleased)
       this.#lastWriter = this.#parts.writers.writerOf(this.name);
     return this.#lastWriter;

@@ -54,8 +54,8 @@
  */
 
 import { crc32 } from "../algorithms/crc32.js";
-import { readInt64, writeInt64 } from "../algorithms/int64.js";
-import { assert } from "../assert.js";
+import { readInt64 } from "../algorithms/int64.js";
+import { assert, assertSafeInteger } from "../assert.js";
 import { QuireError } from "../errors.js";
 import { logIndex, offset, term } from "../ids.js";
 import { limits } from "../limits.js";
@@ -77,7 +77,7 @@ export const FRAME_BODY_BYTES_MAX: number = limits.largeBatchBytes + limits.requ
 const KIND_MAX = Math.max(...Object.values(EntryKind));
 const BODY_FORMAT_MAX = Math.max(...Object.values(BodyFormat));
 const TRANSACTIONAL = 1;
-const SPAN_HIGH = 2 ** 32;
+const TWO_32 = 2 ** 32;
 
 /**
  * The write group of a frame, and the frame's position in it. In the journal, the journal group takes the place of the
@@ -140,47 +140,74 @@ export function writeFrameHeader(into: Buffer, at: number, frame: Frame, mark: W
     body.length <= FRAME_BODY_BYTES_MAX,
     () => `a frame's body of ${body.length} bytes is above ${FRAME_BODY_BYTES_MAX}`,
   );
-  into.writeUInt32LE(MAGIC, at);
-  into[at + 4] = frame.version;
-  into[at + 5] = frame.kind;
-  into[at + 6] = batch.compression;
-  into[at + 7] = 0;
-  into.writeUInt32LE(batch.crc32, at + 8);
-  into.writeUInt32LE(body.length, at + 12);
-  into.writeUInt32LE(batch.recordCount, at + 16);
-  into.writeUInt32LE(batch.uncompressedBytes, at + 20);
-  into.writeInt32LE(batch.priority, at + 24);
-  into.writeInt32LE(batch.producerEpoch, at + 28);
-  into.writeInt32LE(batch.baseSequence, at + 32);
-  into.writeUInt32LE(mark.groupPosition, at + 36);
-  writeInt64(into, at + 40, mark.group);
-  writeInt64(into, at + 48, frame.index);
-  writeInt64(into, at + 56, frame.term);
-  writeInt64(into, at + 64, frame.baseOffset);
-  writeInt64(into, at + 72, batch.baseTimestampMs);
-  writeInt64(into, at + 80, batch.maxTimestampMs);
-  writeInt64(into, at + 88, batch.producerId);
-  if (frame.version === 2) writeVersion2Fields(into, at, frame);
+  setUint32(0, MAGIC);
+  draft.setUint8(4, frame.version);
+  draft.setUint8(5, frame.kind);
+  draft.setUint8(6, batch.compression);
+  setUint32(8, batch.crc32);
+  setUint32(12, body.length);
+  setUint32(16, batch.recordCount);
+  setUint32(20, batch.uncompressedBytes);
+  setInt32(24, batch.priority);
+  setInt32(28, batch.producerEpoch);
+  setInt32(32, batch.baseSequence);
+  setUint32(36, mark.groupPosition);
+  setInt64(40, mark.group);
+  setInt64(48, frame.index);
+  setInt64(56, frame.term);
+  setInt64(64, frame.baseOffset);
+  setInt64(72, batch.baseTimestampMs);
+  setInt64(80, batch.maxTimestampMs);
+  setInt64(88, batch.producerId);
+  if (frame.version === 2) setVersion2Fields(frame);
   else assertFitsVersion1(frame);
-  const end = at + headerBytesOf(frame.version);
-  into.writeUInt32LE(crc32(into.subarray(at, end - 4)), end - 4);
-  return end;
+  const { whole, checked } = frame.version === 2 ? DRAFT_2 : DRAFT_1;
+  setUint32(checked.length, crc32(checked));
+  into.set(whole, at);
+  return at + whole.length;
 }
 
-function writeVersion2Fields(into: Buffer, at: number, frame: Frame): void {
+function setVersion2Fields(frame: Frame): void {
   const indexBytes = frame.recordIndex?.bytes.length ?? 0;
   assert(
     indexBytes + frame.body.length <= FRAME_BODY_BYTES_MAX,
     () => `a frame's record index of ${indexBytes} bytes is too large`,
   );
-  writeInt64(into, at + 96, frame.acceptedTimeMs);
-  into.writeUInt32LE(frame.offsetSpan % SPAN_HIGH, at + 104);
-  into.writeUInt32LE(indexBytes, at + 108);
-  into.writeUInt32LE(frame.recordIndex?.crc32 ?? 0, at + 112);
-  into[at + 116] = frame.bodyFormat;
-  into[at + 117] = frame.isTransactional ? TRANSACTIONAL : 0;
-  into.writeUInt16LE(0, at + 118);
-  into.writeUInt32LE(Math.floor(frame.offsetSpan / SPAN_HIGH), at + 120);
+  setInt64(96, frame.acceptedTimeMs);
+  setUint32(104, frame.offsetSpan % TWO_32);
+  setUint32(108, indexBytes);
+  setUint32(112, frame.recordIndex?.crc32 ?? 0);
+  draft.setUint8(116, frame.bodyFormat);
+  draft.setUint8(117, frame.isTransactional ? TRANSACTIONAL : 0);
+  setUint32(120, Math.floor(frame.offsetSpan / TWO_32));
+}
+
+/**
+ * The memory in which a header is built. Its reserved bytes stay 0. V8 compiles a write to a `DataView` into a few
+ * instructions, and the checksum needs no new slice.
+ */
+const draft = new DataView(new ArrayBuffer(FRAME_HEADER_BYTES_MAX));
+const draftOf = (bytes: number) => ({
+  whole: new Uint8Array(draft.buffer, 0, bytes),
+  checked: new Uint8Array(draft.buffer, 0, bytes - 4),
+});
+const DRAFT_1 = draftOf(VERSION_1_HEADER_BYTES);
+const DRAFT_2 = draftOf(FRAME_HEADER_BYTES_MAX);
+
+function setUint32(at: number, value: number): void {
+  assert(value >>> 0 === value, "a field of a frame's header fits into an uint32");
+  draft.setUint32(at, value, true);
+}
+
+function setInt32(at: number, value: number): void {
+  assert((value | 0) === value, "a field of a frame's header fits into an int32");
+  draft.setInt32(at, value, true);
+}
+
+function setInt64(at: number, value: number): void {
+  assertSafeInteger(value, "a field of 64 bits");
+  draft.setUint32(at, value >>> 0, true);
+  draft.setInt32(at + 4, Math.floor(value / TWO_32), true);
 }
 
 function assertFitsVersion1(frame: Frame): void {
@@ -241,7 +268,7 @@ function readFields(from: Buffer, at: number, version: FrameVersion): FrameHeade
 
 function readOffsetSpan(from: Buffer, at: number): number {
   const low = from.readUInt32LE(at + 104);
-  return from[at + 5] === EntryKind.gap ? low + from.readUInt32LE(at + 120) * SPAN_HIGH : low;
+  return from[at + 5] === EntryKind.gap ? low + from.readUInt32LE(at + 120) * TWO_32 : low;
 }
 
 function readBatchHeader(from: Buffer, at: number): RecordBatchHeader {
@@ -314,6 +341,13 @@ export function frameOf(header: FrameHeader, content: Buffer): Frame {
     body: body.length === 0 ? NO_BODY : body,
   };
 }
+
+/**
+ * Marks a new frame as one whose body was not read. A spread would give each frame a hidden class of its own, which
+ * slows down all code that reads frames.
+ */
+export const asOutline = (frame: Frame, { bodyBytes }: FrameHeader): Frame =>
+  Object.assign(frame, { omittedBytes: bodyBytes });
 
 /** Whether the content, which is the record index and the body, matches the lengths and checksums in the header. */
 export function isContentIntact(header: FrameHeader, content: Buffer): boolean {

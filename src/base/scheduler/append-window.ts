@@ -64,10 +64,10 @@ export class AppendWindow implements WindowSize {
   }
 
   get holdMsMax(): number {
-    return Math.max(HOLD_MS_MIN, 2 * this.#targetMs);
+    return Math.max(HOLD_MS_MIN, 2 * this.#targetMs());
   }
 
-  get #targetMs(): number {
+  #targetMs(): number {
     return QUIET_TIMES * this.#quietMs + QUEUE_MS;
   }
 
@@ -118,7 +118,7 @@ export class AppendWindow implements WindowSize {
   /** The size at most doubles or halves in the time of one append, and changes less near the target. */
   #written(tookMs: number): void {
     this.#flight = { isQuiet: true };
-    const change = Math.min(1, Math.max(-0.5, this.#targetMs / tookMs - 1));
+    const change = Math.min(1, Math.max(-0.5, this.#targetMs() / tookMs - 1));
     const isInUse = this.root.hasItems && this.#toMeasure === 0;
     if (change < 0 || isInUse) this.#size = Math.min(APPENDS_MAX, Math.max(APPENDS_MIN, this.#size + change));
   }

@@ -113,7 +113,7 @@ class LaneAppends implements AdmissionSource {
   }
 
   backlog(): Promise<void> | undefined {
-    if (!this.#isBehind) return undefined;
+    if (!this.#isBehind()) return undefined;
     if (this.#backlog === undefined) {
       let end = (): void => {};
       const promise = new Promise<void>((resolve) => (end = resolve));
@@ -126,12 +126,12 @@ class LaneAppends implements AdmissionSource {
     const nowMs = this.#clock.monotonicMs();
     this.#account.addWait(nowMs - this.#waitingSinceMs);
     this.#waitingSinceMs = nowMs;
-    if (this.#isBehind) return;
+    if (this.#isBehind()) return;
     this.#backlog?.end();
     this.#backlog = undefined;
   }
 
-  get #isBehind(): boolean {
+  #isBehind(): boolean {
     return this.#overdrawn > 0 || this.admissions.size >= WAITING_APPENDS_MAX;
   }
 }

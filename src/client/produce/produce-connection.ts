@@ -96,7 +96,9 @@ export class ProduceConnection<Token extends object> {
   }
 
   get isWritable(): boolean {
-    return this.#call !== undefined && !this.#isOutdated && this.#writingBytes + this.#pendingBytes < WRITING_BYTES_MAX;
+    return (
+      this.#call !== undefined && !this.#isOutdated() && this.#writingBytes + this.#pendingBytes < WRITING_BYTES_MAX
+    );
   }
 
   /**
@@ -123,7 +125,7 @@ export class ProduceConnection<Token extends object> {
    */
   open(nowMs: number): number {
     if (this.#resumeMs > nowMs) return this.#resumeMs;
-    if (this.#isOutdated && this.#unanswered.size === 0) this.close();
+    if (this.#isOutdated() && this.#unanswered.size === 0) this.close();
     if (!this.#isOpening && this.#call === undefined) this.#connect();
     return Number.POSITIVE_INFINITY;
   }
@@ -191,7 +193,7 @@ export class ProduceConnection<Token extends object> {
    * Whether the client has a newer credential than the stream. The stream is then replaced as soon as all batches are
    * answered. If it ran until its credential expires, the outcome of the batches in flight would be unknown.
    */
-  get #isOutdated(): boolean {
+  #isOutdated(): boolean {
     return this.#header !== this.#parts.connections.credentials.current.header;
   }
 

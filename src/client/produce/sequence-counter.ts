@@ -37,7 +37,7 @@ export class SequenceCounter {
   /** Whether the next batch needs a new epoch and `epochs` has none left. */
   isExhausted(epochs: ProducerEpochs): boolean {
     if (this.#epochs !== epochs) return this.#released.firstEpoch(epochs) > epochs.lastEpoch;
-    return this.#epoch === epochs.lastEpoch && this.#needsEpoch;
+    return this.#epoch === epochs.lastEpoch && this.#needsEpoch();
   }
 
   /**
@@ -46,7 +46,7 @@ export class SequenceCounter {
    */
   next(epochs: ProducerEpochs, records: number): BatchSequence {
     if (this.#epochs !== epochs) this.#begin(epochs, this.#released.firstEpoch(epochs));
-    else if (this.#needsEpoch) this.#begin(epochs, this.#epoch + 1);
+    else if (this.#needsEpoch()) this.#begin(epochs, this.#epoch + 1);
     const baseSequence = this.#next;
     this.#next += records;
     return { epochs, epoch: this.#epoch, baseSequence };
@@ -79,7 +79,7 @@ export class SequenceCounter {
     if (this.#epochs !== undefined) this.#released.addEpoch(this.#epochs, this.#epoch);
   }
 
-  get #needsEpoch(): boolean {
+  #needsEpoch(): boolean {
     return this.#isBroken || this.#next > limits.sequenceMax - limits.batchRecords;
   }
 

@@ -94,22 +94,22 @@ export class TopicWriter {
    * to wait for a lookup of its partition.
    */
   get hasRoom(): boolean {
-    return this.#isOpen && this.#hasRoomInLookups && this.#validations.isEmpty;
+    return this.#isOpen() && this.#hasRoomInLookups() && this.#validations.isEmpty;
   }
 
-  get #isOpen(): boolean {
-    return !this.#producer.isStopped && this.#isRouted && this.#producer.buffer.hasRoom;
+  #isOpen(): boolean {
+    return !this.#producer.isStopped && this.#isRouted() && this.#producer.buffer.hasRoom;
   }
 
   /**
    * The records of a topic lookup that has just ended do not count. They would overtake a `sendAll` that was called
    * before them.
    */
-  get #hasRoomInLookups(): boolean {
+  #hasRoomInLookups(): boolean {
     return !this.#lookups.hasPartitions || this.#lookups.hasRoom;
   }
 
-  get #isRouted(): boolean {
+  #isRouted(): boolean {
     return !this.#lookups.hasTopic && this.#metadata.cache.topic(this.#topic) !== undefined;
   }
 
@@ -124,7 +124,7 @@ export class TopicWriter {
     if (sentMs > this.#sentMs) this.#sentMs = sentMs;
     if (request.validation !== undefined || !this.#validations.isEmpty)
       this.#writeValidated(request, completion, sentMs);
-    else if (this.#isOpen) this.#append(request, completion, sentMs);
+    else if (this.#isOpen()) this.#append(request, completion, sentMs);
     else {
       const admit = (): void => this.#append(request, completion, sentMs);
       this.#wait({ sentMs, admit, refuse: (error: QuireError) => completion.rejected(error, 1) }, request);
@@ -175,9 +175,9 @@ export class TopicWriter {
   }
 
   #roomInBuffer(): Promise<void> {
-    if (this.#isOpen && this.#hasRoomInLookups) return Promise.resolve();
+    if (this.#isOpen() && this.#hasRoomInLookups()) return Promise.resolve();
     // The memory is full of records whose partitions are being looked up.
-    if (this.#isOpen) return this.#lookups.settled().then(() => this.room());
+    if (this.#isOpen()) return this.#lookups.settled().then(() => this.room());
     return new Promise((resolve, reject) =>
       this.#wait({ sentMs: this.#ports.clock.monotonicMs(), admit: resolve, refuse: reject }),
     );
@@ -185,7 +185,7 @@ export class TopicWriter {
 
   /** Whether a record would now wait for the lookup of the topic. */
   get needsTopic(): boolean {
-    return !this.#isRouted && !this.#producer.isStopped;
+    return !this.#isRouted() && !this.#producer.isStopped;
   }
 
   /** See `RouteLookups.lookUpTopic`. */
@@ -249,7 +249,7 @@ export class TopicWriter {
     if (this.#producer.isStopped) return refuse(closedError());
     const append = (): void => this.#append(request, completion, sentMs);
     const admit = (): void =>
-      this.#isRouted && this.#producer.buffer.hasRoom
+      this.#isRouted() && this.#producer.buffer.hasRoom
         ? append()
         : this.#enqueue({ sentMs, admit: append, refuse }, request);
     this.#validations.add({ sentMs, admit, refuse }, recordSize(request), validation);
@@ -264,7 +264,7 @@ export class TopicWriter {
     // The cache forgets a topic that the client has only created or changed. After the wait, it would then count as
     // deleted.
     this.#metadata.follow(this.#topic);
-    if (this.#isRouted) this.#producer.buffer.wait(send);
+    if (this.#isRouted()) this.#producer.buffer.wait(send);
     else this.#lookups.waitForTopic(send, request === undefined ? RECORD_ENVELOPE_BYTES : recordSize(request));
   }
 

@@ -65,12 +65,12 @@ export class LocalView implements ClusterView, GroupsView {
   #ready = false;
   #metadataReplica: MetadataReplica | undefined;
   readonly #sortedTopics = new SortedByName({
-    all: () => [...this.#metadata.topics.all.values()].filter(({ name }) => !isInternalTopic(name)),
+    all: () => [...this.#metadata().topics.all.values()].filter(({ name }) => !isInternalTopic(name)),
     get: (name) => this.topic(name),
   });
   #sortedBrokers: readonly StoredBroker[] | undefined;
   readonly #sortedGroups = new SortedByName<GroupInfo>({
-    all: () => this.#metadata.groups.all.values(),
+    all: () => this.#metadata().groups.all.values(),
     get: (name) => this.group(name),
   });
 
@@ -85,7 +85,7 @@ export class LocalView implements ClusterView, GroupsView {
     machine.watch((change) => this.#metadataChanged(change));
   }
 
-  get #metadata(): MetadataSections {
+  #metadata(): MetadataSections {
     return this.#machine.state.sections;
   }
 
@@ -111,33 +111,33 @@ export class LocalView implements ClusterView, GroupsView {
     if (this.#metadataReplica?.failure !== undefined) return false;
     if (this.#ready || this.#metadataReplica === undefined) return this.#ready;
     this.#ready =
-      this.#metadataReplica.current && this.#metadata.brokers.all.get(this.self)?.incarnation === this.#incarnation;
+      this.#metadataReplica.current && this.#metadata().brokers.all.get(this.self)?.incarnation === this.#incarnation;
     return this.#ready;
   }
 
   brokers(): readonly BrokerInfo[] {
-    this.#sortedBrokers ??= [...this.#metadata.brokers.all.values()].sort((a, b) => a.nodeId - b.nodeId);
+    this.#sortedBrokers ??= [...this.#metadata().brokers.all.values()].sort((a, b) => a.nodeId - b.nodeId);
     return this.#sortedBrokers;
   }
 
   broker(nodeId: NodeId): BrokerInfo | undefined {
-    return this.#metadata.brokers.all.get(nodeId);
+    return this.#metadata().brokers.all.get(nodeId);
   }
 
   section<Section extends object>(key: SectionKey<Section>): Readonly<Section> {
-    return this.#metadata.protocols.get(key);
+    return this.#metadata().protocols.get(key);
   }
 
   sectionVersion(field: SectionField): number {
-    return this.#metadata.protocols.versionOf(field);
+    return this.#metadata().protocols.versionOf(field);
   }
 
   queuesOfTopic(topic: string): readonly TopicQueue[] {
-    return this.#metadata.protocols.queuesOfTopic(topic);
+    return this.#metadata().protocols.queuesOfTopic(topic);
   }
 
   get featureLevel(): number {
-    return this.#metadata.featureLevel.level;
+    return this.#metadata().featureLevel.level;
   }
 
   featureLevelOf(nodeId: NodeId): number | undefined {
@@ -168,16 +168,16 @@ export class LocalView implements ClusterView, GroupsView {
   }
 
   topic(name: string): StoredTopic | undefined {
-    return this.#metadata.topics.all.get(name);
+    return this.#metadata().topics.all.get(name);
   }
 
   topicWithId(topicId: string): StoredTopic | undefined {
-    const topic = this.#metadata.topics.withId(topicId);
+    const topic = this.#metadata().topics.withId(topicId);
     return topic === undefined || isInternalTopic(topic.name) ? undefined : topic;
   }
 
   loadOf(nodeId: NodeId): BrokerLoad {
-    return this.#metadata.topics.counts.loadOf(nodeId);
+    return this.#metadata().topics.counts.loadOf(nodeId);
   }
 
   producerName(producerId: number): string | undefined {
@@ -193,7 +193,7 @@ export class LocalView implements ClusterView, GroupsView {
   }
 
   partitionOf(id: ReplicaSetId): { readonly topic: StoredTopic; readonly partition: StoredPartition } | undefined {
-    return this.#metadata.topics.partitionOf(id);
+    return this.#metadata().topics.partitionOf(id);
   }
 
   /** Returns undefined if the leader is unknown or not connected. */
@@ -237,11 +237,11 @@ export class LocalView implements ClusterView, GroupsView {
   }
 
   get newestGeneration(): number {
-    return this.#metadata.groups.newestGeneration;
+    return this.#metadata().groups.newestGeneration;
   }
 
   group(name: string): GroupInfo | undefined {
-    return this.#metadata.groups.all.get(name);
+    return this.#metadata().groups.all.get(name);
   }
 
   groups(): readonly GroupInfo[] {
@@ -338,7 +338,7 @@ export class LocalView implements ClusterView, GroupsView {
       pending.topics.add(name);
       this.#sortedTopics.changed(name);
     }
-    const { queues } = this.#metadata;
+    const { queues } = this.#metadata();
     const queueChanges = queues.changedSince(this.#queuesVersion);
     this.#queuesVersion = queues.version;
     pending.concernsCluster ||= queueChanges === undefined;
@@ -376,7 +376,7 @@ export class LocalView implements ClusterView, GroupsView {
     const pending = this.#watchers.notifySoon();
     for (const id of ids) {
       pending.leaders.add(id);
-      const found = this.#metadata.topics.partitionOf(id);
+      const found = this.#metadata().topics.partitionOf(id);
       if (found !== undefined) pending.concerned.add(found.topic.name);
       pending.concernsCluster ||= id === METADATA_REPLICA_SET;
       const preferred = found?.partition.replicas[0]?.nodeId;

@@ -24,11 +24,11 @@ export class ConfigurationHistory {
   }
 
   get current(): Configuration {
-    return this.#last.configuration;
+    return this.#last().configuration;
   }
   /** The log index of the configuration in force. */
   get index(): LogIndex {
-    return this.#last.index;
+    return this.#last().index;
   }
   /** All voters and learners of the configuration in force, each of them once. */
   get members(): readonly Member[] {
@@ -57,7 +57,7 @@ export class ConfigurationHistory {
   /** Whether `id` is a voter, and a reconfiguration in progress cannot change that. */
   isSettledVoter(id: ReplicaId, commit: LogIndex): boolean {
     const before = this.index > commit ? this.#history.at(-2) : undefined;
-    const possible = before === undefined ? [this.#last] : [this.#last, before];
+    const possible = before === undefined ? [this.#last()] : [this.#last(), before];
     return possible.every(({ configuration }) => everySet(configuration, ({ voters }) => includes(voters, id)));
   }
 
@@ -103,7 +103,7 @@ export class ConfigurationHistory {
     this.#members = membersOf(configuration);
   }
 
-  get #last(): LoggedConfiguration {
+  #last(): LoggedConfiguration {
     const last = this.#history.at(-1);
     assert(last !== undefined, "a log has a configuration");
     return last;

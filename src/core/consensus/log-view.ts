@@ -67,8 +67,8 @@ export class LogView {
   /** Returns the term at `index`. Undefined before the log start and after the last entry. */
   termAt(index: LogIndex): Term | undefined {
     if (index > this.#lastIndex || index < this.#start.index) return undefined;
-    const run = this.#runs[this.#runOf(index)];
-    return run === undefined ? this.#start.term : run.term;
+    const at = this.#runOf(index);
+    return at < 0 ? this.#start.term : this.#runs[at]?.term;
   }
 
   /**
@@ -137,7 +137,7 @@ export class LogView {
   #runOf(index: LogIndex): number {
     let low = 0;
     let high = this.#runs.length - 1;
-    if (index >= (this.#runs[high]?.first ?? Number.POSITIVE_INFINITY)) return high;
+    if (high < 0 || index >= (this.#runs[high]?.first ?? Number.POSITIVE_INFINITY)) return high;
     while (low <= high) {
       const middle = (low + high) >> 1;
       if ((this.#runs[middle]?.first ?? 0) <= index) low = middle + 1;

@@ -91,11 +91,11 @@ export class AppliedState implements Offloading {
   }
   get logStartOffset(): Offset {
     const { log, machine } = this.#options;
-    return log.startOffset > this.#firstBatchOffset && !machine.storedThrough?.()
+    return log.startOffset > this.#firstBatchOffset() && !machine.storedThrough?.()
       ? log.startOffset
       : (machine.logStartOffset?.() ?? offset(0));
   }
-  get #firstBatchOffset(): Offset {
+  #firstBatchOffset(): Offset {
     const { machine } = this.#options;
     return machine.firstBatchOffset?.() ?? machine.logStartOffset?.() ?? offset(0);
   }
@@ -182,7 +182,7 @@ export class AppliedState implements Offloading {
 
   #checkpointAfter(frame: Frame): void {
     if (frame.kind === EntryKind.trim || frame.kind === EntryKind.compactionStep)
-      this.#cutBefore(this.#firstBatchOffset);
+      this.#cutBefore(this.#firstBatchOffset());
     const isDue = this.#snapshots.isDue(frame.index, frame.omittedBytes ?? frame.body.length);
     if (this.#changesSoleVoter(frame) || isDue) this.#checkpoint();
   }
@@ -200,7 +200,7 @@ export class AppliedState implements Offloading {
 
   #checkpoint(): void {
     this.#saveSnapshot();
-    this.#cutBefore(this.#options.cutPolicy === "state" ? this.nextOffset : this.#firstBatchOffset);
+    this.#cutBefore(this.#options.cutPolicy === "state" ? this.nextOffset : this.#firstBatchOffset());
   }
 
   #cutBefore(start: Offset): void {

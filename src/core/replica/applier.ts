@@ -112,14 +112,14 @@ export class Applier {
     this.#isStopped = true;
   }
 
-  get #mayApply(): boolean {
+  #mayApply(): boolean {
     return !this.#isStopped && !this.#isPaused;
   }
 
   #pump(): void {
     if (this.#isBusy) return;
     this.#isBusy = true;
-    while (this.#mayApply && this.#appliedIndex < this.#target) {
+    while (this.#mayApply() && this.#appliedIndex < this.#target) {
       const from = indexPlus(this.#appliedIndex, 1);
       const frames = this.#options.log.readCached(from, this.#target, CACHED_BYTES_MAX, this.#options.machine.detail);
       if (frames === undefined) {
@@ -134,7 +134,7 @@ export class Applier {
   #readThenPump(from: LogIndex): void {
     const { failed } = this.#options;
     // If a snapshot was installed during the read, the entries that were read are no longer the next ones to apply.
-    const isNext = (): boolean => this.#mayApply && from === this.#appliedIndex + 1;
+    const isNext = (): boolean => this.#mayApply() && from === this.#appliedIndex + 1;
     this.#read(from).then(
       (frames) => {
         if (isNext()) this.#apply(frames);
@@ -154,7 +154,7 @@ export class Applier {
     const turn = reads.acquire();
     if (turn !== undefined) await turn;
     try {
-      return this.#mayApply ? await log.read(from, this.#target, READ_BYTES_MAX, machine.detail) : [];
+      return this.#mayApply() ? await log.read(from, this.#target, READ_BYTES_MAX, machine.detail) : [];
     } finally {
       reads.release();
     }
@@ -162,7 +162,7 @@ export class Applier {
 
   #apply(frames: readonly Frame[]): void {
     for (const frame of frames) {
-      if (!this.#mayApply) return;
+      if (!this.#mayApply()) return;
       assert(
         frame.index === this.#appliedIndex + 1,
         () => `entry ${frame.index} is applied after ${this.#appliedIndex}`,

@@ -107,7 +107,7 @@ export class CoreRunner implements AppliedStateListener {
   }
 
   /** Whether clients read from this replica. Otherwise it need not keep applied entries in memory. */
-  get #isRead(): boolean {
+  #isRead(): boolean {
     const { core } = this.#options;
     return core.role === "leader" || core.hasReaders;
   }
@@ -158,7 +158,7 @@ export class CoreRunner implements AppliedStateListener {
 
   onAdvanced(): void {
     const { log } = this.#options;
-    if (!this.#isRead) log.release(this.state.appliedIndex);
+    if (!this.#isRead()) log.release(this.state.appliedIndex);
     this.#listener.onStep();
     this.#listener.onChange();
   }
@@ -259,7 +259,7 @@ export class CoreRunner implements AppliedStateListener {
       const frames = framesOf(entries, log.endOffset, options);
       log.append(frames);
       // Until their commit, these bodies would push those of the logs that this broker leads out of memory.
-      if (!this.#isRead && machine.detail === "outline") log.releaseBodies(log.lastIndex);
+      if (!this.#isRead() && machine.detail === "outline") log.releaseBodies(log.lastIndex);
       this.#lastBaseOffset = frames.at(-1)?.baseOffset ?? this.#lastBaseOffset;
     });
     if (isAppended) this.state.onAppended();

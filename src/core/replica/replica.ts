@@ -120,20 +120,20 @@ export class LocalReplica implements Replica, CoreRunnerListener {
     return this.#waiting.size > 0;
   }
   get ticking(): boolean {
-    return this.#isRunning && this.#core.ticking;
+    return this.#isRunning() && this.#core.ticking;
   }
   /**
    * Whether this replica leads, and has committed and applied an entry of its own term. A committed entry is not
    * enough: after a restart, the state and the high watermark are old until the log has been applied again.
    */
   get serving(): boolean {
-    return this.#isRunning && this.#core.serving && this.#runner.state.appliedTerm === this.#core.term;
+    return this.#isRunning() && this.#core.serving && this.#runner.state.appliedTerm === this.#core.term;
   }
   get current(): boolean {
-    return this.#isRunning && this.#core.current && this.appliedIndex >= this.#core.commitIndex;
+    return this.#isRunning() && this.#core.current && this.appliedIndex >= this.#core.commitIndex;
   }
   get isInStep(): boolean {
-    return this.#isRunning && this.#wasCurrent && this.#core.isInStep;
+    return this.#isRunning() && this.#wasCurrent && this.#core.isInStep;
   }
   get commitIndex(): LogIndex {
     return this.#core.commitIndex;
@@ -148,7 +148,7 @@ export class LocalReplica implements Replica, CoreRunnerListener {
     return this.#runner.state.logStartOffset;
   }
   get offloading(): Offloading | undefined {
-    return this.#isRunning ? this.#runner.state : undefined;
+    return this.#isRunning() ? this.#runner.state : undefined;
   }
   get failure(): Error | undefined {
     return this.#failure;
@@ -254,7 +254,7 @@ export class LocalReplica implements Replica, CoreRunnerListener {
    */
   fail(error: Error, { isLogDamaged = false } = {}): void {
     if (error instanceof InvariantError) throw error;
-    if (!this.#isRunning) return;
+    if (!this.#isRunning()) return;
     this.#failure = error;
     const { replicaSetId, replicaId } = this;
     this.#logger.error({ replicaSetId, replicaId, error }, "a replica stopped because of an error");
@@ -296,7 +296,7 @@ export class LocalReplica implements Replica, CoreRunnerListener {
     this.#pending.failAll(this.#refusal() ?? notLeader(null));
   }
 
-  get #isRunning(): boolean {
+  #isRunning(): boolean {
     return this.#failure === undefined && !this.#isStopped;
   }
 
@@ -340,7 +340,7 @@ export class LocalReplica implements Replica, CoreRunnerListener {
    * if the core does not, because they fail after a number of ticks.
    */
   onTicking(): void {
-    this.#events.ticking(this, this.ticking || (this.#isRunning && this.role !== "leader" && this.#waiting.size > 0));
+    this.#events.ticking(this, this.ticking || (this.#isRunning() && this.role !== "leader" && this.#waiting.size > 0));
   }
 
   onChange(): void {

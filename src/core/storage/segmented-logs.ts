@@ -116,7 +116,8 @@ export class SegmentedLogs {
     const markFailure = (): void => {
       if (this.#smallLogs.has(key)) this.#failureMarks.add(key);
     };
-    const shared = {
+    // No spread, because it would give the options of each log a hidden class of their own.
+    const options = {
       files,
       clock,
       time,
@@ -125,19 +126,17 @@ export class SegmentedLogs {
       syncSeconds: this.#syncSeconds,
       bootId,
       raiseDataFormat,
-    };
-    const options = {
-      ...shared,
       logsFolder: small === undefined ? this.#logsFolder : IN_DATABASE,
       small,
       folder,
       settings,
       callbacks: small === undefined ? callbacks : beforeFailure(callbacks, markFailure),
       isNew: term === 0,
-      ...(endNote && { endNote }),
+      endNote,
+      journal: journal && { journal, record },
     };
     this.#failureMarks.remove(key);
-    const opening = openSegmentedLog(journal === undefined ? options : { ...options, journal: { journal, record } });
+    const opening = openSegmentedLog(options);
     void opening.catch(markFailure);
     return opening;
   }

@@ -1,4 +1,5 @@
 import type { ServerHttp2Stream } from "node:http2";
+import { Readable } from "node:stream";
 import { type ServerInterceptor, status } from "@grpc/grpc-js";
 import { QuireError } from "../../base/errors.js";
 import { KIB } from "../../base/limits.js";
@@ -158,7 +159,8 @@ export class UnfinishedRequests {
     if (!this.#calls.delete(call.stream)) return;
     call.timer?.cancel();
     this.#bytes -= call.bytes;
-    Reflect.deleteProperty(call.stream, "push");
+    // After a `delete`, V8 would keep all properties of the stream in a slow dictionary.
+    call.stream.push = Readable.prototype.push;
   }
 }
 

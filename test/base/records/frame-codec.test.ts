@@ -165,3 +165,10 @@ test("a frame of version 1 with a field that only version 2 has is not written",
     assert.throws(() => encodeFrames([{ ...frame, ...change }]), /version 1/);
   }
 });
+
+test("a number that does not fit into its field is not written", () => {
+  const [frame] = fc.sample(version1, 1);
+  assert.ok(frame);
+  for (const change of [{ crc32: -1 }, { uncompressedBytes: 2 ** 32 }, { baseSequence: 2 ** 31 }, { producerId: 0.5 }])
+    assert.throws(() => encodeFrames([{ ...frame, batch: { ...frame.batch, ...change } }]), { name: "InvariantError" });
+});

@@ -16,6 +16,7 @@ export interface WrittenBatch {
   readonly baseOffset: Offset;
 }
 
+/** The table changes a state in place, so copy what must outlast the next entry. */
 export interface ProducerState {
   readonly epoch: number;
   /**
@@ -25,6 +26,12 @@ export interface ProducerState {
   readonly batches: readonly WrittenBatch[];
   /** The time of the first `producers` entry after the newest batch; 0 before that entry. */
   readonly idleSinceMs: number;
+}
+
+interface OwnState extends ProducerState {
+  epoch: number;
+  batches: WrittenBatch[];
+  idleSinceMs: number;
 }
 
 /** Returns the sequence with which the producer's next batch begins. */
@@ -40,7 +47,7 @@ const BATCH_BYTES = 4 + 4 + 8;
  * that all replicas have the same table. The table is sorted by idle time: each batch moves its producer to the end.
  */
 export class ProducerTable implements ModuleState {
-  readonly #producers = new RecencyMap<number, ProducerState>();
+  readonly #producers = new RecencyMap<number, OwnState>();
   #timeMs = 0;
 
   get size(): number {
@@ -91,8 +98,18 @@ export class ProducerTable implements ModuleState {
     const continues =
       known?.epoch === producerEpoch ||
       (spansEpochs && known !== undefined && baseSequence === kafkaSequenceAfter(known.batches.at(-1) as WrittenBatch));
-    const kept = continues ? known.batches.slice(1 - limits.producerBatchesKept) : [];
-    this.#producers.setNewest(producerId, { epoch: producerEpoch, batches: kept.concat(written), idleSinceMs: 0 });
+    if (!continues)
+      return this.#producers.setNewest(producerId, { epoch: producerEpoch, batches: [written], idleSinceMs: 0 });
+    // `concat` reserves no spare room, unlike `push`, and a broker may remember millions of producers.
+    if (known.batches.length < limits.producerBatchesKept) known.batches = known.batches.concat(written);
+    else {
+      const { batches } = known;
+      for (let at = 1; at < batches.length; at++) batches[at - 1] = batches[at] as WrittenBatch;
+      batches[batches.length - 1] = written;
+    }
+    known.epoch = producerEpoch;
+    known.idleSinceMs = 0;
+    this.#producers.setNewest(producerId, known);
   }
 
   advanceTime({ nowMs, forgotten }: ProducersEntry): void {
@@ -100,8 +117,7 @@ export class ProducerTable implements ModuleState {
     // The time must not go back when a leader's clock is behind that of its predecessor. Otherwise a producer would
     // seem to have been idle for longer than it was.
     this.#timeMs = Math.max(this.#timeMs, nowMs);
-    for (const [id, state] of this.entries())
-      if (state.idleSinceMs === 0) this.#producers.set(id, { ...state, idleSinceMs: this.#timeMs });
+    for (const [, state] of this.#producers) if (state.idleSinceMs === 0) state.idleSinceMs = this.#timeMs;
   }
 
   clear(): void {

@@ -165,8 +165,8 @@ function checkBody(
 function checkHeader(
   batch: OfferedBatch,
 ): Omit<RecordBatchHeader, "recordCount" | "compression" | "crc32" | "uncompressedBytes"> {
-  const baseTimestampMs = inRange(batch, "baseTimestampMs", "base_timestamp_ms", limits.timestampMsMax);
-  const maxTimestampMs = inRange(batch, "maxTimestampMs", "max_timestamp_ms", limits.timestampMsMax);
+  const baseTimestampMs = inRange(batch.baseTimestampMs, "base_timestamp_ms", limits.timestampMsMax);
+  const maxTimestampMs = inRange(batch.maxTimestampMs, "max_timestamp_ms", limits.timestampMsMax);
   if (maxTimestampMs !== 0 && maxTimestampMs < baseTimestampMs) {
     refuse(
       "INVALID_FIELD",
@@ -179,9 +179,9 @@ function checkHeader(
       },
     );
   }
-  const producerId = inRange(batch, "producerId", "producer_id", Number.MAX_SAFE_INTEGER);
-  const producerEpoch = inRange(batch, "producerEpoch", "producer_epoch", limits.sequenceMax);
-  const baseSequence = inRange(batch, "baseSequence", "base_sequence", limits.sequenceMax);
+  const producerId = inRange(batch.producerId, "producer_id", Number.MAX_SAFE_INTEGER);
+  const producerEpoch = inRange(batch.producerEpoch, "producer_epoch", limits.sequenceMax);
+  const baseSequence = inRange(batch.baseSequence, "base_sequence", limits.sequenceMax);
   if (producerId === 0 && (producerEpoch !== 0 || baseSequence !== 0)) {
     refuse(
       "INVALID_FIELD",
@@ -200,7 +200,7 @@ function checkHeader(
       { value: baseSequence, limit: limits.sequenceMax },
     );
   }
-  const priority = inRange(batch, "priority", "priority", 255);
+  const priority = inRange(batch.priority, "priority", 255);
   return {
     baseTimestampMs,
     maxTimestampMs: Math.max(maxTimestampMs, baseTimestampMs),
@@ -211,10 +211,7 @@ function checkHeader(
   };
 }
 
-type NumberField = "baseTimestampMs" | "maxTimestampMs" | "producerId" | "producerEpoch" | "baseSequence" | "priority";
-
-function inRange(batch: OfferedBatch, key: NumberField, field: string, max: number): number {
-  const value = batch[key];
+function inRange(value: number, field: string, max: number): number {
   if (!whole(value, 0, max))
     refuse("INVALID_FIELD", field, `${field} is ${value}; it must be a whole number from 0 to ${max}`, {
       value,

@@ -5,7 +5,13 @@
 import { assert } from "../../../base/assert.js";
 import { EntryKind } from "../../../base/records/entry-kind.js";
 import type { Frame } from "../../../base/records/frame.js";
-import { type FrameHeader, frameOf, headerBytesOf, readFrameHeader } from "../../../base/records/frame-codec.js";
+import {
+  asOutline,
+  type FrameHeader,
+  frameOf,
+  headerBytesOf,
+  readFrameHeader,
+} from "../../../base/records/frame-codec.js";
 import type { ReadDetail } from "../log.js";
 
 export function headerAt(from: Buffer, at: number): FrameHeader {
@@ -21,5 +27,5 @@ export function copyOfFrameAt(from: Buffer, at: number, detail: ReadDetail): Fra
   const contentAt = at + headerBytesOf(header.version);
   from.copy(content, 0, contentAt, contentAt + content.length);
   const frame = frameOf(header, content);
-  return isOmitted ? { ...frame, omittedBytes: header.bodyBytes } : frame;
+  return isOmitted ? asOutline(frame, header) : frame;
 }

@@ -51,7 +51,7 @@ export class FileSyncer {
     done: (error: Error | null, bytesWritten: number) => void,
   ): boolean {
     const bytes = totalBytes(chunks);
-    const descriptor = this.#isSynced && bytes <= SYNCED_WRITE_BYTES_MAX ? this.#descriptorIfBusy() : undefined;
+    const descriptor = this.#isSynced() && bytes <= SYNCED_WRITE_BYTES_MAX ? this.#descriptorIfBusy() : undefined;
     if (descriptor === undefined) return false;
     fs.writev(descriptor, chunks as Buffer[], position, (error, written) => {
       // libuv drops an error that follows a partial write (`uv__fs_write_all`). The next sync reports it, because Linux
@@ -63,7 +63,7 @@ export class FileSyncer {
   }
 
   sync(done: (error: Error | null) => void): void {
-    if (this.#isSynced) return process.nextTick(done, null);
+    if (this.#isSynced()) return process.nextTick(done, null);
     const changes = this.#changes;
     fs.fdatasync(this.#file, (error) => {
       if (error === null) this.#syncedChanges = changes;
@@ -78,7 +78,7 @@ export class FileSyncer {
     busyFiles -= 1;
   }
 
-  get #isSynced(): boolean {
+  #isSynced(): boolean {
     return this.#syncedChanges === this.#changes;
   }
 

@@ -5,6 +5,7 @@ import { KIB, MIB } from "../../../base/limits.js";
 import { EntryKind } from "../../../base/records/entry-kind.js";
 import { endOffsetOf, type Frame } from "../../../base/records/frame.js";
 import {
+  asOutline,
   FRAME_HEADER_BYTES_MAX,
   type FrameHeader,
   frameBytes,
@@ -308,7 +309,7 @@ function framesIn(
       if (!(isLeftOut ? isRecordIndexIntact(header, content) : isContentIntact(header, content)))
         return part({ problem: "body checksum" });
       const frame = frameOf(header, detail === "outline" && content.length > 0 ? Buffer.from(content) : content);
-      frames.push(isLeftOut ? { ...frame, omittedBytes: header.bodyBytes } : frame);
+      frames.push(isLeftOut ? asOutline(frame, header) : frame);
       bytesLeft -= bytesRead;
     }
     at += header.bytes;

@@ -81,7 +81,7 @@ export class LogReads {
       assert(offset < state.endOffset, () => `offset ${offset} does not exist; the log ends at ${state.endOffset}`);
       // The record may have been dropped before the call or, if the read is repeated, during the call.
       if (offset < state.startOffset) throw dropped(`offset ${offset}`, state.startOffset);
-      const inMemory = frameWithOffset(window, offset, this.#range);
+      const inMemory = frameWithOffset(window, offset, this.#range());
       if (inMemory !== undefined) return inMemory.index;
       const segment = state.segmentOfOffset(offset);
       assert(segment !== undefined, "every offset of the log is in a segment");
@@ -148,7 +148,7 @@ export class LogReads {
   }
 
   /** The entries of the log: those after `after`, up to and including `last`. */
-  get #range(): { after: LogIndex; last: LogIndex } {
+  #range(): { after: LogIndex; last: LogIndex } {
     const { state } = this.#options;
     return { after: state.logStart.index, last: state.lastIndex };
   }

@@ -54,14 +54,14 @@ export class SegmentFile {
 
   write(chunks: readonly Buffer[], position: number, isSyncNext: boolean, done: (error: Error | null) => void): void {
     this.#syncBeginMs = isSyncNext ? this.#options.clock.monotonicMs() : undefined;
-    writeFully(this.#opened, chunks, position, done, isSyncNext);
+    writeFully(this.#opened(), chunks, position, done, isSyncNext);
   }
 
   sync(done: (error: Error | null) => void): void {
     const { clock, syncSeconds } = this.#options;
     const beginMs = this.#syncBeginMs ?? clock.monotonicMs();
     this.#syncBeginMs = undefined;
-    this.#opened.sync((error) => {
+    this.#opened().sync((error) => {
       if (error === null) syncSeconds.record((clock.monotonicMs() - beginMs) / 1_000);
       done(error);
     });
@@ -84,7 +84,7 @@ export class SegmentFile {
     if (complete !== state.head) complete.index = undefined;
   }
 
-  get #opened(): OpenFile {
+  #opened(): OpenFile {
     assert(this.#file !== undefined, "a segment is open for writing");
     return this.#file;
   }

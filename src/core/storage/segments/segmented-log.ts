@@ -61,12 +61,12 @@ export interface SegmentedLogOptions {
    */
   readonly raiseDataFormat: () => Promise<void>;
   /** The saved end of the log, by which recovery can detect that the log was cut off. */
-  readonly endNote?: EndNote;
+  readonly endNote?: EndNote | undefined;
   /**
    * The journal that all logs of a broker share for small appends, and the replica that identifies this log's entries
    * in it.
    */
-  readonly journal?: { readonly journal: Journal; readonly record: ReplicaRecord };
+  readonly journal?: { readonly journal: Journal; readonly record: ReplicaRecord } | undefined;
 }
 
 /** The log of one replica in segment files. Opened with `openSegmentedLog`. */
