@@ -58,7 +58,7 @@ export const roomFor = (partitions: number, rows: number): number =>
 export const signatureOf = ({ concurrency, rate, ratePeriodMs }: TenantLimits): string =>
   `${concurrency} ${rate}/${ratePeriodMs}`;
 
-export function packRows(values: readonly number[]): Rows {
+export function packRows(values: ArrayLike<number>): Rows {
   if (values.length === 0) return "";
   const view = new DataView(new ArrayBuffer(8 * values.length));
   for (let at = 0; at < values.length; at++) view.setFloat64(8 * at, values[at] as number, true);
@@ -66,7 +66,7 @@ export function packRows(values: readonly number[]): Rows {
 }
 
 /** Like `packRows`, for whole numbers. A claim then takes about 13 bytes instead of 48. */
-export function packShortRows(values: readonly number[]): Rows {
+export function packShortRows(values: ArrayLike<number>): Rows {
   if (values.length === 0) return "";
   const writer = new ByteWriter();
   for (let at = 0; at < values.length; at++) writer.signed(values[at] as number);

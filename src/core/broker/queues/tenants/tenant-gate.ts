@@ -130,13 +130,13 @@ export class TenantGate implements TenantObserver {
     if (session.unanswered !== undefined) return { report: session.unanswered, rows: rowsMax };
     // Times precede claims, because a claim may free a permit that a pause or a start forbids.
     const times = this.#takeTimes(session, rowsMax);
-    const claims: number[] = [];
-    let rows = times.length / 3;
-    const unclaimed = this.#unclaimed.subarray(0, Math.max(0, rowsMax - rows - this.#ledger.changes));
+    const timeRows = times.length / 3;
+    const unclaimed = this.#unclaimed.subarray(0, Math.max(0, rowsMax - timeRows - this.#ledger.changes));
     for (const tenant of unclaimed) this.#ledger.touch(tenant);
     this.#unclaimed = after(this.#unclaimed, unclaimed.length);
-    for (; rows < rowsMax && this.#ledger.changes > 0; rows++, session.owedClaims--)
-      this.#ledger.reportNext(claims, this.#lanes);
+    const claimRows = Math.min(rowsMax - timeRows, this.#ledger.changes);
+    const claims = this.#ledger.report(claimRows, this.#lanes);
+    session.owedClaims -= claimRows;
     const { partition, term, services } = this.#owner.partition;
     this.#expectsAnswer = false;
     session.unanswered = {
@@ -150,7 +150,7 @@ export class TenantGate implements TenantObserver {
       times: packRows(times),
       claims: services.view.featureLevel >= SHORT_CLAIMS_LEVEL ? packShortRows(claims) : packRows(claims),
     };
-    return { report: session.unanswered, rows };
+    return { report: session.unanswered, rows: timeRows + claimRows };
   }
 
   answered(report: TenantReport, { lender, status, permits }: TenantAnswer, validUntilMs: number): void {

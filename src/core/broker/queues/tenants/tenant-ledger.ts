@@ -7,6 +7,8 @@ import { TenantTable } from "./tenant-table.js";
  */
 export const Count = { permits: 0, granting: 1, running: 2, starts: 3, isChanged: 4 } as const;
 
+const CLAIM_COLUMNS = 6;
+
 /** What a partition holds of each tenant's limits, and which tenants it must report. Other tenants have no row. */
 export class TenantLedger {
   readonly #rows = new TenantTable(Int32Array, Count);
@@ -64,28 +66,29 @@ export class TenantLedger {
     for (const tenant of this.#rows.tenants()) this.giveBack(tenant);
   }
 
-  /** Appends the next changed tenant to `TenantReport.claims`. */
-  reportNext(
-    claims: number[],
+  /** Returns the `TenantReport.claims` of the next changed tenants. There must be `count` of them. */
+  report(
+    count: number,
     waiting: { demandOf(tenant: number): number; priorityOf(tenant: number): number } | undefined,
-  ): void {
+  ): Float64Array {
     const rows = this.#rows;
-    const tenant = this.#changed.shift() as number;
-    const row = rows.first(tenant);
-    const running = rows.get(row, Count.running);
-    const permits = rows.get(row, Count.permits);
-    const unused = permits + rows.get(row, Count.granting);
-    const demand = waiting?.demandOf(tenant) ?? 0;
-    claims.push(
-      tenant,
-      running,
-      unused,
-      Math.max(0, demand - permits),
-      waiting?.priorityOf(tenant) ?? 0,
-      rows.get(row, Count.starts),
-    );
-    rows.set(row, Count.starts, 0);
-    rows.set(row, Count.isChanged, 0);
-    if (running + unused === 0) rows.delete(row);
+    const claims = new Float64Array(CLAIM_COLUMNS * count);
+    for (let at = 0; at < claims.length; ) {
+      const tenant = this.#changed.shift() as number;
+      const row = rows.first(tenant);
+      const running = rows.get(row, Count.running);
+      const permits = rows.get(row, Count.permits);
+      const unused = permits + rows.get(row, Count.granting);
+      claims[at++] = tenant;
+      claims[at++] = running;
+      claims[at++] = unused;
+      claims[at++] = Math.max(0, (waiting?.demandOf(tenant) ?? 0) - permits);
+      claims[at++] = waiting?.priorityOf(tenant) ?? 0;
+      claims[at++] = rows.get(row, Count.starts);
+      rows.set(row, Count.starts, 0);
+      rows.set(row, Count.isChanged, 0);
+      if (running + unused === 0) rows.delete(row);
+    }
+    return claims;
   }
 }
