@@ -20,6 +20,7 @@ interface CachedBlock {
   readonly content: Promise<unknown>;
   /** The number of consecutive blocks that were read up to this one; 0 while it is only read ahead. */
   run: number;
+  isLoaded: boolean;
 }
 
 /**
@@ -51,7 +52,7 @@ export class BlockCache {
     return this.#bytesMax / 2 - this.#unreadBytes;
   }
 
-  peek(key: string): Pick<CachedBlock, "run"> | undefined {
+  peek(key: string): Pick<CachedBlock, "run" | "isLoaded"> | undefined {
     return this.#blocks.get(key);
   }
 
@@ -92,9 +93,11 @@ export class BlockCache {
     };
     for (const [at, content] of load(memory).entries()) {
       const key = keys[at] as string;
-      this.#blocks.set(key, { extent, content, run: 0 });
+      const block = { extent, content, run: 0, isLoaded: false };
+      this.#blocks.set(key, block);
       content.then(
         (loaded) => {
+          block.isLoaded = true;
           extent.users -= 1;
           if (this.#extents.has(extent)) this.#grow(extent, extraBytesOf(loaded));
         },

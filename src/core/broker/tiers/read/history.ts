@@ -147,24 +147,29 @@ export class TieredHistory implements History {
   }
 
   /**
-   * Ends with the block of `from`, so that the first records do not wait for further requests, and damage stops no read
-   * before it.
+   * Continues after the block of `from` only with blocks that have arrived, so that the first records do not wait for
+   * further requests, and damage stops no read before it.
    */
   async #readStored(from: number, through: number, bytesMax: number): Promise<Frame[]> {
     const object = await this.#open(({ last }) => last >= from);
     const at = object?.outline.blocks.findLastIndex(({ first }) => first <= from) ?? -1;
     if (object === undefined || at < 0)
       throw from <= this.logStart.index ? dropped(`entry ${from}`, this.logStart.index + 1) : this.#hole(object);
-    return await this.#frames(object, at, (frames) => {
-      const taken: Frame[] = [];
-      for (let [i, bytes] = [from - (frames[0] as Frame).index, 0]; i < frames.length; i++) {
+    let [next, bytes] = [from, 0];
+    const select = (frames: readonly Frame[]): Frame[] => {
+      const chosen: Frame[] = [];
+      for (let i = next - (frames[0] as Frame).index; i < frames.length && next <= through; i++, next++) {
         const frame = frames[i] as Frame;
         bytes += frameBytes(frame);
-        if (frame.index > through || (bytes > bytesMax && taken.length > 0)) break;
-        taken.push(frame);
+        if (bytes > bytesMax && next > from) break;
+        chosen.push(frame);
       }
-      return taken;
-    });
+      return chosen;
+    };
+    let taken = await this.#frames(object, at, select);
+    for (let more = at + 1; next <= through && this.#parts.reader.isReady(object, more, bytesMax - bytes); more++)
+      taken = taken.concat(await this.#frames(object, more, select));
+    return taken;
   }
 
   async #findStored(timestampMs: number, from: number, through: number): Promise<Found> {

@@ -87,6 +87,15 @@ export class ObjectReader {
     return copies;
   }
 
+  /** Whether a block has at most `bytesMax` bytes, and can be read without a wait or a failure. */
+  isReady(object: OpenObject, at: number, bytesMax: number): boolean {
+    return (
+      at < object.outline.blocks.length &&
+      positionOf(object, at + 1) - positionOf(object, at) <= bytesMax &&
+      this.cache.peek(blockKey(object.folder, lastOf(object, at)))?.isLoaded === true
+    );
+  }
+
   async #readAhead(
     first: OpenObject,
     from: number,

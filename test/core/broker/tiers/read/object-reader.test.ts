@@ -4,9 +4,12 @@ import { crc32 } from "../../../../../src/base/algorithms/crc32.js";
 import { KIB, MIB } from "../../../../../src/base/limits.js";
 import { EntryKind } from "../../../../../src/base/records/entry-kind.js";
 import type { Frame } from "../../../../../src/base/records/frame.js";
+import { PartitionState } from "../../../../../src/core/broker/partition/partition-state.js";
 import { LogObjectWriter } from "../../../../../src/core/broker/tiers/objects/log-object.js";
 import { BlockCache } from "../../../../../src/core/broker/tiers/read/block-cache.js";
+import { TieredHistory } from "../../../../../src/core/broker/tiers/read/history.js";
 import { ObjectReader } from "../../../../../src/core/broker/tiers/read/object-reader.js";
+import { TierState, tiersModule } from "../../../../../src/core/broker/tiers/state/tier-state.js";
 import { FakeClock } from "../../../../support/fake-clock.js";
 
 const BODY_BYTES = 300 * KIB;
@@ -44,7 +47,7 @@ async function stored(blocks: number, cacheBytes: number) {
       (frames) => frames,
       async () => undefined,
     );
-  return { content, memories, reader, read };
+  return { content, memories, reader, read, part: object.part };
 }
 
 test("a long read reuses the memory of the cache, and the frames that it has returned keep their bytes", async () => {
@@ -68,6 +71,30 @@ test("a damaged block fails alone among those of its request, and is read again 
   await assert.rejects(read(3), { reason: "STORE_DAMAGED" });
   content[position] = 3;
   assert.deepEqual(await read(3), [frameAt(3)]);
+});
+
+test("a read of history continues with blocks that have arrived, within its limits and up to damage", async () => {
+  const { content, reader, part } = await stored(12, 64 * MIB);
+  content[5.5 * BODY_BYTES] = 99;
+  const machine = new PartitionState([tiersModule]);
+  Object.assign(machine.stateOf(TierState), { parts: [part] });
+  const history = new TieredHistory(
+    { machine, log: { logStart: { index: 12, term: 1 }, startOffset: 12 } } as never,
+    {
+      reader,
+      pages: { pathTo: async (_: string, all: (typeof part)[], matches: () => boolean) => all.filter(matches) },
+      folderOf: () => "folder",
+    } as never,
+  );
+  const read = async (from: number, through: number, bytesMax: number) =>
+    (await history.read(from as never, through as never, bytesMax)).map(({ index }) => index);
+  assert.deepEqual(await read(1, 12, 9 * MIB), [1]);
+  await read(2, 2, 1);
+  await new Promise(setImmediate);
+  assert.deepEqual(
+    [await read(1, 12, 1), await read(1, 12, MIB), await read(2, 3, 9 * MIB), await read(2, 12, 9 * MIB)],
+    [[1], [1, 2, 3], [2, 3], [2, 3, 4, 5]],
+  );
 });
 
 test("the cache does not reuse memory that a request may still write to, or that a reader waits for", async () => {
