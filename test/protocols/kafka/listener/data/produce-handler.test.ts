@@ -115,7 +115,7 @@ test("a response waits for the outcomes of all its batches, in whichever order t
     dataPlane: { inflightBytes: 0, inflightBytesMax: 1, produce },
   };
   const handler = new ProduceHandler({ routing, metrics: noOpMetrics } as unknown as KafkaEdge);
-  const call = { version: 11, connection: {}, charge() {} } as unknown as KafkaCall;
+  const call = { version: 11, connection: {}, caller: {}, charge() {} } as unknown as KafkaCall;
   const partitions = [0, 1].map((index) => ({ index, records: kafkaBatch([kafkaRecord(null, "a")]) }));
   let offsets: number[] | undefined;
   void handler
