@@ -2,6 +2,7 @@ import type * as grpc from "@grpc/grpc-js";
 import { QuireError } from "../../base/errors.js";
 import type { Clock, Timer } from "../../base/ports.js";
 import { connectionOf } from "../../wire/server/call-connection.js";
+import { readLargeMessages } from "../../wire/server/read-large-messages.js";
 import { toServiceError } from "../../wire/status.js";
 import type { ReplicaEnvelope } from "../replica/replica-ports.js";
 import { decodePeerMessage, encodePeerMessage, type Hello, type IncomingMessage } from "./peer-message-codec.js";
@@ -109,7 +110,9 @@ export class IncomingStream {
       this.refuse(thrown);
       return;
     }
-    if (!this.#closed) this.#call.write(encodePeerMessage({ hello: answer }));
+    if (this.#closed) return;
+    if (this.kind === "bulk") readLargeMessages(this.#call);
+    this.#call.write(encodePeerMessage({ hello: answer }));
   }
 
   #answerHeartbeat(): void {

@@ -33,7 +33,7 @@ export function takeWholeMessage(call: ReadingCall, chunk: Buffer): boolean {
   if (!isAwaited || listener === null || handler.type !== "bidi" || call.checkCancelled()) return false;
   if (bytes < 0 || bytes > call.maxReceiveMessageSize || chunk[0] !== 0 || chunk.readUInt32BE(1) !== bytes)
     return false;
-  // A slice would keep the whole read of the socket in memory.
+  // A slice would keep the whole read of the socket in memory, or lose its bytes to `readLargeMessages`.
   const content = Buffer.allocUnsafe(bytes);
   chunk.copy(content, 0, PREFIX_BYTES);
   let message: unknown;
