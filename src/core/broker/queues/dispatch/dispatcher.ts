@@ -195,7 +195,7 @@ export class Dispatcher implements GroupObserver {
     if (
       this.consumers?.isAwaiting ||
       this.limits?.isReading ||
-      (this.#isFifo && (this.leases.isReturning || this.#mayOvertake))
+      (this.#isFifo && (this.leases.isReturning || this.#mayOvertake()))
     )
       return 0;
     if (
@@ -219,7 +219,7 @@ export class Dispatcher implements GroupObserver {
    * Whether the next job of FIFO lanes would overtake a record that is not read yet. The marked jobs, which have all
    * priorities above 0, are found first.
    */
-  get #mayOvertake(): boolean {
+  #mayOvertake(): boolean {
     if (this.#queue === undefined || this.priorities !== 1 || this.state.isFull) return false;
     return this.#queue.lanes.firstOffset(0) >= this.#queue.finder.unexaminedFrom;
   }
@@ -301,7 +301,7 @@ export class Dispatcher implements GroupObserver {
       let dropped = 0;
       lanes !== undefined && draft.offsets.length < limit && !draft.isFull && dropped < DROPPED_MAX;
     ) {
-      if (this.#isFifo && this.#mayOvertake) break;
+      if (this.#isFifo && this.#mayOvertake()) break;
       const slot = lanes.take(priority, this.state.isFull);
       if (slot === EMPTY) break;
       const outcome = this.#drafter.consider(draft, lanes, slot, nowMs);

@@ -87,7 +87,7 @@ export class MessageLimits implements MessageRules {
 
   /** Whether no message may be handed out, because the time of one is being read. */
   get isReading(): boolean {
-    return !this.#isPaused && (this.#expiry?.unread.size ?? 0) > 0;
+    return !this.#isPaused() && (this.#expiry?.unread.size ?? 0) > 0;
   }
 
   /**
@@ -96,17 +96,17 @@ export class MessageLimits implements MessageRules {
    */
   get isBehind(): boolean {
     const { partition, group } = this.#parts;
-    if (this.#isClosed || this.#isPaused) return false;
+    if (this.#isClosed || this.#isPaused()) return false;
     // Publishers declare their queue first, which counts its messages.
     if (this.#loader.outage.isActive) return false;
     if (this.#expiry === undefined || this.#round.isSearching || this.isReading || this.#queue !== group.info.amqp)
       return true;
-    if (this.#offeredEnd !== readableOffset(partition.replica) || this.#nextMs <= partition.services.nowMs())
+    if (this.#offeredEnd !== readableOffset(partition.replica) || this.#nextMs() <= partition.services.nowMs())
       return true;
     // After a failover, the sizes of a long backlog take too long to wait for.
     const unsized = this.#ready?.unsized.size ?? 0;
     return (
-      this.#isOverflowing ||
+      this.#isOverflowing() ||
       (unsized > 0 && unsized <= SLICE) ||
       (this.#ready === undefined && hasLengthLimit(this.#queue))
     );
@@ -135,7 +135,7 @@ export class MessageLimits implements MessageRules {
     if (group.info.amqp?.rules.deadLetterExchange === undefined) return 0;
     if (this.isBehind) await new Promise<void>((resolve) => this.whenCaughtUp(resolve));
     const nowMs = partition.services.nowMs();
-    const isOutOfSight = this.#parts.isLookAheadFull && this.#unfoundExpiryMs <= nowMs;
+    const isOutOfSight = this.#parts.isLookAheadFull && this.#unfoundExpiryMs() <= nowMs;
     if (nowMs === 0 || isOutOfSight || this.#isClosed || this.#loader.outage.isActive)
       return state.countUnfinished(0, end);
     return this.#removals.offsets.count(0, end) + this.#letters.countBefore(end);
@@ -184,9 +184,9 @@ export class MessageLimits implements MessageRules {
   /** Must be called after the search of a round, whose result is `search`. */
   advance(nowMs: number, search: Advance): void {
     const { partition } = this.#parts;
-    const isSearching = search === "again" || (search !== "done" && this.#unfoundExpiryMs <= nowMs);
+    const isSearching = search === "again" || (search !== "done" && this.#unfoundExpiryMs() <= nowMs);
     this.#round = { nowMs, end: readableOffset(partition.replica), hasFoundAll: search === "done", isSearching };
-    if (this.#isPaused) return;
+    if (this.#isPaused()) return;
     this.#loaded = this.#loader.take("limits");
     const unreadTime = this.#readTimes();
     const unreadSize = this.#updateReady(nowMs)?.measure(SLICE, this.#readSize);
@@ -198,7 +198,7 @@ export class MessageLimits implements MessageRules {
 
   /** Removes expired messages. Returns whether none is left, so that messages may be handed out. */
   expire(nowMs: number): boolean {
-    if (this.#isPaused || this.#expiry?.expire(nowMs, SLICE) === true) return true;
+    if (this.#isPaused() || this.#expiry?.expire(nowMs, SLICE) === true) return true;
     this.#wake();
     return false;
   }
@@ -210,7 +210,7 @@ export class MessageLimits implements MessageRules {
   offered(isComplete: boolean): void {
     const { partition, state, group } = this.#parts;
     const nowMs = partition.services.nowMs();
-    if (!this.#isPaused) {
+    if (!this.#isPaused()) {
       this.#expiry?.offered(this.#round.nowMs, isComplete && !this.isReading);
       if (this.#expiry !== undefined && this.expire(nowMs) && isComplete && !this.#dropHead()) this.#wake();
       if (this.leaving > 0 && expiresByItself(partition.replica, group.info.settings))
@@ -220,7 +220,7 @@ export class MessageLimits implements MessageRules {
       this.#sizes?.tidy(state, this.#round.end);
     }
     if (isComplete) this.#offeredEnd = this.#round.end;
-    this.#setTimer(this.#isPaused ? Number.POSITIVE_INFINITY : this.#nextMs, nowMs);
+    this.#setTimer(this.#isPaused() ? Number.POSITIVE_INFINITY : this.#nextMs(), nowMs);
     if (this.#waiters.length > 0 && !this.isBehind) this.#release();
   }
 
@@ -288,23 +288,23 @@ export class MessageLimits implements MessageRules {
   }
 
   /** A restore keeps its groups paused until all records and targets are back. */
-  get #isPaused(): boolean {
+  #isPaused(): boolean {
     return this.#parts.group.info.settings.paused;
   }
 
   /** The earliest expiry of a message that the search has not found yet. */
-  get #unfoundExpiryMs(): number {
+  #unfoundExpiryMs(): number {
     return firstExpiryMs(this.#queue.rules, this.#foundMs, {
       partition: this.#parts.partition.partition,
       offset: this.#foundOffset,
     });
   }
 
-  get #nextMs(): number {
+  #nextMs(): number {
     return Math.min(this.#expiry?.nextMs ?? Number.POSITIVE_INFINITY, this.#ready?.nextMs ?? Number.POSITIVE_INFINITY);
   }
 
-  get #isOverflowing(): boolean {
+  #isOverflowing(): boolean {
     const {
       overflow,
       lengthMax = Number.POSITIVE_INFINITY,
@@ -328,10 +328,10 @@ export class MessageLimits implements MessageRules {
 
   /** Returns false if another round must drop more. Waits for a search whose messages a consumer would take. */
   #dropHead(): boolean {
-    if (!this.#isOverflowing || (!this.#round.hasFoundAll && this.#turns.wanted(1) > 0)) return true;
-    for (let left = SLICE; left > 0 && this.#ready !== undefined && this.#isOverflowing; left--)
+    if (!this.#isOverflowing() || (!this.#round.hasFoundAll && this.#turns.wanted(1) > 0)) return true;
+    for (let left = SLICE; left > 0 && this.#ready !== undefined && this.#isOverflowing(); left--)
       this.#remove(this.#ready.offsets.next(0), "maxlen");
-    return !this.#isOverflowing;
+    return !this.#isOverflowing();
   }
 
   #updateReady(nowMs: number): ReadyMessages | undefined {
