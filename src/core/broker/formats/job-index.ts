@@ -177,7 +177,7 @@ function writeFeatures(writer: ByteWriter, { retries, flow }: IndexedJob): void 
 }
 
 /** Receives the fields of a job whose only option is its tenant. */
-export type TenantVisitor = (position: number, key: number, tenant: number, tenantCheck: number) => void;
+type TenantVisitor = (position: number, key: number, tenant: number, tenantCheck: number) => void;
 
 /**
  * With `visitTenant`, the result lacks the jobs whose only option is their tenant. They change no replicated state, and

@@ -14,7 +14,7 @@ const NAMELESS = 2 ** 32;
 export const tenantId = (hash: number, check: number): number => (hash >>> 0) + check * 2 ** 32;
 
 /** FNV-1a, folded to 20 bits. Logs contain its results, so it must not change. */
-export function tenantCheck(bytes: Uint8Array, start = 0, end = bytes.length): number {
+function tenantCheck(bytes: Uint8Array, start = 0, end = bytes.length): number {
   let hash = 0x811c9dc5;
   for (let at = start; at < end; at++) hash = Math.imul(hash ^ (bytes[at] as number), 0x01000193);
   return (hash ^ (hash >>> 20)) & 0xfffff;
