@@ -14,6 +14,8 @@ import { type WaitingBatch, WaitingParts } from "./waiting-parts.js";
 
 /** An admitted batch. Its callbacks are those of `Replica.propose`, with the offset of the batch's own first record. */
 export interface AdmittedBatch extends WaitingBatch {
+  /** False if the producer gets its answer without the followers. */
+  readonly awaitsCommit: boolean;
   /** Called with true when the batch begins to wait in the merger, and with false just before it is proposed. */
   waits(isWaiting: boolean): void;
   placed(term: Term, baseOffset: Offset): void;
@@ -46,6 +48,8 @@ export class BatchMerger implements RoundMember {
   #rounds: Rounds | undefined;
   /** Whether the waiting batches have passed the window of appends. */
   #mayJoin = false;
+  /** Whether congestion may delay the waiting batches. See README.md. */
+  #mayPause = true;
   readonly #place = new AppendPlace(() => this.#placeGranted());
   /** The entry whose outcome frees the place. Undefined if this is the entry of the waiting batches. */
   #placeHolder: EntryProgress | undefined;
@@ -89,8 +93,11 @@ export class BatchMerger implements RoundMember {
     admitted.waits(true);
     this.#rounds = rounds;
     if (lane === undefined || this.#place.isHeld) this.#mayJoin = true;
+    if (!admitted.awaitsCommit) this.#mayPause = false;
     if (this.#mayJoin) this.#join();
     else if (lane !== undefined) this.#place.ask(lane);
+    // The window is full, so a pause would keep a place from other partitions.
+    if (!this.#mayJoin) this.#mayPause = false;
   }
 
   #placeGranted(): void {
@@ -102,7 +109,7 @@ export class BatchMerger implements RoundMember {
   }
 
   #join(): void {
-    if (this.#mayJoin && !this.#isWriting()) this.#rounds?.join(this, this.#congestion.pauseMs);
+    if (this.#mayJoin && !this.#isWriting()) this.#rounds?.join(this, this.#mayPause ? this.#congestion.pauseMs : 0);
   }
 
   proposeInRound(written: () => void): boolean {
@@ -128,6 +135,7 @@ export class BatchMerger implements RoundMember {
     const entry: EntryProgress = { stage: "proposed", hasOutcome: false, failure: undefined, endRound: undefined };
     this.#newest = entry;
     this.#mayJoin = false;
+    this.#mayPause = true;
     if (this.#place.isHeld) this.#placeHolder ??= entry;
     for (const part of parts) part.waits(false);
     const proposedMs = this.#clock.monotonicMs();

@@ -60,6 +60,10 @@ export class PendingProduce implements Expiring, AdmittedBatch {
     this.#slot = options.deadlines.add(this, request.timeoutMs);
   }
 
+  get awaitsCommit(): boolean {
+    return this.#request.acks === "quorum";
+  }
+
   propose(): void {
     const { replica, batch, sequences, reservation, merger, rounds } = this.#admitted;
     this.#begun = sequences?.begin(batch);

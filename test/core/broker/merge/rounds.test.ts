@@ -4,6 +4,9 @@ import { QuireError } from "../../../../src/base/errors.js";
 import { MERGED_BATCHES_LEVEL } from "../../../../src/base/feature-level.js";
 import { term } from "../../../../src/base/ids.js";
 import { limits } from "../../../../src/base/limits.js";
+import type { EndAppend } from "../../../../src/base/scheduler/append-window.js";
+import type { ClientLane } from "../../../../src/base/scheduler/scheduler.js";
+import type { ProduceRequest } from "../../../../src/core/broker/data-plane-port.js";
 import { PAUSE_MS_MAX } from "../../../../src/core/broker/merge/congestion.js";
 import { Rounds } from "../../../../src/core/broker/merge/rounds.js";
 import { Deadlines } from "../../../../src/core/broker/partition/deadlines.js";
@@ -22,8 +25,9 @@ function leader() {
     const replica = new FakeReplica(info.assignments[0]?.replicaSetId ?? assert.fail());
     replica.commitsAtOnce = false;
     replicas.set(replica.replicaSetId, replica);
-    const send = async (value = "x"): Promise<void> => {
-      dataPlane.produce({ topic, partition: 0, acks: "quorum", timeoutMs: 10_000, batch: batchOf([value]) }, () => {});
+    const send = async (value = "x", changes: Partial<ProduceRequest> = {}): Promise<void> => {
+      const batch = batchOf([value]);
+      dataPlane.produce({ topic, partition: 0, acks: "quorum", timeoutMs: 10_000, batch, ...changes }, () => {});
       await settle();
     };
     return { replica, send };
@@ -106,7 +110,8 @@ test("a round has at most 32 partitions, and the others follow in the next turn 
   assert.deepEqual([proposed, due.length], [40, 0]);
 });
 
-test("congested partitions propose together after a pause, and a quiet one does not wait for it", async () => {
+/** Like `leader`, with `a` and `b` at the beginning of a pause. `ofA` and `ofB` are their numbers of entries. */
+async function congestedLeader() {
   const { a, b, c, clock, entries } = leader();
   const counts = async (): Promise<number[]> => (await entries()).slice(0, 3).map(({ length }) => length);
   const sendMany = () => Promise.all([a, b].flatMap(({ send }) => Array.from({ length: 20 }, () => send())));
@@ -118,6 +123,11 @@ test("congested partitions propose together after a pause, and a quiet one does 
   await sendMany();
   for (const { replica } of [a, b]) replica.commitAll();
   const [ofA = 0, ofB = 0] = await counts();
+  return { a, b, c, clock, counts, ofA, ofB };
+}
+
+test("congested partitions propose together after a pause, and a quiet one does not wait for it", async () => {
+  const { a, b, c, clock, counts, ofA, ofB } = await congestedLeader();
 
   for (const topic of [a, b, c, a]) await topic.send();
   assert.deepEqual(await counts(), [ofA, ofB, 1]);
@@ -126,4 +136,31 @@ test("congested partitions propose together after a pause, and a quiet one does 
 
   assert.deepEqual(await counts(), [ofA + 1, ofB + 1, 1]);
   assert.equal(a.replica.frames.at(-1)?.batch.recordCount, 2);
+});
+
+test("slow commits do not delay a batch with acks=leader, and later batches pause again", async () => {
+  const { a, counts, ofA, ofB } = await congestedLeader();
+
+  await a.send();
+  await a.send("x", { acks: "leader" });
+  assert.deepEqual(await counts(), [ofA + 1, ofB, 0]);
+  a.replica.syncAll();
+  await a.send();
+
+  assert.deepEqual(await counts(), [ofA + 1, ofB, 0]);
+});
+
+test("a congested partition pauses only if the window of appends had room for it", async () => {
+  const { a, b, counts, ofA, ofB } = await congestedLeader();
+  const waiting: ((end: EndAppend) => void)[] = [];
+  const laneWith = (append: ClientLane["append"]) => ({ lane: { append } as ClientLane });
+  const withRoom = laneWith((start) => start(() => {}));
+  const withoutRoom = laneWith((start) => void waiting.push(start));
+
+  await b.send("x", withRoom);
+  await a.send("x", withoutRoom);
+  assert.deepEqual(await counts(), [ofA, ofB, 0]);
+  waiting.shift()?.(() => {});
+
+  assert.deepEqual(await counts(), [ofA + 1, ofB, 0]);
 });
