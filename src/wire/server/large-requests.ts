@@ -135,9 +135,10 @@ export class LargeRequests {
       // A chunk of data is far smaller than a large request, so the length of each is seen here before its end.
       if (decoder.readMessageRemaining === 0 || decoder.readMessageSize <= limits.requestBytes || stream.writableEnded)
         return;
-      if (call.request?.number !== call.arrived + 1) this.#begin(call, path);
-      // grpc-js resumes the stream after each earlier message.
-      if (call.request?.admittedMs === undefined) stream.pause();
+      // A request that nobody reads yet must neither hold memory nor count as slow. Its next chunk comes here again.
+      if (call.request?.number !== call.arrived + 1 && internals.isReadPending) this.#begin(call, path);
+      // grpc-js resumes the stream when the handler wants a further message.
+      if (call.request?.number !== call.arrived + 1 || call.request.admittedMs === undefined) stream.pause();
     };
   }
 

@@ -117,6 +117,29 @@ test("a large request that stalls loses its memory to one that waits", async (co
   await until(() => received.length === 1);
 });
 
+test("a large request takes no memory while its handler reads no further", async (context) => {
+  const { clock, streams, received, call, untilChecked } = await serve(context);
+  const { stream } = call(SEND, request(1));
+  await until(() => received.length === 1);
+  const paused = streams[0] ?? assert.fail();
+  const send = async (chunk: Buffer): Promise<void> => {
+    await new Promise((resolve) => stream.write(chunk, resolve));
+    await new Promise((resolve) => stream.session?.ping(resolve));
+  };
+  while (paused.readableLength < paused.readableHighWaterMark) await send(request(1));
+  await send(LARGE.subarray(0, 100));
+  stream.write(LARGE.subarray(100));
+
+  call(SEND, LARGE);
+  await until(() => received.includes(4));
+
+  clock.advance(largeRequestLimits.arrivalMs);
+  streams[1]?.resume();
+  paused.on("data", () => paused.resume()).resume();
+  await untilChecked(2);
+  await until(() => received.filter((mebibytes) => mebibytes === 4).length === 2);
+});
+
 test("strangers, other methods, and fields other than values keep the usual limit", async (context) => {
   const { received, call } = await serve(context);
   const calls = [
