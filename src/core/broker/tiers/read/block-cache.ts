@@ -4,6 +4,8 @@ import type { Clock } from "../../../../base/ports.js";
 const UNREAD_MS = 10_000;
 /** A new extent looks for memory among this many of the least recently used ones. */
 const CANDIDATES_MAX = 16;
+/** An extent is evicted when its memory has not fitted this often. It would otherwise outlive newer ones for ever. */
+const MISFITS_MAX = 12;
 
 /** The consecutive blocks of one request. They share their memory, and leave the cache together. */
 interface Extent {
@@ -13,6 +15,8 @@ interface Extent {
   memory: Buffer | undefined;
   /** The reads in progress, plus the blocks that are not loaded. A failed request may still write to the memory. */
   users: number;
+  /** Since the last use. */
+  misfits: number;
 }
 
 interface CachedBlock {
@@ -62,6 +66,7 @@ export class BlockCache {
     if (key === extent.keys.at(-1)) this.#noteRead(extent);
     this.#extents.delete(extent);
     this.#extents.add(extent);
+    extent.misfits = 0;
     extent.users += 1;
     try {
       return take((await content) as Content);
@@ -81,7 +86,7 @@ export class BlockCache {
     load: (memory: () => Buffer) => readonly Promise<Content>[],
     extraBytesOf: (content: Content) => number,
   ): void {
-    const extent: Extent = { keys, bytes: 0, memory: this.#reclaim(bytes), users: keys.length };
+    const extent: Extent = { keys, bytes: 0, memory: this.#reclaim(bytes), users: keys.length, misfits: 0 };
     const capacity = extent.memory?.length ?? capacityFor(bytes);
     this.#extents.add(extent);
     this.#unread.set(extent, { sinceMs: this.#clock.monotonicMs(), bytes: capacity });
@@ -115,10 +120,11 @@ export class BlockCache {
     let candidates = Math.min(CANDIDATES_MAX, this.#extents.size / 2);
     for (const extent of this.#extents) {
       if (candidates-- <= 0) break;
+      if (extent.users > 0 || this.#unread.has(extent)) continue;
       const capacity = extent.memory?.length ?? 0;
-      if (extent.users > 0 || this.#unread.has(extent) || capacity < bytes || capacity > 1.5 * bytes) continue;
-      this.#evict(extent);
-      return extent.memory;
+      const fits = capacity >= bytes && capacity <= 1.5 * bytes;
+      if (fits || ++extent.misfits >= MISFITS_MAX) this.#evict(extent);
+      if (fits) return extent.memory;
     }
     return undefined;
   }

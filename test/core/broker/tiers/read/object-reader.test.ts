@@ -97,6 +97,16 @@ test("a read of history continues with blocks that have arrived, within its limi
   );
 });
 
+test("an old block leaves the cache even if its memory fits no later request", async () => {
+  const cache = new BlockCache(10 * KIB, new FakeClock());
+  for (let n = 0; n < 30; n++) {
+    const load = (memory: () => Buffer) => [Promise.resolve(memory())];
+    cache.add({ keys: [`${n}`], bytes: n === 0 ? 4 * KIB : KIB }, load, () => 0);
+    await cache.use(`${n}`, () => {});
+  }
+  assert.deepEqual([cache.peek("0"), cache.peek("20")?.isLoaded], [undefined, true]);
+});
+
 test("the cache does not reuse memory that a request may still write to, or that a reader waits for", async () => {
   const cache = new BlockCache(KIB, new FakeClock());
   const add = (keys: string[], ...contents: Promise<void>[]): Buffer => {
