@@ -135,7 +135,7 @@ export class ProduceStream implements BidiHandler<ProduceRequest> {
       // The limit also applies within a message, which may contain hundreds of thousands of invalid batches. Each
       // refusal takes a few hundred bytes.
       if (this.#results.length >= RESULTS_WAITING_MAX) return this.#readOrPause();
-      const turn = hasTurn && held.next === first ? undefined : (lane?.appendBacklog() ?? lane?.pace());
+      const turn = hasTurn && held.next === first ? undefined : turnOf(lane, held.next);
       if (turn !== undefined) return this.#admitAfter(turn);
       held.next += 1;
       this.#produce(batch, held.receivedMs);
@@ -280,6 +280,10 @@ export class ProduceStream implements BidiHandler<ProduceRequest> {
     else this.#stream.fail(this.#ending);
   }
 }
+
+/** The step of the lane that has delivered a message covers its first batch. */
+const turnOf = (lane: CallContext["lane"], position: number): Promise<void> | undefined =>
+  lane?.appendBacklog() ?? (position === 0 ? undefined : lane?.pace());
 
 /** Returns how many of the first outcomes fit into one response, and their size. */
 function firstOf(results: readonly Init<ProduceResult>[]): { count: number; bytes: number } {

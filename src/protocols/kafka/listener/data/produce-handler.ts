@@ -68,7 +68,10 @@ export class ProduceHandler {
     const line = this.#lineOf(call);
     return new Promise((resolve, reject) => {
       const pending: Pending = { request, call, receivedMs, topics: [], open: 1, outdated: undefined, resolve, reject };
-      line.last = line.length++ === 0 ? this.#admit(pending, line) : line.last.then(() => this.#admit(pending, line));
+      line.last =
+        line.length++ === 0
+          ? this.#admit(pending, line, true)
+          : line.last.then(() => this.#admit(pending, line, false));
     });
   }
 
@@ -80,10 +83,15 @@ export class ProduceHandler {
     return line;
   }
 
-  /** Usually runs to its end without a wait. Never rejects. */
-  async #admit(pending: Pending, line: Line): Promise<void> {
+  /**
+   * Usually runs to its end without a wait. Never rejects.
+   *
+   * @param isInStep whether the step of the lane that has started the request still runs. It covers the first batch
+   */
+  async #admit(pending: Pending, line: Line, isInStep: boolean): Promise<void> {
     const { dataPlane } = this.#edge.routing;
     const { request, call } = pending;
+    let hasTurn = isInStep;
     try {
       for (const { name, partitions } of request.topics) {
         const refusal = requestRefusal(request) || topicRefusal(call, "write", name);
@@ -94,7 +102,8 @@ export class ProduceHandler {
           const result: PartitionResult = { index, errorCode, errorMessage: null, baseOffset: -1 };
           results.push(result);
           if (errorCode !== ErrorCode.NONE) continue;
-          const turn = call.lane?.appendBacklog() ?? call.lane?.pace();
+          const turn = call.lane?.appendBacklog() ?? (hasTurn ? undefined : call.lane?.pace());
+          hasTurn = false;
           if (turn !== undefined) await turn;
           const bytes = records?.length ?? 0;
           for (
