@@ -144,9 +144,9 @@ export function readLeader(reader: ProtoReader): PartitionLeaderMessage {
   const leader = { nodeId: 0, address: "", term: 0, topicId: "" };
   for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
     if (tag === Leader.nodeId) leader.nodeId = reader.int32();
-    else if (tag === Leader.address) leader.address = reader.string();
+    else if (tag === Leader.address) leader.address = reader.name();
     else if (tag === Leader.term) leader.term = reader.integer();
-    else if (tag === Leader.topicId) leader.topicId = reader.string();
+    else if (tag === Leader.topicId) leader.topicId = reader.name();
     else reader.skip(tag);
   }
   return leader;

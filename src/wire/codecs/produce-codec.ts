@@ -98,14 +98,14 @@ function readProduceBatch(reader: ProtoReader): ProduceBatch {
   };
   for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
     if (tag === Batch.correlationId) item.correlationId = reader.integer();
-    else if (tag === Batch.topic) item.topic = reader.string();
+    else if (tag === Batch.topic) item.topic = reader.name();
     else if (tag === Batch.partition) item.partition = reader.int32();
     else if (tag === Batch.acks) item.acks = reader.int32();
     else if (tag === Batch.timeoutMs) item.timeoutMs = reader.int32();
     else if (tag === Batch.run) item.run = reader.integer();
     else if (tag === Batch.batch) item.batch = readBatch(reader.message());
     else if (tag === Batch.transactional) item.transactional = reader.bool();
-    else if (tag === Batch.topicId) item.topicId = reader.string();
+    else if (tag === Batch.topicId) item.topicId = reader.name();
     else if (tag === Batch.routedBy) item.routedBy = reader.int32();
     else if (tag === Batch.jobs) item.jobs.push(readBatchJob(reader.item(BytesMin.job)));
     else reader.skip(tag);

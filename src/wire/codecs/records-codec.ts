@@ -7,7 +7,6 @@
  */
 import { QuireError } from "../../base/errors.js";
 import { KIB, limits } from "../../base/limits.js";
-import { recentText } from "../../base/text/recent-text.js";
 import { shortTextBytes, writeShortText } from "../../base/text/short-text.js";
 import type { Header } from "../messages/messages.js";
 import { ProtoReader } from "../protobuf/proto-reader.js";
@@ -345,17 +344,12 @@ export function readHeader(reader: ProtoReader): Header {
   let { key, value } = EMPTY_HEADER;
   let isNull = false;
   for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
-    if (tag === HeaderField.key) key = readName(reader);
+    if (tag === HeaderField.key) key = reader.name();
     else if (tag === HeaderField.value) value = reader.bytes();
     else if (tag === HeaderField.isNull) isNull = reader.bool();
     else reader.skip(tag);
   }
   return isNull && value.length === 0 ? { key, value, isNull } : { key, value };
-}
-
-function readName(reader: ProtoReader): string {
-  const start = reader.span();
-  return recentText(reader.buffer, start, reader.position) ?? reader.buffer.toString("utf8", start, reader.position);
 }
 
 /** Skips a nested message field by field, and thereby checks it. */

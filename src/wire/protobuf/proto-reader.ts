@@ -1,3 +1,4 @@
+import { recentText } from "../../base/text/recent-text.js";
 import { WireType } from "./tags.js";
 
 /** The error for bytes that do not encode the expected message. */
@@ -116,6 +117,12 @@ export class ProtoReader {
   string(): string {
     const start = this.span();
     return this.buffer.toString("utf8", start, this.position);
+  }
+
+  /** Like `string`, for a name that most messages repeat. See `recentText`. */
+  name(): string {
+    const start = this.span();
+    return recentText(this.buffer, start, this.position) ?? this.buffer.toString("utf8", start, this.position);
   }
 
   /** Returns a reader for the nested message at the current position, and skips the message. */

@@ -28,7 +28,7 @@ export function readRequestHeader(reader: KafkaReader): RequestHeader {
     apiKey: reader.int16(),
     apiVersion: reader.int16(),
     correlationId: reader.int32(),
-    clientId: reader.nullableString(),
+    clientId: reader.nullableName(),
   };
 }
 

@@ -49,7 +49,7 @@ export const Produce: ApiCodec<ProduceRequest, ProduceResponse> = {
     const { transactionalId, acks } = readProduceHead(reader, version);
     const timeoutMs = reader.int32();
     const topics = reader.array(() => {
-      const topic = { name: reader.string(), partitions: reader.array(() => readPartition(reader)) };
+      const topic = { name: reader.name(), partitions: reader.array(() => readPartition(reader)) };
       reader.skipTags();
       return topic;
     });

@@ -1,3 +1,4 @@
+import { recentText } from "../../../base/text/recent-text.js";
 import { NO_BYTES } from "./empty-values.js";
 import { MalformedMessageError } from "./malformed-message-error.js";
 
@@ -94,13 +95,26 @@ export class KafkaReader {
     return this.#required(this.nullableString(), "a string");
   }
 
+  /** Like `string`, for a name that most requests repeat. See `recentText`. */
+  name(): string {
+    return this.#required(this.nullableName(), "a string");
+  }
+
+  nullableName(): string | null {
+    return this.#text(recentText);
+  }
+
   nullableString(): string | null {
+    return this.#text(undefined);
+  }
+
+  #text(known: typeof recentText | undefined): string | null {
     const length = this.isFlexible ? this.uvarint() - 1 : this.int16();
     if (length < 0) return null;
     if (length > STRING_BYTES_MAX)
       throw this.#malformed(`a string has ${length} bytes; the limit is ${STRING_BYTES_MAX}`);
     const at = this.#take(length);
-    const text = this.#bytes.toString("utf8", at, at + length);
+    const text = known?.(this.#bytes, at, at + length) ?? this.#bytes.toString("utf8", at, at + length);
     // Each invalid byte becomes three, and no response could repeat the result.
     if (length > STRING_BYTES_MAX / 3 && Buffer.byteLength(text) > STRING_BYTES_MAX)
       throw this.#malformed("a long string is not UTF-8");

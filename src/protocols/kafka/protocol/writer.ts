@@ -1,4 +1,5 @@
 import type { Sliced } from "../../../base/scheduler/sliced.js";
+import { shortTextBytes, writeShortText } from "../../../base/text/short-text.js";
 import { NO_BYTES } from "./empty-values.js";
 import { STRING_BYTES_MAX } from "./reader.js";
 
@@ -116,12 +117,11 @@ export class KafkaWriter {
   }
 
   string(value: string): void {
-    const length = Buffer.byteLength(value);
+    const length = shortTextBytes(value);
     if (length > STRING_BYTES_MAX)
       throw new RangeError(`a string has ${length} bytes; the limit of Kafka's protocol is ${STRING_BYTES_MAX}`);
     this.#stringLength(length);
-    this.#room(length).write(value, this.#at, length);
-    this.#at += length;
+    this.#at = writeShortText(this.#room(length), this.#at, value);
   }
 
   nullableString(value: string | null): void {
