@@ -17,8 +17,11 @@ const BUSY_CHARS = 2 * MIB;
  * A step that holds nothing up waits this long for others, because a round of replication costs more than many steps.
  */
 const LINGER_MS = 50;
-/** After an entry with this many steps, a coordinator shares rounds for a while. A quiet one waits for no other. */
-const LARGE_ENTRY_STEPS = 8;
+/**
+ * After an entry with this many steps, a coordinator shares rounds for a while. A single message causes at most two
+ * steps in an entry, so a quiet coordinator waits for no other.
+ */
+const SHARING_STEPS_MIN = 3;
 const SHARING_MS = 1_000;
 
 type Applied = (refusal: Refusal | undefined) => void;
@@ -153,7 +156,7 @@ export class StepWriter {
     this.#isUrgent = this.#waiting.size > 0;
     const time = JSON.stringify({ kind: "time", earliestMs, latestMs } satisfies Step);
     const body = encodeSteps([time, ...entry.map(({ json }) => json)]);
-    if (entry.length >= LARGE_ENTRY_STEPS) this.#sharesRoundsUntilMs = this.#routing.clock.monotonicMs() + SHARING_MS;
+    if (entry.length >= SHARING_STEPS_MIN) this.#sharesRoundsUntilMs = this.#routing.clock.monotonicMs() + SHARING_MS;
     replica.propose({ kind: EntryKind.mqttSteps, body }, (outcome) => {
       leaveRound?.();
       if (signal.aborted) return;

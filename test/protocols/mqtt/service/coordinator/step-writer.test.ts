@@ -72,8 +72,8 @@ for (const end of ["commits", "stalls"]) {
       for (const { writer } of coordinators) for (let at = 0; at < steps; at++) writer.write({ kind: "confirm" });
       return settle();
     };
-    await write(20, slow, busy);
-    await write(1, quiet);
+    await write(3, slow, busy);
+    await write(2, quiet);
     slow.replica.commit();
     await write(1, slow);
     await write(1, busy, quiet);
