@@ -29,6 +29,8 @@ let closedPort: MessagePort | undefined;
 /**
  * Call it only after the caller has logged in, because `UnfinishedRequests` counts the chunks until then. Does nothing
  * to a call that lacks the private parts.
+ *
+ * The method must have no `contentPath`, because `LargeRequests` needs to see every chunk.
  */
 export function readLargeMessages(call: Readable): void {
   let layer = call as Layer | undefined;
