@@ -2,7 +2,7 @@
 
 import type { CallContext } from "../../base/call-context.js";
 import { limits, queueLimits } from "../../base/limits.js";
-import { resultLimits } from "../../base/queues/job-results.js";
+import { type EncodedResults, resultLimits } from "../../base/queues/job-results.js";
 import type { LeasedOffsets, Settlement } from "../../core/broker/queues/queues-port.js";
 import type { QueueGroupInfo } from "../../core/cluster/queue-info.js";
 import { catchUpWithTopic } from "../../server/routing/newest-topic.js";
@@ -51,7 +51,7 @@ export function descriptionField(value: string, field: string): string {
 export function resultFields(
   result: Omit<JobResultMessage, "token" | "result" | "stack"> & Partial<JobResultMessage>,
   field: string,
-): Omit<Settlement, keyof LeasedOffsets> {
+): Omit<Settlement, keyof LeasedOffsets | "results"> & { readonly results?: EncodedResults } {
   const { error, progress } = result;
   const outcome =
     OUTCOMES[result.outcome] ??
