@@ -28,7 +28,7 @@ export interface Store {
   put(key: string, content: Buffer): Promise<void>;
   /**
    * Returns undefined for a missing file, and fewer bytes if the file ends before `range.to`. The result may be a part
-   * of `into`.
+   * of `into`. Do not use that memory again after a failure: a read of a file that timed out may still write to it.
    */
   get(key: string, range?: ByteRange, into?: Buffer): Promise<Buffer | undefined>;
   /** Lists the files in and below a folder, in any order. Listed files may be deleted meanwhile. */

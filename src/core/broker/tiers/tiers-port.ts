@@ -13,7 +13,7 @@ export interface TierStore {
   put(key: string, content: Buffer): Promise<void>;
   /**
    * Returns undefined for a missing object, and fewer bytes if the object ends before `range.to`. The result may be a
-   * part of `into`.
+   * part of `into`. Do not use that memory again after a failure, because the request may still write to it.
    */
   get(key: string, range?: { readonly from: number; readonly to: number }, into?: Buffer): Promise<Buffer | undefined>;
   /** Lists the objects in and below a folder, in any order. */

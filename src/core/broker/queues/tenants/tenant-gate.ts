@@ -171,8 +171,8 @@ export class TenantGate implements TenantObserver {
   /** Returns the function to call when the lease of a draft with these tenants is applied or has failed. */
   granting(tenants: readonly number[]): (refused: number) => void {
     return (refused) => {
-      // A concurrency counts permits and running jobs alike, so a start is no news unless the tenant may want further
-      // permits.
+      // A concurrency counts permits and running jobs alike, so a start is no news unless a tight rate must be charged,
+      // or the tenant may want further permits.
       const isNews = refused > 0 || !mayReportStartsLate(this.#limits) || this.#limits.concurrency > DEMAND_MAX;
       for (const tenant of tenants) {
         if (isNews) this.#ledger.change(tenant, Count.granting, -1);
