@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { QuireError } from "../../../../src/base/errors.js";
 import { LocalQueue } from "../../../../src/core/broker/queues/local-queue.js";
 import { numbers, Scenario } from "../../../simulation/scenarios/scenario.js";
 import { queueSpec } from "../support/specs.js";
@@ -56,4 +57,42 @@ test("the credit of a small prefetch does not wait for the acknowledgements", ()
     await scenario.until(() => consumer.seen.length === 100);
     const meanMs = (scenario.nowMs - beganMs) / 100;
     assert.ok(meanMs < 10, `a message takes ${meanMs} ms of simulated time`);
+  }));
+
+test("acknowledgements do not linger if the group's limit makes the next message wait for them", () =>
+  Scenario.run(async (scenario) => {
+    const queue = await ScenarioQueue.declare(scenario, "q");
+    const [broker] = queue.followers;
+    const { queues, queuesAdmin } = scenario.controller?.routing ?? assert.fail();
+    const { topic, name } = queues.view.groups().find(({ amqp }) => amqp?.name === "q") ?? assert.fail();
+    const settings = { concurrencyMax: 1 };
+    await queuesAdmin.changeQueues({ kind: "configure-queue", topic, name, create: undefined, settings });
+    await queue.publish(numbers(50));
+    const consumer = await queue.consume(broker, { handle: async () => "ack" });
+    await scenario.until(() => consumer.seen.length > 0);
+    const beganMs = scenario.nowMs;
+    await scenario.until(() => consumer.seen.length === 50);
+    const meanMs = (scenario.nowMs - beganMs) / 50;
+    assert.ok(meanMs < 17, `a message takes ${meanMs} ms of simulated time`);
+  }));
+
+test("lingering acknowledgements count if the consumer then loses its permission", () =>
+  Scenario.run(async (scenario) => {
+    const queue = await ScenarioQueue.declare(scenario, "q");
+    await queue.publish(numbers(2));
+    const watchers: ((refusal: QuireError) => void)[] = [];
+    const whenWithdrawn: typeof call.whenWithdrawn = (_needed, withdrawn) => {
+      watchers.push(withdrawn);
+      return () => {};
+    };
+    const consumer = await queue.consume(queue.followers[0], {}, { ...call, whenWithdrawn });
+    await scenario.until(() => consumer.seen.length === 2);
+    for (const delivery of [...consumer.unsettled]) {
+      void consumer.settle("ack", [delivery]);
+      await scenario.sleep(1);
+    }
+    for (const withdrawn of watchers) withdrawn(new QuireError("PERMISSION_DENIED", "the rule is gone"));
+    await scenario.sleep(1_000);
+    assert.deepEqual(consumer.ends, ["cancelled PERMISSION_DENIED"]);
+    assert.deepEqual(await queue.on().count(call), { ready: 0, unacknowledged: 0, consumers: 0 });
   }));

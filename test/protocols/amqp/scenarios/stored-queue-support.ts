@@ -69,9 +69,9 @@ export class ScenarioQueue {
     assert.deepEqual([...(await this.on(through).publish(messages, call))], []);
   }
 
-  async consume(broker: SimBroker, options: ConsumerOptions = {}): Promise<ScenarioConsumer> {
+  async consume(broker: SimBroker, options: ConsumerOptions = {}, by = call): Promise<ScenarioConsumer> {
     const consumer = new ScenarioConsumer(options);
-    consumer.subscription = await this.on(broker).consume(consumer, call);
+    consumer.subscription = await this.on(broker).consume(consumer, by);
     consumer.subscription.offer();
     return consumer;
   }

@@ -1,6 +1,7 @@
 import { QuireError } from "../../../../base/errors.js";
 import { limits } from "../../../../base/limits.js";
 import type { Timer } from "../../../../base/ports.js";
+import { isLimited } from "../../../../base/queues/queue-settings.js";
 import type { LeaseDelivery, LeasedOffsets, Outcome } from "../../../../core/broker/queues/queues-port.js";
 import { termOfLease } from "../../../../core/broker/queues/state/lease-id.js";
 import { type Work, type WorkTaker, work } from "../../../../server/routing/streams/work.js";
@@ -80,8 +81,18 @@ export class StoredWorker implements WorkTaker, Omit<DeliverySource, "close"> {
     this.workerId = amqpWorkerId(routing.view.self, routing.random);
     const isOneOfMany = routing.amqp.temporary.consumers.size >= amqpLimits.shortLeaseConsumers;
     this.leaseMs = isOneOfMany && !user.asksForEach ? amqpLimits.longLeaseMs : amqpLimits.leaseMs;
-    // The work outlives the call, because the unsettled deliveries must be requeued then.
-    this.work = work(routing, queue.group, this, { ...topicCall(call, queue.info), signal: this.signal });
+    const working = topicCall(call, queue.info);
+    this.work = work(routing, queue.group, this, {
+      ...working,
+      // The work outlives the call, because the unsettled deliveries must be requeued then.
+      signal: this.signal,
+      whenWithdrawn: (needed, withdrawn) =>
+        working.whenWithdrawn(needed, (refusal) => {
+          // The client has sent these with the permission, and the work is about to refuse all results.
+          this.#flushAcks();
+          withdrawn(refusal);
+        }),
+    });
     this.#renewals = routing.clock.every(RENEWAL_MS, () => this.#renew());
   }
 
@@ -218,10 +229,17 @@ export class StoredWorker implements WorkTaker, Omit<DeliverySource, "close"> {
     const unsent: UnsentResults = { offsets: new Map(), answered, resolve };
     this.#unsent.set(disposition, unsent);
     void this.#queue.track(answered, disposition === "requeue" || disposition === "release", this);
-    const waitMs = disposition === "ack" && !this.#user.asksForEach ? this.#nextAcksMs - clock.monotonicMs() : 0;
+    const waitMs = disposition === "ack" && this.#mayHoldAcks() ? this.#nextAcksMs - clock.monotonicMs() : 0;
     if (waitMs > 0) this.#acksTimer = clock.after(Math.ceil(waitMs), () => this.#flushAcks());
     else void Promise.resolve().then(() => this.#flush(disposition));
     return unsent;
+  }
+
+  /** In a group with an order or a limit, the next message may wait for the acknowledgement. */
+  #mayHoldAcks(): boolean {
+    const { routing, info } = this.#queue;
+    const settings = info.group === undefined ? undefined : routing.queues.view.group(info.group)?.settings;
+    return !this.#user.asksForEach && settings !== undefined && !settings.orderByKey && !isLimited(settings);
   }
 
   #flushAcks(): void {
