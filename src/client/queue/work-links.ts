@@ -15,6 +15,19 @@ export interface WorkLinksParts extends WorkLinkParts {
   readonly onRefused: (error: QuireError) => void;
 }
 
+/** Credit below this is raised by any amount. */
+const LARGE_CREDIT = 100;
+/** A lease of this size costs little for each job. */
+const LARGE_STEP = 500;
+
+/**
+ * Returns the least amount by which a worker with quick handlers raises its credit. Each raise becomes a lease, and the
+ * end of that lease becomes a raise of the same size, so small leases would never merge. Jobs for the present credit
+ * are on their way, and the raise then follows their arrival.
+ */
+const leastRaise = ({ credit, waitingPriority }: WorkLink): number =>
+  waitingPriority < 0 || credit < LARGE_CREDIT ? 1 : Math.min(credit, LARGE_STEP);
+
 /**
  * The streams of one worker: one to each broker that leads a partition of the topic. Divides the worker's room between
  * them.
@@ -85,9 +98,9 @@ export class WorkLinks {
    * Gives the brokers credit for `room` jobs. It goes to those that have the most urgent jobs waiting. A broker without
    * waiting jobs gets some too, so that its next job needs no further message; the worker returns what it then has too
    * much. Credit is taken back only if `mayLower`, because a quick handler would otherwise cause two messages to each
-   * broker for each job.
+   * broker for each job. While handlers run, their slots become free one by one, and no raise may wait.
    */
-  divide(room: number, mayLower: boolean, nowMs: number): void {
+  divide(room: number, { mayLower, isRunning }: { mayLower: boolean; isRunning: boolean }, nowMs: number): void {
     const links = this.all.filter((link) => link.isOpen).sort((a, b) => a.servedMs - b.servedMs);
     const priority = this.#share.choose(this.#waitingPriorities());
     let chosen = priority < 0 ? 0 : links.filter((link) => link.waitingPriority === priority).length;
@@ -99,7 +112,8 @@ export class WorkLinks {
         credit = Math.min(Math.ceil(left / chosen--), creditMax);
         left -= credit;
       }
-      if (credit > link.credit || (mayLower && credit < link.credit)) link.credit = credit;
+      const raise = credit - link.credit;
+      if (raise >= (isRunning ? 1 : leastRaise(link)) || (mayLower && raise < 0)) link.credit = credit;
     }
   }
 

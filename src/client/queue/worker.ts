@@ -304,7 +304,7 @@ export class Worker implements AsyncDisposable {
     const nowMs = this.#parts.ports.clock.monotonicMs();
     this.#links.divide(
       isWorking && !this.#commits.isFull ? this.#window.room(this.#runner.held, this.#runner.buffered) : 0,
-      mayLowerCredit,
+      { mayLower: mayLowerCredit, isRunning: this.#runner.running > 0 },
       nowMs,
     );
     for (const link of this.#links.all) link.flush(nowMs);
