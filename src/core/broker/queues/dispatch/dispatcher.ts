@@ -120,6 +120,7 @@ export class Dispatcher implements GroupObserver {
       events: this.#events,
       results: this.results,
       granted: (refused) => this.#granted(refused),
+      mayGrant: () => this.available > 0,
       wake: () => this.wake(),
     });
     this.counter = new JobCounter(partition, state, this.filter);

@@ -37,6 +37,8 @@ export interface GroupLeasesParts {
    * Called when a lease is applied, with its jobs that were finished before. A key is 0 unless the job had taken it.
    */
   readonly granted: (refused: readonly { readonly key: number; readonly offset: number }[]) => void;
+  /** Whether jobs wait for nothing but a worker. */
+  readonly mayGrant: () => boolean;
   readonly wake: () => void;
 }
 
@@ -242,6 +244,9 @@ export class GroupLeases {
     const retries =
       outcome === "fail" ? (state.leases.get(lease)?.retries ?? this.#proposedRetries.get(lease)) : undefined;
     const reported = reportedBy(settlement, this.#parts.partition.services.view.featureLevel);
+    // A worker sends credit with its results. A success waits one turn, to share the entry of the grant that follows.
+    const joinsGrant = outcome === "done" && !isUrgent && isStrict(settings) && this.#parts.mayGrant();
+    if (joinsGrant) this.#parts.partition.services.scheduleRound(() => this.#parts.partition.writer.hurry());
     for (const part of parts) {
       const own = retries && { ...rules, settings: settingsOfJob(settings, retries, part[0] ?? 0) };
       const fate = group.retries.fateOf(settlement, state.tried.get(part[0] ?? 0) ?? UNTRIED, own ?? rules);
@@ -257,7 +262,7 @@ export class GroupLeases {
       if (isLate) this.#lateResults += 1;
       this.#write(
         step,
-        isUrgent || isLate || outcome !== "done" || isStrict(settings) || this.#isAwaited(part),
+        isUrgent || isLate || outcome !== "done" || this.#isAwaited(part) || (isStrict(settings) && !joinsGrant),
         (result) => {
           if (isLate && --this.#lateResults === 0) this.#parts.wake();
           if (left === 0) return;

@@ -1,5 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { StepWriter } from "../../../../../src/core/broker/queues/leader/step-writer.js";
+import { decodeSteps } from "../../../../../src/core/broker/queues/state/queue-steps.js";
+import { LocalReplica } from "../../../../../src/core/replica/replica.js";
+import { EntryKind } from "../../../../../src/core/replica/replica-ports.js";
 import { startTestCluster } from "../../../../../src/testing/start-test-cluster.js";
 import { TestTimeline } from "../../../../../src/testing/test-timeline.js";
 import { clusterWithTopic, Inbox } from "../../../../testing/support.js";
@@ -33,4 +37,37 @@ test("a closed dispatcher leaves no alarm in the calendar of a test cluster", as
   await cluster.clock.advance(1_200_000);
 
   assert.equal(leaps.mock.callCount(), 1);
+});
+
+test("a success in a strict group shares the entry of the next grant", async (t) => {
+  const { cluster, topic } = await clusterWithTopic(t, { brokers: 1 });
+  await topic.sendAll([1, 2, 3]);
+  const propose = t.mock.method(LocalReplica.prototype, "propose");
+
+  await topic.work("group", () => {}, { strict: true, concurrency: 1 });
+  await cluster.clock.advance(1_000);
+
+  const entries = propose.mock.calls
+    .map(({ arguments: [proposal] }) => proposal)
+    .filter(({ kind }) => kind === EntryKind.queueSteps)
+    .map(({ body }) => decodeSteps(body).map(({ kind }) => kind));
+  assert.deepEqual(entries.slice(-4), [["grant"], ["settle", "grant"], ["settle", "grant"], ["settle"]]);
+});
+
+test("a success in a strict group does not linger if no grant follows", async (t) => {
+  const { topic } = await clusterWithTopic(t, { brokers: 1 });
+  await topic.sendAll([1, 2]);
+  const ends = new Inbox<() => void>();
+  const worker = await topic.work("group", () => new Promise<void>((end) => ends.add(end)), {
+    strict: true,
+    concurrency: 1,
+  });
+  const [end] = await ends.first(1);
+  const closed = worker.close();
+  const hurry = t.mock.method(StepWriter.prototype, "hurry");
+
+  end?.();
+  await closed;
+
+  assert.deepEqual([worker.results.accepted, hurry.mock.callCount()], [1, 1]);
 });
