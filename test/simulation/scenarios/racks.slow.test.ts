@@ -178,7 +178,10 @@ test("a reader leaves a follower that is cut off from its leader, killed, paused
       begin?.();
       // A broker that only the client cannot reach is noticed after `silenceMs`.
       await stage.sourceOfNext(() => values, 15 * SECOND_MS);
-      assert.equal(await stage.sourceOfNext(() => values), "leader");
+      // The follower's count proves nothing here: it may still write to the connection that the client has left.
+      const crossedBytes = stage.crossedBytes;
+      await stage.sourceOfNext(() => values);
+      assert.ok(stage.crossedBytes > crossedBytes);
       repair?.();
     }
     await stage.untilFollowerServes(() => values);
