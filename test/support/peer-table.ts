@@ -67,7 +67,7 @@ function setUp() {
     run: (_call, { to, writes, remote }) => remote(via(to, writes), nodeId(2)),
     runAt: (to, _call, { writes, remote }) => remote(via("broker", writes), to),
     runEach: async (_call, { items, writes, remote }) => [
-      ...(await remote(via(items[0] ?? assert.fail(), writes), items)),
+      ...(await remote(via(items[0] ?? assert.fail(), writes), items, nodeId(2))),
     ],
   };
   const group = { id: 7, topic: "t", name: "q", settings: defaultQueueSettings("t", "q") };

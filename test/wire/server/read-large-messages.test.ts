@@ -8,8 +8,8 @@ import { peerService } from "../../../src/core/links/peer-service.js";
 import { openBidi } from "../../../src/wire/call.js";
 import { dial } from "../../../src/wire/channel/grpc-channel.js";
 import { peerChannelOptions, peerServerOptions } from "../../../src/wire/channel-options.js";
-import { readLargeMessages } from "../../../src/wire/server/read-large-messages.js";
 import { GrpcServer } from "../../../src/wire/server/grpc-server.js";
+import { readLargeMessages } from "../../../src/wire/server/read-large-messages.js";
 import { listen, until } from "../../core/links/peer-harness.js";
 
 interface Transfer {
