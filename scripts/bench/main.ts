@@ -2,8 +2,8 @@
 import { ExitCode } from "../../src/cli/command-line/exit-codes.js";
 import { interruption } from "../../src/cli/command-line/signals.js";
 import { print, printMessage } from "../../src/cli/output/print.js";
-import { describeMachine, formatManualTable, manualPeers, titleOf } from "./manual-table.js";
-import { listScenarios, type Options, readOptions, USAGE } from "./options.js";
+import { describeMachine, formatManualTable, titleOf } from "./manual-table.js";
+import { listScenarios, type Options, readOptions, readTableOptions, USAGE } from "./options.js";
 import { planSides, type Sides } from "./plan-sides.js";
 import { formatReport } from "./profile/format-report.js";
 import { profileSide } from "./profile/profile-side.js";
@@ -15,7 +15,7 @@ const signal = interruption();
 const messageOf = (thrown: unknown): string => (thrown instanceof Error ? thrown.message : String(thrown));
 
 /** Starts the sides one after the other, so that each has the machine for its warm-up, and runs the rounds. */
-async function* measure(plans: Sides, rounds: number): AsyncGenerator<Comparison> {
+async function* measure(plans: Sides, { rounds, parts }: Options): AsyncGenerator<Comparison> {
   const [{ scenario }] = plans;
   const sides = plans.map((plan) => new Side(plan));
   const stop = () => Promise.all(sides.map((side) => side[Symbol.asyncDispose]()));
@@ -23,6 +23,7 @@ async function* measure(plans: Sides, rounds: number): AsyncGenerator<Comparison
   try {
     for (const side of sides) await side.start();
     for (const part of SCENARIOS.get(scenario)?.parts ?? [undefined]) {
+      if (parts.length > 0 && !parts.some((text) => part?.includes(text))) continue;
       const turns = sides.map((side) => () => side.turn(part));
       const figures = await alternate(turns, rounds);
       const resultOf = (at: number): SideResult => ({ name: plans[at]?.name ?? "", rounds: figures[at] ?? [] });
@@ -46,9 +47,9 @@ function announce(plans: Sides): boolean {
   return missing === undefined;
 }
 
-async function runScenario(plans: Sides, { profile, json, rounds }: Options): Promise<void> {
+async function runScenario(plans: Sides, options: Options): Promise<void> {
   const [{ scenario }] = plans;
-  if (!announce(plans)) return;
+  const { profile, json } = options;
   if (profile) {
     const report = await profileSide(plans[0], signal);
     return print(
@@ -57,46 +58,48 @@ async function runScenario(plans: Sides, { profile, json, rounds }: Options): Pr
         : `${formatReport(`${scenario}: ${titleOf({ scenario })}`, report)}\n`,
     );
   }
-  for await (const result of measure(plans, rounds)) print(json ? JSON.stringify(result) : formatComparison(result));
+  for await (const result of measure(plans, options)) print(json ? JSON.stringify(result) : formatComparison(result));
+}
+
+/** Reports a failure instead of throwing it, so that the other scenarios still run. */
+async function attempt(plans: Sides, run: () => Promise<void>): Promise<void> {
+  signal.throwIfAborted();
+  try {
+    if (announce(plans)) await run();
+  } catch (thrown) {
+    signal.throwIfAborted();
+    process.exitCode = ExitCode.failed;
+    printMessage(`FAILED: ${plans[0].scenario}: ${messageOf(thrown)}`);
+  }
 }
 
 async function runScenarios(all: readonly Sides[], options: Options): Promise<void> {
   printMessage(describeMachine());
-  for (const plans of all) {
-    signal.throwIfAborted();
-    try {
-      await runScenario(plans, options);
-    } catch (thrown) {
-      signal.throwIfAborted();
-      // The other scenarios still run.
-      process.exitCode = ExitCode.failed;
-      printMessage(`FAILED: ${plans[0].scenario}: ${messageOf(thrown)}`);
-    }
-  }
+  for (const plans of all) await attempt(plans, () => runScenario(plans, options));
 }
 
-async function printManualTable(options: Options): Promise<void> {
+async function printManualTable(rows: ReadonlyMap<string, Options>): Promise<void> {
   const machine = describeMachine();
   const results: Comparison[] = [];
-  for (const scenario of options.scenarios) {
-    signal.throwIfAborted();
-    const against = manualPeers(scenario);
-    const plans = planSides(scenario, { ...options, against });
-    if (!announce(plans)) continue;
-    for await (const result of measure(plans, options.rounds)) {
-      printMessage(formatComparison(result));
-      results.push(result);
-    }
+  for (const [scenario, options] of rows) {
+    const plans = planSides(scenario, options);
+    await attempt(plans, async () => {
+      for await (const result of measure(plans, options)) {
+        printMessage(`${formatComparison(result)}\n${formatManualTable([result])}\n`);
+        results.push(result);
+      }
+    });
   }
   print(`${formatManualTable(results)}\n\n${machine}`);
 }
 
 /** Returns the command to run. Mistakes in the command line are found here, before anything is measured. */
 function prepare(): () => Promise<void> | void {
-  const options = readOptions(process.argv.slice(2));
+  const args = process.argv.slice(2);
+  const options = readOptions(args);
   if (options.help) return () => print(USAGE);
   if (options.list) return () => print(listScenarios());
-  if (options.table) return () => printManualTable(options);
+  if (options.table) return () => printManualTable(readTableOptions(args));
   const all = options.scenarios.map((scenario) => planSides(scenario, options));
   return () => runScenarios(all, options);
 }

@@ -3,59 +3,141 @@ import { tmpdir } from "node:os";
 import { conditions } from "../../src/tools/bench/conditions.js";
 import { median } from "../../src/tools/bench/statistics.js";
 import { git } from "./builds.js";
-import { type Comparison, formatNumber, type SideResult } from "./rounds.js";
+import { cpuLabel } from "./costs.js";
+import { type Comparison, formatNumber } from "./rounds.js";
+import type { Figures } from "./scenario.js";
 import { SCENARIOS } from "./scenarios.js";
 
-/**
- * The text of each row's result, by scenario. Braces enclose the label of a figure. A scenario with parts has a row for
- * each.
- */
-export const MANUAL_ROWS: ReadonlyMap<string, string> = new Map([
-  ["end-to-end-100", "{records/s} records/s, with {peak memory of a broker, MB} MB of memory in a broker"],
-  ["end-to-end-1k", "{MB/s} MB/s"],
-  ["latency", "p50 {to the consumer, p50, ms} ms, p99 {to the consumer, p99, ms} ms until the consumer has a record"],
-  ["one-at-a-time", "p50 {acknowledgement, p50, ms} ms, p99 {acknowledgement, p99, ms} ms until the acknowledgement"],
-  ["many-senders", "{records/s} records/s"],
-  ["many-clients", "{records/s} records/s"],
-  ["failover", "acknowledgements pause for {pause, median of the kills, ms} ms"],
-  ["jobs", "{jobs/s} jobs/s"],
-  ["transactions", "{transactions/s} transactions/s"],
-  ["like-for-like", "{records/s} records/s"],
-]);
+interface ManualRow {
+  /** Replaces the title of the scenario. */
+  readonly title?: string;
+  /** Braces enclose the label of a figure. The ratio is that of the first one. */
+  readonly result: string;
+  /** The other side, in the words of the manual. */
+  readonly other?: string;
+  /** A peer or another scenario. */
+  readonly against?: string;
+  /** For a scenario that measures both sides itself: the endings of their labels. */
+  readonly cases?: readonly [own: string, other: string];
+  readonly flags?: string;
+}
 
-export const manualPeers = (scenario: string): string[] => (scenario === "like-for-like" ? ["kafka"] : []);
+const RECORDS = "{records/s} records/s";
+const MESSAGES = "{messages/s} messages/s";
+const JOBS = "{jobs/s} jobs/s";
+const NATS = { result: MESSAGES, other: "NATS", against: "nats" };
+const RABBITMQ = { other: "RabbitMQ", against: "rabbitmq" };
+const ROCKETMQ = { result: "{delivered messages/s} messages/s", other: "RocketMQ", against: "rocketmq" };
+const PLAIN_JOBS = { result: JOBS, other: "plain jobs", against: "jobs" };
+const LOCAL = { other: "a local topic", cases: ["tiered", "local"] } as const;
 
-export const titleOf = ({ scenario, part }: Omit<Comparison, "sides">): string =>
-  [SCENARIOS.get(scenario)?.title, part].filter(Boolean).join(": ");
+/** By scenario. A scenario with parts has a row for each. */
+export const MANUAL_ROWS: ReadonlyMap<string, ManualRow> = new Map(
+  Object.entries<ManualRow>({
+    "end-to-end-100": { result: `${RECORDS}, with {peak memory of a broker, MB} MB of memory in a broker` },
+    "end-to-end-1k": { result: "{MB/s} MB/s" },
+    latency: { result: "p50 {to the consumer, p50, ms} ms, p99 {to the consumer, p99, ms} ms to the consumer" },
+    "one-at-a-time": {
+      result: "p50 {acknowledgement, p50, ms} ms, p99 {acknowledgement, p99, ms} ms to the acknowledgement",
+    },
+    "many-senders": { result: RECORDS },
+    "many-clients": { result: RECORDS, other: "the baseline", against: "baseline" },
+    failover: { result: "acknowledgements pause for {pause, median of the kills, ms} ms" },
+    transactions: { result: "{transactions/s} transactions/s" },
+    "jobs-results": { title: "One sender and one worker, 100 B jobs whose results are kept", ...PLAIN_JOBS },
+    "jobs-tenants": { title: "One sender and one worker, 100 B jobs of 10,000 tenants with limits", ...PLAIN_JOBS },
+    "like-for-like": { title: "Kafka", result: RECORDS, other: "Kafka", against: "kafka" },
+    "amqp-one-at-a-time": {
+      title: "AMQP, one 1 KiB message at a time",
+      result: "p50 {confirm, p50, ms} ms, p99 {confirm, p99, ms} ms to the confirm",
+      ...RABBITMQ,
+    },
+    "amqp-queues": { title: "AMQP, 6 queues with 500 unconfirmed messages each", result: MESSAGES, ...RABBITMQ },
+    "mqtt-publish-1": { title: "MQTT: 100 publishers that await each 100 B message with QoS 1", ...NATS },
+    "mqtt-publish-20": { title: "MQTT: the same with 20 messages in flight each", ...NATS },
+    "mqtt-qos-2": {
+      title: "MQTT: the same with QoS 2, and a persistent subscriber for each publisher",
+      result: MESSAGES,
+      other: "QoS 1",
+      against: "mqtt-qos-1",
+    },
+    rocketmq: { title: "RocketMQ over gRPC: 64 senders that await each 1 KiB message, and a consumer", ...ROCKETMQ },
+    "rocketmq-remoting": { title: "RocketMQ over Remoting: the same load", ...ROCKETMQ },
+    "tiered-produce": {
+      title: "Tiered topic: producing 1 KiB records",
+      result: RECORDS,
+      flags: "--warm-up 10 --seconds 16",
+      ...LOCAL,
+    },
+    "tiered-read": {
+      title: "Tiered topic: reading history through 50 ms of latency",
+      result: "{read, MB/s} MB/s",
+      flags: "--megabytes 600",
+      ...LOCAL,
+    },
+  }),
+);
+
+/** The arguments of `npm run bench` that measure a row. A smoke test keeps its own tiny sizes. */
+export function manualArguments(scenario: string, isSmoke = false): string[] {
+  const { against, flags } = MANUAL_ROWS.get(scenario) ?? {};
+  return [scenario, ...(against ? ["--against", against] : []), ...(flags && !isSmoke ? flags.split(" ") : [])];
+}
+
+export const titleOf = (
+  { scenario, part }: Omit<Comparison, "sides">,
+  title = SCENARIOS.get(scenario)?.title,
+): string => [title, part].filter(Boolean).join(": ");
 
 /** Equal runs differ by a tenth or more, so further digits would mean nothing. */
 const DIGITS = 2;
+const LABEL = /\{(.+?)\}/g;
 
-function resultOf({ scenario, sides: [own, kafka] }: Comparison): string {
-  const valuesOf = ({ rounds }: SideResult, label: string): number[] =>
-    rounds.map((figures) => figures[label] ?? Number.NaN);
-  const textOf = (side: SideResult): string =>
-    (MANUAL_ROWS.get(scenario) ?? "").replace(/\{(.+?)\}/g, (_, label: string) => {
-      const value = median(valuesOf(side, label));
-      if (!Number.isFinite(value)) throw new Error(`${scenario} has not measured "${label}"`);
+type Rounds = readonly Figures[];
+
+function roundsOfSides({ cases }: ManualRow, { sides }: Comparison): Rounds[] {
+  const figuresOfCase = (figures: Figures, ending: string): Figures =>
+    Object.fromEntries(Object.entries(figures).map(([label, value]) => [label.replace(`: ${ending}`, ""), value]));
+  return (
+    cases?.map((ending) => sides[0].rounds.map((figures) => figuresOfCase(figures, ending))) ??
+    sides.map(({ rounds }) => rounds)
+  );
+}
+
+/** The ratio within each round. Empty if a side lacks the figure. */
+const ratiosOf = (own: Rounds, other: Rounds, label = ""): number[] =>
+  own.map((figures, at) => Number(figures[label]) / Number(other[at]?.[label])).filter(Number.isFinite);
+
+function resultCells(row: ManualRow, result: Comparison): string[] {
+  const textOf = (rounds: Rounds): string =>
+    row.result.replace(LABEL, (_, label: string) => {
+      const value = median(rounds.map((figures) => figures[label] ?? Number.NaN));
+      if (!Number.isFinite(value)) throw new Error(`${result.scenario} has not measured "${label}"`);
       return formatNumber(value, DIGITS);
     });
-  if (kafka === undefined) return textOf(own);
-  const ratios = valuesOf(own, "records/s").map((rate, at) => rate / Number(valuesOf(kafka, "records/s")[at]));
-  return `${textOf(own)}, ${formatNumber(median(ratios), DIGITS)} times Kafka's ${textOf(kafka)}`;
+  const [own = [], other] = roundsOfSides(row, result);
+  if (other === undefined) return [textOf(own), "", "", ""];
+  const ratios = ratiosOf(own, other, [...row.result.matchAll(LABEL)][0]?.[1]);
+  const range = [Math.min(...ratios), Math.max(...ratios)].map((each) => formatNumber(each, DIGITS)).join(" to ");
+  const cpu = Object.keys(own[0] ?? {}).find((label) => label.startsWith(cpuLabel("")));
+  return [
+    textOf(own),
+    `${row.other}: ${textOf(other)}`,
+    `**${formatNumber(median(ratios), DIGITS)}** (${range})`,
+    formatNumber(median(ratiosOf(own, other, cpu)), DIGITS),
+  ];
 }
 
 export function formatManualTable(results: readonly Comparison[]): string {
   const rows = results.map((result) => {
     const { scenario } = result;
-    const command =
-      SCENARIOS.get(scenario)?.command ??
-      `npm run bench -- ${[scenario, ...manualPeers(scenario)].join(" --against ")}`;
-    return [titleOf(result), resultOf(result), `\`${command}\``];
+    const row = MANUAL_ROWS.get(scenario);
+    if (row === undefined) throw new Error(`the manual has no row for ${scenario}`);
+    const command = SCENARIOS.get(scenario)?.command ?? `npm run bench -- ${manualArguments(scenario).join(" ")}`;
+    return [titleOf(result, row.title), ...resultCells(row, result), `\`${command}\``];
   });
-  return [["Load", "Result", "Command"], ["---", "---", "---"], ...rows]
-    .map((cells) => `| ${cells.join(" | ")} |`)
-    .join("\n");
+  const header = ["Load", "Quire", "Compared with", "Ratio", "CPU ratio", "Command"];
+  return [header, header.map(() => "---"), ...rows].map((cells) => `| ${cells.join(" | ")} |`).join("\n");
 }
 
 export function describeMachine(): string {

@@ -1,7 +1,7 @@
 /** Reads the command line of `npm run bench`. */
 import { parseArgs } from "node:util";
 import { prose } from "../../src/cli/output/print.js";
-import { MANUAL_ROWS } from "./manual-table.js";
+import { MANUAL_ROWS, manualArguments } from "./manual-table.js";
 import type { Setup } from "./scenario.js";
 import { SCENARIOS } from "./scenarios.js";
 
@@ -13,6 +13,7 @@ Measures scenarios with three real brokers on this machine. Each takes one to a 
   --against OTHER    Run OTHER in alternating turns, and print the ratios. OTHER is a commit, the folder of a built
                      checkout, the path of a node program, a peer of the scenario, or another scenario. May be repeated
   --no-fsync         Let Quire and its peers acknowledge records without a sync
+  --part TEXT        Measure only the parts of like-for-like or bystander whose names contain TEXT. May be repeated
   --rounds N         Turns of each side. Default: 3
   --seconds N        Length of a turn. Default: that of the scenario
   --warm-up N        Seconds of load before the measurement. Default: that of the scenario
@@ -24,7 +25,7 @@ Measures scenarios with three real brokers on this machine. Each takes one to a 
   --profile          Print where each process spends CPU time, allocates and copies
   --json             Print the figures of all rounds, or the profile, as one line of JSON for each scenario
   --smoke            Run one tiny turn, to see that a scenario works. Without a scenario, runs all
-  --table            Measure and print the table of docs/performance.md, in about 15 minutes, or the rows of the given scenarios
+  --table            Measure and print the table of docs/performance.md, in about an hour, or the rows of the given scenarios
 
 Examples:
   npm run bench -- end-to-end-1k --against HEAD~1
@@ -35,6 +36,7 @@ Examples:
 export interface Options extends Readonly<Record<"help" | "list" | "profile" | "json" | "table", boolean>> {
   readonly scenarios: readonly string[];
   readonly against: readonly string[];
+  readonly parts: readonly string[];
   readonly rounds: number;
   readonly setup: Omit<Setup, "build">;
 }
@@ -67,6 +69,7 @@ export function readOptions(args: readonly string[]): Options {
     options: {
       ...flags,
       against: { type: "string", multiple: true },
+      part: { type: "string", multiple: true },
       rounds: text,
       seconds: text,
       "warm-up": text,
@@ -76,9 +79,13 @@ export function readOptions(args: readonly string[]): Options {
       objects: text,
     },
   });
-  const { help, list, profile, json, table, smoke, against = [] } = values;
+  const { help, list, profile, json, table, smoke, against = [], part: parts = [] } = values;
   const unknown = scenarios.find((name) => !SCENARIOS.has(name));
   if (unknown !== undefined) throw new Error(`There is no scenario ${unknown}; --list shows them`);
+  const known = scenarios.flatMap((name) => SCENARIOS.get(name)?.parts ?? []);
+  const unmatched = parts.find((part) => !known.some((name) => name.includes(part)));
+  if (unmatched !== undefined)
+    throw new Error(`--part ${unmatched} matches no part of these scenarios; they have: ${known.join("; ") || "none"}`);
   if (profile && against.length > 0) throw new Error("--profile records one side; leave out --against");
   if (
     table &&
@@ -100,10 +107,10 @@ export function readOptions(args: readonly string[]): Options {
   };
   const presets = smoke ? SMOKE : undefined;
   return {
-    ...{ list, profile, json, table, against },
+    ...{ list, profile, json, table, against, parts },
     help: help || (scenarios.length === 0 && !list && !table && !smoke),
     scenarios: scenarios.length > 0 ? scenarios : [...(table ? MANUAL_ROWS : SCENARIOS).keys()],
-    rounds: numberOf("rounds", 1) ?? presets?.rounds ?? (table ? 1 : ROUNDS),
+    rounds: numberOf("rounds", 1) ?? presets?.rounds ?? ROUNDS,
     setup: {
       fsync: !values["no-fsync"],
       isSmoke: smoke,
@@ -116,4 +123,17 @@ export function readOptions(args: readonly string[]): Options {
       folderStore: values["folder-store"],
     },
   };
+}
+
+/** Returns the options of each row of `--table`, by scenario. The given options replace those of the row. */
+export function readTableOptions(args: readonly string[]): Map<string, Options> {
+  const { scenarios, setup } = readOptions(args);
+  const given = args.filter((arg) => arg !== "--table" && !scenarios.includes(arg));
+  return new Map(
+    scenarios.map((scenario) => {
+      // Such a row names a command of `quire bench`, which measures once.
+      const rounds = SCENARIOS.get(scenario)?.command === undefined ? [] : ["--rounds", "1"];
+      return [scenario, readOptions([...manualArguments(scenario, setup.isSmoke), ...rounds, ...given])];
+    }),
+  );
 }

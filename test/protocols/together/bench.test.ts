@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { formatManualTable, MANUAL_ROWS } from "../../../scripts/bench/manual-table.js";
-import { readOptions } from "../../../scripts/bench/options.js";
+import { readOptions, readTableOptions } from "../../../scripts/bench/options.js";
 import { planSides } from "../../../scripts/bench/plan-sides.js";
 import { alternate, type Comparison, formatRounds } from "../../../scripts/bench/rounds.js";
 import { SCENARIOS } from "../../../scripts/bench/scenarios.js";
@@ -87,18 +87,19 @@ test("mistakes in the command line are refused before anything runs", () => {
   assert.throws(plan("jobs --against kafka"), /jobs has no peer kafka/);
   assert.throws(plan("jobs --against no-such-thing"), /not a commit, a checkout, a node program, a peer or a scenario/);
   assert.throws(plan("jobs --profile --against bullmq"), /leave out --against/);
+  assert.throws(plan("bystander --part nothing"), /--part nothing matches no part .+ a bulk producer;/);
   assert.throws(plan("--table --no-fsync"), /--table has fixed scenarios/);
 });
 
 test("docs/performance.md has the rows and commands that --table prints", () => {
   const figuresOf = (text: string) =>
     Object.fromEntries([...text.matchAll(/\{(.+?)\}/g)].map(([, label]) => [label, 1]));
-  const withoutResults = (text: string): string[][] =>
-    (text.match(/^\| .+ \| .+ \| `np[mx] .+` \|$/gm) ?? []).map((row) => cellsOf(row, / \| /).toSpliced(1, 1));
+  const withoutResults = (text: string) =>
+    [...text.matchAll(/^\| (.+?) \| .+ \| `(np[mx] .+)` \|$/gm)].map(([, title, command]) => [title, command]);
 
-  const results = [...MANUAL_ROWS].flatMap(([scenario, text]) =>
+  const results = [...MANUAL_ROWS].flatMap(([scenario, { result }]) =>
     (SCENARIOS.get(scenario)?.parts ?? [undefined]).map(
-      (part): Comparison => ({ scenario, part, sides: [{ name: "", rounds: [figuresOf(text)] }] }),
+      (part): Comparison => ({ scenario, part, sides: [{ name: "", rounds: [figuresOf(result)] }] }),
     ),
   );
 
@@ -108,16 +109,46 @@ test("docs/performance.md has the rows and commands that --table prints", () => 
   assert.deepEqual(withoutResults(readFileSync("docs/performance.md", "utf8")), printed);
 });
 
-test("a like-for-like row has both rates, and the median of the rounds' ratios", () => {
+test("each row of --table runs beside the side that it names, and given options replace its own", () => {
+  const rows = readTableOptions(["--table", "--warm-up", "2"]);
+
+  for (const [scenario, options] of rows) {
+    const [, other] = planSides(scenario, options);
+    assert.equal(other?.name, MANUAL_ROWS.get(scenario)?.against);
+    assert.equal(options.setup.warmUpSeconds, 2);
+  }
+  assert.equal(rows.get("tiered-read")?.setup.megabytes, 600);
+});
+
+test("a row with a peer has both rates, and the median and the range of the rounds' ratios", () => {
+  const withCpu = (us: number, ...rates: number[]) =>
+    roundsOf(...rates).map((figures) => ({ ...figures, "CPU of all brokers, µs per record": us }));
   const sides = [
-    { name: "this build", rounds: roundsOf(1_000, 2_000, 9_000) },
-    { name: "kafka", rounds: roundsOf(500, 4_000, 3_000) },
+    { name: "this build", rounds: withCpu(3, 1_000, 2_000, 9_000) },
+    { name: "kafka", rounds: withCpu(4, 500, 4_000, 3_000) },
   ] as const;
 
-  assert.match(
-    formatManualTable([{ scenario: "like-for-like", part: "bulk", sides }]),
-    /: bulk \| 2,000 records\/s, 2 times Kafka's 3,000 records\/s \|/,
-  );
+  const row = formatManualTable([{ scenario: "like-for-like", part: "bulk", sides }]).split("\n")[2];
+
+  assert.deepEqual(cellsOf(row, / \| /).slice(1, 5), [
+    "2,000 records/s",
+    "Kafka: 3,000 records/s",
+    "**2** (0.5 to 3)",
+    "0.75",
+  ]);
+});
+
+test("a scenario that measures both sides itself gets the same columns", () => {
+  const rounds = [{ "read, MB/s: tiered": 50, "read, MB/s: local": 200 }];
+
+  const row = formatManualTable([{ scenario: "tiered-read", sides: [{ name: "", rounds }] }]).split("\n")[2];
+
+  assert.deepEqual(cellsOf(row, / \| /).slice(1, 5), [
+    "50 MB/s",
+    "a local topic: 200 MB/s",
+    "**0.25** (0.25 to 0.25)",
+    "–",
+  ]);
 });
 
 test("--table prints no row whose figure is missing", () => {
