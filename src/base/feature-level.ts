@@ -188,6 +188,9 @@ export const ROCKETMQ_LEVEL = 9;
 /** What the Remoting clients of RocketMQ need: groups that a protocol coordinates, and delayed appends. */
 export const REMOTING_LEVEL = 10;
 
+/** RocketMQ push consumers ask for large batches. A broker of a lower level would give them to slow consumers too. */
+export const PUSH_BATCHES_LEVEL = 10;
+
 /** Consumer groups whose members a protocol coordinates, and capitals in the names of consumer groups. */
 export const PROTOCOL_GROUPS_LEVEL = 10;
 

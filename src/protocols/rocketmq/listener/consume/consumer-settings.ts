@@ -1,5 +1,6 @@
 /** Tells a consumer the settings of its queue groups. */
 import { QuireError } from "../../../../base/errors.js";
+import { PUSH_BATCHES_LEVEL } from "../../../../base/feature-level.js";
 import { QUEUE_NUMBERS, type QueueSettings } from "../../../../base/queues/queue-settings.js";
 import { mapSome } from "../../../../server/routing/map-some.js";
 import { findQueue } from "../../../../server/routing/queues/queue-groups.js";
@@ -47,13 +48,14 @@ export async function consumerSettings(
   const [retries = DEFAULT_RETRIES] = groups
     .map((settings) => settings ?? DEFAULT_RETRIES)
     .sort((a, b) => a.retryDelayMsMin - b.retryDelayMsMin);
+  // A FIFO client handles the messages of one receive in sequence, so larger batches would idle its threads.
+  const isPaced = !fifo && edge.routing.view.featureLevel >= PUSH_BATCHES_LEVEL;
   return {
     backoffPolicy: backoffOf(retries, userAgent?.language === Language.NODE_JS),
     subscription: {
       ...subscription,
       fifo,
-      // A FIFO client handles the messages of one receive in sequence, so larger batches would idle its threads.
-      receiveBatchSize: fifo ? consumeLimits.pushBatchSize : consumeLimits.pushBatchSizeMax,
+      receiveBatchSize: isPaced ? consumeLimits.pushBatchSizeMax : consumeLimits.pushBatchSize,
       longPollingTimeout: protoTimeOf(consumeLimits.pushWaitMs),
     },
   };

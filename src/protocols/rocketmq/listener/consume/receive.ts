@@ -63,11 +63,13 @@ export const receiveMessage: ReceiveHandler = async (edge, request, call) => {
   await call.require(needed);
   const receipts = receiptTermsOf(edge, group, request, call);
   if (receipts.attempt !== undefined) consumers.renewer.repeated(receipts.attempt);
-  const countMax = isPushed ? consumers.pace.countMax(group.id, call.clientId, terms.countMax) : terms.countMax;
+  const countMax = isPushed ? Math.min(terms.countMax, consumeLimits.pushBatchSize) : terms.countMax;
+  const backlogCountMax = isPushed ? consumers.pace.countMax(group.id, call.clientId, terms.countMax) : countMax;
   const leases = await takeInTurn(
     edge,
     group,
     { countMax, leaseMs: terms.leaseMs, receipts, waitMs: waitMsLeft() },
+    backlogCountMax,
     { ...call, signal: ended.signal },
   );
   const places = leases.map(({ partition, leaseId, offsets }) => ({
@@ -155,15 +157,24 @@ function receiptTermsOf(
   };
 }
 
-/** A receive looks once before it joins a line, so that the consumers of a busy group take side by side. */
+/**
+ * A receive looks once before it joins a line, so that the consumers of a busy group take side by side.
+ *
+ * @param backlogCountMax replaces the count of the request for messages that are ready now, unless other receives wait.
+ *   After a wait, the consumer's pace is outdated, and idle consumers must share a burst.
+ */
 async function takeInTurn(
   { routing, consumers: { lines } }: RocketmqEdge,
   group: QueueGroupInfo,
   request: TakeRequest,
+  backlogCountMax: number,
   call: RocketmqCall,
 ): Promise<LeaseDelivery[]> {
   const waitMsLeft = countdown(routing.clock, request.waitMs);
-  const found = lines.has(group.id) ? await take(routing, group, { ...request, waitMs: 0 }, call) : [];
+  const hasLine = lines.has(group.id);
+  const countMax = hasLine ? request.countMax : backlogCountMax;
+  const looksFirst = hasLine || countMax > request.countMax;
+  const found = looksFirst ? await take(routing, group, { ...request, countMax, waitMs: 0 }, call) : [];
   return found.length > 0
     ? found
     : await lines.run(group.id, waitMsLeft(), call.signal, () =>

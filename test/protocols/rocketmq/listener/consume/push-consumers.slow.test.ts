@@ -126,6 +126,19 @@ describe("a push consumer", () => {
       );
     }));
 
+  it("gets a small batch of a burst for which it has waited, however fast it was before", () =>
+    onStage(async ({ scenario, topic, consumer }) => {
+      const burst = () => topic.sendAll(Array.from({ length: 96 }, (_, at) => at));
+      const fast = consumer();
+      const receive = (waitMs = 200) => fast.receive({ ...PUSHED, batchSize: 512, waitMs });
+      await burst();
+      assert.equal(await fast.ack(...[await receive(), await receive(), await receive()].flat()), "OK");
+      const waiting = receive(20_000);
+      await scenario.sleep(3_000);
+      await burst();
+      assert.equal((await waiting).length, 32);
+    }));
+
   it("learns the order and the retries of its group, in the form that its language reads", () =>
     onStage(async ({ queue, consumer }) => {
       const { settings: unknown } = await consumer().connect();
