@@ -10,9 +10,11 @@ import { produceRequestCodec, produceResponseCodec } from "./codecs/produce-code
 import { decodeSendRequest, encodeSendResponse } from "./codecs/send-codec.js";
 import { subscribeRequestCodec, subscribeResponseCodec } from "./codecs/subscribe-codec.js";
 import { workRequestCodec, workResponseCodec } from "./codecs/work-codec.js";
+import type { WorkResponse } from "./generated/messages.js";
 import type * as types from "./generated/services.js";
 import type { Empty } from "./messages/messages.js";
-import { service, type UnaryMethod } from "./method.js";
+import type { WorkRequest } from "./messages/work-messages.js";
+import { type BidiMethod, service, type UnaryMethod } from "./method.js";
 
 export const produceService = service<types.ProduceService>("quire.v1.ProduceService", {
   Produce: { request: produceRequestCodec, response: produceResponseCodec },
@@ -33,7 +35,8 @@ export const adminService = service<types.AdminService>("quire.v1.AdminService")
 export const operationsService = service<types.OperationsService>("quire.v1.OperationsService");
 export const backupService = service<types.BackupService>("quire.v1.BackupService");
 export const statisticsService = service<types.StatisticsService>("quire.v1.StatisticsService");
-export const queueService = service<types.QueueService>("quire.v1.QueueService", {
+type QueueService = Omit<types.QueueService, "Work"> & { readonly Work: BidiMethod<WorkRequest, WorkResponse> };
+export const queueService = service<QueueService>("quire.v1.QueueService", {
   Work: { request: workRequestCodec, response: workResponseCodec },
 });
 export const transactionService = service<types.TransactionService>("quire.v1.TransactionService", {

@@ -17,7 +17,7 @@ import { FollowedRecordsEncoder } from "../../src/wire/codecs/follow-codec.js";
 import { produceRequestCodec, produceResponseCodec } from "../../src/wire/codecs/produce-codec.js";
 import { RecordsCursor, RecordsEncoder } from "../../src/wire/codecs/records-codec.js";
 import { subscribeRequestCodec, subscribeResponseCodec } from "../../src/wire/codecs/subscribe-codec.js";
-import { workRequestCodec, workResponseCodec } from "../../src/wire/codecs/work-codec.js";
+import { workResponseCodec } from "../../src/wire/codecs/work-codec.js";
 import { loadCodec } from "../../src/wire/compression/codecs.js";
 import { lz4FrameBytes } from "../../src/wire/compression/lz4-frame.js";
 import { uncompressLz4 } from "../../src/wire/compression/portable-lz4.js";
@@ -30,6 +30,7 @@ import { fromStatus, toStatus } from "../../src/wire/status.js";
 import { envelope, snapshotEnvelope } from "../core/links/peer-arbitraries.js";
 import { batchOf } from "../support/batches.js";
 import * as messages from "../wire/message-arbitraries.js";
+import { plainWorkRequestCodec } from "../wire/plain-work-codec.js";
 import { samples, type Target } from "./target.js";
 
 const ofCodec = <Message>(
@@ -169,7 +170,7 @@ export const wireTargets: readonly Target[] = [
   ofCodec("FetchResponse", fetchResponseCodec, messages.fetchResponse),
   ofCodec("SubscribeRequest", subscribeRequestCodec, messages.subscribeRequest),
   ofCodec("SubscribeResponse", subscribeResponseCodec, throttled(messages.subscribeResponse)),
-  ofCodec("WorkRequest", workRequestCodec, messages.workRequest),
+  ofCodec("WorkRequest", plainWorkRequestCodec, messages.workRequest),
   ofCodec("WorkResponse", workResponseCodec, throttled(messages.workResponse)),
   ofRequest("AppendRequest", produceService.Append, messages.appendRequest),
   ofRequest("SendRequest", produceService.Send, messages.sendRequest),

@@ -1,6 +1,6 @@
 /** Checks of the results that workers send. */
 import { type EncodedResults, resultBytesOf, resultLimits, resultTooLarge } from "../../base/queues/job-results.js";
-import { PackedResults } from "../../base/queues/packed-results.js";
+import type { PackedResults } from "../../base/queues/packed-results.js";
 import type { Settlement } from "../../core/broker/queues/queues-port.js";
 import { refuseField } from "../validate.js";
 
@@ -24,24 +24,24 @@ export function singleResult(result: Buffer | undefined): {
     : { results: [result.toString("base64")] };
 }
 
-/** Converts the results of several jobs. @param field the path of the message @throws QuireError INVALID_FIELD */
+/** Checks the results of several jobs. @param field the path of the message @throws QuireError INVALID_FIELD */
 export function resultList(
-  { offsets, results }: { readonly offsets: readonly number[]; readonly results: readonly Buffer[] },
+  { offsets, results }: { readonly offsets: readonly number[]; readonly results: PackedResults },
   field: string,
 ): { readonly results: PackedResults } | undefined {
-  if (results.length === 0) return undefined;
+  const { ends, bytes } = results;
+  if (ends.length === 0) return undefined;
   const name = `${field}.results`;
-  if (results.length !== offsets.length)
-    refuseField(name, `has ${results.length} items`, `send one for each of the ${offsets.length} offsets, or none`);
-  const bytes = resultBytesOf({ results });
-  if (bytes > resultLimits.settlementBytes)
-    refuseField(name, `have ${bytes} bytes`, `the limit is ${resultLimits.settlementBytes}: divide the jobs`);
-  const large = results.find(({ length }) => length > resultLimits.resultBytes);
-  if (large !== undefined)
-    refuseField(
-      name,
-      `has an item of ${large.length} bytes`,
-      `the limit is ${resultLimits.resultBytes}: send an error in its place`,
-    );
-  return { results: PackedResults.of(results) };
+  if (ends.length !== offsets.length)
+    refuseField(name, `has ${ends.length} items`, `send one for each of the ${offsets.length} offsets, or none`);
+  if (bytes.length > resultLimits.settlementBytes)
+    refuseField(name, `have ${bytes.length} bytes`, `the limit is ${resultLimits.settlementBytes}: divide the jobs`);
+  for (let at = 0; at < ends.length; at++)
+    if (results.lengthAt(at) > resultLimits.resultBytes)
+      refuseField(
+        name,
+        `has an item of ${results.lengthAt(at)} bytes`,
+        `the limit is ${resultLimits.resultBytes}: send an error in its place`,
+      );
+  return { results };
 }

@@ -6,13 +6,8 @@ import type { LeaseDelivery, LeasedOffsets, Settlement, Taker, Verdict } from ".
 import { answerOf } from "../../server/listener/grpc/answer-of.js";
 import type { BidiHandler, BidiStream } from "../../server/listener/grpc/server-stream.js";
 import { attachWorker } from "../../server/routing/queues/attach-worker.js";
-import type {
-  SettlementMessage,
-  SettlementResultMessage,
-  WorkOpenMessage,
-  WorkRequest,
-  WorkResponse,
-} from "../../wire/generated/messages.js";
+import type { SettlementResultMessage, WorkOpenMessage, WorkResponse } from "../../wire/generated/messages.js";
+import type { SettlementMessage, WorkRequest } from "../../wire/messages/work-messages.js";
 import type { Init } from "../../wire/messages/messages.js";
 import { type Edge, refused } from "../edge.js";
 import { authorizeStream } from "../security/authorize-step.js";

@@ -1,5 +1,6 @@
 import { QuireError } from "../../base/errors.js";
 import { resultBytesOf, takeMessage } from "../../base/queues/job-results.js";
+import { PackedResults } from "../../base/queues/packed-results.js";
 import type { BrokerInfo } from "../../core/cluster/view.js";
 import type {
   NumberedSettlement,
@@ -8,7 +9,8 @@ import type {
   WorkReport,
 } from "../../server/routing/streams/work/work-channel.js";
 import type { BrokerStreams } from "../../wire/broker-streams.js";
-import type { SettlementMessage, WorkResponse } from "../../wire/generated/messages.js";
+import type { WorkResponse } from "../../wire/generated/messages.js";
+import type { SettlementMessage } from "../../wire/messages/work-messages.js";
 import type { Init } from "../../wire/messages/messages.js";
 import { OUTCOMES } from "../../wire/messages/queue-messages.js";
 import { queueService } from "../../wire/services.js";
@@ -54,7 +56,7 @@ const settlementMessage = (settlement: NumberedSettlement): Init<SettlementMessa
   ...settlement,
   outcome: OUTCOMES.indexOf(settlement.outcome),
   results:
-    settlement.results && settlement.offsets.map((_, at) => Buffer.from(settlement.results?.at(at) ?? "", "base64")),
+    settlement.results && PackedResults.from(settlement.offsets.map((_, at) => settlement.results?.at(at) ?? null)),
 });
 
 const reportOf = ({

@@ -1,5 +1,6 @@
 import { queueLimits, transactionLimits } from "../../base/limits.js";
 import { resultBytesOf, resultLimits } from "../../base/queues/job-results.js";
+import { PackedResults } from "../../base/queues/packed-results.js";
 import type { Progress } from "../../server/routing/transactions/add-progress.js";
 import type { ProgressMessage } from "../../wire/generated/messages.js";
 import { parseJobToken } from "../queues/job-token.js";
@@ -66,7 +67,7 @@ function parseJobs(item: ProgressMessage["jobs"][number], field: string): Progre
     (a, b) => a - b,
   );
   const results = new Map(
-    resultList(item, field)
+    resultList({ offsets: item.offsets, results: PackedResults.of(item.results) }, field)
       ?.results.toJSON()
       .map((result, at) => [item.offsets[at], result]),
   );

@@ -52,7 +52,8 @@ export class JobCommits {
   }
 
   add(lease: HeldLease, position: number, { records, bytes: recordBytes }: Transaction, result: JobResult): void {
-    const bytes = recordBytes + (result.value?.length ?? 0);
+    const value = result.value === undefined ? undefined : Buffer.from(result.value);
+    const bytes = recordBytes + (value?.length ?? 0);
     const { queueId, committer, onVerdict, onChange } = this.#parts;
     const { topic, partition, id: leaseId } = lease;
     const verdicts = new Verdicts();
@@ -74,7 +75,7 @@ export class JobCommits {
       partition,
       leaseId,
       offset: lease.offsets[position] as number,
-      result: result.value,
+      result: value,
       error: result.error,
     };
     committer.add({ records, bytes, job, deadlineMs: Number.POSITIVE_INFINITY, signal: this.#closed.signal, done });

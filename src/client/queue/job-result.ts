@@ -3,22 +3,33 @@ import { isUtf8 } from "node:buffer";
 import { resultLimits, resultTooLarge } from "../../base/queues/job-results.js";
 import { checkNothingIsLost } from "../shared/serializers.js";
 import { errorText } from "./error-text.js";
+import type { JobResult } from "./job.js";
 
 /**
- * Returns the bytes of a result, or the reason why it cannot be stored. Never throws, because the job is done either
- * way.
+ * Counting the exact number would cost a call into Node for each job.
  *
  * @internal
  */
-export function encodeResult(returned: unknown): { readonly value: Buffer } | { readonly error: string } {
+export const utf8BytesAtMost = (text: string): number => 3 * text.length;
+
+const doneWithout = (error: string): JobResult => ({ outcome: "done", error });
+
+/**
+ * Returns a success with the JSON of a result, or with the reason why it cannot be stored. Never throws, because the
+ * job is done either way.
+ *
+ * @internal
+ */
+export function encodeResult(returned: unknown): JobResult {
   try {
     const json = JSON.stringify(returned);
-    if (json === undefined) return { error: `the result is a ${typeof returned}, which JSON cannot express` };
+    if (json === undefined) return doneWithout(`the result is a ${typeof returned}, which JSON cannot express`);
     if (returned !== null && (json === "{}" || json === "null")) checkNothingIsLost(returned);
-    const value = Buffer.from(json);
-    return value.length > resultLimits.resultBytes ? { error: resultTooLarge(value.length) } : { value };
+    if (utf8BytesAtMost(json) > resultLimits.resultBytes && Buffer.byteLength(json) > resultLimits.resultBytes)
+      return doneWithout(resultTooLarge(Buffer.byteLength(json)));
+    return { outcome: "done", value: json };
   } catch (thrown) {
-    return { error: `the result cannot be serialized as JSON: ${errorText(thrown)}` };
+    return doneWithout(`the result cannot be serialized as JSON: ${errorText(thrown)}`);
   }
 }
 

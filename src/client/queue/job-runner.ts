@@ -234,12 +234,8 @@ const isDiscarded = ({ abortedBy, usedTx }: Job<unknown>): boolean => abortedBy 
 
 const interrupted = (job: Job<unknown>): JobResult => (job.isBeingValidated ? RELEASE : INTERRUPTED);
 
-function done(job: Job<unknown>, returned: unknown): JobResult {
-  if (returned === undefined || !job.lease.wantsResults) return DONE;
-  const encoded = encodeResult(returned);
-  // A spread would cost as much as the JSON of a small result.
-  return "value" in encoded ? { outcome: "done", value: encoded.value } : { outcome: "done", error: encoded.error };
-}
+const done = (job: Job<unknown>, returned: unknown): JobResult =>
+  returned === undefined || !job.lease.wantsResults ? DONE : encodeResult(returned);
 
 const success = (job: Job<unknown>, returned: unknown): JobResult =>
   job.chosen ?? (job.isInterrupted || isDiscarded(job) ? INTERRUPTED : done(job, returned));

@@ -17,8 +17,8 @@ export interface JobResult {
   readonly outcome: "done" | "fail" | "retry" | "deadLetter" | "release" | "progress";
   readonly error?: string;
   readonly stack?: string;
-  /** What the handler has returned. */
-  readonly value?: Buffer;
+  /** What the handler has returned, as JSON. */
+  readonly value?: string;
   readonly delayMs?: number;
   readonly progress?: number;
   readonly pause?: { readonly tenant: number; readonly pauseTenantMs: number };

@@ -2,11 +2,13 @@ import { InFlightMap } from "../../base/algorithms/in-flight-map.js";
 import { DELAYED_RELEASE_LEVEL } from "../../base/feature-level.js";
 import { queueLimits } from "../../base/limits.js";
 import { resultLimits } from "../../base/queues/job-results.js";
+import { PackedResults } from "../../base/queues/packed-results.js";
 import type { SettlementResultMessage } from "../../wire/generated/messages.js";
 import { OUTCOMES } from "../../wire/messages/queue-messages.js";
 import { fromStatus } from "../../wire/status.js";
 import type { HeldLease } from "./held-lease.js";
 import type { Job, JobResult } from "./job.js";
+import { utf8BytesAtMost } from "./job-result.js";
 import { type JobVerdict, Verdicts } from "./verdicts.js";
 import type { WorkLink } from "./work-link.js";
 
@@ -29,7 +31,8 @@ interface SettledJobs {
   readonly positions: number[];
   readonly verdicts: Verdicts;
   /** What the handlers have returned, one item for each job. Empty while none has returned anything. */
-  readonly values: Buffer[];
+  readonly values: string[];
+  /** An upper bound of their size. */
   valueBytes: number;
 }
 
@@ -42,7 +45,7 @@ export interface ResultSenderParts {
 
 export const DONE: JobResult = { outcome: "done" };
 export const RELEASE: JobResult = { outcome: "release" };
-const NO_VALUE = Buffer.alloc(0);
+const NO_VALUE = "";
 const ACCEPTED = (): JobVerdict => "accepted";
 const LOST = (): JobVerdict => "lost";
 
@@ -73,7 +76,8 @@ export class ResultSender {
     const job = this.#progressed.size === 0 ? undefined : lease.stages[position];
     if (typeof job === "object" && this.#progressed.has(job)) this.#sendProgress(job);
     let settlement = this.#open.get(lease);
-    if (settlement?.result !== result || settlement.jobs.valueBytes + value.length > resultLimits.settlementBytes) {
+    const bytes = utf8BytesAtMost(value);
+    if (settlement?.result !== result || settlement.jobs.valueBytes + bytes > resultLimits.settlementBytes) {
       const jobs = { lease, positions: [], verdicts: new Verdicts(), values: [], valueBytes: 0 };
       settlement = {
         partition: lease.partition,
@@ -88,7 +92,7 @@ export class ResultSender {
       this.#unsent.push(settlement);
     }
     settlement.offsets.push(lease.offsets[position] as number);
-    if (value.length + settlement.jobs.valueBytes > 0) addValue(settlement.jobs, value);
+    if (bytes + settlement.jobs.valueBytes > 0) addValue(settlement.jobs, value);
     settlement.jobs.positions.push(position);
     lease.settle(position, settlement.jobs.verdicts);
   }
@@ -134,7 +138,8 @@ export class ResultSender {
       const id = this.#nextId++;
       this.#unanswered.set(id, settlement);
       const error = result.error?.slice(0, queueLimits.errorLength);
-      const reported = { results: settlement.jobs?.values, stack: result.stack, ...result.pause };
+      const results = settlement.jobs?.values.length ? PackedResults.ofTexts(settlement.jobs.values) : undefined;
+      const reported = { results, stack: result.stack, ...result.pause };
       settlement.link.settle({
         id,
         partition,
@@ -215,8 +220,8 @@ export class ResultSender {
   }
 }
 
-function addValue(jobs: SettledJobs, value: Buffer): void {
+function addValue(jobs: SettledJobs, value: string): void {
   while (jobs.values.length < jobs.positions.length) jobs.values.push(NO_VALUE);
   jobs.values.push(value);
-  jobs.valueBytes += value.length;
+  jobs.valueBytes += utf8BytesAtMost(value);
 }

@@ -65,6 +65,8 @@ export function warnOnceOfReturned(logger: Logger, group: string): CheckReturned
 }
 
 function doubtAbout(returned: unknown): string | undefined {
+  // Most results are plain objects, and each of the following tests is a call into Node.
+  if (returned === null || Object.getPrototypeOf(returned) === Object.prototype) return undefined;
   if (types.isGeneratorObject(returned))
     return "the result is a generator, which nothing runs; iterate it in the handler";
   const elements: readonly unknown[] = Array.isArray(returned) ? returned : [returned];

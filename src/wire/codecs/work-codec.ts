@@ -4,15 +4,15 @@
  */
 
 import { queueLimits } from "../../base/limits.js";
+import { PackedResults, viewOf } from "../../base/queues/packed-results.js";
 import type {
   LeasedJobsMessage,
   LeaseMessage,
-  SettlementMessage,
   SettlementResultMessage,
   WorkOpenMessage,
-  WorkRequest,
   WorkResponse,
 } from "../generated/messages.js";
+import type { SettlementMessage, WorkRequest } from "../messages/work-messages.js";
 import type { Init } from "../messages/messages.js";
 import type { Codec } from "../method.js";
 import { ProtoReader } from "../protobuf/proto-reader.js";
@@ -133,7 +133,7 @@ function writeRequest(sink: Sink, { open, creditTotal, settlements = [], ping, l
     sink.string(Settlement.error, settlement.error);
     sink.integer(Settlement.delayMs, settlement.delayMs);
     if (settlement.progress !== undefined) sink.alwaysDouble(Settlement.progress, settlement.progress);
-    for (const result of settlement.results ?? []) sink.alwaysBytes(Settlement.results, result);
+    writeJobResults(sink, settlement.results);
     sink.string(Settlement.stack, settlement.stack);
     if (settlement.pauseTenantMs !== undefined) sink.alwaysInteger(Settlement.pauseTenantMs, settlement.pauseTenantMs);
     if (settlement.tenant !== undefined) sink.alwaysInteger(Settlement.tenant, settlement.tenant);
@@ -164,9 +164,10 @@ function readSettlement(reader: ProtoReader): SettlementMessage {
     outcome: 0,
     error: "",
     delayMs: 0,
-    results: [],
+    results: PackedResults.NONE,
     stack: "",
   };
+  const resultBounds: number[] = [];
   for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
     if (tag === Settlement.id) settlement.id = reader.integer();
     else if (tag === Settlement.partition) settlement.partition = reader.int32();
@@ -176,22 +177,35 @@ function readSettlement(reader: ProtoReader): SettlementMessage {
     else if (tag === Settlement.error) settlement.error = reader.string();
     else if (tag === Settlement.delayMs) settlement.delayMs = reader.integer();
     else if (tag === Settlement.progress) settlement.progress = reader.double();
-    else if (tag === Settlement.results) readJobResult(reader, settlement.results);
+    else if (tag === Settlement.results) readJobResult(reader, resultBounds);
     else if (tag === Settlement.stack) settlement.stack = reader.string();
     else if (tag === Settlement.pauseTenantMs) settlement.pauseTenantMs = reader.integer();
     else if (tag === Settlement.tenant) settlement.tenant = reader.integer();
     else reader.skip(tag);
   }
+  if (resultBounds.length > 0) settlement.results = PackedResults.ofRanges(reader.buffer, resultBounds);
   return settlement;
 }
 
-/**
- * Keeps one result beyond the limit, which is enough for a refusal. Empty results share a buffer, because each takes
- * only two bytes of a message.
- */
-function readJobResult(reader: ProtoReader, results: Uint8Array[]): void {
-  const result = reader.bytes();
-  if (results.length <= queueLimits.jobsAtOnce) results.push(result.length === 0 ? NO_BYTES : result);
+/** Adds the start and the end of a result. Keeps one result beyond the limit, which is enough for a refusal. */
+function readJobResult(reader: ProtoReader, bounds: number[]): void {
+  const start = reader.span();
+  if (bounds.length <= 2 * queueLimits.jobsAtOnce) bounds.push(start, reader.position);
+}
+
+function writeJobResults(sink: Sink, results: PackedResults | undefined): void {
+  if (results === undefined || results.ends.length === 0) return;
+  let length = results.bytes.length + results.ends.length * varintSize(Settlement.results);
+  for (let at = 0; at < results.ends.length; at++) length += varintSize(results.lengthAt(at));
+  sink.contentOf(length, fillJobResults, results);
+}
+
+function fillJobResults(buffer: Buffer, start: number, results: PackedResults): void {
+  const view = viewOf(buffer);
+  for (let at = 0, to = start; at < results.ends.length; at++) {
+    to = writeVarint(buffer, writeVarint(buffer, to, Settlement.results), results.lengthAt(at));
+    to += results.copyTo(at, view, to);
+  }
 }
 
 export const workResponseCodec: Codec<WorkResponse> = {

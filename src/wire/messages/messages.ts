@@ -10,15 +10,18 @@
  */
 import type { Throttle } from "../../base/access/access.js";
 import type { BatchJob, Duplicate } from "../../base/queues/job-options.js";
+import type { PackedResults } from "../../base/queues/packed-results.js";
 
 /** The type that a serializer accepts for a message. Every field may be left out, and bytes may be any `Uint8Array`. */
 export type Init<T> = T extends Buffer
   ? Uint8Array
-  : T extends readonly (infer Item)[]
-    ? readonly Init<Item>[]
-    : T extends object
-      ? { readonly [Key in keyof T]?: Init<T[Key]> | undefined }
-      : T;
+  : T extends PackedResults
+    ? T
+    : T extends readonly (infer Item)[]
+      ? readonly Init<Item>[]
+      : T extends object
+        ? { readonly [Key in keyof T]?: Init<T[Key]> | undefined }
+        : T;
 
 /**
  * `google.protobuf.Any`. The name `type_url` is in snake_case, because protobufjs has its own definition of this

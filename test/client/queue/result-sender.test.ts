@@ -1,5 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import type { PackedResults } from "../../../src/base/queues/packed-results.js";
+import type { HeldLease } from "../../../src/client/queue/held-lease.js";
+import { encodeResult } from "../../../src/client/queue/job-result.js";
 import { RELEASE, ResultSender, type ResultSenderParts } from "../../../src/client/queue/result-sender.js";
 import { OUTCOMES } from "../../../src/wire/messages/queue-messages.js";
 
@@ -18,4 +21,17 @@ test("a cluster that would ignore the delay of a returned job gets a retry inste
 
   assert.deepEqual(sentAt(8), ["release", "retry"]);
   assert.deepEqual(sentAt(9), ["release", "release"]);
+});
+
+test("the limits of results count bytes, not characters", () => {
+  const sent: number[] = [];
+  const link = { settle: ({ results }: { results: PackedResults }) => sent.push(results.bytes.length) };
+  const sender = new ResultSender({ toLeader: () => link } as unknown as ResultSenderParts);
+  const lease = { offsets: [...Array(9).keys()], settle() {} } as unknown as HeldLease;
+  for (const position of lease.offsets) sender.add(lease, position, encodeResult("€".repeat(21_844)));
+  sender.flush();
+
+  assert.deepEqual(sent, [7 * 65_534, 2 * 65_534]);
+  assert.match(encodeResult("€".repeat(21_845)).error ?? "", /has 65537 bytes/);
+  assert.equal(encodeResult("e".repeat(65_534)).value?.length, 65_536);
 });

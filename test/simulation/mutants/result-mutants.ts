@@ -9,8 +9,8 @@ const DISPATCHER = "core/broker/queues/dispatch/dispatcher.js";
 const inState: readonly Mutant[] = [
   mutant("results: a refused success stores its result", [
     "core/broker/queues/results/note-results.js",
-    "if (isAccepted)",
-    "if (true)",
+    "if (!isAccepted)",
+    "if (false)",
   ]),
   mutant("results: a snapshot lacks the finished jobs", [
     STORE,
@@ -39,11 +39,7 @@ const inLookups: readonly Mutant[] = [
 ];
 
 const inWaits: readonly Mutant[] = [
-  mutant("results: a job gets that of its neighbour", [
-    "core/broker/queues/results/note-results.js",
-    "results.bytesAt(at)",
-    "results.bytesAt(0)",
-  ]),
+  mutant("results: a job gets that of its neighbour", [STORE, "job.position = at;", ""]),
   mutant("results: the end of a job wakes no wait", [DISPATCHER, "this.results.finished(offset);", ""]),
 ];
 

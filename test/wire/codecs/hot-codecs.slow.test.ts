@@ -11,6 +11,7 @@ import { MalformedError } from "../../../src/wire/protobuf/proto-reader.js";
 import { produceService, transactionService } from "../../../src/wire/services.js";
 import { loadProto, publicProtoFiles } from "../../support/load-proto.js";
 import * as arbitraries from "../message-arbitraries.js";
+import { plainWorkRequestCodec } from "../plain-work-codec.js";
 
 interface Generated {
   readonly encode: (message: object) => Buffer;
@@ -138,7 +139,7 @@ testCodec(
   generated("FetchService", "Subscribe", "response"),
   arbitraries.subscribeResponse,
 );
-testCodec("WorkRequest", workRequestCodec, generated("QueueService", "Work", "request"), arbitraries.workRequest);
+testCodec("WorkRequest", plainWorkRequestCodec, generated("QueueService", "Work", "request"), arbitraries.workRequest);
 testCodec("WorkResponse", workResponseCodec, generated("QueueService", "Work", "response"), arbitraries.workResponse);
 
 test("the numbers of a list may arrive packed, one by one, or both", () => {

@@ -1,11 +1,13 @@
 import { KIB } from "../../../../base/limits.js";
 import { JOB_OUTCOMES, type JobOutcome } from "../../../../base/queues/job-results.js";
-import type { ResultBytes } from "../../../../base/queues/packed-results.js";
+import { type PackedResults, viewOf } from "../../../../base/queues/packed-results.js";
 import { ownCopy } from "../../formats/bytes.js";
 import { firstPosition } from "../../formats/first-position.js";
 
 /** The two halves of the hash by which `JobIds` knows an id. Zeros for a job without one. */
 export type IdHashes = readonly [low: number, high: number];
+
+export const NO_ID: IdHashes = [0, 0];
 
 export interface FinishedJob {
   readonly offset: number;
@@ -18,7 +20,11 @@ export interface FinishedJob {
   readonly result: string;
 }
 
-export type NewFinishedJob = Omit<FinishedJob, "result"> & { readonly result: string | ResultBytes };
+export type NewFinishedJob = Omit<FinishedJob, "result"> & {
+  /** In base64, or the results of several jobs, of which this job has the one at `position`. */
+  readonly result: string | PackedResults;
+  readonly position?: number;
+};
 
 /** A row has these little-endian fields, then the error, then the result. */
 const At = {
@@ -33,29 +39,13 @@ const At = {
   end: 30,
 } as const;
 const PAGE_BYTES = 32 * KIB;
+const DONE = JOB_OUTCOMES.indexOf("done");
 const NO_ROWS = Buffer.alloc(0);
 
-/** Up to this size, a loop copies faster than a call into Node. */
-const LOOPED_BYTES_MAX = 128;
-
 /** `Buffer.writeUIntLE` would check its arguments for each field of each job. */
-function writeNumber(buffer: Buffer, at: number, value: number, bytes: 2 | 3 | 4 | 6): void {
-  buffer[at] = value;
-  buffer[at + 1] = value >>> 8;
-  if (bytes > 2) buffer[at + 2] = value >>> 16;
-  if (bytes > 3) buffer[at + 3] = value >>> 24;
-  if (bytes < 6) return;
-  buffer[at + 4] = value / 2 ** 32;
-  buffer[at + 5] = value / 2 ** 40;
-}
-
-/** Returns the number of bytes. */
-function writeResult(buffer: Buffer, at: number, result: string | ResultBytes): number {
-  if (typeof result === "string") return result === "" ? 0 : buffer.write(result, at, "base64");
-  const { bytes, start, end } = result;
-  if (end - start > LOOPED_BYTES_MAX) return bytes.copy(buffer, at, start, end);
-  for (let from = start, to = at; from < end; ) buffer[to++] = bytes[from++] as number;
-  return end - start;
+function setUint48(view: DataView, at: number, value: number): void {
+  view.setUint32(at, value, true);
+  view.setUint16(at + 4, value / 2 ** 32, true);
 }
 
 const rowEnd = (rows: Buffer, row: number): number =>
@@ -71,6 +61,7 @@ export class FinishedPage {
   timeMsMin = Number.POSITIVE_INFINITY;
   timeMsMax = -1;
   #buffer: Buffer;
+  #view: DataView;
   #length = 0;
   /** The rows of a full page, sorted by offset and by id. Only leaders look jobs up, so the first lookup sorts them. */
   #byOffset: Uint16Array | undefined;
@@ -79,6 +70,7 @@ export class FinishedPage {
   /** Ignores everything from the first malformed row on. */
   constructor(rows: Buffer = NO_ROWS) {
     this.#buffer = rows;
+    this.#view = viewOf(rows);
     const isValid = (row: number): boolean =>
       row + At.end <= rows.length &&
       rowEnd(rows, row) <= rows.length &&
@@ -100,28 +92,34 @@ export class FinishedPage {
   }
 
   /** Returns the size of the row. With `willFill`, the page takes its whole memory at once instead of growing. */
-  add({ offset, timeMs, id, outcome, attempts, error, result }: NewFinishedJob, willFill = false): number {
+  add(
+    { offset, timeMs, id, outcome, attempts, error, result, position = 0 }: NewFinishedJob,
+    willFill = false,
+  ): number {
     const row = this.#length;
     const bytesMax =
-      row + At.end + 3 * error.length + (typeof result === "string" ? result.length : result.end - result.start);
+      row + At.end + 3 * error.length + (typeof result === "string" ? result.length : result.lengthAt(position));
     if (bytesMax > this.#buffer.length) {
       const roomBytes = Math.min(willFill ? Number.POSITIVE_INFINITY : 4 * bytesMax, PAGE_BYTES + KIB);
-      this.#buffer = Buffer.concat([this.bytes], Math.max(bytesMax, roomBytes));
+      this.#use(Buffer.concat([this.bytes], Math.max(bytesMax, roomBytes)));
     }
-    const buffer = this.#buffer;
-    const errorBytes = error === "" ? 0 : buffer.write(error, row + At.end);
-    const resultBytes = writeResult(buffer, row + At.end + errorBytes, result);
-    writeNumber(buffer, row + At.offset, offset, 6);
-    writeNumber(buffer, row + At.timeMs, timeMs, 6);
-    writeNumber(buffer, row + At.idLow, id[0], 4);
-    writeNumber(buffer, row + At.idHigh, id[1], 4);
-    buffer[row + At.outcome] = JOB_OUTCOMES.indexOf(outcome);
-    writeNumber(buffer, row + At.attempts, Math.min(attempts, 2 ** 31 - 1), 4);
-    writeNumber(buffer, row + At.errorBytes, errorBytes, 2);
-    writeNumber(buffer, row + At.resultBytes, resultBytes, 3);
-    this.#length += At.end + errorBytes + resultBytes;
+    const view = this.#view;
+    const errorBytes = error === "" ? 0 : this.#buffer.write(error, row + At.end);
+    const resultAt = row + At.end + errorBytes;
+    const resultBytes =
+      typeof result === "string" ? this.#writeBase64(result, resultAt) : result.copyTo(position, view, resultAt);
+    setUint48(view, row + At.offset, offset);
+    setUint48(view, row + At.timeMs, timeMs);
+    view.setInt32(row + At.idLow, id[0], true);
+    view.setInt32(row + At.idHigh, id[1], true);
+    view.setUint8(row + At.outcome, outcome === "done" ? DONE : JOB_OUTCOMES.indexOf(outcome));
+    view.setUint32(row + At.attempts, Math.min(attempts, 2 ** 31 - 1), true);
+    view.setUint16(row + At.errorBytes, errorBytes, true);
+    view.setUint16(row + At.resultBytes, resultBytes, true);
+    view.setUint8(row + At.resultBytes + 2, resultBytes >>> 16);
+    this.#length = resultAt + resultBytes;
     this.#include(offset, timeMs);
-    if (this.isFull && buffer.length > this.#length + KIB) this.#buffer = ownCopy(this.bytes);
+    if (this.isFull && this.#buffer.length > this.#length + KIB) this.#use(ownCopy(this.bytes));
     return this.#length - row;
   }
 
@@ -185,6 +183,15 @@ export class FinishedPage {
     let at = firstPosition(sorted.length, (each) => valueAt(sorted[each] as number) >= value);
     for (; at < sorted.length && valueAt(sorted[at] as number) === value; at++) rows.push(sorted[at] as number);
     return rows;
+  }
+
+  #use(buffer: Buffer): void {
+    this.#buffer = buffer;
+    this.#view = viewOf(buffer);
+  }
+
+  #writeBase64(text: string, at: number): number {
+    return text === "" ? 0 : this.#buffer.write(text, at, "base64");
   }
 
   #include(offset: number, timeMs: number): void {

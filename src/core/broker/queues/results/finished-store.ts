@@ -1,8 +1,10 @@
 import { KIB } from "../../../../base/limits.js";
 import type { JobOutcome } from "../../../../base/queues/job-results.js";
+import { PackedResults } from "../../../../base/queues/packed-results.js";
 import { type ByteReader, type ByteWriter, ownCopy } from "../../formats/bytes.js";
+import type { SettleStep } from "../state/queue-steps.js";
 import { UNTRIED } from "../state/tried-jobs.js";
-import { type FinishedJob, FinishedPage, type IdHashes, type NewFinishedJob } from "./finished-page.js";
+import { type FinishedJob, FinishedPage, type IdHashes, NO_ID, type NewFinishedJob } from "./finished-page.js";
 import type { Keeping } from "./finished-steps.js";
 
 /** What the stores of one partition share. */
@@ -16,6 +18,9 @@ export interface StoreOwner {
 }
 
 type JobEnding = Pick<NewFinishedJob, "attempts" | "error" | "result">;
+
+/** Stands for the attempts of a job whose success was refused. */
+export const REFUSED = -1;
 
 /** The approximate size of the rows of one export. */
 const EXPORT_BYTES = 256 * KIB;
@@ -64,6 +69,23 @@ export class FinishedStore {
         error,
         result,
       });
+  }
+
+  /** Adds the jobs of a successful settlement. `attempts` has a number for each, or `REFUSED`. */
+  addDone({ offsets = [], results, error = "" }: SettleStep, attempts: readonly number[]): void {
+    if (this.#keeping.ms <= 0) return;
+    const { timeMs } = this.#owner;
+    const result = PackedResults.from(results);
+    // One object serves all jobs, because every replica does this for every job.
+    const job = { offset: 0, timeMs, id: NO_ID, outcome: "done" as const, attempts: 0, error, result, position: 0 };
+    for (let at = 0; at < offsets.length; at++) {
+      if (attempts[at] === REFUSED) continue;
+      job.offset = offsets[at] as number;
+      job.id = this.#owner.idOf(job.offset);
+      job.attempts = attempts[at] as number;
+      job.position = at;
+      this.#append(job);
+    }
   }
 
   /** Adds the unfinished jobs of a range, which end without a result. */
@@ -156,8 +178,11 @@ export class FinishedStore {
   }
 
   #append(job: NewFinishedJob): void {
-    if (this.#pages.at(-1)?.isFull !== false) this.#pages.push(new FinishedPage());
-    const page = this.#pages.at(-1) as FinishedPage;
+    let page = this.#pages.at(-1);
+    if (page === undefined || page.isFull) {
+      page = new FinishedPage();
+      this.#pages.push(page);
+    }
     this.#bytes += page.add(job, this.#pages.length > 1);
     while (this.#bytes > this.#keeping.bytes) this.dropOldest();
     if (page.isFull) this.#owner.pageFilled();

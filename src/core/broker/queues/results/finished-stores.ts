@@ -3,7 +3,7 @@ import { resultLimits } from "../../../../base/queues/job-results.js";
 import type { ByteReader, ByteWriter } from "../../formats/bytes.js";
 import type { GroupState } from "../state/group-state.js";
 import type { JobIds } from "../state/job-ids.js";
-import type { IdHashes } from "./finished-page.js";
+import { type IdHashes, NO_ID } from "./finished-page.js";
 import type { FinishedStep } from "./finished-steps.js";
 import { FinishedStore, type StoreOwner } from "./finished-store.js";
 
@@ -11,8 +11,6 @@ interface PartitionJobs {
   readonly groups: ReadonlyMap<number, GroupState>;
   readonly jobIds: JobIds;
 }
-
-const NO_ID: IdHashes = [0, 0];
 
 /**
  * The finished jobs of all groups in one partition: applies their steps, bounds their sum, and writes them into
@@ -75,7 +73,10 @@ export class FinishedStores implements StoreOwner {
 
   write(writer: ByteWriter): void {
     if (this.groups !== undefined) writer.number(this.timeMs);
-    for (const store of this.#stores) store.write(writer);
+    const stores = this.#stores;
+    // With room for the lengths of the pages, and the other numbers of a store.
+    writer.reserve(stores.reduce((sum, { bytes, pages }) => sum + bytes + 8 * (pages.length + 6), 0));
+    for (const store of stores) store.write(writer);
   }
 
   read(reader: ByteReader, groups: readonly number[] | undefined): void {

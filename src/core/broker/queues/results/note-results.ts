@@ -1,8 +1,8 @@
 /** Notes in the state of a group how its jobs end. Deterministic. */
-import { PackedResults } from "../../../../base/queues/packed-results.js";
 import type { GroupState } from "../state/group-state.js";
 import type { DeadLetter, SettleStep } from "../state/queue-steps.js";
 import type { TriedJob } from "../state/tried-jobs.js";
+import { REFUSED } from "./finished-store.js";
 import { JobStacks } from "./job-stacks.js";
 
 export function noteForgotten(group: GroupState, offset: number, { attempts, error }: DeadLetter): void {
@@ -19,17 +19,17 @@ export function noteSettlement(group: GroupState, step: SettleStep, settle: () =
   else settle();
 }
 
-function noteSuccesses(group: GroupState, { offsets = [], results, error = "" }: SettleStep, settle: () => void): void {
+function noteSuccesses(group: GroupState, step: SettleStep, settle: () => void): void {
+  const { offsets = [] } = step;
   const attempts = offsets.map((offset) => (group.isUnfinished(offset) ? attemptsOf(group.tried.get(offset)) : 0));
   const before = group.totals.done;
   settle();
-  const areAllDone = group.totals.done - before === offsets.length;
-  offsets.forEach((offset, at) => {
-    const isAccepted =
-      areAllDone || (attempts[at] !== 0 && !group.isUnfinished(offset) && offsets.indexOf(offset) === at);
-    const result = results instanceof PackedResults ? results.bytesAt(at) : (results?.[at] ?? "");
-    if (isAccepted) group.finished?.add(offset, "done", { attempts: attempts[at] as number, error, result });
-  });
+  if (group.totals.done - before !== offsets.length)
+    offsets.forEach((offset, at) => {
+      const isAccepted = attempts[at] !== 0 && !group.isUnfinished(offset) && offsets.indexOf(offset) === at;
+      if (!isAccepted) attempts[at] = REFUSED;
+    });
+  group.finished?.addDone(step, attempts);
 }
 
 /** The history has already counted an attempt whose result comes late. */

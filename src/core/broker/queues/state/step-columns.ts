@@ -44,11 +44,12 @@ export function readColumn(step: object, reader: ByteReader): object {
 }
 
 function readResults(count: number, reader: ByteReader): PackedResults {
-  const ends: number[] = [];
+  if (!Number.isInteger(count) || count < 0 || count > reader.left) throw corruptEntry(`a step has ${count} results`);
+  const ends = new Array<number>(count);
   let end = 0;
-  while (ends.length < count) {
+  for (let at = 0; at < count; at++) {
     end += reader.number();
-    ends.push(end);
+    ends[at] = end;
   }
   const bytes = reader.bytes();
   if (bytes.length !== end) throw corruptEntry(`the results of a step have ${bytes.length} bytes instead of ${end}`);
