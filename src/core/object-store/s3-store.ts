@@ -31,7 +31,8 @@ interface Call<Result> extends S3Request {
   readonly key: string;
   readonly bytes: number | undefined;
   readonly into?: Buffer | undefined;
-  readonly isSingleAttempt?: boolean;
+  /** The call makes one attempt. A failure that may pass is thrown after the usual pause before a retry. */
+  readonly isRetriedByCaller?: boolean;
   /** @throws S3Refusal */
   readonly resultOf: (answer: HttpAnswer) => Result;
 }
@@ -62,7 +63,7 @@ export class S3Store implements Store {
     const call = { verb: "write", key, bytes: body.length, method: "PUT", path: this.#path(key), body } as const;
     const isStored = await this.#crcOffers.offer(body, (headers) =>
       // A service that refuses a header may just close the connection, so any failure can have this cause.
-      this.#call({ ...call, headers, resultOf: checked, isSingleAttempt: true }).catch((thrown: unknown) =>
+      this.#call({ ...call, headers, resultOf: checked, isRetriedByCaller: true }).catch((thrown: unknown) =>
         thrown instanceof StoreFull ? Promise.reject(thrown) : undefined,
       ),
     );
@@ -158,12 +159,13 @@ export class S3Store implements Store {
         return call.resultOf(await this.#send(call, keys, signal));
       } catch (thrown) {
         const refusal = thrown instanceof S3Refusal ? thrown : undefined;
-        if (refusal?.isFull || call.isSingleAttempt) throw thrown;
+        if (refusal?.isFull) throw thrown;
         const mayPass = refusal === undefined || refusal.isTransient || (refusal.isDenial && credentials.renew(keys));
         if (!mayPass || attempt >= use.attemptsMax || (!this.#hasAnswered && attempt >= UNANSWERED_ATTEMPTS_MAX))
           throw thrown;
         const askedMs = Math.max(0, Math.min(refusal?.retryAfterMs ?? 0, use.retryDelayMsMax));
         await pause(this.#ports.clock, retryDelayMs(attempt, use, systemRandom) + askedMs, signal);
+        if (call.isRetriedByCaller) throw thrown;
       }
     }
   }
