@@ -5,7 +5,14 @@ import type { ClusterDescription } from "../../client/index.js";
 import { allListeners } from "../../node/settings.js";
 import { clientsOf } from "../../server/config/listeners.js";
 
-type Broker = Pick<ClusterDescription["brokers"][number], "nodeId" | "listeners">;
+type Described = ClusterDescription["brokers"][number];
+type Broker = Pick<Described, "nodeId" | "listeners"> & Partial<Pick<Described, "alive" | "incompleteReplicas">>;
+
+/**
+ * A broker registers its listeners only after it has opened its replicas and has current metadata. Until then, a
+ * missing address says nothing about its settings. The status already names such a broker as down or incomplete.
+ */
+const mayBeStarting = ({ alive, incompleteReplicas = 0 }: Broker): boolean => alive === false || incompleteReplicas > 0;
 
 /** Returns the protocols that at least one broker serves, including those of a newer release. Each gets a column. */
 export const servedProtocols = (brokers: readonly Broker[]): string[] =>
@@ -33,13 +40,14 @@ export function listenerAdvice({
 
 function unreachableLeaders(row: NamedListener, brokers: readonly Broker[]): string[] {
   const addressOf = (broker: Broker): string | undefined => broker.listeners?.[row.name];
-  return [...new Set(brokers.map(addressOf))].flatMap((address) => {
-    const ids = brokers.filter((broker) => addressOf(broker) === address).map(({ nodeId }) => nodeId);
+  const known = brokers.filter((broker) => addressOf(broker) !== undefined || !mayBeStarting(broker));
+  return [...new Set(known.map(addressOf))].flatMap((address) => {
+    const ids = known.filter((broker) => addressOf(broker) === address).map(({ nodeId }) => nodeId);
     const named = ids.join(", ");
     if (address === undefined)
       return [
         `${clientsOf(row)} cannot reach the partitions that these brokers lead: ${named}. ` +
-          `Set ${row.settingNames.listen} on them too.`,
+          `Set ${row.settingNames.listen} on them too, unless they have only just started with it.`,
       ];
     if (ids.length === 1) return [];
     return [

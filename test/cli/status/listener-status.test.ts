@@ -18,3 +18,14 @@ test("brokers without an address for Kafka's clients, and those that share one, 
   assert.match(adviceFor("a:9092", undefined, undefined).join(), /lead: 2, 3\. Set kafka\.listen/);
   assert.match(adviceFor("a:9092", "b:9092", "a:9092").join(), /brokers 1, 3, which all advertise a:9092/);
 });
+
+test("a broker that may still be starting is not said to lack the setting", () => {
+  const brokers = [
+    { nodeId: 1, alive: true, incompleteReplicas: 0, listeners: { kafka: "a:9092" } },
+    { nodeId: 2, alive: false },
+    { nodeId: 3, alive: true, incompleteReplicas: 1 },
+  ];
+  assert.deepEqual(listenerAdvice({ featureLevel: KAFKA_LEVEL, brokers }), []);
+  const started = { nodeId: 4, alive: true, incompleteReplicas: 0 };
+  assert.match(listenerAdvice({ featureLevel: KAFKA_LEVEL, brokers: [...brokers, started] }).join(), /lead: 4\. Set/);
+});
