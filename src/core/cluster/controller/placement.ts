@@ -70,6 +70,8 @@ export interface PlacementRequest {
   readonly candidates: readonly Candidate[];
   /** An integer that determines the choice among equally suitable brokers. Equal requests give equal placements. */
   readonly rotation: number;
+  /** A broker that precedes all equally suitable ones. The rotation then applies to the others. */
+  readonly first?: NodeId | undefined;
 }
 
 /**
@@ -80,7 +82,7 @@ export interface PlacementRequest {
  *
  * @throws QuireError NOT_ENOUGH_BROKERS
  */
-export function place({ partitions, replicas, candidates, rotation }: PlacementRequest): NodeId[][] {
+export function place({ partitions, replicas, candidates, rotation, first }: PlacementRequest): NodeId[][] {
   if (replicas > candidates.length) {
     throw new QuireError(
       "NOT_ENOUGH_BROKERS",
@@ -91,16 +93,17 @@ export function place({ partitions, replicas, candidates, rotation }: PlacementR
       },
     );
   }
-  const loads = loadsOf(candidates, rotation);
+  const loads = loadsOf(candidates, rotation, first);
   const rows = spreadReplicas(loads, partitions, replicas);
   spreadLeaders(loads, rows);
   return rows.map((row) => row.map((load) => load.nodeId));
 }
 
-function loadsOf(candidates: readonly Candidate[], rotation: number): Load[] {
-  const sorted = [...candidates].sort((a, b) => a.nodeId - b.nodeId);
+function loadsOf(candidates: readonly Candidate[], rotation: number, first: NodeId | undefined): Load[] {
+  const leading = candidates.filter(({ nodeId }) => nodeId === first);
+  const sorted = candidates.filter(({ nodeId }) => nodeId !== first).sort((a, b) => a.nodeId - b.nodeId);
   const start = ((rotation % sorted.length) + sorted.length) % sorted.length;
-  const rotated = [...sorted.slice(start), ...sorted.slice(0, start)];
+  const rotated = [...leading, ...sorted.slice(start), ...sorted.slice(0, start)];
   const [racks, machines] = [new Map<string, Domain>(), new Map<string, Domain>()];
   const join = (domains: Map<string, Domain>, name: string): Domain => {
     const domain = domains.get(name) ?? { brokers: 0, replicas: 0 };

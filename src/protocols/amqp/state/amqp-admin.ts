@@ -1,8 +1,12 @@
 import { AMQP_LEVEL } from "../../../base/feature-level.js";
-import type { NodeId } from "../../../base/ids.js";
 import type { Clock, Random } from "../../../base/ports.js";
 import { majority } from "../../../base/topics/quorum-settings.js";
-import { type Candidate, candidatesFor, defaultReplicas, place } from "../../../core/cluster/controller/placement.js";
+import {
+  candidatesFor,
+  defaultReplicas,
+  type PlacementRequest,
+  place,
+} from "../../../core/cluster/controller/placement.js";
 import type { SectionsAdmin } from "../../../core/cluster/section-info.js";
 import type { ClusterView, TopicSettings } from "../../../core/cluster/view.js";
 import { amqpNotEnabled } from "../model/amqp-refusals.js";
@@ -20,7 +24,8 @@ interface Options {
 
 export function amqpAdmin(options: Options): AmqpAdmin {
   const { view, operationsAdmin } = options;
-  let rotation = 0;
+  // Queues with a chosen leader count separately, so that they do not take the turns of the other queues.
+  const turns = { leaders: 0, followers: 0 };
   return {
     changeAmqp: (command) =>
       operationsAdmin.changeSection(AmqpObjects, (topicDefaults) => {
@@ -30,8 +35,9 @@ export function amqpAdmin(options: Options): AmqpAdmin {
         if (command.kind !== "declare-amqp-queue") return command;
         const { topic, leader, ...declaration } = command;
         if (!("mayNameTopic" in topic)) return { ...declaration, topic };
-        const first = (candidates: readonly Candidate[]): number => rotationTo(leader, candidates, view) ?? rotation++;
-        return { ...declaration, topic: { ...topic, ...newTopic(options, topicDefaults, first) } };
+        const mayLead = leader !== undefined && view.isAlive(leader) && view.broker(leader)?.state === undefined;
+        const turn = mayLead ? { first: leader, rotation: turns.followers++ } : { rotation: turns.leaders++ };
+        return { ...declaration, topic: { ...topic, ...newTopic(options, topicDefaults, turn) } };
       }),
     async newestAmqpVersion() {
       await operationsAdmin.newestMetadataIndex();
@@ -40,22 +46,11 @@ export function amqpAdmin(options: Options): AmqpAdmin {
   };
 }
 
-/** Returns the rotation that makes a broker the preferred leader, or undefined if that broker should not lead. */
-function rotationTo(
-  leader: NodeId | undefined,
-  candidates: readonly Candidate[],
-  view: ClusterView,
-): number | undefined {
-  if (leader === undefined || view.broker(leader)?.state !== undefined) return undefined;
-  const isCandidate = candidates.some(({ nodeId }) => nodeId === leader);
-  return isCandidate ? candidates.filter(({ nodeId }) => nodeId < leader).length : undefined;
-}
-
 /** The brokers take turns, because their loads would place queues that are declared together alike. */
 function newTopic(
   { view, clock, random }: Options,
   topicDefaults: TopicSettings,
-  rotationAmong: (candidates: readonly Candidate[]) => number,
+  turn: Pick<PlacementRequest, "first" | "rotation">,
 ): Omit<NewTopic, "mayNameTopic"> {
   const replicas = defaultReplicas(view);
   const candidates = candidatesFor(replicas, view);
@@ -69,6 +64,6 @@ function newTopic(
       readQuorum: majority(replicas),
       settings: topicDefaults,
     },
-    placements: place({ partitions: 1, replicas, candidates, rotation: rotationAmong(candidates) }),
+    placements: place({ partitions: 1, replicas, candidates, ...turn }),
   };
 }

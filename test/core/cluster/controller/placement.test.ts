@@ -138,3 +138,18 @@ test("more replicas than brokers are refused", () => {
       error.details["brokers"] === 3,
   );
 });
+
+test("a broker that comes first leads, and the others take turns as its followers", () => {
+  const all = candidates(["", "", "", "", ""]);
+  const rowsWith = (first: number): number[][] =>
+    [0, 1, 2, 3, 4, 5, 6, 7].flatMap((rotation) =>
+      place({ partitions: 1, replicas: 3, candidates: all, rotation, first: node(first) }),
+    );
+  for (const { nodeId } of all) {
+    const rows = rowsWith(nodeId);
+    assert.ok(rows.every(([leader]) => leader === nodeId));
+    const others = all.filter((other) => other.nodeId !== nodeId);
+    assert.equal(difference(others, rows.flat()), 0);
+  }
+  assert.equal(new Set(rowsWith(9).map(([leader]) => leader)).size, 5, "a broker that is no candidate has no effect");
+});

@@ -24,6 +24,22 @@ test("a client-local queue prefers the broker of its declaration as leader, and 
     }
   }));
 
+test("a queue can be declared again with another locator or without one, and keeps its replicas", () =>
+  Scenario.run(async (scenario) => {
+    const connection = { id: "client", closed: new AbortController().signal };
+    const tables = [{ "x-queue-leader-locator": "client-local" }, { "x-queue-leader-locator": "balanced" }, {}];
+    for (const [at, original] of tables.entries()) {
+      const placements = new Set<string>();
+      for (const { routing = assert.fail() } of scenario.brokers)
+        for (const table of [original, ...tables]) {
+          const { queue } = await routing.amqp.topology.declareQueue(queueSpec(`q${at}`, table), { call, connection });
+          const { replicas } = routing.view.partition({ topic: queue.topic ?? "", partition: 0 }) ?? assert.fail();
+          placements.add(JSON.stringify(replicas));
+        }
+      assert.equal(placements.size, 1);
+    }
+  }));
+
 test("acknowledgements in quick succession share their messages to the leader, and a close requeues none of them", (t) =>
   Scenario.run(async (scenario) => {
     const queue = await ScenarioQueue.declare(scenario, "q");
