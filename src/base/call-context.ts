@@ -42,7 +42,10 @@ export interface CallContext {
    * forwards it again.
    */
   readonly forwarded: boolean;
-  /** Aborted when the call ends, for example because the caller cancels it or its deadline has passed. */
+  /**
+   * Aborted when the call ends, for example because the caller cancels it or its deadline has passed. It can be a
+   * `CallSignal`, so combine it with `withAnySignal`, not with `AbortSignal.any`.
+   */
   readonly signal: AbortSignal;
   /** Returns the milliseconds until the deadline, at least 0. Infinity for a stream. */
   remainingMs(): number;

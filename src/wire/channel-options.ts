@@ -58,6 +58,8 @@ export const DESTROY_SOCKETS_MS = "quire.destroy_sockets_ms";
 export const USUAL_REQUEST_BYTES = "quire.usual_request_bytes";
 
 export const publicServerOptions = {
+  // Nothing reads these statistics, which grpc-js would keep for each call.
+  "grpc.enable_channelz": 0,
   [USUAL_REQUEST_BYTES]: limits.requestBytes,
   "grpc.max_receive_message_length": limits.largeMessageBytes,
   "grpc.max_send_message_length": limits.largeMessageBytes,

@@ -1,6 +1,7 @@
 /** Lets a broker accept the ids that another broker has just given to a client. */
 import { type CallContext, countdown } from "../../base/call-context.js";
 import { ISSUED_IDS_LEVEL } from "../../base/feature-level.js";
+import { onAbort } from "../../base/on-abort.js";
 import { awaitView } from "./await-view.js";
 import { CATCH_UP_MS_MAX } from "./operations/ask-version.js";
 import { type IssuedIds, showsIds } from "./operations/shows-ids.js";
@@ -19,7 +20,9 @@ export function awaitIds(routing: Routing, ids: IssuedIds, context: CallContext)
 async function catchUp(routing: Routing, ids: IssuedIds, context: CallContext): Promise<void> {
   const remainingMs = countdown(routing.clock, Math.min(CATCH_UP_MS_MAX, context.remainingMs() * 0.5));
   const ended = new AbortController();
-  const signal = AbortSignal.any([context.signal, ended.signal]);
+  const { signal } = ended;
+  if (context.signal.aborted) return;
+  const unwatch = onAbort(context.signal, () => ended.abort(context.signal.reason));
   // The broker that has forwarded a request knows its ids.
   if (!context.forwarded && routing.view.featureLevel >= ISSUED_IDS_LEVEL) {
     // Without an answer, only the time limit ends the wait.
@@ -27,5 +30,6 @@ async function catchUp(routing: Routing, ids: IssuedIds, context: CallContext): 
     void asked.then((mayBeIssued) => mayBeIssued || ended.abort());
   }
   await awaitView(routing, remainingMs(), signal, () => showsIds(routing, ids));
+  unwatch();
   ended.abort();
 }

@@ -1,6 +1,7 @@
 import { setMaxListeners } from "node:events";
 import type { Metadata } from "@grpc/grpc-js";
 import type { CallContext } from "../../../base/call-context.js";
+import { CallSignal } from "../../../base/call-signal.js";
 import { QuireError } from "../../../base/errors.js";
 import { connectionOf } from "../../../wire/server/call-connection.js";
 import type { ConnectionSecurity } from "../../../wire/tls/connection-security.js";
@@ -56,7 +57,7 @@ export class ActiveCall {
   /** Counts the messages of a stream, if a step has set it. */
   listedConnection: Pick<ClientConnection, "countRequest"> | undefined;
   readonly #call: ArrivingCall;
-  readonly #abort = new AbortController();
+  readonly #signal = new CallSignal();
   readonly #endListeners: ((error: QuireError | undefined) => void)[] = [];
   #hasEnded = false;
 
@@ -66,7 +67,7 @@ export class ActiveCall {
     this.isStream = isStream;
     this.request = request;
     this.headers = call.metadata;
-    const { signal } = this.#abort;
+    const signal = this.#signal;
     // Without this, Node would warn of a memory leak, because every partition of a request may add a listener.
     setMaxListeners(0, signal);
     // A step that added a field with a spread would give the context of each call a hidden class of its own.
@@ -121,7 +122,7 @@ export class ActiveCall {
   end(error?: QuireError): void {
     if (this.#hasEnded) return;
     this.#hasEnded = true;
-    this.#abort.abort(error ?? callEnded);
+    this.#signal.abort(error ?? callEnded);
     for (const listener of this.#endListeners) listener(error);
   }
 }
