@@ -42,6 +42,7 @@ export function becomeLeader<P>(state: State<P>): void {
     reads: { waiting: [], confirming: undefined },
     transfer: undefined,
     heartbeatTicks: 0,
+    lastIndexAtTick: nextIndex(state),
     idleTicks: 0,
     idleTicksMax: Math.min(state.options.quiesceTicksMin, state.options.quiesceTicks),
     isAsleep: false,
@@ -138,7 +139,8 @@ export function remindOfLeader<P>(state: State<P>, from: Member): void {
 }
 
 export function tickLeader<P>(state: State<P>, leadership: Leadership): void {
-  leadership.heartbeatTicks++;
+  leadership.heartbeatTicks = haveAllBeenReached(leadership) ? 1 : leadership.heartbeatTicks + 1;
+  leadership.lastIndexAtTick = state.log.lastIndex;
   leadership.idleTicks++;
   for (const member of leadership.progress.values()) if (member.tick()) replicateTo(state, member);
   for (const member of leadership.progress.values()) member.trackLag(state.commit);
@@ -152,6 +154,16 @@ export function tickLeader<P>(state: State<P>, leadership: Leadership): void {
   if (leadership.isAsleep || leadership.heartbeatTicks < state.options.heartbeatTicks) return;
   sendHeartbeats(state, leadership);
   promptTarget(state, leadership);
+}
+
+/**
+ * Whether every member has acknowledged an entry that was appended after the previous tick. That append counts as a
+ * heartbeat at the previous tick, so no member waits longer for a message than the heartbeat interval. Members that had
+ * readers need real heartbeats, which tell them whether they lag.
+ */
+function haveAllBeenReached({ progress, lastIndexAtTick }: Leadership): boolean {
+  for (const { match, hadReaders } of progress.values()) if (match <= lastIndexAtTick || hadReaders) return false;
+  return true;
 }
 
 /**

@@ -120,6 +120,8 @@ export interface Leadership {
   readonly reads: Reads;
   transfer: Transfer | undefined;
   heartbeatTicks: number;
+  /** The end of the log at the previous tick; `termStart` before the first one. */
+  lastIndexAtTick: LogIndex;
   idleTicks: number;
   /** The idle ticks after which the replica set sleeps. Each request adds one, up to `CoreOptions.quiesceTicks`. */
   idleTicksMax: number;

@@ -203,3 +203,28 @@ test("otherwise a follower learns of a commit with the next message", () =>
     propose 1 "a"
     > n1 commit 2
     ! n2 commit 2`));
+
+test("acknowledged appends replace heartbeats, which resume within one interval after the last append", () =>
+  scenario(`
+    nodes 3 heartbeat=2
+    elect 1
+    tick 2
+    propose 1 "a"
+    tick 1
+    propose 1 "b"
+    tick 1
+    = n2 follower 3/1 commit 2    # a heartbeat would have announced commit 3
+    tick 1
+    = n2 follower 3/1 commit 3`));
+
+test("a busy leader sends heartbeats while one member does not acknowledge its entries", () =>
+  scenario(`
+    nodes 3 heartbeat=2
+    elect 1
+    tick 2
+    slow 3
+    propose 1 "a"
+    tick 1
+    propose 1 "b"
+    tick 1
+    = n2 follower 3/1 commit 3`));

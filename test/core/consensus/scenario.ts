@@ -163,6 +163,7 @@ class Scenario {
         configuration: configurationOf(voters, quorum("w"), quorum("r"), words.list("learners")),
         core: {
           ...CORE,
+          heartbeatTicks: Number(words.option("heartbeat") ?? CORE.heartbeatTicks),
           quiesceTicks: Number(words.option("quiesce") ?? CORE.quiesceTicks),
           quiesceTicksMin: Number(words.option("brief") ?? CORE.quiesceTicksMin),
           announcesCommits: words.option("announce") === "commits",
