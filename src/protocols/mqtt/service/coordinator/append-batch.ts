@@ -11,7 +11,7 @@ const APPEND_MS_MAX = 3_000;
 
 /**
  * The batch must be idempotent. It first tries the broker's Produce stream, where the batches of all coordinators share
- * a message. After a failure, `append` finds the leader and judges the error.
+ * a message. After a failure or a change of the leader, `append` finds the leader and judges the error.
  *
  * @throws QuireError
  */
@@ -31,19 +31,22 @@ function isRelayed(
   source: ReplicaSetId,
   { topic, topicId, partition, acks, batch, records }: PartitionAppend,
 ): Promise<boolean> | false {
-  const leader = otherBroker(view, view.leader(source)?.nodeId);
+  const remoteLeader = () => otherBroker(view, view.leader(source)?.nodeId);
+  const leader = remoteLeader();
   if (leader === undefined) return false;
   const jobs = records.some(({ job }) => job != null) ? jobsOf(records) : undefined;
   const request = { topic, topicId, partition, acks, timeoutMs: APPEND_MS_MAX, batch, jobs };
   return new Promise((resolve) => {
-    const timer = clock.after(APPEND_MS_MAX, () => {
-      cancel();
-      resolve(false);
-    });
-    const cancel = relay.produce(leader, request, (outcome) => {
+    const end = (isAppended: boolean): void => {
       timer.cancel();
-      resolve(!(outcome instanceof QuireError));
-    });
+      unwatch();
+      cancel();
+      resolve(isAppended);
+    };
+    const timer = clock.after(APPEND_MS_MAX, () => end(false));
+    // A silent broker does not end the stream, and its successor may be elected long before the timer.
+    const unwatch = view.watch(() => (remoteLeader()?.nodeId === leader.nodeId ? undefined : end(false)));
+    const cancel = relay.produce(leader, request, (outcome) => end(!(outcome instanceof QuireError)));
     clock.soon(() => relay.flush());
   });
 }
