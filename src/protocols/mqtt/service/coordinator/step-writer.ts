@@ -22,7 +22,9 @@ const LINGER_MS = 50;
  * steps in an entry, so a quiet coordinator waits for no other.
  */
 const SHARING_STEPS_MIN = 3;
-const SHARING_MS = 1_000;
+/** It shares them for the time of this many commits, so its next lone message finds it quiet again. */
+const SHARING_COMMITS = 8;
+const SHARING_MS_MAX = 1_000;
 
 type Applied = (refusal: Refusal | undefined) => void;
 
@@ -65,6 +67,8 @@ export class StepWriter {
   #holds = 0;
   #lingering: Timer | undefined;
   #sharesRoundsUntilMs = Number.NEGATIVE_INFINITY;
+  /** The time that the last commit took. */
+  #commitMs = 0;
 
   constructor(routing: MqttRouting, log: StepLog) {
     this.#routing = routing;
@@ -126,7 +130,8 @@ export class StepWriter {
     if (this.#isWriting || this.#holds > 0) return;
     this.#isWriting = true;
     const { clock } = this.#routing;
-    if (clock.monotonicMs() < this.#sharesRoundsUntilMs) this.#log.rounds.join((done) => this.#propose(done));
+    if (clock.monotonicMs() < this.#sharesRoundsUntilMs)
+      this.#log.rounds.join({ commitMs: this.#commitMs, propose: (done) => this.#propose(done) });
     else clock.soon(() => this.#propose());
   }
 
@@ -156,8 +161,13 @@ export class StepWriter {
     this.#isUrgent = this.#waiting.size > 0;
     const time = JSON.stringify({ kind: "time", earliestMs, latestMs } satisfies Step);
     const body = encodeSteps([time, ...entry.map(({ json }) => json)]);
-    if (entry.length >= SHARING_STEPS_MIN) this.#sharesRoundsUntilMs = this.#routing.clock.monotonicMs() + SHARING_MS;
+    const { clock } = this.#routing;
+    const proposedMs = clock.monotonicMs();
     replica.propose({ kind: EntryKind.mqttSteps, body }, (outcome) => {
+      const nowMs = clock.monotonicMs();
+      this.#commitMs = nowMs - proposedMs;
+      if (entry.length >= SHARING_STEPS_MIN)
+        this.#sharesRoundsUntilMs = nowMs + Math.min(SHARING_COMMITS * this.#commitMs, SHARING_MS_MAX);
       leaveRound?.();
       if (signal.aborted) return;
       if (outcome instanceof Error || !this.isLed) return failed();

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { STEP_ROUND_MS_MAX, StepRounds } from "../../../../../src/protocols/mqtt/service/coordinator/step-rounds.js";
+import { StepRounds } from "../../../../../src/protocols/mqtt/service/coordinator/step-rounds.js";
 import { type StepLog, StepWriter } from "../../../../../src/protocols/mqtt/service/coordinator/step-writer.js";
 import type { MqttRouting } from "../../../../../src/protocols/mqtt/service/mqtt-routing.js";
 import { FakeClock, settle } from "../../../../support/fake-clock.js";
@@ -63,24 +63,60 @@ test("an entry takes no further steps while earlier ones wait for the next entry
   assert.deepEqual([replica.entries, completed], [2, [2]]);
 });
 
-for (const end of ["commits", "stalls"]) {
-  test(`a busy coordinator waits for another that ${end}, and a quiet one does not`, async () => {
-    const clock = new FakeClock();
-    const shared = { clock, rounds: new StepRounds(clock) };
-    const [slow, busy, quiet] = [setUp({ ...shared, isInstant: false }), setUp(shared), setUp(shared)];
-    const write = (steps: number, ...coordinators: (typeof slow)[]): Promise<void> => {
-      for (const { writer } of coordinators) for (let at = 0; at < steps; at++) writer.write({ kind: "confirm" });
-      return settle();
-    };
-    await write(3, slow, busy);
-    await write(2, quiet);
-    slow.replica.commit();
-    await write(1, slow);
-    await write(1, busy, quiet);
-    assert.deepEqual([busy.replica.entries, quiet.replica.entries], [1, 2]);
-    if (end === "commits") slow.replica.commit();
-    else clock.advance(STEP_ROUND_MS_MAX);
-    await settle();
-    assert.equal(busy.replica.entries, 2);
-  });
+type Coordinator = ReturnType<typeof setUp>;
+
+function write(steps: number, ...coordinators: Coordinator[]): Promise<void> {
+  for (const { writer } of coordinators) for (let at = 0; at < steps; at++) writer.write({ kind: "confirm" });
+  return settle();
 }
+
+/** Returns three coordinators of a broker. `other` has an entry in a round, and `busy` has commits of 5 ms. */
+async function duringRound(otherCommitMs: number) {
+  const clock = new FakeClock();
+  const shared = { clock, rounds: new StepRounds(clock), isInstant: false };
+  const [other, busy, quiet] = [setUp(shared), setUp(shared), setUp(shared)];
+  await write(3, other, busy);
+  await write(2, quiet);
+  clock.advance(5);
+  for (const { replica } of [busy, quiet]) replica.commit();
+  clock.advance(otherCommitMs - 5);
+  other.replica.commit();
+  await write(1, other);
+  await write(1, busy, quiet);
+  return { clock, other, busy, quiet };
+}
+
+test("a busy coordinator waits for the commit of another, and a quiet one does not", async () => {
+  const { other, busy, quiet } = await duringRound(5);
+  assert.deepEqual([busy.replica.entries, quiet.replica.entries], [1, 2]);
+  other.replica.commit();
+  await settle();
+  assert.equal(busy.replica.entries, 2);
+});
+
+test("a coordinator that stalls holds another back for at most two of that one's commits", async () => {
+  const { clock, busy } = await duringRound(5);
+  clock.advance(10);
+  await settle();
+  assert.equal(busy.replica.entries, 2);
+});
+
+test("a coordinator with slow commits holds no quick one back", async () => {
+  const { busy } = await duringRound(11);
+  assert.equal(busy.replica.entries, 2);
+});
+
+test("a coordinator stops sharing rounds soon after its last large entry", async () => {
+  const { clock, other, busy } = await duringRound(5);
+  other.replica.commit();
+  await write(3, other);
+  clock.advance(5);
+  busy.replica.commit();
+  clock.advance(35);
+  other.replica.commit();
+  await write(1, other);
+  other.replica.commit();
+  await write(1, other);
+  await write(1, busy);
+  assert.equal(busy.replica.entries, 3);
+});
