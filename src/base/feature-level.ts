@@ -223,8 +223,8 @@ export const DEVICE_WILLS_LEVEL = 10;
 /** `receives` in the step `ship` of an MQTT coordinator. Older replicas would leave those messages out of the batch. */
 export const EARLY_BATCHES_LEVEL = 10;
 
-/** `more` in the step `release` of an MQTT coordinator. Older replicas would keep those packet ids. */
-export const JOINED_RELEASES_LEVEL = 10;
+/** `more` in the steps `receive` and `release` of an MQTT coordinator, which older replicas would ignore. */
+export const JOINED_STEPS_LEVEL = 10;
 
 /** The `levels` of an MQTT mapping. Brokers of lower levels would choose other partitions. */
 export const MAPPING_LEVELS_LEVEL = 10;

@@ -68,3 +68,31 @@ test("the PUBRELs of one read share a step only from feature level 10 on", async
   assert.deepEqual(await requestsAt(9), ['{"kind":"release","packetId":1}', '{"kind":"release","packetId":2}']);
   assert.deepEqual(await requestsAt(10), ['{"kind":"release","packetId":1,"more":[2]}']);
 });
+
+test("the messages of one read share a step of limited size, and only from feature level 10 on", async () => {
+  const stepsAt = async (featureLevel: number, payloadBytes: number): Promise<number[]> => {
+    const steps: number[] = [];
+    const routing = {
+      view: { featureLevel },
+      time: { now: () => ({ latestMs: 0 }) },
+      writer: {},
+      mqttBroker: {},
+      mqtt: { mappings: { targetOf: () => ({ topic: "a" }) } },
+    };
+    const publisher = new Publisher({
+      isStored: true,
+      clientId: "a",
+      line: { ask: (_connectionId: number, { more = [] }: { more?: unknown[] }) => steps.push(1 + more.length) },
+      call: { isLimited: () => false },
+      access: { mayPublish: () => true },
+      host: { routing, memory: { publishingBytes: 0 } },
+    } as unknown as SessionParts);
+    const message = { name: "a", payload: Buffer.alloc(payloadBytes), qos: 2, retain: false, properties: {} } as const;
+    for (const packetId of [1, 2, 3]) publisher.publish(message, packetId, () => {});
+    await Promise.resolve();
+    return steps;
+  };
+  assert.deepEqual(await stepsAt(9, 1), [1, 1, 1]);
+  assert.deepEqual(await stepsAt(10, 1), [3]);
+  assert.deepEqual(await stepsAt(10, 30_000), [2, 1]);
+});

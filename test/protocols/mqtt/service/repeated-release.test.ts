@@ -32,3 +32,19 @@ test("PUBRELs that arrive together free all their packet ids", () =>
 
     assert.deepEqual(await mqtt.payloads(subscriber), ["first", "first", "first", "second", "second", "second"]);
   }));
+
+test("messages with QoS 2 that arrive together are stored once and in their order", () =>
+  MqttScenario.run(async (mqtt) => {
+    const [subscriber, publisher] = [await mqtt.raw(1), await mqtt.raw(2, persistent("device"))];
+    await subscriber.subscribe("a", { qos: 0 });
+    // More than fit into one step. The topic is "a", and the payload is a letter.
+    const ids = Array.from({ length: 120 }, (_, at) => at + 1);
+    const letterOf = (id: number): number => 0x61 + (id % 26);
+    const packets = Buffer.from(ids.flatMap((id) => [0x34, 7, 0, 1, 0x61, 0, id, 0, letterOf(id)]));
+    for (const _copy of ["first", "repeated"]) {
+      publisher.socket.write(packets);
+      for (const id of ids) await publisher.next("pubrec", id);
+    }
+
+    assert.equal((await mqtt.payloads(subscriber)).join(""), String.fromCharCode(...ids.map(letterOf)));
+  }));

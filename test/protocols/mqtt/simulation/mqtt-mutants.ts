@@ -67,12 +67,7 @@ const raceMutants: readonly Mutant[] = [
     "this.#deliver(underway)",
     "this.#deliver({ ...underway, epoch: ++this.#producer.epoch })",
   ),
-  inCoordinator(
-    "5: PUBREC does not wait for the append",
-    "host-requests",
-    "[tables.sessions.byConnection.get(step)?.received?.get(step.packetId) ?? 0]",
-    "[]",
-  ),
+  inCoordinator("5: PUBREC does not wait for the append", "host-requests", "after(serials,", "after([],"),
   inHost(
     "5: PUBCOMP does not wait for the release",
     "publisher",

@@ -3,7 +3,7 @@ import { abortable } from "../../../../base/waiting.js";
 import { toOutcome } from "../../../../server/routing/peer-outcome.js";
 import type { Line, LineEvents } from "../../../../server/routing/peers/pipe.js";
 import { isShared } from "../../model/names.js";
-import type { Cut, HostStep, Refusal, StepOf } from "../../state/sessions/steps.js";
+import { type Cut, type HostStep, messagesOf, type Refusal, type StepOf } from "../../state/sessions/steps.js";
 import type { Connection, StoredSession } from "../../state/sessions/stored-session.js";
 import type { Answers, CoordinatorNote, HostNote } from "../coordinator-notes.js";
 import { expected } from "../retrying.js";
@@ -122,9 +122,11 @@ export class HostRequests implements LineEvents {
     // The will of the former connection precedes CONNACK. Otherwise a retained "offline" could replace the client's
     // "online".
     if (step.kind === "connect") outboxRelay.after(tables.outbox.byClient.get(step.clientId), answer);
-    else if (step.kind === "receive")
-      outboxRelay.after([tables.sessions.byConnection.get(step)?.received?.get(step.packetId) ?? 0], answer);
-    else answer();
+    else if (step.kind === "receive") {
+      const received = tables.sessions.byConnection.get(step)?.received;
+      const serials = messagesOf(step).map(({ packetId }) => received?.get(packetId) ?? 0);
+      outboxRelay.after(serials, answer);
+    } else answer();
   }
 
   #answerTo(step: HostStep): Answers[keyof Answers] | QuireError {
@@ -140,7 +142,7 @@ export class HostRequests implements LineEvents {
     if (step.kind === "connect") return connected(session);
     if (step.kind === "page") return session.scans?.get(step.filter) ?? null;
     if (step.kind === "receive")
-      return session.received?.has(step.packetId)
+      return messagesOf(step).every(({ packetId }) => session.received?.has(packetId))
         ? null
         : new QuireError("CONFLICT", "the topic of a message has changed; send it again");
     const filters = step.filters.map(([filter]) => filter);

@@ -13,7 +13,7 @@ import { jobOfExpiry } from "../../model/job-of-expiry.js";
 import { MqttHeader } from "../../model/message-record.js";
 import { mqttLimits } from "../../model/mqtt-limits.js";
 import type { OutboxEntry } from "../../state/sessions/publish-outbox.js";
-import type { OutboxBatch, Step, StepOf } from "../../state/sessions/steps.js";
+import { messagesOf, type OutboxBatch, type Step, type StepOf } from "../../state/sessions/steps.js";
 import type { ExchangeLink } from "../crossing/exchange-link.js";
 import { newestPartitionAt } from "../feed/source-ranges.js";
 import { preparedHome } from "../message-checks.js";
@@ -68,7 +68,8 @@ export class OutboxRelay {
     const { view, mqtt } = this.#leadership.routing;
     if (view.featureLevel < EARLY_BATCHES_LEVEL || this.#unsorted.size > 0) return;
     const early = new Map<ReplicaSetId, { readonly receives: number[]; room: number }>();
-    for (const [at, { parcel }] of steps.filter((step) => step.kind === "receive").entries()) {
+    const messages = steps.flatMap((step) => (step.kind === "receive" ? messagesOf(step) : []));
+    for (const [at, { parcel }] of messages.entries()) {
       const source = mqtt.mappings.targetOf(parcel.name, Buffer.from(parcel.name))?.id;
       if (source === undefined || parcel.caller !== undefined) break;
       if (this.#lanes.has(source)) continue;

@@ -1,11 +1,12 @@
 import { Fifo } from "../../../../base/algorithms/fifo.js";
 import { QuireError } from "../../../../base/errors.js";
-import { JOINED_RELEASES_LEVEL } from "../../../../base/feature-level.js";
-import { limits } from "../../../../base/limits.js";
+import { JOINED_STEPS_LEVEL } from "../../../../base/feature-level.js";
+import { KIB, limits } from "../../../../base/limits.js";
 import { jobOfExpiry } from "../../model/job-of-expiry.js";
 import type { Message } from "../../model/message.js";
 import { bytesOfRecord, recordOfMessage } from "../../model/message-record.js";
 import { mqttLimits } from "../../model/mqtt-limits.js";
+import type { IncomingMessage } from "../../state/sessions/steps.js";
 import { pendingPublishOf } from "../coordinator-notes.js";
 import type { ExchangeLink } from "../crossing/exchange-link.js";
 import { dropsDenied } from "../drops-denied.js";
@@ -36,6 +37,8 @@ const MESSAGE_BYTES = 700;
 /** More PUBRELs than there are packet ids. */
 const WAITING_MAX = 0x1_0000;
 const RELEASES_PER_STEP = 1_000;
+/** Messages share a step up to this much memory. */
+const RECEIVE_BYTES_MAX = 64 * KIB;
 
 /** Stores the messages of one connection in their order, and keeps the packet ids of those with QoS 2. */
 export class Publisher implements LaneWriter {
@@ -62,6 +65,8 @@ export class Publisher implements LaneWriter {
   #receivedIds: Set<number> | undefined;
   /** The PUBRELs of the present read, which share a step of the coordinator. */
   #releases: Release[] | undefined;
+  /** Likewise its messages for the outbox. Only one of the two lists exists at a time, which keeps their order. */
+  #receives: { readonly publishes: Publish[]; bytes: number } | undefined;
   #bytes = 0;
   #waiters: { readonly isDue: () => boolean; readonly resolve: () => void }[] | undefined;
 
@@ -110,6 +115,7 @@ export class Publisher implements LaneWriter {
   /** Resolves when all messages so far have an outcome. */
   settled(): Promise<void> | undefined {
     this.#sendReleases();
+    this.#sendReceives();
     return this.isBusy ? this.#until(() => !this.isBusy) : undefined;
   }
 
@@ -234,13 +240,30 @@ export class Publisher implements LaneWriter {
   }
 
   #store(publish: Publish, lane: Source | undefined): void {
-    const { host, line, connectionId } = this.#session;
-    const { packetId, message, record } = publish;
+    const { host } = this.#session;
     if (lane !== undefined) return host.lanes.add(lane, publish);
     this.#sendReleases();
-    line.ask(connectionId, { kind: "receive", packetId, parcel: pendingPublishOf(message.name, record) }, (error) => {
-      this.#inOutbox -= 1;
-      this.#answered(publish, error ?? undefined);
+    const bytes = publish.bytes + MESSAGE_BYTES;
+    if ((this.#receives?.bytes ?? 0) + bytes > RECEIVE_BYTES_MAX) this.#sendReceives();
+    this.#receives ??= { publishes: [], bytes: 0 };
+    this.#receives.bytes += bytes;
+    const count = this.#receives.publishes.push(publish);
+    if (host.routing.view.featureLevel < JOINED_STEPS_LEVEL) this.#sendReceives();
+    else if (count === 1) void Promise.resolve().then(() => this.#sendReceives());
+  }
+
+  /** An error ends the connection. The next one learns which of the messages are stored. */
+  #sendReceives(): void {
+    const { line, connectionId } = this.#session;
+    const publishes = this.#receives?.publishes;
+    if (publishes === undefined) return;
+    this.#receives = undefined;
+    const [first, ...more] = publishes.map(incomingOf) as [IncomingMessage, ...IncomingMessage[]];
+    line.ask(connectionId, { kind: "receive", ...first, more: more.length > 0 ? more : undefined }, (error) => {
+      for (const publish of publishes) {
+        this.#inOutbox -= 1;
+        this.#answered(publish, error ?? undefined);
+      }
     });
   }
 
@@ -250,9 +273,10 @@ export class Publisher implements LaneWriter {
     const wasKnown = this.#receivedIds?.delete(packetId) ?? false;
     if (!isStored) return done(wasKnown);
     this.#occupy(packetId);
+    this.#sendReceives();
     this.#releases ??= [];
     const count = this.#releases.push(release);
-    if (count === RELEASES_PER_STEP || host.routing.view.featureLevel < JOINED_RELEASES_LEVEL) this.#sendReleases();
+    if (count === RELEASES_PER_STEP || host.routing.view.featureLevel < JOINED_STEPS_LEVEL) this.#sendReleases();
     else if (count === 1) void Promise.resolve().then(() => this.#sendReleases());
   }
 
@@ -316,6 +340,11 @@ export class Publisher implements LaneWriter {
     this.#session.host.memory.publishingBytes += bytes;
   }
 }
+
+const incomingOf = ({ packetId, message, record }: Publish): IncomingMessage => ({
+  packetId,
+  parcel: pendingPublishOf(message.name, record),
+});
 
 /** The limits that a topic with large records does not raise. */
 function largeRefusal({ bytes, message: { payload } }: Publish, needsOutbox: boolean): QuireError | undefined {

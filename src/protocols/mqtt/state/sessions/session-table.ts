@@ -5,7 +5,7 @@ import type { Deliveries } from "./deliveries.js";
 import { DeviceIndex } from "./device-index.js";
 import { bytesOf, type EvictionReason, type Ledger } from "./ledger.js";
 import type { PublishOutbox } from "./publish-outbox.js";
-import type { Newcomer, Refusal, StepOf, Will } from "./steps.js";
+import type { IncomingMessage, Newcomer, Refusal, StepOf, Will } from "./steps.js";
 import { type Connection, StoredSession } from "./stored-session.js";
 
 /** The lives of the sessions of a coordinator: connections, wills, expiry, and incoming messages with QoS 2. */
@@ -120,7 +120,7 @@ export class SessionTable {
    * The id and the message are stored in one step, so a repeated PUBLISH is recognised exactly if its message will be
    * appended.
    */
-  receive(session: StoredSession, { packetId, parcel: pending }: StepOf<"receive">): Refusal | undefined {
+  receive(session: StoredSession, { packetId, parcel: pending }: IncomingMessage): Refusal | undefined {
     const { counts, limits } = this.#ledger;
     const connection = session.connection as Connection;
     if (session.received?.has(packetId)) return undefined;

@@ -53,6 +53,12 @@ export interface PendingPublish {
   readonly device?: Device | undefined;
 }
 
+/** An incoming PUBLISH with QoS 2. */
+export interface IncomingMessage {
+  readonly packetId: number;
+  readonly parcel: PendingPublish;
+}
+
 export interface Will extends PendingPublish {
   readonly delayMs: number;
 }
@@ -139,9 +145,9 @@ export type HostRequest =
       readonly finished: readonly number[];
       readonly lost: readonly number[];
     }
-  /** An incoming PUBLISH with QoS 2, and its PUBREL. */
-  | { readonly kind: "receive"; readonly packetId: number; readonly parcel: PendingPublish }
-  /** `more` has further ids, from feature level 10 on. */
+  /** `more` has further messages, from feature level 10 on. A refused step may have stored some of its messages. */
+  | ({ readonly kind: "receive"; readonly more?: readonly IncomingMessage[] | undefined } & IncomingMessage)
+  /** A PUBREL. `more` has further ids, from feature level 10 on. */
   | { readonly kind: "release"; readonly packetId: number; readonly more?: readonly number[] | undefined }
   /** Moves claimed shared deliveries into the member's session. */
   | { readonly kind: "adopt"; readonly filter: string; readonly loans: readonly SharedDelivery[] }
@@ -205,8 +211,8 @@ export type LeaderStep =
   | RestoreStep
   /**
    * Begins a batch, unless it is empty. `receives` adds the messages that steps of the same entry have put into the
-   * outbox, whose serials the leader cannot know yet. They are places among the entry's steps `receive`, counted from
-   * 0. From feature level 10 on.
+   * outbox, whose serials the leader cannot know yet. They are places among the messages of the entry's steps
+   * `receive`, counted from 0. From feature level 10 on.
    */
   | ({ readonly kind: "ship"; readonly receives?: readonly number[] } & OutboxBatch)
   /** Removes entries from the outbox, and ends the batch for `source`. */
@@ -220,6 +226,8 @@ export type LeaderStep =
 export type HostStep = HostRequest & ConnectionId;
 export type Step = HostStep | LeaderStep;
 export type StepOf<Kind extends Step["kind"]> = Step & { readonly kind: Kind };
+
+export const messagesOf = (step: StepOf<"receive">): readonly IncomingMessage[] => [step, ...(step.more ?? [])];
 
 /** Why a step has had no effect. */
 export type Refusal = "no seat" | "other user" | "full" | "unknown" | "in use";

@@ -6,7 +6,7 @@ import { Ledger } from "./ledger.js";
 import { PublishOutbox } from "./publish-outbox.js";
 import { SessionTable } from "./session-table.js";
 import { type Member, SharedGroup, SharedGroups } from "./shared-groups.js";
-import type { HostStep, LeaderStep, Refusal, Step, StepOf } from "./steps.js";
+import { type HostStep, type LeaderStep, messagesOf, type Refusal, type Step, type StepOf } from "./steps.js";
 import type { StoredSession } from "./stored-session.js";
 
 /** The parts of a coordinator's state, and the part that applies each step. */
@@ -19,7 +19,7 @@ export class Tables {
   readonly groups = new SharedGroups(this.ledger, this.backlogs);
   readonly restores: Restores = new Restores(this, () => new Tables());
   /**
-   * The outbox entry that each step `receive` of the present log entry has added. A repeated or refused one has none.
+   * The outbox entry for each message that the present log entry has received. A repeated or refused one has none.
    * No snapshot needs this list, because none divides an entry.
    */
   #received: (number | undefined)[] = [];
@@ -27,9 +27,7 @@ export class Tables {
   apply(step: Step): Refusal | undefined {
     const { ledger } = this;
     ledger.isCrowded = ledger.counts.flights >= ledger.limits.flights;
-    const { serial } = ledger.counts;
     const refusal = "seat" in step ? this.#applyOfHost(step) : this.#applyOfLeader(step);
-    if (step.kind === "receive") this.#received.push(ledger.counts.serial > serial ? ledger.counts.serial : undefined);
     this.backlogs.tidy();
     return refusal;
   }
@@ -38,6 +36,7 @@ export class Tables {
     const { sessions, deliveries, groups } = this;
     if (step.kind === "connect") return sessions.connect(step);
     if (step.kind === "join") return groups.join(step);
+    if (step.kind === "receive") return this.#receive(step);
     const isOfMember = step.kind === "claim" || step.kind === "settle" || step.kind === "leave";
     const holder = (isOfMember ? groups : sessions).byConnection.get(step);
     if (holder === undefined) return "no seat";
@@ -45,8 +44,6 @@ export class Tables {
     switch (step.kind) {
       case "disconnect":
         return void sessions.disconnect(session, step.sendsWill, step.expiryMs);
-      case "receive":
-        return sessions.receive(session, step);
       case "release":
         for (const packetId of step.more ?? []) sessions.release(session, packetId);
         return sessions.release(session, step.packetId);
@@ -113,6 +110,18 @@ export class Tables {
       default:
         return unreachable(step);
     }
+  }
+
+  #receive(step: StepOf<"receive">): Refusal | undefined {
+    const { sessions, ledger } = this;
+    const session = sessions.byConnection.get(step);
+    let refusal: Refusal | undefined;
+    for (const message of messagesOf(step)) {
+      const { serial } = ledger.counts;
+      refusal ??= session === undefined ? "no seat" : sessions.receive(session, message);
+      this.#received.push(ledger.counts.serial > serial ? ledger.counts.serial : undefined);
+    }
+    return refusal;
   }
 
   #ship(step: StepOf<"ship">): void {

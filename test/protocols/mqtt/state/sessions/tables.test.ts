@@ -334,6 +334,19 @@ test("a batch takes the messages of its own log entry, but no repeated or refuse
   assert.equal(applyEntry([4], [0, 1], 3), undefined);
 });
 
+test("each message of a joined step has its own place for the step ship, also if it is refused or repeated", () => {
+  const tables = new Tables();
+  const connection = { host: "1:a", seat: 1 };
+  const message = (packetId: number) => ({ packetId, parcel: PENDING_PUBLISH });
+  tables.apply({ kind: "connect", clientId: "a", user: "", cleanStart: false, expiryMs: 1, window: 1, ...connection });
+  assert.equal(tables.apply({ kind: "receive", ...message(8), more: [message(9)], ...connection, seat: 2 }), "no seat");
+  tables.apply({ kind: "receive", ...message(1), more: [1, 2, 3].map(message), ...connection });
+  tables.apply({ kind: "ship", source: SOURCE, parcels: [], receives: [1, 2, 3, 4], producerId: 1, epoch: 1 });
+  const { batches, entries } = tables.outbox;
+  const shipped = batches.get(SOURCE)?.parcels.map((serial) => entries.get(serial)?.packetId);
+  assert.deepEqual([shipped, entries.size], [[1, 2], 3]);
+});
+
 test("a full coordinator refuses only new persistent sessions", () => {
   const replicas = new Replicas({ sessionBytes: 200 });
   replicas.subscribed("a", "f");
