@@ -32,8 +32,8 @@ export const jobsMutants: readonly Mutant[] = [
   ]),
   mutant("a wait gets the result of an attempt that was refused", [
     "core/broker/queues/results/note-results.js",
-    "if (isAccepted)",
-    "if (true)",
+    "if (!isAccepted)",
+    "if (false)",
   ]),
   mutant("a running job does not hold its unique id", [IDS, "!this.#succeededIn(id).has(offset)", "false"]),
   mutant("a job holds its unique id until all groups have finished it", [IDS, "!group.isUnfinished(offset) ||", ""]),
