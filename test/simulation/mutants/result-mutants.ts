@@ -14,7 +14,7 @@ const inState: readonly Mutant[] = [
   ]),
   mutant("results: a snapshot lacks the finished jobs", [
     STORE,
-    "writer.bytes(page.bytes)",
+    "writer.sharedBytes(page.bytes)",
     "writer.bytes(Buffer.alloc(0))",
   ]),
   mutant("results: an outdated setting drops them", [STORE, "version < this.#keeping.version", "false"]),

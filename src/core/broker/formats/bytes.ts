@@ -12,7 +12,7 @@ export class ByteWriter {
   #length = 0;
 
   number(value: number): void {
-    this.reserve(NUMBER_BYTES_MAX);
+    this.#reserve(NUMBER_BYTES_MAX);
     let rest = value;
     // A byte keeps the lowest bits of any safe integer, and `%` is slow beyond 32 bits.
     for (; rest >= 128; rest = Math.floor(rest / 128)) this.#buffer[this.#length++] = rest | 128;
@@ -25,13 +25,13 @@ export class ByteWriter {
   }
 
   hash(value: number): void {
-    this.reserve(4);
+    this.#reserve(4);
     this.#length = this.#buffer.writeInt32LE(value, this.#length);
   }
 
   bytes(value: Uint8Array): void {
     this.number(value.length);
-    this.reserve(value.length);
+    this.#reserve(value.length);
     this.#buffer.set(value, this.#length);
     this.#length += value.length;
   }
@@ -43,7 +43,7 @@ export class ByteWriter {
   /** Writes a text whose characters are bytes. */
   latin1(value: string): void {
     this.number(value.length);
-    this.reserve(value.length);
+    this.#reserve(value.length);
     this.#length += this.#buffer.write(value, this.#length, "latin1");
   }
 
@@ -55,12 +55,28 @@ export class ByteWriter {
     return this.#buffer.subarray(0, this.#length);
   }
 
-  /** Makes room for this many further bytes. Before many large writes, it saves the copies of growing. */
-  reserve(bytes: number): void {
+  #reserve(bytes: number): void {
     if (this.#length + bytes <= this.#buffer.length) return;
     const larger = Buffer.allocUnsafe(Math.max(2 * this.#buffer.length, this.#length + bytes));
     larger.set(this.written);
     this.#buffer = larger;
+  }
+}
+
+/** A writer that can refer to large buffers instead of copying them. Only `parts` includes these buffers. */
+export class PartsWriter extends ByteWriter {
+  readonly #parts: Buffer[] = [];
+  #partStart = 0;
+
+  /** Like `bytes`, without a copy. The bytes must never change. */
+  sharedBytes(value: Buffer): void {
+    this.number(value.length);
+    this.#parts.push(this.written.subarray(this.#partStart), value);
+    this.#partStart = this.length;
+  }
+
+  get parts(): Buffer[] {
+    return [...this.#parts, this.written.subarray(this.#partStart)];
   }
 }
 

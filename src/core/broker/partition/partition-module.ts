@@ -63,6 +63,8 @@ export interface ModuleState {
   storedThrough?(): number;
   /** Returns the content of the snapshot section. */
   encode(): Buffer;
+  /** Returns `encode`'s result in parts, which saves a copy of a large state. Later entries must not change them. */
+  encodeInParts?(): Buffer[];
   /**
    * Captures the present state, and returns a computation of `encode`'s result. Entries may be applied while it runs.
    * Returns undefined if the state is small.

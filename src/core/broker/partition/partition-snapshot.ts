@@ -22,7 +22,11 @@ export interface SnapshotSection<Content = Buffer> {
 
 const HEAD_BYTES = { 1: 5, 2: 8 } as const;
 
-export function encodeSnapshot(version: SnapshotVersion, sections: readonly SnapshotSection[]): Buffer {
+/** The content of a section may be given in parts. */
+export function encodeSnapshot(
+  version: SnapshotVersion,
+  sections: readonly SnapshotSection<Buffer | Buffer[]>[],
+): Buffer {
   const pieces: Buffer[] = [Buffer.of(version)];
   for (const section of sections) {
     const head = Buffer.allocUnsafe(HEAD_BYTES[version]);
@@ -33,8 +37,10 @@ export function encodeSnapshot(version: SnapshotVersion, sections: readonly Snap
       head.writeUInt16LE(section.tag, 0);
       head.writeUInt16LE(section.version, 2);
     }
-    head.writeUInt32LE(section.content.length, head.length - 4);
-    pieces.push(head, section.content);
+    const parts = [section.content].flat();
+    const contentBytes = parts.reduce((sum, { length }) => sum + length, 0);
+    head.writeUInt32LE(contentBytes, head.length - 4);
+    pieces.push(head, ...parts);
   }
   return Buffer.concat(pieces);
 }

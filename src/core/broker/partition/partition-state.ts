@@ -27,6 +27,8 @@ import {
 const OFFSETS_SECTION = { tag: 1, version: 1 } as const;
 const NO_STATES: readonly ModuleState[] = [];
 
+const partsOf = (state: ModuleState): Buffer[] => state.encodeInParts?.() ?? [state.encode()];
+
 /**
  * The state machine of a partition. It keeps the next offset and the log start offset; all other state belongs to
  * partition modules. The state object of a module is created at its first use. This saves memory, because a broker may
@@ -140,10 +142,7 @@ export class PartitionState implements StateMachine, ModuleStates {
   }
 
   snapshot(): Buffer {
-    return encodeSnapshot(
-      this.#snapshotVersion,
-      this.#sections((state) => state.encode()),
-    );
+    return encodeSnapshot(this.#snapshotVersion, this.#sections(partsOf));
   }
 
   snapshotLater(): (() => Promise<Buffer>) | undefined {
@@ -152,21 +151,21 @@ export class PartitionState implements StateMachine, ModuleStates {
     const large = new Map(this.#states.map((state) => [state, state.encodeInSlices?.()]));
     if ([...large.values()].every((slices) => slices === undefined)) return undefined;
     const version = this.#snapshotVersion;
-    const captured = this.#sections((state) => large.get(state) ?? state.encode());
+    const captured = this.#sections((state) => large.get(state) ?? partsOf(state));
     return async () => {
       const lane = scheduler.background("checkpoints");
-      const sections: SnapshotSection[] = [];
+      const sections: SnapshotSection<Buffer | Buffer[]>[] = [];
       for (const { content, ...head } of captured)
-        sections.push({ ...head, content: Buffer.isBuffer(content) ? content : await runSliced(lane, content) });
+        sections.push({ ...head, content: Array.isArray(content) ? content : await runSliced(lane, content) });
       return encodeSnapshot(version, sections);
     };
   }
 
-  #sections<Content>(encode: (state: ModuleState) => Content): SnapshotSection<Content | Buffer>[] {
+  #sections<Content>(encode: (state: ModuleState) => Content): SnapshotSection<Content | Buffer[]>[] {
     const offsets = Buffer.allocUnsafe(16);
     writeInt64(offsets, 0, this.#nextOffset);
     writeInt64(offsets, 8, this.#logStartOffset);
-    const sections: SnapshotSection<Content | Buffer>[] = [{ ...OFFSETS_SECTION, content: offsets }];
+    const sections: SnapshotSection<Content | Buffer[]>[] = [{ ...OFFSETS_SECTION, content: [offsets] }];
     for (const { stateClass, section } of this.#modules) {
       const state = this.find(stateClass);
       // Empty sections are left out, so that an older release can read the snapshot of a partition that does not use

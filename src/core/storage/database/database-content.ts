@@ -1,12 +1,12 @@
 import { crc32 } from "../../../base/algorithms/crc32.js";
 
 const CHECKSUM_BYTES = 4;
+const NO_CHECKSUM = Buffer.alloc(CHECKSUM_BYTES);
 
-/** Returns a value in its stored form: the CRC-32 of its bytes, then the bytes. */
-export function encodeValue(bytes: Buffer): Buffer {
-  const value = Buffer.allocUnsafe(CHECKSUM_BYTES + bytes.length);
-  value.writeUInt32LE(crc32(bytes));
-  value.set(bytes, CHECKSUM_BYTES);
+/** Joins the parts of a value into its stored form: the CRC-32 of its bytes, then the bytes. */
+export function encodeValue(...parts: readonly Buffer[]): Buffer {
+  const value = Buffer.concat([NO_CHECKSUM, ...parts]);
+  value.writeUInt32LE(crc32(value.subarray(CHECKSUM_BYTES)));
   return value;
 }
 

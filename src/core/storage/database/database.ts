@@ -3,8 +3,8 @@
  * change values without an error, so `mirrored-database.ts` combines two databases into a reliable one.
  */
 
-export type Change =
-  | { readonly type: "put"; readonly key: string; readonly value: Buffer }
+export type Change<Value = Buffer> =
+  | { readonly type: "put"; readonly key: string; readonly value: Value }
   | { readonly type: "del"; readonly key: string };
 
 export interface Database {

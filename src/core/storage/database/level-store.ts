@@ -2,9 +2,9 @@ import { QuireError } from "../../../base/errors.js";
 import { type LogIndex, type ReplicaSetId, term } from "../../../base/ids.js";
 import type { HardState } from "../../consensus/types.js";
 import type { PageChange, ReplicaRecord, ReplicaStore, Snapshot } from "../replica-store.js";
-import type { Change, Databases } from "./database.js";
+import type { Databases } from "./database.js";
 import { levelDatabases } from "./level-database.js";
-import type { MirroredDatabase } from "./mirrored-database.js";
+import type { ChangeInParts, MirroredDatabase } from "./mirrored-database.js";
 import { openMirrored } from "./open-mirrored.js";
 
 /**
@@ -43,7 +43,7 @@ export const openLevelStore = openStoreIn(levelDatabases);
  */
 export class LevelStore implements ReplicaStore {
   readonly #database: MirroredDatabase;
-  #queued: Change[] = [];
+  #queued: ChangeInParts[] = [];
   #next: Promise<void> | undefined;
   #running: Promise<void> = Promise.resolve();
   #failure: Error | undefined;
@@ -62,7 +62,7 @@ export class LevelStore implements ReplicaStore {
     const { replicaSetId: id } = record;
     return this.#write([
       put(keys.replica(id), json(record)),
-      put(keys.snapshot(id, initial.index), encodeSnapshot(initial)),
+      put(keys.snapshot(id, initial.index), ...encodeSnapshot(initial)),
     ]);
   }
 
@@ -93,7 +93,7 @@ export class LevelStore implements ReplicaStore {
   async saveSnapshot(id: ReplicaSetId, snapshot: Snapshot, keep: readonly LogIndex[]): Promise<void> {
     const kept = new Set([...keep, snapshot.index].map((index) => keys.snapshot(id, index)));
     const removed = this.#snapshotKeys(id).filter((key) => !kept.has(key));
-    await this.#write([...removed.map(del), put(keys.snapshot(id, snapshot.index), encodeSnapshot(snapshot))]);
+    await this.#write([...removed.map(del), put(keys.snapshot(id, snapshot.index), ...encodeSnapshot(snapshot))]);
   }
 
   async logPages(): Promise<ReadonlyMap<string, readonly Buffer[]>> {
@@ -136,7 +136,7 @@ export class LevelStore implements ReplicaStore {
    * Adds changes to the next write. Resolves when they are on disk. After a failed write, all later writes are refused
    * (safety rule 11).
    */
-  #write(changes: readonly Change[]): Promise<void> {
+  #write(changes: readonly ChangeInParts[]): Promise<void> {
     this.#queued.push(...changes);
     this.#next ??= this.#running
       .catch(() => undefined)
@@ -171,15 +171,15 @@ export class LevelStore implements ReplicaStore {
   }
 }
 
-const put = (key: string, value: Buffer): Change => ({ type: "put", key, value });
-const del = (key: string): Change => ({ type: "del", key });
+const put = (key: string, ...value: readonly Buffer[]): ChangeInParts => ({ type: "put", key, value });
+const del = (key: string): ChangeInParts => ({ type: "del", key });
 const json = (value: unknown): Buffer => Buffer.from(JSON.stringify(value));
 
-function encodeSnapshot({ state, ...header }: Snapshot): Buffer {
+function encodeSnapshot({ state, ...header }: Snapshot): Buffer[] {
   const head = json(header);
   const length = Buffer.alloc(4);
   length.writeUInt32LE(head.length);
-  return Buffer.concat([length, head, state]);
+  return [length, head, state];
 }
 
 function decodeSnapshot(bytes: Buffer): Snapshot {

@@ -31,6 +31,9 @@ export const putNote = (note: Note): Change => ({
   value: encodeValue(Buffer.from(JSON.stringify(note))),
 });
 
+/** A value is given in parts, because adding the checksum copies it anyway. A snapshot can have many megabytes. */
+export type ChangeInParts = Change<readonly Buffer[]>;
+
 type Entry = readonly [key: string, value: Buffer];
 
 interface MirroredDatabaseOptions {
@@ -106,7 +109,7 @@ export class MirroredDatabase {
     return this.#content.keysBelow(prefix);
   }
 
-  batch(changes: readonly Change[]): Promise<void> {
+  batch(changes: readonly ChangeInParts[]): Promise<void> {
     return this.#inTurn(() => this.#write(changes));
   }
 
@@ -115,9 +118,9 @@ export class MirroredDatabase {
     await Promise.all(this.#copies.map((copy) => copy.close()));
   }
 
-  async #write(changes: readonly Change[]): Promise<void> {
+  async #write(changes: readonly ChangeInParts[]): Promise<void> {
     const stored = changes.map(
-      (change): Change => (change.type === "put" ? { ...change, value: encodeValue(change.value) } : change),
+      (change): Change => (change.type === "put" ? { ...change, value: encodeValue(...change.value) } : change),
     );
     const checksums = new Map(
       stored.map((change) => [change.key, change.type === "put" ? entryChecksum(change.key, change.value) : undefined]),

@@ -34,7 +34,7 @@ const mirrored = (first: Database, found: string[]): MirroredDatabase =>
     onDamaged: (at) => found.push(at),
   });
 
-const put = (value: string) => [{ type: "put", key: "value/a", value: Buffer.from(value) }] as const;
+const put = (value: string) => [{ type: "put", key: "value/a", value: [Buffer.from(value)] }] as const;
 
 test("a value that changes during a read does not count as damaged", async () => {
   const found: string[] = [];
@@ -72,7 +72,7 @@ test("a value that one copy has lost is read from the other one, also during uni
 test("the keys below a prefix are known without a read", async () => {
   const first = inMemory();
   const database = mirrored(first, []);
-  const value = Buffer.from("v");
+  const value = [Buffer.from("v")];
   await database.batch(["a/1/x", "a/1/y", "a/10/x", "a/1"].map((key) => ({ type: "put", key, value })));
   await database.batch([{ type: "del", key: "a/1/x" }]);
   first.entries = () => assert.fail("the disk is read");

@@ -83,6 +83,7 @@ export class FinishedPage {
     return this.#length;
   }
 
+  /** These bytes never change, also if the page gets more rows. Snapshots rely on that. */
   get bytes(): Buffer {
     return this.#buffer.subarray(0, this.#length);
   }

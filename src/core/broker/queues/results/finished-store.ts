@@ -1,7 +1,7 @@
 import { KIB } from "../../../../base/limits.js";
 import type { JobOutcome } from "../../../../base/queues/job-results.js";
 import { PackedResults } from "../../../../base/queues/packed-results.js";
-import { type ByteReader, type ByteWriter, ownCopy } from "../../formats/bytes.js";
+import { type ByteReader, type PartsWriter, ownCopy } from "../../formats/bytes.js";
 import type { SettleStep } from "../state/queue-steps.js";
 import { UNTRIED } from "../state/tried-jobs.js";
 import { type FinishedJob, FinishedPage, type IdHashes, NO_ID, type NewFinishedJob } from "./finished-page.js";
@@ -164,10 +164,10 @@ export class FinishedStore {
     return missing.length;
   }
 
-  write(writer: ByteWriter): void {
+  write(writer: PartsWriter): void {
     const { ms, bytes, version } = this.#keeping;
     for (const value of [ms, bytes, version, this.#start, this.#pages.length]) writer.number(value);
-    for (const page of this.#pages) writer.bytes(page.bytes);
+    for (const page of this.#pages) writer.sharedBytes(page.bytes);
   }
 
   read(reader: ByteReader): void {

@@ -1,6 +1,6 @@
 import { unreachable } from "../../../../base/assert.js";
 import { resultLimits } from "../../../../base/queues/job-results.js";
-import type { ByteReader, ByteWriter } from "../../formats/bytes.js";
+import type { ByteReader, PartsWriter } from "../../formats/bytes.js";
 import type { GroupState } from "../state/group-state.js";
 import type { JobIds } from "../state/job-ids.js";
 import { type IdHashes, NO_ID } from "./finished-page.js";
@@ -71,12 +71,9 @@ export class FinishedStores implements StoreOwner {
     }
   }
 
-  write(writer: ByteWriter): void {
+  write(writer: PartsWriter): void {
     if (this.groups !== undefined) writer.number(this.timeMs);
-    const stores = this.#stores;
-    // With room for the lengths of the pages, and the other numbers of a store.
-    writer.reserve(stores.reduce((sum, { bytes, pages }) => sum + bytes + 8 * (pages.length + 6), 0));
-    for (const store of stores) store.write(writer);
+    for (const store of this.#stores) store.write(writer);
   }
 
   read(reader: ByteReader, groups: readonly number[] | undefined): void {

@@ -2,7 +2,7 @@ import { LazyMap } from "../../../../base/algorithms/lazy-map.js";
 import { EntryKind } from "../../../../base/records/entry-kind.js";
 import type { Frame } from "../../../../base/records/frame.js";
 import { ChunkDirectory } from "../../compaction/chunk-directory.js";
-import { ByteReader, ByteWriter } from "../../formats/bytes.js";
+import { ByteReader, PartsWriter } from "../../formats/bytes.js";
 import { decodeJobIndex } from "../../formats/job-index.js";
 import { jobIndexOf } from "../../formats/merged-index.js";
 import type { ModuleState, ModuleStates } from "../../partition/partition-module.js";
@@ -219,7 +219,11 @@ export class QueueState implements ModuleState {
   }
 
   encode(): Buffer {
-    const writer = new ByteWriter();
+    return Buffer.concat(this.encodeInParts());
+  }
+
+  encodeInParts(): Buffer[] {
+    const writer = new PartsWriter();
     const saved: SavedState = {
       newestGroup: this.#newestGroup,
       finished: this.finished.groups,
@@ -237,7 +241,7 @@ export class QueueState implements ModuleState {
     writer.text(JSON.stringify(saved));
     for (const part of [this.marks, this.jobIds, ...this.groups.values(), this.finished, this.flowEntries])
       part.write(writer);
-    return writer.written;
+    return writer.parts;
   }
 
   decode(content: Buffer): void {

@@ -60,6 +60,21 @@ test("a snapshot has every result, by offset and by id", () => {
   );
 });
 
+test("the parts of a snapshot share the memory of the pages, and later results do not change them", () => {
+  const partition = running(100);
+  const finish = (offsets: number[]) =>
+    partition.step({ ...SETTLE, ending: "done", offsets, results: offsets.map(resultOf) });
+  finish(numbers(50));
+  const parts = partition.state.encodeInParts();
+  const before = Buffer.concat(parts);
+  const isShared = storeOf(partition.state).pages.map(({ bytes }) =>
+    parts.some(({ buffer }) => buffer === bytes.buffer),
+  );
+  assert.deepEqual(isShared, [true, true]);
+  finish(numbers(100).slice(50));
+  assert.ok(Buffer.concat(parts).equals(before));
+});
+
 test("only the success that counts stores its result, also if it is late", () => {
   const partition = running(3);
   partition.step({ ...SETTLE, ending: "lost" });
