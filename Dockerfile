@@ -1,5 +1,5 @@
 # The image of Quire: docker build --tag quire:0.4.0 .
-# docs/deployment.md describes it.
+# docs/operate/deployment.md describes it.
 ARG BASE_IMAGE=docker.io/library/node:22-bookworm-slim
 
 FROM ${BASE_IMAGE} AS build

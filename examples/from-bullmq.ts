@@ -1,4 +1,4 @@
-// Moving from BullMQ. The comment above each step shows the same step with BullMQ. docs/bullmq.md has tables.
+// Moving from BullMQ. The comment above each step shows the same step with BullMQ. docs/move-in/bullmq.md has tables.
 import { randomUUID } from "node:crypto";
 import { connect } from "quiremq";
 

@@ -16,7 +16,7 @@ const TIMEOUT_MS = 120_000;
 const JEST = ["node_modules/jest/bin/jest.js", `--testTimeout=${TIMEOUT_MS}`];
 const RUNNERS = {
   "node:test": ["--test", "node-test.mjs"],
-  "the first test of docs/testing.md": ["--test", "billing.test.mjs"],
+  "the first test of docs/build/testing.md": ["--test", "billing.test.mjs"],
   Vitest: ["node_modules/vitest/vitest.mjs", "run", `--testTimeout=${TIMEOUT_MS}`, "vitest"],
   "Jest with CommonJS": [...JEST, "jest-commonjs"],
   "Jest with ES modules": ["--experimental-vm-modules", ...JEST, "jest-module"],
@@ -38,7 +38,7 @@ checkInstalled(process.execPath, {
 });
 
 const project = packedProject(join(root, "test", "testing", "runners"), [client]);
-const manual = readFileSync(join(root, "docs", "testing.md"), "utf8");
+const manual = readFileSync(join(root, "docs", "build", "testing.md"), "utf8");
 for (const [, name, program] of manual.matchAll(/^```js\n\/\/ (\S+)\n(.*?)^```/gms))
   writeFileSync(join(project, name), program);
 // A test cluster must work without native modules.

@@ -2,7 +2,7 @@
 #
 #   docker compose --file deploy/compose/compose.yaml up --build --wait
 #
-# Nothing here has TLS or logins, so all ports are published on loopback only. See docs/deployment.md.
+# Nothing here has TLS or logins, so all ports are published on loopback only. See docs/operate/deployment.md.
 name: quire
 
 x-broker: &broker

@@ -1,4 +1,4 @@
-/** The table of docs/performance.md. */
+/** The table of docs/operate/performance.md. */
 import { tmpdir } from "node:os";
 import { conditions } from "../../src/tools/bench/conditions.js";
 import { median } from "../../src/tools/bench/statistics.js";

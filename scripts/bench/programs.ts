@@ -8,7 +8,7 @@ import type { Readable, Writable } from "node:stream";
 import { fileURLToPath } from "node:url";
 import { WorkerProcess } from "../../src/tools/bench/workers/worker-process.js";
 
-/** The clients of `quire bench` get the same room (docs/performance.md). */
+/** The clients of `quire bench` get the same room (docs/operate/performance.md). */
 export const CLIENT_NODE_ARGUMENTS = ["--initial-old-space-size=96"];
 
 export type Program = ChildProcessByStdio<Writable, Readable, null>;

@@ -16,7 +16,7 @@ export function reportExposure(
     logger.warn(
       { addresses: addresses.join(", ") },
       `this broker listens beyond loopback and does not require ${missing}; ` +
-        `change to ${settings}, in the steps of docs/security.md`,
+        `change to ${settings}, in the steps of docs/operate/security.md`,
     );
   if (lacksTls) warn("TLS", "tls.mode require with a certificate");
   if (lacksLogins) warn("logins", "auth.mode required");

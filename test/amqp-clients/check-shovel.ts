@@ -1,4 +1,4 @@
-/** Runs the commands of "Move from RabbitMQ" in docs/amqp.md. Only the address and the queue's name are replaced. */
+/** Runs the commands of "Move from RabbitMQ" in docs/move-in/rabbitmq.md. Only the address and the queue's name are replaced. */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { type Channel, type ChannelModel, type ConsumeMessage, connect, type Options } from "amqplib";
@@ -8,7 +8,7 @@ import { RabbitmqNode } from "./rabbitmq/rabbitmq-node.js";
 import { sourceOf } from "./source-of.js";
 import { stageTest } from "./stage.js";
 
-const MANUAL = readFileSync(sourceOf("../../docs/amqp.md"), "utf8");
+const MANUAL = readFileSync(sourceOf("../../docs/move-in/rabbitmq.md"), "utf8");
 const blockWith = (text: string): string =>
   [...MANUAL.matchAll(/^```sh\n(.*?)^```/gms)].find(([block]) => block.includes(text))?.[1] ??
   assert.fail(`the manual has no commands with ${text}`);

@@ -29,7 +29,7 @@ async function main() {
 main();
 `;
 
-/** The options that docs/client-reference.md gives. */
+/** The options that docs/reference/client.md gives. */
 const FORMATS: Readonly<Record<string, BuildOptions>> = {
   cjs: { format: "cjs", minify: true },
   mjs: {

@@ -84,13 +84,16 @@ test("the table in the manual is that of the kinds", () => {
     ({ name, title = name, backup, mirror, definition }) =>
       `| ${[title, ...[backup, mirror, definition].map(cellOf)].join(" | ")} |`,
   );
-  const written = readFileSync("docs/backup.md", "utf8").split(HEAD)[1]?.split("\n\n")[0]?.split("\n") ?? [];
+  const written = readFileSync("docs/operate/backup.md", "utf8").split(HEAD)[1]?.split("\n\n")[0]?.split("\n") ?? [];
   // The manual also describes the protocols that this tree lacks.
   const absent = ["AMQP", "MQTT", "RocketMQ"].filter(
     (protocol) => !existsSync(`src/protocols/${protocol.toLowerCase()}`),
   );
   const expected = written.filter((row) => !absent.some((protocol) => row.split("|")[1]?.includes(protocol)));
-  assert.ok(rows.join("\n") === expected.join("\n"), `docs/backup.md needs this table:\n\n${HEAD}${rows.join("\n")}\n`);
+  assert.ok(
+    rows.join("\n") === expected.join("\n"),
+    `docs/operate/backup.md needs this table:\n\n${HEAD}${rows.join("\n")}\n`,
+  );
 });
 
 test("no two kinds have the same name, because one search would replace the other", () => {

@@ -115,7 +115,7 @@ applicationTests("a Mosquitto bridge", async (site) => {
 
 /** Returns the lines of the manual's block of code that contains this text. */
 function manualBlock(text: string): string[] {
-  const blocks = readFileSync(sourceOf("../../docs/mqtt.md"), "utf8").split(/^```\w*\n/m);
+  const blocks = readFileSync(sourceOf("../../docs/move-in/mqtt.md"), "utf8").split(/^```\w*\n/m);
   const block = blocks.find((each, at) => at % 2 === 1 && each.includes(text));
   return (block ?? assert.fail(`the manual lacks ${text}`)).trim().split("\n");
 }

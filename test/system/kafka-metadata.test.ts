@@ -37,9 +37,9 @@ test("a client that is newer than the broker learns the versions of ApiVersions"
   assert.deepEqual(refused.apiKeys, [{ apiKey: 18, minVersion: 0, maxVersion: 4 }]);
 });
 
-test("a broker advertises exactly the requests and versions that docs/kafka.md lists", async () => {
+test("a broker advertises exactly the requests and versions that docs/move-in/kafka.md lists", async () => {
   const section =
-    readFileSync("docs/kafka.md", "utf8")
+    readFileSync("docs/move-in/kafka.md", "utf8")
       .split("\n## ")
       .find((text) => text.startsWith("What is served")) ?? "";
   const cells = [...section.matchAll(/^\| [a-z]+ \| (.+) \|$/gm)].map(([, cell]) => cell).join(", ");

@@ -1,5 +1,5 @@
 /**
- * One request for each unary method, with the permissions that docs/security.md promises to be necessary and enough.
+ * One request for each unary method, with the permissions that docs/operate/security.md promises to be necessary and enough.
  */
 
 type Example = [method: string, request: object, needs: string[]];

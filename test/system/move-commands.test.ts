@@ -1,5 +1,5 @@
 /**
- * One cluster grows, is rebalanced and shrinks by the commands of docs/scaling.md. Each test continues with the cluster
+ * One cluster grows, is rebalanced and shrinks by the commands of docs/operate/scaling.md. Each test continues with the cluster
  * that the last one has left.
  */
 

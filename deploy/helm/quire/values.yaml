@@ -1,4 +1,4 @@
-# docs/deployment.md describes this chart.
+# docs/operate/deployment.md describes this chart.
 
 image:
   # Required. Build the Dockerfile, and push the image to a registry of your own.
@@ -82,7 +82,7 @@ hook:
   # An upgrade is refused unless all replicas are complete within this time. 0 skips the check, for an upgrade that repairs a broker.
   completeWithinSeconds: 120
 
-# Topics, users and other definitions, which a Job applies after each installation and upgrade. See docs/cluster-file.md.
+# Topics, users and other definitions, which a Job applies after each installation and upgrade. See docs/operate/cluster-file.md.
 clusterFile:
   # The text of the file: --set-file clusterFile.content=cluster.yaml
   content: ""

@@ -1,5 +1,5 @@
 /**
- * The options with which a record is delivered to queue groups. docs/protocols.md says what they mean for other
+ * The options with which a record is delivered to queue groups. docs/build/protocols.md says what they mean for other
  * readers.
  */
 

@@ -1,5 +1,5 @@
 /**
- * The records of the topic `quire.schemas`, and the rule by which their order decides. docs/schemas.md describes both
+ * The records of the topic `quire.schemas`, and the rule by which their order decides. docs/build/schemas.md describes both
  * for other languages.
  */
 import { COMPATIBILITIES, type Compatibility, type SchemaVersion, type StoredSchema } from "./schema-description.js";

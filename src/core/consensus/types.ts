@@ -7,7 +7,7 @@
  * Persistence is asynchronous. An effect requests a write, and a later event reports that the data is on disk. Votes,
  * acknowledgements and the leader's own contribution to a commit wait for that event.
  *
- * The safety rules that the comments cite are in `docs/safety.md`.
+ * The safety rules that the comments cite are in `docs/reference/safety.md`.
  */
 
 import type { LogIndex, NodeId, ReplicaId, Term } from "../../base/ids.js";

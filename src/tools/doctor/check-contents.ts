@@ -74,7 +74,7 @@ function lostFolder(message: string, { dataFolder }: Config): Finding {
       "With an empty folder, it gets its data from the other brokers.",
     remedy:
       "If the other brokers serve all partitions, move the folder away and start the broker. " +
-      "Otherwise keep the folder, and count this broker as lost: see docs/disasters.md.",
+      "Otherwise keep the folder, and count this broker as lost: see docs/operate/disasters.md.",
     command: moveAwayCommand(folder, "broken"),
   });
 }

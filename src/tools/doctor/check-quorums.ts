@@ -10,7 +10,7 @@ import type { LogExtent, ReplicaCopy } from "./replica-copy.js";
  */
 export const IF_DOUBT_HALTS =
   "If a partition or the cluster metadata still has no leader after all brokers have run for a minute, " +
-  "stop them all: quire doctor recover --lost none then says whether a recovery is needed. See docs/disasters.md.";
+  "stop them all: quire doctor recover --lost none then says whether a recovery is needed. See docs/operate/disasters.md.";
 
 /** A replica set without a leader, as far as a running broker shows it to a client. */
 export interface Leaderless {

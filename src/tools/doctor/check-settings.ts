@@ -13,7 +13,7 @@ export function checkSettings(config: Config): Finding {
   const missing = [...(lacksTls ? ["TLS"] : []), ...(lacksLogins ? ["logins"] : [])].join(" and ");
   return warning("settings", `the broker listens at ${addresses.join(", ")} without requiring ${missing}`, {
     meaning: "Everybody in its network may be able to read, change and delete its data.",
-    remedy: "Set tls.mode to require and auth.mode to required, in the steps of docs/security.md.",
+    remedy: "Set tls.mode to require and auth.mode to required, in the steps of docs/operate/security.md.",
   });
 }
 

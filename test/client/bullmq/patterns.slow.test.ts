@@ -1,4 +1,4 @@
-/** Runs the code of docs/bullmq.md as it is printed. */
+/** Runs the code of docs/move-in/bullmq.md as it is printed. */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
@@ -7,7 +7,7 @@ import { MINUTE_MS, setUp } from "./set-up.js";
 
 async function run(heading: string, names: object): Promise<void> {
   const code = new RegExp(`# ${heading}\n.*?\`{3}js\n(.*?)\`{3}`, "s").exec(
-    readFileSync("docs/bullmq.md", "utf8"),
+    readFileSync("docs/move-in/bullmq.md", "utf8"),
   )?.[1];
   assert.ok(code, `the page has code under ${heading}`);
   await compileFunction(`return (async () => {\n${code}})()`, Object.keys(names))(...Object.values(names));

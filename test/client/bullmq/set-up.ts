@@ -4,7 +4,7 @@ import { startTestCluster } from "../../../src/testing/index.js";
 export const GROUP = "workers";
 export const MINUTE_MS = 60_000;
 
-/** Starts a cluster with the topic and the group of docs/bullmq.md. */
+/** Starts a cluster with the topic and the group of docs/move-in/bullmq.md. */
 export async function setUp(t: TestContext) {
   const cluster = await startTestCluster({ seed: 1, brokers: 1, now: Date.parse("2027-03-01T00:00Z") });
   t.after(() => cluster.stop());

@@ -1,4 +1,4 @@
-/** The counterparts in the tables of docs/bullmq.md. */
+/** The counterparts in the tables of docs/move-in/bullmq.md. */
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { test } from "node:test";

@@ -1,5 +1,5 @@
 /**
- * Several model nodes and the messages between them. Checks the invariants of one replica set (`docs/safety.md`) after
+ * Several model nodes and the messages between them. Checks the invariants of one replica set (`docs/reference/safety.md`) after
  * every step of every node.
  */
 import { assert } from "../../../src/base/assert.js";

@@ -47,7 +47,7 @@ const evict = async (name: string): Promise<number> =>
 
 /** Runs the block of commands in the manual that contains `mark`. */
 function followManual(mark: string): Promise<string> {
-  const blocks = [...readFileSync("docs/deployment.md", "utf8").matchAll(/```sh\n([^`]*)```/g)].map(
+  const blocks = [...readFileSync("docs/operate/deployment.md", "utf8").matchAll(/```sh\n([^`]*)```/g)].map(
     ([, block = ""]) => block,
   );
   return run(

@@ -91,7 +91,7 @@ test("mistakes in the command line are refused before anything runs", () => {
   assert.throws(plan("--table --no-fsync"), /--table has fixed scenarios/);
 });
 
-test("docs/performance.md has the rows and commands that --table prints", () => {
+test("docs/operate/performance.md has the rows and commands that --table prints", () => {
   const figuresOf = (text: string) =>
     Object.fromEntries([...text.matchAll(/\{(.+?)\}/g)].map(([, label]) => [label, 1]));
   const withoutResults = (text: string) =>
@@ -106,7 +106,7 @@ test("docs/performance.md has the rows and commands that --table prints", () => 
   const printed = withoutResults(formatManualTable(results));
 
   assert.equal(printed.length, results.length);
-  assert.deepEqual(withoutResults(readFileSync("docs/performance.md", "utf8")), printed);
+  assert.deepEqual(withoutResults(readFileSync("docs/operate/performance.md", "utf8")), printed);
 });
 
 test("each row of --table runs beside the side that it names, and given options replace its own", () => {
@@ -158,8 +158,8 @@ test("--table prints no row whose figure is missing", () => {
   );
 });
 
-test("the README repeats the first figure of docs/performance.md", () => {
-  const inTable = /\| ([\d,]+) records\/s/.exec(readFileSync("docs/performance.md", "utf8"))?.[1];
+test("the README repeats the first figure of docs/operate/performance.md", () => {
+  const inTable = /\| ([\d,]+) records\/s/.exec(readFileSync("docs/operate/performance.md", "utf8"))?.[1];
   const inReadme = /([\d,]+)\s+small\s+records\s+a\s+second/.exec(readFileSync("README.md", "utf8"))?.[1];
 
   assert.equal(inReadme, inTable ?? assert.fail("the table has no rate"));

@@ -45,7 +45,7 @@ export const createPartitions = (
 
 /**
  * Replaces the replica of a broker that has a new disk. The new replica has a new id, because it may lack entries that
- * the former replica has acknowledged (safety rule 7 in `docs/safety.md`).
+ * the former replica has acknowledged (safety rule 7 in `docs/reference/safety.md`).
  */
 export function replaceReplica(partition: StoredPartition, nodeId: NodeId, ids: ReplicaIds): StoredPartition {
   const replaced = (list: readonly Member[]): Member[] =>

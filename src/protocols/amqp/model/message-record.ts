@@ -1,5 +1,5 @@
 /**
- * Converts between an AMQP message and a record. This is a stored format, and docs/amqp.md describes it for readers of
+ * Converts between an AMQP message and a record. This is a stored format, and docs/move-in/rabbitmq.md describes it for readers of
  * other protocols.
  *
  * Every header of a message becomes a header of the record, as text or JSON. A header that is not a string is also in

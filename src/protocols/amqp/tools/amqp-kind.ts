@@ -9,7 +9,7 @@ import { amqpQueues, bindings, exchanges, policies, virtualHosts } from "./clust
 
 const ORDINARY_COPY =
   "belongs to an AMQP queue, and is copied as an ordinary topic, without the queue's arguments and bindings; " +
-  "see docs/mirror.md";
+  "see docs/operate/mirror.md";
 
 export const amqpKind: StateKind = {
   name: "AMQP objects",

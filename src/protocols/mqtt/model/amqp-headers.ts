@@ -1,5 +1,5 @@
 /**
- * Reads the stored headers of AMQP messages, which docs/amqp.md describes. Records keep them in a build without AMQP
+ * Reads the stored headers of AMQP messages, which docs/move-in/rabbitmq.md describes. Records keep them in a build without AMQP
  * too.
  */
 import { KIB } from "../../../base/limits.js";

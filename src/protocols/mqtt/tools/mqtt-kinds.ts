@@ -7,7 +7,7 @@ import { mqttMappings } from "./mappings-section.js";
 
 const ORDINARY_COPY =
   "holds MQTT messages, and is copied as an ordinary topic, without mappings, retained messages and sessions; " +
-  "see docs/mirror.md";
+  "see docs/operate/mirror.md";
 
 const mappedTopics = async (quire: Quire): Promise<Set<string>> =>
   new Set((await (await quire.backupCalls()).of(MqttBackupCalls).sources()).topics.map(({ topic }) => topic));

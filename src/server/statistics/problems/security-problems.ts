@@ -50,7 +50,7 @@ function* insecure({ lacksTls, lacksLogins }: BrokerReport): Iterable<Finding> {
     summary: (brokers, isOne) =>
       `B${brokers.slice(1)} ${isOne ? "listens beyond loopback and does" : "listen beyond loopback and do"} ` +
       `not require ${missing}`,
-    remedy: `Change to ${settings}, in the steps of docs/security.md`,
+    remedy: `Change to ${settings}, in the steps of docs/operate/security.md`,
   };
 }
 

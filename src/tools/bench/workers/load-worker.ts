@@ -6,7 +6,7 @@ import { WorkerProcess } from "./worker-process.js";
 const PROGRAM = packageFile("dist/package/worker-program.js");
 /**
  * An argument that gives V8 more initial memory for old objects, so that it collects the whole heap less often
- * (`docs/performance.md`).
+ * (`docs/operate/performance.md`).
  */
 const MEMORY_ARGUMENTS = ["--initial-old-space-size=96"];
 

@@ -130,7 +130,7 @@ export class FiveClients implements AsyncDisposable {
   }
 
   /**
-   * The names are those in docs/protocols.md. Each reader begins with the oldest message. Those that poll end at
+   * The names are those in docs/build/protocols.md. Each reader begins with the oldest message. Those that poll end at
    * `isDone`.
    */
   readers(topic: string): Record<string, (receive: Receive, isDone: () => boolean) => Promise<unknown>> {

@@ -1,4 +1,4 @@
-/** Walks the table of delay, expiry and priority in docs/protocols.md, with every protocol that can set each option. */
+/** Walks the table of delay, expiry and priority in docs/build/protocols.md, with every protocol that can set each option. */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
@@ -12,7 +12,7 @@ const [delayMs, ttlMs, priority] = [3_600_000, 1_000, 5];
 const headers = { "mqtt-retain": "true" };
 
 function tableOfManual(): Record<string, string[]> {
-  const page = readFileSync(new URL("../../../../../docs/protocols.md", import.meta.url), "utf8");
+  const page = readFileSync(new URL("../../../../../docs/build/protocols.md", import.meta.url), "utf8");
   const rows = /^\| Target .*?\n\n/ms.exec(page)?.[0].trim().split("\n").slice(2) ?? [];
   return Object.fromEntries(
     rows.map((row) => row.slice(2, -2).split(" | ")).map(([target, ...cells]) => [target, cells]),

@@ -136,7 +136,7 @@ test("wrong advice is found in a shell, in quotes, in prose, and as a bare flag"
 
 test("the texts include code blocks, messages, the console and the alerts", () => {
   const advised = texts.filter((text) => adviceIn(text).lines.length > 0);
-  for (const place of ["docs/backup.md", "src/tools/doctor/", "src/console/web/", "deploy/alerts.yml"]) {
+  for (const place of ["docs/operate/backup.md", "src/tools/doctor/", "src/console/web/", "deploy/alerts.yml"]) {
     assert.ok(
       advised.some(({ file }) => file.startsWith(place)),
       place,

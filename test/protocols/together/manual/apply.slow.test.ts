@@ -27,7 +27,7 @@ test("export and apply on the command line", async (t) => {
   };
 
   await t.test("the manual's file applies once, and drift has its own exit code", async () => {
-    write(/```yaml(.*?)```/s.exec(readFileSync("docs/cluster-file.md", "utf8"))?.[1] ?? "");
+    write(/```yaml(.*?)```/s.exec(readFileSync("docs/operate/cluster-file.md", "utf8"))?.[1] ?? "");
     assert.match(await quire("apply f", 6, { SHOP_PASSWORD: PASSWORD, QUIRE_ALLOW_PLAINTEXT: "false" }), /unencrypted/);
     await quire("apply f --dry-run", 0, { SHOP_PASSWORD: PASSWORD });
     assert.match(await quire("apply f --check", 7), /^\+ topic orders/);

@@ -17,8 +17,8 @@ const pages = [
   ),
 );
 
-test("docs/command-line.md lists every setting as the code declares it", () => {
-  const page = readFileSync("docs/command-line.md", "utf8").split("\n");
+test("docs/reference/command-line.md lists every setting as the code declares it", () => {
+  const page = readFileSync("docs/reference/command-line.md", "utf8").split("\n");
   const rows = settingNames.map((name) => {
     const {
       doc,
@@ -72,12 +72,12 @@ test("every link to a heading leads to an existing one", () => {
 });
 
 test("a newcomer can read the README, concepts, client and queues in half an hour", () => {
-  const text = ["README.md", "docs/concepts.md", "docs/client.md", "docs/queues.md"]
+  const text = ["README.md", "docs/start/concepts.md", "docs/build/typescript.md", "docs/build/jobs.md"]
     .map((page) => readFileSync(page, "utf8"))
     .join("\n");
   const words = text.trim().split(/\s+/).length;
   assert.ok(
     words <= 7_500,
-    `these pages have ${words} words; the limit is 7,500. Move rare cases to docs/client-reference.md`,
+    `these pages have ${words} words; the limit is 7,500. Move rare cases to docs/reference/client.md`,
   );
 });

@@ -7,7 +7,7 @@ import { alertRules, recordedNames, ruleExpressions } from "../../../deploy/aler
 import { dashboardQueries } from "../../../deploy/dashboard.js";
 import { unknownMetrics } from "../../../deploy/metric-names.js";
 
-const page = readFileSync("docs/monitoring.md", "utf8").split("\n");
+const page = readFileSync("docs/operate/monitoring.md", "utf8").split("\n");
 
 test("the alerts and the dashboard use only metrics and labels that exist", () => {
   assert.deepEqual(
@@ -16,7 +16,7 @@ test("the alerts and the dashboard use only metrics and labels that exist", () =
   );
 });
 
-test("docs/monitoring.md lists every alert as alerts.yml declares it", () => {
+test("docs/operate/monitoring.md lists every alert as alerts.yml declares it", () => {
   const rows = alertRules.map(({ alert, labels, annotations: { cause, first_step: firstStep } }) => {
     const step = firstStep
       .replaceAll(/\{\{ if .*?\{\{ end \}\}/g, "")
@@ -29,7 +29,7 @@ test("docs/monitoring.md lists every alert as alerts.yml declares it", () => {
   );
 });
 
-test("docs/monitoring.md lists every metric as the code declares it", () => {
+test("docs/operate/monitoring.md lists every metric as the code declares it", () => {
   const rows = Object.entries(metrics).map(
     ([name, { type, labels, help }]) => `| \`${name}\` | ${[type, ...labels].join(", ")} | ${help} |`,
   );
@@ -39,7 +39,7 @@ test("docs/monitoring.md lists every metric as the code declares it", () => {
   );
 });
 
-test("docs/monitoring.md lists every kind of problem, most urgent first", () => {
+test("docs/operate/monitoring.md lists every kind of problem, most urgent first", () => {
   assert.deepEqual(
     page.flatMap((line) => /^\| ([A-Z_]+ \| \w+) \|/.exec(line)?.[1] ?? []),
     Object.entries(severities).map((row) => row.join(" | ")),
