@@ -41,11 +41,12 @@ export async function createTopic(
   return { topic: topicMessage(await routing.createTopic(edge, parseCreateTopic(request), context)) };
 }
 
-function described({ view }: Edge, topic: TopicInfo): Init<TopicMessage> {
+function described({ view, statistics }: Edge, topic: TopicInfo): Init<TopicMessage> {
   const owner = view.queuesOfTopic(topic.name).find(({ ownsTopic }) => ownsTopic);
   return {
     ...topicMessage(routing.describeTopic(view, topic)),
     ...(owner && { amqpQueue: { vhost: owner.vhost, name: owner.name } }),
+    display: statistics.names.ofTopic(topic),
   };
 }
 

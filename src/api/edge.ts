@@ -25,7 +25,7 @@ export interface EdgeLimits extends CallLimits {
 /** The components of a broker that the public services use. */
 export interface Edge extends Routing {
   readonly completeness: Pick<CompletenessSurvey, "ofTopic" | "ofCluster">;
-  readonly statistics: Pick<Statistics, "cluster" | "partitions" | "history">;
+  readonly statistics: Pick<Statistics, "cluster" | "partitions" | "history" | "names">;
   readonly diskLimits: DiskLimits;
   readonly connections: LocalConnections;
   readonly load: LocalLoad;

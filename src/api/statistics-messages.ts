@@ -3,6 +3,7 @@ import { brokerStateNumber } from "../base/cluster/broker-state.js";
 import type { ReplicaSetId } from "../base/ids.js";
 import type { ClusterView, PartitionInfo } from "../core/cluster/view.js";
 import type { PartitionReport } from "../core/links/broker-report.js";
+import type { DisplayNames } from "../server/statistics/display-names.js";
 import type { GroupProgress, StalledAt } from "../server/statistics/group-progress.js";
 import { type Problem, severities } from "../server/statistics/problems/problem.js";
 import type { QueueProgress } from "../server/statistics/queue-progress.js";
@@ -59,8 +60,9 @@ export function brokerMessage({ info, isAlive, report, traffic }: BrokerState): 
   };
 }
 
-export const problemMessage = (problem: Problem): Init<ProblemMessage> => ({
+export const problemMessage = (problem: Problem, names: DisplayNames): Init<ProblemMessage> => ({
   ...problem,
+  display: names.of(problem.topic ?? "", problem.kind.startsWith("QUEUE_") ? problem.group : undefined),
   severity: ProblemSeverityCode[severities[problem.kind]],
 });
 

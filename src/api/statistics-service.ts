@@ -4,6 +4,7 @@ import { type CallContext, maySee } from "../base/call-context.js";
 import { QuireError } from "../base/errors.js";
 import { kafkaGroupLimits, limits } from "../base/limits.js";
 import { filterSliced, runSliced } from "../base/scheduler/sliced.js";
+import { type DisplayName, displayContains } from "../base/topics/display-name.js";
 import { checkReady, findTopic } from "../server/routing/topics.js";
 import { groupKeyOf, KAFKA_BEGUN_AFTER } from "../server/statistics/group-facts.js";
 import type { GroupProgress } from "../server/statistics/group-progress.js";
@@ -88,7 +89,7 @@ export async function getClusterStatistics(
     measuredMs: snapshot.measuredMs,
     traffic: snapshot.traffic,
     brokers: snapshot.brokers.map(brokerMessage),
-    problems: problems.slice(0, PROBLEMS_MAX).map(problemMessage),
+    problems: problems.slice(0, PROBLEMS_MAX).map((problem) => problemMessage(problem, edge.statistics.names)),
     problemCount: problems.length,
     topics: snapshot.topics.size,
     partitions,
@@ -107,21 +108,39 @@ export async function listTopicStatistics(
   const order =
     topicOrders[request.order] ?? refuseOrder(request.order, "use 1 (name), 2 (traffic), 3 (size) or 4 (health)");
   const contains = textField(request.contains, "contains");
-  const page = new ListPage(request, `${order} ${contains}`);
+  const owner = request.ownerTopic === undefined ? undefined : topicName(request.ownerTopic, "owner_topic");
+  const withoutDerived = request.withoutDerived === true;
+  const page = new ListPage(request, `${order}${withoutDerived ? "-" : ""}${owner ? `:${owner}` : ""} ${contains}`);
   checkReady(edge.view);
+  const { names } = edge.statistics;
   const { sorted } = await edge.statistics.cluster();
-  const found = await select(
-    edge,
-    context,
-    await sorted.topics(order),
-    ({ topic }) => topic.name.toLowerCase().includes(contains) && maySee(context, "topic", topic.name),
-  );
+  const needsNames = withoutDerived || owner !== undefined || contains !== "";
+  let derived = 0;
+  const found = await select(edge, context, await sorted.topics(order), ({ topic }) => {
+    const display = needsNames ? names.ofTopic(topic) : undefined;
+    if (owner !== undefined && display?.ownerTopic !== owner) return false;
+    if (!topic.name.toLowerCase().includes(contains) && !displayContains(display, contains)) return false;
+    if (!maySee(context, "topic", topic.name)) return false;
+    const isLeftOut = withoutDerived && display?.isDerived === true;
+    if (isLeftOut) derived += 1;
+    return !isLeftOut;
+  });
   const nameOf = ({ topic }: TopicState): string => topic.name;
-  const bytesOf = ({ topic }: TopicState): number => TOPIC_BYTES + topic.name.length;
+  const bytesOf = ({ topic }: TopicState): number =>
+    TOPIC_BYTES + topic.name.length + bytesOfDisplay(names.ofTopic(topic));
   const { items, nextPageToken } =
     order === "name" ? page.ofNames(found, nameOf, bytesOf) : page.ofItems(found, bytesOf);
-  return { topics: items.map(topicMessage), nextPageToken, total: found.length };
+  return {
+    topics: items.map((state) => ({ ...topicMessage(state), display: names.ofTopic(state.topic) })),
+    nextPageToken,
+    total: found.length,
+    ...(withoutDerived && { derived }),
+  };
 }
+
+/** Its JSON is larger than its message. */
+const bytesOfDisplay = (display: DisplayName | undefined): number =>
+  display === undefined ? 0 : Buffer.byteLength(JSON.stringify(display));
 
 export async function listPartitionStatistics(
   edge: Edge,
@@ -200,17 +219,25 @@ export async function listQueueStatistics(
   const page = new ListPage(request, `${order} ${topic ?? ""} ${contains}`);
   checkReady(edge.view);
   const { sorted } = await edge.statistics.cluster();
+  const { names } = edge.statistics;
   const nameOf = ({ info }: QueueProgress): string => `${info.topic} ${info.name}`;
   const found = await select(edge, context, await sorted.queues(order), (queue) => {
     const { info } = queue;
     if (topic !== undefined && info.topic !== topic) return false;
-    if (contains !== "" && !nameOf(queue).toLowerCase().includes(contains)) return false;
+    if (
+      contains !== "" &&
+      !nameOf(queue).toLowerCase().includes(contains) &&
+      !displayContains(names.ofQueue(info), contains)
+    )
+      return false;
     return maySee(context, "topic", info.topic) && maySee(context, "group", info.name);
   });
-  const bytesOf = (queue: QueueProgress): number => QUEUE_BYTES + nameOf(queue).length;
+  const bytesOf = (queue: QueueProgress): number =>
+    QUEUE_BYTES + nameOf(queue).length + bytesOfDisplay(names.ofQueue(queue.info));
   const { items, nextPageToken } =
     order === "name" ? page.ofNames(found, nameOf, bytesOf) : page.ofItems(found, bytesOf);
-  return { queues: items.map(queueMessage), nextPageToken, total: found.length };
+  const queues = items.map((queue) => ({ ...queueMessage(queue), display: names.ofQueue(queue.info) }));
+  return { queues, nextPageToken, total: found.length };
 }
 
 export async function getHistory(edge: Edge, request: GetHistoryRequest): Promise<Init<GetHistoryResponse>> {

@@ -125,6 +125,7 @@ export function createStatistics(
     groups: view,
     queues: () => dataPlane.queues.view,
     protocolProblems: () => protocols().flatMap(({ problems }) => problems ?? []),
+    protocolNames: () => protocols().flatMap(({ names }) => names ?? []),
     examineBacklog: ({ name, kafka }) =>
       examineBacklog(routing, (after, call) => {
         const ofKafka = kafka && protocols().find(({ kafkaGroups }) => kafkaGroups !== undefined)?.kafkaGroups;

@@ -14,6 +14,7 @@ import type { GrpcPortParts, Listener, ListenerParts, ManagementParts } from "..
 import type { JoinExchange } from "../server/routing/crossing.js";
 import type { Routing } from "../server/routing/routing.js";
 import type { BrokerReporter } from "../server/statistics/broker-reporter.js";
+import type { ProtocolNames } from "../server/statistics/display-names.js";
 import type { FindProblems } from "../server/statistics/problems/findings.js";
 import type { Statistics } from "../server/statistics/statistics.js";
 
@@ -67,6 +68,8 @@ export interface RunningProtocol {
   report?(): object | Promise<object>;
   /** Derives problems from the reports of all brokers. */
   readonly problems?: FindProblems;
+  /** Supplies the names under which people see its topics and queue groups. */
+  readonly names?: ProtocolNames;
   /** Returns the permissions that the deletion of a topic needs, because the protocol keeps its state there. */
   toDeleteTopic?(topic: string): readonly Permission[];
   /** For the protocol whose queues are served by queue groups. */

@@ -17,11 +17,13 @@ import { ListPage } from "../list-page.js";
 import { stepRefusal } from "../security/authorize-step.js";
 import { authorsBytes, authorshipField, parseAuthors, showsAuthors } from "../security/authorship.js";
 import { toWork } from "../security/needs.js";
-import { count, integer, queueGroupName, topicName } from "../validate.js";
+import { count, integer, queueGroupName, refuseField, topicName } from "../validate.js";
 import { newestQueueNamed, queueNamed } from "./queue-fields.js";
 import { settingsIn } from "./settings-in.js";
 
 const GROUPS_PER_PAGE = 100;
+/** The longest name that a protocol allows for a queue. */
+const NAME_LENGTH_MAX = 255;
 const RENEWALS_MAX = 10_000;
 
 export async function configureQueue(
@@ -61,15 +63,18 @@ export async function listQueues(
   request: messages.ListQueuesRequest,
   context: CallContext,
 ): Promise<Init<messages.ListQueuesResponse>> {
-  const { topic, group } = request;
+  const { topic, group, displayName } = request;
   if (topic !== "") topicName(topic, "topic");
   if (group !== "") queueGroupName(group, "group");
   integer(request.pageSize, "page_size", 0, GROUPS_PER_PAGE);
-  const page = new ListPage(request, `${topic} ${group}`);
+  if (displayName !== undefined && displayName.length > NAME_LENGTH_MAX)
+    refuseField("display_name", `has ${displayName.length} characters`, `the limit is ${NAME_LENGTH_MAX}`);
+  const page = new ListPage(request, `${topic} ${group}${displayName === undefined ? "" : ` ${displayName}`}`);
   checkReady(edge.view);
   const named = edge.queues.view
     .groups()
-    .filter((info) => (topic === "" || info.topic === topic) && (group === "" || info.name === group));
+    .filter((info) => (topic === "" || info.topic === topic) && (group === "" || info.name === group))
+    .filter((info) => displayName === undefined || edge.statistics.names.ofQueue(info)?.name === displayName);
   const selected = named.filter((info) => maySee(context, "topic", info.topic) && maySee(context, "group", info.name));
   const hasAuthors = showsAuthors(request, context);
   const { items, nextPageToken } = page.ofNames(
@@ -167,6 +172,7 @@ async function withStatus(
     const route = hasAuthors ? group.deadLetterRoute : undefined;
     return {
       ...queueMessage(group),
+      display: edge.statistics.names.ofQueue(group),
       ...(route && authorshipField(edge, route, toUseDeadLetterRoute(group), !route.isChosen)),
       status: { ...report, unreportedPartitions },
     };

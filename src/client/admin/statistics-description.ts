@@ -1,5 +1,6 @@
 import { type BrokerStateName, brokerStateOfNumber } from "../../base/cluster/broker-state.js";
 import { hasListeners } from "../../base/cluster/listener-addresses.js";
+import type { DisplayName } from "../../base/topics/display-name.js";
 import type {
   BrokerStatisticsMessage,
   GetClusterStatisticsResponse,
@@ -107,6 +108,8 @@ export interface Problem {
   readonly group: string | undefined;
   /** Present if `group` is a group of Kafka's clients. */
   readonly kafka?: true;
+  /** The name of the queue group, or else of the topic, if it has one. */
+  readonly display?: DisplayName;
 }
 
 export interface ClusterStatistics {
@@ -134,6 +137,8 @@ export interface ClusterStatistics {
 
 export interface TopicStatistics {
   readonly topic: string;
+  /** Present if Quire or a protocol has named the topic. */
+  readonly display?: DisplayName;
   readonly partitions: number;
   /** The number of replicas of each partition (N). */
   readonly replicas: number;
@@ -227,7 +232,15 @@ export interface GroupStatistics {
 export interface QueueStatistics
   extends Pick<
     QueueDescription,
-    "topic" | "group" | "paused" | "unreportedPartitions" | JobState | "oldestWaitingMs" | "heldKeys" | "fullPartitions"
+    | "topic"
+    | "group"
+    | "display"
+    | "paused"
+    | "unreportedPartitions"
+    | JobState
+    | "oldestWaitingMs"
+    | "heldKeys"
+    | "fullPartitions"
   > {
   /** The number of workers that are connected or hold jobs. */
   readonly workers: number;
@@ -258,6 +271,10 @@ interface PageOptions extends CallLimits {
 export interface ListTopicStatisticsOptions extends PageOptions {
   /** `traffic`: busiest first. `size`: largest on disk first. `health`: topics with problems first. Default: `name`. */
   readonly order?: "name" | "traffic" | "size" | "health";
+  /** Leaves out the topics whose `display.isDerived` is true. Default: false. */
+  readonly withoutDerived?: boolean;
+  /** Selects the topics that have this `display.ownerTopic`. Default: all topics. */
+  readonly ownerTopic?: string;
 }
 
 export interface ListGroupStatisticsOptions extends PageOptions {
@@ -347,8 +364,9 @@ function brokerStatistics(message: BrokerStatisticsMessage): BrokerStatistics {
   };
 }
 
-const problemOf = ({ severity, nodeId, topic, group, kafka, ...rest }: ProblemMessage): Problem => ({
+const problemOf = ({ severity, nodeId, topic, group, kafka, display, ...rest }: ProblemMessage): Problem => ({
   ...rest,
+  ...(display && { display }),
   ...(kafka && { kafka }),
   severity: severity === ProblemSeverityCode.critical ? "critical" : "warning",
   nodeId: nodeId === 0 ? undefined : nodeId,
@@ -379,6 +397,7 @@ export function topicStatistics(message: TopicStatisticsMessage): TopicStatistic
     readQuorum,
     traffic,
     ...tier,
+    ...(message.display && { display: message.display }),
     logBytes,
     diskBytes,
     leaderlessPartitions,
@@ -430,6 +449,7 @@ export function queueStatistics(message: QueueStatisticsMessage): QueueStatistic
   return {
     ...{ topic, group, paused, unreportedPartitions, waiting, delayed, running, retrying, dead },
     ...{ oldestWaitingMs, heldKeys, fullPartitions, workers, donePerSecond, failedPerSecond },
+    ...(message.display && { display: message.display }),
   };
 }
 

@@ -70,22 +70,33 @@ export class Statistics {
     }
   }
 
-  /** Returns a page of topics with their rates and sizes. @throws QuireError INVALID_SETTING */
-  async topics(options: ListTopicStatisticsOptions = {}): Promise<StatisticsPage<TopicStatistics>> {
-    checkNames("topics", options, PAGE_NAMES);
-    const { order = "name", contains = "", pageSize = PAGE_SIZE.value, after = "", ...limits } = options;
+  /**
+   * Returns a page of topics with their rates and sizes. `derived` counts those that `withoutDerived` has left out.
+   *
+   * @throws QuireError INVALID_SETTING, INVALID_NAME
+   */
+  async topics(
+    options: ListTopicStatisticsOptions = {},
+  ): Promise<StatisticsPage<TopicStatistics> & { readonly derived?: number }> {
+    checkNames("topics", options, [...PAGE_NAMES, "withoutDerived", "ownerTopic"]);
+    const { withoutDerived, ownerTopic, ...page } = options;
+    if (ownerTopic !== undefined) checkTopicName(ownerTopic);
+    const { order = "name", contains = "", pageSize = PAGE_SIZE.value, after = "", ...limits } = page;
     const request = {
       contains,
+      withoutDerived,
+      ownerTopic,
       pageSize: checkNumber("pageSize", pageSize, PAGE_SIZE),
       pageToken: after,
       order: codeOf(TopicOrderCode, order),
     };
-    const { topics, total, nextPageToken } = await this.#metadata.calls.callUpgraded(
+    const { topics, total, nextPageToken, derived } = await this.#metadata.calls.callUpgraded(
       statisticsService.ListTopicStatistics,
       request,
       limits,
     );
-    return { items: topics.map(topicStatistics), total, next: nextPageToken === "" ? undefined : nextPageToken };
+    const next = nextPageToken === "" ? undefined : nextPageToken;
+    return { items: topics.map(topicStatistics), total, next, ...(derived !== undefined && { derived }) };
   }
 
   /**

@@ -1,4 +1,5 @@
 import type { ScopedName } from "../../base/queues/served-queue.js";
+import type { DisplayName } from "../../base/topics/display-name.js";
 import type { Growth } from "../../base/topics/growth.js";
 import { NUMBER_SETTINGS } from "../../base/topics/number-settings.js";
 import type { TopicMessage } from "../../wire/generated/messages.js";
@@ -176,6 +177,8 @@ export interface TopicDescription {
   readonly growths?: readonly Growth[];
   /** Present if the topic holds the messages of an AMQP queue, and is deleted with it. */
   readonly amqpQueue?: ScopedName;
+  /** Present if Quire or a protocol has named the topic. */
+  readonly display?: DisplayName;
 }
 
 export interface DescribeTopicOptions extends CallLimits {
@@ -203,7 +206,7 @@ export function settingsMessage({
 
 /** @internal */
 export function topicDescription(topic: TopicMessage): TopicDescription {
-  const { partitionStates, settings, amqpQueue, growths, ...rest } = topic;
+  const { partitionStates, settings, amqpQueue, display, growths, ...rest } = topic;
   const numbers: { -readonly [Name in (typeof NUMBER_SETTINGS)[number]]?: number } = {};
   for (const name of NUMBER_SETTINGS) {
     // The settings are copied by name, because the protobuf decoder adds further properties for optional fields.
@@ -215,6 +218,7 @@ export function topicDescription(topic: TopicMessage): TopicDescription {
   return {
     ...rest,
     ...(amqpQueue && { amqpQueue }),
+    ...(display && { display }),
     ...growthsFrom(growths),
     settings: {
       ...numbers,

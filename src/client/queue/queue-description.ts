@@ -2,6 +2,7 @@ import { type Filter, normalFilter } from "../../base/filters/filter.js";
 import { keepingOf } from "../../base/queues/queue-settings.js";
 import type { ScopedName } from "../../base/queues/served-queue.js";
 import { tenantLimitsOf } from "../../base/queues/tenant-limits.js";
+import type { DisplayName } from "../../base/topics/display-name.js";
 import type { PartitionWait } from "../../base/topics/partition-wait.js";
 import type { JobEventMessage, ListedJobMessage, QueueMessage } from "../../wire/generated/messages.js";
 import { partitionWaitFrom } from "../../wire/messages/group-messages.js";
@@ -30,6 +31,8 @@ export interface QueueSummary
   readonly amqpQueue?: ScopedName;
   /** Present if the group was created as a Kafka share group. */
   readonly shareGroup?: true;
+  /** Present in a description, unless this is an ordinary queue group. */
+  readonly display?: DisplayName;
 }
 
 /** A queue group with the numbers of its jobs. */
@@ -191,7 +194,7 @@ export interface JobEvent extends JobPlace {
 }
 
 /** @internal */
-export function queueSummary({ topic, group, settings, amqpQueue, shareGroup }: QueueMessage): QueueSummary {
+export function queueSummary({ topic, group, settings, amqpQueue, shareGroup, display }: QueueMessage): QueueSummary {
   const {
     failuresMax = 0,
     retryDelayMsMin = 0,
@@ -226,6 +229,7 @@ export function queueSummary({ topic, group, settings, amqpQueue, shareGroup }: 
     ...(ms > 0 && { keepFinished: { ms, bytes } }),
     ...(amqpQueue && { amqpQueue }),
     ...(shareGroup && { shareGroup }),
+    ...(display && { display }),
   };
 }
 

@@ -1,5 +1,6 @@
 import { QuireError } from "../../base/errors.js";
 import { limits } from "../../base/limits.js";
+import { REPLY_RETENTION_MS, REPLY_SUFFIX } from "../../base/topics/reply-topic.js";
 import type { Serializer } from "../shared/serializers.js";
 import type { Topic } from "../topic.js";
 
@@ -10,14 +11,10 @@ export type ReplyTopic = Topic<ReplyContent>;
 /** Each request has its own serializer for the reply, so the topic has none. */
 export const unconverted: Serializer<ReplyContent> = { serialize: (value) => value, deserialize: (bytes) => bytes };
 
-const SUFFIX = ".replies";
-/** Requesters read replies as they arrive, so these must only outlast a lost connection. */
-const RETENTION_MS = 3_600_000;
-
 /** @throws QuireError INVALID_NAME */
 export function replyTopicName(topic: string): string {
-  const lengthMax = limits.topicNameLength - SUFFIX.length;
-  if (topic.length <= lengthMax) return topic + SUFFIX;
+  const lengthMax = limits.topicNameLength - REPLY_SUFFIX.length;
+  if (topic.length <= lengthMax) return topic + REPLY_SUFFIX;
   throw new QuireError(
     "INVALID_NAME",
     `topic name ${topic} is ${topic.length} characters long; a topic for requests can have at most ${lengthMax}`,
@@ -38,7 +35,7 @@ export async function ensureReplyTopic(
     if (!(thrown instanceof QuireError && thrown.reason === "TOPIC_NOT_FOUND")) throw thrown;
   }
   const { partitions, replicas, writeQuorum, readQuorum } = await requests.describe();
-  const settings = { retentionMs: RETENTION_MS, segmentAgeMs: RETENTION_MS, cleanup: "delete" } as const;
+  const settings = { retentionMs: REPLY_RETENTION_MS, segmentAgeMs: REPLY_RETENTION_MS, cleanup: "delete" } as const;
   return (await replies.create({ partitions, replicas, writeQuorum, readQuorum, settings, ifNotExists: true }))
     .partitions;
 }

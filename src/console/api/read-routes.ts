@@ -42,10 +42,11 @@ export function readRoutes(console: Pick<ClusterAnswer, "playground">): readonly
         }) satisfies ClusterAnswer,
     ),
     readRoute("/load", [], (quire) => quire.statistics().load()),
-    readRoute("/topics", PAGE_FIELDS, (quire, fields) =>
+    readRoute("/topics", [...PAGE_FIELDS, "withoutDerived", "ownerTopic"], (quire, fields) =>
       quire.statistics().topics({
         ...pageOf(fields),
         ...given({ order: fields.oneOf("order", ["name", "traffic", "size", "health"]) }),
+        ...given({ withoutDerived: fields.flag("withoutDerived"), ownerTopic: fields.text("ownerTopic") }),
       }),
     ),
     readRoute("/topics/:topic", [], async (quire, _, { topic: name }) => {

@@ -5,6 +5,7 @@ import type { Host, Protocol } from "../protocol.js";
 import { AMQP_MANAGEMENT, amqpConfig } from "./model/amqp-settings.js";
 import { amqpMethods } from "./service/amqp-methods.js";
 import { addAmqpMetrics } from "./service/amqp-metrics.js";
+import { amqpNames } from "./service/amqp-names.js";
 import { createAmqpParts } from "./service/amqp-parts.js";
 import type { AmqpRouting } from "./service/amqp-routing.js";
 import { LocalExchange } from "./service/crossing/local-exchange.js";
@@ -26,6 +27,7 @@ export const amqpProtocol: Protocol = {
         return new AmqpListener({ ...parts, routing, settings: amqpConfig(config) });
       },
       listenForManagement: (parts) => listenForManagement(host, routing, parts),
+      names: amqpNames(routing.view),
       servedQueues: servedQueues(routing),
       joinExchange(exchange, subscribers) {
         routing.amqp.subscribers = new SubscribersTarget(exchange, subscribers);

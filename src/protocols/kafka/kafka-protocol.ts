@@ -1,4 +1,5 @@
 import { resolve } from "node:path";
+import { displayName } from "../../base/topics/display-name.js";
 import type { Listener, ListenerParts } from "../../server/listener/listener.js";
 import type { Host, Protocol } from "../protocol.js";
 import { kafkaConfig } from "./model/kafka-settings.js";
@@ -33,6 +34,9 @@ export const kafkaProtocol: Protocol = {
     addKafkaLagGauges(metrics, () => statistics.own.latest() && lags.latest, clock);
     return {
       listen: (parts) => listen(host, routing, parts),
+      names: {
+        ofQueue: ({ name, isShare }) => isShare && displayName({ kind: "Kafka share group", name, protocol: "kafka" }),
+      },
       kafkaGroups: {
         list: (...call) => listKafkaGroups(routing, ...call),
         describe: (...call) => describeKafkaGroup(routing, ...call),

@@ -17,6 +17,7 @@ import { addHalfMessageMetrics } from "./service/half-message-metrics.js";
 import { halfMessageProblems } from "./service/half-message-problems.js";
 import { defineHalfCalls } from "./service/half-requests.js";
 import { LiveProducers } from "./service/live-producers.js";
+import { rocketmqNames } from "./service/rocketmq-names.js";
 import type { RocketmqRouting } from "./service/rocketmq-routing.js";
 import { LocalHalfMessages } from "./state/local-half-messages.js";
 
@@ -43,6 +44,7 @@ export const rocketmqProtocol: Protocol = {
       methods: withParts(routing, halfMessageMethods),
       listen: (parts) => listen(host, routing, parts),
       report: () => ({ halfMessages: countsByTopic(halfMessages.report()), stuckDelays: mover.report() }),
+      names: rocketmqNames(() => routing.queues.view),
       *problems(findings) {
         yield* halfMessageProblems(findings);
         yield* delayProblems(findings);

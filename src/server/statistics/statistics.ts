@@ -3,6 +3,7 @@ import type { Lane } from "../../base/scheduler/scheduler.js";
 import { runSliced } from "../../base/scheduler/sliced.js";
 import type { PartitionReport, PartitionsQuery } from "../../core/links/broker-report.js";
 import { Collector, type CollectorOptions } from "./collector.js";
+import { DisplayNames, type DisplayNamesOptions } from "./display-names.js";
 import { History } from "./history/history.js";
 import { PartitionReports, type PartitionReportsOptions } from "./partition-reports.js";
 import { Backlogs, type ExamineBacklog } from "./problems/backlogs.js";
@@ -20,7 +21,7 @@ export interface ClusterStatistics {
   readonly problems: readonly Problem[];
 }
 
-export interface StatisticsOptions extends CollectorOptions {
+export interface StatisticsOptions extends CollectorOptions, Pick<DisplayNamesOptions, "protocolNames"> {
   readonly askPartitions: PartitionReportsOptions["ask"];
   readonly protocolProblems?: () => readonly FindProblems[];
   readonly examineBacklog?: ExamineBacklog;
@@ -31,6 +32,7 @@ export interface StatisticsOptions extends CollectorOptions {
 export class Statistics {
   /** Empty unless a `HistoryRecorder` records it. */
   readonly history = new History();
+  readonly names: DisplayNames;
   readonly #collector: Collector;
   readonly #partitions: PartitionReports;
   readonly #problems: ProblemWatch;
@@ -41,7 +43,9 @@ export class Statistics {
 
   constructor(options: StatisticsOptions) {
     this.#protocolProblems = options.protocolProblems;
-    this.#problems = new ProblemWatch(options.examineBacklog && new Backlogs(options.examineBacklog, options.clock));
+    this.names = new DisplayNames(options);
+    const backlogs = options.examineBacklog && new Backlogs(options.examineBacklog, options.clock);
+    this.#problems = new ProblemWatch(backlogs, this.names);
     this.#lane = options.lane;
     this.#collector = new Collector(options);
     this.#partitions = new PartitionReports({ ...options, ask: options.askPartitions });

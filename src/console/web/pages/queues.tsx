@@ -2,12 +2,12 @@ import type { QueueStatistics, StatisticsPage } from "../../../client/index.js";
 import { formatRate, plural } from "../model/format.js";
 import { formatOldest, formatReported, queueCondition } from "../model/queues.js";
 import { Condition } from "../parts/mark.js";
+import { Name, usePageOf } from "../parts/names.js";
 import { Page } from "../parts/page.js";
 import { PagedTable } from "../parts/paged-table.js";
 import { type Column, Table } from "../parts/table.js";
 import { usePolled } from "../shell/polled.js";
 import { withQuery } from "../shell/requests.js";
-import { links } from "../shell/route.js";
 
 function State({ queue }: { readonly queue: QueueStatistics }) {
   const condition = queueCondition(queue);
@@ -51,15 +51,10 @@ const COLUMNS: readonly Column<QueueStatistics>[] = [
 const NAME: Column<QueueStatistics> = {
   title: "Queue group",
   order: "name",
-  cell: ({ group, topic }) => (
-    <span class="job-name">
-      {group} <small>{topic}</small>
-    </span>
-  ),
+  cell: (queue) => <Name {...queue} />,
 };
 
 const keyOf = ({ topic, group }: QueueStatistics): string => `${topic} ${group}`;
-const href = ({ topic, group }: QueueStatistics): string => links.queue(topic, group);
 
 export const Queues = () => (
   <Page title="Queue groups">
@@ -68,7 +63,7 @@ export const Queues = () => (
       thing="queue group"
       columns={[NAME, ...COLUMNS]}
       keyOf={keyOf}
-      href={href}
+      href={usePageOf()}
       orderDefault="oldestWaiting"
       empty={
         <div class="empty">
@@ -89,6 +84,7 @@ export function QueuesOfTopic({ topic }: { readonly topic: string }) {
     withQuery("/queues", { topic, order: "oldestWaiting", pageSize: LISTED }),
     POLL_MS,
   );
+  const href = usePageOf();
   if (answer === undefined || answer.total === 0) return null;
   const { items, total } = answer;
   return (
@@ -98,7 +94,7 @@ export function QueuesOfTopic({ topic }: { readonly topic: string }) {
       </header>
       <Table
         label="Queue groups of the topic"
-        columns={[{ title: NAME.title, cell: ({ group }) => group }, ...COLUMNS]}
+        columns={[{ title: NAME.title, cell: (queue) => (queue.display ? <Name {...queue} /> : queue.group) }, ...COLUMNS]}
         rows={items}
         keyOf={keyOf}
         href={href}

@@ -1,4 +1,5 @@
 import type { BrokerReport } from "../../../core/links/broker-report.js";
+import type { DisplayNames } from "../display-names.js";
 import type { Snapshot } from "../snapshot.js";
 import type { Backlogs } from "./backlogs.js";
 import type { Problem } from "./problem.js";
@@ -11,6 +12,7 @@ export interface Findings {
   readonly earlier: Snapshot;
   readonly seen: Sightings;
   readonly backlogs?: Pick<Backlogs, "of" | "predatesGrowth"> | undefined;
+  readonly names?: Pick<DisplayNames, "of" | "ofQueue"> | undefined;
 }
 
 /** A long search yields undefined between its steps, so that other work can run. */

@@ -1,4 +1,5 @@
 import type { Sliced } from "../../../base/scheduler/sliced.js";
+import type { DisplayNames } from "../display-names.js";
 import type { Snapshot } from "../snapshot.js";
 import type { Backlogs } from "./backlogs.js";
 import { findProblems } from "./find-problems.js";
@@ -16,8 +17,10 @@ export class ProblemWatch {
   #earlier: Snapshot | undefined;
   #later: Snapshot | undefined;
   readonly #backlogs: Backlogs | undefined;
+  readonly #names: DisplayNames | undefined;
 
-  constructor(backlogs?: Backlogs) {
+  constructor(backlogs?: Backlogs, names?: DisplayNames) {
+    this.#names = names;
     this.#backlogs = backlogs;
   }
 
@@ -29,7 +32,13 @@ export class ProblemWatch {
       this.#later = now;
     }
     this.#backlogs?.prune();
-    const findings = { now, earlier: this.#earlier ?? now, seen: this.#seen, backlogs: this.#backlogs };
+    const findings = {
+      now,
+      earlier: this.#earlier ?? now,
+      seen: this.#seen,
+      backlogs: this.#backlogs,
+      names: this.#names,
+    };
     const problems = yield* findProblems(findings, ofProtocols);
     // Without this, a single missed request would end the conditions that only this broker reports, and they would
     // lose their start times.

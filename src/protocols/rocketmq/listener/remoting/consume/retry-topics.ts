@@ -14,6 +14,7 @@ import { awaitView } from "../../../../../server/routing/await-view.js";
 import { onGroup, onTopic } from "../../../../../server/routing/needs.js";
 import { createTopic } from "../../../../../server/routing/topics.js";
 import type { SessionCall } from "../../../../../server/security/session-call.js";
+import { GROUP_MARK } from "../../../service/rocketmq-names.js";
 import type { RemotingEdge } from "../edge.js";
 import { deadLetterTopicOf, groupOfRetryTopic, retryTopicOf } from "../names.js";
 import { pullLimits } from "./pull-limits.js";
@@ -21,9 +22,6 @@ import { pullLimits } from "./pull-limits.js";
 type Edge = Pick<RemotingEdge, "routing">;
 
 const VISIBLE_MS_MAX = 2_000;
-
-/** Names the group in `kafkaConfigs`, the only free text of a topic that backups, mirrors and cluster files keep. */
-const GROUP_MARK = "rocketmq.group";
 
 /** Whether a topic with the name of a group's topic is marked as such, or is still missing. */
 function belongsTo({ routing }: Edge, group: string, name: string): boolean {
