@@ -252,7 +252,7 @@ groups:
           summary: Brokers refused {{ $value | humanize }} requests in 5 minutes ({{ $labels.reason }})
           cause: An application sends records that are too large or damaged, or reads from an offset whose records have expired.
           effect: These records are not stored, or not read.
-          first_step: The application's log has the error with the topic. The protocol manual (proto/README.md) explains each reason.
+          first_step: The application's log has the error with the topic. The manual (docs/reference/errors.md) explains each reason.
 
   - name: quire-groups
     interval: 5s

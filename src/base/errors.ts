@@ -45,7 +45,7 @@ interface ReasonRow {
 }
 const row = (status: GrpcStatusName, retry: Retry, keys = ""): ReasonRow => ({ status, retry, keys });
 
-/** All errors by their reason. `proto/README.md` explains each of them for users. */
+/** All errors by their reason. `docs/reference/errors.md` explains each of them for users. */
 export const REASONS = {
   // The request does not match the current state of its partition, producer, consumer group or cluster.
   NOT_LEADER: row("FAILED_PRECONDITION", "refresh", "topic partition leaderNodeId leaderAddress term"),

@@ -115,7 +115,7 @@ export function listed(error: QuireError): QuireError {
   const known = REASONS[error.reason].keys.split(" ");
   // An error of gRPC itself has only the detail `grpcStatus`.
   const missing = Object.keys(error.details).filter((key) => key !== "grpcStatus" && !known.includes(key));
-  assert.deepEqual(missing, [], `add these keys to ${error.reason} in src/base/errors.ts and proto/README.md`);
+  assert.deepEqual(missing, [], `add these keys to ${error.reason} in src/base/errors.ts, and run npm run docs`);
   return error;
 }
 

@@ -89,7 +89,7 @@ export interface BrokerStatistics {
 
 /** Something that needs the attention of an operator. */
 export interface Problem {
-  /** The kind of the problem, in capitals. `docs/operate/monitoring.md` lists the kinds. */
+  /** The kind of the problem, in capitals. `docs/reference/metrics.md` lists the kinds. */
   readonly kind: string;
   /**
    * `critical`: something does not work now, or records could be lost if one more broker fails. `warning`: something

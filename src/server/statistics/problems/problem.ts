@@ -1,5 +1,5 @@
 /**
- * The kinds of problems with their severities, most urgent first. docs/operate/monitoring.md explains them. `critical`:
+ * The kinds of problems with their severities, most urgent first. docs/reference/metrics.md explains them. `critical`:
  * something does not work now, or one more failure stops it. `warning`: something will stop working, or falls behind.
  */
 export const severities = {

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { test } from "node:test";
-import { settingNames, settings } from "../../../../src/node/settings.js";
+import { referencePages } from "../../../../scripts/docs/reference-pages.js";
 
 const pages = [
   "README.md",
@@ -17,21 +17,11 @@ const pages = [
   ),
 );
 
-test("docs/reference/command-line.md lists every setting as the code declares it", () => {
-  const page = readFileSync("docs/reference/command-line.md", "utf8").split("\n");
-  const rows = settingNames.map((name) => {
-    const {
-      doc,
-      accepts,
-      default: preset,
-      show,
-    } = settings[name] as { doc: string; accepts: string; default: unknown; show(value: unknown): string };
-    return `| \`${name}\` | ${doc} | ${accepts.replaceAll("|", "\\|")} | ${show(preset) || "–"} |`;
-  });
-  assert.deepEqual(
-    page.filter((line) => /^\| `[\w.]+` \|/.test(line)),
-    rows,
+test("the generated pages of the manual are up to date", () => {
+  const outdated = referencePages().filter(
+    ({ path, text }) => !existsSync(path) || readFileSync(path, "utf8") !== text,
   );
+  assert.ok(outdated.length === 0, `run \`npm run docs\` to update ${outdated.map(({ path }) => path).join(", ")}`);
 });
 
 test("every link in a page leads to an existing file", () => {

@@ -1,0 +1,10 @@
+/**
+ * The generated pages of the manual. They get the protocols from the lists in src/installed, so a build without a
+ * protocol omits its settings and metrics.
+ */
+import { errorsPage } from "./errors-page.js";
+import { metricsPage } from "./metrics-page.js";
+import type { Page } from "./page.js";
+import { settingsPage } from "./settings-page.js";
+
+export const referencePages = (): Page[] => [settingsPage(), metricsPage(), errorsPage()];
