@@ -1,6 +1,6 @@
 /**
- * The records of the topic `quire.schemas`, and the rule by which their order decides. docs/build/schemas.md describes both
- * for other languages.
+ * The records of the topic `quire.schemas`, and the rule by which their order decides. docs/reference/messaging.md
+ * describes both for other languages.
  */
 import { COMPATIBILITIES, type Compatibility, type SchemaVersion, type StoredSchema } from "./schema-description.js";
 

@@ -1,4 +1,4 @@
-/** The headers of requests and replies. docs/build/request-reply.md describes them for other languages. */
+/** The headers of requests and replies. docs/reference/messaging.md describes them for other languages. */
 import { QuireError } from "../../base/errors.js";
 import { limits } from "../../base/limits.js";
 import { wholeCharacters } from "../../base/text/whole-characters.js";
