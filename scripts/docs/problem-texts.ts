@@ -119,20 +119,20 @@ export const PROBLEM_TEXTS: Readonly<Record<ProblemKind, ProblemText>> = {
   },
   SCHEDULE_HELD: {
     meaning:
-      "A leader cannot interpret a [schedule](docs/build/jobs.md#repeating-jobs), usually because its Node lacks " +
+      "A leader cannot interpret a [schedule](docs/build/jobs.md#schedules), usually because its Node lacks " +
       "the time zone. Or one unfinished job has held back a schedule with `overlap` for an hour.",
     firstStep: "Upgrade Node on that broker, or change the schedule. For a job, start a worker or cancel it.",
   },
   QUEUE_ABANDONED: {
     meaning:
       "Jobs have had no worker for a fifth of the time after which the group is " +
-      "[abandoned](docs/build/jobs.md#abandoned-groups).",
+      "[abandoned](docs/reference/jobs.md#abandoned-groups).",
     firstStep:
       "Start the workers, keep the jobs with `quire queue update GROUP --abandon-after 0`, or delete the group.",
   },
   QUEUE_FULL: {
     meaning:
-      "A partition has started no new jobs for 10 seconds, because [too many](docs/build/jobs.md#limits) have " +
+      "A partition has started no new jobs for 10 seconds, because [too many](docs/reference/jobs.md#limits) have " +
       "failed or are running.",
     firstStep: "Read the errors with `quire queue jobs GROUP --state retrying`, and fix their cause.",
   },
@@ -158,7 +158,7 @@ export const PROBLEM_TEXTS: Readonly<Record<ProblemKind, ProblemText>> = {
   },
   DELAYED_MESSAGES_STUCK: {
     meaning:
-      "A topic has refused its [delayed messages](docs/move-in/rocketmq-remoting.md) for 10 seconds, or they are " +
+      "A topic has refused its [delayed messages](docs/reference/rocketmq.md#delays) for 10 seconds, or they are " +
       "long overdue, for example in a mirror's copy. No message is lost.",
     firstStep:
       "Fix the cause that the problem names. After a [failover](docs/operate/mirror.md#fail-over), write to the topic.",

@@ -37,11 +37,11 @@ test("a client that is newer than the broker learns the versions of ApiVersions"
   assert.deepEqual(refused.apiKeys, [{ apiKey: 18, minVersion: 0, maxVersion: 4 }]);
 });
 
-test("a broker advertises exactly the requests and versions that docs/move-in/kafka.md lists", async () => {
+test("a broker advertises exactly the requests and versions that docs/reference/kafka.md lists", async () => {
   const section =
-    readFileSync("docs/move-in/kafka.md", "utf8")
+    readFileSync("docs/reference/kafka.md", "utf8")
       .split("\n## ")
-      .find((text) => text.startsWith("What is served")) ?? "";
+      .find((text) => text.startsWith("Supported requests")) ?? "";
   const cells = [...section.matchAll(/^\| [a-z]+ \| (.+) \|$/gm)].map(([, cell]) => cell).join(", ");
   // Several names can share a range.
   const documented = [...cells.matchAll(/([A-Z]\w+)(?=\D* (\d+)(?:–(\d+))?)/g)].map(

@@ -23,7 +23,7 @@ interface Case extends Operation, Style {
 
 type Table = Readonly<Record<string, (operation: Case) => boolean>>;
 
-/** Quire differs on purpose. docs/move-in/rabbitmq.md describes these differences for users. */
+/** Quire differs on purpose. docs/reference/amqp.md describes these differences for users. */
 const INTENDED: Table = {
   "Without a type, Quire accepts the arguments of quorum queues, which can be the default type of a RabbitMQ node.": ({
     argument,

@@ -1,6 +1,6 @@
 /**
- * Converts between an AMQP message and a record. This is a stored format, and docs/move-in/rabbitmq.md describes it for readers of
- * other protocols.
+ * Converts between an AMQP message and a record. This is a stored format, and docs/reference/amqp.md describes it for
+ * readers of other protocols.
  *
  * Every header of a message becomes a header of the record, as text or JSON. A header that is not a string is also in
  * `amqp-types`, an AMQP table, from which it is restored exactly. JSON with a list of types is not enough: it rounds

@@ -1,6 +1,6 @@
 /**
- * Reads the stored headers of AMQP messages, which docs/move-in/rabbitmq.md describes. Records keep them in a build without AMQP
- * too.
+ * Reads the stored headers of AMQP messages, which docs/reference/amqp.md describes. Records keep them in a build
+ * without AMQP too.
  */
 import { KIB } from "../../../base/limits.js";
 

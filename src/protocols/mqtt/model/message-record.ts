@@ -1,4 +1,4 @@
-/** Converts between MQTT messages and records. docs/move-in/mqtt.md lists the headers. */
+/** Converts between MQTT messages and records. docs/reference/mqtt.md lists the headers. */
 import { isUtf8 } from "node:buffer";
 import { limits } from "../../../base/limits.js";
 import { hasAmqpContent } from "./amqp-headers.js";

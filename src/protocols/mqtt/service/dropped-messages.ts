@@ -39,7 +39,7 @@ export class DroppedMessages {
     this.#loggedMs.set(reason, nowMs);
     mqttBroker.logger[isRequested(reason) ? "info" : "warn"](
       { reason, count, total, ...about },
-      "dropped MQTT messages; docs/move-in/mqtt.md explains the reasons",
+      "dropped MQTT messages; docs/reference/mqtt.md explains the reasons",
     );
   };
 }

@@ -1,4 +1,4 @@
-/** Converts between RocketMQ messages and records. docs/move-in/rocketmq.md lists the headers. */
+/** Converts between RocketMQ messages and records. docs/reference/rocketmq.md lists the headers. */
 import { unzipSync } from "node:zlib";
 import { queueLimits } from "../../../base/limits.js";
 import { type JobOptions, NO_JOB_OPTIONS } from "../../../base/queues/job-options.js";

@@ -1,4 +1,4 @@
-/** Kafka's topic configurations, and what each means in Quire. docs/move-in/kafka.md has the same facts for users. */
+/** Kafka's topic configurations, and what each means in Quire. docs/reference/kafka.md has the same facts for users. */
 
 import { type Cleanup, tombstoneRetentionOf } from "../../../../../base/topics/cleanup.js";
 import { nearest, topicBounds } from "../../../../../base/topics/number-bounds.js";
