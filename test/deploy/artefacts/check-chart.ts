@@ -47,8 +47,8 @@ const evict = async (name: string): Promise<number> =>
 
 /** Runs the block of commands in the manual that contains `mark`. */
 function followManual(mark: string): Promise<string> {
-  const blocks = [...readFileSync("docs/operate/deployment.md", "utf8").matchAll(/```sh\n([^`]*)```/g)].map(
-    ([, block = ""]) => block,
+  const blocks = ["docs/operate/deployment.md", "docs/reference/deployment.md"].flatMap((page) =>
+    [...readFileSync(page, "utf8").matchAll(/```sh\n([^`]*)```/g)].map(([, block = ""]) => block),
   );
   return run(
     [
