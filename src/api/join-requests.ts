@@ -1,4 +1,4 @@
-/** Checks and converts the requests on a Join stream. */
+/** Checks and converts the requests on a Join stream, and the fields that Consume shares with them. */
 import { QuireError } from "../base/errors.js";
 import { limits } from "../base/limits.js";
 import type { Position } from "../core/broker/data-plane-port.js";
@@ -31,28 +31,41 @@ const PATTERN = /^[A-Za-z0-9._*-]+$/;
 
 /** @throws QuireError INVALID_FIELD, INVALID_NAME, FEATURE_LEVEL_UNSUPPORTED */
 export function parseEnter(enter: JoinRequestEnter, featureLevel: number): GroupEntry {
-  const group = groupName(enter.group, "enter.group");
-  const memberId = memberIdField(enter.memberId, "enter.member_id");
-  const instanceId = enter.instanceId === "" ? "" : memberIdField(enter.instanceId, "enter.instance_id");
-  const { clientId } = enter;
+  return {
+    ...parseMember(enter, "enter"),
+    filter:
+      enter.filter == null ? undefined : (filterField(enter.filter, "enter.filter", featureLevel)?.filter ?? null),
+    holding: parseHolding(enter.holding, "enter.holding"),
+    begin: parseBegin(enter.begin, "enter.begin"),
+  };
+}
+
+/** The fields that Join and Consume have in common. */
+type MemberFields = Pick<
+  JoinRequestEnter,
+  "group" | "memberId" | "instanceId" | "clientId" | "sessionTimeoutMs" | "topics" | "pattern" | "strategy"
+>;
+
+/** `step` is the name of the field that contains the others. @throws QuireError INVALID_FIELD, INVALID_NAME */
+export function parseMember(fields: MemberFields, step: string): Pick<GroupEntry, "group" | "member" | "strategy"> {
+  const group = groupName(fields.group, `${step}.group`);
+  const memberId = memberIdField(fields.memberId, `${step}.member_id`);
+  const instanceId = fields.instanceId === "" ? "" : memberIdField(fields.instanceId, `${step}.instance_id`);
+  const { clientId } = fields;
   if (clientId.length > CLIENT_ID_LENGTH_MAX)
-    refuseField("enter.client_id", `has ${clientId.length} characters`, `the limit is ${CLIENT_ID_LENGTH_MAX}`);
+    refuseField(`${step}.client_id`, `has ${clientId.length} characters`, `the limit is ${CLIENT_ID_LENGTH_MAX}`);
   const { groupSessionTimeoutMsMin: min, groupSessionTimeoutMsMax: max, groupSessionTimeoutMs } = limits;
   const sessionTimeoutMs = integerOr(
-    enter.sessionTimeoutMs,
-    "enter.session_timeout_ms",
+    fields.sessionTimeoutMs,
+    `${step}.session_timeout_ms`,
     min,
     max,
     groupSessionTimeoutMs,
   );
   return {
     group,
-    member: { memberId, instanceId, clientId, sessionTimeoutMs, ...parseSubscription(enter) },
-    strategy: parseStrategy(enter.strategy),
-    filter:
-      enter.filter == null ? undefined : (filterField(enter.filter, "enter.filter", featureLevel)?.filter ?? null),
-    holding: parseHolding(enter.holding, "enter.holding"),
-    begin: parseBegin(enter.begin),
+    member: { memberId, instanceId, clientId, sessionTimeoutMs, ...parseSubscription(fields, step) },
+    strategy: parseStrategy(fields.strategy, `${step}.strategy`),
   };
 }
 
@@ -67,34 +80,35 @@ export function parseHolding(partitions: readonly OwnedPartitionMessage[], field
   return partitions;
 }
 
-function parseBegin(begin: PositionMessage | null): Position | undefined {
+/** @throws QuireError INVALID_FIELD */
+export function parseBegin(begin: PositionMessage | null, field: string): Position | undefined {
   if (begin === null) return undefined;
-  const position = positionField(begin, "enter.begin");
+  const position = positionField(begin, field);
   if (position.kind === "offset")
-    refuseField("enter.begin", "is an offset", "set a name or a time, because each partition has its own offsets");
+    refuseField(field, "is an offset", "set a name or a time, because each partition has its own offsets");
   return position;
 }
 
 /** Returns the topics sorted, so that equal subscriptions compare as equal. */
-function parseSubscription({ topics, pattern }: JoinRequestEnter): GroupSubscription {
+function parseSubscription({ topics, pattern }: MemberFields, step: string): GroupSubscription {
   if (topics.length > 0 && pattern !== "")
-    refuseField("enter.pattern", "is set together with topics", "subscribe by names or by a pattern, not by both");
+    refuseField(`${step}.pattern`, "is set together with topics", "subscribe by names or by a pattern, not by both");
   if (pattern !== "") {
     if (pattern.length > limits.topicNameLength)
-      refuseField("enter.pattern", `has ${pattern.length} characters`, `the limit is ${limits.topicNameLength}`);
+      refuseField(`${step}.pattern`, `has ${pattern.length} characters`, `the limit is ${limits.topicNameLength}`);
     if (!PATTERN.test(pattern))
-      refuseField("enter.pattern", `is ${JSON.stringify(pattern)}`, "use A-Z a-z 0-9 . _ - and * for any characters");
+      refuseField(`${step}.pattern`, `is ${JSON.stringify(pattern)}`, "use A-Z a-z 0-9 . _ - and * for any characters");
     return { topics: [], pattern };
   }
-  if (topics.length === 0) refuseField("enter.topics", "is empty, and so is the pattern", "set one of them");
-  count(topics, "enter.topics", 1, limits.topicsPerSubscription);
-  const names = topics.map((name, i) => topicName(name, `enter.topics[${i}]`)).sort();
+  if (topics.length === 0) refuseField(`${step}.topics`, "is empty, and so is the pattern", "set one of them");
+  count(topics, `${step}.topics`, 1, limits.topicsPerSubscription);
+  const names = topics.map((name, i) => topicName(name, `${step}.topics[${i}]`)).sort();
   const twice = names.find((name, i) => name === names[i + 1]);
-  if (twice !== undefined) refuseField("enter.topics", `names ${twice} twice`, "name each topic once");
+  if (twice !== undefined) refuseField(`${step}.topics`, `names ${twice} twice`, "name each topic once");
   return { topics: names, pattern: "" };
 }
 
-function parseStrategy(code: number): AssignmentStrategy | undefined {
+function parseStrategy(code: number, field: string): AssignmentStrategy | undefined {
   switch (code) {
     case AssignmentStrategyCode.unspecified:
       return undefined;
@@ -106,7 +120,7 @@ function parseStrategy(code: number): AssignmentStrategy | undefined {
       return "sticky";
     default:
       return refuseField(
-        "enter.strategy",
+        field,
         `is ${code}, which this broker does not know`,
         "use 1 (range), 2 (uniform) or 3 (sticky), or do not set it",
       );

@@ -6,7 +6,7 @@ import { KIB } from "../base/limits.js";
 import type { MemberHandle } from "../core/broker/groups/group-coordinator.js";
 import type { MemberStream, Owned } from "../core/broker/groups/member-session.js";
 import type { BidiHandler, BidiStream } from "../server/listener/grpc/server-stream.js";
-import { type GroupEntry, prepareEntry, replicaSetsOf } from "../server/routing/enter-group.js";
+import { ENTER_MS_MAX, type GroupEntry, prepareEntry, replicaSetsOf } from "../server/routing/enter-group.js";
 import type { StartOffsets } from "../server/routing/start-offsets.js";
 import type { JoinRequest, JoinRequestEnter, JoinResponse } from "../wire/generated/messages.js";
 import type { Init } from "../wire/messages/messages.js";
@@ -20,11 +20,6 @@ import { integer, refuseField } from "./validate.js";
 /** While this many bytes wait for a slow member, only its newest assignment is kept for sending. */
 const WAITING_BYTES_MAX = 64 * KIB;
 const CONTROL_BYTES = 64;
-/**
- * The maximum time to look up a member's topics before it enters its group. Commits of start offsets have their own
- * limits.
- */
-const ENTER_MS_MAX = 30_000;
 /** The interval of heartbeats to a member that is being prepared to enter its group. */
 const ENTRY_HEARTBEAT_MS = 300;
 /** The minimum number of heartbeats that a member sends within its session timeout. */

@@ -117,12 +117,12 @@ export const REASONS = {
       "producerId producerEpoch baseSequence recordCount",
   ),
   SHUTTING_DOWN: row("UNAVAILABLE", "refresh"),
-  BROKER_UNREACHABLE: row("UNAVAILABLE", "refresh", "nodeId address"),
+  BROKER_UNREACHABLE: row("UNAVAILABLE", "refresh", "nodeId address group"),
   NOT_ENOUGH_BROKERS: row("FAILED_PRECONDITION", "never", "replicas brokers"),
   FEATURE_LEVEL_UNSUPPORTED: row("FAILED_PRECONDITION", "never", "featureLevel brokers"),
   // The call ended without a result.
   WRITE_OUTCOME_UNKNOWN: row("DEADLINE_EXCEEDED", "idempotent", "topic partition timeoutMs baseOffset term"),
-  DEADLINE: row("DEADLINE_EXCEEDED", "wait"),
+  DEADLINE: row("DEADLINE_EXCEEDED", "wait", "group progressTimeoutMs"),
   CANCELLED: row("CANCELLED", "never"),
   /** The handler of a responder has thrown. Only the client reports this error. */
   REQUEST_FAILED: row("UNKNOWN", "never", "topic message name code"),
@@ -178,13 +178,13 @@ export const REASONS = {
   SUBSCRIPTION_ALREADY_EXISTS: row("ALREADY_EXISTS", "never", "subscriptionId"),
   SUBSCRIPTION_NOT_FOUND: row("NOT_FOUND", "never", "subscriptionId"),
   // The request is invalid.
-  RECORD_TOO_LARGE: row("INVALID_ARGUMENT", "never", "bytes limit partition offset nextOffset"),
+  RECORD_TOO_LARGE: row("INVALID_ARGUMENT", "never", "bytes limit topic partition offset nextOffset"),
   BATCH_TOO_LARGE: row("INVALID_ARGUMENT", "never", "bytes limit"),
   TRANSACTION_TOO_LARGE: row("INVALID_ARGUMENT", "never"),
   CORRUPT_BATCH: row(
     "INVALID_ARGUMENT",
     "never",
-    "bytes uncompressedBytes recordCount found stated computed partition offset nextOffset",
+    "bytes uncompressedBytes recordCount found stated computed topic partition offset nextOffset",
   ),
   INVALID_QUORUM: row("INVALID_ARGUMENT", "never", "n w r"),
   INVALID_NAME: row("INVALID_ARGUMENT", "never", "name field"),

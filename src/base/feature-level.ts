@@ -241,6 +241,9 @@ export const WHOLE_FLOWS_LEVEL = 10;
 /** Followers serve the readers in their racks, and exchange `hasReaders` and `isLagging` with their leaders. */
 export const FOLLOWER_READS_LEVEL = 10;
 
+/** A broker is a group member for the client of a Consume stream, on a line to the coordinator. */
+export const CONSUME_LEVEL = 10;
+
 /** A broker can be asked for the sources of its load. */
 export const LOAD_LEVEL = 10;
 

@@ -4,6 +4,7 @@
  */
 
 import { decodeAppendRequest, decodeTransactRequest } from "./codecs/append-codec.js";
+import { encodeConsumeResponse } from "./codecs/consume-codec.js";
 import { fetchRequestCodec, fetchResponseCodec } from "./codecs/fetch-codec.js";
 import { encodeFollowResponse } from "./codecs/follow-codec.js";
 import { produceRequestCodec, produceResponseCodec } from "./codecs/produce-codec.js";
@@ -27,7 +28,9 @@ export const fetchService = service<types.FetchService>("quire.v1.FetchService",
   Subscribe: { request: subscribeRequestCodec, response: subscribeResponseCodec },
 });
 export const copyService = service<types.CopyService>("quire.v1.CopyService");
-export const groupService = service<types.GroupService>("quire.v1.GroupService");
+export const groupService = service<types.GroupService>("quire.v1.GroupService", {
+  Consume: { encodeResponse: encodeConsumeResponse },
+});
 export const clusterService = service<types.ClusterService>("quire.v1.ClusterService", {
   WatchMetadata: { sharesResponses: true },
 });

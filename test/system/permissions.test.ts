@@ -332,6 +332,27 @@ test("members, workers, watchers of jobs and waiting readers need their permissi
   await waiting;
 });
 
+test("Consume creates no group for a user who may not read, and its member leaves when a permission is withdrawn", async () => {
+  const user = await userWith("read group consumed");
+  const open = (fields: object = {}) => {
+    const stream = user.open("GroupService.Consume");
+    stream.send({ open: { topics: ["shop"], group: "consumed", memberId: "a", sessionTimeoutMs: 600_000, ...fields } });
+    return stream;
+  };
+  await open().endsWith("PERMISSION_DENIED");
+  await assert.rejects(admin.groups().describe("consumed"), { reason: "GROUP_NOT_FOUND" });
+
+  await user.grant("read topic shop");
+  await open({ topics: [], pattern: "s*" }).endsWith("PERMISSION_DENIED");
+  await open({ held: [{ processed: { topic: "secret", generation: 1, offset: 1 } }] }).endsWith("INVALID_FIELD");
+  const stream = open();
+  await stream.until(() => stream.received.some(({ assigned }) => assigned.length > 0));
+  await user.withdraw("read topic shop");
+
+  await stream.endsWith("PERMISSION_DENIED");
+  await until("the member has left", async () => (await admin.groups().describe("consumed")).members === 0);
+});
+
 test("StreamJobs creates no group for a user who may not work, and ends when a permission is withdrawn", async () => {
   const user = await userWith("read group streamed");
   await admin.topic("errands").create({ partitions: 3 });

@@ -1,8 +1,6 @@
-import { QuireError } from "../../base/errors.js";
 import { limits } from "../../base/limits.js";
 import { onAbort } from "../../base/on-abort.js";
 import type { Timer } from "../../base/ports.js";
-import { mayHaveLargeRecords } from "../../base/topics/size-limits.js";
 import type { ServerStream, StreamHandler } from "../../server/listener/grpc/server-stream.js";
 import type { FetchedBatch } from "../../server/routing/fetched-batch.js";
 import type { FollowedBatches } from "../../server/routing/streams/follow/feed-reader.js";
@@ -14,6 +12,7 @@ import type { Edge } from "../edge.js";
 import type { SubscribeMemory } from "../subscribe-stream.js";
 import type { DecodedBatches } from "./decoded-batches.js";
 import { AT_START, parseFollow, resumes } from "./parse-follow.js";
+import { sliceRecords } from "./slice-records.js";
 
 /**
  * The maximum time that the first message waits for the starts of all partitions. The others are then read without
@@ -27,7 +26,7 @@ const OFFSET_BYTES = 16;
 
 export interface FollowShared {
   readonly edge: Edge;
-  /** Follow and Subscribe streams divide one budget. */
+  /** Follow, Consume and Subscribe streams divide one budget. */
   readonly memory: SubscribeMemory;
   readonly decoded: DecodedBatches;
 }
@@ -109,29 +108,19 @@ export class FollowStream implements StreamHandler {
    * first one that is left.
    */
   async #add(partition: number, batch: FetchedBatch, first: number): Promise<number> {
-    const { baseOffset, recordCount } = batch;
-    const records = await this.#shared.decoded.recordsOf({ topicId: this.#topicId, partition }, batch);
-    if (records instanceof QuireError) throw unreadable(records, partition, baseOffset, baseOffset + recordCount);
-    const { bytes, ends } = records;
-    const start = ends[first - 1] ?? 0;
-    const roomBytes = this.#shared.memory.shareBytes - this.#recordBytes;
-    const bytesMax = mayHaveLargeRecords(this.#shared.edge.view.topic(this.#topic)?.settings)
-      ? limits.largeBatchBytes
-      : limits.responseBytes;
-    let [next, end] = [first, start];
-    for (; next < recordCount; next++) {
-      const recordEnd = ends[next] as number;
-      const isOnly = next === first && this.#records.length === 0;
-      const isTooLarge = recordEnd === end || recordEnd - end > bytesMax;
-      if (isTooLarge && isOnly)
-        throw unreadable(tooLarge(bytesMax), partition, baseOffset + next, baseOffset + next + 1);
-      if (isTooLarge || (recordEnd - start > roomBytes && !isOnly)) break;
-      end = recordEnd;
-    }
+    const { edge, decoded, memory } = this.#shared;
+    const { baseOffset } = batch;
+    const { slice, next } = sliceRecords(await decoded.recordsOf({ topicId: this.#topicId, partition }, batch), {
+      topic: edge.view.topic(this.#topic),
+      partition,
+      batch,
+      first,
+      roomBytes: memory.shareBytes - this.#recordBytes,
+      roomRecords: Number.POSITIVE_INFINITY,
+      isMessageEmpty: this.#records.length === 0,
+    });
     if (next === first) return first;
-    const slice = bytes.subarray(start, end);
-    // A slice would keep the whole batch in memory while it waits for a slow client.
-    this.#records.push(bytes.length - slice.length > limits.responseBytes ? Buffer.from(slice) : slice);
+    this.#records.push(slice);
     this.#recordBytes += slice.length;
     this.#offsets.set(partition, baseOffset + next);
     return next;
@@ -166,23 +155,3 @@ export class FollowStream implements StreamHandler {
     }
   }
 }
-
-const tooLarge = (limit: number): QuireError =>
-  new QuireError(
-    "RECORD_TOO_LARGE",
-    `the record is above the limit of ${limit} bytes, and only Subscribe and Fetch can send it`,
-    {
-      details: { limit },
-    },
-  );
-
-const unreadable = (cause: QuireError, partition: number, offset: number, nextOffset: number): QuireError =>
-  new QuireError(
-    cause.reason,
-    `partition ${partition} cannot be read at offset ${offset}: ${cause.message}; ` +
-      `to skip it, continue at offset ${nextOffset}`,
-    {
-      details: { ...cause.details, partition, offset, nextOffset },
-      cause,
-    },
-  );

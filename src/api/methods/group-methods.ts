@@ -2,6 +2,7 @@ import { whole } from "../../server/listener/grpc/method-rules.js";
 import { asProducer, onGroup, onQueue, onTopic } from "../../server/routing/needs.js";
 import { groupService, transactionService } from "../../wire/services.js";
 import { queuesOf } from "../await-named-ids.js";
+import { ConsumeStream } from "../consume/consume-stream.js";
 import { describeGroup } from "../describe-group.js";
 import { deleteGroup, listGroups, resetOffsets } from "../group-admin.js";
 import { commitOffsets, fetchOffsets } from "../group-offsets.js";
@@ -15,6 +16,11 @@ import { transact } from "../transactions/transact.js";
 import * as transactions from "../transactions/transaction-service.js";
 
 export const groupMethods: readonly MethodRow[] = [
+  bidiStream(groupService.Consume, {
+    steps: { open: toEnter, processed: "follows", released: "follows", leave: "follows" },
+    open: (edge, stream) =>
+      new ConsumeStream({ edge, memory: edge.subscribeMemory, decoded: edge.decodedBatches }, stream),
+  }),
   bidiStream(groupService.Join, {
     steps: { enter: toEnter, heartbeat: "follows", holding: "follows", leave: "follows" },
     isTunnelled: true,

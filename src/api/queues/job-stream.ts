@@ -1,7 +1,6 @@
 import { countdown } from "../../base/call-context.js";
 import { QuireError } from "../../base/errors.js";
 import { KIB, limits, queueLimits, relayedWorkLimits } from "../../base/limits.js";
-import { onAbort } from "../../base/on-abort.js";
 import type { LeaseDelivery, LeasedOffsets, Verdict } from "../../core/broker/queues/queues-port.js";
 import type { QueueGroupInfo } from "../../core/cluster/queue-info.js";
 import type { BidiHandler, BidiStream } from "../../server/listener/grpc/server-stream.js";
@@ -19,6 +18,7 @@ import type { Init } from "../../wire/messages/messages.js";
 import { toStatus } from "../../wire/status.js";
 import { type Edge, partRefused } from "../edge.js";
 import { integer, memberIdField, queueGroupName, refuseField, required, topicName } from "../validate.js";
+import { watchClient } from "../watch-client.js";
 import { jobsOf, refusalIn } from "./job-messages.js";
 import { parseHeldTokens, parseResults, type TokenSettlement } from "./job-stream-requests.js";
 import { jobToken } from "./job-token.js";
@@ -166,30 +166,18 @@ export class JobStream implements BidiHandler<StreamJobsRequest>, WorkTaker {
     this.#apply(this.#opened, first);
   }
 
-  /**
-   * gRPC libraries answer the pings of HTTP/2 while their program is busy, so a client needs no code to keep its
-   * leases.
-   */
   #renewWhileAlive(work: Work): void {
-    const { clock, pingClient } = this.#edge;
-    const { caller, signal } = this.#stream.context;
-    const periodMs = Math.min(this.leaseMs / 3, relayedWorkLimits.renewMsMax);
-    const silentMsMax = Math.max(this.leaseMs, relayedWorkLimits.silenceMs);
-    let receivedBytes: number | undefined;
-    let silentMs = 0;
-    const timer = clock.every(periodMs, () => {
-      const before = receivedBytes;
-      receivedBytes = pingClient?.(caller.address);
-      silentMs = receivedBytes !== undefined && receivedBytes === before ? silentMs + periodMs : 0;
-      if (silentMs < silentMsMax) return work.renew();
-      this.end(
-        new QuireError(
-          "DEADLINE",
-          `the client has answered no ping for ${Math.round(silentMs)} ms; ${LEASE_REMEDY} if it may pause for so long`,
+    watchClient(this.#edge, this.#stream.context, {
+      timeoutMs: this.leaseMs,
+      alive: () => work.renew(),
+      silent: (silentMs) =>
+        this.end(
+          new QuireError(
+            "DEADLINE",
+            `the client has answered no ping for ${silentMs} ms; ${LEASE_REMEDY} if it may pause for so long`,
+          ),
         ),
-      );
     });
-    onAbort(signal, () => timer.cancel());
   }
 
   #apply(

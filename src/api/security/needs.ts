@@ -50,7 +50,11 @@ export const toWork = ({ queueId }: { readonly queueId: number }, lookup: Lookup
 /**
  * A pattern also matches topics that are created later, so it needs the permission for all names that begin like it.
  */
-export function toEnter({ group, topics, pattern }: JoinRequestEnter): Permission[] {
+export function toEnter({
+  group,
+  topics,
+  pattern,
+}: Pick<JoinRequestEnter, "group" | "topics" | "pattern">): Permission[] {
   const names = pattern === "" ? topics : [pattern.replace(/\*.*/s, "*")];
   return [onGroup("read", group), ...names.map((name) => onTopic("read", name))];
 }

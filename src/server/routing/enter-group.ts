@@ -13,6 +13,12 @@ import type { Routing } from "./routing.js";
 import type { StartOffsets } from "./start-offsets.js";
 import { checkReady } from "./topics.js";
 
+/**
+ * The maximum time to look up a member's topics before it enters its group. Commits of start offsets have their own
+ * limits.
+ */
+export const ENTER_MS_MAX = 30_000;
+
 /** The request of a consumer to enter a group. */
 export interface GroupEntry extends Omit<MemberRequest, "holding"> {
   /** The partitions from an earlier stream that the consumer still processes. */

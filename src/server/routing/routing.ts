@@ -20,10 +20,12 @@ import { Forwarder } from "./forwarder.js";
 import { type AskFence, defineAskFence } from "./growth/ask-fence.js";
 import { type ControllerCalls, defineControllerCalls } from "./operations/controller-calls.js";
 import type { OperationsAdmin } from "./operations/operations-admin.js";
+import type { Dial } from "./peers/lines.js";
 import { type DialPipe, Peers } from "./peers/peers.js";
 import { ProducerIds } from "./producer-ids.js";
 import { defineQueueCalls, type QueueCalls } from "./queues/queue-calls.js";
 import type { ConnectBroker } from "./remote-broker.js";
+import { defineMemberLines } from "./streams/consume/member-lines.js";
 import { Feeds } from "./streams/follow/feeds.js";
 import type { RemoteReads } from "./streams/follow/partition-read.js";
 import type { OpenWorkChannel } from "./streams/work/work-channel.js";
@@ -69,6 +71,8 @@ export interface Routing extends LocalBroker {
   readonly transactionCalls: TransactionCalls;
   readonly fenceDistances: AskFenceDistances;
   readonly askFence: AskFence;
+  /** Opens the line of a group member to its coordinator. */
+  readonly memberLines: Dial;
   readonly feeds: Feeds;
   readonly topicLookup: TopicLookup;
   readonly accessCatchUp: AccessCatchUp;
@@ -160,6 +164,9 @@ export function createRouting(
     get askFence() {
       return askFence;
     },
+    get memberLines() {
+      return memberLines;
+    },
     openWorkChannel,
     forwardedBytes: new InflightBytes(forwardedBytesMax, clock),
     get ownProducerIds() {
@@ -172,6 +179,7 @@ export function createRouting(
   const transactionCalls = defineTransactionCalls(routing);
   const fenceDistances = defineFenceDistances(routing);
   const askFence = defineAskFence(routing);
+  const memberLines = defineMemberLines(routing);
   const producerIds = new ProducerIds(routing);
   return routing;
 }

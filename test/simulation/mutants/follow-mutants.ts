@@ -154,7 +154,7 @@ export const followMutants: readonly Mutant[] = [
     mutant("follow: a divided batch reports its end too early", [
       "api/follow/follow-stream.js",
       "this.#offsets.set(partition, baseOffset + next);",
-      "this.#offsets.set(partition, baseOffset + recordCount);",
+      "this.#offsets.set(partition, baseOffset + batch.recordCount);",
     ]),
   ),
   leftTo(

@@ -1,17 +1,23 @@
 import type { Clock, Timer } from "../../../../base/ports.js";
-import type { FeedReader, FollowedBatches } from "./feed-reader.js";
+import type { FollowedBatches } from "./feed-reader.js";
 import { followLimits } from "./follow-limits.js";
 
+/** The part of a `FeedReader` that takes turns. */
+export interface TurnTaker<Read> {
+  readonly needsFetch: boolean;
+  poll(bytesMax: number): Read | undefined;
+}
+
 /** Lets the partitions of one client take turns, with one read per turn. */
-export class ReaderTurns {
+export class ReaderTurns<Read = FollowedBatches> {
   readonly #clock: Clock;
   readonly #wake: () => void;
   /** The readers that may have records, in the order of their turns. */
-  readonly #ready = new Set<FeedReader>();
+  readonly #ready = new Set<TurnTaker<Read>>();
   /** The readers that have requested a backlog and not taken it yet. */
-  readonly #fetching = new Map<FeedReader, Timer>();
+  readonly #fetching = new Map<TurnTaker<Read>, Timer>();
   /** The readers that wait for a place in `#fetching`, in their order. */
-  readonly #postponed = new Set<FeedReader>();
+  readonly #postponed = new Set<TurnTaker<Read>>();
 
   /** `wake` is called when `isIdle` may have become false. */
   constructor(clock: Clock, wake: () => void) {
@@ -23,14 +29,14 @@ export class ReaderTurns {
     return this.#ready.size === 0;
   }
 
-  ready(reader: FeedReader): void {
+  ready(reader: TurnTaker<Read>): void {
     this.#fetching.get(reader)?.cancel();
     this.#ready.add(reader);
     this.#wake();
   }
 
   /** Returns the batches of the next reader that has any. @throws QuireError as `FeedReader.poll` */
-  take(bytesMax: number): FollowedBatches | undefined {
+  take(bytesMax: number): Read | undefined {
     for (const reader of this.#ready) {
       this.#ready.delete(reader);
       const { needsFetch } = reader;
@@ -48,7 +54,7 @@ export class ReaderTurns {
     for (const timer of this.#fetching.values()) timer.cancel();
   }
 
-  #beginFetch(reader: FeedReader): boolean {
+  #beginFetch(reader: TurnTaker<Read>): boolean {
     if (!this.#fetching.has(reader) && this.#fetching.size >= followLimits.fetches) {
       this.#postponed.add(reader);
       return false;
@@ -58,7 +64,7 @@ export class ReaderTurns {
   }
 
   /** Passes the place directly to the reader that has waited longest, so that the others cannot overtake it. */
-  #endFetch(reader: FeedReader): void {
+  #endFetch(reader: TurnTaker<Read>): void {
     this.#fetching.get(reader)?.cancel();
     if (!this.#fetching.delete(reader)) return;
     const [next] = this.#postponed;
@@ -68,7 +74,7 @@ export class ReaderTurns {
     this.ready(next);
   }
 
-  #reserve(reader: FeedReader): void {
+  #reserve(reader: TurnTaker<Read>): void {
     const timer = this.#clock.after(followLimits.fetchMs, () => this.#endFetch(reader));
     this.#fetching.set(reader, timer);
   }
