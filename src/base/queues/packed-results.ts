@@ -20,7 +20,14 @@ function copy(source: DataView, start: number, length: number, target: DataView,
 
 /** Reads like `EncodedResults`, and becomes them in JSON. */
 export class PackedResults {
-  static readonly NONE = new PackedResults(Buffer.alloc(0), []);
+  static #none: PackedResults | undefined;
+
+  /** Created at its first use, because the console's page loads this module, and browsers have no `Buffer`. */
+  static get NONE(): PackedResults {
+    PackedResults.#none ??= new PackedResults(Buffer.alloc(0), []);
+    return PackedResults.#none;
+  }
+
   /** The results, one after the other. A job without a result has no bytes. */
   readonly bytes: Buffer;
   /** The position in `bytes` after each result. */
