@@ -53,8 +53,8 @@ const metrics = (): string[] => [
       help,
     ]),
   ),
-  "Queue counters stay with their broker when leadership moves, so `sum(rate(…))` is correct. They can miss the last " +
-    "few seconds before a move; `quire queue describe` shows exact totals.",
+  "Queue counters stay with their broker when leadership moves, so `sum(rate(…))` is correct. They can miss the " +
+    "last few seconds before a move; `quire queue describe` shows exact totals.",
   "The six transaction coordinators and twelve Kafka group coordinators are internal partitions, created on first " +
     "use. They are included in the counts of replicas, leaders, and leaderless or under-replicated partitions, but " +
     "not in topic lists or topic metrics.",
