@@ -1,5 +1,5 @@
-import type { CallContext } from "../../base/call-context.js";
-import type { ConnectionDescription } from "../../base/connections/connection-description.js";
+import { type CallContext, maySee } from "../../base/call-context.js";
+import type { ConnectionDescription, ConnectionSubscription } from "../../base/connections/connection-description.js";
 import { placeOf } from "../../base/connections/connection-query.js";
 import { limits } from "../../base/limits.js";
 import * as routing from "../../server/routing/connections.js";
@@ -19,8 +19,14 @@ export async function listConnections(
   request: ListConnectionsRequest,
   context: CallContext,
 ): Promise<Init<ListConnectionsResponse>> {
-  const query = parseConnectionQuery(request);
-  const { connections: selected, hasMore, ...summary } = await routing.listConnections(edge, query, context);
+  const named = ({ kind, topic, group }: ConnectionSubscription): ConnectionSubscription => {
+    const display = topic === "" ? undefined : edge.statistics.names.of(topic, group);
+    const isShown = display && maySee(context, "topic", topic) && (group === "" || maySee(context, "group", group));
+    return { kind, topic, group, ...(isShown && { display }) };
+  };
+  const query = { ...parseConnectionQuery(request), named };
+  const { connections: found, hasMore, ...summary } = await routing.listConnections(edge, query, context);
+  const selected = found.map((connection) => ({ ...connection, subscriptions: connection.subscriptions.map(named) }));
   const connections = selected.slice(0, fitting(selected, limits.responseBytes, bytesOf));
   const last = hasMore || connections.length < selected.length ? connections.at(-1) : undefined;
   return {

@@ -1,5 +1,6 @@
 /** The connections of clients, as brokers, the client and the console describe them. */
 import type { CredentialKind } from "../access/access.js";
+import type { DisplayName } from "../topics/display-name.js";
 
 /** A topic that a connection reads, or a group in which it takes part. */
 export interface ConnectionSubscription {
@@ -12,7 +13,15 @@ export interface ConnectionSubscription {
   readonly topic: string;
   /** Empty for a topic. */
   readonly group: string;
+  /** In a list: the name of the queue group, or else of the topic, if it has one. */
+  readonly display?: DisplayName;
 }
+
+/** Whether one of the names of a subscription passes a test. */
+export const subscriptionContains = (
+  { topic, group, display }: ConnectionSubscription,
+  has: (text: string) => boolean,
+): boolean => has(topic) || has(group) || (display !== undefined && has(display.name));
 
 /** Amounts per second, over the last five to ten seconds. Bytes include those of the protocol. */
 export interface ConnectionRates {

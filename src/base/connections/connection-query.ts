@@ -4,6 +4,7 @@ import type {
   ConnectionOrder,
   ConnectionRates,
   ConnectionSelection,
+  ConnectionSubscription,
 } from "./connection-description.js";
 import { parseConnectionId } from "./connection-id.js";
 
@@ -20,6 +21,8 @@ export interface ConnectionQuery {
   /** Undefined for the first page. */
   readonly after: ConnectionPlace | undefined;
   readonly countMax: number;
+  /** Adds the display name to a subscription, so that `contains` finds it. Each broker supplies its own. */
+  readonly named?: (subscription: ConnectionSubscription) => ConnectionSubscription;
 }
 
 export interface SelectedConnections {

@@ -77,14 +77,14 @@ export function droppingSetting(
  * @throws QuireError PRECONDITION_FAILED
  */
 export function checkOwnedGroupChange(
-  { name, amqp, settings }: { readonly name: string; readonly amqp?: ServedQueue; readonly settings: QueueSettings },
+  { amqp, settings }: { readonly amqp?: ServedQueue; readonly settings: QueueSettings },
   change: Partial<QueueSettings>,
 ): void {
   const setting = droppingSetting(settings, change);
   if (amqp?.ownsTopic !== true || setting === undefined) return;
   const remedy = "select messages with bindings, or let them expire with: quire amqp policy set";
   throw refusal(
-    `${servesQueue(`queue group ${name}`, amqp)}, which would lose confirmed messages with ${setting}; ${remedy}`,
+    `${servesQueue("the queue group", amqp)}, which would lose confirmed messages with ${setting}; ${remedy}`,
     amqp,
   );
 }

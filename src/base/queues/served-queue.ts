@@ -12,6 +12,15 @@ export interface ScopedName {
 
 export const describeQueue = ({ vhost, name }: ScopedName): string => `queue '${name}' in vhost '${vhost}'`;
 
+/** Names a queue group in an error. One that serves a queue has a name that its users do not know. */
+export const describeQueueGroup = ({
+  name,
+  amqp,
+}: {
+  readonly name: string;
+  readonly amqp?: ScopedName | undefined;
+}): string => (amqp === undefined ? `queue group ${name}` : `AMQP ${describeQueue(amqp)}`);
+
 export type QueueType = "classic" | "quorum" | "stream";
 
 /** The TTL, if any, of the messages that became ready up to a time. */

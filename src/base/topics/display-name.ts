@@ -49,9 +49,9 @@ export function shownName({ topic, group, display }: Displayed): string {
 }
 
 /** Returns what tells a name from equal ones: `AMQP queue in shop`, or `queue group of emails`. Can be empty. */
-export function shownKind({ kind, vhost, role, name, ownerTopic }: DisplayName): string {
+export function shownKind({ kind, vhost, protocol, role, name, ownerTopic }: DisplayName): string {
   if (vhost !== "") return vhost === "/" ? kind : `${kind} in ${vhost}`;
-  if (role === "" || ownerTopic === "") return kind;
+  if (role === "" || ownerTopic === "" || protocol !== "") return kind;
   return ownerTopic === name ? "" : `${kind} of ${ownerTopic}`;
 }
 

@@ -11,6 +11,7 @@ import { type ConnectionArgs, connectionOptions, withQuire } from "../options/co
 import { filterOf, filterOptions } from "../options/filter-options.js";
 import { OFFSET_VALUES, type OffsetOption, parseOffsetOption } from "../options/offset-option.js";
 import { partitionsOption, topicArgument } from "../options/shared-options.js";
+import { vhostOption, withTopicName } from "../options/vhost-option.js";
 import { printMessage } from "../output/print.js";
 import { ScanCounter } from "../output/scan-counter.js";
 import { filterChangeWarning } from "../status/filter-change.js";
@@ -72,6 +73,7 @@ export const consumeCommand = command({
       default: false,
       describe: "Print each record as a JSON object with its key, offset, time and headers",
     },
+    ...vhostOption,
     ...connectionOptions,
   },
   examples: [
@@ -83,7 +85,8 @@ export const consumeCommand = command({
     ["$0 consume orders --group billing", "records that the group has not processed yet"],
     ["$0 consume orders --partition 2 --from 1200 --count 1", "the record with offset 1200 of partition 2"],
   ],
-  async run(args) {
+  async run(given) {
+    const args = await withTopicName(given);
     const from = parseOffsetOption("from", args.from, systemClock.wallMs());
     const countMax = args.count ?? Number.POSITIVE_INFINITY;
     if (countMax < 1) return;

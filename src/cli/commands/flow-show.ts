@@ -22,8 +22,9 @@ export const flowShowCommand = command({
       title: `quire flow show ${queueWords(args)}`,
       async get(quire) {
         // A flow may wait for a group that does not exist yet.
-        const queue = quire.topic(args.topic ?? (await findQueue(quire, args)).topic).queue(args.group);
-        const flow = await queue.flow(job);
+        const { topic, group, vhost } = args;
+        const queue = topic !== undefined && vhost === undefined ? { topic, group } : await findQueue(quire, args);
+        const flow = await quire.topic(queue.topic).queue(queue.group).flow(job);
         if (flow !== undefined) return flow;
         const name = typeof job === "string" ? printable(job) : formatPlace(job);
         throw new QuireError(

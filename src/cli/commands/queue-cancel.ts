@@ -7,7 +7,7 @@ import { jobOf, whichJobOptions } from "../options/job-options.js";
 import { jsonOption, yesOption } from "../options/shared-options.js";
 import { print, printJson, printMessage } from "../output/print.js";
 import { isConfirmed } from "../output/prompt.js";
-import { queueArgument, queueTitle, queueTopicOption, withQueue } from "../queues/find-queue.js";
+import { queueArgument, queueTitle, queueTopicOption, typedName, withQueue } from "../queues/find-queue.js";
 
 export const queueCancelCommand = command({
   usage: "queue cancel <group>",
@@ -27,16 +27,17 @@ export const queueCancelCommand = command({
   async run(args) {
     const job = jobOf(args);
     const name = typeof job === "string" ? printable(job) : formatPlace(job);
-    await withQueue(args, async (queue, { topic, group }) => {
-      const question = `This cancels job ${name} of ${queueTitle(queue)}. It will not run again.`;
-      if (!(await isConfirmed({ question, word: group, yes: args.yes }))) return;
+    await withQueue(args, async (queue, found) => {
+      const { topic, group } = found;
+      const question = `This cancels job ${name} of ${queueTitle(found)}. It will not run again.`;
+      if (!(await isConfirmed({ question, word: typedName(found), yes: args.yes }))) return;
       const state = await queue.cancel(job);
       if (state === undefined) process.exitCode = ExitCode.notFound;
       if (args.json)
         return printJson({ topic, group, cancelled: state !== undefined, wasRunning: state === "running" });
       if (state === undefined)
         return printMessage(
-          `quire: nothing was cancelled: job ${name} is unknown, finished or a dead letter in ${queueTitle(queue)}`,
+          `quire: nothing was cancelled: job ${name} is unknown, finished or a dead letter in ${queueTitle(found)}`,
         );
       print(
         state === "running"

@@ -5,7 +5,7 @@ import { jsonOption, yesOption } from "../options/shared-options.js";
 import { plural, print, printJson } from "../output/print.js";
 import { isConfirmed } from "../output/prompt.js";
 import { deadLetterChoice, deadLetterOptions, reportMissing } from "../queues/dead-letter-choice.js";
-import { queueArgument, queueTitle, queueTopicOption, withQueue } from "../queues/find-queue.js";
+import { queueArgument, queueTitle, queueTopicOption, typedName, withQueue } from "../queues/find-queue.js";
 import { mayBePartial } from "../queues/partial-change.js";
 
 export const queueDeadDiscardCommand = command({
@@ -26,7 +26,7 @@ export const queueDeadDiscardCommand = command({
           ? `all dead letters of ${queueTitle(found)}, at present ${countedJobs(dead, found, "dead letter")}`
           : `${plural(choice.length, "dead letter")} of ${queueTitle(found)}`;
       const question = `This discards ${which}. A discarded dead letter cannot be retried.`;
-      if (!(await isConfirmed({ question, word: group, yes: args.yes }))) return;
+      if (!(await isConfirmed({ question, word: typedName(found), yes: args.yes }))) return;
       const discarded = await queue.discardDead(choice).catch(mayBePartial);
       if (args.json) printJson({ topic, group, discarded });
       else print(`Discarded ${plural(discarded, "dead letter")} of ${queueTitle(found)}.`);

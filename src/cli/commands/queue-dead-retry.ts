@@ -17,10 +17,11 @@ export const queueDeadRetryCommand = command({
   ],
   async run(args) {
     const choice = deadLetterChoice(args);
-    await withQueue(args, async (queue, { topic, group }) => {
+    await withQueue(args, async (queue, found) => {
+      const { topic, group } = found;
       const retried = await queue.retryDead(choice).catch(mayBePartial);
       if (args.json) printJson({ topic, group, retried });
-      else print(`Retried ${plural(retried, "dead letter")} of ${queueTitle(queue)}.`);
+      else print(`Retried ${plural(retried, "dead letter")} of ${queueTitle(found)}.`);
       reportMissing(choice, retried, args);
     });
   },

@@ -16,7 +16,7 @@ export const queueDeleteCommand = command({
   run: (args) =>
     withQueue(args, async (queue, found) => {
       const { topic, group, waiting, delayed, running, retrying, dead } = found;
-      if (found.amqpQueue !== undefined) throw partInUse(`queue group ${group}`, found.amqpQueue);
+      if (found.amqpQueue !== undefined) throw partInUse("the queue group", found.amqpQueue);
       const jobs =
         `${countedJobs(waiting + delayed + running + retrying, found, "unfinished job")} ` +
         `and ${countedJobs(dead, found, "dead letter")}`;

@@ -48,9 +48,9 @@ function textOf(queue: QueueDescription, words: string): string {
   const condition = queueCondition({ ...queue, workers: queue.workers.length });
   const parts = [
     properties([
+      ...servedQueueRow(queue.amqpQueue),
       ["group", queue.group],
       ["topic", queue.topic],
-      ...servedQueueRow(queue.amqpQueue),
       ["state", typeof condition === "string" ? condition : condition.text],
       ["oldest waiting", formatOldest(queue)],
       ["workers", formatWorkers(queue)],

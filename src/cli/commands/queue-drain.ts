@@ -4,7 +4,7 @@ import { connectionOptions } from "../options/connection.js";
 import { jsonOption, yesOption } from "../options/shared-options.js";
 import { plural, print, printJson } from "../output/print.js";
 import { isConfirmed } from "../output/prompt.js";
-import { queueArgument, queueTitle, queueTopicOption, withQueue } from "../queues/find-queue.js";
+import { queueArgument, queueTitle, queueTopicOption, typedName, withQueue } from "../queues/find-queue.js";
 import { mayBePartial } from "../queues/partial-change.js";
 
 export const queueDrainCommand = command({
@@ -20,7 +20,7 @@ export const queueDrainCommand = command({
       const question =
         `This discards all waiting, delayed and retrying jobs of ${queueTitle(found)}, at present ${now}. ` +
         "They will never run.";
-      if (!(await isConfirmed({ question, word: group, yes: args.yes }))) return;
+      if (!(await isConfirmed({ question, word: typedName(found), yes: args.yes }))) return;
       const discarded = await queue.drain().catch(mayBePartial);
       if (args.json) return printJson({ topic, group, discarded });
       print(`Discarded ${plural(discarded, "job")} of ${queueTitle(found)}.`);

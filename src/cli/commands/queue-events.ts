@@ -52,9 +52,10 @@ export const queueEventsCommand = command({
     if (left < 1) return;
     const kinds = new Set<string>([args.kind ?? KINDS].flat());
     await untilInterrupted(args, async (quire, signal) => {
-      const { topic, group } = await findQueue(quire, args);
+      const found = await findQueue(quire, args);
+      const { topic, group } = found;
       const events = await quire.topic(topic).queue(group).events({ signal });
-      printMessage(`Following the jobs of ${queueTitle({ topic, group })}.`);
+      printMessage(`Following the jobs of ${queueTitle(found)}.`);
       let missed = 0;
       for await (const event of events) {
         if (signal.aborted) return;

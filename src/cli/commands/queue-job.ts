@@ -10,7 +10,7 @@ import { connectionOptions } from "../options/connection.js";
 import { durationWithin, jobOf, whichJobOptions } from "../options/job-options.js";
 import { jsonOption } from "../options/shared-options.js";
 import { print, printJson, properties } from "../output/print.js";
-import { queueArgument, queueTitle, queueTopicOption, withQueue } from "../queues/find-queue.js";
+import { queueArgument, queueTitle, queueTopicOption, queueWords, withQueue } from "../queues/find-queue.js";
 import { bytesCell } from "../queues/previews.js";
 import { jsonOf } from "../queues/show-jobs.js";
 
@@ -37,15 +37,16 @@ export const queueJobCommand = command({
   async run(args) {
     const which = jobOf(args);
     const timeoutMs = durationWithin("wait", args.wait || undefined, { min: 1, max: DELAY_MS_MAX });
-    await withQueue(args, async (queue, { topic, group }) => {
+    await withQueue(args, async (queue, found) => {
+      const { topic, group } = found;
       if (args.wait !== undefined)
         await queue.result(which, timeoutMs === undefined ? {} : { timeoutMs }).catch(rethrowPrintable);
       const job = await queue.job(which);
       if (job !== undefined) return args.json ? printJson(jsonOf(withoutBytes(job))) : print(textOf(withoutBytes(job)));
       const name = typeof which === "string" ? printable(which) : formatPlace(which);
       const message =
-        `${queueTitle(queue)} has no job ${name}; ` +
-        `to keep finished jobs, run: quire queue update ${group} --keep-finished 1h`;
+        `${queueTitle(found)} has no job ${name}; ` +
+        `to keep finished jobs, run: quire queue update ${queueWords(args)} --keep-finished 1h`;
       throw new QuireError("JOB_NOT_FOUND", message, { details: { topic, group } });
     });
   },

@@ -1,5 +1,6 @@
 import { ifGiven } from "../../base/if-given.js";
 import { JOB_STATES } from "../../base/queues/job-states.js";
+import { shownKind } from "../../base/topics/display-name.js";
 import type { QueueDescription } from "../../client/index.js";
 import { formatOldest, formatReported, formatWorkers, queueCondition } from "../../console/web/model/queues.js";
 import { command } from "../command-line/command.js";
@@ -7,7 +8,7 @@ import { showReport, watchOption } from "../live/show-report.js";
 import { connectionOptions } from "../options/connection.js";
 import { jsonOption, prefixOption } from "../options/shared-options.js";
 import { table } from "../output/print.js";
-import { servedQueueCell, servedQueueHead } from "../output/served-queue-text.js";
+import { typedName } from "../queues/find-queue.js";
 
 export const queueListCommand = command({
   usage: "queue list",
@@ -24,7 +25,9 @@ export const queueListCommand = command({
     showReport(args, {
       title: "quire queue list",
       get: async (quire) =>
-        (await quire.queues(ifGiven("topic", args.topic))).filter(({ group }) => group.startsWith(args.prefix)),
+        (await quire.queues(ifGiven("topic", args.topic))).filter(
+          (queue) => queue.group.startsWith(args.prefix) || (!args.json && typedName(queue).startsWith(args.prefix)),
+        ),
       json: (queues) => queues,
       text: (queues) =>
         queues.length > 0
@@ -46,18 +49,18 @@ const tableOf = (queues: readonly QueueDescription[]): string =>
       ...JOB_STATES.map((state) => state.toUpperCase()),
       "OLDEST",
       "WORKERS",
-      ...servedQueueHead(queues),
+      ...(queues.some(({ display }) => display) ? ["KIND"] : []),
     ],
     queues.map((queue) => {
       const condition = queueCondition({ ...queue, workers: queue.workers.length });
       return [
-        queue.group,
+        typedName(queue),
         queue.topic,
         typeof condition === "string" ? condition : condition.text,
         ...JOB_STATES.map((state) => formatReported(queue[state], queue)),
         formatOldest(queue),
         formatWorkers(queue),
-        ...servedQueueCell(queue.amqpQueue),
+        ...(queue.display ? [queue.display.role || shownKind(queue.display)] : []),
       ];
     }),
   );

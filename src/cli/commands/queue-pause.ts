@@ -2,7 +2,7 @@ import { command } from "../command-line/command.js";
 import { connectionOptions } from "../options/connection.js";
 import { jsonOption } from "../options/shared-options.js";
 import { print, printJson } from "../output/print.js";
-import { queueArgument, queueTopicOption, queueWords, withQueue } from "../queues/find-queue.js";
+import { queueArgument, queueSubject, queueTopicOption, queueWords, withQueue } from "../queues/find-queue.js";
 
 export const queuePauseCommand = command({
   usage: "queue pause <group>",
@@ -11,11 +11,12 @@ export const queuePauseCommand = command({
   options: { ...queueTopicOption, ...jsonOption, ...connectionOptions },
   examples: [["$0 queue pause mailer", "producers can still send jobs, which then wait"]],
   run: (args) =>
-    withQueue(args, async (queue, { topic, group, paused }) => {
+    withQueue(args, async (queue, found) => {
+      const { topic, group, paused } = found;
       await queue.pause();
       if (args.json) return printJson({ topic, group, paused: true });
       print(
-        `Queue group ${group} ${paused ? "was paused already" : "is paused"}. ` +
+        `${queueSubject(found)} ${paused ? "was paused already" : "is paused"}. ` +
           `No jobs begin until quire queue resume ${queueWords(args)}`,
       );
     }),

@@ -1,7 +1,7 @@
 import { QuireError } from "../../base/errors.js";
 import { queueLimits } from "../../base/limits.js";
 import { printable } from "../../base/text/fit-text.js";
-import type { JobPlace, Queue } from "../../client/index.js";
+import type { JobPlace, QueueSummary } from "../../client/index.js";
 import { formatPlace } from "../../console/web/model/queues.js";
 import { command } from "../command-line/command.js";
 import { ExitCode } from "../command-line/exit-codes.js";
@@ -34,8 +34,8 @@ export const queueRescheduleCommand = command({
     const delayMs = durationWithin("delay", args.delay, { min: 0, max: queueLimits.delayMs });
     const time = delayMs === undefined ? { deliverAt: dateOf(args.at) } : { delayMs };
     const when = time.deliverAt === undefined ? `in ${args.delay}` : `at ${time.deliverAt.toISOString()}`;
-    await withQueue(args, async (queue) =>
-      report(queue, job, await queue.reschedule(job, time), { when, json: args.json }),
+    await withQueue(args, async (queue, found) =>
+      report(found, job, await queue.reschedule(job, time), { when, json: args.json }),
     );
   },
 });
@@ -48,8 +48,8 @@ export const queuePromoteCommand = command({
   examples: [["$0 queue promote mailer --job 3:1200", "a job from quire queue jobs"]],
   async run(args) {
     const job = jobOf(args);
-    await withQueue(args, async (queue) =>
-      report(queue, job, await queue.promote(job), { when: "now", json: args.json }),
+    await withQueue(args, async (queue, found) =>
+      report(found, job, await queue.promote(job), { when: "now", json: args.json }),
     );
   },
 });
@@ -63,7 +63,7 @@ function dateOf(text: string | undefined): Date {
 }
 
 function report(
-  queue: Queue,
+  queue: QueueSummary,
   job: string | JobPlace,
   rescheduled: boolean,
   { when, json }: { readonly when: string; readonly json: boolean },

@@ -2,7 +2,7 @@ import { command } from "../command-line/command.js";
 import { connectionOptions } from "../options/connection.js";
 import { jsonOption } from "../options/shared-options.js";
 import { print, printJson } from "../output/print.js";
-import { queueArgument, queueTopicOption, withQueue } from "../queues/find-queue.js";
+import { queueArgument, queueSubject, queueTopicOption, withQueue } from "../queues/find-queue.js";
 
 export const queueResumeCommand = command({
   usage: "queue resume <group>",
@@ -11,9 +11,10 @@ export const queueResumeCommand = command({
   options: { ...queueTopicOption, ...jsonOption, ...connectionOptions },
   examples: [["$0 queue resume mailer", "the jobs that have waited begin"]],
   run: (args) =>
-    withQueue(args, async (queue, { topic, group, paused }) => {
+    withQueue(args, async (queue, found) => {
+      const { topic, group, paused } = found;
       await queue.resume();
       if (args.json) return printJson({ topic, group, paused: false });
-      print(`Queue group ${group} ${paused ? "hands out jobs again" : "was not paused"}.`);
+      print(`${queueSubject(found)} ${paused ? "hands out jobs again" : "was not paused"}.`);
     }),
 });

@@ -7,7 +7,7 @@ import { checkQueueChange, queueSettingOptions, queueSettingsFrom } from "../opt
 import { jsonOption, yesOption } from "../options/shared-options.js";
 import { print, printJson, table } from "../output/print.js";
 import { isConfirmed } from "../output/prompt.js";
-import { queueArgument, queueTopicOption, withQueue } from "../queues/find-queue.js";
+import { queueArgument, queueSubject, queueTopicOption, typedName, withQueue } from "../queues/find-queue.js";
 
 export const queueUpdateCommand = command({
   usage: "queue update <group>",
@@ -25,7 +25,7 @@ export const queueUpdateCommand = command({
     await withQueue(args, async (queue, before) => {
       checkQueueChange(before, change);
       const question = queueLosses(before, change).join(" ");
-      if (question !== "" && !(await isConfirmed({ question, word: before.group, yes: args.yes }))) return;
+      if (question !== "" && !(await isConfirmed({ question, word: typedName(before), yes: args.yes }))) return;
       const after = await queue.update(change);
       return args.json ? printJson(after) : print(difference(before, after));
     });
@@ -38,9 +38,9 @@ function difference(before: QueueSummary, after: QueueSummary): string {
     (name) => former.get(name) !== present.get(name),
   );
   const rows = changed.map((name) => [name, former.get(name) ?? "none", present.get(name) ?? "none"]);
-  if (rows.length === 0) return `Queue group ${after.group} works as before.`;
+  if (rows.length === 0) return `${queueSubject(before)} works as before.`;
   return [
-    `Queue group ${after.group} is changed.`,
+    `${queueSubject(before)} is changed.`,
     table(["SETTING", "BEFORE", "NOW"], rows),
     ...(changed.some((name) => name !== "filter")
       ? ["A worker whose program names one of these settings sets it again when it starts."]

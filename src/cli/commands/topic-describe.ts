@@ -5,6 +5,7 @@ import { showReport, watchOption } from "../live/show-report.js";
 import { connectionOptions } from "../options/connection.js";
 import { jsonOption, topicArgument } from "../options/shared-options.js";
 import { settingRows } from "../options/topic-settings.js";
+import { vhostOption, withTopicName } from "../options/vhost-option.js";
 import { plural, properties, table } from "../output/print.js";
 import { servedQueueRow } from "../output/served-queue-text.js";
 import { unfinishedGrowthText } from "../status/growth.js";
@@ -15,15 +16,17 @@ export const topicDescribeCommand = command({
   usage: "topic describe <topic>",
   summary: "Show a topic's settings, and the leader, replicas and offsets of each partition",
   positionals: topicArgument,
-  options: { ...watchOption, ...jsonOption, ...connectionOptions },
+  options: { ...vhostOption, ...watchOption, ...jsonOption, ...connectionOptions },
   examples: [["$0 topic describe orders", "COMPLETE lists the replicas that have every committed record"]],
-  run: (args) =>
-    showReport(args, {
+  async run(given) {
+    const args = await withTopicName(given);
+    await showReport(args, {
       title: `quire topic describe ${args.topic}`,
       get: (quire) => describe(quire, args.topic),
       json: jsonOf,
       text: textOf,
-    }),
+    });
+  },
 });
 
 /** A topic, and its partitions with their offsets. */
@@ -62,8 +65,8 @@ function textOf({ topic, partitions, tiers }: Described): string {
   const moving = partitions.filter(({ target }) => target !== undefined).length;
   return [
     properties([
-      ["topic", topic.name],
       ...servedQueueRow(topic.amqpQueue),
+      ["topic", topic.name],
       ["id", topic.topicId],
       ["created", new Date(topic.createdMs).toISOString()],
       ...settingRows(topic),

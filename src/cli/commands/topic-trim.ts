@@ -6,8 +6,10 @@ import { ExitCode } from "../command-line/exit-codes.js";
 import { connectionOptions, withQuire } from "../options/connection.js";
 import { OFFSET_VALUES, type OffsetOption, parseOffsetOption } from "../options/offset-option.js";
 import { dryRunOption, jsonOption, partitionsOption, topicArgument, yesOption } from "../options/shared-options.js";
+import { vhostOption, withTopicName } from "../options/vhost-option.js";
 import { plural, print, printJson, printMessage, table } from "../output/print.js";
 import { isConfirmed } from "../output/prompt.js";
+import { typedName } from "../queues/find-queue.js";
 
 export const topicTrimCommand = command({
   usage: "topic trim <topic>",
@@ -24,6 +26,7 @@ export const topicTrimCommand = command({
     ...dryRunOption,
     ...yesOption,
     ...jsonOption,
+    ...vhostOption,
     ...connectionOptions,
   },
   examples: [
@@ -31,7 +34,8 @@ export const topicTrimCommand = command({
     ["$0 topic trim orders --before 1200 --partition 3 --yes", "an offset needs its partition"],
     ["$0 topic trim orders --before latest", "delete all records, and keep the topic"],
   ],
-  async run(args) {
+  async run(given) {
+    const args = await withTopicName(given);
     const before = parseOffsetOption("before", args.before, systemClock.wallMs());
     const steps = await withQuire(args, async (quire) => {
       const topic = quire.topic(args.topic);
@@ -79,7 +83,7 @@ async function jobWarning(quire: Quire, topic: string): Promise<string | undefin
     throw thrown;
   });
   if (queues.length === 0) return undefined;
-  const groups = `queue ${queues.length === 1 ? "group" : "groups"} ${queues.map(({ group }) => group).join(", ")}`;
+  const groups = `queue ${queues.length === 1 ? "group" : "groups"} ${queues.map(typedName).join(", ")}`;
   return (
     `Trimming discards the unfinished jobs and dead letters of ${groups} among the deleted records, ` +
     "delayed jobs included."

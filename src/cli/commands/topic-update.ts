@@ -20,6 +20,7 @@ import {
   topicSettingOptions,
   topicSettingsFrom,
 } from "../options/topic-settings.js";
+import { vhostOption, withTopicName } from "../options/vhost-option.js";
 import { paragraph, print, printJson, printMessage, table } from "../output/print.js";
 import { isConfirmed } from "../output/prompt.js";
 import { growWithProgress, orderLines, waitingLines } from "../status/growth.js";
@@ -54,6 +55,7 @@ export const topicUpdateCommand = command({
     ...waitOptions,
     ...yesOption,
     ...jsonOption,
+    ...vhostOption,
     ...connectionOptions,
   },
   examples: [
@@ -73,7 +75,8 @@ export const topicUpdateCommand = command({
     ["$0 topic update orders --partitions 12 --keep-order", "adds partitions under load, with each key in order"],
     ["$0 topic update orders --partitions 12 --yes", "without confirmation"],
   ],
-  async run(args) {
+  async run(given) {
+    const args = await withTopicName(given);
     for (const option of ["retention-time", "local-retention", "compaction-lag", "tombstone-retention"] as const)
       refuseBareTime(option, args[option]);
     const settings = topicSettingsFrom(args);

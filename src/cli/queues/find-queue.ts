@@ -1,11 +1,15 @@
 /** Finds the queue group that a command names. */
 import { QuireError } from "../../base/errors.js";
+import { ifGiven } from "../../base/if-given.js";
 import { checkQueueGroupName } from "../../base/names.js";
-import type { Queue, QueueDescription, Quire } from "../../client/index.js";
+import { printable } from "../../base/text/fit-text.js";
+import { shellWord } from "../../base/text/shell-word.js";
+import { type Displayed, scopedTitle, titleOf } from "../../base/topics/display-name.js";
+import type { Queue, QueueDescription, QueueSummary, Quire } from "../../client/index.js";
 import { type ConnectionArgs, withQuire } from "../options/connection.js";
 
 export const queueArgument = {
-  group: { type: "string", demandOption: true, describe: "Name of the queue group" },
+  group: { type: "string", demandOption: true, describe: "Name of the queue group or AMQP queue" },
 } as const;
 
 export const queueTopicOption = {
@@ -14,17 +18,58 @@ export const queueTopicOption = {
     requiresArg: true,
     describe: "Topic of the group. Needed only if several topics have a group with this name",
   },
+  vhost: { type: "string", requiresArg: true, describe: "Read the name as that of an AMQP queue in this virtual host" },
 } as const;
 
 export interface QueueName {
   readonly group: string;
   readonly topic: string | undefined;
+  readonly vhost?: string | undefined;
 }
 
 const TOPICS_SHOWN_MAX = 10;
 
-/** @throws QuireError INVALID_NAME, GROUP_NOT_FOUND, TOPIC_NOT_FOUND, and INVALID_FIELD if the name is ambiguous */
-export async function findQueue(quire: Quire, { group, topic }: QueueName): Promise<QueueDescription> {
+/**
+ * The name is that of a queue group, or else that of an AMQP queue.
+ *
+ * @throws QuireError INVALID_NAME, GROUP_NOT_FOUND, TOPIC_NOT_FOUND, and INVALID_FIELD if the name is ambiguous
+ */
+export async function findQueue(quire: Quire, name: QueueName): Promise<QueueDescription> {
+  const { group, vhost } = name;
+  if (vhost !== undefined) {
+    const [found] = await amqpQueuesNamed(quire, name);
+    if (found !== undefined) return found;
+    throw new QuireError(
+      "GROUP_NOT_FOUND",
+      `no queue group serves an ${scopedTitle("AMQP queue", { vhost, name: group })}; ` +
+        "streams and temporary queues have none, and quire queue list shows the others",
+    );
+  }
+  try {
+    return await findGroup(quire, name);
+  } catch (thrown) {
+    if (!(thrown instanceof QuireError && ["GROUP_NOT_FOUND", "INVALID_NAME"].includes(thrown.reason))) throw thrown;
+    // The original error matters more than a failure of this lookup.
+    const [found, ...others] = await amqpQueuesNamed(quire, name).catch(() => []);
+    if (found === undefined) throw thrown;
+    if (others.length === 0) return found;
+    const vhosts = [found, ...others].slice(0, TOPICS_SHOWN_MAX).map(({ amqpQueue }) => amqpQueue?.vhost);
+    throw new QuireError(
+      "INVALID_FIELD",
+      printable(
+        `${others.length + 1} virtual hosts have an AMQP queue '${group}' ` +
+          `(${vhosts.join(", ")}${others.length < TOPICS_SHOWN_MAX ? "" : ", …"}); name one with --vhost`,
+      ),
+    );
+  }
+}
+
+async function amqpQueuesNamed(quire: Quire, { group, topic, vhost }: QueueName): Promise<QueueDescription[]> {
+  const named = await quire.queues({ displayName: group, ...ifGiven("topic", topic) });
+  return named.filter(({ amqpQueue }) => amqpQueue?.name === group && amqpQueue.vhost === (vhost ?? amqpQueue.vhost));
+}
+
+async function findGroup(quire: Quire, { group, topic }: QueueName): Promise<QueueDescription> {
   checkQueueGroupName(group);
   if (topic !== undefined) return await quire.topic(topic).queue(group).describe();
   const found = await quire.queues({ group });
@@ -43,7 +88,7 @@ export async function findQueue(quire: Quire, { group, topic }: QueueName): Prom
 async function whyMissing(quire: Quire, group: string): Promise<string> {
   const isConsumerGroup = (await quire.groups().list({ prefix: group })).some(({ name }) => name === group);
   if (isConsumerGroup) return `${group} is a consumer group, not a queue group; use quire group describe ${group}`;
-  const ofTopic = (await quire.queues({ topic: group })).map((queue) => queue.group);
+  const ofTopic = (await quire.queues({ topic: group })).map(typedName);
   if (ofTopic.length > 0) return `${group} is a topic; name one of its queue groups: ${ofTopic.join(", ")}`;
   return `there is no queue group ${group}; quire queue list shows the existing ones`;
 }
@@ -78,10 +123,21 @@ export const withQueue = <T>(
     return await run(quire.topic(found.topic).queue(found.group), found);
   });
 
-/** `queue group mailer of topic emails` */
-export const queueTitle = ({ group, topic }: { readonly group: string; readonly topic: string }): string =>
-  `queue group ${group} of topic ${topic}`;
+/** `queue group mailer of topic emails`, or `AMQP queue 'orders'`. */
+export const queueTitle = ({ group, topic, display }: Displayed): string =>
+  titleOf({ group, topic, display: display?.vhost ? display : undefined });
+
+/** Names a group at the beginning of a sentence. */
+export const queueSubject = (queue: Displayed): string =>
+  queue.display?.vhost ? titleOf(queue) : `Queue group ${queue.group}`;
+
+/** The name that commands take: that of the AMQP queue, or of the group. */
+export const typedName = ({ group, display }: Pick<QueueSummary, "group" | "display">): string =>
+  display?.vhost ? printable(display.name) : group;
 
 /** Returns the arguments with which a further command names the same group. */
-export const queueWords = ({ group, topic }: QueueName): string =>
-  topic === undefined ? group : `${group} --topic ${topic}`;
+export const queueWords = ({ group, topic, vhost }: QueueName): string =>
+  printable(
+    `${shellWord(group)}${topic === undefined ? "" : ` --topic ${topic}`}` +
+      (vhost === undefined ? "" : ` --vhost ${shellWord(vhost)}`),
+  );

@@ -11,7 +11,7 @@ import { type ConnectionArgs, connectionOptions } from "../options/connection.js
 import { numberWithin } from "../options/job-options.js";
 import { jsonOption } from "../options/shared-options.js";
 import { table } from "../output/print.js";
-import { findQueue, type QueueName, queueTitle, queueTopicOption } from "./find-queue.js";
+import { findQueue, type QueueName, queueTitle, queueTopicOption, queueWords } from "./find-queue.js";
 import { bytesCell, textCell } from "./previews.js";
 
 const LIMIT = { min: 1, max: 100_000 };
@@ -48,19 +48,19 @@ interface JobListArgs extends ConnectionArgs, QueueName {
 
 /** @throws QuireError as `findQueue` */
 export async function showJobs(args: JobListArgs, state: ListedState): Promise<void> {
-  const { group, limit, newest, search = "" } = args;
+  const { limit, newest, search = "" } = args;
   if (newest && state !== "dead" && state !== "finished")
     throw new QuireError("INVALID_FIELD", "--newest needs --state dead or --state finished");
   numberWithin("limit", limit, LIMIT);
   await showReport(args, {
-    title: `quire queue jobs ${group} --state ${state}`,
+    title: `quire queue jobs ${queueWords(args)} --state ${state}`,
     get: async (quire) => {
       const queue = await findQueue(quire, args);
       return {
         queue,
         jobs: await quire
           .topic(queue.topic)
-          .queue(group)
+          .queue(queue.group)
           .jobs(state, { limit, search, ...(newest && { order: "newest" }) }),
       };
     },

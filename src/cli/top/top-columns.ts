@@ -10,6 +10,7 @@ import {
   formatShare,
   UNKNOWN,
 } from "../../base/text/format.js";
+import { shownKind, shownName } from "../../base/topics/display-name.js";
 import type {
   BrokerStatistics,
   GroupStatistics,
@@ -50,8 +51,11 @@ const trafficColumns = <Row extends { readonly traffic: Traffic | undefined }>(i
   ];
 };
 
+const topicCell = ({ topic, display }: TopicStatistics): string =>
+  display?.vhost ? `${display.name} (${shownKind(display)})` : topic;
+
 export const topicColumns: readonly Column<TopicStatistics>[] = [
-  { head: "TOPIC", importance: 10, widthMin: 20, cell: ({ topic }) => topic },
+  { head: "TOPIC", importance: 10, widthMin: 20, cell: topicCell },
   ...trafficColumns<TopicStatistics>(7),
   { head: "RECORDS IN", align: "right", importance: 3, cell: ({ traffic }) => formatRate(traffic?.recordsIn) },
   { head: "RECORDS OUT", align: "right", importance: 2, cell: ({ traffic }) => formatRate(traffic?.recordsOut) },
@@ -111,8 +115,13 @@ const jobsColumn = (
 });
 
 export const queueColumns: readonly Column<QueueStatistics>[] = [
-  { head: "QUEUE GROUP", importance: 10, widthMin: 16, cell: ({ group }) => group },
-  { head: "TOPIC", importance: 6, widthMin: 12, cell: ({ topic }) => topic },
+  { head: "QUEUE GROUP", importance: 10, widthMin: 16, cell: shownName },
+  {
+    head: "TOPIC",
+    importance: 6,
+    widthMin: 12,
+    cell: ({ topic, display }) => (display?.vhost ? shownKind(display) : topic),
+  },
   jobsColumn("waiting", 9),
   { head: "OLDEST", align: "right", importance: 8, cell: formatOldest },
   jobsColumn("running", 5),

@@ -42,6 +42,8 @@ export interface ListQueuesOptions extends CallLimits {
   readonly topic?: string;
   /** Only the groups with this name. */
   readonly group?: string;
+  /** Only the groups with this `display.name`, such as those of the AMQP queues with this name. */
+  readonly displayName?: string;
 }
 
 export interface ListJobsOptions extends CallLimits {
@@ -362,9 +364,12 @@ export async function deleteOnce(remove: (onOutcomeUnknown: () => void) => Promi
 
 /** Implements `Quire.queues`. @internal */
 export async function listQueues({ calls }: Metadata, options: ListQueuesOptions): Promise<QueueDescription[]> {
-  checkNames("queues", options, [...LIMIT_NAMES, "topic", "group"]);
+  checkNames("queues", options, [...LIMIT_NAMES, "topic", "group", "displayName"]);
+  const { topic, group, displayName } = options;
   const pages = await allPages((pageToken) =>
-    calls.callUpgraded(queueService.ListQueues, { topic: options.topic, group: options.group, pageToken }, options),
+    calls.callUpgraded(queueService.ListQueues, { topic, group, displayName, pageToken }, options),
   );
-  return pages.flatMap(({ queues }) => queues.map(queueDescription));
+  const all = pages.flatMap(({ queues }) => queues.map(queueDescription));
+  // Brokers of earlier releases ignore the name.
+  return displayName === undefined ? all : all.filter(({ display }) => display?.name === displayName);
 }

@@ -1,12 +1,78 @@
 import { CONNECTION_ORDERS } from "../../base/connections/connection-description.js";
+import { limits, MIB } from "../../base/limits.js";
+import type { ConnectionPage, ListConnectionsOptions, Quire } from "../../client/index.js";
+import { clientRows, connectionContains, identityOf, keyOfClient } from "./client-rows.js";
+import { Fields } from "./fields.js";
+import type { ClientIdentity, ClientsAnswer } from "./messages.js";
 import { PAGE_FIELDS, pageOf } from "./read-routes.js";
 import { changeRoute, type Route, readRoute } from "./routes.js";
+
+/** The connections of clients are joined here, so a request reads at most this many. */
+const JOINED_MAX = 5 * limits.pageSize;
+const JOINED_BYTES = 16 * MIB;
+const PAGE_SIZE_DEFAULT = 100;
+const IDENTITY = ["protocol", "host", "user", "clientId", "id"] as const;
+
+/** Returns all selected connections, or only the first page if they are too many. */
+async function listWhole(quire: Quire, selection: ListConnectionsOptions): Promise<ConnectionPage> {
+  const list = (after?: string) => quire.connections().list({ ...selection, after, pageSize: limits.pageSize });
+  let page = await list();
+  // The pages of an order by rate can repeat or miss a connection.
+  if (page.next === undefined || page.total > JOINED_MAX) return page;
+  if (selection.order !== "age") return await listWhole(quire, { ...selection, order: "age" });
+  const items = [...page.items];
+  while (page.next !== undefined && items.length < JOINED_MAX) {
+    page = await list(page.next);
+    items.push(...page.items);
+  }
+  return { ...page, items };
+}
+
+function pageIn<Item>(all: readonly Item[], fields: Fields) {
+  const start = fields.wholeNumber("after") ?? 0;
+  const end = start + (fields.wholeNumber("pageSize", { min: 1, max: limits.pageSize }) ?? PAGE_SIZE_DEFAULT);
+  return { items: all.slice(start, end), total: all.length, next: end < all.length ? String(end) : undefined };
+}
+
+async function listClients(quire: Quire, fields: Fields): Promise<ClientsAnswer> {
+  const [order = "age", contains = ""] = [fields.oneOf("order", CONNECTION_ORDERS), fields.text("contains")];
+  let found = await listWhole(quire, { order });
+  if (found.next !== undefined && contains !== "") found = await listWhole(quire, { order, contains });
+  return {
+    ...found,
+    ...pageIn(clientRows(found.items, { order, contains }), fields),
+    ...(found.next !== undefined && { part: { joined: found.items.length, connections: found.total } }),
+  };
+}
+
+async function listOfClient(quire: Quire, fields: Fields): Promise<ConnectionPage> {
+  const [protocol = "", host = "", user = "", clientId = "", id = ""] = IDENTITY.map((name) => fields.text(name));
+  const client: ClientIdentity = { protocol, host, user, clientId, id };
+  const found = await quire.connections().list({
+    ...{ protocol, user: user || undefined, clientId: clientId || undefined, id: id || undefined, contains: host },
+    order: fields.oneOf("order", CONNECTION_ORDERS),
+    pageSize: limits.pageSize,
+  });
+  const own = found.items.filter(
+    (connection) =>
+      keyOfClient(identityOf(connection)) === keyOfClient(client) &&
+      connectionContains(connection, fields.text("contains") ?? ""),
+  );
+  return { ...found, ...pageIn(own, fields) };
+}
 
 /** The requests that list and close the connections of clients. */
 export const connectionRoutes: readonly Route[] = [
   readRoute("/connections", PAGE_FIELDS, (quire, fields) =>
     quire.connections().list({ ...pageOf(fields), order: fields.oneOf("order", CONNECTION_ORDERS) }),
   ),
+  {
+    kind: "read",
+    path: "/clients",
+    memoryBytes: JOINED_BYTES,
+    run: (quire, { query }) => listClients(quire, Fields.ofQuery(query, PAGE_FIELDS)),
+  },
+  readRoute("/client-connections", [...PAGE_FIELDS, ...IDENTITY], listOfClient),
   changeRoute("/connections/:connection/close", [], (quire, _, { connection }) =>
     quire.connections().close(connection),
   ),

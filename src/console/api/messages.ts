@@ -8,7 +8,7 @@
  * | `POST /login` with `LoginRequest`, `POST /logout` | `{}`, and the session's cookie |
  * | `POST /login/redirect` with `{ path }`, `POST /login/callback` with the `{ query }` of the provider's redirect | `RedirectAnswer`, and a cookie |
  * | `GET /cluster` | `ClusterAnswer` |
- * | `GET /topics?contains=&order=&after=&pageSize=` | `StatisticsPage<TopicStatistics>` |
+ * | `GET /topics?withoutDerived=&ownerTopic=&contains=&order=&after=&pageSize=` | `StatisticsPage<TopicStatistics>` |
  * | `GET /topics/:topic` | `TopicAnswer` |
  * | `GET /topics/:topic/growth` | `GrowthOutlook` |
  * | `GET /groups?contains=&order=&after=&pageSize=&topic=` | `StatisticsPage<GroupStatistics>` |
@@ -21,6 +21,8 @@
  * | `GET /topics/:topic/schedules?contains=`, `GET /topics/:topic/schedules/:schedule` | `SchedulesAnswer`, `WholeSchedule` |
  * | `GET /transactions` | `TransactionList` of the client |
  * | `GET /connections?contains=&order=&after=&pageSize=` | `ConnectionPage` of the client |
+ * | `GET /clients?contains=&order=&after=&pageSize=` | `ClientsAnswer` |
+ * | `GET /client-connections?protocol=&host=&user=&clientId=&id=`, and the above | `ConnectionPage` of one `ClientIdentity` |
  * | `GET /load` | `ClusterLoad` of the client |
  * | `GET /history?cluster=true` or `?nodeId=` or `?topic=` or `?group=` or `?topic=&queue=`, with `&durationMs=` | `History` |
  * | `GET /topics/:topic/records?…` (the fields of `RecordQuery`) | lines of `SearchLine`, as the search goes on; ends when the browser cancels the request |
@@ -64,6 +66,8 @@ import type { AccessRule, CredentialKind } from "../../base/access/access.js";
 import type {
   ClusterStatistics,
   Compatibility,
+  ConnectionDescription,
+  ConnectionPage,
   FlowDescription,
   JobDescription,
   JobPlace,
@@ -349,4 +353,27 @@ export interface Acknowledgement {
   /** Absent if the record failed. */
   readonly tookMs?: number;
   readonly error?: string;
+}
+
+/** What the connections of one client program have in common. Texts are empty if they are unknown. */
+export interface ClientIdentity {
+  readonly protocol: string;
+  readonly host: string;
+  readonly user: string;
+  readonly clientId: string;
+  /** The id of a connection that counts as a program of its own. */
+  readonly id: string;
+}
+
+/** The oldest connection of a client program, with the rates and subscriptions of all its connections. */
+export interface ClientRow extends ConnectionDescription {
+  readonly client: ClientIdentity;
+  readonly ids: readonly string[];
+  readonly nodeIds: readonly number[];
+}
+
+export interface ClientsAnswer extends ConnectionPage {
+  readonly items: readonly ClientRow[];
+  /** Present if the connections are too many to join all of them. */
+  readonly part?: { readonly joined: number; readonly connections: number };
 }

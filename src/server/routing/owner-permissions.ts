@@ -45,7 +45,7 @@ export function toUpdateOwnedTopic(view: ClusterView, topic: string, { settings 
 }
 
 export const toDrainOwnedGroup = (group: QueueGroupInfo | undefined): Permission[] =>
-  group?.amqp === undefined ? [] : [like("purge", `queue group ${group.name}`, group.amqp)];
+  group?.amqp === undefined ? [] : [like("purge", "the queue group", group.amqp)];
 
 /** The jobs of a companion are the future records of its target, which a mere reader must not take away. */
 export const toTouchCompanionGroup = (group: { readonly topic: string; readonly name: string }): Permission[] =>
@@ -71,7 +71,7 @@ export const toUseOwnedGroup = (
         {
           ...onQueue(operation, group.amqp),
           isImplied: true,
-          why: servesQueue(`queue group ${group.name}`, group.amqp),
+          why: servesQueue("the queue group", group.amqp),
         },
       ];
 

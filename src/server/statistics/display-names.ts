@@ -39,7 +39,7 @@ export class DisplayNames {
       if (found !== undefined) return found;
     }
     const { name, settings } = topic;
-    if (isCompanion(name)) return this.#keeps("delayed messages", targetOf(name));
+    if (isCompanion(name)) return this.#delaysOf(name);
     // A user may have a topic such as `comments.replies`, so the name alone does not decide.
     if (name.endsWith(REPLY_SUFFIX) && settings.segmentAgeMs === REPLY_RETENTION_MS)
       return this.#keeps("replies", name.slice(0, -REPLY_SUFFIX.length));
@@ -55,7 +55,7 @@ export class DisplayNames {
       const found = names.ofQueue?.(group);
       if (found !== undefined) return found;
     }
-    return isCompanionGroup(group) ? this.#keeps("delayed messages", targetOf(group.topic)) : undefined;
+    return isCompanionGroup(group) ? this.#delaysOf(group.topic) : undefined;
   }
 
   /** Like `ofTopic`, or with a group like `ofQueue`. Undefined also if there is none with this name. */
@@ -84,6 +84,14 @@ export class DisplayNames {
   #keeps(role: string, owner: string): DisplayName | undefined {
     if (this.#options.view.topic(owner) === undefined) return undefined;
     return displayName({ kind: "topic", name: owner, role, ownerTopic: owner });
+  }
+
+  /** The target can be a derived topic itself, such as one for retries. */
+  #delaysOf(companion: string): DisplayName | undefined {
+    const target = targetOf(companion);
+    const ofTarget = this.of(target);
+    if (!ofTarget?.role) return this.#keeps("delayed messages", target);
+    return { ...ofTarget, role: `delayed ${ofTarget.role}`, ownerTopic: target };
   }
 
   /** Only for the default name, `TOPIC.GROUP.dead`. Both parts can contain dots. */

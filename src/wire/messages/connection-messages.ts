@@ -38,10 +38,11 @@ export function connectionFrom(message: ConnectionMessage | null): ConnectionDes
     bytesIn,
     bytesOut,
     requests,
-    subscriptions: message.subscriptions.map(({ kind, topic, group }) => ({
+    subscriptions: message.subscriptions.map(({ kind, topic, group, display }) => ({
       kind: kind as ConnectionSubscription["kind"],
       topic,
       group,
+      ...(display && { display }),
     })),
     hasMoreSubscriptions: message.hasMoreSubscriptions,
   };

@@ -66,7 +66,7 @@ test("a wrong request is refused with the field and the remedy", async (context)
   };
   assert.deepEqual(await message("/topics?pagesize=7"), [
     400,
-    'pagesize is "7"; there is no such field; use contains, order, after, pageSize',
+    'pagesize is "7"; there is no such field; use contains, order, after, pageSize, withoutDerived, ownerTopic',
   ]);
   assert.deepEqual(await message("/topics?pageSize=-7"), [400, 'pageSize is "-7"; use a whole number of 0 or more']);
   assert.deepEqual(await message("/topics?order=time"), [400, 'order is "time"; use name, traffic, size, health']);

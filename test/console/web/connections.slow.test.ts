@@ -62,6 +62,21 @@ test(
   },
 );
 
+test("one row closes all connections of a client, and opens to the single ones", options, async (t) => {
+  const items = [1, 2, 3].map((nodeId) => ({ ...connection, id: `${nodeId}-k3f9xa-17`, nodeId, clientId: "checkout" }));
+  const { page, server } = await openConsole(t, "/connections", { connections: { ...connections, items, total: 3 } });
+  await page.getByRole("row", { name: /checkout.*3 brokers.*3 connections.*3\.6/ }).waitFor();
+  await page.getByRole("button", { name: "Close the connections of checkout" }).click();
+  await page.getByRole("dialog").getByRole("button", { name: "Close the connections" }).click();
+  await page.getByText("3 connections were closed").waitFor();
+  assert.deepEqual(
+    server.changes.map(({ path }) => path),
+    items.map(({ id }) => `connections/${id}/close`),
+  );
+  await page.getByRole("link", { name: "checkout" }).click();
+  await page.getByRole("button", { name: "Close connection 3-k3f9xa-17" }).waitFor();
+});
+
 test("a read-only console offers no button to close a connection", options, async (t) => {
   const { page } = await openConsole(t, "/connections", { connections, readOnly: true });
   await page.getByRole("navigation").getByText("Read-only").waitFor();

@@ -5,6 +5,7 @@ import { createServer, type IncomingMessage, type ServerResponse } from "node:ht
 import type { AddressInfo } from "node:net";
 import { extname, join } from "node:path";
 import type { BrokerStatistics, ClusterLoad, ConnectionPage, TransactionList } from "../../../src/client/index.js";
+import { clientRows } from "../../../src/console/api/client-rows.js";
 import type {
   Acknowledgement,
   ClusterAnswer,
@@ -87,7 +88,11 @@ export async function startMockServer(options: MockOptions = {}): Promise<MockSe
       return json(response, path.length === 1 ? { vhosts: items } : { items, total: items.length });
     }
     if (path[0] === "load") return json(response, options.load);
-    if (path[0] === "connections") return json(response, options.connections);
+    if (path[0] === "connections" || path[0] === "client-connections") return json(response, options.connections);
+    if (path[0] === "clients") {
+      const items = clientRows(options.connections?.items ?? [], { order: "age", contains: "" });
+      return json(response, { ...options.connections, items, total: items.length });
+    }
     if (path[0] === "mqtt") return json(response, { version: 0, mappings: [], defaultPartitions: 0 });
     const answer = readQueues(path, url.searchParams, now()) ?? read(cluster, path, url.searchParams, options);
     if (answer === undefined)

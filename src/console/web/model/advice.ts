@@ -40,19 +40,31 @@ export interface Advice {
   readonly flags: Readonly<Record<string, string>>;
 }
 
+/** A name in quotes can be any text, and must not pose as a flag or as a further command. */
+const LINE = /`quire ((?:\\'|'[^']*'|[^`'\\])+)`/g;
+const WORD = /(?:\\'|'[^']*'|[^ '\\])+/g;
+
+const unquoted = (word: string): string => word.replace(/\\(')|'([^']*)'/g, "$1$2");
+
 export function adviceOf(
-  { remedy, kafka }: Pick<Problem, "remedy" | "kafka">,
+  { remedy, kafka, topic }: Pick<Problem, "remedy" | "kafka"> & Partial<Pick<Problem, "topic">>,
   protocolCommands: readonly string[] = [],
 ): Advice[] {
-  const lines = [...remedy.matchAll(/`quire ([^`]+)`/g)].map(([, line = ""]) => line);
+  const lines = [...remedy.matchAll(LINE)].map(([, line = ""]) => line);
   // The name of a Kafka group can be any text, and could pose as a further command.
   return (kafka ? lines.slice(0, 1) : lines).flatMap((line) => {
     const command = [...COMMANDS, ...protocolCommands].find((words) => `${line} `.startsWith(`${words} `));
     if (command === undefined) return [];
-    const [operand = ""] = line.slice(command.length + 1).split(" ");
+    const words: readonly string[] = line.slice(command.length).match(WORD) ?? [];
     const flags = Object.fromEntries(
-      [...line.matchAll(/ --([a-z-]+) (\w\S*)/g)].map(([, name = "", value = ""]) => [name, value]),
+      words.flatMap((word, at) => {
+        const value = words[at + 1] ?? "-";
+        return word.startsWith("--") && !value.startsWith("-") ? [[word.slice(2), unquoted(value)]] : [];
+      }),
     );
-    return [{ command, operand, flags }];
+    // With a virtual host, these commands name an AMQP queue or stream, and the actions need its topic.
+    const isOfTopic = "vhost" in flags && (command === "consume" || command.startsWith("topic "));
+    const operand = isOfTopic ? topic : unquoted(words[0] ?? "");
+    return operand === undefined ? [] : [{ command, operand, flags }];
   });
 }

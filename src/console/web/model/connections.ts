@@ -10,11 +10,14 @@ const KINDS: Readonly<Record<ConnectionSubscription["kind"], string>> = {
 };
 
 /** A newer broker may send another kind. */
-export const kindText = ({ kind }: ConnectionSubscription): string => KINDS[kind] ?? kind;
+export const kindText = ({ kind, display }: ConnectionSubscription): string =>
+  display?.vhost && kind !== "keyedWrites" ? display.kind : (KINDS[kind] ?? kind);
 
-/** `orders`, `billing`, or `orders/mailer` for a queue group. */
-export const subscriptionName = ({ topic, group }: ConnectionSubscription): string =>
-  [topic, group].filter((name) => name !== "").join("/");
+/** `orders`, `billing`, `orders/mailer` for a queue group, or `orders in shop` for a name in a virtual host. */
+export function subscriptionName({ topic, group, display }: ConnectionSubscription): string {
+  if (!display?.vhost) return [topic, group].filter((name) => name !== "").join("/");
+  return display.vhost === "/" ? display.name : `${display.name} in ${display.vhost}`;
+}
 
 /** Groups come first, because they say more about a program than its topics. */
 export const sortedSubscriptions = ({ subscriptions }: ConnectionDescription): ConnectionSubscription[] =>

@@ -1,3 +1,4 @@
+import { shownName } from "../../../base/topics/display-name.js";
 import type { QueueSummary } from "../../../client/index.js";
 import { queueChangeOf, queueFormOf, SETTING_GROUPS } from "../model/queue-form.js";
 import { ActionRow } from "../parts/confirm.js";
@@ -13,7 +14,7 @@ function ChangeQueueSettings({ queue, onChange }: { readonly queue: QueueSummary
   const [form, bind] = useForm(() => queueFormOf(queue));
   const { change, problems } = queueChangeOf(queue, form);
   return (
-    <Dialog title={`Change the settings of ${queue.group}`} wide>
+    <Dialog title={`Change the settings of ${shownName(queue)}`} wide>
       <p>
         Changes apply to all workers at once. A worker whose code names a setting sets it again when it starts, or fails
         if it names another filter.
@@ -39,7 +40,7 @@ function ChangeQueueSettings({ queue, onChange }: { readonly queue: QueueSummary
         isReady={problems.size === 0 && Object.keys(change).length > 0}
         run={async () => {
           await changeQueue(queue, "update", change);
-          toast(`The settings of ${queue.group} were changed`);
+          toast(`The settings of ${shownName(queue)} were changed`);
           onChange();
         }}
       />

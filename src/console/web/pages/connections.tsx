@@ -1,4 +1,5 @@
 import type { ConnectionDescription, ConnectionPage, ConnectionSubscription } from "../../../client/index.js";
+import type { ClientRow, ClientsAnswer } from "../../api/messages.js";
 import {
   CLOSE_EFFECT,
   furtherText,
@@ -7,15 +8,16 @@ import {
   sortedSubscriptions,
   subscriptionName,
 } from "../model/connections.js";
-import { formatByteRate, formatDuration, formatRate, plural, UNKNOWN } from "../model/format.js";
+import { formatByteRate, formatCount, formatDuration, formatRate, plural, UNKNOWN } from "../model/format.js";
 import { confirmChange } from "../parts/confirm.js";
+import { usePageOf } from "../parts/names.js";
 import { Page } from "../parts/page.js";
 import { PagedTable } from "../parts/paged-table.js";
 import type { Column } from "../parts/table.js";
 import { toast } from "../parts/toast.js";
-import { pathOf, post } from "../shell/requests.js";
+import { pathOf, post, RequestError, withQuery } from "../shell/requests.js";
 import { mayChange, onCluster } from "../shell/rights.js";
-import { links } from "../shell/route.js";
+import { links, route } from "../shell/route.js";
 
 const SUBSCRIPTIONS_SHOWN = 3;
 
@@ -25,10 +27,9 @@ interface ConnectionProps {
 
 type Closable = Pick<ConnectionDescription, "id" | "protocol" | "address" | "user" | "clientId">;
 
-const COLUMNS: readonly Column<ConnectionDescription>[] = [
-  { title: "Client", cell: (connection) => <ClientName {...connection} /> },
-  { title: "User", cell: (connection) => <User connection={connection} /> },
-  { title: "Connection", cell: (connection) => <ConnectionName {...connection} /> },
+const USER: Column<ConnectionDescription> = { title: "User", cell: (connection) => <User connection={connection} /> };
+
+const ACTIVITY: readonly Column<ConnectionDescription>[] = [
   { title: "Subscriptions", cell: (connection) => <Subscriptions connection={connection} /> },
   { title: "In", numeric: true, order: "bytesIn", cell: ({ bytesIn }) => formatByteRate(bytesIn) },
   { title: "Out", numeric: true, order: "bytesOut", cell: ({ bytesOut }) => formatByteRate(bytesOut) },
@@ -36,28 +37,126 @@ const COLUMNS: readonly Column<ConnectionDescription>[] = [
   { title: "Open for", numeric: true, order: "age", cell: ({ openMs }) => formatDuration(openMs) },
 ];
 
+const COLUMNS: readonly Column<ConnectionDescription>[] = [
+  { title: "Client", cell: (connection) => <ClientName {...connection} /> },
+  USER,
+  { title: "Connection", cell: (connection) => <ConnectionName {...connection} /> },
+  ...ACTIVITY,
+];
+
 const actionsColumn = (onChange: () => void): Column<ConnectionDescription> => ({
   title: "Actions",
   cell: (connection) => <CloseButton connection={connection} onChange={onChange} />,
 });
 
-/** The oldest connection comes first, so that no row moves away from a pointer that is about to close it. */
-export const Connections = () => (
+const CLIENT_COLUMNS: readonly Column<ClientRow>[] = [
+  {
+    title: "Client",
+    cell: ({ clientId, client, ids, address }) => (
+      <ClientName clientId={clientId} address={ids.length > 1 ? client.host : address} />
+    ),
+  },
+  USER,
+  { title: "Connections", cell: (row) => (row.ids.length > 1 ? <Brokers {...row} /> : <ConnectionName {...row} />) },
+  ...ACTIVITY,
+];
+
+const clientActionsColumn = (onChange: () => void): Column<ClientRow> => ({
+  title: "Actions",
+  cell: (row) =>
+    row.ids.length === 1 ? (
+      <CloseButton connection={row} onChange={onChange} />
+    ) : (
+      <span class="row-actions">
+        <button
+          type="button"
+          aria-label={`Close the connections of ${row.clientId || row.client.host}`}
+          onClick={() => closeClient(row, onChange)}
+        >
+          Close
+        </button>
+      </span>
+    ),
+});
+
+const SEARCHED = "user, client, address or topic";
+const CLIENTS_POLL_MS = 4_000;
+const CLIENTS = { href: "/connections", text: "Connections" };
+
+/** One row for each client program. With parameters, the connections of one program, or those of all. */
+export function Connections() {
+  const { query } = route.value;
+  if (query.has("all"))
+    return (
+      <Page key="all" title="All connections" above={CLIENTS}>
+        <SingleConnections path="/connections" />
+      </Page>
+    );
+  if (!query.has("protocol")) return <Clients />;
+  const client = Object.fromEntries(["protocol", "host", "user", "clientId", "id"].map((n) => [n, query.get(n) ?? ""]));
+  const path = withQuery("/client-connections", client);
+  return (
+    <Page key={path} title={client["clientId"] || `Client at ${client["host"]}`} above={CLIENTS}>
+      <SingleConnections path={path} />
+    </Page>
+  );
+}
+
+const warningsOf = ({ part, ...answer }: ClientsAnswer): string[] => [
+  ...missingBrokerTexts(answer),
+  ...(part === undefined
+    ? []
+    : [
+        `These rows cover only the first ${formatCount(part.joined)} of ${formatCount(part.connections)} connections. ` +
+          "Use the filter, or open all connections.",
+      ]),
+];
+
+/** The oldest comes first, so that no row moves away from a pointer that is about to close it. */
+const Clients = () => (
   <Page title="Connections">
     <div class="connections">
-      <PagedTable<ConnectionDescription, ConnectionPage>
-        path="/connections"
-        thing="connection"
-        searched="user, client, address or topic"
-        columns={COLUMNS}
-        actions={mayChange(onCluster("alter")) ? actionsColumn : undefined}
-        keyOf={({ id }) => id}
+      <PagedTable<ClientRow, ClientsAnswer>
+        path="/clients"
+        thing="client"
+        searched={SEARCHED}
+        columns={CLIENT_COLUMNS}
+        actions={mayChange(onCluster("alter")) ? clientActionsColumn : undefined}
+        tools={() => <a href="/connections?all=true">All connections</a>}
+        keyOf={({ client }) => JSON.stringify(client)}
+        href={({ client }) => withQuery("/connections", { ...client })}
         orderDefault="age"
-        warningsOf={missingBrokerTexts}
+        pollMs={CLIENTS_POLL_MS}
+        warningsOf={warningsOf}
         empty={<p class="empty">No connections.</p>}
       />
     </div>
   </Page>
+);
+
+const SingleConnections = ({ path }: { readonly path: string }) => (
+  <div class="connections">
+    <PagedTable<ConnectionDescription, ConnectionPage>
+      path={path}
+      thing="connection"
+      searched={SEARCHED}
+      columns={COLUMNS}
+      actions={mayChange(onCluster("alter")) ? actionsColumn : undefined}
+      keyOf={({ id }) => id}
+      orderDefault="age"
+      warningsOf={missingBrokerTexts}
+      empty={<p class="empty">No connections.</p>}
+    />
+  </div>
+);
+
+const Brokers = ({ protocol, tls, ids, nodeIds }: ClientRow) => (
+  <span class="two-lines">
+    <span>
+      {protocol} {tls && <span class="tag">TLS</span>} to {plural(nodeIds.length, "broker")}
+    </span>
+    <small>{plural(ids.length, "connection")}</small>
+  </span>
 );
 
 export const CloseButton = ({
@@ -127,18 +226,19 @@ function Subscriptions({ connection }: ConnectionProps) {
 
 const subscriptionLine = (subscription: ConnectionSubscription) => (
   <div key={`${subscription.kind} ${subscriptionName(subscription)}`}>
-    <span class="muted">{kindText(subscription)}</span>{" "}
-    <a href={linkOf(subscription)}>
-      <bdi class="client-text">{subscriptionName(subscription)}</bdi>
-    </a>
+    <span class="muted">{kindText(subscription)}</span> <SubscriptionLink {...subscription} />
   </div>
 );
 
-function linkOf({ kind, topic, group }: ConnectionSubscription): string {
-  if (kind === "queue") return links.queue(topic, group);
-  return kind === "group" || kind === "kafkaGroup"
-    ? links.group({ group, kafka: kind === "kafkaGroup" })
-    : links.topic(topic);
+function SubscriptionLink(subscription: ConnectionSubscription) {
+  const { kind, group } = subscription;
+  const pageOf = usePageOf();
+  const isGroup = kind === "group" || kind === "kafkaGroup";
+  return (
+    <a href={isGroup ? links.group({ group, kafka: kind === "kafkaGroup" }) : pageOf(subscription)}>
+      <bdi class="client-text">{subscriptionName(subscription)}</bdi>
+    </a>
+  );
 }
 
 const close = ({ id, protocol, address, user, clientId }: Closable, onChange: () => void): void =>
@@ -162,6 +262,33 @@ const close = ({ id, protocol, address, user, clientId }: Closable, onChange: ()
       onChange();
     },
   });
+
+const closeClient = ({ ids, protocol, client, user, clientId }: ClientRow, onChange: () => void): void =>
+  confirmChange({
+    title: `Close ${plural(ids.length, "connection")}?`,
+    children: (
+      <>
+        <p>
+          This closes the {protocol} connections from {client.host}
+          {clientId !== "" && <Named label="client id" name={clientId} />}
+          {user && <Named label="user" name={user} />}. Programs that agree in these are listed as one client.
+        </p>
+        <p>{CLOSE_EFFECT}</p>
+      </>
+    ),
+    action: "Close the connections",
+    isDangerous: true,
+    run: async () => {
+      for (const id of ids) await post(pathOf("connections", id, "close")).catch(ignoreIfClosed);
+      toast(`${plural(ids.length, "connection")} were closed`);
+      onChange();
+    },
+  });
+
+/** A client that loses one connection may close the others itself. */
+function ignoreIfClosed(thrown: unknown): void {
+  if (!(thrown instanceof RequestError && thrown.reason === "CONNECTION_NOT_FOUND")) throw thrown;
+}
 
 const Named = ({ label, name }: { readonly label: string; readonly name: string }) => (
   <>

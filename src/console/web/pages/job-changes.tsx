@@ -1,5 +1,6 @@
 /** The dialogs that change jobs. Each calls `onChange` afterwards, so that the page shows the effect at once. */
 import { useSignal } from "@preact/signals";
+import { shownName } from "../../../base/topics/display-name.js";
 import type { JobPlace, QueueDescription } from "../../../client/index.js";
 import type { CancelAnswer, CountAnswer, ListedJob, ListedState } from "../../api/messages.js";
 import { parseTimeField, plural } from "../model/format.js";
@@ -43,7 +44,7 @@ export const askForJobId = (queue: QueueDescription, onChange: () => void): void
 function CancelById({ queue, onChange }: { readonly queue: QueueDescription; readonly onChange: () => void }) {
   const id = useSignal("");
   return (
-    <Dialog title={`Cancel a job of ${queue.group}`}>
+    <Dialog title={`Cancel a job of ${shownName(queue)}`}>
       <label>
         Job id
         <input
@@ -119,7 +120,7 @@ function wordsFor(queue: QueueDescription, jobs: DeadLetters) {
         The group has <strong>{countedJobs(queue.dead, queue, "dead letter")}</strong>. Each
       </>
     );
-    return { title: `all dead letters of ${queue.group}`, subject, object: "all" };
+    return { title: `all dead letters of ${shownName(queue)}`, subject, object: "all" };
   }
   if ("offset" in jobs) return { title: `the dead letter ${formatJob(jobs)}`, subject: "The job", object: "the job" };
   return {

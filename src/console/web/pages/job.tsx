@@ -1,4 +1,5 @@
 import type { ComponentChildren } from "preact";
+import { shownName } from "../../../base/topics/display-name.js";
 import type { JobPlace, QueueDescription } from "../../../client/index.js";
 import type { JobAnswer, WholeJob } from "../../api/messages.js";
 import { formatCount, formatDay, formatInstant } from "../model/format.js";
@@ -50,7 +51,7 @@ export function JobPage({
   return (
     <Page
       title={`Job ${formatJob(job ?? { ...asked, id })}`}
-      above={{ href: links.queue(topic, group), text: group }}
+      above={{ href: links.queue(topic, group), text: shownName(queue ?? { topic, group }) }}
       actions={queue && job && <Actions queue={queue} job={job} onChange={polled.retry} />}
     >
       <Loaded polled={polled} rows={3}>

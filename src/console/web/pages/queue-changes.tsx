@@ -1,6 +1,7 @@
 /**
  * The dialogs that change a queue group. Each calls `onChange` afterwards, so that the page shows the effect at once.
  */
+import { shownName } from "../../../base/topics/display-name.js";
 import type { QueueDescription, QueueSummary } from "../../../client/index.js";
 import type { CountAnswer } from "../../api/messages.js";
 import { plural } from "../model/format.js";
@@ -19,7 +20,7 @@ export function mayBePartial(thrown: unknown): never {
 
 export const pauseQueue = (queue: QueueDescription, onChange: () => void): void =>
   confirmChange({
-    title: `Pause ${queue.group}?`,
+    title: `Pause ${shownName(queue)}?`,
     children: (
       <p>
         No further jobs begin until the group is resumed. Jobs that workers hold go on. Producers can still send jobs,
@@ -29,26 +30,26 @@ export const pauseQueue = (queue: QueueDescription, onChange: () => void): void 
     action: "Pause the group",
     run: async () => {
       await changeQueue(queue, "pause");
-      toast(`${queue.group} is paused`);
+      toast(`${shownName(queue)} is paused`);
       onChange();
     },
   });
 
 export const resumeQueue = (queue: QueueDescription, onChange: () => void): void =>
   confirmChange({
-    title: `Resume ${queue.group}?`,
+    title: `Resume ${shownName(queue)}?`,
     children: <p>The workers get jobs again. The group has {countedJobs(queue.waiting, queue, "waiting job")}.</p>,
     action: "Resume the group",
     run: async () => {
       await changeQueue(queue, "resume");
-      toast(`${queue.group} hands out jobs again`);
+      toast(`${shownName(queue)} hands out jobs again`);
       onChange();
     },
   });
 
 export const drainQueue = (queue: QueueDescription, onChange: () => void): void =>
   confirmChange({
-    title: `Drain ${queue.group}?`,
+    title: `Drain ${shownName(queue)}?`,
     children: (
       <>
         <p>
@@ -72,7 +73,7 @@ export const drainQueue = (queue: QueueDescription, onChange: () => void): void 
 
 export const deleteQueue = (queue: QueueDescription): void =>
   confirmChange({
-    title: `Delete the queue group ${queue.group}?`,
+    title: `Delete the queue group ${shownName(queue)}?`,
     children: (
       <>
         <p>

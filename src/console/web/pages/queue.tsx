@@ -1,4 +1,5 @@
 import type { ComponentChildren } from "preact";
+import { shownKind, shownName } from "../../../base/topics/display-name.js";
 import type { QueueDescription, QueueStatistics, StatisticsPage } from "../../../client/index.js";
 import { blocksReadersOf } from "../model/blocked-readers.js";
 import { formatAbout, formatCount, formatRate, plural } from "../model/format.js";
@@ -13,6 +14,7 @@ import {
 import { Figures } from "../parts/figures.js";
 import { HistoryChart } from "../parts/history-chart.js";
 import { Mark } from "../parts/mark.js";
+import { usePageOf } from "../parts/names.js";
 import { Page } from "../parts/page.js";
 import { ActionButton } from "../parts/permitted.js";
 import { Loaded } from "../parts/state.js";
@@ -49,7 +51,7 @@ export function QueuePage({ topic, group }: { readonly topic: string; readonly g
   const subject = { topic, queue: group };
   return (
     <Page
-      title={group}
+      title={shownName(answer ?? { topic, group })}
       above={{ href: "/queues", text: "Queue groups" }}
       actions={offersChanges() && answer && <Actions queue={answer} onChange={onChange} />}
     >
@@ -121,18 +123,43 @@ const Actions = ({ queue, onChange }: QueueProps & { readonly onChange: () => vo
     <ActionButton needs={onGroup("delete", queue.group)} onClick={() => drainQueue(queue, onChange)}>
       Drain
     </ActionButton>
-    <ActionButton needs={onGroup("delete", queue.group)} onClick={() => deleteQueue(queue)}>
-      Delete
-    </ActionButton>
+    {queue.amqpQueue === undefined ? (
+      <ActionButton needs={onGroup("delete", queue.group)} onClick={() => deleteQueue(queue)}>
+        Delete
+      </ActionButton>
+    ) : (
+      <OwnPage queue={queue} />
+    )}
   </>
 );
 
+/** A queue of a protocol is deleted on its own page. */
+function OwnPage({ queue }: QueueProps) {
+  const href = usePageOf()(queue);
+  if (href === links.queue(queue.topic, queue.group)) return null;
+  return (
+    <a class="button" href={href}>
+      Open the {queue.display?.kind}
+    </a>
+  );
+}
+
 /** The topic, and what the numbers below do not show. */
 const Notes = ({
-  queue: { topic, paused, unreportedPartitions, unfiltered, unwrittenDeadLetters, deadLetterTopic, waits = [] },
+  queue: {
+    topic,
+    display,
+    paused,
+    unreportedPartitions,
+    unfiltered,
+    unwrittenDeadLetters,
+    deadLetterTopic,
+    waits = [],
+  },
 }: QueueProps) => (
   <div class="notes">
     <p class="muted">
+      {display?.role === "" && `${shownKind(display)}. `}
       Runs the records of the topic <a href={links.topic(topic)}>{topic}</a> as jobs
     </p>
     {paused && <Note>Paused: no jobs begin. Running jobs go on, and new ones wait.</Note>}

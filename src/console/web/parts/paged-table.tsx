@@ -1,5 +1,6 @@
 import { useSignal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
+import { useRef } from "preact/hooks";
 import type { StatisticsPage } from "../../../client/index.js";
 import { formatCount, plural } from "../model/format.js";
 import { usePolled } from "../shell/polled.js";
@@ -28,7 +29,7 @@ interface PagedTableProps<Item, Answer> {
   /** Returns a last column. Its buttons call `reload` after a change. */
   readonly actions?: ((reload: () => void) => Column<Item>) | undefined;
   /** Returns the buttons beside the filter. */
-  readonly tools?: (reload: () => void) => ComponentChildren;
+  readonly tools?: (reload: () => void, answer: Answer | undefined) => ComponentChildren;
   readonly keyOf: (item: Item) => string;
   readonly href?: (item: Item) => string;
   readonly orderDefault: string;
@@ -38,6 +39,8 @@ interface PagedTableProps<Item, Answer> {
   readonly warningsOf?: (answer: Answer) => readonly string[];
   /** Shown if there are no rows, and no filter. */
   readonly empty: ComponentChildren;
+  /** Returns what to show in place of `empty`, if the answer explains why there are no rows. */
+  readonly whyEmpty?: (answer: Answer) => ComponentChildren;
 }
 
 /**
@@ -64,6 +67,12 @@ export function PagedTable<Item, Answer extends StatisticsPage<Item> = Statistic
   const order = query.get("order") ?? orderDefault;
   /** The tokens of the pages up to the present one. */
   const pages = useSignal<readonly string[]>([]);
+  // A token is valid only for the request that has returned it.
+  const pathOfPages = useRef(path);
+  if (pathOfPages.current !== path) {
+    pathOfPages.current = path;
+    pages.value = [];
+  }
   const polled = usePolled<Answer>(
     withQuery(path, { contains, order, after: pages.value.at(-1), pageSize: PAGE_SIZE }),
     props.pollMs ?? POLL_MS,
@@ -85,7 +94,7 @@ export function PagedTable<Item, Answer extends StatisticsPage<Item> = Statistic
         <span class="muted" role="status">
           {polled.answer !== undefined && plural(polled.answer.total, thing, things)}
         </span>
-        {props.tools?.(polled.retry)}
+        {props.tools?.(polled.retry, polled.answer)}
       </div>
       {polled.answer !== undefined &&
         warningsOf?.(polled.answer).map((warning) => (
@@ -109,7 +118,7 @@ export function PagedTable<Item, Answer extends StatisticsPage<Item> = Statistic
             )}
             {items.length === 0 &&
               (contains === "" ? (
-                empty
+                (polled.answer && props.whyEmpty?.(polled.answer)) || empty
               ) : (
                 <p class="empty">
                   No {thing} has “{contains}” in its {searched}.

@@ -6,6 +6,7 @@ import { periodically } from "../../../base/periodically.js";
 import type { Timer } from "../../../base/ports.js";
 import { hasTenantLimits, isLimited } from "../../../base/queues/queue-settings.js";
 import { describeQueue, type ServedQueue } from "../../../base/queues/served-queue.js";
+import { describeQueueGroup } from "../../../base/queues/served-queue.js";
 import { tenantLimitsOf } from "../../../base/queues/tenant-limits.js";
 import { metadataNotRead, queuesNotEnabled } from "../../../base/refusals.js";
 import type { Lane } from "../../../base/scheduler/scheduler.js";
@@ -155,7 +156,7 @@ export class LocalQueues implements QueuePartitionOwner {
     this.#options.partitions.serving({ topic, partition });
     throw new QuireError(
       "NOT_READY",
-      `queue group ${name} is just beginning in ${topic}/${partition}; try again in a moment`,
+      `${describeQueueGroup(queue.info)} is just beginning in ${topic}/${partition}; try again in a moment`,
       {
         details: { topic, partition, group: name },
         retryAfterMs: 20,

@@ -5,6 +5,7 @@ import { QuireError } from "../../../base/errors.js";
 import { ATTACHED_JOBS_LEVEL } from "../../../base/feature-level.js";
 import { queueLimits } from "../../../base/limits.js";
 import { finePriorityOf } from "../../../base/queues/fine-priority.js";
+import { describeQueueGroup } from "../../../base/queues/served-queue.js";
 import type { Dispatcher } from "./dispatch/dispatcher.js";
 import { notReady } from "./dispatch/not-ready.js";
 import { currentJob } from "./ids/current-job.js";
@@ -72,7 +73,7 @@ export async function answerRequest(
 const formerFilter = ({ group, partition: { topic, partition } }: Dispatcher): QuireError =>
   new QuireError(
     "NOT_READY",
-    `queue group ${group.info.name} still has its former filter in ${topic}/${partition}; try again in a moment`,
+    `${describeQueueGroup(group.info)} still has its former filter in ${topic}/${partition}; try again in a moment`,
     {
       details: { topic, partition, group: group.info.name },
       retryAfterMs: 20,

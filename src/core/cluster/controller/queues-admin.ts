@@ -51,7 +51,7 @@ function checkOwner(command: QueueCommand, { queues }: MetadataSections): void {
   if (command.kind !== "configure-queue" && command.kind !== "delete-queue") return;
   const group = queues.groupsOf(command.topic).find(({ name }) => name === command.name);
   if (group?.amqp === undefined) return;
-  if (command.kind === "delete-queue") throw partInUse(`queue group ${group.name}`, group.amqp);
+  if (command.kind === "delete-queue") throw partInUse("the queue group", group.amqp);
   checkOwnedGroupChange(group, command.settings);
 }
 

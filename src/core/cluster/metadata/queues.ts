@@ -229,7 +229,7 @@ export class Queues implements MetadataSection, QueuesView {
     }
     if (known?.amqp !== undefined && hasTenantLimits(settings)) {
       const message =
-        `queue group ${name} serves an AMQP queue, whose order allows no limits for each tenant; ` +
+        `the queue group serves an AMQP queue, whose order allows no limits for each tenant; ` +
         "limit the whole group instead";
       throw new QuireError("INVALID_SETTING", message, { details: { group: name } });
     }

@@ -1,4 +1,5 @@
-import type { ConnectionSelection } from "../../../base/connections/connection-description.js";
+import { type ConnectionSelection, subscriptionContains } from "../../../base/connections/connection-description.js";
+import type { ConnectionQuery } from "../../../base/connections/connection-query.js";
 import type { ClientConnection } from "./client-connection.js";
 
 type Matcher = (connection: ClientConnection) => boolean;
@@ -7,9 +8,10 @@ type Matcher = (connection: ClientConnection) => boolean;
 export function connectionMatcher(
   selection: ConnectionSelection,
   idOf: (connection: ClientConnection) => string,
+  named: ConnectionQuery["named"] = (subscription) => subscription,
 ): Matcher {
   const { id, user, protocol, clientId, topic, contains } = selection;
-  const search = contains === undefined ? undefined : searchFor(contains, idOf);
+  const search = contains === undefined ? undefined : searchFor(contains, idOf, named);
   return (connection) =>
     (id === undefined || idOf(connection) === id) &&
     (protocol === undefined || connection.accepted.protocol === protocol) &&
@@ -20,7 +22,11 @@ export function connectionMatcher(
 }
 
 /** Unlike `toLowerCase`, an expression copies no text. It contains only the escaped characters of `part`. */
-function searchFor(part: string, idOf: (connection: ClientConnection) => string): Matcher {
+function searchFor(
+  part: string,
+  idOf: (connection: ClientConnection) => string,
+  named: NonNullable<ConnectionQuery["named"]>,
+): Matcher {
   const pattern = new RegExp(part.replace(/[\\^$.*+?()[\]{}|]/g, "\\$&"), "i");
   const has = (text: string): boolean => pattern.test(text);
   return (connection) =>
@@ -28,6 +34,6 @@ function searchFor(part: string, idOf: (connection: ClientConnection) => string)
     has(connection.accepted.address) ||
     has(connection.accepted.protocol) ||
     connection.users.some(has) ||
-    connection.subscriptions.some(({ topic, group }) => has(topic) || has(group)) ||
+    connection.subscriptions.some((subscription) => subscriptionContains(named(subscription), has)) ||
     has(idOf(connection));
 }

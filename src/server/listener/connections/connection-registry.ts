@@ -72,10 +72,10 @@ export class ConnectionRegistry implements LocalConnections {
    * Keeps at most twice `countMax` candidates, and describes only the page, because a broker can have 100,000
    * connections.
    */
-  list({ selection, order, after, countMax }: ConnectionQuery): SelectedConnections {
+  list({ selection, order, after, countMax, named }: ConnectionQuery): SelectedConnections {
     const { nodeId, clock } = this.#options;
     const nowMs = clock.monotonicMs();
-    const matches = connectionMatcher(selection, (connection) => this.#idOf(connection));
+    const matches = connectionMatcher(selection, (connection) => this.#idOf(connection), named);
     const first: Candidate[] = [];
     let worst: Candidate | undefined;
     let total = 0;

@@ -4,6 +4,7 @@ import type { Loss } from "../placements.js";
 import type { BrokerState, Snapshot } from "../snapshot.js";
 import { type Findings, hasJustStarted } from "./findings.js";
 import type { Problem } from "./problem.js";
+import { listedTopic, topicArguments, topicTitle } from "./topic-names.js";
 
 /** Elections take up to a few seconds, for example after a topic was created or a broker has died. */
 const ELECTION_MS = 5_000;
@@ -126,7 +127,8 @@ export function* coordinatorsLeaderless({ now, seen }: Findings): Iterable<Probl
 }
 
 /** Finds partitions without a leader that no dead broker explains. */
-export function* partitionsLeaderless({ now, seen }: Findings): Iterable<Problem | undefined> {
+export function* partitionsLeaderless(findings: Findings): Iterable<Problem | undefined> {
+  const { now, seen } = findings;
   const topics: string[] = [];
   let partitions = 0;
   let firstMs = now.measuredMs;
@@ -143,15 +145,16 @@ export function* partitionsLeaderless({ now, seen }: Findings): Iterable<Problem
   const [topic] = topics;
   if (topic === undefined) return;
   const more = topics.length - TOPICS_NAMED;
-  const names = `${topics.slice(0, TOPICS_NAMED).join(", ")}${more > 0 ? ` and ${more.toLocaleString("en")} more` : ""}`;
+  const first = topics.slice(0, TOPICS_NAMED).map((name) => listedTopic(name, findings));
+  const names = `${first.join(", ")}${more > 0 ? ` and ${more.toLocaleString("en")} more` : ""}`;
   yield {
     kind: "PARTITIONS_LEADERLESS",
     summary:
-      `${plural(partitions, "partition")} of ${topics.length === 1 ? "topic" : "topics"} ` +
-      `${names} ${partitions === 1 ? "has" : "have"} no leader and ${partitions === 1 ? "accepts" : "accept"} ` +
+      `${plural(partitions, "partition")} of ${topics.length === 1 ? topicTitle(topic, findings) : `topics ${names}`} ` +
+      `${partitions === 1 ? "has" : "have"} no leader and ${partitions === 1 ? "accepts" : "accept"} ` +
       "no records, although all brokers are up",
     remedy:
-      `Run \`quire topic describe ${topic}\`; ` +
+      `Run \`quire topic describe ${topicArguments(topic, findings)}\`; ` +
       `on the brokers that it names, run \`quire doctor\` and look for errors in the logs`,
     sinceMs: firstMs,
     ...(topics.length === 1 && { topic }),

@@ -5,6 +5,7 @@ import type { BrokerState, Snapshot } from "../snapshot.js";
 import type { Findings } from "./findings.js";
 import type { Problem } from "./problem.js";
 import { freeSpace, stopGrowth } from "./retention-advice.js";
+import { topicArguments, topicTitle } from "./topic-names.js";
 
 const SOON_MS = 24 * 3_600_000;
 /**
@@ -31,7 +32,7 @@ interface Disk {
 }
 
 /** Finds disks that are full, or will be within a day. */
-export function* diskProblems({ now, earlier, seen }: Findings): Sliced<Problem[]> {
+export function* diskProblems({ now, earlier, seen, names }: Findings): Sliced<Problem[]> {
   const problems: Problem[] = [];
   for (const disk of disksOf(now)) {
     const { brokers, reports, name } = disk;
@@ -40,14 +41,19 @@ export function* diskProblems({ now, earlier, seen }: Findings): Sliced<Problem[
     const { nodeId } = first.info;
     const condition = `the disk of broker ${nodeId} is full`;
     if (reports.some(({ refusesRecords }) => refusesRecords)) {
-      problems.push({ kind: "DISK_FULL", ...(yield* fullDisk(disk, now)), sinceMs: seen.since(condition), nodeId });
+      problems.push({
+        kind: "DISK_FULL",
+        ...(yield* fullDisk(disk, { now, names })),
+        sinceMs: seen.since(condition),
+        nodeId,
+      });
       continue;
     }
     const fullInMs = Math.min(...reports.map((report) => report.diskFullInMs ?? Number.POSITIVE_INFINITY));
     if (fullInMs > SOON_MS) continue;
     const sinceMs = seen.ongoingSince(`${condition} soon`, Math.min(FORECAST_MS_MAX, fullInMs * FORECAST_PART));
     if (sinceMs === undefined) continue;
-    const { cause, ...advice } = yield* growthOf(disk, { now, earlier });
+    const { cause, ...advice } = yield* growthOf(disk, { now, earlier, names });
     problems.push({
       kind: "DISK_FULL_SOON",
       summary: `${name} will be full in ${formatDuration(fullInMs)} at the present rate${cause}`,
@@ -88,7 +94,10 @@ function shareDisk(a: BrokerState, b: BrokerState): boolean {
 
 const hostOf = ({ info }: BrokerState): string => info.address.slice(0, info.address.lastIndexOf(":"));
 
-function* fullDisk({ reports, name }: Disk, now: Snapshot): Sliced<Pick<Problem, "summary" | "remedy" | "topic">> {
+function* fullDisk(
+  { reports, name }: Disk,
+  findings: Pick<Findings, "now" | "names">,
+): Sliced<Pick<Problem, "summary" | "remedy" | "topic">> {
   const { most: largest, totalBytes } = yield* summaryOf(yield* bytesByTopic(reports));
   const { diskBytes = 0, diskFreeBytes = 0 } = reports[0] ?? {};
   const summary = `${name} is full, so ${reports.length === 1 ? "it accepts" : "they accept"} no records`;
@@ -99,8 +108,8 @@ function* fullDisk({ reports, name }: Disk, now: Snapshot): Sliced<Pick<Problem,
     };
   const [topic, bytes] = largest;
   return {
-    summary: `${summary}; topic ${topic} uses the most space, ${formatBytes(bytes)}`,
-    remedy: `${freeSpace(topic, now)}, or enlarge the disk`,
+    summary: `${summary}; ${topicTitle(topic, findings)} uses the most space, ${formatBytes(bytes)}`,
+    remedy: `${freeSpace(topic, findings.now, topicArguments(topic, findings))}, or enlarge the disk`,
     topic,
   };
 }
@@ -108,7 +117,7 @@ function* fullDisk({ reports, name }: Disk, now: Snapshot): Sliced<Pick<Problem,
 /** Says what fills a disk, and what to do. */
 function* growthOf(
   { brokers, reports }: Disk,
-  { now, earlier }: Pick<Findings, "now" | "earlier">,
+  { now, earlier, names }: Pick<Findings, "now" | "earlier" | "names">,
 ): Sliced<Pick<Problem, "remedy" | "topic"> & { readonly cause: string }> {
   const elapsedMs = now.measuredMs - earlier.measuredMs;
   const former = brokers.flatMap(
@@ -122,8 +131,10 @@ function* growthOf(
     return { ...other, cause: ", but topics cause only a small part of the growth" };
   const [topic, bytes] = fastest;
   return {
-    cause: `; topic ${topic} grows the fastest, by ${formatBytes(bytes)} in the last ${formatDuration(elapsedMs)}`,
-    remedy: `${stopGrowth(topic, now)}, or enlarge the disk`,
+    cause:
+      `; ${topicTitle(topic, { names })} grows the fastest, ` +
+      `by ${formatBytes(bytes)} in the last ${formatDuration(elapsedMs)}`,
+    remedy: `${stopGrowth(topic, now, topicArguments(topic, { names }))}, or enlarge the disk`,
     topic,
   };
 }

@@ -14,6 +14,7 @@ import type { GroupState, Snapshot } from "../snapshot.js";
 import type { Findings } from "./findings.js";
 import { isNearFence, lagRemedy } from "./lag-remedy.js";
 import type { Problem } from "./problem.js";
+import { topicArguments, topicTitle } from "./topic-names.js";
 
 /** A consumer may work on one record for this time. */
 const STUCK_MS = 30_000;
@@ -62,7 +63,7 @@ function progressOfConsumers(group: GroupState, snapshot: Snapshot): GroupProgre
   return progressOf(reports.length === group.reports.length ? group : { ...group, reports }, snapshot);
 }
 
-function stuck(group: GroupState, stalled: StalledAt, { now, seen }: Findings): Problem | undefined {
+function stuck(group: GroupState, stalled: StalledAt, { now, seen, names }: Findings): Problem | undefined {
   const { members } = group.info;
   const { title, key } = namesOf(group);
   const { topic, partition, offset, sinceMs } = stalled;
@@ -79,11 +80,11 @@ function stuck(group: GroupState, stalled: StalledAt, { now, seen }: Findings): 
   return {
     kind: "GROUP_STUCK",
     summary:
-      `${title} is stuck at record ${formatCount(offset)} of topic ${topic}, partition ${partition}: ` +
-      `${consumer} does not finish it${waitingFor(stalled, now)}`,
+      `${title} is stuck at record ${formatCount(offset)} of ${topicTitle(topic, { names })}, ` +
+      `partition ${partition}: ${consumer} does not finish it${waitingFor(stalled, now)}`,
     remedy:
-      "Look at the log of this consumer, " +
-      `and read the record with \`quire consume ${topic} --partition ${partition} --from ${offset} --count 1\``,
+      "Look at the log of this consumer, and read the record with " +
+      `\`quire consume ${topicArguments(topic, { names })} --partition ${partition} --from ${offset} --count 1\``,
     sinceMs,
     topic,
   };
@@ -102,7 +103,7 @@ function waitingFor({ topic, partition, offset }: StalledAt, { topics }: Snapsho
 function unconsumed(
   group: GroupState,
   { topic, partition, sinceMs }: StalledAt,
-  { now, seen }: Findings,
+  { now, seen, names }: Findings,
 ): Problem | undefined {
   const { members } = group.info;
   const { title, key, argument } = namesOf(group);
@@ -117,7 +118,7 @@ function unconsumed(
   return members.size === 0
     ? {
         kind: "GROUP_UNCONSUMED",
-        summary: `${title} has no consumers, and ${wait} in topic ${topic}`,
+        summary: `${title} has no consumers, and ${wait} in ${topicTitle(topic, { names })}`,
         remedy: `Start its consumers, or run \`quire group delete ${argument}\` if nobody needs it any more`,
         sinceMs,
         topic,
@@ -125,7 +126,7 @@ function unconsumed(
     : {
         kind: "GROUP_UNCONSUMED",
         summary:
-          `No consumer of group ${group.info.name} reads partition ${partition} of topic ${topic}, ` +
+          `No consumer of group ${group.info.name} reads partition ${partition} of ${topicTitle(topic, { names })}, ` +
           "where records wait",
         remedy: `Run \`quire group describe ${argument}\`, and check which topics its consumers subscribe to`,
         sinceMs,

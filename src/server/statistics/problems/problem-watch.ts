@@ -1,9 +1,8 @@
 import type { Sliced } from "../../../base/scheduler/sliced.js";
-import type { DisplayNames } from "../display-names.js";
 import type { Snapshot } from "../snapshot.js";
 import type { Backlogs } from "./backlogs.js";
 import { findProblems } from "./find-problems.js";
-import type { FindProblems } from "./findings.js";
+import type { Findings, FindProblems } from "./findings.js";
 import type { Problem } from "./problem.js";
 import { Sightings } from "./sightings.js";
 import { isSilent } from "./slow-brokers.js";
@@ -17,9 +16,9 @@ export class ProblemWatch {
   #earlier: Snapshot | undefined;
   #later: Snapshot | undefined;
   readonly #backlogs: Backlogs | undefined;
-  readonly #names: DisplayNames | undefined;
+  readonly #names: Findings["names"];
 
-  constructor(backlogs?: Backlogs, names?: DisplayNames) {
+  constructor(backlogs?: Backlogs, names?: Findings["names"]) {
     this.#names = names;
     this.#backlogs = backlogs;
   }

@@ -3,8 +3,11 @@ import { hasTenantLimits, isLimited } from "../../../base/queues/queue-settings.
 import { describeQueue } from "../../../base/queues/served-queue.js";
 import { servedQueueCommand } from "../../../base/queues/served-queue-guards.js";
 import { filterSliced, type Sliced, visitEach } from "../../../base/scheduler/sliced.js";
+import { capitalized } from "../../../base/text/capitalized.js";
 import { formatDuration, plural } from "../../../base/text/format.js";
 import { isCompanionGroup } from "../../../base/topics/companion-topic.js";
+import { titleOf } from "../../../base/topics/display-name.js";
+import { queueWords } from "../../../base/topics/name-words.js";
 import type { QueueProgress } from "../queue-progress.js";
 import type { Findings } from "./findings.js";
 import type { Problem } from "./problem.js";
@@ -32,7 +35,8 @@ export function* queueProblems(findings: Findings): Sliced<Problem[]> {
   const problems: Problem[] = [];
   yield* visitEach(yield* filterSliced(findings.now.queues, mayHaveProblem), (progress) => {
     const { topic, name, settings } = progress.info;
-    const queue = { ...progress, title: `Queue group ${name} of topic ${topic}`, words: `${name} --topic ${topic}` };
+    const named = { topic, group: name, display: findings.names?.ofQueue(progress.info) };
+    const queue = { ...progress, title: capitalized(titleOf(named)), words: queueWords(named) };
     const stopped =
       abandoned(queue, findings) ??
       (settings.paused ? undefined : (noWorker(queue, findings) ?? full(queue, findings)));

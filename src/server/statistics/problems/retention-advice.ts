@@ -9,8 +9,8 @@ import { hasRetention } from "../../../base/topics/cleanup.js";
 import type { Snapshot } from "../snapshot.js";
 
 /** Says how a topic keeps about its present size. A partition exceeds its retention size by up to one segment. */
-export function stopGrowth(topic: string, now: Snapshot): string {
-  if (hasTiers(topic, now)) return relyOnStore(topic, now);
+export function stopGrowth(topic: string, now: Snapshot, words = topic): string {
+  if (hasTiers(topic, now)) return relyOnStore(topic, now, words);
   const ofQueue = shortenQueue(topic, now);
   if (ofQueue !== undefined) return ofQueue;
   if (isOnlyCompacted(topic, now))
@@ -22,7 +22,7 @@ export function stopGrowth(topic: string, now: Snapshot): string {
       ? `--retention-size ${sizeFlag(partitionBytes - segmentBytes)}`
       : `--retention-size ${sizeFlag(half)} --segment-size ${sizeFlag(half)}`;
   return (
-    `Keep the topic at its present size with \`quire topic update ${topic} ${flags}\`, ` +
+    `Keep the topic at its present size with \`quire topic update ${words} ${flags}\`, ` +
     "which deletes its oldest records even if they are unprocessed"
   );
 }
@@ -30,15 +30,15 @@ export function stopGrowth(topic: string, now: Snapshot): string {
 /**
  * Says how a topic frees space. Retention cannot do that for small partitions, because it deletes only whole segments.
  */
-export function freeSpace(topic: string, now: Snapshot): string {
-  if (hasTiers(topic, now)) return relyOnStore(topic, now);
+export function freeSpace(topic: string, now: Snapshot, words = topic): string {
+  if (hasTiers(topic, now)) return relyOnStore(topic, now, words);
   const ofQueue = shortenQueue(topic, now);
   if (ofQueue !== undefined) return ofQueue;
   const { partitionBytes, segmentBytes } = sizesOf(topic, now);
   return segmentBytes <= partitionBytes / 2 && !isOnlyCompacted(topic, now)
     ? "If nobody needs the older half of its records, " +
-        `delete it with \`quire topic update ${topic} --retention-size ${sizeFlag(partitionBytes / 2)}\``
-    : `If nobody needs its records, delete them all with \`quire topic trim ${topic} --before latest\``;
+        `delete it with \`quire topic update ${words} --retention-size ${sizeFlag(partitionBytes / 2)}\``
+    : `If nobody needs its records, delete them all with \`quire topic trim ${words} --before latest\``;
 }
 
 /** Retention does not delete the backlog of an AMQP queue. */
@@ -55,14 +55,14 @@ function shortenQueue(topic: string, { queues }: Snapshot): string | undefined {
 const hasTiers = (name: string, { topics }: Snapshot): boolean => topics.get(name)?.topic.settings.tiered !== undefined;
 
 /** A retention size that fits the disk would delete the whole history in the store. */
-function relyOnStore(topic: string, now: Snapshot): string {
+function relyOnStore(topic: string, now: Snapshot, words: string): string {
   const { tier, ledBytes = 0 } = now.topics.get(topic) ?? {};
   if ((tier?.lagBytes ?? 0) > ledBytes / 2)
     return `Most of its local records wait for their upload, so check the object store with \`quire doctor\``;
   const size = sizeFlag(Math.max(MIB, sizesOf(topic, now).partitionBytes / 2));
   return (
     "Keep its older records only in the object store with " +
-    `\`quire topic update ${topic} --local-retention-size ${size}\``
+    `\`quire topic update ${words} --local-retention-size ${size}\``
   );
 }
 

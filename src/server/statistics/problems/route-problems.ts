@@ -1,3 +1,4 @@
+import { capitalized } from "../../../base/text/capitalized.js";
 import type { Findings } from "./findings.js";
 import type { Problem } from "./problem.js";
 
@@ -8,7 +9,7 @@ export function* routeProblems({ now, seen }: Findings): Iterable<Problem> {
   for (const text of new Set(now.brokers.flatMap(({ report }) => report?.suspendedRoutes ?? []))) {
     yield {
       kind: "ROUTE_SUSPENDED",
-      summary: text.charAt(0).toUpperCase() + text.slice(1),
+      summary: capitalized(text),
       remedy:
         "Restore the permission with `quire rule`, declare the route again as a user who has it, or delete the route",
       sinceMs: seen.since(text),

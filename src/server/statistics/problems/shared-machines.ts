@@ -2,9 +2,11 @@ import { plural } from "../../../base/text/format.js";
 import { countMachines } from "../../../core/cluster/failure-domains.js";
 import type { Findings } from "./findings.js";
 import type { Problem } from "./problem.js";
+import { listedTopic, topicArguments, topicTitle } from "./topic-names.js";
 
 /** Finds partitions that lose several replicas if one machine fails. */
-export function* sharedMachines({ now, seen }: Findings): Iterable<Problem> {
+export function* sharedMachines(findings: Findings): Iterable<Problem> {
+  const { now, seen } = findings;
   const internal = [now.coordinators ?? [], now.kafkaCoordinators ?? [], now.mqttCoordinators ?? []].flat();
   const affected = [...now.topics.values(), ...internal].filter(({ crowded }) => crowded > 0);
   const machines = countMachines(now.brokers.map(({ info }) => info).filter(({ state }) => state !== "leaving"));
@@ -14,9 +16,13 @@ export function* sharedMachines({ now, seen }: Findings): Iterable<Problem> {
   if (topic === undefined) return;
   const partitions = affected.reduce((sum, { crowded }) => sum + crowded, 0);
   const names =
-    affected.length === 1 ? `topic ${topic.name}` : `${topic.name} and ${plural(affected.length - 1, "other topic")}`;
+    affected.length === 1
+      ? topicTitle(topic.name, findings)
+      : `${listedTopic(topic.name, findings)} and ${plural(affected.length - 1, "other topic")}`;
   const isOfUser = now.topics.has(topic.name);
-  const fewer = isOfUser ? `, or run \`quire topic update ${topic.name} --replicas ${machines}\`` : "";
+  const fewer = isOfUser
+    ? `, or run \`quire topic update ${topicArguments(topic.name, findings)} --replicas ${machines}\``
+    : "";
   yield {
     kind: "REPLICAS_SHARE_MACHINE",
     summary:

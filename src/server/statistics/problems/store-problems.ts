@@ -1,10 +1,12 @@
 import { groupBy } from "../../../base/algorithms/group-by.js";
 import { MOVED_ADVICE } from "../../../base/store-failures.js";
+import { capitalized } from "../../../base/text/capitalized.js";
 import { formatBytes, formatDuration, plural } from "../../../base/text/format.js";
 import { sumTiers } from "../../../base/topics/tier-sums.js";
 import type { BrokerState, Snapshot } from "../snapshot.js";
 import type { Findings } from "./findings.js";
 import type { Problem } from "./problem.js";
+import { listedTopic, topicArguments, topicTitle } from "./topic-names.js";
 
 /** Object stores fail single requests routinely. */
 const FAILING_MS = 15_000;
@@ -19,7 +21,7 @@ export const storeProblems = (findings: Findings): Problem[] => [
   ...behind(findings),
 ];
 
-function* damaged({ now, seen }: Findings): Iterable<Problem> {
+function* damaged({ now, seen, names }: Findings): Iterable<Problem> {
   const objects = now.brokers.flatMap(({ report }) => report?.store?.damaged ?? []);
   for (const [topic, [first, ...others]] of groupBy(objects, (object) => object.topic)) {
     if (first === undefined) continue;
@@ -28,19 +30,21 @@ function* damaged({ now, seen }: Findings): Iterable<Problem> {
     const more = others.length === 0 ? "" : `, like ${plural(others.length, "other object")}`;
     yield {
       kind: "STORE_DAMAGED",
-      summary: `The object ${key}, with ${offsets} of ${topic}/${partition}, is missing or damaged in the store${more}`,
+      summary:
+        `The object ${key}, with ${offsets} of ${listedTopic(topic, { names })}/${partition}, ` +
+        `is missing or damaged in the store${more}`,
       remedy:
         "A broker that still has the records repairs it; otherwise check that tiering.store names the right store, " +
         "then restore it from a version or copy of the bucket, " +
         "or give up all records up to its end with " +
-        `\`quire topic trim ${topic} --partition ${partition} --before ${endOffset}\``,
+        `\`quire topic trim ${topicArguments(topic, { names })} --partition ${partition} --before ${endOffset}\``,
       sinceMs: seen.since(`topic ${topic} has damaged objects`),
       topic,
     };
   }
 }
 
-function* missing({ now, seen }: Findings): Iterable<Problem> {
+function* missing({ now, seen, names }: Findings): Iterable<Problem> {
   for (const { info, report } of now.brokers) {
     const led = report?.store ? undefined : report?.topics.find(({ tier }) => tier);
     if (led === undefined) continue;
@@ -48,8 +52,8 @@ function* missing({ now, seen }: Findings): Iterable<Problem> {
     yield {
       kind: "STORE_MISSING",
       summary:
-        `Broker ${nodeId} leads partitions of the tiered topic ${led.topic} without an object store, ` +
-        "so it neither uploads records nor serves their history",
+        `Broker ${nodeId} leads partitions of the tiered ${topicTitle(led.topic, { names })} ` +
+        "without an object store, so it neither uploads records nor serves their history",
       remedy: `Set tiering.store on broker ${nodeId} as on the others, and restart it`,
       sinceMs: seen.since(`broker ${nodeId} has no store`),
       nodeId,
@@ -101,7 +105,7 @@ function* failing({ now, earlier, seen }: Findings): Iterable<Problem> {
   };
 }
 
-function* behind({ now, earlier, seen }: Findings): Iterable<Problem> {
+function* behind({ now, earlier, seen, names }: Findings): Iterable<Problem> {
   const late = now.brokers.flatMap((broker) => {
     const { store, topics = [] } = broker.report ?? {};
     return store && failureOf(broker, earlier) === undefined
@@ -113,7 +117,8 @@ function* behind({ now, earlier, seen }: Findings): Iterable<Problem> {
     yield {
       kind: "STORE_BEHIND",
       summary:
-        `Topic ${topic} has ${formatBytes(lagBytes)} that have waited up to ${formatDuration(lagMs)} ` +
+        `${capitalized(topicTitle(topic, { names }))} has ${formatBytes(lagBytes)} ` +
+        `that have waited up to ${formatDuration(lagMs)} ` +
         "for their upload, and cannot leave the disks",
       remedy:
         "Compare the bandwidth to the store with the topic's traffic, and run `quire transaction list`, " +

@@ -1,6 +1,7 @@
 import { nodeId, term } from "../../../../src/base/ids.js";
 import { defaultQueueSettings, type QueueSettings } from "../../../../src/base/queues/queue-settings.js";
 import type { ServedQueue } from "../../../../src/base/queues/served-queue.js";
+import type { DisplayName } from "../../../../src/base/topics/display-name.js";
 import type { QueueGroupInfo } from "../../../../src/core/cluster/queue-info.js";
 import type {
   BrokerReport,
@@ -42,7 +43,9 @@ export class ObservedCluster<ProtocolFields = unknown> {
   /** The times since which brokers do not answer, by node id. */
   readonly silent = new Map<number, number>();
   readonly #reports = new Map<number, Partial<BrokerReport>>();
-  readonly #watch = new ProblemWatch();
+  /** The display name of all topics and queue groups. */
+  display: DisplayName | undefined;
+  readonly #watch = new ProblemWatch(undefined, { of: () => this.display, ofQueue: () => this.display });
   readonly #protocolProblems: readonly FindProblems[];
   #problems: readonly Problem[] = [];
   #queues: readonly QueueGroupInfo[] = [];

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { QueueSettings } from "../../../../src/base/queues/queue-settings.js";
+import { displayName } from "../../../../src/base/topics/display-name.js";
 import type { QueueGroupReport } from "../../../../src/core/links/broker-report.js";
 import { ObservedCluster } from "./observed-cluster.js";
 
@@ -70,3 +71,12 @@ for (const { name, jobs, settings, seconds = 70, problems = [] } of cases) {
     }
   });
 }
+
+test("a problem and its command have the name that a user has given to the queue", () => {
+  const cluster = new ObservedCluster();
+  cluster.display = displayName({ kind: "AMQP queue", name: "new orders", vhost: "shop" });
+  cluster.jobs({ ...LATE, workers: 1 });
+  const [problem] = cluster.after(70);
+  assert.match(problem?.summary ?? "", /^AMQP queue 'new orders' in vhost 'shop' is behind/);
+  assert.match(problem?.remedy ?? "", /`quire queue jobs 'new orders' --vhost shop --state running`/);
+});

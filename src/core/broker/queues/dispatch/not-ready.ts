@@ -1,10 +1,11 @@
 import { QuireError } from "../../../../base/errors.js";
+import { describeQueueGroup } from "../../../../base/queues/served-queue.js";
 import type { Dispatcher } from "./dispatcher.js";
 
 export const notReady = ({ group, partition: { topic, partition } }: Dispatcher, problem: string): QuireError =>
   new QuireError(
     "NOT_READY",
-    `queue group ${group.info.name} in ${topic}/${partition} ${problem}; try again in a moment`,
+    `${describeQueueGroup(group.info)} in ${topic}/${partition} ${problem}; try again in a moment`,
     {
       details: { topic, partition, group: group.info.name },
       retryAfterMs: 20,

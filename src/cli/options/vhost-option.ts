@@ -1,0 +1,37 @@
+/** Lets a command take the name of an AMQP queue or stream in place of the name of its topic. */
+import { QuireError } from "../../base/errors.js";
+import { limits } from "../../base/limits.js";
+import { scopedTitle } from "../../base/topics/display-name.js";
+import type { Quire } from "../../client/index.js";
+import { type ConnectionArgs, withQuire } from "./connection.js";
+
+export const vhostOption = {
+  vhost: {
+    type: "string",
+    requiresArg: true,
+    describe: "Read the name as that of an AMQP queue or stream in this virtual host",
+  },
+} as const;
+
+/** Returns the arguments with the name of the topic. @throws QuireError TOPIC_NOT_FOUND */
+export async function withTopicName<
+  Args extends ConnectionArgs & { readonly topic: string; readonly vhost: string | undefined },
+>(args: Args): Promise<Args> {
+  const { topic: name, vhost } = args;
+  return vhost === undefined ? args : { ...args, topic: await withQuire(args, (quire) => topicOf(quire, name, vhost)) };
+}
+
+async function topicOf(quire: Quire, name: string, vhost: string): Promise<string> {
+  const search = { contains: name.slice(0, limits.topicNameLength), pageSize: limits.pageSize };
+  let after: string | undefined = "";
+  while (after !== undefined) {
+    const { items, next } = await quire.statistics().topics({ ...search, after: after as string });
+    const found = items.find(({ display }) => display?.name === name && display.vhost === vhost);
+    if (found !== undefined) return found.topic;
+    after = next;
+  }
+  throw new QuireError(
+    "TOPIC_NOT_FOUND",
+    `no topic belongs to an ${scopedTitle("AMQP queue", { vhost, name })}; quire topic list --all shows the topics`,
+  );
+}

@@ -1,0 +1,15 @@
+/** Names a topic in the sentences and commands of a problem. */
+import { titleOf } from "../../../base/topics/display-name.js";
+import { topicWords } from "../../../base/topics/name-words.js";
+import type { Findings } from "./findings.js";
+
+export type Naming = Pick<Findings, "names">;
+
+/** `topic orders`, or `AMQP queue 'orders'`. */
+export const topicTitle = (topic: string, { names }: Naming): string => titleOf({ topic, display: names?.of(topic) });
+
+/** Like `topicTitle`, without the word "topic". */
+export const listedTopic = (topic: string, naming: Naming): string => topicTitle(topic, naming).replace(/^topic /, "");
+
+export const topicArguments = (topic: string, { names }: Naming): string =>
+  topicWords({ topic, display: names?.of(topic) });
