@@ -31,6 +31,9 @@ install_postgresql() {
   compgen -G "/usr/lib/postgresql/*/bin/initdb" > /dev/null || command -v initdb > /dev/null || apt_install postgresql
 }
 
+# Debian's Python cannot create a virtual environment without this package.
+install_python() { python3 -c 'import ensurepip' 2> /dev/null || apt_install python3-venv; }
+
 # An S3 server for the tests of backups and of tiered storage.
 install_minio() {
   export PATH="$PATH:$tools/minio/bin"

@@ -9,13 +9,14 @@ import { readCommandLine } from "./lib/command-line.mjs";
 import { readManifest, root, run } from "./lib/project.mjs";
 import { checkInstalled, installInto } from "./release/installations.mjs";
 import { packClient, packQuire } from "./release/pack.mjs";
+import { packPython } from "./release/python.mjs";
 import { findHelm, findNode, outputOf, refuse } from "./release/tools.mjs";
 
 const NODE_MAJORS = [20, 22, 24];
 const OUTPUT = join(root, "dist", "release");
 const USAGE = `npm run release -- [--node PROGRAM]...
 
-Makes both npm packages, the Helm chart and the Debian package in dist/release, and checks them on Node ${NODE_MAJORS.join(", ")}. Publishes nothing.
+Makes both npm packages, the Python package, the Helm chart and the Debian package in dist/release, and checks them on Node ${NODE_MAJORS.join(", ")}. Publishes nothing.
 
   --node PROGRAM  an installed release of Node; micromamba downloads the others`;
 
@@ -48,6 +49,9 @@ run(process.execPath, ["dist/test/deploy/versions.test.js"], { quiet: true });
 const tarballs = { quire: packQuire(made), client: await packClient(made) };
 const client = installInto(join(work, "client"), [tarballs.client]);
 const both = installInto(join(work, "both"), [tarballs.client, tarballs.quire]);
+
+console.log("== the Python package");
+packPython(made, work);
 
 console.log("== the Helm chart");
 run(helm, ["package", "deploy/helm/quire", "--destination", made], { quiet: true });

@@ -191,9 +191,10 @@ test("a Python and a Go service work beside a TypeScript one, twice", {
   skip: lacks("python3") || lacks("go"),
 }, async (context) => {
   if (!hasStubs("python") || !hasStubs("go")) return context.skip("the stubs for Python and Go were not generated");
-  cpSync("examples", join(folder, "examples"), { recursive: true });
-  const [build = "", shop = ""] = commandsOf("Three languages", "examples/README.md");
-  if ((await run(context, build, folder)) === undefined) return;
+  for (const name of ["examples", "python", "package.json", "LICENSE"])
+    cpSync(name, join(folder, name), { recursive: true });
+  const [install = "", build = "", shop = ""] = commandsOf("Three languages", "examples/README.md");
+  if ((await run(context, `${install} && ${build}`, folder)) === undefined) return;
   // The shop stays in the clone, where it finds the package. It is killed before `run` would take a hang for a slow
   // download.
   const command = `QUIRE_BROKERS=${cluster.addresses.join(",")} ${shop.replace("node dist", `timeout 120 node ${resolve("dist")}`)}`;

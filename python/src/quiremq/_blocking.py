@@ -1,0 +1,202 @@
+"""The client without asyncio. Each method runs its counterpart in `aio` on an event loop in a background thread.
+
+Values are encoded and iterables are read in the caller's thread.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import concurrent.futures
+import os
+import threading
+from collections.abc import Callable, Coroutine, Generator, Iterable
+from typing import TYPE_CHECKING, Any, Generic, TypeVar, overload
+
+from . import _reader, aio
+from ._encode import encode, encode_chunks
+from ._job import Job
+from ._member import CLOSE_SECONDS
+from ._member import Member as AsyncMember
+from ._options import ConnectOptions, ConsumeOptions, CreateOptions, Duration, ReadOptions, SendOptions, WorkOptions
+from ._records import JSON, Record, Serializer, V
+from ._writer import Sent
+
+if TYPE_CHECKING:
+    from typing_extensions import Unpack
+
+T = TypeVar("T")
+
+
+class _Background:
+    """One loop serves all clients, because gRPC wakes every loop of a process for each event."""
+
+    lock = threading.Lock()
+    shared: _Background | None = None
+
+    def __init__(self) -> None:
+        self.loop = asyncio.new_event_loop()
+        self.pid = os.getpid()
+        self.thread = threading.Thread(target=self.loop.run_forever, name="quiremq", daemon=True)
+        self.thread.start()
+
+
+def _background() -> _Background:
+    with _Background.lock:
+        _Background.shared = _Background.shared or _Background()
+    return _Background.shared
+
+
+def _run(coroutine: Coroutine[Any, Any, T]) -> T:
+    background = _background()
+    if background.pid != os.getpid():
+        coroutine.close()
+        raise RuntimeError("this process was forked after `connect`; connect only after the fork, or use spawn")
+    if threading.current_thread() is background.thread:
+        coroutine.close()
+        raise RuntimeError("an async handler cannot call the blocking client; remove `async`, or use quiremq.aio")
+    future = asyncio.run_coroutine_threadsafe(coroutine, background.loop)
+    try:
+        while True:
+            try:
+                # Python handles a signal only between two waits, if another thread has received it or on Windows.
+                future.exception(timeout=0.5)
+                break
+            except concurrent.futures.TimeoutError:
+                continue
+        return future.result()
+    finally:
+        future.cancel()
+
+
+def connect(brokers: str | Iterable[str] = "localhost:9701", **options: Unpack[ConnectOptions]) -> Client:
+    """Returns when one of the brokers has answered. The client finds the others itself."""
+    return Client(_run(aio.connect(brokers, **options).__aenter__()))
+
+
+class Client:
+    """A connection to a cluster. Share one among all threads, and close it or use it in a `with` statement."""
+
+    def __init__(self, client: aio.Client) -> None:
+        self._client = client
+
+    def __enter__(self) -> Client:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+    @overload
+    def topic(self, name: str) -> Topic[Any]: ...
+    @overload
+    def topic(self, name: str, serializer: Serializer[V]) -> Topic[V]: ...
+    def topic(self, name: str, serializer: Serializer[Any] = JSON) -> Topic[Any]:
+        """Returns a handle without contacting a broker."""
+        return Topic(self._client.topic(name, serializer))
+
+    def run(self, timeout: Duration = CLOSE_SECONDS) -> None:
+        """Waits for SIGINT or SIGTERM, or until all workers and consumers have stopped, and then closes the client.
+
+        If an error stops one of them, it closes the client and raises that error.
+        """
+        loop = _background().loop
+        with aio._on_stop_signal(lambda: loop.call_soon_threadsafe(self._client._should_close.set)):
+            _run(self._client._run(timeout))
+
+    def close(self, timeout: Duration = CLOSE_SECONDS) -> None:
+        """Closes workers and consumers, whose handlers get `timeout` to finish, and delivers the pending records."""
+        _run(self._client.close(timeout))
+
+
+class Member:
+    """A running worker or consumer."""
+
+    def __init__(self, member: AsyncMember) -> None:
+        self._member = member
+
+    def stop(self, timeout: Duration = CLOSE_SECONDS) -> None:
+        """Begins to close, and returns at once. A handler must use this instead of `close`, which would wait for it."""
+        if threading.current_thread() is _background().thread:
+            self._member.stop(timeout)
+        else:
+            _run(self._stop(timeout))
+
+    def close(self, timeout: Duration = CLOSE_SECONDS) -> None:
+        """Waits up to `timeout` for the running handlers, reports their progress, and leaves the group."""
+        _run(self._member.close(timeout))
+
+    def wait(self) -> None:
+        """Returns after `close` or `stop`. Raises the error that has stopped the member, if any."""
+        _run(self._member.wait())
+
+    async def _stop(self, timeout: Duration) -> None:
+        self._member.stop(timeout)
+
+
+class Worker(Member):
+    """Runs the jobs of a queue group until it is closed."""
+
+
+class Consumer(Member):
+    """Handles the records of its partitions until it is closed."""
+
+
+class Topic(Generic[V]):
+    def __init__(self, topic: aio.Topic[V]) -> None:
+        self.name = topic.name
+        self._topic, self._serializer = topic, topic._serializer
+
+    def create(self, **options: Unpack[CreateOptions]) -> None:
+        """Creates the topic. Raises TOPIC_ALREADY_EXISTS unless `if_not_exists` is set."""
+        _run(self._topic.create(**options))
+
+    def send(self, value: V, **options: Unpack[SendOptions]) -> Sent:
+        """Returns when the record is durable. Concurrent calls share batches. Retries neither double nor reorder.
+
+        After WRITE_OUTCOME_UNKNOWN the record may be written; after any other QuireError it is not.
+        """
+        return _run(self._topic._write([encode(self._serializer, value, options)]))[0]
+
+    def send_all(self, values: Iterable[V], options: Callable[[V], SendOptions] | None = None) -> list[Sent]:
+        """Sends many values in large batches. `options` returns the options of `send` for each value.
+
+        After an error, some of the values may be written.
+        """
+        chunks = encode_chunks(self._serializer, values, options)
+        return [sent for chunk in chunks for sent in _run(self._topic._write(chunk))]
+
+    def read(self, **options: Unpack[ReadOptions]) -> Generator[Record[V], None, None]:
+        """Yields each record once, without a group. It waits for new records unless `follow` is False."""
+        # The event loop closes this generator when it is dropped, which ends the stream.
+        batches = _reader.read_batches(self._topic._connection, self.name, **options)
+
+        async def next_batch() -> list[Any]:
+            return await anext(batches, [])
+
+        while batch := _run(next_batch()):
+            for message in batch:
+                yield Record(message, self._serializer)
+
+    def end_offsets(self) -> dict[int, int]:
+        """Returns the offset of the next record in each partition, which `read` accepts as `start`."""
+        return _run(self._topic.end_offsets())
+
+    def consume(
+        self, group: str, handler: Callable[[Record[V]], object], **options: Unpack[ConsumeOptions]
+    ) -> Consumer:
+        """Joins a consumer group. The handler gets each record at least once, and those of a partition in order."""
+        return Consumer(_run(self._topic.consume(group, handler, **options)))
+
+    def work(self, group: str, handler: Callable[[Job[V]], object], **options: Unpack[WorkOptions]) -> Worker:
+        """Starts a worker of a queue group. A job is done when the handler returns, and is retried if it raises."""
+        return Worker(_run(self._topic.work(group, handler, **options)))
+
+    def result(self, group: str, job: Sent | str, *, timeout: Duration | None = None) -> Any:
+        """Waits for a job, given by its id or by `send`, and returns what its handler has returned.
+
+        The group needs `keep_finished`. Raises JOB_FAILED, JOB_CANCELLED, JOB_NOT_FOUND, RESULT_NOT_KEPT or DEADLINE.
+        """
+        return _run(self._topic.result(group, job, timeout=timeout))
+
+    def cancel(self, group: str, job: Sent | str) -> bool:
+        """Cancels a job, and aborts it if it runs. Returns False if it is unknown or has ended."""
+        return _run(self._topic.cancel(group, job))

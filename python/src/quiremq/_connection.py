@@ -1,0 +1,323 @@
+"""Calls and streams to one broker at a time, which passes them on to the leaders. Another broker replaces it when it
+fails or falls silent."""
+
+from __future__ import annotations
+
+import asyncio
+import base64
+import logging
+import random
+import re
+import time
+from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Coroutine, Iterable
+from contextlib import suppress
+from pathlib import Path
+from typing import Any, TypeVar
+
+import grpc
+from google.protobuf.message import Message
+
+from . import _proto as pb
+from ._errors import QuireError, client_closed, from_grpc, transient
+from ._options import Duration, Secret, Tls, refuse, seconds
+
+M = TypeVar("M", bound=Message)
+T = TypeVar("T")
+log = logging.getLogger("quiremq")
+
+ATTEMPT_SECONDS = 15.0
+# Brokers send a heartbeat at least every 10 s. Pings notice silence much sooner, but a proxy may answer them itself.
+HEARTBEAT_SECONDS_MAX = 25.0
+PROBE_STAGGER_SECONDS = 0.1
+MESSAGE_BYTES_MAX = 24 << 20
+_ADDRESS = re.compile(r"(?:([a-z]+)://)?(\[[\w:.%]+\]|[\w.-]+)(?::(\d{1,5}))?/?")
+_TLS_SCHEMES = ("quires", "grpcs", "tls", "https")
+_SCHEMES = (None, "quire", "grpc", "tcp", "http", *_TLS_SCHEMES)
+# After these errors, another broker may do better.
+_BROKER_PROBLEMS = {
+    "BROKER_UNREACHABLE",
+    "DEADLINE",
+    "LEADER_UNKNOWN",
+    "NOT_READY",
+    "SHUTTING_DOWN",
+    "TLS_FAILED",
+    "TOO_MANY_STREAMS",
+    "WRITE_OUTCOME_UNKNOWN",
+}
+
+
+def parse_brokers(brokers: str | Iterable[str]) -> tuple[list[str], bool]:
+    """Returns the addresses as host:port, and whether a URL asks for TLS."""
+    addresses, wants_tls = [], False
+    for text in re.findall(r"[^\s,;]+", brokers if isinstance(brokers, str) else ",".join(brokers)):
+        match = _ADDRESS.fullmatch(f"[{text}]" if text.count(":") > 1 and not re.search(r"[/\[]", text) else text)
+        if match is None or match[1] not in _SCHEMES or not 0 < int(match[3] or 1) < 65_536:
+            raise refuse("a broker's address", re.sub(r"[^/]*@", "…@", text), "use host:port, like localhost:9701")
+        wants_tls |= match[1] in _TLS_SCHEMES
+        addresses.append(f"{match[2]}:{match[3] or {'http': 80, 'https': 443}.get(match[1], 9701)}")
+    if not addresses:
+        raise refuse("brokers", brokers, "name at least one broker, like localhost:9701")
+    return addresses, wants_tls
+
+
+def _credentials(tls: Tls) -> grpc.ChannelCredentials:
+    if (tls.cert_file is None) != (tls.key_file is None):
+        raise refuse("tls", tls, "set both cert_file and key_file, or neither")
+    try:
+        pems = [path and Path(path).read_bytes() for path in (tls.ca_file, tls.key_file, tls.cert_file)]
+    except OSError as problem:
+        raise refuse("a file of tls", problem.filename, f"it cannot be read: {problem.strerror}") from None
+    return grpc.ssl_channel_credentials(*(pem or None for pem in pems))
+
+
+class Retries:
+    """The pauses between the attempts of one operation. They double, and their second half is random."""
+
+    def __init__(self, deadline: float = float("inf")) -> None:
+        self.deadline = deadline
+        self.failures = 0
+
+    @property
+    def attempt_seconds(self) -> float:
+        return max(1, min(ATTEMPT_SECONDS, self.deadline - time.monotonic()))
+
+    async def pause(self, error: QuireError) -> None:
+        """Raises the error if it is final, or if no time is left."""
+        delay = max(min(error.retry_after, 10), min(1, 0.02 * 2 ** min(self.failures, 10)) * random.uniform(0.5, 1))
+        if not error.is_retryable or time.monotonic() + delay >= self.deadline:
+            raise error
+        self.failures += 1
+        # A stream retries without a limit, so a long outage must become visible.
+        log.log(logging.WARNING if self.failures % 60 == 10 else logging.DEBUG, "retrying after %s", error)
+        await asyncio.sleep(delay)
+
+
+class Connection:
+    def __init__(
+        self,
+        brokers: str | Iterable[str],
+        *,
+        tls: bool | Tls = False,
+        user: str | None = None,
+        password: Secret | None = None,
+        token: Secret | None = None,
+        allow_plaintext: bool = False,
+        client_id: str = "",
+        timeout: Duration = 30,
+        silence_timeout: Duration = 4.5,
+    ) -> None:
+        self._seeds, wants_tls = parse_brokers(brokers)
+        self._tls = tls if isinstance(tls, Tls) else Tls() if tls or wants_tls else None
+        if (user is None) != (password is None) or (user is not None and token is not None):
+            raise refuse("user", user, "log in with a user and a password, or with a token")
+        self._user, self._secret = user, token if password is None else password
+        if self._secret is not None and self._tls is None and not allow_plaintext:
+            raise QuireError("ENCRYPTION_REQUIRED", "a secret would be sent without TLS; set tls, or allow_plaintext")
+        if not re.fullmatch(r"[ -~]{0,128}", client_id):
+            raise refuse("client_id", client_id, "use at most 128 printable ASCII characters")
+        self._headers = {"quire-client-id": client_id} if client_id else {}
+        self.timeout = seconds("timeout", timeout)
+        self._silence = max(0.3, seconds("silence_timeout", silence_timeout))
+        self._discovered: list[str] = []
+        self._channels: dict[str, grpc.aio.Channel] = {}
+        self._address: str | None = None
+        self._failed_address: str | None = None
+        self._search: asyncio.Task[str] | None = None
+        self.is_closed = False
+
+    def retries(self) -> Retries:
+        return Retries(time.monotonic() + self.timeout)
+
+    async def open(self) -> None:
+        await self._renew_secret()
+        retries = self.retries()
+        while self._address is None:
+            try:
+                await self._choose(retries.attempt_seconds)
+            except QuireError as error:
+                await retries.pause(error)
+
+    async def close(self) -> None:
+        self.is_closed = True
+        if self._search is not None:
+            self._search.cancel()
+        while self._channels:
+            await self._channels.popitem()[1].close(None)
+
+    async def call(self, method: str, request: Message, response: type[M], retries: Retries | None = None) -> M:
+        """Calls a method that is safe to repeat."""
+        retries = retries or self.retries()
+        while True:
+            try:
+                return await self.attempt(method, request, response, retries.attempt_seconds)
+            except QuireError as error:
+                await retries.pause(error)
+
+    async def attempt(self, method: str, request: Message, response: type[M], timeout: float) -> M:
+        address, login = await self._choose(timeout), self._headers.get("authorization")
+        try:
+            return await self._call_at(address, method, request, response, timeout)
+        except QuireError as error:
+            await self._note_failure(error, address, login)
+            raise
+
+    async def stream(self, method: str, requests: AsyncIterator[Message], response: type[M]) -> AsyncGenerator[M, None]:
+        """Runs one stream. Closing the generator cancels it."""
+        address, login = await self._choose(ATTEMPT_SECONDS), self._headers.get("authorization")
+        start = self._channel(address).stream_stream(f"/quire.v1.{method}", _serialize, response.FromString)
+        call = start(metadata=tuple(self._headers.items()))
+        writing = start_task(_write_all(call, requests))
+        try:
+            while isinstance(message := await self._await(call.read(), address, HEARTBEAT_SECONDS_MAX), response):
+                yield message
+        except QuireError as error:
+            await self._note_failure(error, address, login)
+            raise
+        finally:
+            writing.cancel()
+            call.cancel()
+
+    async def _call_at(self, address: str, method: str, request: Message, response: type[M], timeout: float) -> M:
+        start = self._channel(address).unary_unary(f"/quire.v1.{method}", _serialize, response.FromString)
+        return await self._await(start(request, timeout=timeout, metadata=tuple(self._headers.items())), address)
+
+    async def _await(self, answer: Awaitable[T], address: str, timeout: float | None = None) -> T:
+        """gRPC raises CancelledError if its channel closes. A task of its own tells that from a cancelled caller."""
+        task = asyncio.ensure_future(answer)
+        task.add_done_callback(retrieve)
+        try:
+            await asyncio.wait([task], timeout=timeout)
+            if not task.done():
+                raise transient("BROKER_UNREACHABLE", f"{address} has sent nothing for {timeout} s")
+            if task.cancelled():
+                error = client_closed() if self.is_closed else transient("BROKER_UNREACHABLE", f"{address} is gone")
+                error._may_be_carried_out = True
+                raise error
+            return task.result()
+        except grpc.aio.AioRpcError as failure:
+            raise from_grpc(failure, address) from None
+        finally:
+            task.cancel()
+
+    async def _note_failure(self, error: QuireError, address: str, login: str | None) -> None:
+        """Prepares the next attempt, and marks the error as retryable if that attempt will differ."""
+        if error.reason in _BROKER_PROBLEMS and address == self._address:
+            self._address, self._failed_address = None, address
+        if error.reason == "TLS_FAILED":
+            error.is_retryable = True
+        elif error.reason in ("CREDENTIALS_EXPIRED", "CREDENTIALS_REFUSED"):
+            if self._headers.get("authorization") == login:
+                await self._renew_secret()
+            error.is_retryable = self._headers.get("authorization") != login
+
+    async def _renew_secret(self) -> None:
+        try:
+            secret = await asyncio.to_thread(self._secret) if callable(self._secret) else self._secret
+        except Exception as problem:
+            raise transient("CREDENTIALS_REQUIRED", f"the function for the secret has raised {problem!r}") from problem
+        if self._user is not None:
+            pair = f"{self._user.replace(':', '%3A')}:{secret}"
+            self._headers["authorization"] = f"Basic {base64.b64encode(pair.encode()).decode()}"
+        elif secret is not None:
+            if not re.fullmatch(r"[!-~]+", secret.strip()):
+                raise QuireError("INVALID_SETTING", "the token is empty or has invalid characters; copy it again")
+            self._headers["authorization"] = f"Bearer {secret.strip()}"
+
+    async def _choose(self, timeout: float) -> str:
+        if self.is_closed:
+            raise client_closed()
+        if self._address is not None:
+            return self._address
+        if self._search is None or self._search.done():
+            self._search = start_task(self._find_broker())
+            self._search.add_done_callback(retrieve)
+        try:
+            return await self._await(asyncio.shield(self._search), ", ".join(self._seeds), round(timeout, 1))
+        except QuireError as error:
+            error._may_be_carried_out = False
+            raise
+
+    async def _find_broker(self) -> str:
+        """Asks all brokers, each a little after the one before, so that a silent one costs no timeout."""
+        addresses = list(dict.fromkeys(random.sample(self._seeds, len(self._seeds)) + self._discovered))
+        addresses.sort(key=lambda address: address == self._failed_address)
+        login, errors = self._headers.get("authorization"), []
+        probes = [start_task(self._probe(*each)) for each in enumerate(addresses)]
+        try:
+            for probe in asyncio.as_completed(probes):
+                if isinstance(outcome := await probe, str):
+                    self._address = outcome
+                    return outcome
+                errors.append(outcome)
+                if outcome.reason.startswith("CREDENTIALS_"):
+                    await self._note_failure(outcome, "", login)
+                    raise outcome
+        finally:
+            for each in probes:
+                each.cancel()
+        # Once TLS has worked, a broker with a bad certificate only counts as unreachable.
+        raise min(errors, key=lambda error: error.is_retryable != bool(self._discovered))
+
+    async def _probe(self, position: int, address: str) -> str | QuireError:
+        await asyncio.sleep(position * PROBE_STAGGER_SECONDS)
+        try:
+            request, method = pb.GetMetadataRequest(page_size=1), "ClusterService/GetMetadata"
+            answer = await self._call_at(address, method, request, pb.GetMetadataResponse, self._silence)
+        except QuireError as error:
+            # gRPC cannot reload certificates, but the next channel reads the files again.
+            if self._tls and error.reason in ("TLS_FAILED", "CREDENTIALS_EXPIRED") and address in self._channels:
+                await self._channels.pop(address).close(None)
+            return error
+        self._discovered = [broker.address for broker in answer.metadata.brokers if broker.address]
+        return address
+
+    def _channel(self, address: str) -> grpc.aio.Channel:
+        if self.is_closed:
+            raise client_closed()
+        if address not in self._channels:
+            ping_ms = round(self._silence * 1000 / 3)
+            options: list[tuple[str, Any]] = [
+                ("grpc.keepalive_time_ms", ping_ms),
+                ("grpc.keepalive_timeout_ms", 2 * ping_ms),
+                ("grpc.http2.ping_timeout_ms", 2 * ping_ms),
+                ("grpc.http2.max_pings_without_data", 0),
+                ("grpc.max_receive_message_length", MESSAGE_BYTES_MAX),
+                ("grpc.initial_reconnect_backoff_ms", 100),
+                ("grpc.max_reconnect_backoff_ms", 1000),
+                ("grpc.dns_min_time_between_resolutions_ms", 1000),
+                ("grpc.use_local_subchannel_pool", 1),
+                ("grpc.enable_retries", 0),
+                # A proxy from the environment would also get the calls to loopback addresses.
+                ("grpc.enable_http_proxy", 0),
+                ("grpc.primary_user_agent", "quiremq-python"),
+            ]
+            if self._tls is None:
+                self._channels[address] = grpc.aio.insecure_channel(f"dns:///{address}", options)
+            else:
+                if self._tls.server_name:
+                    options.append(("grpc.ssl_target_name_override", self._tls.server_name))
+                self._channels[address] = grpc.aio.secure_channel(f"dns:///{address}", _credentials(self._tls), options)
+        return self._channels[address]
+
+
+def start_task(coroutine: Coroutine[Any, Any, T]) -> asyncio.Task[T]:
+    """Bypasses the loop's task factory. An eager one would run the task before its caller has stored it."""
+    return asyncio.Task(coroutine)
+
+
+def retrieve(future: asyncio.Future[Any]) -> None:
+    """Keeps asyncio from logging the error of a future whose caller has been cancelled."""
+    if not future.cancelled():
+        future.exception()
+
+
+def _serialize(message: Message) -> bytes:
+    return message.SerializeToString()
+
+
+async def _write_all(call: grpc.aio.StreamStreamCall[Message, Any], requests: AsyncIterator[Message]) -> None:
+    # The reading side reports why a stream has ended.
+    with suppress(grpc.aio.AioRpcError, asyncio.InvalidStateError):
+        async for request in requests:
+            await call.write(request)
+        await call.done_writing()

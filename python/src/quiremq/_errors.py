@@ -1,0 +1,92 @@
+"""The errors of the client, and their conversion from gRPC. The reasons are those of the TypeScript client."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping
+
+import grpc
+from google.protobuf.message import DecodeError
+
+from . import _proto as pb
+
+_Code = grpc.StatusCode
+_CODES = {code.value[0]: code for code in _Code}
+_RETRYABLE_CODES = {_Code.UNAVAILABLE, _Code.DEADLINE_EXCEEDED, _Code.RESOURCE_EXHAUSTED}
+_RETRYABLE_REASONS = {
+    "NOT_LEADER",
+    "STALE_TERM",
+    "NOT_COORDINATOR",
+    "RECONFIGURATION_IN_PROGRESS",
+    "CONFLICT",
+    "EARLIER_BATCH_REFUSED",
+}
+_REASONS_WITHOUT_DETAILS = {
+    _Code.DEADLINE_EXCEEDED: "DEADLINE",
+    _Code.INVALID_ARGUMENT: "INVALID_FIELD",
+    _Code.UNIMPLEMENTED: "UNSUPPORTED",
+    _Code.RESOURCE_EXHAUSTED: "THROTTLED",
+    _Code.UNAUTHENTICATED: "CREDENTIALS_REFUSED",
+    _Code.PERMISSION_DENIED: "PERMISSION_DENIED",
+}
+# gRPC reports a refused certificate only in its message. A connection that breaks during the handshake does not match.
+_TLS_FAILURE = re.compile(r"SSL_ERROR_SSL|CERTIFICATE_VERIFY_FAILED|is not in peer certificate|Hostname Verification")
+
+
+class QuireError(Exception):
+    """A refusal or failure. `reason` is a stable code, such as "TOPIC_NOT_FOUND"; `details` has the values involved."""
+
+    def __init__(self, reason: str, message: str, details: Mapping[str, str] | None = None) -> None:
+        super().__init__(reason, message)
+        self.reason = reason
+        self.message = message
+        self.details = dict(details or {})
+        self.is_retryable = False
+        """Whether the failure may be transient. The client has already retried until its timeout."""
+        self.retry_after = 0.0
+        """The pause in seconds that the broker has asked for."""
+        self._may_be_carried_out = reason in ("WRITE_OUTCOME_UNKNOWN", "BROKER_UNREACHABLE", "DEADLINE")
+
+    def __str__(self) -> str:
+        return f"{self.reason}: {self.message}"
+
+
+def transient(reason: str, message: str) -> QuireError:
+    error = QuireError(reason, message)
+    error.is_retryable = True
+    return error
+
+
+def client_closed() -> QuireError:
+    return QuireError("CANCELLED", "the client is closed; connect again")
+
+
+def from_status(status: pb.Status) -> QuireError:
+    code = _CODES.get(status.code, _Code.UNKNOWN)
+    error = QuireError(_REASONS_WITHOUT_DETAILS.get(code, "INTERNAL"), status.message)
+    for detail in status.details:
+        if detail.type_url.endswith("/google.rpc.ErrorInfo"):
+            info = pb.ErrorInfo.FromString(detail.value)
+            error = QuireError(info.reason, status.message, info.metadata)
+        elif detail.type_url.endswith("/google.rpc.RetryInfo"):
+            delay = pb.RetryInfo.FromString(detail.value).retry_delay
+            error.retry_after = delay.seconds + delay.nanos / 1e9
+    error.is_retryable = code in _RETRYABLE_CODES or error.reason in _RETRYABLE_REASONS
+    return error
+
+
+def from_grpc(failure: grpc.aio.AioRpcError, address: str) -> QuireError:
+    details = (failure.trailing_metadata() or grpc.aio.Metadata()).get("grpc-status-details-bin")
+    if isinstance(details, bytes):
+        try:
+            return from_status(pb.Status.FromString(details))
+        except DecodeError:
+            pass  # The status code below still describes the failure.
+    message = f"{address}: {failure.details()}"
+    if _TLS_FAILURE.search(message):
+        return QuireError("TLS_FAILED", f"{message}; check the `tls` option", {"address": address})
+    # A reset stream can have any of the codes UNAVAILABLE, CANCELLED, INTERNAL and UNKNOWN.
+    error = QuireError(_REASONS_WITHOUT_DETAILS.get(failure.code(), "BROKER_UNREACHABLE"), message)
+    error.is_retryable = error.reason in ("BROKER_UNREACHABLE", "DEADLINE", "THROTTLED")
+    error._may_be_carried_out = True
+    return error

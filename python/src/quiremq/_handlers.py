@@ -1,0 +1,122 @@
+"""Runs a user's handler concurrently: a coroutine function in tasks, and any other function in threads."""
+
+from __future__ import annotations
+
+import asyncio
+import inspect
+import threading
+import time
+import traceback
+from collections import deque
+from collections.abc import Awaitable, Callable, Coroutine
+from contextlib import suppress
+from contextvars import copy_context
+from queue import SimpleQueue
+from typing import Any, Generic, TypeVar
+
+from ._connection import start_task
+
+T = TypeVar("T")
+# Handlers that never wait let the event loop run after this time.
+TASK_SECONDS = 0.002
+
+
+class Handlers(Generic[T]):
+    """Calls `run` for each submitted item, and later `ended` on the event loop.
+
+    `run` is a coroutine function that awaits nothing but `call`, and raises nothing. With a plain handler it therefore
+    never suspends, and a thread can run it without an event loop. That lets one `run` serve both kinds of handler.
+    """
+
+    def __init__(
+        self,
+        handler: Callable[[Any], object],
+        concurrency: int,
+        run: Callable[[T], Coroutine[Any, Any, None]],
+        ended: Callable[[T], None],
+    ) -> None:
+        if not callable(handler):
+            raise TypeError(f"the handler is {handler!r}; pass a function")
+        if inspect.isgeneratorfunction(handler) or inspect.isasyncgenfunction(handler):
+            raise TypeError("the handler is a generator, whose body would never run; remove its `yield`")
+        self.is_async = inspect.iscoroutinefunction(handler) or inspect.iscoroutinefunction(type(handler).__call__)
+        self.call: Callable[[Any], Any] = handler if self.is_async else self._call_in_thread
+        self._handler, self._concurrency, self._run, self._ended = handler, concurrency, run, ended
+        self._loop = asyncio.get_running_loop()
+        # Each task gets a copy, whatever a handler has changed in the context that starts it.
+        self._context = copy_context()
+        self._waiting: SimpleQueue[T | None] = SimpleQueue()
+        self._tasks: set[asyncio.Task[None]] = set()
+        self._threads = 0
+        self._finished: deque[T] = deque()
+        self._is_report_due = False
+
+    def submit(self, item: T) -> None:
+        self._waiting.put(item)
+        if self.is_async:
+            self._start_task()
+        elif self._threads < self._concurrency:
+            self._threads += 1
+            # A daemon, so that a handler that hangs does not keep the process from ending.
+            threading.Thread(target=self._serve, name="quiremq-handler", daemon=True).start()
+
+    def close(self) -> None:
+        for task in self._tasks:
+            task.cancel()
+        for _ in range(self._threads):
+            self._waiting.put(None)
+
+    def _start_task(self) -> None:
+        if len(self._tasks) < self._concurrency and not self._waiting.empty():
+            task = self._context.run(start_task, self._serve_in_task())
+            self._tasks.add(task)
+            task.add_done_callback(self._task_ended)
+
+    def _task_ended(self, task: asyncio.Task[None]) -> None:
+        self._tasks.remove(task)
+        self._start_task()
+
+    async def _serve_in_task(self) -> None:
+        """A task for each item would triple the cost of a short job, so a task goes on while it is as good as new."""
+        ends_at, context = time.monotonic() + TASK_SECONDS, copy_context()
+        is_cancelled = getattr(asyncio.current_task(), "cancelling", lambda: 0)
+        while not self._waiting.empty() and (item := self._waiting.get()) is not None:
+            await self._run(item)
+            self._ended(item)
+            if time.monotonic() >= ends_at or is_cancelled() or copy_context() != context:
+                break
+
+    def _serve(self) -> None:
+        while (item := self._waiting.get()) is not None:
+            with suppress(StopIteration):
+                self._run(item).send(None)
+            self._finished.append(item)
+            if not self._is_report_due:
+                self._is_report_due = True
+                with suppress(RuntimeError):  # The loop has closed while the handler was running.
+                    self._loop.call_soon_threadsafe(self._report)
+
+    def _report(self) -> None:
+        self._is_report_due = False
+        while self._finished:
+            self._ended(self._finished.popleft())
+
+    async def _call_in_thread(self, argument: object) -> object:
+        returned = self._handler(argument)
+        # A lambda that calls a coroutine function has done no work yet.
+        if returned is not None and inspect.isawaitable(returned):
+            return asyncio.run_coroutine_threadsafe(_awaited(returned), self._loop).result()
+        return returned
+
+
+async def _awaited(awaitable: Awaitable[object]) -> object:
+    return await awaitable
+
+
+def valid_text(text: str) -> str:
+    """Protobuf refuses half a surrogate pair, as in an undecodable file name."""
+    return text.encode(errors="backslashreplace").decode()
+
+
+def error_text(error: BaseException) -> str:
+    return valid_text("".join(traceback.format_exception_only(error)).strip()[:500])

@@ -1,0 +1,136 @@
+"""The keyword arguments of the public methods, which the blocking and the asyncio client share."""
+
+from __future__ import annotations
+
+import math
+import os
+from collections.abc import Callable, Iterable, Mapping
+from dataclasses import dataclass
+from datetime import datetime, timedelta
+from typing import Literal, TypedDict, overload
+
+from ._errors import QuireError
+
+Duration = float | timedelta
+"""A number means seconds."""
+Secret = str | Callable[[], str]
+"""A function is called again when a broker refuses the secret."""
+
+
+@dataclass(frozen=True, kw_only=True)
+class Tls:
+    """PEM files. Without `ca_file`, the public authorities that gRPC knows are trusted."""
+
+    ca_file: str | os.PathLike[str] | None = None
+    cert_file: str | os.PathLike[str] | None = None
+    key_file: str | os.PathLike[str] | None = None
+    server_name: str | None = None
+
+
+class ConnectOptions(TypedDict, total=False):
+    tls: bool | Tls
+    user: str | None
+    password: Secret | None
+    token: Secret | None
+    allow_plaintext: bool
+    client_id: str
+    timeout: Duration
+    silence_timeout: Duration
+
+
+class CreateOptions(TypedDict, total=False):
+    partitions: int
+    replicas: int
+    write_quorum: int
+    read_quorum: int
+    retention: Duration
+    compact: bool
+    record_bytes_max: int
+    if_not_exists: bool
+
+
+class SendOptions(TypedDict, total=False):
+    key: str | bytes | None
+    headers: Mapping[str, str | bytes] | Iterable[tuple[str, str | bytes]]
+    partition: int
+    timestamp_ms: int
+    priority: int
+    delay: Duration
+    deliver_at: datetime
+    expires_at: datetime
+    job_id: str
+    deduplicate: Duration
+    unique: bool
+    replace: bool
+    debounce: Duration
+    tenant: str
+    attempts: int
+    retry_delay_min: Duration
+    retry_delay_max: Duration
+
+
+class ReadOptions(TypedDict, total=False):
+    start: Literal["earliest", "latest"] | datetime | Mapping[int, int]
+    follow: bool
+    partitions: Iterable[int]
+    key: str
+    where: str
+
+
+class ConsumeOptions(TypedDict, total=False):
+    start: Literal["earliest", "latest"] | datetime
+    concurrency: int
+    attempts: int
+    on_failure: Literal["stop", "skip"]
+    dead_letter_topic: str
+    key: str
+    where: str
+    session_timeout: Duration
+    progress_timeout: Duration
+
+
+class WorkOptions(TypedDict, total=False):
+    concurrency: int
+    timeout: Duration
+    lease: Duration
+    start: Literal["earliest", "latest"]
+    attempts: int
+    retry_delay_min: Duration
+    retry_delay_max: Duration
+    keep_finished: Duration
+    order_by_key: bool
+    dead_letter_topic: str
+
+
+def refuse(name: str, value: object, remedy: str) -> QuireError:
+    return QuireError("INVALID_SETTING", f"{name} is {value!r}; {remedy}", {"setting": name})
+
+
+def seconds(name: str, duration: Duration) -> float:
+    number = duration.total_seconds() if isinstance(duration, timedelta) else duration
+    if not isinstance(number, (int, float)) or not 0 <= number < 1e12:
+        raise refuse(name, duration, "use a timedelta or a finite number of seconds, and no negative one")
+    return number
+
+
+@overload
+def milliseconds(name: str, duration: Duration) -> int: ...
+@overload
+def milliseconds(name: str, duration: Duration | None) -> int | None: ...
+def milliseconds(name: str, duration: Duration | None) -> int | None:
+    return None if duration is None else math.ceil(round(seconds(name, duration) * 1000, 3))
+
+
+def time_ms(name: str, time: datetime | None) -> int | None:
+    if time is None:
+        return None
+    if not isinstance(time, datetime):
+        raise refuse(name, time, "use a datetime")
+    # 0 would mean that the time is not set.
+    return max(1, round(time.timestamp() * 1000))
+
+
+def in_range(name: str, number: int, low: int, high: int) -> int:
+    if not isinstance(number, int) or not low <= number <= high:
+        raise refuse(name, number, f"use a whole number from {low} to {high}")
+    return number

@@ -1,0 +1,135 @@
+"""Values and records as bytes. The formats are those of the TypeScript client."""
+
+from __future__ import annotations
+
+import json
+from contextlib import suppress
+from typing import Any, Generic, NoReturn, Protocol, TypeVar
+
+from . import _proto as pb
+from ._errors import QuireError
+
+V = TypeVar("V")
+
+
+class Serializer(Protocol[V]):
+    """Converts the values of a topic to bytes and back. None stands for a record without a value."""
+
+    def serialize(self, value: V, /) -> bytes | None: ...
+    def deserialize(self, data: bytes | None, /) -> V: ...
+
+
+def _refuse_constant(name: str) -> NoReturn:
+    raise ValueError(f"{name} is not JSON")
+
+
+_parse = json.JSONDecoder(parse_constant=_refuse_constant).decode
+_format = json.JSONEncoder(separators=(",", ":"), ensure_ascii=False, allow_nan=False).encode
+
+
+def to_json(value: object) -> bytes:
+    try:
+        # Half a surrogate pair has no UTF-8, and this error handler writes it like the escape of JSON.
+        return _format(value).encode(errors="backslashreplace")
+    except (TypeError, ValueError, RecursionError) as problem:
+        advice = "use dicts, lists, strings, finite numbers, booleans and None, or give the topic a serializer"
+        raise QuireError("INVALID_FIELD", f"the value cannot be written as JSON ({problem}); {advice}") from problem
+
+
+def from_json(data: bytes, otherwise: object) -> Any:
+    try:
+        return _parse(data.decode())
+    except (ValueError, RecursionError):
+        return otherwise
+
+
+class _Json:
+    """Writes bytes unchanged, and a string in quotes only if it would otherwise be read as another value."""
+
+    def serialize(self, value: Any) -> bytes | None:
+        if value is None:
+            return None
+        if isinstance(value, (bytes, bytearray, memoryview)):
+            return bytes(value)
+        if isinstance(value, str):
+            with suppress(UnicodeEncodeError):
+                if from_json(plain := value.encode(), self) is self:
+                    return plain
+        return to_json(value)
+
+    def deserialize(self, data: bytes | None) -> Any:
+        if data is None:
+            return None
+        if (value := from_json(data, self)) is not self:
+            return value
+        try:
+            return data.decode()
+        except UnicodeDecodeError:
+            return data
+
+
+class _Text:
+    def serialize(self, value: str) -> bytes:
+        return value.encode()
+
+    def deserialize(self, data: bytes | None) -> str:
+        return (data or b"").decode(errors="replace")
+
+
+class _Bytes:
+    def serialize(self, value: bytes) -> bytes:
+        return value
+
+    def deserialize(self, data: bytes | None) -> bytes:
+        return data or b""
+
+
+JSON: Serializer[Any] = _Json()
+TEXT: Serializer[str] = _Text()
+BYTES: Serializer[bytes] = _Bytes()
+
+
+class Record(Generic[V]):
+    """A received record. Its fields are decoded when they are used."""
+
+    __slots__ = ("_message", "_serializer", "_value")
+    _value: V
+
+    def __init__(self, message: pb.FollowedRecord | pb.Job, serializer: Serializer[V]) -> None:
+        self._message = message
+        self._serializer = serializer
+
+    @property
+    def value(self) -> V:
+        if not hasattr(self, "_value"):
+            self._value = self._serializer.deserialize(self.raw_value)
+        return self._value
+
+    @property
+    def raw_value(self) -> bytes | None:
+        return self._message.value or (b"" if self._message.HasField("value") else None)
+
+    @property
+    def key(self) -> bytes | None:
+        return self._message.key if self._message.HasField("key") else None
+
+    @property
+    def headers(self) -> list[tuple[str, bytes]]:
+        """Names can repeat. `dict(record.headers)` has the last value of each."""
+        return [(header.key, header.value) for header in self._message.headers]
+
+    @property
+    def partition(self) -> int:
+        return self._message.partition
+
+    @property
+    def offset(self) -> int:
+        return self._message.offset
+
+    @property
+    def timestamp_ms(self) -> int:
+        """Milliseconds since 1970."""
+        return self._message.timestamp_ms
+
+    def __repr__(self) -> str:
+        return f"{type(self).__name__}(partition={self.partition}, offset={self.offset}, key={self.key!r})"

@@ -1,0 +1,228 @@
+"""The client for asyncio. The blocking client in `quiremq` runs this one in a thread."""
+
+from __future__ import annotations
+
+import asyncio
+import signal
+import threading
+from collections.abc import AsyncGenerator, Callable, Generator, Iterable, Iterator
+from contextlib import aclosing, contextmanager
+from typing import TYPE_CHECKING, Any, Generic, overload
+
+from . import _proto as pb
+from . import _reader, _results
+from ._connection import Connection
+from ._consumer import Consumer
+from ._encode import Outgoing, encode, encode_chunks
+from ._errors import QuireError, client_closed
+from ._job import Job
+from ._member import CLOSE_SECONDS, Member
+from ._options import (
+    ConnectOptions,
+    ConsumeOptions,
+    CreateOptions,
+    Duration,
+    ReadOptions,
+    SendOptions,
+    WorkOptions,
+    milliseconds,
+)
+from ._records import JSON, Record, Serializer, V
+from ._worker import Worker
+from ._writer import Sent, Writer
+
+if TYPE_CHECKING:
+    from typing_extensions import Unpack
+
+__all__ = ["Client", "Consumer", "Topic", "Worker", "connect"]
+
+
+def connect(brokers: str | Iterable[str] = "localhost:9701", **options: Unpack[ConnectOptions]) -> Client:
+    """Use it as `async with connect(…) as quire`, or `quire = await connect(…)`. Both wait until a broker answers."""
+    return Client(Connection(brokers, **options))
+
+
+class Client:
+    """A connection to a cluster. Share one among the tasks of an event loop."""
+
+    def __init__(self, connection: Connection) -> None:
+        self._connection = connection
+        self._writers: dict[str, Writer] = {}
+        self._members: set[Member] = set()
+        self._should_close = asyncio.Event()
+        self._error: Exception | None = None
+
+    def __await__(self) -> Generator[Any, None, Client]:
+        return self.__aenter__().__await__()
+
+    async def __aenter__(self) -> Client:
+        try:
+            await self._connection.open()
+        except BaseException:
+            await self._connection.close()
+            raise
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        await self.close()
+
+    @overload
+    def topic(self, name: str) -> Topic[Any]: ...
+    @overload
+    def topic(self, name: str, serializer: Serializer[V]) -> Topic[V]: ...
+    def topic(self, name: str, serializer: Serializer[Any] = JSON) -> Topic[Any]:
+        """Returns a handle without contacting a broker."""
+        return Topic(self, name, serializer)
+
+    async def run(self, timeout: Duration = CLOSE_SECONDS) -> None:
+        """Waits for SIGINT or SIGTERM, or until all workers and consumers have stopped, and then closes the client.
+
+        If an error stops one of them, it closes the client and raises that error.
+        """
+        loop = asyncio.get_running_loop()
+        with _on_stop_signal(lambda: loop.call_soon_threadsafe(self._should_close.set)):
+            await self._run(timeout)
+
+    async def close(self, timeout: Duration = CLOSE_SECONDS) -> None:
+        """Closes workers and consumers, whose handlers get `timeout` to finish, and delivers the pending records."""
+        await asyncio.gather(*(member.close(timeout) for member in self._members))
+        for writer in list(self._writers.values()):
+            await writer.flush()
+        await self._connection.close()
+        self._should_close.set()
+
+    async def _run(self, timeout: Duration) -> None:
+        await self._should_close.wait()
+        try:
+            await self.close(timeout)
+        finally:
+            # A second Ctrl-C cancels this call, and then nothing waits for the handlers any more.
+            for member in self._members:
+                member.stop(0)
+        if self._error is not None:
+            raise self._error
+
+    async def _add(self, member: Member) -> None:
+        await member._start(self._member_ended)
+        self._members.add(member)
+        if self._error is None and not self._connection.is_closed:
+            self._should_close.clear()
+
+    def _member_ended(self, member: Member) -> None:
+        self._members.discard(member)
+        self._error = self._error or member._error
+        if self._error is not None or not self._members:
+            self._should_close.set()
+
+
+class Topic(Generic[V]):
+    def __init__(self, client: Client, name: str, serializer: Serializer[V]) -> None:
+        self.name = name
+        self._client, self._connection, self._serializer = client, client._connection, serializer
+
+    async def create(self, **options: Unpack[CreateOptions]) -> None:
+        """Creates the topic. Raises TOPIC_ALREADY_EXISTS unless `if_not_exists` is set."""
+        may_exist, retries = options.pop("if_not_exists", False), self._connection.retries()
+        request = pb.CreateTopicRequest(topic=_new_topic(self.name, **options))
+        while True:
+            try:
+                method = "AdminService/CreateTopic"
+                await self._connection.attempt(method, request, pb.CreateTopicResponse, retries.attempt_seconds)
+                return
+            except QuireError as error:
+                if error.reason == "TOPIC_ALREADY_EXISTS" and may_exist:
+                    return
+                may_exist |= error._may_be_carried_out
+                await retries.pause(error)
+
+    async def send(self, value: V, **options: Unpack[SendOptions]) -> Sent:
+        """Returns when the record is durable. Concurrent calls share batches. Retries neither double nor reorder.
+
+        After WRITE_OUTCOME_UNKNOWN the record may be written; after any other QuireError it is not.
+        """
+        return (await self._write([encode(self._serializer, value, options)]))[0]
+
+    async def send_all(self, values: Iterable[V], options: Callable[[V], SendOptions] | None = None) -> list[Sent]:
+        """Sends many values in large batches. `options` returns the options of `send` for each value.
+
+        After an error, some of the values may be written.
+        """
+        chunks = encode_chunks(self._serializer, values, options)
+        return [sent for chunk in chunks for sent in await self._write(chunk)]
+
+    async def read(self, **options: Unpack[ReadOptions]) -> AsyncGenerator[Record[V], None]:
+        """Yields each record once, without a group. It waits for new records unless `follow` is False."""
+        async with aclosing(_reader.read_batches(self._connection, self.name, **options)) as batches:
+            async for batch in batches:
+                for message in batch:
+                    yield Record(message, self._serializer)
+
+    async def end_offsets(self) -> dict[int, int]:
+        """Returns the offset of the next record in each partition, which `read` accepts as `start`."""
+        return await _reader.end_offsets(self._connection, self.name)
+
+    async def consume(
+        self, group: str, handler: Callable[[Record[V]], object], **options: Unpack[ConsumeOptions]
+    ) -> Consumer:
+        """Joins a consumer group. The handler gets each record at least once, and those of a partition in order."""
+        consumer = Consumer(self._connection, self.name, group, handler, self._serializer, **options)
+        await self._client._add(consumer)
+        return consumer
+
+    async def work(self, group: str, handler: Callable[[Job[V]], object], **options: Unpack[WorkOptions]) -> Worker:
+        """Starts a worker of a queue group. A job is done when the handler returns, and is retried if it raises."""
+        worker = Worker(self._connection, self.name, group, handler, self._serializer, **options)
+        await self._client._add(worker)
+        return worker
+
+    async def result(self, group: str, job: Sent | str, *, timeout: Duration | None = None) -> Any:
+        """Waits for a job, given by its id or by `send`, and returns what its handler has returned.
+
+        The group needs `keep_finished`. Raises JOB_FAILED, JOB_CANCELLED, JOB_NOT_FOUND, RESULT_NOT_KEPT or DEADLINE.
+        """
+        return await _results.result(self._connection, self.name, group, job, timeout)
+
+    async def cancel(self, group: str, job: Sent | str) -> bool:
+        """Cancels a job, and aborts it if it runs. Returns False if it is unknown or has ended."""
+        return await _results.cancel(self._connection, self.name, group, job)
+
+    async def _write(self, records: list[Outgoing]) -> list[Sent]:
+        if self._connection.is_closed:
+            raise client_closed()
+        writers = self._client._writers
+        if self.name not in writers:
+            writers[self.name] = Writer(self._connection, self.name)
+        return await writers[self.name].write(records)
+
+
+def _new_topic(name: str, retention: Duration | None = None, compact: bool = False, **options: Any) -> pb.Topic:
+    if unknown := options.keys() - CreateOptions.__optional_keys__:
+        raise TypeError(f"create got the unexpected option {min(unknown)!r}")
+    settings = pb.TopicSettings(
+        retention_ms=milliseconds("retention", retention),
+        cleanup=pb.CLEANUP_COMPACT if compact else None,
+        record_bytes_max=options.pop("record_bytes_max", None),
+    )
+    return pb.Topic(name=name, settings=settings, **options)
+
+
+@contextmanager
+def _on_stop_signal(stop: Callable[[], object]) -> Iterator[None]:
+    """Calls `stop` at the first SIGINT or SIGTERM. A second signal has its former effect."""
+    is_main = threading.current_thread() is threading.main_thread()
+    former = {number: signal.getsignal(number) for number in (signal.SIGINT, signal.SIGTERM) if is_main}
+
+    def restore() -> None:
+        for number, handler in former.items():
+            signal.signal(number, handler or signal.SIG_DFL)
+
+    def on_signal(*_: object) -> None:
+        restore()
+        stop()
+
+    for number in former:
+        signal.signal(number, on_signal)
+    try:
+        yield
+    finally:
+        restore()
