@@ -1,4 +1,7 @@
+import { firstIndexWhere } from "../base/algorithms/first-index-where.js";
 import { limits } from "../base/limits.js";
+import { filterSliced, type Sliced } from "../base/scheduler/sliced.js";
+import { firstSliced } from "../base/scheduler/sort-sliced.js";
 import { decodePageToken, encodePageToken, tokenAfterPage } from "./page-token.js";
 import { fitting } from "./response-size.js";
 import { integerOr } from "./validate.js";
@@ -41,14 +44,16 @@ export class ListPage {
     bytesOf: (item: Item) => number,
   ): PageContent<Item> {
     const after = this.#after;
-    const rest = after === undefined ? sorted : sorted.filter((item) => nameOf(item) > after);
+    const begin = after === undefined ? 0 : firstIndexWhere(sorted, (item) => nameOf(item) > after);
+    // One further item shows whether there is a next page.
+    const rest = sorted.slice(begin, begin + this.#size + 1);
     const items = this.#first(rest, bytesOf);
     return { items, nextPageToken: tokenAfterPage(items, rest, this.#selection, nameOf) };
   }
 
   /** Takes the page from a list in any order. It continues after as many items as the previous pages had. */
   ofItems<Item>(all: readonly Item[], bytesOf: (item: Item) => number): PageContent<Item> {
-    const begin = Number(this.#after ?? 0) || 0;
+    const begin = this.#skipped;
     const items = this.#first(all.slice(begin, begin + this.#size), bytesOf);
     const end = begin + items.length;
     return {
@@ -56,6 +61,22 @@ export class ListPage {
       nextPageToken:
         end < all.length && items.length > 0 ? encodePageToken({ after: String(end), prefix: this.#selection }) : "",
     };
+  }
+
+  /** Returns the part of an unsorted list that `ofNames` needs, sorted. */
+  *sortForNames<Item>(items: readonly Item[], nameOf: (item: Item) => string): Sliced<Item[]> {
+    const after = this.#after;
+    const rest = after === undefined ? items : yield* filterSliced(items, (item) => nameOf(item) > after);
+    return yield* firstSliced(rest, this.#size + 1, (a, b) => (nameOf(a) < nameOf(b) ? -1 : 1));
+  }
+
+  /** Returns the part of an unsorted list that `ofItems` needs, sorted. */
+  sortForItems<Item>(items: readonly Item[], compare: (a: Item, b: Item) => number): Sliced<Item[]> {
+    return firstSliced(items, this.#skipped + this.#size + 1, compare);
+  }
+
+  get #skipped(): number {
+    return Math.max(0, Number(this.#after ?? 0) || 0);
   }
 
   #first<Item>(items: readonly Item[], bytesOf: (item: Item) => number): readonly Item[] {

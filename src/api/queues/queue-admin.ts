@@ -71,9 +71,10 @@ export async function listQueues(
     refuseField("display_name", `has ${displayName.length} characters`, `the limit is ${NAME_LENGTH_MAX}`);
   const page = new ListPage(request, `${topic} ${group}${displayName === undefined ? "" : ` ${displayName}`}`);
   checkReady(edge.view);
-  const named = edge.queues.view
-    .groups()
-    .filter((info) => (topic === "" || info.topic === topic) && (group === "" || info.name === group))
+  const { view } = edge.queues;
+  const all = topic === "" ? view.groups() : view.groupsOf(topic).toSorted((a, b) => (a.name < b.name ? -1 : 1));
+  const named = all
+    .filter((info) => group === "" || info.name === group)
     .filter((info) => displayName === undefined || edge.statistics.names.ofQueue(info)?.name === displayName);
   const selected = named.filter((info) => maySee(context, "topic", info.topic) && maySee(context, "group", info.name));
   const hasAuthors = showsAuthors(request, context);

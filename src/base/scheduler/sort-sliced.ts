@@ -31,3 +31,22 @@ function* merge<Item>(left: readonly Item[], right: readonly Item[], compare: Co
   }
   return merged.concat(left.slice(inLeft), right.slice(inRight));
 }
+
+/**
+ * Returns the first `count` items in the order of `compare`, like `sortSliced` and a `slice`. Most of the other items
+ * cost one comparison, so a page of a long list does not pay for sorting all of it.
+ */
+export function* firstSliced<Item>(items: Iterable<Item>, count: number, compare: Compare<Item>): Sliced<Item[]> {
+  let kept: Item[] = [];
+  /** An item that does not sort before this one cannot be among the first. */
+  let last: Item | undefined;
+  let seen = 0;
+  for (const item of items) {
+    if (++seen % ITEMS_PER_YIELD === 0) yield;
+    if (last !== undefined && compare(item, last) >= 0) continue;
+    if (kept.push(item) < 2 * count) continue;
+    kept = (yield* sortSliced(kept, compare)).slice(0, count);
+    last = kept.at(-1);
+  }
+  return (yield* sortSliced(kept, compare)).slice(0, count);
+}

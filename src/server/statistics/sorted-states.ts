@@ -1,3 +1,4 @@
+import { firstIndexWhere } from "../../base/algorithms/first-index-where.js";
 import type { Lane } from "../../base/scheduler/scheduler.js";
 import { runSliced } from "../../base/scheduler/sliced.js";
 import { sortSliced } from "../../base/scheduler/sort-sliced.js";
@@ -79,6 +80,16 @@ export class SortedStates {
     const sorted = this.#queues.get(order) ?? runSliced(this.#lane, sortSliced(queues, queueOrders[order]));
     this.#queues.set(order, sorted);
     return sorted;
+  }
+
+  /** Returns the queue groups of a topic, without looking at those of other topics. */
+  queuesOf(topic: string, order: QueueOrder): readonly QueueProgress[] {
+    const { queues } = this.#snapshot;
+    const own = queues.slice(
+      firstIndexWhere(queues, ({ info }) => info.topic >= topic),
+      firstIndexWhere(queues, ({ info }) => info.topic > topic),
+    );
+    return order === "name" ? own : own.sort(queueOrders[order]);
   }
 
   /** Returns the groups that have offsets in a topic, with their progress in this topic alone. */

@@ -21,8 +21,9 @@ import { sumOf } from "../../../base/algorithms/sum-of.js";
 import type { CallContext } from "../../../base/call-context.js";
 import { AMQP_RULES_LEVEL } from "../../../base/feature-level.js";
 import { limits } from "../../../base/limits.js";
-import { filterInTurns, mapInTurns, sortInTurns } from "../../../base/scheduler/long-lists.js";
-import { runSliced } from "../../../base/scheduler/sliced.js";
+import { filterInTurns } from "../../../base/scheduler/long-lists.js";
+import type { Lane } from "../../../base/scheduler/scheduler.js";
+import { mapSliced, runSliced } from "../../../base/scheduler/sliced.js";
 import { shown } from "../../../base/shown.js";
 import { checkReady } from "../../../server/routing/topics.js";
 import type { SessionCall } from "../../../server/security/session-call.js";
@@ -34,18 +35,26 @@ import { AMQP_KINDS, type AmqpKind, type AmqpObject, isBuiltIn } from "../model/
 import { objectFrom, objectMessage, queueMessage } from "../model/object-messages.js";
 import { ttlPeriod, ttlPeriodsOf } from "../model/queue-ttl.js";
 import { encodeTable, tableBytes } from "../model/table-codec.js";
-import type { BindingSpec, FormerTtl } from "../model/topology.js";
+import type { AmqpName, BindingSpec, FormerTtl } from "../model/topology.js";
+import type { AmqpQueue } from "./amqp-queue.js";
 import type { AmqpRouting } from "./amqp-routing.js";
 import { declareObject, deleteObject } from "./definitions/change-objects.js";
 import { queueDescriber } from "./definitions/describe-queues.js";
 import { importFile } from "./definitions/import-definitions.js";
-import { listObjects } from "./definitions/list-objects.js";
+import { countBindings, countQueues, listObjects } from "./definitions/list-objects.js";
 import { storedRoute } from "./rights/stored-route.js";
+import { exchangeKey } from "./topology/count-by-source.js";
 
-/** An object of a list. Only those on the page become messages. */
-interface Row {
+/** An object of a list. It costs little, because a list can have 250,000. Only those of the page become rows. */
+interface Entry {
   /** Sorts and identifies it. */
   readonly key: string;
+  /** The ready messages of a queue, if the list is sorted by them. */
+  readonly ready?: number;
+  row(): Row;
+}
+
+interface Row {
   readonly object: AmqpObject;
   message(): Init<messages.AmqpObjectMessage>;
   /** At least the size of the message. */
@@ -63,8 +72,7 @@ const OBJECT_BYTES = 2_500;
 const ARGUMENT_BYTES = 7;
 const NUMBER_BYTES = 10;
 
-const rowOf = (key: string, object: AmqpObject, message = () => objectMessage(object)): Row => ({
-  key,
+const rowOf = (object: AmqpObject, message = () => objectMessage(object)): Row => ({
   object,
   message,
   bytes: () =>
@@ -73,64 +81,67 @@ const rowOf = (key: string, object: AmqpObject, message = () => objectMessage(ob
     ("definition" in object.spec ? amqpLimits.argumentsBytes + 3 * amqpLimits.patternLength : 0),
 });
 
-const keyOf = (...parts: readonly string[]): string => parts.join("\0");
+const nameKey = ({ vhost, name }: AmqpName): string => `${vhost}\0${name}`;
 
-const byKey = (a: Row, b: Row): number => (a.key < b.key ? -1 : 1);
+const fullerFirst = (a: Entry, b: Entry): number => (b.ready ?? 0) - (a.ready ?? 0) || (a.key < b.key ? -1 : 1);
 
-const ROWS: Readonly<
-  Record<AmqpKind, (edge: Edge & AmqpRouting, selection: Selection, context: CallContext) => Promise<Row[]>>
+const entriesOf = <Item>(lane: Lane, items: readonly Item[], entryOf: (item: Item) => Entry): Promise<Entry[]> =>
+  runSliced(lane, mapSliced(items, entryOf));
+
+const ENTRIES: Readonly<
+  Record<AmqpKind, (edge: Edge & AmqpRouting, selection: Selection, context: CallContext) => Promise<Entry[]>>
 > = {
   async vhost(edge, { chosenVhost, matches }, context) {
-    const rows: Row[] = [];
+    const entries: Entry[] = [];
     for (const spec of await listObjects(edge, "vhost", chosenVhost, context)) {
       if (!matches(spec.name)) continue;
       await edge.scheduler.of(context).turn();
       const vhost = await withCounts(edge, spec.name, context);
-      rows.push(rowOf(spec.name, { kind: "vhost", spec }, () => ({ vhost })));
+      entries.push({ key: spec.name, row: () => rowOf({ kind: "vhost", spec }, () => ({ vhost })) });
     }
-    return rows;
+    return entries;
   },
   policy: async (edge, { chosenVhost, matches }, context) =>
     (await listObjects(edge, "policy", chosenVhost, context)).flatMap((spec) =>
-      matches(spec.name) ? rowOf(keyOf(spec.vhost, spec.name), { kind: "policy", spec }) : [],
+      matches(spec.name) ? { key: nameKey(spec), row: () => rowOf({ kind: "policy", spec }) } : [],
     ),
   async exchange(edge, { chosenVhost, matches }, context) {
     const lane = edge.scheduler.of(context);
-    const counts = new Map<string, number>();
-    await lane.each(await listObjects(edge, "binding", chosenVhost, context), ({ vhost, source }) =>
-      counts.set(keyOf(vhost, source), (counts.get(keyOf(vhost, source)) ?? 0) + 1),
-    );
     const all = await listObjects(edge, "exchange", chosenVhost, context);
-    return await mapInTurns(lane, await filterInTurns(lane, all, ({ name }) => matches(name)), (exchange) => {
-      const key = keyOf(exchange.vhost, exchange.name);
-      const spec = { ...exchange, bindings: counts.get(key) ?? 0 };
-      return rowOf(key, { kind: "exchange", spec });
-    });
+    const counts = await countBindings(edge, chosenVhost, context);
+    return await entriesOf(lane, await filterInTurns(lane, all, ({ name }) => matches(name)), (exchange) => ({
+      key: nameKey(exchange),
+      row() {
+        const spec = { ...exchange, bindings: counts.get(exchangeKey(exchange)) ?? 0 };
+        return rowOf({ kind: "exchange", spec });
+      },
+    }));
   },
-  async queue(edge, { chosenVhost: vhost, matches, withoutStatus, fullestFirst }, context) {
+  async queue(edge, { chosenVhost: vhost, contains, matches, withoutStatus, fullestFirst }, context) {
     const lane = edge.scheduler.of(context);
     const all = await listObjects(edge, "queue", vhost, context);
-    const queues = await filterInTurns(lane, all, ({ spec }) => matches(spec.name));
-    const describe = await queueDescriber(edge, withoutStatus ? undefined : edge.statistics, queues, context);
-    const rows = await mapInTurns(lane, queues, (queue) => {
+    const queues = contains === "" ? all : await filterInTurns(lane, all, ({ spec }) => matches(spec.name));
+    const { describe, readyOf } = await queueDescriber(
+      edge,
+      withoutStatus ? undefined : edge.statistics,
+      queues,
+      context,
+    );
+    const queueRow = (queue: AmqpQueue): Row => {
       const { spec, kind, rules } = queue;
       const ttls =
         kind === "stored" && edge.view.featureLevel >= AMQP_RULES_LEVEL
           ? ttlPeriodsOf(rules, edge.time.now().latestMs)
           : [];
-      const row = rowOf(keyOf(spec.vhost, spec.name), { kind: "queue", spec }, () =>
-        queueMessage(describe(queue), !withoutStatus, ttls),
-      );
+      const row = rowOf({ kind: "queue", spec }, () => queueMessage(describe(queue), !withoutStatus, ttls));
       const ttlBytes = sumOf(ttls, ({ endOffsets = [] }) => NUMBER_BYTES * (3 + endOffsets.length));
-      return {
-        row: { ...row, bytes: () => row.bytes() + ttlBytes },
-        ready: fullestFirst ? (describe(queue).ready ?? 0) : 0,
-      };
-    });
-    const sorted = fullestFirst
-      ? await sortInTurns(lane, rows, (a, b) => b.ready - a.ready || byKey(a.row, b.row))
-      : rows;
-    return sorted.map(({ row }) => row);
+      return { ...row, bytes: () => row.bytes() + ttlBytes };
+    };
+    return await entriesOf(lane, queues, (queue) => ({
+      key: nameKey(queue.spec),
+      ready: fullestFirst ? readyOf(queue) : 0,
+      row: () => queueRow(queue),
+    }));
   },
   async binding(edge, { chosenVhost, matches, source }, context) {
     const lane = edge.scheduler.of(context);
@@ -140,7 +151,10 @@ const ROWS: Readonly<
       (each) =>
         (source === "" || each.source === source) && [each.source, each.destination, each.routingKey].some(matches),
     );
-    return await mapInTurns(lane, bindings, (spec) => rowOf(keyOfBinding(spec), { kind: "binding", spec }));
+    return await entriesOf(lane, bindings, (spec) => ({
+      key: keyOfBinding(spec),
+      row: () => rowOf({ kind: "binding", spec }),
+    }));
   },
 };
 
@@ -153,27 +167,28 @@ const keyOfBinding = ({
   routingKey,
   arguments: table,
 }: BindingSpec): string =>
-  keyOf(
+  [
     vhost,
     source,
     destination,
     destinationType,
     routingKey,
     table.length === 0 ? "" : createHash("sha256").update(encodeTable(table)).digest("base64"),
-  );
+  ].join("\0");
 
 async function withCounts(edge: Edge & AmqpRouting, name: string, context: CallContext) {
   // The virtual host may have been deleted since it was listed.
+  const exists = (): boolean => edge.amqp.topology.hasVhost(name);
   const list = async <Kind extends AmqpKind>(kind: Kind) =>
-    edge.amqp.topology.hasVhost(name) ? await listObjects(edge, kind, name, context) : [];
+    exists() ? await listObjects(edge, kind, name, context) : [];
   return {
     name,
     defaultQueueType: edge.amqp.topology.defaultQueueType(name) ?? "",
     ...edge.amqp.topology.vhostDetails(name),
     policies: (await list("policy")).length,
     exchanges: (await list("exchange")).filter((exchange) => !isBuiltIn(exchange)).length,
-    queues: (await list("queue")).length,
-    bindings: (await list("binding")).length,
+    queues: exists() ? await countQueues(edge, name, context) : 0,
+    bindings: exists() ? sumOf([...(await countBindings(edge, name, context)).values()], (count) => count) : 0,
   };
 }
 
@@ -195,19 +210,25 @@ export async function listAmqpObjects(
   await edge.amqp.topology.catchUpIfPossible(context);
   const searched = contains.toLowerCase();
   const matches = (name: string): boolean => searched === "" || name.toLowerCase().includes(searched);
-  const rows = await ROWS[kind](edge, { ...request, chosenVhost: vhost || undefined, matches }, context);
+  const entries = await ENTRIES[kind](edge, { ...request, chosenVhost: vhost || undefined, matches }, context);
   const hasAuthors = showsAuthors(request, context);
   const routeOf = ({ object }: Row) => (hasAuthors ? storedRoute(edge, object) : undefined);
-  const bytesOf = (row: Row): number => row.bytes() + authorsBytes(routeOf(row));
+  const bytesOf = (entry: Entry): number => {
+    const row = entry.row();
+    return row.bytes() + authorsBytes(routeOf(row));
+  };
+  const lane = edge.scheduler.of(context);
+  const keyOf = ({ key }: Entry): string => key;
   const { items, nextPageToken } =
     fullestFirst && kind === "queue"
-      ? page.ofItems(rows, bytesOf)
-      : page.ofNames(await sortInTurns(edge.scheduler.of(context), rows, byKey), ({ key }) => key, bytesOf);
-  const objects = items.map((row) => {
+      ? page.ofItems(await runSliced(lane, page.sortForItems(entries, fullerFirst)), bytesOf)
+      : page.ofNames(await runSliced(lane, page.sortForNames(entries, keyOf)), keyOf, bytesOf);
+  const objects = items.map((entry) => {
+    const row = entry.row();
     const route = routeOf(row);
     return { ...row.message(), ...(route?.authors && authorshipField(edge, route, route.needs())) };
   });
-  return { objects, nextPageToken, total: rows.length };
+  return { objects, nextPageToken, total: entries.length };
 }
 
 export async function declareAmqpObject(

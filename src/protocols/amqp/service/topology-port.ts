@@ -39,6 +39,10 @@ export interface TopologyView {
   queues(vhost?: string): Sliced<AmqpQueue[]>;
   /** Without the implicit bindings of the default exchange. */
   bindings(vhost?: string): Sliced<BindingSpec[]>;
+  /** The length of `queues`. Stored queues cost nothing, because they are not listed. */
+  queueCount(vhost: string): Sliced<number>;
+  /** The number of `bindings` of each exchange, by `exchangeKey`. Stored bindings are not listed either. */
+  bindingCounts(vhost?: string): Sliced<Map<string, number>>;
   policies(vhost: string): readonly PolicySpec[];
   /**
    * Follows the bindings with the routing key, `CC` and `BCC`, and the alternate exchanges. Only a route over

@@ -21,7 +21,7 @@ export const queueRoutes: Routes = {
   async "GET queues/:vhost/:name"(request) {
     const { routing, statistics, at, call, query } = request;
     const queue = await routing.amqp.topology.useQueue(at, "describe", request);
-    const [counts, describe, counters] = await Promise.all([
+    const [counts, { describe }, counters] = await Promise.all([
       queue.count(call),
       queueDescriber(routing, statistics, [queue], call),
       countersOf(request),

@@ -51,6 +51,6 @@ export class QueueSums {
 export async function visitQueues(request: ApiRequest, visit: (queue: CountedQueue) => void): Promise<void> {
   const { routing, statistics, vhost, call } = request;
   const queues = await listObjects(routing, "queue", vhost, call);
-  const describe = await queueDescriber(routing, statistics, queues, call);
+  const { describe } = await queueDescriber(routing, statistics, queues, call);
   await laneOf(request).each(queues, (queue) => visit(describe(queue)));
 }

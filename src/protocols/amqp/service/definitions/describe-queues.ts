@@ -73,25 +73,36 @@ export async function describeQueues(
   const lane = routing.scheduler.of(context);
   const all = await listObjects(routing, "queue", vhost, context);
   const queues = await filterInTurns(lane, all, ({ spec }) => matches(spec.name));
-  const described = await mapInTurns(lane, queues, await queueDescriber(routing, statistics, queues, context));
+  const { describe } = await queueDescriber(routing, statistics, queues, context);
+  const described = await mapInTurns(lane, queues, describe);
   return await sortInTurns(lane, described, compareNames);
 }
 
-/**
- * Reads the numbers of these queues, and returns a function that describes one of them. A page then costs no
- * descriptions of other queues.
- */
+interface QueueDescriber {
+  describe(queue: AmqpQueue): CountedQueue;
+  /** Returns the ready messages without the cost of a description. 0 if they are unknown. */
+  readyOf(queue: AmqpQueue): number;
+}
+
+interface QueueNumbers extends Pick<QueueDescriber, "readyOf"> {
+  statusOf(queue: AmqpQueue): Partial<AmqpQueueStatus> & LifetimeCounts;
+}
+
+/** Reads the numbers of these queues. Each is described on demand, so a page costs no descriptions of other queues. */
 export async function queueDescriber(
   routing: AmqpRouting,
   statistics: QueueStatistics | undefined,
   queues: readonly AmqpQueue[],
   context: CallContext,
-): Promise<(queue: AmqpQueue) => CountedQueue> {
-  const statusOf =
+): Promise<QueueDescriber> {
+  const numbers =
     statistics === undefined || queues.length === 0
       ? undefined
       : await readNumbers(routing, statistics, queues, context);
-  return (queue) => describe(routing, queue, statusOf?.(queue) ?? {});
+  return {
+    describe: (queue) => describe(routing, queue, numbers?.statusOf(queue) ?? {}),
+    readyOf: (queue) => numbers?.readyOf(queue) ?? 0,
+  };
 }
 
 /** Lists the fields one by one, because a literal that begins with a spread costs a hidden class for each queue. */
@@ -132,23 +143,31 @@ async function readNumbers(
   statistics: QueueStatistics,
   queues: readonly AmqpQueue[],
   context: CallContext,
-): Promise<(queue: AmqpQueue) => Partial<AmqpQueueStatus> & LifetimeCounts> {
+): Promise<QueueNumbers> {
   const [numbers, temporary] = await Promise.all([
     clusterNumbers(routing, statistics),
     countTemporary(routing, queues, context),
   ]);
   const groups = numbers && groupsById(numbers);
-  return (queue) => {
+  const stored = amqpOf(routing.view);
+  const reportedGroup = ({ spec }: AmqpQueue): GroupNumbers | undefined => {
+    const group = groups?.get(stored.queue(spec)?.group ?? 0);
+    return group?.unreportedPartitions === 0 ? group : undefined;
+  };
+  const readyOf = (queue: AmqpQueue): number => {
+    if (queue.kind === "temporary") return temporary.get(queue)?.ready ?? 0;
+    const group = reportedGroup(queue);
+    return group === undefined ? 0 : group.waiting + group.retrying;
+  };
+  const statusOf: QueueNumbers["statusOf"] = (queue) => {
     if (queue.kind === "temporary") return { nodeId: queue.ownerNodeId, ...temporary.get(queue) };
     const { leaders, traffic } = numbers?.snapshot.topics.get(queue.topic ?? "") ?? {};
     const nodeId = leaders?.size === 1 ? [...leaders][0] : undefined;
     const publishedPerSecond = traffic?.recordsIn;
     if (queue.kind === "stream") return { nodeId, publishedPerSecond, deliveredPerSecond: traffic?.recordsOut };
-    const group = groups?.get(amqpOf(routing.view).queue(queue.spec)?.group ?? 0);
-    if (group === undefined || group.unreportedPartitions > 0) return { nodeId, publishedPerSecond };
+    const group = reportedGroup(queue);
+    if (group === undefined) return { nodeId, publishedPerSecond };
     const {
-      waiting,
-      retrying,
       running: unacknowledged,
       delayed,
       workers: consumers,
@@ -158,7 +177,7 @@ async function readNumbers(
     const deliveredPerSecond = acknowledgedPerSecond + failedPerSecond;
     return {
       nodeId,
-      ready: waiting + retrying,
+      ready: readyOf(queue),
       unacknowledged,
       delayed,
       consumers,
@@ -169,6 +188,7 @@ async function readNumbers(
       acknowledged: group.acknowledged,
     };
   };
+  return { statusOf, readyOf };
 }
 
 function groupsById({ snapshot }: ClusterNumbers): ReadonlyMap<number, GroupNumbers> {

@@ -4,12 +4,13 @@ import type { Permission } from "../../../../base/access/access.js";
 import { onQueue } from "../../../../base/access/scoped-rule-names.js";
 import type { CallContext } from "../../../../base/call-context.js";
 import { filterInTurns } from "../../../../base/scheduler/long-lists.js";
-import { type Sliced, startSliced } from "../../../../base/scheduler/sliced.js";
+import { runSliced, type Sliced, startSliced } from "../../../../base/scheduler/sliced.js";
 import { onExchange, onVhost } from "../../model/amqp-permissions.js";
 import { vhostNotFound } from "../../model/amqp-refusals.js";
 import type { AmqpKind, AmqpSpecs } from "../../model/descriptions.js";
 import type { AmqpQueue } from "../amqp-queue.js";
 import type { AmqpRouting } from "../amqp-routing.js";
+import { countBySource } from "../topology/count-by-source.js";
 import type { TopologyView } from "../topology-port.js";
 
 export type Listed = Omit<AmqpSpecs, "queue"> & { readonly queue: AmqpQueue };
@@ -75,4 +76,23 @@ export async function listObjects<Kind extends AmqpKind>(
   const isShown = (object: Listed[Kind]): boolean =>
     visible.has(vhostOf(object)) && (needs?.(object).every(allows) ?? true);
   return await filterInTurns(lane, objects, isShown);
+}
+
+/** Counts the queues that `listObjects` returns. Only a caller with limited permissions costs a pass over all of them. */
+export async function countQueues(routing: AmqpRouting, vhost: string, viewer: Viewer): Promise<number> {
+  if (viewer.permissions !== undefined) return (await listObjects(routing, "queue", vhost, viewer)).length;
+  return await runSliced(routing.scheduler.of(viewer), routing.amqp.topology.queueCount(vhost));
+}
+
+/** Like `countQueues`, for the bindings of each exchange. Returns the numbers by `exchangeKey`. */
+export async function countBindings(
+  routing: AmqpRouting,
+  vhost: string | undefined,
+  viewer: Viewer,
+): Promise<ReadonlyMap<string, number>> {
+  const counting =
+    viewer.permissions === undefined
+      ? routing.amqp.topology.bindingCounts(vhost)
+      : countBySource(await listObjects(routing, "binding", vhost, viewer));
+  return await runSliced(routing.scheduler.of(viewer), counting);
 }

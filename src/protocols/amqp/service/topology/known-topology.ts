@@ -21,6 +21,7 @@ import { StreamQueue } from "../stream-queue.js";
 import type { TemporaryQueues } from "../temporary/temporary-port.js";
 import type { Origin, Route, TopologyView } from "../topology-port.js";
 import { AutoDelete } from "./auto-delete.js";
+import { countBySource, exchangeKey } from "./count-by-source.js";
 import { MetadataLease } from "./metadata-lease.js";
 import { Router } from "./router.js";
 import { StoredChanges } from "./stored-changes.js";
@@ -114,6 +115,22 @@ export class KnownTopology implements TopologyView {
       this.#ofVhosts(vhost, (each) => this.#stored.bindings(each)),
       vhost,
     );
+  }
+
+  *queueCount(vhost: string): Sliced<number> {
+    return this.#stored.queueCount(vhost) + (yield* this.temporary.list(vhost)).length;
+  }
+
+  *bindingCounts(vhost?: string): Sliced<Map<string, number>> {
+    const counts = yield* countBySource(yield* this.#withTemporaryBindings([], vhost));
+    yield* scan(
+      this.#ofVhosts(vhost, (each) => this.exchanges(each)),
+      (exchange) => {
+        const key = exchangeKey(exchange);
+        counts.set(key, (counts.get(key) ?? 0) + this.#stored.bindingsFrom(exchange).size);
+      },
+    );
+    return counts;
   }
 
   policies(vhost: string): readonly PolicySpec[] {
