@@ -109,7 +109,7 @@ export const PROBLEM_TEXTS: Readonly<Record<ProblemKind, ProblemText>> = {
   },
   GROUP_UNCONSUMED: {
     meaning: "Records have waited for a minute in partitions that no member reads.",
-    firstStep: "Start the consumers, or run `quire group delete GROUP` if the group is obsolete.",
+    firstStep: "Start the consumers. After a day, the remedy also suggests deleting the group.",
   },
   ROUTE_SUSPENDED: {
     meaning:
@@ -138,9 +138,7 @@ export const PROBLEM_TEXTS: Readonly<Record<ProblemKind, ProblemText>> = {
   },
   QUEUE_NO_WORKER: {
     meaning: "Jobs of an unpaused group have waited for a minute without a worker.",
-    firstStep:
-      "Start the workers, or run `quire queue delete GROUP` if the group is obsolete. For an AMQP queue, that is " +
-      "`quire amqp queue delete QUEUE`.",
+    firstStep: "Start the workers. After a day, the remedy also suggests deleting the group.",
   },
   QUEUE_KEYS_HELD: {
     meaning: "Dead letters are blocking later jobs with the same keys.",

@@ -16,10 +16,12 @@ import {
   type Subject,
   topicSubject,
 } from "../server/statistics/history/subjects.js";
+import { shortenProblems } from "../server/statistics/problems/shorten-problems.js";
 import type { QueueProgress } from "../server/statistics/queue-progress.js";
 import type { TopicState } from "../server/statistics/snapshot.js";
 import type { GroupOrder, QueueOrder, TopicOrder } from "../server/statistics/sorted-states.js";
 import type {
+  GetClusterStatisticsRequest,
   GetClusterStatisticsResponse,
   GetHistoryRequest,
   GetHistoryResponse,
@@ -33,7 +35,7 @@ import type {
   ListTopicStatisticsRequest,
   ListTopicStatisticsResponse,
 } from "../wire/generated/messages.js";
-import type { Empty, Init } from "../wire/messages/messages.js";
+import type { Init } from "../wire/messages/messages.js";
 import type { Edge } from "./edge.js";
 import { ListPage } from "./list-page.js";
 import {
@@ -63,9 +65,11 @@ const select = <Item>(
   isKept: (item: Item) => boolean,
 ): Promise<Item[]> => runSliced(lane ?? edge.scheduler.background("statistics"), filterSliced(items, isKept));
 
+const selects = (wanted: string, value: string | undefined): boolean => wanted === "" || wanted === value;
+
 export async function getClusterStatistics(
   edge: Edge,
-  _request: Empty,
+  { problemKind, problemTopic, problemGroup }: GetClusterStatisticsRequest,
   context: CallContext,
 ): Promise<Init<GetClusterStatisticsResponse>> {
   checkReady(edge.view);
@@ -74,8 +78,14 @@ export async function getClusterStatistics(
     edge,
     context,
     all,
-    ({ topic, group }) => (!topic || maySee(context, "topic", topic)) && (!group || maySee(context, "group", group)),
+    ({ kind, topic, group }) =>
+      selects(problemKind, kind) &&
+      selects(problemTopic, topic) &&
+      selects(problemGroup, group) &&
+      (!topic || maySee(context, "topic", topic)) &&
+      (!group || maySee(context, "group", group)),
   );
+  const { listed, shortenedKinds } = shortenProblems(problems, PROBLEMS_MAX);
   let partitions = 0;
   let movingPartitions =
     (snapshot.coordinators?.moving ?? 0) +
@@ -89,8 +99,9 @@ export async function getClusterStatistics(
     measuredMs: snapshot.measuredMs,
     traffic: snapshot.traffic,
     brokers: snapshot.brokers.map(brokerMessage),
-    problems: problems.slice(0, PROBLEMS_MAX).map((problem) => problemMessage(problem, edge.statistics.names)),
+    problems: listed.map((problem) => problemMessage(problem, edge.statistics.names)),
     problemCount: problems.length,
+    shortenedProblemKinds: shortenedKinds,
     topics: snapshot.topics.size,
     partitions,
     movingPartitions,
@@ -221,9 +232,9 @@ export async function listQueueStatistics(
   const { sorted } = await edge.statistics.cluster();
   const { names } = edge.statistics;
   const nameOf = ({ info }: QueueProgress): string => `${info.topic} ${info.name}`;
-  const found = await select(edge, context, await sorted.queues(order), (queue) => {
+  const all = topic === undefined ? await sorted.queues(order) : sorted.queuesOf(topic, order);
+  const found = await select(edge, context, all, (queue) => {
     const { info } = queue;
-    if (topic !== undefined && info.topic !== topic) return false;
     if (
       contains !== "" &&
       !nameOf(queue).toLowerCase().includes(contains) &&

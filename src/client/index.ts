@@ -61,6 +61,7 @@ export type { Statistics } from "./admin/statistics.js";
 export type {
   BrokerStatistics,
   ClusterStatistics,
+  ClusterStatisticsOptions,
   GroupStatistics,
   History,
   HistorySubject,

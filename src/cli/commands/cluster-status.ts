@@ -15,7 +15,7 @@ import { changesUnderWay } from "../status/changes-under-way.js";
 import { isComplete, isUnreported, metadataNote, missingInCluster } from "../status/incomplete-replicas.js";
 import { internalPartitionsNote } from "../status/internal-partitions.js";
 import { listenerAdvice, servedProtocols } from "../status/listener-status.js";
-import { type SecurityWarning, securityWarnings, warningLine } from "../status/security-warnings.js";
+import { type SecurityWarning, securityWarnings, warningLines } from "../status/security-warnings.js";
 import { type UntilCompleteOptions, untilComplete } from "../status/until-complete.js";
 import { upgradeAdvice } from "../status/upgrade-advice.js";
 
@@ -94,7 +94,7 @@ async function statusOf(quire: Quire): Promise<Status> {
 /** Warnings go to standard error, because scripts take any line on standard output for a failure. */
 function printProblems(status: Status): void {
   for (const line of missingInCluster(status)) print(line);
-  for (const warning of status.warnings) printMessage(warningLine(warning));
+  for (const line of warningLines(status.warnings)) printMessage(line);
 }
 
 async function waitUntilComplete(
@@ -159,7 +159,7 @@ function statusText(cluster: Status): string {
     ...(changes.length === 0 ? [] : ["", ...changes.map(paragraph)]),
     ...(upgrade.length === 0 ? [] : ["", ...upgrade.map(paragraph)]),
     ...listenerAdvice(cluster).flatMap((advice) => ["", paragraph(advice)]),
-    ...(warnings.length === 0 ? [] : ["", ...warnings.map(warningLine).map(paragraph)]),
+    ...(warnings.length === 0 ? [] : ["", ...warningLines(warnings).map(paragraph)]),
     "",
     table(
       [

@@ -2,10 +2,16 @@
  * The problems of security, placement, transactions, lag, queues and MQTT that `quire cluster status` shows. They
  * never change its exit code, because scripts wait for it between restarts.
  */
-import type { Problem, Quire } from "../../client/index.js";
-import { blocksReadersOf } from "../../console/web/model/blocked-readers.js";
 
-export type SecurityWarning = Pick<Problem, "kind" | "summary" | "remedy">;
+import { formatCount } from "../../base/text/format.js";
+import type { ClusterStatistics, Problem, Quire } from "../../client/index.js";
+import { blocksReadersOf } from "../../console/web/model/blocked-readers.js";
+import { EXAMPLES_MAX, problemEntries } from "../../console/web/model/problem-entries.js";
+
+export interface SecurityWarning extends Pick<Problem, "kind" | "summary" | "remedy"> {
+  /** The number of all warnings of this kind. Present if the broker has listed only some of them. */
+  readonly kindCount?: number;
+}
 
 const KINDS: readonly string[] = [
   "CERTIFICATE_EXPIRED",
@@ -25,12 +31,12 @@ const STATISTICS_MS_MAX = 3_000;
  * Returns none if there are no statistics, as with brokers of release 0.1.0: the rest of the status matters most when a
  * cluster is in trouble.
  */
-async function problemsOf(quire: Quire): Promise<readonly Problem[]> {
+async function problemsOf(quire: Quire): Promise<Pick<ClusterStatistics, "problems" | "shortenedProblemKinds">> {
   const statistics = await quire
     .statistics()
     .cluster({ timeoutMs: STATISTICS_MS_MAX })
     .catch(() => undefined);
-  return statistics?.problems ?? [];
+  return statistics ?? { problems: [] };
 }
 
 /** Returns a line for each of these topics whose readers wait behind an open transaction. */
@@ -38,13 +44,30 @@ export async function blockedReaderLines(
   quire: Quire,
   topics: readonly { readonly topic: string }[],
 ): Promise<string[]> {
-  return (await problemsOf(quire)).filter((problem) => blocksReadersOf(problem, topics)).map(warningLine);
+  return (await problemsOf(quire)).problems.filter((problem) => blocksReadersOf(problem, topics)).map(warningLine);
 }
 
 export async function securityWarnings(quire: Quire): Promise<SecurityWarning[]> {
-  return (await problemsOf(quire))
+  const { problems, shortenedProblemKinds = {} } = await problemsOf(quire);
+  return problems
     .filter(({ kind }) => KINDS.includes(kind) || kind.startsWith("MQTT_"))
-    .map(({ kind, summary, remedy }) => ({ kind, summary, remedy }));
+    .map(({ kind, summary, remedy }) => {
+      const kindCount = shortenedProblemKinds[kind];
+      return { kind, summary, remedy, ...(kindCount !== undefined && { kindCount }) };
+    });
 }
 
-export const warningLine = ({ summary, remedy }: SecurityWarning): string => `Warning: ${summary}. ${remedy}.`;
+const warningLine = ({ summary, remedy }: SecurityWarning): string => `Warning: ${summary}. ${remedy}.`;
+
+/** Returns the lines of one warning for each kind. Below a warning about several problems are the oldest of them. */
+export function warningLines(problems: readonly SecurityWarning[]): string[] {
+  const shortenedProblemKinds = Object.fromEntries(
+    problems.flatMap(({ kind, kindCount }) => (kindCount === undefined ? [] : [[kind, kindCount]])),
+  );
+  return problemEntries({ problems, shortenedProblemKinds }).flatMap(({ headline, first, listed, count }) => {
+    if (count === 1) return warningLine(first);
+    const examples = listed.slice(0, EXAMPLES_MAX).map(({ summary, remedy }) => `- ${summary}. ${remedy}.`);
+    const rest = count > examples.length ? [`- and ${formatCount(count - examples.length)} more`] : [];
+    return [`Warning: ${headline}:`, ...examples, ...rest];
+  });
+}

@@ -1,6 +1,7 @@
 import { printable, wrapText } from "../../base/text/fit-text.js";
-import type { ClusterStatistics, Problem } from "../../client/index.js";
+import type { ClusterStatistics } from "../../client/index.js";
 import { formatTime } from "../../console/web/model/format.js";
+import { EXAMPLES_MAX, type ProblemEntry, problemEntries } from "../../console/web/model/problem-entries.js";
 import type { Line } from "../live/styled-line.js";
 import { plural } from "../output/print.js";
 import { MARKS } from "./top-columns.js";
@@ -11,28 +12,26 @@ interface Space {
 }
 
 /**
- * Describes the problems, most urgent first. If there is too little space, the remedies of the last problems are left
- * out first, then the last problems themselves. The first problem is always shown, and keeps its remedy as long as
- * possible.
+ * Describes the problems, most urgent first, with one entry for each kind. If there is too little space, the examples
+ * and remedies of the last entries are left out first, then the last entries themselves. The first entry is always
+ * shown, and keeps its remedy as long as possible.
  */
-export function problemLines(
-  { problems, problemCount, measuredMs }: ClusterStatistics,
-  { width, linesMax }: Space,
-): Line[] {
+export function problemLines(cluster: ClusterStatistics, { width, linesMax }: Space): Line[] {
   const shown: { readonly summary: readonly Line[]; readonly remedy: readonly Line[]; isWhole: boolean }[] = [];
   let left = linesMax;
-  for (const problem of problems) {
-    const summary = summaryLines(problem, { width, nowMs: measuredMs });
-    const remedy = remedyLines(problem.remedy, width);
+  let hidden = cluster.problemCount;
+  for (const entry of problemEntries(cluster)) {
+    const summary = summaryLines(entry, { width, nowMs: cluster.measuredMs });
+    const remedy = remedyLines(entry, width);
     const isFirst = shown.length === 0;
     // A line is kept for the number of problems that are not shown.
-    const kept = shown.length + 1 < problemCount ? 1 : 0;
+    const kept = hidden > entry.count ? 1 : 0;
     if (!isFirst && summary.length + kept > left) break;
     const isWhole = isFirst && summary.length + remedy.length + kept <= left;
     shown.push({ summary, remedy, isWhole });
+    hidden -= entry.count;
     left -= summary.length + (isWhole ? remedy.length : 0);
   }
-  const hidden = problemCount - shown.length;
   if (hidden > 0) left -= 1;
   for (const problem of shown.filter(({ isWhole }) => !isWhole)) {
     left -= problem.remedy.length;
@@ -44,17 +43,24 @@ export function problemLines(
 }
 
 function summaryLines(
-  { severity, summary, sinceMs }: Problem,
+  { headline, first: { severity, sinceMs } }: ProblemEntry,
   { width, nowMs }: { readonly width: number; readonly nowMs: number },
 ): Line[] {
   const { mark, style } = MARKS[severity === "critical" ? "bad" : "warning"];
-  return hanging(`${mark} ${summary} (since ${formatTime(sinceMs, nowMs, "local")})`, { indent: 0, width }).map(
+  return hanging(`${mark} ${headline} (since ${formatTime(sinceMs, nowMs, "local")})`, { indent: 0, width }).map(
     (text) => [{ text, style }],
   );
 }
 
-const remedyLines = (remedy: string, width: number): Line[] =>
-  hanging(`→ ${remedy}`, { indent: 2, width }).map((text) => [text]);
+/** An entry of several problems names the oldest, or a few critical ones, and has the remedy of the oldest. */
+function remedyLines({ first, listed, count }: ProblemEntry, width: number): Line[] {
+  const examples = count === 1 ? [] : listed.slice(0, first.severity === "critical" ? EXAMPLES_MAX : 1);
+  const [oldest, ...others] = examples.map(({ summary }) => `· ${summary}`);
+  return [oldest ?? [], `→ ${first.remedy}`, others]
+    .flat()
+    .flatMap((text) => hanging(text, { indent: 2, width }))
+    .map((text) => [text]);
+}
 
 /** Wraps a text that begins with a sign. Its other lines begin below the first word. */
 function hanging(text: string, { indent, width }: { readonly indent: number; readonly width: number }): string[] {

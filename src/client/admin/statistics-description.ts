@@ -112,6 +112,11 @@ export interface Problem {
   readonly display?: DisplayName;
 }
 
+export interface ClusterStatisticsOptions extends CallLimits {
+  /** Only the problems with these values. Brokers before release 0.4.0 return all problems. */
+  readonly problems?: Partial<Pick<Problem, "kind" | "topic" | "group">>;
+}
+
 export interface ClusterStatistics {
   /** The time of the measurement, in milliseconds since 1970. */
   readonly measuredMs: number;
@@ -119,10 +124,12 @@ export interface ClusterStatistics {
   readonly traffic: Traffic | undefined;
   /** All brokers of the cluster, including those that are down, sorted by node id. */
   readonly brokers: readonly BrokerStatistics[];
-  /** What needs attention, most urgent first: at most 100 problems. */
+  /** What needs attention, most urgent first: at most 100 problems, among them the oldest of every kind. */
   readonly problems: readonly Problem[];
   /** The number of all problems. */
   readonly problemCount: number;
+  /** The number of all problems of each kind that has more than `problems` lists. Missing if there is no such kind. */
+  readonly shortenedProblemKinds?: Readonly<Record<string, number>>;
   readonly topics: number;
   readonly partitions: number;
   /** The number of partitions that move to other brokers. */
@@ -327,12 +334,14 @@ export const clusterStatistics = ({
   brokers,
   problems,
   answeredByNodeId,
+  shortenedProblemKinds,
   ...rest
 }: GetClusterStatisticsResponse): ClusterStatistics => ({
   ...rest,
   traffic: trafficOf(traffic),
   brokers: brokers.map(brokerStatistics),
   problems: problems.map(problemOf),
+  ...(Object.keys(shortenedProblemKinds).length > 0 && { shortenedProblemKinds }),
   answeredBy: answeredByNodeId,
 });
 

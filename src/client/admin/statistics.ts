@@ -12,6 +12,7 @@ import { checkNames, checkNumber, refuse } from "../options/option-checks.js";
 import { allPages } from "../shared/all-pages.js";
 import {
   type ClusterStatistics,
+  type ClusterStatisticsOptions,
   clusterStatistics,
   type GroupStatistics,
   groupStatistics,
@@ -47,9 +48,11 @@ export class Statistics {
   }
 
   /** Returns the state of the cluster and its brokers, and the problems that need attention. */
-  async cluster(limits: CallLimits = {}): Promise<ClusterStatistics> {
+  async cluster({ problems = {}, ...limits }: ClusterStatisticsOptions = {}): Promise<ClusterStatistics> {
+    checkNames("problems", problems, ["kind", "topic", "group"]);
+    const request = { problemKind: problems.kind, problemTopic: problems.topic, problemGroup: problems.group };
     return clusterStatistics(
-      await this.#metadata.calls.callUpgraded(statisticsService.GetClusterStatistics, {}, limits),
+      await this.#metadata.calls.callUpgraded(statisticsService.GetClusterStatistics, request, limits),
     );
   }
 

@@ -3,7 +3,7 @@ import { limits as sharedLimits } from "../../base/limits.js";
 import type { Clock } from "../../base/ports.js";
 import { batchEnd, type CopiedBatch, copyLimits, type QueuePosition } from "../../base/records/copied-batch.js";
 import { pause } from "../../base/waiting.js";
-import type { WriteCopyRequest } from "../../wire/generated/messages.js";
+import type { WriteCopyRequest, WriteCopyResponse } from "../../wire/generated/messages.js";
 import type { Init } from "../../wire/messages/messages.js";
 import { copyService } from "../../wire/services.js";
 import type { CallLimits } from "../connection/calls.js";
@@ -139,7 +139,7 @@ export class CopyWriter {
       { ...this.#target, hasRecords, usualMs: WRITE_MS },
       limits,
       (adapted) =>
-        this.#metadata.callLeader(
+        this.#metadata.callLeader<WriteCopyRequest, WriteCopyResponse>(
           this.#target,
           copyService.WriteCopy,
           { ...this.#target, ...request },

@@ -8,6 +8,7 @@
  * | `POST /login` with `LoginRequest`, `POST /logout` | `{}`, and the session's cookie |
  * | `POST /login/redirect` with `{ path }`, `POST /login/callback` with the `{ query }` of the provider's redirect | `RedirectAnswer`, and a cookie |
  * | `GET /cluster` | `ClusterAnswer` |
+ * | `GET /problems?kind=&topic=&group=` | `ProblemsAnswer` |
  * | `GET /topics?withoutDerived=&ownerTopic=&contains=&order=&after=&pageSize=` | `StatisticsPage<TopicStatistics>` |
  * | `GET /topics/:topic` | `TopicAnswer` |
  * | `GET /topics/:topic/growth` | `GrowthOutlook` |
@@ -135,6 +136,8 @@ export interface ClusterAnswer extends ClusterStatistics {
   /** Whether the console can kill, pause and start brokers. */
   readonly playground: boolean;
 }
+
+export type ProblemsAnswer = Pick<ClusterStatistics, "problems">;
 
 /** What adding partitions with `keepOrder` would mean. All items are texts for people. */
 export interface GrowthOutlook {

@@ -1,7 +1,7 @@
 import type { HistorySubject } from "../../client/index.js";
 import { Fields, given, refuseField } from "./fields.js";
 import { growthOutlook } from "./growth-outlook.js";
-import type { ClusterAnswer, TopicAnswer } from "./messages.js";
+import type { ClusterAnswer, ProblemsAnswer, TopicAnswer } from "./messages.js";
 import { type Route, readRoute } from "./routes.js";
 
 export const PAGE_FIELDS = ["contains", "order", "after", "pageSize"];
@@ -41,6 +41,11 @@ export function readRoutes(console: Pick<ClusterAnswer, "playground">): readonly
           ...console,
         }) satisfies ClusterAnswer,
     ),
+    readRoute("/problems", ["kind", "topic", "group"], async (quire, fields): Promise<ProblemsAnswer> => {
+      const selection = given({ kind: fields.text("kind"), topic: fields.text("topic"), group: fields.text("group") });
+      const { problems } = await quire.statistics().cluster({ problems: selection, timeoutMs: CLUSTER_TIMEOUT_MS });
+      return { problems };
+    }),
     readRoute("/load", [], (quire) => quire.statistics().load()),
     readRoute("/topics", [...PAGE_FIELDS, "withoutDerived", "ownerTopic"], (quire, fields) =>
       quire.statistics().topics({

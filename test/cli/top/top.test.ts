@@ -69,9 +69,9 @@ const down = (nodeId: number): BrokerStatistics => ({
   },
 });
 
-const problem = (severity: Problem["severity"], summary: string): Problem => ({
+const problem = (severity: Problem["severity"], summary: string, kind = summary): Problem => ({
   ...{
-    kind: "X",
+    kind,
     severity,
     summary,
     remedy: `mend: ${summary}`,
@@ -216,6 +216,34 @@ test("the load names a busy connection by its id and client, and says which brok
   assert.match(text, /\? help$/);
   assert.match(await press("s", "s"), /longest waits first\n.*\nuser .*\nconnection /);
   assert.doesNotMatch(await press("/", ..."import"), /no login/);
+});
+
+test("the problems of one kind are one entry", async (t) => {
+  const source = new FakeSource();
+  source.problems = [
+    ...[2, 3].map((nodeId) => problem("critical", `broker ${nodeId} is down`, "BROKER_DOWN")),
+    ...Array.from({ length: 40 }, (_, at) => problem("warning", `q${at} has no worker`, "QUEUE_NO_WORKER")),
+    problem("warning", "no logins"),
+  ];
+  const { terminal, text } = await startTop(t, source, new FakeTerminal({ columns: 80, rows: 30 }));
+  assert.deepEqual(
+    text()
+      .replaceAll(/ \(since .*/g, "")
+      .split("\n")
+      .slice(0, 8),
+    [
+      "■ 2 brokers are down or unreachable",
+      "  · broker 2 is down",
+      "  → mend: broker 2 is down",
+      "  · broker 3 is down",
+      "▲ 40 queues have waiting jobs and no worker",
+      "  · q0 has no worker",
+      "  → mend: q0 has no worker",
+      "▲ no logins",
+    ],
+  );
+  terminal.resize(60, 5);
+  assert.match(text(), /^■ 2 brokers .*\n {2}and 41 more problems\n/);
 });
 
 test("the most urgent problems come first, with their remedies if there is room", async (t) => {

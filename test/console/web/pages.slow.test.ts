@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import type { Page } from "playwright-core";
 import { withoutBrowser } from "../../support/browser.js";
-import { openConsole } from "./open-console.js";
+import { openConsole, PHONE } from "./open-console.js";
 
 const options = { skip: withoutBrowser };
 
@@ -19,6 +20,71 @@ test("the overview shows how the leaders are spread over the brokers that are up
   const { page } = await openConsole(t, "/", { scenario: "busy" });
   await page.getByText("each leads 141 to 142 partitions").waitFor();
 });
+
+const unattended = (group: string) => ({
+  kind: "QUEUE_NO_WORKER",
+  severity: "warning",
+  summary: `Queue group ${group} has no worker`,
+  // The remedy of release 0.3.0.
+  remedy: `Start its workers, or run \`quire queue delete ${group} --topic orders\``,
+  sinceMs: 0,
+  topic: "orders",
+  group,
+});
+
+/** The cluster has 312 queues without a worker. Its answer lists 60 of them, and `mailer` only on request. */
+async function withManyProblems(page: Page): Promise<void> {
+  const queues = Array.from({ length: 60 }, (_, at) => unattended(`q${at}`));
+  const others = Array.from({ length: 20 }, (_, at) => ({
+    ...unattended("other"),
+    kind: `KIND_${at}`,
+    summary: "A very long summary ".repeat(30),
+  }));
+  const changes = {
+    problems: [...others, ...queues],
+    problemCount: 332,
+    shortenedProblemKinds: { QUEUE_NO_WORKER: 312 },
+  };
+  await page.route("**/api/cluster", async (route) =>
+    route.fulfill({ json: { ...(await (await route.fetch()).json()), ...changes } }),
+  );
+  await page.route("**/api/problems?*", (route) =>
+    route.fulfill({ json: { problems: [...queues, unattended("mailer")] } }),
+  );
+}
+
+test(
+  "hundreds of problems leave health and traffic on the first screen, and one kind is one entry",
+  options,
+  async (t) => {
+    const { page, open } = await openConsole(t, undefined, {}, PHONE);
+    await withManyProblems(page);
+    await open("/");
+    // The windows of a phone and of a laptop with 1366×768 pixels, without the bars of their browsers.
+    for (const size of [
+      { width: 390, height: 620 },
+      { width: 1366, height: 620 },
+    ]) {
+      await page.setViewportSize(size);
+      for (const part of [".health", ".figures", ".chart"]) {
+        const box = await page.locator(part).first().boundingBox();
+        assert.ok(box !== null && box.y >= 0 && box.y + box.height <= size.height, `${part} at ${size.width} px`);
+      }
+    }
+    const entries = page.locator("#attention > ul > li");
+    assert.equal(await entries.count(), 21);
+    await entries.filter({ hasText: "312 queues have waiting jobs and no worker" }).getByRole("button").click();
+    await page.getByText("These are the oldest 61 of 312.").waitFor();
+    const offers = page.locator(".problems .problems .remedies").last().locator("> *");
+    assert.deepEqual(await offers.allTextContents(), ["Show the jobs", "Delete the group"]);
+
+    await offers.first().click();
+    await page.getByRole("heading", { level: 1, name: "mailer" }).waitFor();
+    await page.getByText("Queue group mailer has no worker").waitFor();
+    assert.deepEqual(await page.locator(".remedies > *").allTextContents(), [], "deletion is not the only offer");
+    await page.unrouteAll({ behavior: "ignoreErrors" });
+  },
+);
 
 test("a value that stands out names the broker with which it is compared", options, async (t) => {
   const { page } = await openConsole(t, "/brokers", {

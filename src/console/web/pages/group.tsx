@@ -20,7 +20,7 @@ import { Page } from "../parts/page.js";
 import { ActionButton } from "../parts/permitted.js";
 import { Loaded } from "../parts/state.js";
 import { type Column, Table } from "../parts/table.js";
-import { cluster, measuredMs } from "../shell/cluster.js";
+import { measuredMs } from "../shell/cluster.js";
 import { usePolled } from "../shell/polled.js";
 import { zone } from "../shell/preferences.js";
 import { withQuery } from "../shell/requests.js";
@@ -30,7 +30,7 @@ import { deleteGroup } from "./delete-group.js";
 import { Trend } from "./group-columns.js";
 import { MemberName, Members, memberName } from "./group-members.js";
 import { groupPath, KafkaTag, ProtocolTag } from "./group-name.js";
-import { Problems } from "./problems.js";
+import { Problems, useProblems } from "./problems.js";
 import { resetGroup } from "./reset-group.js";
 
 const POLL_MS = 2_000;
@@ -49,10 +49,9 @@ export function GroupPage({ name, kafka = false }: { readonly name: string; read
   const isThis = (other: Pick<Problem, "group" | "kafka">): boolean =>
     other.group === name && (other.kafka ?? false) === kafka;
   const statistics = list.answer?.items.find(isThis);
-  const problems =
-    cluster.value.answer?.problems.filter(
-      (problem) => isThis(problem) || blocksReadersOf(problem, description.answer?.partitions),
-    ) ?? [];
+  const problems = useProblems({ group: name }).filter(
+    (problem) => isThis(problem) || blocksReadersOf(problem, description.answer?.partitions),
+  );
   const subject = kafka ? { kafkaGroup: name } : { group: name };
   const { answer } = description;
   return (

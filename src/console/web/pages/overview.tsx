@@ -12,9 +12,11 @@ import {
   plural,
   UNKNOWN,
 } from "../model/format.js";
+import { problemEntries } from "../model/problem-entries.js";
 import { Figures } from "../parts/figures.js";
 import { HistoryChart } from "../parts/history-chart.js";
 import { Mark } from "../parts/mark.js";
+import { Name, usePageOf } from "../parts/names.js";
 import { Page } from "../parts/page.js";
 import { Loaded } from "../parts/state.js";
 import { type Column, Table } from "../parts/table.js";
@@ -24,11 +26,13 @@ import { DESCRIBE_CLUSTER, lacks, reasonOf } from "../shell/rights.js";
 import { links } from "../shell/route.js";
 import { behindColumn, trendColumn } from "./group-columns.js";
 import { GroupName, groupKey } from "./group-name.js";
-import { Problems } from "./problems.js";
+import { Problems, Sentence } from "./problems.js";
 import { NoTopics } from "./topics.js";
 
 const POLL_MS = 2_000;
 const LISTED = 6;
+/** With this height, the first problem also fits on the screen of a small laptop. */
+const CHART_HEIGHT = 150;
 
 export const Overview = () => (
   <Page title="Overview">
@@ -41,12 +45,13 @@ export const Overview = () => (
   </Page>
 );
 
+/** The problems come last, so that no number of them can push health and traffic off the first screen. */
 const WholeCluster = () => (
   <>
     <Loaded polled={cluster.value} rows={4}>
       {(answer) => (
         <>
-          <Attention answer={answer} />
+          <Health answer={answer} />
           <ClusterFigures answer={answer} />
         </>
       )}
@@ -58,10 +63,19 @@ const WholeCluster = () => (
         lines={RECORDS}
         format={formatRate}
         least={1}
+        height={CHART_HEIGHT}
         hasRange={false}
       />
-      <HistoryChart title="Bytes per second" subject={CLUSTER} lines={BYTES} format={formatByteRate} least={1_000} />
+      <HistoryChart
+        title="Bytes per second"
+        subject={CLUSTER}
+        lines={BYTES}
+        format={formatByteRate}
+        least={1_000}
+        height={CHART_HEIGHT}
+      />
     </div>
+    <Attention />
   </>
 );
 
@@ -75,14 +89,12 @@ const BYTES = [
   { name: "Out", series: "bytes_out" },
 ];
 
-function Attention({
-  answer: { problems, problemCount, brokers, topics, groups, queues },
-}: {
-  readonly answer: ClusterAnswer;
-}) {
-  if (problems.length === 0) {
+function Health({ answer }: { readonly answer: ClusterAnswer }) {
+  const { problemCount, brokers, topics, groups, queues } = answer;
+  const [worst] = problemEntries(answer);
+  if (worst === undefined) {
     return (
-      <p class="all-well">
+      <p class="health">
         <Mark severity="good" />
         <strong>All is well</strong>
         <span class="muted">
@@ -92,12 +104,30 @@ function Attention({
       </p>
     );
   }
+  const others = problemCount - worst.count;
   return (
-    <section aria-label="Needs attention">
-      <Problems problems={problems} />
-      {problemCount > problems.length && (
-        <p class="muted">and {plural(problemCount - problems.length, "more problem")}</p>
-      )}
+    <p class="health">
+      <Mark severity={worst.first.severity === "critical" ? "bad" : "warning"} />
+      <strong>
+        <Sentence text={worst.headline} />
+      </strong>
+      <a href="#attention">{others > 0 ? `and ${plural(others, "more problem")}` : "What to do"}</a>
+    </p>
+  );
+}
+
+function Attention() {
+  const { problems = [], problemCount = 0, shortenedProblemKinds } = cluster.value.answer ?? {};
+  if (problems.length === 0) return null;
+  // Brokers before release 0.4.0 do not count the problems that they leave out by kind.
+  const unlisted = shortenedProblemKinds === undefined ? problemCount - problems.length : 0;
+  return (
+    <section id="attention" aria-label="Needs attention">
+      <header class="section-head">
+        <h2>Needs attention</h2>
+      </header>
+      <Problems problems={problems} shortenedProblemKinds={shortenedProblemKinds} />
+      {unlisted > 0 && <p class="muted">and {plural(unlisted, "more problem")}</p>}
     </section>
   );
 }
@@ -154,7 +184,7 @@ function fullestDisk(brokers: readonly BrokerStatistics[]): { readonly value: st
   return { value, more: `broker ${fullest.nodeId}${subject} full in ${formatDuration(first.fullInMs)}` };
 }
 
-const TOPIC: Column<TopicStatistics> = { title: "Topic", cell: ({ topic }) => topic };
+const TOPIC: Column<TopicStatistics> = { title: "Topic", cell: (row) => <Name {...row} /> };
 const BUSIEST: readonly Column<TopicStatistics>[] = [
   TOPIC,
   {
@@ -175,21 +205,23 @@ const SLOWEST: readonly Column<GroupStatistics>[] = [
 ];
 
 const topicName = ({ topic }: TopicStatistics): string => topic;
-const topicLink = ({ topic }: TopicStatistics): string => links.topic(topic);
 
-const Lists = () => (
-  <div class="columns lists">
-    <First
-      title="Slowest consumer groups"
-      all="/groups?order=lagTime"
-      columns={SLOWEST}
-      nameOf={groupKey}
-      linkOf={links.group}
-    />
-    <First title="Busiest topics" all="/topics?order=traffic" columns={BUSIEST} nameOf={topicName} linkOf={topicLink} />
-    <First title="Largest topics" all="/topics?order=size" columns={LARGEST} nameOf={topicName} linkOf={topicLink} />
-  </div>
-);
+function Lists() {
+  const pageOf = usePageOf();
+  return (
+    <div class="columns lists">
+      <First
+        title="Slowest consumer groups"
+        all="/groups?order=lagTime"
+        columns={SLOWEST}
+        nameOf={groupKey}
+        linkOf={links.group}
+      />
+      <First title="Busiest topics" all="/topics?order=traffic" columns={BUSIEST} nameOf={topicName} linkOf={pageOf} />
+      <First title="Largest topics" all="/topics?order=size" columns={LARGEST} nameOf={topicName} linkOf={pageOf} />
+    </div>
+  );
+}
 
 interface FirstProps<Item> {
   readonly title: string;

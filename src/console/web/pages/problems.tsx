@@ -1,63 +1,148 @@
+import { useSignal } from "@preact/signals";
+import type { ComponentChildren } from "preact";
 import { useContext } from "preact/hooks";
 import type { Problem } from "../../../client/index.js";
-import { formatDuration, formatTime } from "../model/format.js";
+import type { ProblemsAnswer } from "../../api/messages.js";
+import { formatCount, formatDuration, formatTime } from "../model/format.js";
+import { EXAMPLES_MAX, type ProblemEntry, problemEntries } from "../model/problem-entries.js";
 import { Mark } from "../parts/mark.js";
-import { measuredMs } from "../shell/cluster.js";
+import { usePageOf } from "../parts/names.js";
+import { cluster, measuredMs } from "../shell/cluster.js";
+import { usePolled } from "../shell/polled.js";
 import { zone } from "../shell/preferences.js";
 import { Protocols } from "../shell/protocol-pages.js";
+import { withQuery } from "../shell/requests.js";
 import { links } from "../shell/route.js";
 import { Remedies } from "./remedies.js";
 
-function linkOf({ kind, group, kafka, topic, nodeId }: Problem): string {
+const POLL_MS = 5_000;
+
+type Selection = Partial<Record<"kind" | "topic" | "group", string>>;
+
+/**
+ * Returns the problems of the cluster, which its answer limits to 100. While there are more, it also requests the
+ * selected ones, so that the page of a queue shows its problem although thousands of other queues have it too.
+ */
+export function useProblems(selection: Selection | undefined): readonly Problem[] {
+  const { problems = [], problemCount = 0 } = cluster.value.answer ?? {};
+  const isNeeded = selection !== undefined && problemCount > problems.length;
+  const { answer } = usePolled<ProblemsAnswer>(isNeeded ? withQuery("/problems", selection) : undefined, POLL_MS);
+  if (!isNeeded || answer === undefined) return problems;
+  const isSelected = (problem: Problem): boolean =>
+    Object.entries(selection).every(([field, value]) => problem[field as keyof Selection] === value);
+  return [...answer.problems.filter(isSelected), ...problems.filter((problem) => !isSelected(problem))];
+}
+
+function linkOf({ kind, group, kafka, topic, display, nodeId }: Problem, pageOf: ReturnType<typeof usePageOf>): string {
   if (kind === "TRANSACTION_BLOCKS_READERS") return "/transactions";
-  if (kind.startsWith("QUEUE_") && topic !== undefined && group !== undefined) return links.queue(topic, group);
+  if (kind.startsWith("QUEUE_") && topic !== undefined && group !== undefined) return pageOf({ topic, group, display });
   if (group !== undefined) return links.group({ group, kafka });
-  if (topic !== undefined) return links.topic(topic);
+  if (topic !== undefined) return pageOf({ topic, display });
   return nodeId === undefined ? "/brokers" : links.broker(nodeId);
 }
 
-function LinkedProblem({ problem }: { readonly problem: Problem }) {
-  const [href = linkOf(problem)] = useContext(Protocols).flatMap((protocol) => protocol.problemLink?.(problem) ?? []);
+/** The lists that begin with the subjects of a kind of problem. */
+const LISTS: Readonly<Record<string, string>> = {
+  QUEUE_DEAD_LETTERS: "/queues?order=dead",
+  QUEUE_KEYS_HELD: "/queues?order=dead",
+};
+const listOf = ({ kind, group, topic }: Problem): string | undefined => {
+  if (kind.startsWith("QUEUE_")) return LISTS[kind] ?? "/queues?order=oldestWaiting";
+  return group !== undefined ? "/groups?order=lagTime" : topic && "/topics";
+};
+
+interface ProblemsProps {
+  readonly problems: readonly Problem[];
+  /** Given if `problems` are those of the whole cluster. */
+  readonly shortenedProblemKinds?: Readonly<Record<string, number>> | undefined;
+  /** Whether a problem is a link to the page of its subject. Default: true. */
+  readonly isLinked?: boolean;
+}
+
+/** What needs attention, most urgent first, with what to do. The problems of one kind are one entry. */
+export const Problems = ({ isLinked = true, ...found }: ProblemsProps) => (
+  <ul class="problems">
+    {problemEntries(found).map((entry) =>
+      entry.count === 1 ? (
+        <Single key={entry.first.kind} problem={entry.first} isLinked={isLinked} />
+      ) : (
+        <Several key={entry.first.kind} entry={entry} isLinked={isLinked} />
+      ),
+    )}
+  </ul>
+);
+
+function Single({ problem, isLinked }: { readonly problem: Problem; readonly isLinked: boolean }) {
+  const pageOf = usePageOf();
+  const [href = linkOf(problem, pageOf)] = useContext(Protocols).flatMap(
+    (protocol) => protocol.problemLink?.(problem) ?? [],
+  );
+  const body = (
+    <Body problem={problem} headline={problem.summary}>
+      <Sentence text={problem.remedy} />
+    </Body>
+  );
   return (
-    <a href={href} data-row="">
-      <Body problem={problem} />
-    </a>
+    <li>
+      {isLinked ? (
+        <a href={href} data-row="">
+          {body}
+        </a>
+      ) : (
+        <div>{body}</div>
+      )}
+      <Remedies problem={problem} />
+    </li>
   );
 }
 
-/** What needs attention, most urgent first, with what to do. */
-export const Problems = ({
-  problems,
-  isLinked = true,
-}: {
-  readonly problems: readonly Problem[];
-  readonly isLinked?: boolean;
-}) => (
-  <ul class="problems">
-    {problems.map((problem) => (
-      <li
-        key={
-          `${problem.kind} ${problem.nodeId} ${problem.topic} ${problem.kafka} ${problem.group} ` +
-          `${problem.kind === "MQTT_MESSAGES_LOST" && problem.remedy}`
-        }
-      >
-        {isLinked ? (
-          <LinkedProblem problem={problem} />
-        ) : (
-          <div>
-            <Body problem={problem} />
-          </div>
-        )}
-        <Remedies problem={problem} />
-      </li>
-    ))}
-  </ul>
-);
+/** Several schedules or routes can have the same subject. */
+const keyOf = ({ nodeId, topic, kafka, group, sinceMs }: Problem, at: number): string =>
+  `${nodeId} ${topic} ${kafka} ${group ?? at} ${sinceMs}`;
+
+function Several({ entry, isLinked }: { readonly entry: ProblemEntry; readonly isLinked: boolean }) {
+  const { first, headline, count } = entry;
+  const isOpen = useSignal(first.severity === "critical" && count <= EXAMPLES_MAX);
+  const isShortened = count > entry.listed.length;
+  const known = useProblems(isOpen.value && isShortened ? { kind: first.kind } : undefined);
+  const listed = isShortened ? known.filter(({ kind }) => kind === first.kind) : entry.listed;
+  const list = listOf(first);
+  const toggle = (): void => {
+    isOpen.value = !isOpen.value;
+  };
+  return (
+    <li>
+      <div>
+        <Body problem={first} headline={headline}>
+          {!isOpen.value && <Sentence text={`The oldest: ${first.summary}`} />}
+        </Body>
+      </div>
+      <p class="actions remedies">
+        <button type="button" aria-expanded={isOpen.value} onClick={toggle}>
+          {isOpen.value ? "Hide the details" : "Show the details"}
+        </button>
+      </p>
+      {isOpen.value && (
+        <ul class="problems" aria-label={headline}>
+          {listed.map((problem, at) => (
+            <Single key={keyOf(problem, at)} problem={problem} isLinked={isLinked} />
+          ))}
+          {count > listed.length && (
+            <li class="rest">
+              These are the oldest {formatCount(listed.length)} of {formatCount(count)}.{" "}
+              {list && <a href={list}>Open the whole list</a>}
+            </li>
+          )}
+        </ul>
+      )}
+    </li>
+  );
+}
 
 const LONG_ID = /\b([0-9a-f]{8})(-[0-9a-f]{4}){3}-[0-9a-f]{12}\b/g;
 
 /** A sentence of a problem: commands are between backquotes, and the beginning of a long id is enough to find it. */
-const Sentence = ({ text }: { readonly text: string }) => (
+export const Sentence = ({ text }: { readonly text: string }) => (
   <>
     {text
       .replace(LONG_ID, "$1")
@@ -66,18 +151,24 @@ const Sentence = ({ text }: { readonly text: string }) => (
   </>
 );
 
-function Body({ problem: { severity, summary, remedy, sinceMs } }: { readonly problem: Problem }) {
+function Body({
+  problem: { severity, sinceMs },
+  headline,
+  children,
+}: {
+  readonly problem: Problem;
+  readonly headline: string;
+  readonly children: ComponentChildren;
+}) {
   const now = measuredMs();
   return (
     <>
       <Mark severity={severity === "critical" ? "bad" : "warning"} />
       <span class="problem">
         <strong>
-          <Sentence text={summary} />
+          <Sentence text={headline} />
         </strong>
-        <span class="remedy">
-          <Sentence text={remedy} />
-        </span>
+        <span class="remedy">{children}</span>
       </span>
       <time dateTime={new Date(sinceMs).toISOString()}>
         since {formatTime(sinceMs, now, zone.value)} <span class="muted">({formatDuration(now - sinceMs)})</span>

@@ -19,14 +19,13 @@ import { Page } from "../parts/page.js";
 import { ActionButton } from "../parts/permitted.js";
 import { Loaded } from "../parts/state.js";
 import { type Column, Table } from "../parts/table.js";
-import { cluster } from "../shell/cluster.js";
 import { usePolled } from "../shell/polled.js";
 import { pathOf, withQuery } from "../shell/requests.js";
 import { offersChanges, onGroup, onTopic } from "../shell/rights.js";
 import { links } from "../shell/route.js";
 import { changeQueueSettings } from "./change-queue-settings.js";
 import { askForJobId } from "./job-changes.js";
-import { Problems } from "./problems.js";
+import { Problems, useProblems } from "./problems.js";
 import { deleteQueue, drainQueue, pauseQueue, resumeQueue } from "./queue-changes.js";
 import { Jobs } from "./queue-jobs.js";
 import { Schedules } from "./schedules.js";
@@ -43,10 +42,9 @@ export function QueuePage({ topic, group }: { readonly topic: string; readonly g
   const polled = usePolled<QueueDescription>(pathOf("queues", topic, group), POLL_MS);
   // The list has the rates. A topic has at most 100 groups, so one page is enough.
   const list = usePolled<StatisticsPage<QueueStatistics>>(withQuery("/queues", { topic, contains: group }), POLL_MS);
-  const problems =
-    cluster.value.answer?.problems.filter(
-      (problem) => (problem.topic === topic && problem.group === group) || blocksReadersOf(problem, [{ topic }]),
-    ) ?? [];
+  const problems = useProblems({ topic, group }).filter(
+    (problem) => (problem.topic === topic && problem.group === group) || blocksReadersOf(problem, [{ topic }]),
+  );
   const { answer, retry: onChange } = polled;
   const subject = { topic, queue: group };
   return (

@@ -9,7 +9,7 @@ import { toast } from "../parts/toast.js";
 import { Protocols } from "../shell/protocol-pages.js";
 import { get, messageOf, pathOf, withQuery } from "../shell/requests.js";
 import { ALTER_CLUSTER, onGroup, onTopic } from "../shell/rights.js";
-import { links } from "../shell/route.js";
+import { links, route } from "../shell/route.js";
 import { addPartitions } from "./add-partitions.js";
 import { drainBroker, rebalance, replaceBroker } from "./broker-changes.js";
 import { changeQueueSettings } from "./change-queue-settings.js";
@@ -19,7 +19,12 @@ import { changeReplicas, limitSize, trimTopic } from "./topic-changes.js";
 
 type Offer = { readonly text: string } & (
   | { readonly href: string }
-  | { readonly needs: Permission; readonly open: () => void }
+  | {
+      readonly needs: Permission;
+      readonly open: () => void;
+      /** Whether it deletes data or replicas. */
+      readonly isDrastic?: true;
+    }
 );
 type OfferOf = (problem: Problem, advice: Advice) => Offer | undefined;
 
@@ -59,10 +64,15 @@ const updateTopic: OfferOf = ({ group, kafka }, { operand: topic, flags }) => {
   if ("partitions" in flags)
     return { text: "Add partitions", needs, open: () => addPartitions(topic, flags["partitions"]) };
   if ("replicas" in flags)
-    return { text: "Reduce the replicas", needs, open: () => changeReplicas(topic, Number(flags["replicas"])) };
-  return "retention-size" in flags || "local-retention-size" in flags
-    ? { text: "Limit the size", needs, open: () => limitSize(topic, flags) }
-    : undefined;
+    return {
+      text: "Reduce the replicas",
+      needs,
+      isDrastic: true,
+      open: () => changeReplicas(topic, Number(flags["replicas"])),
+    };
+  const limit = { text: "Limit the size", needs, open: () => limitSize(topic, flags) };
+  if ("retention-size" in flags) return { ...limit, isDrastic: true };
+  return "local-retention-size" in flags ? limit : undefined;
 };
 
 const jobs = ({ topic = "", group = "" }: Problem, state: string | undefined): string =>
@@ -90,6 +100,7 @@ const OFFERS: Readonly<Record<CoreCommand, OfferOf>> = {
   "group delete": ({ group = "", kafka }) => ({
     text: "Delete the group",
     needs: onGroup("delete", group),
+    isDrastic: true,
     open: () => deleteGroup(group, kafka === true),
   }),
   "group describe": ({ group = "", kafka }) => ({ text: "Show the group", href: links.group({ group, kafka }) }),
@@ -97,6 +108,7 @@ const OFFERS: Readonly<Record<CoreCommand, OfferOf>> = {
   "queue delete": (problem) => ({
     text: "Delete the group",
     needs: onGroup("delete", problem.group ?? ""),
+    isDrastic: true,
     open: withQueue(problem, deleteQueue),
   }),
   "queue jobs": (problem, { flags }) => ({ text: "Show the jobs", href: jobs(problem, flags["state"]) }),
@@ -108,36 +120,67 @@ const OFFERS: Readonly<Record<CoreCommand, OfferOf>> = {
   "topic trim": (_, { operand, flags }) => ({
     text: "Delete the records",
     needs: onTopic("delete", operand),
+    isDrastic: true,
     open: () => trimTopic(operand, flags),
   }),
   "topic update": updateTopic,
   "transaction list": () => ({ text: "Show the transactions", href: "/transactions" }),
 };
 
+/** Returns the pages on which the user can look at the subject of a problem before changing it, the best one first. */
+function pagesOf(problem: Problem): Offer[] {
+  const { kind, topic, group, kafka } = problem;
+  if (kind.startsWith("QUEUE_")) return [{ text: "Show the jobs", href: jobs(problem, "waiting") }];
+  if (group !== undefined) return [{ text: "Show the group", href: links.group({ group, kafka }) }];
+  if (topic === undefined)
+    return route.value.segments[0] === "brokers" ? [] : [{ text: "Show the brokers", href: "/brokers" }];
+  return [
+    { text: "Show the topic", href: links.topic(topic) },
+    { text: "Show the records", href: links.records(topic) },
+  ];
+}
+
+function isElsewhere(offer: Offer): boolean {
+  // Reading the route renders the offers again when the address changes.
+  const query = route.value.query.toString();
+  return !("href" in offer) || offer.href !== location.pathname + (query && `?${query}`);
+}
+
+/**
+ * Puts links first and drastic changes last, whatever the order in the remedy, which may come from an older broker. A
+ * drastic change is never the only offer.
+ */
+function harmlessFirst(advised: readonly Offer[], problem: Problem): Offer[] {
+  const pages = advised.filter((offer) => "href" in offer);
+  const changes = advised.filter((offer) => "open" in offer);
+  const looks =
+    pages.length > 0 || changes.length === 0
+      ? pages.filter(isElsewhere)
+      : pagesOf(problem).filter(isElsewhere).slice(0, 1);
+  const harmless = [...looks, ...changes.filter(({ isDrastic }) => !isDrastic)];
+  return harmless.length === 0 ? [] : [...harmless, ...changes.filter(({ isDrastic }) => isDrastic)];
+}
+
 /** A button or a link for each command in a problem's remedy. */
 export function Remedies({ problem }: { readonly problem: Problem }) {
   const pages = new Map(useContext(Protocols).flatMap(({ remedies }) => Object.entries(remedies)));
   const offers: Readonly<Record<string, OfferOf>> = OFFERS;
+  const advised = adviceOf(problem, [...pages.keys()]).flatMap(
+    (advice): Offer | [] => pages.get(advice.command)?.(advice) ?? offers[advice.command]?.(problem, advice) ?? [],
+  );
   return (
     <p class="actions remedies">
-      {adviceOf(problem, [...pages.keys()]).map((advice) => {
-        const offer: Offer | undefined =
-          pages.get(advice.command)?.(advice) ?? offers[advice.command]?.(problem, advice);
-        if (offer === undefined) return null;
-        if ("open" in offer)
-          return (
-            <ActionButton key={offer.text} needs={offer.needs} onClick={offer.open}>
-              {offer.text}
-            </ActionButton>
-          );
-        return (
-          offer.href !== location.pathname + location.search && (
-            <a key={offer.text} class="button" href={offer.href}>
-              {offer.text}
-            </a>
-          )
-        );
-      })}
+      {harmlessFirst(advised, problem).map((offer) =>
+        "open" in offer ? (
+          <ActionButton key={offer.text} needs={offer.needs} onClick={offer.open}>
+            {offer.text}
+          </ActionButton>
+        ) : (
+          <a key={offer.text} class="button" href={offer.href}>
+            {offer.text}
+          </a>
+        ),
+      )}
     </p>
   );
 }

@@ -8,7 +8,6 @@ import { Page } from "../parts/page.js";
 import { ActionButton, ForbiddenButton } from "../parts/permitted.js";
 import { Loaded } from "../parts/state.js";
 import { Table } from "../parts/table.js";
-import { cluster } from "../shell/cluster.js";
 import { type Polled, usePolled } from "../shell/polled.js";
 import { pathOf, post, withQuery } from "../shell/requests.js";
 import { lacks, onTopic } from "../shell/rights.js";
@@ -16,7 +15,7 @@ import { links } from "../shell/route.js";
 import { behindColumn, lagColumn, membersColumn, processedColumn, trendColumn } from "./group-columns.js";
 import { GroupName, groupKey } from "./group-name.js";
 import { Partitions } from "./partitions.js";
-import { Problems } from "./problems.js";
+import { Problems, useProblems } from "./problems.js";
 import { QueuesOfTopic } from "./queues.js";
 import { Schedules } from "./schedules.js";
 import { sendRecord } from "./send-record.js";
@@ -32,7 +31,7 @@ const RECORDS = [
 
 export function TopicPage({ name }: { readonly name: string }) {
   const polled = usePolled<TopicAnswer>(pathOf("topics", name), POLL_MS);
-  const problems = cluster.value.answer?.problems.filter(({ topic }) => topic === name) ?? [];
+  const problems = useProblems({ topic: name }).filter(({ topic }) => topic === name);
   return (
     <Page title={name} above={{ href: "/topics", text: "Topics" }} actions={<Actions name={name} />}>
       <Problems problems={problems} isLinked={false} />

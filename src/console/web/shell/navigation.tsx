@@ -54,6 +54,8 @@ export function Item({
   );
 }
 
+const BADGE_MAX = 99;
+
 export function Navigation() {
   const { answer } = cluster.value;
   const protocols = useContext(Protocols);
@@ -70,7 +72,7 @@ export function Navigation() {
             Overview
             {answer !== undefined && answer.problemCount > 0 && (
               <span class={`badge ${critical ? "bad" : "warning"}`}>
-                {answer.problemCount}
+                {answer.problemCount > BADGE_MAX ? `${BADGE_MAX}+` : answer.problemCount}
                 <span class="unseen">{answer.problemCount === 1 ? " problem" : " problems"}</span>
               </span>
             )}

@@ -109,7 +109,7 @@ function* fullDisk(
   const [topic, bytes] = largest;
   return {
     summary: `${summary}; ${topicTitle(topic, findings)} uses the most space, ${formatBytes(bytes)}`,
-    remedy: `${freeSpace(topic, findings.now, topicArguments(topic, findings))}, or enlarge the disk`,
+    remedy: freeSpace(topic, findings.now, topicArguments(topic, findings)),
     topic,
   };
 }
@@ -134,7 +134,7 @@ function* growthOf(
     cause:
       `; ${topicTitle(topic, { names })} grows the fastest, ` +
       `by ${formatBytes(bytes)} in the last ${formatDuration(elapsedMs)}`,
-    remedy: `${stopGrowth(topic, now, topicArguments(topic, { names }))}, or enlarge the disk`,
+    remedy: stopGrowth(topic, now, topicArguments(topic, { names })),
     topic,
   };
 }

@@ -13,7 +13,7 @@ import {
 import type { GroupState, Snapshot } from "../snapshot.js";
 import type { Findings } from "./findings.js";
 import { isNearFence, lagRemedy } from "./lag-remedy.js";
-import type { Problem } from "./problem.js";
+import { type Problem, UNUSED_MS } from "./problem.js";
 import { topicArguments, topicTitle } from "./topic-names.js";
 
 /** A consumer may work on one record for this time. */
@@ -119,7 +119,11 @@ function unconsumed(
     ? {
         kind: "GROUP_UNCONSUMED",
         summary: `${title} has no consumers, and ${wait} in ${topicTitle(topic, { names })}`,
-        remedy: `Start its consumers, or run \`quire group delete ${argument}\` if nobody needs it any more`,
+        remedy:
+          `Start its consumers; \`quire group describe ${argument}\` shows where they stopped` +
+          (now.measuredMs - sinceMs < UNUSED_MS
+            ? ""
+            : `. If nobody needs the group any more, run \`quire group delete ${argument}\``),
         sinceMs,
         topic,
       }

@@ -41,12 +41,18 @@ export const severities = {
 
 export type ProblemKind = keyof typeof severities;
 
+/**
+ * A remedy suggests deleting a group only after this time without consumers. Before that, they are far more likely to
+ * be broken than retired.
+ */
+export const UNUSED_MS = 24 * 3_600_000;
+
 /** Something that needs the attention of an operator. */
 export interface Problem {
   readonly kind: ProblemKind;
   /** What is wrong, in one sentence without a final dot. */
   readonly summary: string;
-  /** The first thing to do, in one sentence without a final dot. */
+  /** What to do, without a final dot. It begins with a step that loses no data. */
   readonly remedy: string;
   /** In milliseconds since 1970. */
   readonly sinceMs: number;

@@ -10,7 +10,7 @@ import { titleOf } from "../../../base/topics/display-name.js";
 import { queueWords } from "../../../base/topics/name-words.js";
 import type { QueueProgress } from "../queue-progress.js";
 import type { Findings } from "./findings.js";
-import type { Problem } from "./problem.js";
+import { type Problem, UNUSED_MS } from "./problem.js";
 
 /** Applications stop and start workers, for example for a new release. */
 const NO_WORKER_MS = 60_000;
@@ -97,8 +97,10 @@ function noWorker(
     kind: "QUEUE_NO_WORKER",
     summary: `${title} has no worker, and ${waits(waiting)}, the oldest for ${formatDuration(oldestWaitingMs)}`,
     remedy:
-      `Start its workers, or run \`${deletion(info, words)}\` if nobody needs it any more: ` +
-      "its jobs keep retention from deleting records",
+      `Start its workers; \`quire queue jobs ${words} --state waiting\` lists the jobs` +
+      (oldestWaitingMs < UNUSED_MS
+        ? ""
+        : `. They keep retention from deleting records, so run \`${deletion(info, words)}\` if nobody needs them`),
     sinceMs,
   };
 }

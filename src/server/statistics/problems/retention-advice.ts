@@ -1,6 +1,6 @@
 /**
- * Commands that relieve a disk. They limit the size of a topic, because a fixed age does not help if all records are
- * younger.
+ * Remedies that relieve a disk. Their commands limit the size of a topic, because a fixed age does not help if all
+ * records are younger.
  */
 
 import { MIB } from "../../../base/limits.js";
@@ -14,7 +14,7 @@ export function stopGrowth(topic: string, now: Snapshot, words = topic): string 
   const ofQueue = shortenQueue(topic, now);
   if (ofQueue !== undefined) return ofQueue;
   if (isOnlyCompacted(topic, now))
-    return "Retention does not apply to this compacted topic, so delete the keys that nobody needs with tombstones";
+    return "Enlarge the disk, or delete unneeded keys with tombstones; retention does not apply to a compacted topic";
   const { partitionBytes, segmentBytes } = sizesOf(topic, now);
   const half = Math.max(MIB, partitionBytes / 2);
   const flags =
@@ -22,7 +22,7 @@ export function stopGrowth(topic: string, now: Snapshot, words = topic): string 
       ? `--retention-size ${sizeFlag(partitionBytes - segmentBytes)}`
       : `--retention-size ${sizeFlag(half)} --segment-size ${sizeFlag(half)}`;
   return (
-    `Keep the topic at its present size with \`quire topic update ${words} ${flags}\`, ` +
+    `Enlarge the disk, or keep the topic at its present size with \`quire topic update ${words} ${flags}\`, ` +
     "which deletes its oldest records even if they are unprocessed"
   );
 }
@@ -36,9 +36,10 @@ export function freeSpace(topic: string, now: Snapshot, words = topic): string {
   if (ofQueue !== undefined) return ofQueue;
   const { partitionBytes, segmentBytes } = sizesOf(topic, now);
   return segmentBytes <= partitionBytes / 2 && !isOnlyCompacted(topic, now)
-    ? "If nobody needs the older half of its records, " +
+    ? "Enlarge the disk. If nobody needs the older half of its records, " +
         `delete it with \`quire topic update ${words} --retention-size ${sizeFlag(partitionBytes / 2)}\``
-    : `If nobody needs its records, delete them all with \`quire topic trim ${words} --before latest\``;
+    : "Enlarge the disk. If nobody needs its records, " +
+        `delete them all with \`quire topic trim ${words} --before latest\``;
 }
 
 /** Retention does not delete the backlog of an AMQP queue. */
@@ -47,7 +48,7 @@ function shortenQueue(topic: string, { queues }: Snapshot): string | undefined {
     ?.info.amqp;
   return (
     queue &&
-    `Consume its AMQP queue, limit that with \`quire amqp policy set\`, ` +
+    `Consume its AMQP queue or enlarge the disk. Otherwise limit the queue with \`quire amqp policy set\`, ` +
       `or delete its messages with \`${servedQueueCommand("purge", queue)}\``
   );
 }
@@ -58,11 +59,14 @@ const hasTiers = (name: string, { topics }: Snapshot): boolean => topics.get(nam
 function relyOnStore(topic: string, now: Snapshot, words: string): string {
   const { tier, ledBytes = 0 } = now.topics.get(topic) ?? {};
   if ((tier?.lagBytes ?? 0) > ledBytes / 2)
-    return `Most of its local records wait for their upload, so check the object store with \`quire doctor\``;
+    return (
+      "Most of its local records wait for their upload, so check the object store with `quire doctor`, " +
+      "or enlarge the disk"
+    );
   const size = sizeFlag(Math.max(MIB, sizesOf(topic, now).partitionBytes / 2));
   return (
     "Keep its older records only in the object store with " +
-    `\`quire topic update ${words} --local-retention-size ${size}\``
+    `\`quire topic update ${words} --local-retention-size ${size}\`, or enlarge the disk`
   );
 }
 

@@ -4,7 +4,7 @@ import { queueRulesOf } from "../../../../src/protocols/amqp/model/queue-rules.j
 import { freeSpace } from "../../../../src/server/statistics/problems/retention-advice.js";
 import { ObservedCluster } from "../../../server/statistics/problems/observed-cluster.js";
 
-const LATE = { waiting: 70, oldestWaitingMs: 600_000 };
+const LATE = { waiting: 70, oldestWaitingMs: 86_400_000 };
 
 test("the advice for the group and the topic of an AMQP queue names the commands of that queue", () => {
   const cluster = new ObservedCluster();

@@ -23,6 +23,16 @@ const cases: readonly Case[] = [
     jobs: LATE,
     problems: [/^QUEUE_NO_WORKER .*mailer of topic orders has no worker, and 70 jobs wait.*mailer --topic orders/],
   },
+  {
+    name: "a wait of three minutes for a worker, whose remedy deletes nothing",
+    jobs: { waiting: 1, oldestWaitingMs: 180_000 },
+    problems: [/Start its workers; `quire queue jobs [^`]*` lists the jobs$/],
+  },
+  {
+    name: "a wait of a day for a worker",
+    jobs: { waiting: 1, oldestWaitingMs: 86_400_000 },
+    problems: [/`quire queue jobs .*`quire queue delete mailer --topic orders`/],
+  },
   { name: "workers that restart", jobs: LATE, seconds: 50 },
   { name: "a paused group", jobs: LATE, settings: { paused: true } },
   { name: "workers that use Take", jobs: { waiting: 3, donePerSecond: 2 } },
