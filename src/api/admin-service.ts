@@ -46,7 +46,8 @@ function described({ view, statistics }: Edge, topic: TopicInfo): Init<TopicMess
   return {
     ...topicMessage(routing.describeTopic(view, topic)),
     ...(owner && { amqpQueue: { vhost: owner.vhost, name: owner.name } }),
-    display: statistics.names.ofTopic(topic),
+    // By name, because a list passes the topic without its `kafkaConfigs`.
+    display: statistics.names.of(topic.name),
   };
 }
 

@@ -75,7 +75,9 @@ export async function getClusterDescription(
   checkReady(edge.view);
   const completeness = await edge.completeness.ofCluster();
   const description = await runSliced(edge.scheduler.of(context), describeCluster(edge.view, completeness));
-  const incomplete = description.incomplete?.filter(({ topic }) => !topic || maySee(context, "topic", topic));
+  const incomplete = description.incomplete
+    ?.filter(({ topic }) => !topic || maySee(context, "topic", topic))
+    .map((replica) => ({ ...replica, display: edge.statistics.names.of(replica.topic ?? "") }));
   return { ...description, incomplete };
 }
 

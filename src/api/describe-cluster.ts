@@ -121,7 +121,7 @@ class Missing {
   }
 }
 
-function named(view: ClusterView, replica: IncompleteReplica): IncompleteReplicaMessage {
+function named(view: ClusterView, replica: IncompleteReplica): Init<IncompleteReplicaMessage> {
   const found = replica.replicaSetId === METADATA_REPLICA_SET ? undefined : view.partitionOf(replica.replicaSetId);
   return { topic: found?.topic.name ?? "", partition: found?.partition.partition ?? 0, replica: replicaState(replica) };
 }

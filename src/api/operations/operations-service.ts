@@ -87,6 +87,7 @@ export async function listMoves(
         totalBytes: move.bytes?.total,
         missingBytes: move.bytes?.missing,
         obstacle: move.obstacle ?? "",
+        display: edge.statistics.names.of(move.topic),
       })),
     nextPageToken:
       hasMore && last !== undefined

@@ -68,6 +68,10 @@ export function titleOf({ topic, group, display }: Displayed): string {
   return `${display?.role === "" ? display.kind : "queue group"} ${group} of topic ${topic}`;
 }
 
+/** Names a partition in a list. The topic of a queue or stream in a virtual host has only one. */
+export const partitionTitle = ({ topic, display, partition }: Displayed & { readonly partition: number }): string =>
+  display?.vhost ? scopedTitle(display.kind, display) : `${topic}/${partition}`;
+
 /** Whether a search finds the name. @param part in small letters */
 export const displayContains = (display: DisplayName | undefined, part: string): boolean =>
   display !== undefined && (display.name.toLowerCase().includes(part) || display.vhost.toLowerCase().includes(part));

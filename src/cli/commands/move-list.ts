@@ -1,5 +1,6 @@
 import { QuireError } from "../../base/errors.js";
 import { formatBytes, formatCount } from "../../base/text/format.js";
+import { partitionTitle } from "../../base/topics/display-name.js";
 import type { MoveList, Quire } from "../../client/index.js";
 import { command } from "../command-line/command.js";
 import { showReport, watchOption } from "../live/show-report.js";
@@ -38,8 +39,8 @@ export const moveListCommand = command({
 function textOf({ moves, totals, bytesPerSecond }: MoveList): string {
   if (totals.moves === 0) return `Nothing is moving. Moves run ${throttleText(bytesPerSecond)}.`;
   const rows = moves.map(
-    ({ topic, partition, present, target, phase, totalBytes, missingBytes = 0, obstacle = "" }) => [
-      `${topic}/${partition}`,
+    ({ topic, partition, display, present, target, phase, totalBytes, missingBytes = 0, obstacle = "" }) => [
+      partitionTitle({ topic, partition, display }),
       present.join(","),
       target.join(","),
       phase,

@@ -4,6 +4,7 @@ import { OLDEST_FEATURE_LEVEL } from "../../base/feature-level.js";
 import { MIB } from "../../base/limits.js";
 import { formatBytes, formatDuration } from "../../base/text/format.js";
 import { COORDINATOR_TOPIC, KAFKA_GROUPS_TOPIC, MQTT_TOPIC } from "../../base/topics/coordinator-topic.js";
+import { type Displayed, partitionTitle } from "../../base/topics/display-name.js";
 import type { ClusterDescription, ReplicaCondition, TopicDescription } from "../../client/index.js";
 import { plural } from "../output/print.js";
 
@@ -89,11 +90,12 @@ function placesOn(nodeId: number, { incomplete, incompleteReplicas = 0 }: Cluste
 }
 
 /** An internal topic is not shown by its name, because no command accepts that name. */
-function placeOf({ topic, partition }: { readonly topic: string; readonly partition: number }): string {
+function placeOf(place: Displayed & { readonly partition: number }): string {
+  const { topic, partition } = place;
   if (topic === "") return "cluster metadata";
   if (topic === KAFKA_GROUPS_TOPIC) return `Kafka group coordinator ${partition}`;
   if (topic === MQTT_TOPIC) return `MQTT coordinator ${partition}`;
-  return topic === COORDINATOR_TOPIC ? `transaction coordinator ${partition}` : `${topic}/${partition}`;
+  return topic === COORDINATOR_TOPIC ? `transaction coordinator ${partition}` : partitionTitle(place);
 }
 
 /** Returns the reasons why replicas of a topic are not complete. */

@@ -2,6 +2,7 @@ import { type BrokerStateName, brokerStateOfNumber } from "../../base/cluster/br
 import { hasListeners, listenersIn } from "../../base/cluster/listener-addresses.js";
 import { conditionOfNumber, type ReplicaCondition } from "../../base/cluster/replica-condition.js";
 import { OLDEST_FEATURE_LEVEL } from "../../base/feature-level.js";
+import type { DisplayName } from "../../base/topics/display-name.js";
 import type {
   BrokerDescriptionMessage as BrokerMessage,
   DescribeClusterResponse,
@@ -26,6 +27,8 @@ export interface IncompleteReplica extends ReplicaDescription {
   /** The name of the topic. Empty for a replica of the cluster metadata. */
   readonly topic: string;
   readonly partition: number;
+  /** Present if Quire or a protocol has named the topic. */
+  readonly display?: DisplayName;
 }
 
 export interface BrokerDescription {
@@ -146,8 +149,8 @@ export function clusterDescription({
     ...(incompleteReplicas !== undefined && { incompleteReplicas }),
     movingPartitions: rest.movingPartitions,
     featureLevel: rest.featureLevel || OLDEST_FEATURE_LEVEL,
-    incomplete: incomplete.flatMap(({ topic, partition, replica }) =>
-      replica === null ? [] : [{ topic, partition, ...replicaDescription(replica) }],
+    incomplete: incomplete.flatMap(({ topic, partition, replica, display }) =>
+      replica === null ? [] : [{ topic, partition, ...replicaDescription(replica), ...(display && { display }) }],
     ),
   };
 }

@@ -1,5 +1,6 @@
 /** The types of `Quire.admin`, and their conversion from messages. */
 import { type BrokerStateName, brokerStateOfNumber } from "../../base/cluster/broker-state.js";
+import type { DisplayName } from "../../base/topics/display-name.js";
 import type {
   GetBrokerStateResponse,
   ListMovesResponse,
@@ -67,6 +68,8 @@ export interface MoveDescription extends PartitionTarget {
   readonly missingBytes?: number;
   /** Why the move makes no progress. Missing if nothing prevents it. */
   readonly obstacle?: string;
+  /** Present if Quire or a protocol has named the topic. */
+  readonly display?: DisplayName;
 }
 
 /** A summary of moves that are not complete. */
@@ -146,6 +149,7 @@ export const moveDescription = ({
   totalBytes,
   missingBytes,
   obstacle,
+  display,
 }: ListMovesResponse["moves"][number]): MoveDescription => ({
   ...targetOf(move),
   present: presentNodeIds,
@@ -153,6 +157,7 @@ export const moveDescription = ({
   ...(totalBytes !== undefined && { totalBytes }),
   ...(missingBytes !== undefined && { missingBytes }),
   ...(obstacle !== "" && { obstacle }),
+  ...(display && { display }),
 });
 
 /** @internal */

@@ -1,3 +1,4 @@
+import { partitionTitle } from "../../../base/topics/display-name.js";
 import type { MoveDescription, MoveList } from "../../../client/index.js";
 import { formatBytes, plural } from "../model/format.js";
 import { Loaded } from "../parts/state.js";
@@ -8,7 +9,10 @@ import { usePolled } from "../shell/polled.js";
 const POLL_MS = 2_000;
 
 const COLUMNS: readonly Column<MoveDescription>[] = [
-  { title: "Partition", cell: ({ topic, partition }) => `${topic} / ${partition}` },
+  {
+    title: "Partition",
+    cell: (move) => (move.display?.vhost ? partitionTitle(move) : `${move.topic} / ${move.partition}`),
+  },
   { title: "Brokers", cell: ({ present, target }) => `${present.join(", ")} → ${target.join(", ")}` },
   {
     title: "Phase",

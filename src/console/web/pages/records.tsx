@@ -1,13 +1,10 @@
 import { useSignal } from "@preact/signals";
 import { useEffect, useLayoutEffect, useMemo } from "preact/hooks";
-import { shownName } from "../../../base/topics/display-name.js";
-import type { TopicAnswer } from "../../api/messages.js";
 import { plural } from "../model/format.js";
+import { useShownTopic } from "../parts/names.js";
 import { Page } from "../parts/page.js";
 import { ActionButton } from "../parts/permitted.js";
 import { Skeleton } from "../parts/state.js";
-import { usePolled } from "../shell/polled.js";
-import { pathOf } from "../shell/requests.js";
 import { onTopic } from "../shell/rights.js";
 import { links, route } from "../shell/route.js";
 import { RecordForm } from "./record-form.js";
@@ -18,8 +15,6 @@ import { sendRecord, sentCount } from "./send-record.js";
 
 /** Longer lists repeat the progress at their end, where a person continues the search. */
 const SHORT_LIST = 10;
-/** The page needs only the display name of the topic, which hardly changes. */
-const NAME_POLL_MS = 300_000;
 
 /** Finds and follows the records of a topic. The address of the page is the search, so that it can be shared. */
 export function Records({ topic }: { readonly topic: string }) {
@@ -43,7 +38,6 @@ export function Records({ topic }: { readonly topic: string }) {
     void search.run();
     return () => search.stop();
   }, [search]);
-  const { answer: described } = usePolled<TopicAnswer>(pathOf("topics", topic), NAME_POLL_MS);
   const state = search.state.value;
   const { records, isRunning, error } = state;
   // New records of a live list would push the opened one off the screen.
@@ -52,7 +46,7 @@ export function Records({ topic }: { readonly topic: string }) {
   return (
     <Page
       title="Records"
-      above={{ href: links.topic(topic), text: shownName({ topic, display: described?.topic.display }) }}
+      above={{ href: links.topic(topic), text: useShownTopic(topic) }}
       actions={
         <ActionButton needs={onTopic("write", topic)} onClick={() => sendRecord(topic)}>
           Send a record

@@ -5,6 +5,7 @@ import { base64Of, bytesOfHex } from "../model/hex.js";
 import { ActionRow } from "../parts/confirm.js";
 import { Dialog, openDialog } from "../parts/dialog.js";
 import { Field, useForm } from "../parts/field.js";
+import { useShownTopic } from "../parts/names.js";
 import { toast } from "../parts/toast.js";
 import { pathOf, post } from "../shell/requests.js";
 import { links } from "../shell/route.js";
@@ -39,7 +40,7 @@ function SendRecord({ topic }: { readonly topic: string }) {
   const badLine = lines.find((line) => !/^[^:]+:/.test(line));
   const isPartition = /^\d*$/.test(partition);
   return (
-    <Dialog title={`Send a record to ${topic}`} wide>
+    <Dialog title={`Send a record to ${useShownTopic(topic)}`} wide>
       <div class="side-by-side">
         <Field label="Key" {...bind("key")} note="Records with the same key keep their order." />
         <Field

@@ -1,18 +1,27 @@
 /** The dialogs for the changes of a topic that problems advise. */
+import { shownName } from "../../../base/topics/display-name.js";
 import type { Advice } from "../model/advice.js";
 import { plural } from "../model/format.js";
 import { SIZE } from "../model/quantities.js";
 import { change } from "../parts/change.js";
 import { confirmChange } from "../parts/confirm.js";
+import { cluster } from "../shell/cluster.js";
 import { pathOf } from "../shell/requests.js";
 
+/** Returns the name that the problem has for the topic. */
+function shown(topic: string): string {
+  const { problems = [] } = cluster.value.answer ?? {};
+  const problem = problems.find((each) => each.topic === topic && !each.kind.startsWith("QUEUE_"));
+  return shownName({ topic, display: problem?.display });
+}
+
 const update = (topic: string, body: object) =>
-  change(pathOf("topics", topic, "update"), body, `The topic ${topic} was changed`);
+  change(pathOf("topics", topic, "update"), body, `The topic ${shown(topic)} was changed`);
 
 export function limitSize(topic: string, flags: Advice["flags"]): void {
   const { "retention-size": total = "", "local-retention-size": local = "", "segment-size": segment = "" } = flags;
   confirmChange({
-    title: `Limit each partition of ${topic} to ${total || `${local} on disk`}?`,
+    title: `Limit each partition of ${shown(topic)} to ${total || `${local} on disk`}?`,
     children: (
       <p>
         {total === ""
@@ -39,8 +48,8 @@ export function trimTopic(topic: string, { partition, before }: Advice["flags"])
   const body = isAll ? {} : { partition: Number(partition), beforeOffset: Number(before) };
   confirmChange({
     title: isAll
-      ? `Delete all records of ${topic}?`
-      : `Delete the records before offset ${before} in partition ${partition} of ${topic}?`,
+      ? `Delete all records of ${shown(topic)}?`
+      : `Delete the records before offset ${before} in partition ${partition} of ${shown(topic)}?`,
     children: (
       <p>
         They are deleted even if consumers have not processed them, and queue groups lose the jobs and dead letters
@@ -55,7 +64,7 @@ export function trimTopic(topic: string, { partition, before }: Advice["flags"])
 
 export const changeReplicas = (topic: string, replicas: number): void =>
   confirmChange({
-    title: `Reduce ${topic} to ${plural(replicas, "replica")}?`,
+    title: `Reduce ${shown(topic)} to ${plural(replicas, "replica")}?`,
     children: (
       <p>
         The other replicas are deleted, and both quorums become the majority. The topic then survives the loss of fewer

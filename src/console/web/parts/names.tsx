@@ -1,21 +1,28 @@
 /** Shows topics and queue groups under the names that their users gave them, and finds their pages. */
 import { useContext } from "preact/hooks";
 import { type Displayed, shownKind, shownName } from "../../../base/topics/display-name.js";
+import type { TopicAnswer } from "../../api/messages.js";
+import { usePolled } from "../shell/polled.js";
 import { Protocols } from "../shell/protocol-pages.js";
+import { pathOf } from "../shell/requests.js";
 import { links } from "../shell/route.js";
 
 /** The name of a topic, or with `group` of a queue group. A small line below it says what it is, or where. */
 export function Name({ topic, group, display }: Displayed) {
-  const kind = display === undefined ? "" : shownKind(display);
-  // A queue that a protocol has named is unique without its topic.
-  const place = group && !display?.vhost && !display?.role ? topic : "";
-  const below = [kind, place].filter((text) => text !== "").join(" of ");
-  if (below === "") return <>{shownName({ topic, group, display })}</>;
+  const below = placeOf({ topic, group, display });
+  if (below === "") return <>{topic}</>;
   return (
     <span class="job-name">
       <bdi>{shownName({ topic, group, display })}</bdi> <small>{below}</small>
     </span>
   );
+}
+
+function placeOf({ topic, group, display }: Displayed): string {
+  if (display === undefined) return group ? topic : "";
+  // Programs need the topic's own name to read it.
+  if (display.role !== "") return topic;
+  return group && display.vhost === "" ? `${display.kind} of ${topic}` : shownKind(display);
 }
 
 /** Returns a function that finds the page of a topic or queue group: that of its protocol, if there is one. */
@@ -24,4 +31,13 @@ export function usePageOf(): (row: Displayed) => string {
   return ({ topic, group, display }) =>
     protocols.flatMap(({ pageOf }) => (display && pageOf?.(display)) ?? [])[0] ??
     (group ? links.queue(topic, group) : links.topic(topic));
+}
+
+/** A display name hardly ever changes. */
+const NAME_POLL_MS = 300_000;
+
+/** For a page or a dialog that knows only the topic's own name, which it returns until the answer arrives. */
+export function useShownTopic(topic: string): string {
+  const { answer } = usePolled<TopicAnswer>(pathOf("topics", topic), NAME_POLL_MS);
+  return shownName({ topic, display: answer?.topic.name === topic ? answer.topic.display : undefined });
 }

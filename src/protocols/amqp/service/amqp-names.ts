@@ -1,18 +1,29 @@
 /** Shows the topic and the queue group of a stored queue under the name of the queue. */
 import type { ScopedName } from "../../../base/queues/served-queue.js";
 import { type DisplayName, displayName } from "../../../base/topics/display-name.js";
-import type { ClusterView } from "../../../core/cluster/view.js";
+import type { ClusterView, TopicInfo } from "../../../core/cluster/view.js";
 import { queueOwning } from "../../../server/routing/owner-permissions.js";
 import type { ProtocolNames } from "../../../server/statistics/display-names.js";
 
 const named = ({ vhost, name }: ScopedName, kind: string, isDerived: boolean): DisplayName =>
   displayName({ kind, name, vhost, protocol: "amqp", isDerived });
 
-export const amqpNames = (view: ClusterView): ProtocolNames => ({
-  ofTopic({ name }) {
-    const queue = queueOwning(view, name);
-    // A stream has no queue group, so only the list of topics can show it.
-    return queue && (queue.group === undefined ? named(queue, "AMQP stream", false) : named(queue, "AMQP queue", true));
-  },
-  ofQueue: ({ amqp }) => amqp && named(amqp, "AMQP queue", false),
-});
+function ofOwner(view: ClusterView, topic: string): DisplayName | undefined {
+  const queue = queueOwning(view, topic);
+  // A stream has no queue group, so only the list of topics can show it.
+  return queue && (queue.group === undefined ? named(queue, "AMQP stream", false) : named(queue, "AMQP queue", true));
+}
+
+export function amqpNames(view: ClusterView): ProtocolNames {
+  // The lookups for 20,000 topics take about 20 ms, and a console repeats them every two seconds.
+  let known = { version: -1, names: new WeakMap<TopicInfo, DisplayName | undefined>() };
+  return {
+    ofTopic(topic) {
+      const version = view.sectionVersion("amqp");
+      if (version !== known.version) known = { version, names: new WeakMap() };
+      if (!known.names.has(topic)) known.names.set(topic, ofOwner(view, topic.name));
+      return known.names.get(topic);
+    },
+    ofQueue: ({ amqp }) => amqp && named(amqp, "AMQP queue", false),
+  };
+}
