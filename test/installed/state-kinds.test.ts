@@ -9,7 +9,9 @@ import { stateKinds } from "../../src/installed/state-kinds.js";
 import type { StateKind } from "../../src/tools/state-kinds/state-kind.js";
 import { founding } from "../core/cluster/examples.js";
 
-const HEAD = "| State | Backup | [Mirror](mirror.md) | [Export](cluster-file.md) |\n| --- | --- | --- | --- |\n";
+const HEAD =
+  "| State | Backup | [Mirror](../operate/mirror.md) | [Export](../operate/cluster-file.md) |\n" +
+  "| --- | --- | --- | --- |\n";
 
 type Section = Pick<MetadataSection, "save" | "restore">;
 type Places = Record<"modules" | "fields", readonly string[]>;
@@ -84,7 +86,7 @@ test("the table in the manual is that of the kinds", () => {
     ({ name, title = name, backup, mirror, definition }) =>
       `| ${[title, ...[backup, mirror, definition].map(cellOf)].join(" | ")} |`,
   );
-  const written = readFileSync("docs/operate/backup.md", "utf8").split(HEAD)[1]?.split("\n\n")[0]?.split("\n") ?? [];
+  const written = readFileSync("docs/reference/backup.md", "utf8").split(HEAD)[1]?.split("\n\n")[0]?.split("\n") ?? [];
   // The manual also describes the protocols that this tree lacks.
   const absent = ["AMQP", "MQTT", "RocketMQ"].filter(
     (protocol) => !existsSync(`src/protocols/${protocol.toLowerCase()}`),
@@ -92,7 +94,7 @@ test("the table in the manual is that of the kinds", () => {
   const expected = written.filter((row) => !absent.some((protocol) => row.split("|")[1]?.includes(protocol)));
   assert.ok(
     rows.join("\n") === expected.join("\n"),
-    `docs/operate/backup.md needs this table:\n\n${HEAD}${rows.join("\n")}\n`,
+    `docs/reference/backup.md needs this table:\n\n${HEAD}${rows.join("\n")}\n`,
   );
 });
 

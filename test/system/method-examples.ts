@@ -1,5 +1,6 @@
 /**
- * One request for each unary method, with the permissions that docs/operate/security.md promises to be necessary and enough.
+ * One request for each unary method, with the permissions that docs/reference/security.md promises to be necessary and
+ * enough.
  */
 
 type Example = [method: string, request: object, needs: string[]];

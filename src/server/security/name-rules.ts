@@ -1,4 +1,4 @@
-/** Evaluates the access rules of the resource `mqtt`, whose names are filters. docs/operate/security.md explains them. */
+/** Evaluates the access rules of the resource `mqtt`, whose names are filters. See docs/reference/security.md. */
 import type { AccessRule, RuleLists } from "../../base/access/access.js";
 import { ownNameOf } from "../../base/access/access-names.js";
 

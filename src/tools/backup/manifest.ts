@@ -1,4 +1,4 @@
-/** The content of a manifest, in format 1. docs/operate/backup.md describes it for users. */
+/** The content of a manifest, in format 1. docs/reference/backup.md describes it for users. */
 
 import type { AccessRule, Quota } from "../../base/access/access.js";
 import type { Range } from "../../base/records/copied-batch.js";

@@ -23,7 +23,7 @@ export const queueGroups: StateKind = {
   },
   mirror: { copied: "without deletions, and only while the group has no workers in the target" },
   definition: {
-    copied: "without those that AMQP queues create",
+    copied: "except those that AMQP queues create",
     file: { position: 30, sections: [queueGroupsSection] },
     routes: async (quire) => deadLetterRoutes(await (await quire.backupCalls()).queues()),
   },
@@ -50,7 +50,7 @@ export const jobs: StateKind = {
     "finished and unfinished jobs with their options, attempts and due times; " +
     "[flows](#flows-and-results), kept results, pauses of tenants, unique and replaced jobs",
   storedIn: { modules: ["queues", "flows"] },
-  backup: { copied: "but not the used rates of tenants; running jobs repeat their attempt" },
+  backup: { copied: "but not tenants' rate usage; running jobs repeat their attempt" },
   mirror: { copied: "like a backup" },
   definition: NO_DEFINITION,
 };
@@ -60,7 +60,7 @@ export const deadLetters: StateKind = {
   storedIn: { modules: ["queues"] },
   backup: { copied: "" },
   mirror: {
-    copied: "if their topic is chosen; the list of a group gets only those that hold a key",
+    copied: "if their topic is selected; the group itself lists only those that hold a key",
     async find({ queues }) {
       const withDead = (await queues()).filter(({ dead, heldKeys }) => dead > heldKeys);
       return namedQueues(withDead, "the list of dead letters of");
@@ -125,7 +125,7 @@ export const schedules: StateKind = {
   name: "schedules",
   storedIn: { fields: ["queues"] },
   backup: {
-    copied: "but no occurrences between the backup and the restore; the first new one does not wait for a restored job",
+    copied: "but runs due between the backup and the restore are skipped; the next does not wait for a restored job",
     notChosen: ({ choices, saved }) =>
       namedThings(
         choices.groups ? [] : saved.flatMap((topic) => topic.schedules.map(({ name }) => `${name} of ${topic.name}`)),
@@ -195,6 +195,6 @@ export const shareConfigs: StateKind = {
       );
     },
   },
-  mirror: { copied: "with `--prefix` or `--keep-settings`, those of the target stay" },
+  mirror: { copied: "but with `--prefix` or `--keep-settings`, the target keeps its own" },
   definition: { copied: "", file: { position: 20, sections: [shareGroupsSection] } },
 };

@@ -25,10 +25,10 @@ export const topics: StateKind = {
       ),
   },
   mirror: {
-    copied: "also added partitions with their fences, changed settings and Kafka configurations, but no deletions",
+    copied: "including added partitions, fences, changed settings and Kafka configurations, but not deletions",
   },
   definition: {
-    copied: "without those that AMQP queues and outboxes create",
+    copied: "except those that AMQP queues and outboxes create",
     file: { position: 10, sections: [topicsSection] },
   },
 };
@@ -37,7 +37,7 @@ export const records: StateKind = {
   name: "records",
   storedIn: { modules: ["compaction-chunks", "compaction-pass", "tiers", "aborted-offsets"] },
   backup: { copied: "with offsets, keys, headers and timestamps, from both tiers" },
-  mirror: { copied: "like a backup, but no trims" },
+  mirror: { copied: "like a backup, but not trims" },
   definition: NO_DEFINITION,
 };
 

@@ -13,7 +13,7 @@ const ORDINARY_COPY =
 
 export const amqpKind: StateKind = {
   name: "AMQP objects",
-  title: "[AMQP's](#amqp) virtual hosts, policies, exchanges, queues and bindings",
+  title: "[AMQP](#amqp) virtual hosts, policies, exchanges, queues and bindings",
   storedIn: { fields: ["amqp"] },
   backup: { copied: "without temporary queues", part: amqpPart },
   mirror: {

@@ -7,20 +7,18 @@ const WITH_CONSUMER_GROUPS = { omitted: "", notNamedBecause: "the search for con
 /** The engines copy the offsets themselves, because a backup must read them while commits pause. */
 const offsets: StateKind = {
   name: "Kafka groups",
-  title: "offsets of [Kafka groups](#kafkas-groups)",
+  title: "offsets of [Kafka groups](#kafka-groups)",
   storedIn: { modules: ["kafka-groups"] },
   backup: { copied: "" },
   mirror: { copied: "like those of consumer groups" },
   definition: WITH_CONSUMER_GROUPS,
 };
 
-const FROM_LEVEL = `from feature level ${EXACT_COPIES_LEVEL} on`;
-
 const offsetMetadata: StateKind = {
   name: "metadata of Kafka offsets",
   storedIn: { modules: ["kafka-groups"] },
   backup: {
-    copied: FROM_LEVEL,
+    copied: "",
     find({ manifest, featureLevel }) {
       if (featureLevel >= EXACT_COPIES_LEVEL) return [];
       const names = manifest.topics.flatMap(({ partitions }) =>
@@ -30,7 +28,7 @@ const offsetMetadata: StateKind = {
     },
   },
   mirror: {
-    copied: FROM_LEVEL,
+    copied: "",
     async find({ source, featureLevel, hasGroup }) {
       if (featureLevel >= EXACT_COPIES_LEVEL) return [];
       const names = (await (await source.backupCalls()).kafkaGroups()).map(({ name }) => name).filter(hasGroup);

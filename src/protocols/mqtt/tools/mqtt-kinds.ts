@@ -14,7 +14,7 @@ const mappedTopics = async (quire: Quire): Promise<Set<string>> =>
 
 const mappings: StateKind = {
   name: "MQTT mappings",
-  title: "[MQTT's](#mqtt) mappings",
+  title: "[MQTT](#mqtt) mappings",
   storedIn: { fields: ["mqtt"] },
   backup: { copied: "", part: mqttPart },
   mirror: {
@@ -30,10 +30,10 @@ const mappings: StateKind = {
 /** The backup part of the mappings saves them, because they are valid only with those mappings. */
 const sessions: StateKind = {
   name: "MQTT sessions",
-  title: "MQTT's retained messages, persistent sessions and shared groups",
+  title: "MQTT retained messages, persistent sessions and shared groups",
   storedIn: { modules: ["mqtt-sessions", "mqtt-retained"] },
   backup: {
-    copied: "with their backlogs, but without wills and the sessions that end with their connection",
+    copied: "with their backlogs, but not wills, or sessions that end with their connection",
     find: ({ manifest }) => (manifest.mqtt === undefined ? [] : ["any wills of MQTT clients"]),
   },
   mirror: { omitted: "", notNamedBecause: "the notice of each mapped topic names them" },

@@ -6,7 +6,7 @@ import { halfMessagesPart } from "./half-messages-part.js";
 
 export const rocketmqKind: StateKind = {
   name: "half messages",
-  title: "RocketMQ's undecided and dead [half messages](#half-messages)",
+  title: "undecided and dead RocketMQ [half messages](#half-messages)",
   storedIn: { modules: ["half-messages"] },
   backup: { copied: "but not the outcomes of decided ones", part: halfMessagesPart },
   mirror: { omitted: "", find: ({ source, hasTopic }) => halfMessagesIn(source, hasTopic) },

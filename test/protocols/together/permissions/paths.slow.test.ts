@@ -74,7 +74,7 @@ for (const [name, path] of Object.entries(paths)) {
 }
 
 test("the manual lists the same paths", () => {
-  const table = /^\| Path \|.*?\n\n/ms.exec(readFileSync("docs/operate/security.md", "utf8"))?.[0] ?? "";
+  const table = /^\| Path \|.*?\n\n/ms.exec(readFileSync("docs/reference/security.md", "utf8"))?.[0] ?? "";
   const listed = [...table.matchAll(/^\| (.+?) \|/gm)].slice(2).map(([, name]) => name);
   assert.deepEqual(listed, [...new Set(Object.keys(paths).map((name) => name.split(":")[0]))]);
 });

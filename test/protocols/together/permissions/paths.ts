@@ -1,6 +1,6 @@
 /**
  * Every way in which a broker moves or shows content for a user. The part of a name before the colon is its row in
- * docs/operate/security.md.
+ * docs/reference/security.md.
  */
 import { tableOfJson } from "../../../../src/protocols/amqp/model/table-json.js";
 import { protoTimeOf } from "../../../../src/protocols/rocketmq/listener/messages.js";
