@@ -6,8 +6,8 @@ import type { ConnectOptions, Quire } from "../../src/client/index.js";
 import { startTestCluster } from "../../src/testing/index.js";
 import { until } from "../support/until.js";
 
-const snippets = [...readFileSync("README.md", "utf8").matchAll(/^```[jt]s\r?\n(.+?)^```/gms)].map(
-  ([, code = ""]) => code,
+const snippets = ["README.md", "docs/start/first-steps.md"].flatMap((page) =>
+  [...readFileSync(page, "utf8").matchAll(/^```[jt]s\r?\n(.+?)^```/gms)].map(([, code = ""]) => code),
 );
 
 /** Runs a snippet whose imports and free names are in `scope`. */
@@ -17,7 +17,7 @@ async function run(snippet: string, scope: Readonly<Record<string, unknown>>): P
   await new Function(...Object.keys(scope), code)(...Object.values(scope));
 }
 
-test("the snippets of the README run in their order against one new cluster", async (t) => {
+test("the snippets of the README and the first steps run in their order against one new cluster", async (t) => {
   const cluster = await startTestCluster({ seed: 1 });
   t.after(() => cluster.stop());
   const quire = await cluster.connect();
@@ -32,7 +32,7 @@ test("the snippets of the README run in their order against one new cluster", as
     },
     startTestCluster,
     console: { log: (...values: unknown[]) => printed.push(values) },
-    // The README leaves these to the reader, and its short snippets continue the first program.
+    // The pages leave these to the reader, and their short snippets continue the first program.
     quire,
     orders: quire.topic("orders"),
     sendMail: (order: unknown) => void mailed.push(order),
