@@ -13,6 +13,7 @@ import (
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
+	"google.golang.org/grpc/keepalive"
 
 	quirev1 "example.com/hello/quire/v1"
 )
@@ -20,7 +21,9 @@ import (
 func main() {
 	// Any broker accepts these calls. proto/README.md shows a connection to several brokers, and which errors to retry.
 	broker, _, _ := strings.Cut(cmp.Or(os.Getenv("QUIRE_BROKERS"), "localhost:9701"), ",")
-	connection, err := grpc.NewClient(broker, grpc.WithTransportCredentials(insecure.NewCredentials()))
+	// The pings detect a silent broker within 15 seconds.
+	pings := grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: 10 * time.Second, Timeout: 5 * time.Second})
+	connection, err := grpc.NewClient(broker, pings, grpc.WithTransportCredentials(insecure.NewCredentials()))
 	for err == nil {
 		err = shipNext(connection)
 	}

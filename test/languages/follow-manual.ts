@@ -4,6 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { spawn, spawnSync } from "node:child_process";
+import { once } from "node:events";
 import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { delimiter, join, resolve } from "node:path";
@@ -12,6 +13,7 @@ import { holderFiles } from "../../src/cli/certs/certificate-folder.js";
 import { freePorts } from "../../src/tools/local-cluster/free-ports.js";
 import { InProcessCluster } from "../support/in-process-cluster.js";
 import { protoRoot } from "../support/load-proto.js";
+import { TcpProxy } from "../support/tcp-proxy.js";
 import { withSecuredCluster } from "../support/with-secured-cluster.js";
 import { methodExamples } from "../system/method-examples.js";
 import { TestCluster } from "../system/test-cluster.js";
@@ -215,6 +217,45 @@ test("the Java example works next to Google's packages and with a broker down", 
 }, async (context) => {
   await followManual(context, "Java");
 });
+
+for (const [at, language] of ["go", "java"].entries()) {
+  test(`the ${language} consumer continues after its connection goes silent, and commits when it stops`, {
+    skip: lacks(language === "go" ? "go" : "mvn"),
+  }, async (context) => {
+    const cwd = join(folder, "proto", "examples", language);
+    if (!existsSync(join(cwd, language === "go" ? "quire" : "target/classes")))
+      return context.skip("the stubs were not generated");
+    const quire = await cluster.connect();
+    const proxy = await TcpProxy.start(Number(cluster.addresses[0]?.split(":")[1]));
+    const command = commandsOf("Consumer groups")[at]?.replace(/127\.0\.0\.1:9701.*/, proxy.address) ?? "";
+    // Ctrl-C reaches the whole process group, in which the program is a child of its build tool.
+    const program = spawn("bash", ["-c", command], { cwd, env, detached: true, stdio: ["ignore", "pipe", "inherit"] });
+    const closed = once(program, "close");
+    const signal = (name: NodeJS.Signals): unknown => process.kill(-(program.pid as number), name);
+    context.after(async () => {
+      if (program.exitCode === null && program.signalCode === null) signal("SIGKILL");
+      await proxy.close();
+    });
+    let output = "";
+    program.stdout.setEncoding("utf8").on("data", (text: string) => (output += text));
+    const receives = async (value: string): Promise<void> => {
+      await quire.topic("greetings").send(value);
+      while (!output.includes(value))
+        await once(program.stdout, "data", { signal: AbortSignal.timeout(COMMAND_MS_MAX) });
+    };
+
+    await receives(`before ${language}`);
+    proxy.silence();
+    await receives(`after ${language}`);
+    signal("SIGINT");
+    await closed;
+
+    const lines = output.trim().split("\n");
+    assert.deepEqual([new Set(lines).size, lines.at(-1)], [lines.length, "left the group"]);
+    const { members, partitions } = await quire.groups().describe(`${language}-readers`);
+    assert.deepEqual([members, partitions.map(({ lag }) => lag)], [0, [0]]);
+  });
+}
 
 test("grpcurl can call every service", { skip: lacks("grpcurl") && lacks("go") }, async (context) => {
   if (lacks("grpcurl") && (await run(context, `go install ${GRPCURL}`, folder)) === undefined) return;

@@ -64,6 +64,11 @@ export class TcpProxy {
   /** Passes no more bytes and keeps the connections open, as if the server's process were paused. */
   freeze(): void {
     this.#frozen = true;
+    this.silence();
+  }
+
+  /** Passes no more bytes on the present connections and keeps them open. New connections work. */
+  silence(): void {
     for (const pair of this.#pairs) for (const socket of pair) socket.pause();
   }
 

@@ -11,6 +11,7 @@ import (
 	"google.golang.org/genproto/googleapis/rpc/errdetails"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
+	"google.golang.org/grpc/keepalive"
 	"google.golang.org/grpc/resolver"
 	"google.golang.org/grpc/resolver/manual"
 	"google.golang.org/grpc/status"
@@ -27,7 +28,9 @@ func connect(brokers []string) (*grpc.ClientConn, error) {
 	}
 	list := manual.NewBuilderWithScheme("brokers")
 	list.InitialState(resolver.State{Addresses: addresses})
-	return grpc.NewClient("brokers:///quire", grpc.WithResolvers(list), grpc.WithTransportCredentials(insecure.NewCredentials()))
+	// The pings detect a silent broker within 15 seconds. Without them, the connection would keep using it.
+	pings := grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: 10 * time.Second, Timeout: 5 * time.Second})
+	return grpc.NewClient("brokers:///quire", grpc.WithResolvers(list), pings, grpc.WithTransportCredentials(insecure.NewCredentials()))
 }
 
 // infoOf returns the reason of an error and the values involved. The result is empty if no broker answered.

@@ -7,6 +7,14 @@ from google.rpc import error_details_pb2
 from grpc_status import rpc_status
 from quire.v1 import admin_pb2, admin_pb2_grpc, fetch_pb2, fetch_pb2_grpc, produce_pb2, produce_pb2_grpc, records_pb2
 
+# The pings detect a silent broker within 15 seconds. Without them, the channel would keep using it.
+KEEPALIVE = [
+    ("grpc.keepalive_time_ms", 10_000),
+    ("grpc.keepalive_timeout_ms", 5_000),
+    ("grpc.http2.ping_timeout_ms", 5_000),
+    ("grpc.http2.max_pings_without_data", 0),
+]
+
 
 def info_of(error: grpc.RpcError) -> error_details_pb2.ErrorInfo:
     """Returns the reason of an error and the values involved. The result is empty if no broker answered."""
@@ -18,7 +26,7 @@ def info_of(error: grpc.RpcError) -> error_details_pb2.ErrorInfo:
 
 
 # The channel uses the first broker that it can reach. If that broker fails, it uses the next one.
-with grpc.insecure_channel(sys.argv[1]) as channel:
+with grpc.insecure_channel(sys.argv[1], KEEPALIVE) as channel:
     admin = admin_pb2_grpc.AdminServiceStub(channel)
     producer = produce_pb2_grpc.ProduceServiceStub(channel)
     consumer = fetch_pb2_grpc.FetchServiceStub(channel)

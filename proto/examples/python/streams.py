@@ -8,7 +8,14 @@ import grpc
 from quire.v1 import admin_pb2, admin_pb2_grpc, fetch_pb2, fetch_pb2_grpc, produce_pb2, produce_pb2_grpc, queue_pb2, queue_pb2_grpc, records_pb2
 
 TOPIC, COUNT = f"orders-{time.time_ns()}", 100
-channel = grpc.insecure_channel(sys.argv[1])
+# The pings detect a silent broker within 15 seconds. Without them, a stream would wait for it forever.
+KEEPALIVE = [
+    ("grpc.keepalive_time_ms", 10_000),
+    ("grpc.keepalive_timeout_ms", 5_000),
+    ("grpc.http2.ping_timeout_ms", 5_000),
+    ("grpc.http2.max_pings_without_data", 0),
+]
+channel = grpc.insecure_channel(sys.argv[1], KEEPALIVE)
 
 
 def send():

@@ -362,12 +362,12 @@ export const coreMetrics = {
   quire_feeds: {
     type: "gauge",
     labels: [],
-    help: "Reads of partitions for Follow streams. Streams at nearby offsets share one.",
+    help: "Reads of partitions for Follow and Consume streams. Streams at nearby offsets share one.",
   },
   quire_feed_bytes: {
     type: "gauge",
     labels: [],
-    help: "Memory of the recent batches that Follow streams share, at most 64 MiB.",
+    help: "Memory of the recent batches that Follow and Consume streams share, at most 64 MiB.",
   },
   quire_client_streams: {
     type: "gauge",

@@ -15,6 +15,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials/insecure"
+	"google.golang.org/grpc/keepalive"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
@@ -101,11 +102,15 @@ func work(ctx context.Context, connection *grpc.ClientConn) {
 }
 
 func main() {
-	connection := must(grpc.NewClient(os.Args[1], grpc.WithTransportCredentials(insecure.NewCredentials())))
+	// The pings detect a silent broker within 15 seconds. Without them, a stream would wait for it forever.
+	pings := grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: 10 * time.Second, Timeout: 5 * time.Second})
+	connection := must(grpc.NewClient(os.Args[1], pings, grpc.WithTransportCredentials(insecure.NewCredentials())))
 	defer connection.Close()
 	ctx := context.Background()
 
-	must(quirev1.NewAdminServiceClient(connection).CreateTopic(ctx, &quirev1.CreateTopicRequest{Topic: &quirev1.Topic{Name: topic, Partitions: 6}}))
+	limited, cancel := context.WithTimeout(ctx, 30*time.Second)
+	defer cancel()
+	must(quirev1.NewAdminServiceClient(connection).CreateTopic(limited, &quirev1.CreateTopicRequest{Topic: &quirev1.Topic{Name: topic, Partitions: 6}}))
 	send(ctx, connection)
 	var keys []string
 	start := &quirev1.Position{Position: &quirev1.Position_Named{Named: quirev1.NamedPosition_NAMED_POSITION_EARLIEST}}

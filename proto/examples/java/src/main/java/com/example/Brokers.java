@@ -1,16 +1,36 @@
 package com.example;
 
 import io.grpc.EquivalentAddressGroup;
+import io.grpc.Grpc;
+import io.grpc.InsecureChannelCredentials;
+import io.grpc.ManagedChannel;
 import io.grpc.NameResolver;
 import io.grpc.NameResolverProvider;
+import io.grpc.NameResolverRegistry;
 import io.grpc.StatusOr;
 import java.net.InetSocketAddress;
 import java.net.URI;
 import java.util.Arrays;
 import java.util.List;
+import java.util.concurrent.TimeUnit;
 
-/** Resolves targets with several brokers, such as brokers:///host1:9701,host2:9701. Register it once with NameResolverRegistry. */
+/** Resolves targets with several brokers, such as brokers:///host1:9701,host2:9701. */
 final class Brokers extends NameResolverProvider {
+  static {
+    NameResolverRegistry.getDefaultRegistry().register(new Brokers());
+  }
+
+  /** Returns a channel to the brokers that answer, from a list of addresses separated by commas. */
+  static ManagedChannel connect(String addresses) {
+    return Grpc.newChannelBuilder("brokers:///" + addresses, InsecureChannelCredentials.create())
+        // The default policy would wait for a frozen broker that still accepts connections.
+        .defaultLoadBalancingPolicy("round_robin")
+        // The pings detect a silent broker within 15 seconds. Without them, a stream would wait for it forever.
+        .keepAliveTime(10, TimeUnit.SECONDS)
+        .keepAliveTimeout(5, TimeUnit.SECONDS)
+        .build();
+  }
+
   @Override
   public String getDefaultScheme() {
     return "brokers";

@@ -4,10 +4,7 @@ import com.google.protobuf.Any;
 import com.google.protobuf.ByteString;
 import com.google.rpc.ErrorInfo;
 import com.google.rpc.Status;
-import io.grpc.Grpc;
-import io.grpc.InsecureChannelCredentials;
 import io.grpc.ManagedChannel;
-import io.grpc.NameResolverRegistry;
 import io.grpc.StatusRuntimeException;
 import io.grpc.protobuf.StatusProto;
 import java.util.concurrent.TimeUnit;
@@ -22,9 +19,7 @@ import quire.v1.RecordsOuterClass;
 /** Writes a record and reads it back. The argument is a list of broker addresses, separated by commas. */
 public final class Hello {
   public static void main(String[] args) throws Exception {
-    NameResolverRegistry.getDefaultRegistry().register(new Brokers());
-    // The channel uses the first broker that it can reach. If that broker fails, it uses the next one.
-    ManagedChannel channel = Grpc.newChannelBuilder("brokers:///" + args[0], InsecureChannelCredentials.create()).build();
+    ManagedChannel channel = Brokers.connect(args[0]);
     try {
       createTopic(channel);
       writeAndRead(channel);
