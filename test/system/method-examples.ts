@@ -183,6 +183,22 @@ const adminExamples: Example[] = [
     ["delete exchange /:events"],
   ],
   ["AmqpService.PurgeAmqpQueue", { vhost: "/", name: "jobs" }, ["read queue /:jobs"]],
+  [
+    "AmqpService.DescribeAmqpObject",
+    { kind: "queue", vhost: "/", name: "jobs" },
+    ["describe vhost /", "describe queue /:jobs"],
+  ],
+  [
+    "AmqpService.PublishAmqpMessage",
+    { vhost: "/", message: { exchange: "amq.topic" } },
+    ["describe vhost /", "write exchange /:amq.topic"],
+  ],
+  ["AmqpService.GetAmqpMessages", { vhost: "/", name: "jobs", count: 1 }, ["describe vhost /", "read queue /:jobs"]],
+  [
+    "AmqpService.MoveAmqpMessages",
+    { vhost: "/", name: "jobs", destination: "later", count: 1 },
+    ["describe vhost /", "read queue /:jobs", "write queue /:later", "write exchange /:amq.default"],
+  ],
   ["AmqpService.ImportDefinitions", { json: '{"queues": []}' }, ["alter cluster"]],
   ["StatisticsService.GetClusterStatistics", {}, ["describe cluster"]],
   ["StatisticsService.ListTopicStatistics", {}, []],

@@ -105,6 +105,11 @@ export class Fields {
     return value === undefined ? undefined : new Fields(`${this.#path}${name}.`, value, known, false);
   }
 
+  /** Reads an object whose names the user chooses. */
+  pairs(name: string): Readonly<Record<string, unknown>> | undefined {
+    return this.#read(name, "use an object", (given) => (isJsonObject(given) ? given : undefined));
+  }
+
   list(name: string, lengthMax: number): readonly unknown[] | undefined {
     return this.#read(name, `use a list of at most ${lengthMax} items`, (value) =>
       Array.isArray(value) && value.length <= lengthMax ? value : undefined,

@@ -4,7 +4,7 @@ import type { NewData } from "./messages.js";
 
 const HEADERS_MAX = 100;
 const NULL_HEADER = { value: Buffer.alloc(0), isNull: true };
-const DATA_FIELDS: readonly (keyof NewData)[] = ["encoding", "data"];
+export const DATA_FIELDS: readonly (keyof NewData)[] = ["encoding", "data"];
 
 export const RECORD_FIELDS = ["key", "value", "headers", "priority", "tenant"];
 
@@ -33,7 +33,7 @@ export function newRecordOf(fields: Fields) {
 }
 
 /** Returns the bytes of `NewData`. @throws QuireError INVALID_FIELD, also if the data would be written with changes */
-function contentOf(fields: Fields): Buffer {
+export function contentOf(fields: Fields): Buffer {
   const encoding = fields.required("encoding", fields.oneOf("encoding", ["text", "base64"]));
   const data = fields.required("data", fields.text("data"));
   const content = Buffer.from(data, encoding === "text" ? "utf8" : "base64");

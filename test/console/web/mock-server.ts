@@ -44,7 +44,7 @@ export interface MockOptions {
   readonly halfMessages?: readonly object[];
   readonly connections?: ConnectionPage;
   readonly load?: ClusterLoad;
-  /** The AMQP objects by their kind. */
+  /** The AMQP objects by their kind, and the one answer for `details`. */
   readonly amqp?: Readonly<Record<string, readonly object[]>>;
 }
 
@@ -84,6 +84,7 @@ export async function startMockServer(options: MockOptions = {}): Promise<MockSe
     if (path[0] === "transactions") return listTransactions(response, options);
     if (path.at(-1) === "half-messages") return json(response, readHalfMessages(path, options));
     if (path[0] === "amqp") {
+      if (path[1] === "object") return json(response, options.amqp?.["details"]?.[0]);
       const items = options.amqp?.[url.searchParams.get("kind") ?? "vhost"] ?? [];
       return json(response, path.length === 1 ? { vhosts: items } : { items, total: items.length });
     }

@@ -69,7 +69,7 @@ const isBrokenJson = ({ format, text }: Content): boolean =>
   format === "text" && /^\s*[{[]/.test(text) && parseJsonTree(text) === undefined;
 
 /** Offers only the formats that keep the bytes. */
-function ContentField({
+export function ContentField({
   label,
   rows = 1,
   isOptional = false,

@@ -27,6 +27,8 @@ interface FieldProps<Value> extends Bound<Value> {
   readonly rows?: number;
   /** Makes the field a menu. Maps the values to their texts. */
   readonly options?: Readonly<Record<string, string>> | undefined;
+  /** Texts that the browser offers while the user types. */
+  readonly suggestions?: readonly string[];
   /** Hides the text, and keeps browsers from filling in a saved password. */
   readonly isSecret?: boolean;
   readonly placeholder?: string | undefined;
@@ -41,6 +43,7 @@ export function Field<Value extends string>({
   onChange,
   rows,
   options,
+  suggestions,
   isSecret,
   placeholder = "",
   note,
@@ -54,7 +57,7 @@ export function Field<Value extends string>({
   const line = isSecret ? (
     <input type="password" autocomplete="new-password" {...typed} />
   ) : (
-    <input type="text" autocomplete="off" {...typed} />
+    <input type="text" autocomplete="off" {...(suggestions && { list: `${id}-list` })} {...typed} />
   );
   return (
     <div class="field">
@@ -72,9 +75,23 @@ export function Field<Value extends string>({
       <small id={`${id}-note`} aria-live="polite">
         {problem ?? note}
       </small>
+      {suggestions !== undefined && (
+        <datalist id={`${id}-list`}>
+          {suggestions.map((text) => (
+            <option key={text} value={text} />
+          ))}
+        </datalist>
+      )}
     </div>
   );
 }
+
+export const Check = ({ value, onChange, children }: Bound<boolean> & { readonly children: ComponentChildren }) => (
+  <label class="check">
+    <input type="checkbox" checked={value} onChange={({ currentTarget }) => onChange(currentTarget.checked)} />
+    {children}
+  </label>
+);
 
 /** The options of a menu whose texts are its values. */
 export const optionsOf = (values: readonly string[]): Record<string, string> =>

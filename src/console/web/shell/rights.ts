@@ -30,13 +30,15 @@ export const mayChangeLogin = (user: string, credentials: readonly CredentialKin
     user === session.value?.user &&
     credentials.some((kind) => kind === session.value?.rights?.credential));
 
-/** Whether the user may create a topic of some name. A rule's pattern stands for the names that it matches. */
-export const mayCreateTopics = (): boolean =>
+/** Whether the user may create an object of some name. A rule's pattern stands for the names that it matches. */
+export const mayCreate = (kind: Permission["resource"]): boolean =>
   offersChanges() &&
   (!isRestricted() ||
     (session.value?.rights?.rules ?? []).some(
-      ({ resource, name }) => resource === "topic" && !lacks(onTopic("create", name)),
+      ({ resource, name }) => resource === kind && !lacks({ operation: "create", resource, name }),
     ));
+
+export const mayCreateTopics = (): boolean => mayCreate("topic");
 
 /** A sentence for a user who lacks the permission. */
 export const reasonOf = ({ operation, resource, name }: Permission): string =>

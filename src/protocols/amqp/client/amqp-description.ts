@@ -37,7 +37,9 @@ export interface AmqpDeclarations {
   readonly policy: Given<AmqpObjects["policy"], "name" | "pattern" | "definition">;
   readonly exchange: Given<WithJson<ExchangeSpec>, "name">;
   readonly queue: Given<
-    Pick<AmqpObjects["queue"], "vhost" | "name" | "durable" | "arguments"> & { readonly attach: AmqpQueueStorage },
+    Pick<AmqpObjects["queue"], "vhost" | "name" | "durable" | "autoDelete" | "arguments"> & {
+      readonly attach: AmqpQueueStorage;
+    },
     "name"
   >;
   readonly binding: Given<WithJson<BindingSpec>, "source" | "destination">;
@@ -46,3 +48,46 @@ export interface AmqpDeclarations {
 /** The fields that identify an object. */
 export type AmqpNames = Pick<AmqpDeclarations, "vhost" | "binding"> &
   Readonly<Record<"policy" | "exchange" | "queue", { readonly vhost?: string | undefined; readonly name: string }>>;
+
+/** One queue or exchange in detail. */
+export interface AmqpDetails<Kind extends "queue" | "exchange"> {
+  readonly object: Kind extends "queue" ? AmqpObjects["queue"] : Omit<AmqpObjects["exchange"], "bindings">;
+  readonly policy: AmqpObjects["policy"] | undefined;
+  /** The result of the arguments, the policy and the defaults, such as `{ "max-length": 1000 }`. */
+  readonly effective: Readonly<Record<string, unknown>>;
+  /** At most 100 of the bindings that have the object as their destination. */
+  readonly incoming: readonly AmqpObjects["binding"][];
+  readonly incomingTotal: number;
+}
+
+export interface AmqpNewMessage {
+  /** Default: `/`. */
+  readonly vhost?: string | undefined;
+  /** Default: the default exchange, which routes to the queue that the routing key names. */
+  readonly exchange?: string | undefined;
+  readonly routingKey?: string | undefined;
+  /** With the names of RabbitMQ's HTTP API, such as `{ content_type: "text/plain", headers: { tenant: 7 } }`. */
+  readonly properties?: Readonly<Record<string, unknown>> | undefined;
+  readonly body: string | Uint8Array;
+}
+
+export interface AmqpGotMessage {
+  readonly exchange: string;
+  readonly routingKey: string;
+  /** See `AmqpNewMessage`. */
+  readonly properties: Readonly<Record<string, unknown>>;
+  /** At most the first 1,000,000 of `bodyBytes`. */
+  readonly body: Uint8Array;
+  readonly bodyBytes: number;
+  readonly redelivered: boolean;
+  /** The number of ready messages behind it. */
+  readonly remaining: number;
+}
+
+export interface AmqpMoved {
+  readonly moved: number;
+  /** Whether the queue has run out of ready messages. */
+  readonly isDrained: boolean;
+  /** Why the next message stays in its queue, for example because the destination is full. */
+  readonly refusal: string | undefined;
+}

@@ -12,16 +12,28 @@ import { plaintextError } from "../../../client/options/security-options.js";
 import type { Init } from "../../../wire/messages/messages.js";
 import type { UnaryMethod } from "../../../wire/method.js";
 import { clusterService } from "../../../wire/services.js";
+import { amqpLimits } from "../model/amqp-limits.js";
 import { amqpNotEnabled } from "../model/amqp-refusals.js";
 import { amqpService } from "../model/amqp-rpcs.js";
 import { countOf, readDefinitions } from "../model/definitions-file.js";
 import { definitionsJson, lastingObjects, type ObjectLists } from "../model/definitions-json.js";
 import type { AmqpKind, AmqpObject } from "../model/descriptions.js";
+import type { AmqpGetMode } from "../model/get-modes.js";
 import { type ListedObjects, objectFrom, objectMessage } from "../model/object-messages.js";
-import { jsonOfTable, tableOfJson } from "../model/table-json.js";
+import { tableOfJson } from "../model/table-json.js";
 import type { FormerTtl } from "../model/topology.js";
 import { hasDetails } from "../model/vhost-details.js";
-import type { AmqpDeclarations, AmqpNames, AmqpObjects, AmqpQueueStorage } from "./amqp-description.js";
+import type {
+  AmqpDeclarations,
+  AmqpDetails,
+  AmqpGotMessage,
+  AmqpMoved,
+  AmqpNames,
+  AmqpNewMessage,
+  AmqpObjects,
+  AmqpQueueStorage,
+} from "./amqp-description.js";
+import { detailsOf, gotMessageOf, nameOf, newMessageOf, withJson } from "./conversions.js";
 import { definitionsParts } from "./definitions-parts.js";
 
 export interface ListAmqpOptions extends CallLimits {
@@ -67,6 +79,7 @@ type StoredObjects = {
 
 const LIST_NAMES = ["vhost", "contains", "source", ...LIMIT_NAMES];
 const PAGE_SIZE = { value: 100, min: 1, max: limits.pageSize };
+const MESSAGES = { value: amqpLimits.managementGetMessages, min: 1, max: amqpLimits.managementGetMessages };
 const NOT_FOUND = ["VHOST_NOT_FOUND", "EXCHANGE_NOT_FOUND", "QUEUE_NOT_FOUND", "POLICY_NOT_FOUND", "BINDING_NOT_FOUND"];
 
 /** The fields that a declaration may have, with their defaults. */
@@ -81,7 +94,7 @@ const FIELDS: { readonly [Kind in AmqpKind]: Record<keyof AmqpDeclarations[Kind]
   },
   policy: { vhost: "/", name: "", pattern: "", applyTo: "all", priority: 0, definition: {} },
   exchange: { vhost: "/", name: "", type: "direct", durable: true, autoDelete: false, internal: false, arguments: {} },
-  queue: { vhost: "/", name: "", durable: true, arguments: {}, attach: undefined },
+  queue: { vhost: "/", name: "", durable: true, autoDelete: false, arguments: {}, attach: undefined },
   binding: { vhost: "/", source: "", destination: "", destinationType: "queue", routingKey: "", arguments: {} },
 };
 
@@ -119,6 +132,19 @@ export class AmqpAdmin {
       pageSize: checkNumber("pageSize", options.pageSize ?? PAGE_SIZE.value, PAGE_SIZE),
     });
     return { ...page, items: page.items.map(withJson<Kind>) };
+  }
+
+  /** Describes one queue or exchange. @throws QuireError QUEUE_NOT_FOUND, EXCHANGE_NOT_FOUND */
+  async describe<Kind extends "queue" | "exchange">(
+    kind: Kind,
+    at: AmqpNames["queue"],
+    callLimits: CallLimits = {},
+  ): Promise<AmqpDetails<Kind>> {
+    const request = { kind, ...nameOf("describe", at) };
+    return detailsOf(
+      kind,
+      await this.#calls.callUpgraded(amqpService.DescribeAmqpObject, request, callLimits).catch(explainUnsupported),
+    );
   }
 
   /**
@@ -168,9 +194,50 @@ export class AmqpAdmin {
 
   /** Removes the ready messages of a queue, and returns their number. @throws QuireError QUEUE_NOT_FOUND */
   async purge(queue: AmqpNames["queue"], callLimits: CallLimits = {}): Promise<number> {
-    checkNames("purge", queue, ["vhost", "name"]);
-    return (await this.#change(amqpService.PurgeAmqpQueue, { vhost: queue.vhost ?? "/", name: queue.name }, callLimits))
-      .messages;
+    return (await this.#change(amqpService.PurgeAmqpQueue, nameOf("purge", queue), callLimits)).messages;
+  }
+
+  /**
+   * Publishes one message, and returns whether it has reached a queue.
+   *
+   * @throws QuireError EXCHANGE_NOT_FOUND, PRECONDITION_FAILED, WRITE_OUTCOME_UNKNOWN
+   */
+  async publish(message: AmqpNewMessage, callLimits: CallLimits = {}): Promise<boolean> {
+    return (await this.#change(amqpService.PublishAmqpMessage, newMessageOf(message), callLimits, refuseRetry)).routed;
+  }
+
+  /**
+   * Returns the first ready messages of a queue, for debugging: `count` of them (default 1, at most 1,000), or about
+   * 1 MB. The default mode `peek` leaves them unchanged; the others settle them like an AMQP client.
+   *
+   * @throws QuireError QUEUE_NOT_FOUND, WRITE_OUTCOME_UNKNOWN
+   */
+  async get(
+    queue: AmqpNames["queue"],
+    options: CallLimits & { readonly count?: number | undefined; readonly mode?: AmqpGetMode | undefined } = {},
+  ): Promise<AmqpGotMessage[]> {
+    checkNames("get", options, ["count", "mode", ...LIMIT_NAMES]);
+    const { count = 1, mode = "peek" } = options;
+    const request = { ...nameOf("get", queue), count: checkNumber("count", count, MESSAGES), mode };
+    const onUnknown = mode === "peek" ? undefined : refuseRetry;
+    return (await this.#change(amqpService.GetAmqpMessages, request, options, onUnknown)).messages.map(gotMessageOf);
+  }
+
+  /**
+   * Moves the first ready messages of a queue to the queue `to`: `count` of them (default and at most 1,000), or as
+   * many as a second allows. Repeat the call for more. A failure may duplicate messages, but loses none.
+   *
+   * @throws QuireError QUEUE_NOT_FOUND, WRITE_OUTCOME_UNKNOWN
+   */
+  async move(
+    queue: AmqpNames["queue"],
+    options: CallLimits & { readonly to: string; readonly count?: number | undefined },
+  ): Promise<AmqpMoved> {
+    checkNames("move", options, ["to", "count", ...LIMIT_NAMES]);
+    const count = checkNumber("count", options.count ?? MESSAGES.value, MESSAGES);
+    const request = { ...nameOf("move", queue), destination: options.to, count };
+    const answer = await this.#change(amqpService.MoveAmqpMessages, request, options, refuseRetry);
+    return { moved: answer.moved, isDrained: answer.isDrained, refusal: answer.refusal || undefined };
   }
 
   /**
@@ -332,15 +399,17 @@ function objectOf(kind: AmqpKind, given: object): AmqpObject {
   } as AmqpObject;
 }
 
-/** Leaves out the TTLs of a queue, which only backups need. */
-function withJson<Kind extends AmqpKind>(listed: ListedObjects[AmqpKind]): AmqpObjects[Kind] {
-  const { ttls: _, ...object } = { ttls: [], ...listed };
-  return (
-    "arguments" in object ? { ...object, arguments: jsonOfTable(object.arguments) } : object
-  ) as AmqpObjects[Kind];
+/** A repetition could publish a message twice, or remove further messages that nobody has seen. */
+function refuseRetry(): never {
+  throw new QuireError(
+    "WRITE_OUTCOME_UNKNOWN",
+    "the request has failed, but may have been carried out; check the queues before you repeat it",
+  );
 }
 
 function explainUnsupported(error: unknown): never {
   if (!(error instanceof QuireError) || error.reason !== "UNSUPPORTED") throw error;
-  throw new QuireError("UNSUPPORTED", "the brokers run a release without AMQP; upgrade them", { cause: error });
+  throw new QuireError("UNSUPPORTED", "the brokers run a release without this AMQP request; upgrade them", {
+    cause: error,
+  });
 }

@@ -159,7 +159,18 @@ export const amqpLimits = {
   managementBodyValues: 20_000,
   /** The same for an import. An export of 10 MiB has about 700,000. */
   managementImportValues: 1_000_000,
+  /** The messages of one get or move of an operator. */
   managementGetMessages: 1_000,
+  /** A get over gRPC ends after this size, and cuts a body at it. Three times the size fit into a response. */
+  shownMessageBytes: 1_000_000,
+  /** The properties of a publish over gRPC, as JSON. */
+  propertiesJsonBytes: 256 * KIB,
+  /** One request of a move stops taking messages at this size or after this time. */
+  moveBytes: 4 * MIB,
+  moveMs: 1_000,
+  /** The description of a queue or an exchange: the bindings that lead to it, and the wait for a queue's leader. */
+  describedBindings: 100,
+  describedCountMs: 2_000,
   /** The deadline of an import through the management API. */
   managementImportMs: 600_000,
   /** The consumers that one broker contributes to a list. */

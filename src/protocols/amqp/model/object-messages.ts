@@ -119,7 +119,8 @@ function tableFrom(given: AmqpArgumentsMessage | null): FieldTable {
   );
 }
 
-function parseObject(json: string, field: string): Record<string, unknown> {
+/** An empty text is an empty object. @throws QuireError INVALID_FIELD */
+export function parseObject(json: string, field: string): Record<string, unknown> {
   const refusal = (cause?: unknown) =>
     new QuireError("INVALID_FIELD", `${field} is ${shown(json)}; use a JSON object`, { details: { field }, cause });
   let parsed: unknown;

@@ -68,10 +68,12 @@ export interface BindingSpec extends Authored {
   readonly arguments: FieldTable;
 }
 
+export const POLICY_TARGETS = ["all", "exchanges", "queues", "classic_queues", "quorum_queues", "streams"] as const;
+
 export interface PolicySpec extends AmqpName, Authored {
   /** A regular expression for names. */
   readonly pattern: string;
-  readonly applyTo: "all" | "exchanges" | "queues" | "classic_queues" | "quorum_queues" | "streams";
+  readonly applyTo: (typeof POLICY_TARGETS)[number];
   readonly priority: number;
   /** With RabbitMQ's keys, such as `message-ttl`. */
   readonly definition: Readonly<Record<string, unknown>>;

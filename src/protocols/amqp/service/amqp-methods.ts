@@ -2,9 +2,13 @@ import type { Edge } from "../../../api/edge.js";
 import { ADMIN_MS, type MethodRow, onlyFor, unary } from "../../../api/method-row.js";
 import { altersCluster, bySession, filtered } from "../../../api/security/needs.js";
 import { shortened } from "../../../base/shown.js";
+import { NEVER_WAITS } from "../../../server/listener/grpc/method-rules.js";
+import type { GetAmqpMessagesResponse, MoveAmqpMessagesResponse } from "../../../wire/generated/messages.js";
 import { amqpService } from "../model/amqp-rpcs.js";
 import type { AmqpRouting } from "./amqp-routing.js";
 import * as amqp from "./amqp-service.js";
+import { describeAmqpObject } from "./definitions/describe-object.js";
+import { getAmqpMessages, moveAmqpMessages, publishAmqpMessage } from "./messages/message-rpcs.js";
 
 /**
  * The handlers of changes check the same permissions as the AMQP listener, and record each change. Brokers forward the
@@ -16,6 +20,13 @@ export const amqpMethods: readonly MethodRow<Edge & AmqpRouting>[] = onlyFor("cl
     writes: false,
     needs: filtered,
     handle: amqp.listAmqpObjects,
+  }),
+  unary(amqpService.DescribeAmqpObject, {
+    deadlineMs: ADMIN_MS,
+    writes: false,
+    needs: bySession,
+    usesSession: true,
+    handle: (edge, request, _context, { session }) => describeAmqpObject(edge, request, session),
   }),
   unary(amqpService.DeclareAmqpObject, {
     deadlineMs: ADMIN_MS,
@@ -38,6 +49,36 @@ export const amqpMethods: readonly MethodRow<Edge & AmqpRouting>[] = onlyFor("cl
     usesSession: true,
     change: ({ vhost, name }) => ({ vhost: shortened(vhost), name: shortened(name) }),
     handle: (edge, request, _context, { session }) => amqp.purgeAmqpQueue(edge, request, session),
+  }),
+  // The handler charges the request with its message.
+  unary(amqpService.PublishAmqpMessage, {
+    deadlineMs: ADMIN_MS,
+    writes: true,
+    needs: bySession,
+    usesSession: true,
+    usage: NEVER_WAITS,
+    handle: (edge, request, _context, { session }) => publishAmqpMessage(edge, request, session),
+  }),
+  unary(amqpService.GetAmqpMessages, {
+    deadlineMs: ADMIN_MS,
+    writes: true,
+    needs: bySession,
+    usesSession: true,
+    change: ({ vhost, name, mode }) => ({ vhost: shortened(vhost), name: shortened(name), mode: shortened(mode) }),
+    changed: ({ messages }: GetAmqpMessagesResponse) => ({ messages: messages.length }),
+    handle: (edge, request, _context, { session }) => getAmqpMessages(edge, request, session),
+  }),
+  unary(amqpService.MoveAmqpMessages, {
+    deadlineMs: ADMIN_MS,
+    writes: true,
+    needs: bySession,
+    usesSession: true,
+    change: ({ vhost, name, destination }) => ({
+      ...{ vhost: shortened(vhost), name: shortened(name) },
+      destination: shortened(destination),
+    }),
+    changed: ({ moved }: MoveAmqpMessagesResponse) => ({ moved }),
+    handle: (edge, request, _context, { session }) => moveAmqpMessages(edge, request, session),
   }),
   // The definitions may contain passwords. The handler records each change.
   unary(amqpService.ImportDefinitions, {

@@ -12,7 +12,11 @@ export const pairsText = (pairs: Readonly<Record<string, unknown>>): string =>
 
 export const exchangeName = ({ name }: { readonly name: string }): string => name || "(default)";
 
-export const exchangeFeatures = ({ durable, autoDelete, internal }: AmqpObjects["exchange"]): string =>
+export const exchangeFeatures = ({
+  durable,
+  autoDelete,
+  internal,
+}: Omit<AmqpObjects["exchange"], "bindings">): string =>
   [!durable && "transient", autoDelete && "auto-delete", internal && "internal"]
     .filter((feature) => feature !== false)
     .join(", ");

@@ -1,57 +1,51 @@
+/** The lists of the AMQP objects in a virtual host. */
 import type { AmqpObjects } from "../../../client/index.js";
 import { formatCount, formatRate, plural } from "../../../console/web/model/format.js";
 import { Choice } from "../../../console/web/parts/choice.js";
 import { Page } from "../../../console/web/parts/page.js";
 import { PagedTable } from "../../../console/web/parts/paged-table.js";
+import { ActionButton } from "../../../console/web/parts/permitted.js";
+import { rowActions } from "../../../console/web/parts/row-actions.js";
 import { Loaded } from "../../../console/web/parts/state.js";
 import type { Column } from "../../../console/web/parts/table.js";
 import { Text } from "../../../console/web/parts/text.js";
 import { usePolled } from "../../../console/web/shell/polled.js";
 import { withQuery } from "../../../console/web/shell/requests.js";
-import { links, navigate, route } from "../../../console/web/shell/route.js";
+import { mayChange, mayCreate, offersChanges } from "../../../console/web/shell/rights.js";
+import { navigate, route } from "../../../console/web/shell/route.js";
+import { onVhost } from "../model/amqp-permissions.js";
+import { limitsOfDetails } from "../model/vhost-details.js";
 import type { AmqpAnswer } from "./amqp-answers.js";
-import { exchangeFeatures, exchangeName, isInUse, pairsText, queueKind } from "./amqp-model.js";
+import { amqpLinks } from "./amqp-links.js";
+import { exchangeFeatures, exchangeName, isInUse, queueKind } from "./amqp-model.js";
+import { addBinding, BINDING_COLUMNS, bindingActions, keyOfBinding } from "./bindings.js";
+import { declareExchange } from "./exchange-changes.js";
+import { pairsColumn } from "./pairs-field.js";
+import { deletePolicy, editPolicy } from "./policy-changes.js";
+import { declareQueue } from "./queue-changes.js";
+import { deleteVhost, editVhost } from "./vhost-changes.js";
+
+type Vhost = AmqpObjects["vhost"];
 
 const POLL_MS = 5_000;
 
-const pairs = <Item,>(title: string, of: (item: Item) => Readonly<Record<string, unknown>>): Column<Item> => ({
-  title,
-  cell: (item) => (
-    <small>
-      <Text>{pairsText(of(item))}</Text>
-    </small>
-  ),
-});
-
-const count = (
-  title: string,
-  name: "ready" | "unacknowledged" | "delayed" | "consumers",
-): Column<AmqpObjects["queue"]> => ({
+const count = <Item,>(title: string, of: (item: Item) => number | undefined): Column<Item> => ({
   title,
   numeric: true,
-  cell: (queue) => <span class={queue[name] ? "" : "muted"}>{formatCount(queue[name])}</span>,
+  cell: (item) => <span class={of(item) ? "" : "muted"}>{formatCount(of(item))}</span>,
 });
 
-function QueueName({ queue: { name, topic, group } }: { readonly queue: AmqpObjects["queue"] }) {
-  if (topic === undefined) return <Text>{name}</Text>;
-  return (
-    <a href={group === undefined ? links.topic(topic) : links.queue(topic, group)}>
-      <Text>{name}</Text>
-    </a>
-  );
-}
-
 const QUEUE_COLUMNS: readonly Column<AmqpObjects["queue"]>[] = [
-  { title: "Queue", order: "name", cell: (queue) => <QueueName queue={queue} /> },
+  { title: "Queue", order: "name", cell: ({ name }) => <Text>{name}</Text> },
   { title: "Kind", cell: queueKind },
-  { ...count("Ready", "ready"), order: "ready", main: true },
-  count("Unacked", "unacknowledged"),
-  count("Delayed", "delayed"),
-  count("Consumers", "consumers"),
+  { ...count<AmqpObjects["queue"]>("Ready", ({ ready }) => ready), order: "ready", main: true },
+  count("Unacked", ({ unacknowledged }) => unacknowledged),
+  count("Delayed", ({ delayed }) => delayed),
+  count("Consumers", ({ consumers }) => consumers),
   { title: "In", numeric: true, cell: ({ publishedPerSecond }) => formatRate(publishedPerSecond) },
   { title: "Out", numeric: true, cell: ({ deliveredPerSecond }) => formatRate(deliveredPerSecond) },
   { title: "Policy", cell: ({ policy }) => <Text>{policy}</Text> },
-  pairs("Arguments", ({ arguments: { "x-queue-type": _shownAsKind, ...others } }) => others),
+  pairsColumn("Arguments", ({ arguments: { "x-queue-type": _shownAsKind, ...others } }) => others),
 ];
 
 const EXCHANGE_COLUMNS: readonly Column<AmqpObjects["exchange"]>[] = [
@@ -59,32 +53,11 @@ const EXCHANGE_COLUMNS: readonly Column<AmqpObjects["exchange"]>[] = [
   { title: "Type", main: true, cell: ({ type }) => type },
   {
     title: "Bindings",
-    cell: ({ vhost, name, bindings }) =>
-      bindings === 0 ? (
-        <span class="muted">{name === "" ? "every queue" : "none"}</span>
-      ) : (
-        <a href={withQuery("/amqp", { vhost, kind: "binding", source: name })}>{plural(bindings, "binding")}</a>
-      ),
+    cell: ({ name, bindings }) =>
+      bindings === 0 ? <span class="muted">{name === "" ? "every queue" : "none"}</span> : plural(bindings, "binding"),
   },
   { title: "Features", cell: exchangeFeatures },
-  pairs("Arguments", (exchange) => exchange.arguments),
-];
-
-const BINDING_COLUMNS: readonly Column<AmqpObjects["binding"]>[] = [
-  { title: "Source", cell: ({ source }) => <Text>{source}</Text> },
-  {
-    title: "Destination",
-    cell: ({ vhost, destination, destinationType: kind }) => (
-      <>
-        <span class="muted">{kind}</span>{" "}
-        <a href={withQuery("/amqp", { vhost, kind, contains: destination })}>
-          <Text>{destination}</Text>
-        </a>
-      </>
-    ),
-  },
-  { title: "Routing key", cell: ({ routingKey }) => <Text>{routingKey}</Text> },
-  pairs("Arguments", (binding) => binding.arguments),
+  pairsColumn("Arguments", (exchange) => exchange.arguments),
 ];
 
 const POLICY_COLUMNS: readonly Column<AmqpObjects["policy"]>[] = [
@@ -92,29 +65,143 @@ const POLICY_COLUMNS: readonly Column<AmqpObjects["policy"]>[] = [
   { title: "Pattern", cell: ({ pattern }) => <Text>{pattern}</Text> },
   { title: "Applies to", cell: ({ applyTo }) => applyTo },
   { title: "Priority", numeric: true, cell: ({ priority }) => priority },
-  pairs("Definition", ({ definition }) => definition),
+  pairsColumn("Definition", ({ definition }) => definition),
 ];
 
-const list =
-  <Item extends object>(thing: string, things: string, columns: readonly Column<Item>[]) =>
-  (path: string) => (
+const VHOST_COLUMNS: readonly Column<Vhost>[] = [
+  { title: "Virtual host", cell: ({ name }) => <Text>{name}</Text> },
+  { ...count<Vhost>("Queues", ({ queues }) => queues), main: true },
+  count("Exchanges", ({ exchanges }) => exchanges),
+  { title: "Default type", cell: ({ defaultQueueType = "classic" }) => defaultQueueType },
+  pairsColumn("Limits", limitsOfDetails),
+  { title: "Description", cell: ({ description }) => <Text>{description}</Text> },
+];
+
+/** Returns the properties that all lists share. @param vhost undefined for the list of virtual hosts */
+const listOf = (kind: keyof AmqpObjects, vhost: string | undefined, thing: string = kind, things = `${thing}s`) => ({
+  ...{ thing, things, path: withQuery("/amqp/objects", { kind, vhost }), orderDefault: "name" },
+  empty: <p class="empty">No {things}.</p>,
+});
+
+const nameOf = ({ name }: { readonly name: string }): string => name;
+
+/** The permission for a new object depends on its name, which the dialog checks. */
+const Add = ({
+  isOffered,
+  onClick,
+  children,
+}: {
+  readonly isOffered: boolean;
+  readonly onClick: () => void;
+  readonly children: string;
+}) =>
+  isOffered ? (
+    <button type="button" class="primary" onClick={onClick}>
+      {children}
+    </button>
+  ) : null;
+
+const Queues = ({ vhost }: { readonly vhost: Vhost }) => (
+  <PagedTable<AmqpObjects["queue"]>
+    {...listOf("queue", vhost.name)}
+    columns={QUEUE_COLUMNS}
+    keyOf={nameOf}
+    href={(queue) => amqpLinks.object("queue", queue)}
+    tools={() => (
+      <Add isOffered={mayCreate("queue")} onClick={() => declareQueue(vhost)}>
+        Declare a queue
+      </Add>
+    )}
+  />
+);
+
+const Exchanges = ({ vhost: { name: vhost } }: { readonly vhost: Vhost }) => (
+  <PagedTable<AmqpObjects["exchange"]>
+    {...listOf("exchange", vhost)}
+    columns={EXCHANGE_COLUMNS}
+    keyOf={nameOf}
+    href={(exchange) => amqpLinks.object("exchange", exchange)}
+    tools={() => (
+      <Add isOffered={mayCreate("exchange")} onClick={() => declareExchange(vhost)}>
+        Declare an exchange
+      </Add>
+    )}
+  />
+);
+
+const Bindings = ({ vhost: { name: vhost } }: { readonly vhost: Vhost }) => (
+  <PagedTable
+    {...listOf("binding", vhost)}
+    searched="names or key"
+    columns={BINDING_COLUMNS.all}
+    keyOf={keyOfBinding}
+    actions={offersChanges() ? bindingActions : undefined}
+    tools={(reload) => (
+      <Add isOffered={offersChanges()} onClick={() => addBinding({ vhost }, reload)}>
+        Add a binding
+      </Add>
+    )}
+  />
+);
+
+function Policies({ vhost: { name: vhost } }: { readonly vhost: Vhost }) {
+  const needs = onVhost("alter", vhost);
+  const actions = (onChange: () => void) =>
+    rowActions<AmqpObjects["policy"]>(nameOf, (policy) => ({
+      Edit: () => editPolicy({ vhost, policy, onChange }),
+      Delete: () => deletePolicy(policy, onChange),
+    }));
+  return (
     <PagedTable
-      key={path}
-      path={path}
-      thing={thing}
-      things={things}
-      columns={columns}
-      keyOf={(item) => ("name" in item ? String(item.name) : JSON.stringify(item))}
-      orderDefault="name"
-      empty={<p class="empty">No {things}.</p>}
+      {...listOf("policy", vhost, "policy", "policies")}
+      columns={POLICY_COLUMNS}
+      keyOf={nameOf}
+      actions={mayChange(needs) ? actions : undefined}
+      tools={(onChange) => (
+        <ActionButton needs={needs} isPrimary onClick={() => editPolicy({ vhost, onChange })}>
+          Add a policy
+        </ActionButton>
+      )}
     />
   );
+}
+
+function Vhosts({ onChange }: { readonly onChange: () => void }) {
+  const after = (reload: () => void) => (): void => {
+    reload();
+    onChange();
+  };
+  const actions = (reload: () => void) =>
+    rowActions<Vhost>(nameOf, (vhost) => ({
+      // A change is a declaration, which needs both.
+      Edit:
+        [onVhost("create", vhost.name), onVhost("alter", vhost.name)].every(mayChange) &&
+        (() => editVhost(vhost, after(reload))),
+      Delete: mayChange(onVhost("delete", vhost.name)) && (() => deleteVhost(vhost, after(reload))),
+    }));
+  return (
+    <PagedTable
+      {...listOf("vhost", undefined, "virtual host")}
+      columns={VHOST_COLUMNS}
+      keyOf={nameOf}
+      href={({ name }) => amqpLinks.list(name, "queue")}
+      pollMs={POLL_MS}
+      actions={offersChanges() ? actions : undefined}
+      tools={(reload) => (
+        <Add isOffered={mayCreate("vhost")} onClick={() => editVhost(undefined, after(reload))}>
+          Add a virtual host
+        </Add>
+      )}
+    />
+  );
+}
 
 const TABS = [
-  { value: "queue", text: "Queues", list: list("queue", "queues", QUEUE_COLUMNS) },
-  { value: "exchange", text: "Exchanges", list: list("exchange", "exchanges", EXCHANGE_COLUMNS) },
-  { value: "binding", text: "Bindings", list: list("binding", "bindings", BINDING_COLUMNS) },
-  { value: "policy", text: "Policies", list: list("policy", "policies", POLICY_COLUMNS) },
+  { value: "queue", text: "Queues", List: Queues },
+  { value: "exchange", text: "Exchanges", List: Exchanges },
+  { value: "binding", text: "Bindings", List: Bindings },
+  { value: "policy", text: "Policies", List: Policies },
+  { value: "vhost", text: "Virtual hosts", List: undefined },
 ] as const;
 
 export function Amqp() {
@@ -122,42 +209,42 @@ export function Amqp() {
   return (
     <Page title="AMQP">
       <Loaded polled={polled} rows={12}>
-        {({ vhosts }) => <Objects vhosts={vhosts} />}
+        {({ vhosts }) => <Objects vhosts={vhosts} onChange={polled.retry} />}
       </Loaded>
     </Page>
   );
 }
 
-function Objects({ vhosts }: AmqpAnswer) {
+function Objects({ vhosts, onChange }: AmqpAnswer & { readonly onChange: () => void }) {
   const { query } = route.value;
-  const vhost = query.get("vhost") ?? (vhosts.find(isInUse) ?? vhosts[0])?.name;
-  if (vhost === undefined) return <p class="empty">There is no virtual host that you may see.</p>;
-  const tab = TABS.find(({ value }) => value === query.get("kind")) ?? TABS[0];
-  const source = query.get("source") ?? undefined;
-  const open = (change: Readonly<Record<string, string>>): void =>
-    navigate(withQuery("/amqp", { vhost, kind: tab.value, ...change }));
+  const asked = query.get("vhost");
+  const vhost = asked === null ? (vhosts.find(isInUse) ?? vhosts[0]) : vhosts.find(({ name }) => name === asked);
+  const { value: kind, List } = TABS.find(({ value }) => value === query.get("kind")) ?? TABS[0];
+  const open = (changes: Readonly<Record<string, string>>): void =>
+    navigate(withQuery("/amqp", { vhost: vhost?.name, kind, ...changes }));
   return (
     <>
       <div class="toolbar">
-        <select
-          aria-label="Virtual host"
-          value={vhost}
-          onChange={({ currentTarget }) => open({ vhost: currentTarget.value })}
-        >
-          {vhosts.map(({ name, queues }) => (
-            <option key={name} value={name}>
-              {name} ({plural(queues, "queue")})
-            </option>
-          ))}
-        </select>
-        <Choice label="Kind of objects" options={TABS} value={tab.value} onChange={(kind) => open({ kind })} />
-        {source !== undefined && (
-          <span class="muted">
-            of the exchange <Text>{source}</Text>
-          </span>
+        <Choice label="Kind of objects" options={TABS} value={kind} onChange={(chosen) => open({ kind: chosen })} />
+        {List !== undefined && vhosts.length > 0 && (
+          <select
+            aria-label="Virtual host"
+            value={vhost?.name ?? ""}
+            onChange={({ currentTarget }) => open({ vhost: currentTarget.value })}
+          >
+            {vhosts.map(({ name, queues }) => (
+              <option key={name} value={name}>
+                {name} ({plural(queues, "queue")})
+              </option>
+            ))}
+          </select>
         )}
       </div>
-      {tab.list(withQuery("/amqp/objects", { kind: tab.value, vhost, source }))}
+      {List === undefined && <Vhosts onChange={onChange} />}
+      {List !== undefined && vhost !== undefined && <List key={vhost.name} vhost={vhost} />}
+      {List !== undefined && vhost === undefined && (
+        <p class="empty">There is no {asked === null ? "" : "such "}virtual host that you may see.</p>
+      )}
     </>
   );
 }

@@ -37,21 +37,50 @@ const amqp = {
   binding: [{ vhost, source: "e&f", destination: name, destinationType: "queue", routingKey: MARKUP, arguments: {} }],
 };
 
-test(
-  "queues link to their groups and exchanges to their bindings, and the texts of clients stay text",
-  options,
-  async (t) => {
-    const { page } = await openConsole(t, "/amqp", { amqp }, PHONE);
-    assert.equal(await page.getByRole("link", { name }).getAttribute("href"), "/queues/orders/amqp");
-    assert.equal(await page.evaluate("document.documentElement.scrollWidth"), PHONE.viewport.width);
-    await page.getByRole("button", { name: "Exchanges" }).click();
-    const request = page.waitForRequest(/objects\?kind=binding&vhost=a%2Fb&source=e%26f&/);
-    await page.getByRole("link", { name: "1 binding" }).click();
-    await request;
-    await page.getByText(MARKUP, { exact: true }).waitFor();
-    assert.equal(await page.locator("img").count(), 0);
-  },
-);
+const details = [{ object: amqp.queue[0], effective: {}, incoming: amqp.binding, incomingTotal: 1 }];
+const QUEUE_PAGE = `/amqp/queue?${new URLSearchParams({ vhost, name })}`;
+
+test("a queue's page opens from the list, and the texts of clients stay text", options, async (t) => {
+  const { page } = await openConsole(t, "/amqp", { amqp: { ...amqp, details } }, PHONE);
+  const width = () => page.evaluate("document.documentElement.scrollWidth");
+  assert.equal(await width(), PHONE.viewport.width);
+  await page.getByRole("link", { name }).click();
+  const body = { kind: "text", preview: MARKUP, bytes: MARKUP.length };
+  const message = {
+    exchange: name,
+    routingKey: "",
+    properties: { headers: { [name]: MARKUP } },
+    body,
+    bodyBytes: body.bytes,
+  };
+  await page.route("**/amqp/queue/get", (route) => route.fulfill({ json: { messages: [message] } }));
+  await page.getByRole("button", { name: "Get messages" }).click();
+  await page.getByRole("button", { name: "Get", exact: true }).click();
+  await page.getByRole("article").getByText(MARKUP, { exact: true }).waitFor();
+  assert.deepEqual([await page.locator("img").count(), await width()], [0, PHONE.viewport.width]);
+  assert.equal(
+    await page.getByRole("link", { name: "e&f" }).getAttribute("href"),
+    "/amqp/exchange?vhost=a%2Fb&name=e%26f",
+  );
+});
+
+test("a move goes on in steps, reports a refusal with its count, and then moves only the rest", options, async (t) => {
+  const { page } = await openConsole(t, QUEUE_PAGE, { amqp: { ...amqp, details } });
+  const answers = [{ moved: 700 }, { moved: 100, refusal: "it is full" }, { moved: 400 }];
+  const counts: number[] = [];
+  await page.route("**/amqp/queue/move", (route) => {
+    counts.push(route.request().postDataJSON().count);
+    return route.fulfill({ json: answers.shift() });
+  });
+  await page.getByRole("button", { name: "Move messages" }).click();
+  await page.getByLabel("To queue").fill("other");
+  const move = page.getByRole("button", { name: "Move", exact: true });
+  await move.click();
+  await page.getByRole("alert").getByText("The move stopped after 800 messages: it is full").waitFor();
+  await move.click();
+  await page.getByText("Moved 400 messages").waitFor();
+  assert.deepEqual(counts, [1_000, 500, 400]);
+});
 
 test("the navigation offers the page if the cluster has AMQP objects", options, async (t) => {
   const { page } = await openConsole(t, "/topics", { amqp });

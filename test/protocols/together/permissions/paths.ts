@@ -59,6 +59,28 @@ export const paths: Readonly<Record<string, Path>> = {
       };
     },
   },
+  "AMQP consumer: an operator's get": {
+    needs: ["read queue /:in"],
+    implied: ["read topic in"],
+    async open({ admin, shop }) {
+      await admin.queue("in");
+      return {
+        send: () => admin.publish("", "in"),
+        arrived: async () => (await shop.quire.amqp().get({ name: "in" }, { mode: "ack" })).length > 0,
+      };
+    },
+  },
+  "AMQP consumer: an operator's move": {
+    needs: ["read queue /:in", "write queue /:out", "write exchange /:amq.default"],
+    implied: ["read topic in", "write topic out"],
+    async open({ admin, shop }) {
+      for (const name of ["in", "out"]) await admin.queue(name);
+      return {
+        send: () => admin.publish("", "in").then(() => shop.quire.amqp().move({ name: "in" }, { to: "out" })),
+        arrived: () => admin.takes("out"),
+      };
+    },
+  },
   "AMQP consumer: get": {
     needs: ["read queue /:in"],
     implied: ["read topic in"],

@@ -4,11 +4,9 @@
  */
 import type { FieldTable } from "../../model/field-table.js";
 import type { MessageProperties } from "../../model/message.js";
-import { byteLengthOf, writeShortText } from "../../model/short-text.js";
-import { tableBytes } from "../../model/table-codec.js";
+import { writeShortText } from "../../model/short-text.js";
 import { AmqpException } from "../reply-codes.js";
 import { FieldReader } from "./field-reader.js";
-import { FRAME_OVERHEAD_BYTES } from "./frames.js";
 import { METHODS } from "./methods.js";
 import { writeLonglong, writeSizedTable } from "./write-fields.js";
 
@@ -60,20 +58,6 @@ export function readProperties(header: Buffer): MessageProperties {
   reader.end();
   return properties;
 }
-
-/** Returns the size of the header's frame. With `shortstrBytesMax`, it returns an upper bound. */
-export function headerFrameBytes(properties: Readonly<MessageProperties>, bytesOfText = shortstrBytes): number {
-  let bytes = FRAME_OVERHEAD_BYTES + FLAGS_AT + 2;
-  for (const name in properties) {
-    const value = properties[name as keyof MessageProperties];
-    if (typeof value === "string") bytes += bytesOfText(value);
-    else if (typeof value === "object") bytes += 4 + tableBytes(value);
-    else if (value !== undefined) bytes += typeof value === "bigint" ? 8 : 1;
-  }
-  return bytes;
-}
-
-const shortstrBytes = (text: string): number => 1 + byteLengthOf(text);
 
 /** Returns the position after the header. */
 export function writeContentHeader(

@@ -1,5 +1,6 @@
 import { KIB } from "../../../../base/limits.js";
-import { headerFrameBytes, writeContentHeader } from "./content-header.js";
+import { headerFrameBytes } from "../../model/message-bytes.js";
+import { writeContentHeader } from "./content-header.js";
 import { FRAME_END, FRAME_HEAD_BYTES, FRAME_OVERHEAD_BYTES, FrameType } from "./frames.js";
 import { methodBytesMax, writeMethod } from "./method-codec.js";
 import type { Content, ContentMethod, Method } from "./methods.js";

@@ -3,9 +3,10 @@
  * `page_size`.
  */
 import { filterInTurns, mapInTurns, sortInTurns } from "../../../../base/scheduler/long-lists.js";
+import { wholeNumber } from "../../model/json-fields.js";
 import { namePattern, patternProblem } from "../../state/name-pattern.js";
 import { type Answer, badRequest, ok } from "./http-problem.js";
-import { type ApiRequest, laneOf, wholeNumber } from "./route.js";
+import { type ApiRequest, laneOf } from "./route.js";
 
 const PAGE_SIZE = 100;
 const PAGE_SIZE_MAX = 500;

@@ -5,6 +5,7 @@ import type { SessionLogin } from "../../../../server/listener/session-login.js"
 import { amqpLimits } from "../../model/amqp-limits.js";
 import { onVhost } from "../../model/amqp-permissions.js";
 import { vhostNotFound } from "../../model/amqp-refusals.js";
+import { shortText } from "../../model/json-fields.js";
 import { logInAs } from "../connection/log-in.js";
 import { checkHost, checkNotFromPage } from "./browser-rules.js";
 import { channelRoutes } from "./channel-routes.js";
@@ -15,7 +16,7 @@ import { messageRoutes } from "./message-routes.js";
 import { nodeRoutes } from "./node-routes.js";
 import { queueRoutes } from "./queue-routes.js";
 import { readJson } from "./read-json.js";
-import { findRoute, type ManagedBroker, type Routes, shortText } from "./route.js";
+import { findRoute, type ManagedBroker, type Routes } from "./route.js";
 import { topologyRoutes } from "./topology-routes.js";
 import { userRoutes } from "./user-routes.js";
 

@@ -5,7 +5,6 @@ import { shown } from "../../../../base/shown.js";
 import type { ListenerPort } from "../../../../server/listener/listener.js";
 import type { LocalConnections } from "../../../../server/routing/connections.js";
 import type { Statistics } from "../../../../server/statistics/statistics.js";
-import { amqpLimits } from "../../model/amqp-limits.js";
 import { type FileEntry, type ListName, readDefinitions } from "../../model/definitions-file.js";
 import type { AmqpName } from "../../model/topology.js";
 import type { AmqpRouting } from "../../service/amqp-routing.js";
@@ -91,18 +90,6 @@ function decoded(segment: string): string {
  */
 export const entryOf = <List extends ListName>(list: List, json: object): FileEntry<List> =>
   readDefinitions({ [list]: [json] })[list][0] as FileEntry<List>;
-
-export function shortText(field: string, value: unknown): string {
-  if (typeof value === "string" && Buffer.byteLength(value) <= amqpLimits.nameBytes) return value;
-  throw badRequest(`${field} must be a text of at most ${amqpLimits.nameBytes} bytes`);
-}
-
-/** rabbitmqadmin sends numbers as texts. */
-export function wholeNumber(field: string, value: unknown, min: number, max: number): number {
-  const number = typeof value === "string" && value !== "" ? Number(value) : value;
-  if (typeof number === "number" && Number.isInteger(number) && number >= min && number <= max) return number;
-  throw badRequest(`${field} must be a whole number from ${min} to ${max}`);
-}
 
 export function oneOf<const Choice extends string>(field: string, value: unknown, choices: readonly Choice[]): Choice {
   const choice = choices.find((each) => each === value);

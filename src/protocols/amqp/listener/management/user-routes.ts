@@ -4,6 +4,7 @@ import { mapInTurns, sortInTurns } from "../../../../base/scheduler/long-lists.j
 import { shown } from "../../../../base/shown.js";
 import { newestAccess } from "../../../../server/routing/access.js";
 import { vhostLimitsJson } from "../../model/definitions-json.js";
+import { shortText, wholeNumber } from "../../model/json-fields.js";
 import { detailsOfLimits, type NamedLimits, USER_LIMITS, VHOST_LIMITS } from "../../model/vhost-details.js";
 import {
   clearPermission,
@@ -17,7 +18,7 @@ import { UserAccess, vhostsByRuleName } from "../../service/definitions/user-acc
 import { ALTER_CLUSTER, DESCRIBE_CLUSTER } from "./cluster-routes.js";
 import { type Answer, badRequest, declared, NO_CONTENT, notFound } from "./http-problem.js";
 import { listed, listedByName, withColumns } from "./list-query.js";
-import { type ApiRequest, entryOf, laneOf, oneOf, type Routes, shortText, wholeNumber } from "./route.js";
+import { type ApiRequest, entryOf, laneOf, oneOf, type Routes } from "./route.js";
 
 const routes: Routes = {
   "GET users": async (request) => await listedByName(await ofAllUsers(request, userJson), request),

@@ -3,17 +3,14 @@ import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
 import { test } from "node:test";
 import fc from "fast-check";
-import {
-  headerFrameBytes,
-  readBodySize,
-  readProperties,
-} from "../../../../../src/protocols/amqp/listener/codec/content-header.js";
+import { readBodySize, readProperties } from "../../../../../src/protocols/amqp/listener/codec/content-header.js";
 import { FrameReader } from "../../../../../src/protocols/amqp/listener/codec/frame-reader.js";
 import { FrameWriter } from "../../../../../src/protocols/amqp/listener/codec/frame-writer.js";
 import { readMethod } from "../../../../../src/protocols/amqp/listener/codec/method-codec.js";
 import { type Domain, METHODS, type MethodKind } from "../../../../../src/protocols/amqp/listener/codec/methods.js";
 import { textField } from "../../../../../src/protocols/amqp/model/field-table.js";
 import type { MessageProperties } from "../../../../../src/protocols/amqp/model/message.js";
+import { headerFrameBytes } from "../../../../../src/protocols/amqp/model/message-bytes.js";
 import { encoded, frameOf, methodFrame, methodOf } from "../../support/raw-client.js";
 
 const require = createRequire(import.meta.url);

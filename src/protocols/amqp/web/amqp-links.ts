@@ -1,0 +1,9 @@
+/** The addresses of the AMQP pages. Names are parameters, because they can be `..` or empty. */
+import type { AmqpName } from "../../../client/index.js";
+import { withQuery } from "../../../console/web/shell/requests.js";
+
+export const amqpLinks = {
+  list: (vhost: string, kind: string, contains?: string): string => withQuery("/amqp", { vhost, kind, contains }),
+  object: (kind: "queue" | "exchange", { vhost, name }: AmqpName): string =>
+    withQuery(`/amqp/${kind}`, { vhost, name }),
+};

@@ -1,0 +1,150 @@
+/** The page of one AMQP queue. */
+import { useState } from "preact/hooks";
+import { onQueue } from "../../../base/access/scoped-rule-names.js";
+import type { AmqpDetails, AmqpName } from "../../../client/index.js";
+import { formatAbout, formatCount, formatRate } from "../../../console/web/model/format.js";
+import { Figures } from "../../../console/web/parts/figures.js";
+import { HistoryChart } from "../../../console/web/parts/history-chart.js";
+import { Page } from "../../../console/web/parts/page.js";
+import { ActionButton } from "../../../console/web/parts/permitted.js";
+import { Loaded } from "../../../console/web/parts/state.js";
+import { Text } from "../../../console/web/parts/text.js";
+import { usePolled } from "../../../console/web/shell/polled.js";
+import { withQuery } from "../../../console/web/shell/requests.js";
+import { offersChanges } from "../../../console/web/shell/rights.js";
+import { links } from "../../../console/web/shell/route.js";
+import { onExchange } from "../model/amqp-permissions.js";
+import { amqpLinks } from "./amqp-links.js";
+import { queueKind } from "./amqp-model.js";
+import { IncomingBindings } from "./bindings.js";
+import { type Got, GotMessages, getMessages } from "./get-messages.js";
+import { moveMessages } from "./move-messages.js";
+import { publishMessage } from "./publish-message.js";
+import { deleteQueue, purgeQueue } from "./queue-changes.js";
+import { Settings } from "./settings.js";
+
+type Details = AmqpDetails<"queue">;
+
+const POLL_MS = 2_000;
+const READY = [{ name: "Ready", series: "waiting" }];
+const RATES = [
+  { name: "Acknowledged", series: "done" },
+  { name: "Requeued or rejected", series: "failed" },
+];
+
+export function AmqpQueuePage({ vhost, name }: AmqpName) {
+  const polled = usePolled<Details>(withQuery("/amqp/object", { kind: "queue", vhost, name }), POLL_MS);
+  const { answer, retry: onChange } = polled;
+  const [got, setGot] = useState<Got>();
+  const onGot = (messages: Got): void => {
+    setGot(messages);
+    onChange();
+  };
+  return (
+    <Page
+      title={name}
+      above={{ href: amqpLinks.list(vhost, "queue"), text: "AMQP queues" }}
+      actions={offersChanges() && answer && <Actions details={answer} onChange={onChange} onGot={onGot} />}
+    >
+      <Loaded polled={polled} rows={8}>
+        {(details) => (
+          <>
+            <Summary queue={details.object} />
+            {got !== undefined && <GotMessages got={got} onClose={() => setGot(undefined)} />}
+            <Charts queue={details.object} />
+            <IncomingBindings kind="queue" details={details} onChange={onChange} />
+            <Settings details={details} prefix="x-" onChange={onChange} />
+          </>
+        )}
+      </Loaded>
+    </Page>
+  );
+}
+
+interface ActionsProps {
+  readonly details: Details;
+  readonly onChange: () => void;
+  readonly onGot: (got: Got) => void;
+}
+
+function Actions({ details, onChange, onGot }: ActionsProps) {
+  const queue = details.object;
+  const { vhost, name, kind, exclusive } = queue;
+  const read = onQueue("read", queue);
+  return (
+    <>
+      <ActionButton
+        needs={onExchange("write", { vhost, name: "" })}
+        onClick={() => publishMessage({ vhost, exchange: "", queue: name }, onChange)}
+      >
+        Publish
+      </ActionButton>
+      {kind !== "stream" && !exclusive && (
+        <>
+          <ActionButton needs={read} onClick={() => getMessages({ details, onGot })}>
+            Get messages
+          </ActionButton>
+          <ActionButton needs={read} onClick={() => moveMessages({ queue, onChange })}>
+            Move messages
+          </ActionButton>
+          <ActionButton needs={read} onClick={() => purgeQueue(queue, onChange)}>
+            Purge
+          </ActionButton>
+        </>
+      )}
+      {!exclusive && (
+        <ActionButton needs={onQueue("delete", queue)} onClick={() => deleteQueue(queue)}>
+          Delete
+        </ActionButton>
+      )}
+    </>
+  );
+}
+
+interface QueueProps {
+  readonly queue: Details["object"];
+}
+
+function Summary({ queue }: QueueProps) {
+  const { vhost, kind, durable, autoDelete, exclusive, nodeId, topic, group } = queue;
+  const features = [queueKind(queue), durable ? "durable" : "transient", ...(autoDelete ? ["auto-delete"] : [])];
+  const rates = [
+    { name: "In", value: formatRate(queue.publishedPerSecond) },
+    { name: "Out", value: formatRate(queue.deliveredPerSecond) },
+  ];
+  const counts = [
+    { name: "Ready", value: formatCount(queue.ready) },
+    { name: "Unacked", value: formatCount(queue.unacknowledged) },
+    { name: "Delayed", value: formatCount(queue.delayed) },
+    { name: "Consumers", value: formatCount(queue.consumers) },
+  ];
+  return (
+    <>
+      <div class="notes">
+        <p class="muted">
+          Queue in the virtual host <Text>{vhost}</Text>: {features.join(", ")}
+          {nodeId !== undefined && `, on broker ${nodeId}`}.{" "}
+          {exclusive && "Only the connection that has declared it can read or delete it."}
+          {topic !== undefined && group === undefined && <a href={links.records(topic)}>Browse its messages</a>}
+          {topic !== undefined && group !== undefined && (
+            <a href={links.queue(topic, group)}>Consumers, delayed messages and kept dead letters</a>
+          )}
+        </p>
+      </div>
+      <Figures
+        figures={[...(kind === "stream" ? [{ name: "Messages", value: formatCount(queue.ready) }] : counts), ...rates]}
+      />
+    </>
+  );
+}
+
+function Charts({ queue: { topic, group } }: QueueProps) {
+  if (topic === undefined || group === undefined) return null;
+  const chart = { subject: { topic, queue: group }, height: 120 };
+  return (
+    <div class="columns">
+      <HistoryChart title="Ready messages" {...chart} lines={READY} format={formatAbout} least={10} hasRange={false} />
+      <HistoryChart title="Messages per second" {...chart} lines={RATES} format={formatRate} least={1} />
+    </div>
+  );
+}

@@ -1,0 +1,31 @@
+/** The permissions of an operator's moves and descriptions that depend on the content. */
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { startStage } from "./stage.js";
+
+const MOVER = ["read queue /:in", "write queue /:out", "write exchange /:amq.default"];
+
+test("a message with another user's id moves only for a user who may impersonate", async () => {
+  await using stage = await startStage(MOVER);
+  const { admin, shop } = stage;
+  for (const name of ["in", "out"]) await admin.queue(name);
+  await admin.quire.amqp().publish({ routingKey: "in", properties: { user_id: "admin" }, body: "" });
+  const move = () => shop.quire.amqp().move({ name: "in" }, { to: "out" });
+  assert.match((await move()).refusal ?? "", /user_id 'admin'.*impersonate/);
+  await shop.addRules("impersonate vhost /");
+  assert.equal((await move()).moved, 1);
+  await shop.removeRules("impersonate vhost /");
+  await assert.rejects(shop.quire.amqp().publish({ routingKey: "in", properties: { user_id: "admin" }, body: "" }), {
+    reason: "PRECONDITION_FAILED",
+  });
+});
+
+test("the description of a queue neither shows nor counts bindings from hidden exchanges", async () => {
+  await using stage = await startStage(["describe queue /:in", "describe exchange /:open"]);
+  const { admin, shop } = stage;
+  await admin.queue("in");
+  for (const name of ["open", "hidden"]) await admin.exchange(name).then(() => admin.bind(name, "in"));
+  const { incoming, incomingTotal } = await shop.quire.amqp().describe("queue", { name: "in" });
+  assert.deepEqual([incoming.map(({ source }) => source), incomingTotal], [["open"], 1]);
+});
