@@ -70,7 +70,9 @@ async function appendParts(
   const receivedMs = clock.monotonicMs();
   const outcomes = await routing.appendEach(appends, context, async (each) => {
     const outcome = await routing.append(edge, each, context).catch((thrown: unknown) => answerOf(thrown, edge));
-    if (!(outcome instanceof QuireError)) metrics.produceSeconds.record((clock.monotonicMs() - receivedMs) / 1_000);
+    if (outcome instanceof QuireError) return outcome;
+    metrics.produceSeconds.record((clock.monotonicMs() - receivedMs) / 1_000);
+    context.subscriptions?.wrote(each.topic, each.batch.recordCount);
     return outcome;
   });
   return parts.map(

@@ -16,6 +16,7 @@ import type {
 import type { Init } from "../wire/messages/messages.js";
 import type { Edge } from "./edge.js";
 import { parseDeadLetter } from "./parse-dead-letter.js";
+import { ofCopies } from "./security/usage.js";
 import {
   count,
   integer,
@@ -43,6 +44,7 @@ export async function readCopy(
   };
   context.subscriptions?.touch(topicSubscription(read.topic));
   const result = await routing.readCopy(edge, read, context);
+  context.subscriptions?.fetched(read.topic, read.partition, result.nextOffset, ofCopies(result.batches).records);
   return { ...result, queuePositions: result.queuePositions.filter(({ group }) => maySee(context, "group", group)) };
 }
 
@@ -79,7 +81,9 @@ export async function writeCopy(
     expireBefore,
     milestone,
   };
-  return await routing.writeCopy(edge, write, context);
+  const written = await routing.writeCopy(edge, write, context);
+  context.subscriptions?.wrote(write.topic, ofCopies(request.batches).records);
+  return written;
 }
 
 function parseLetters(position: Required<QueuePosition>, i: number): QueuePosition {

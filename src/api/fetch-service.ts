@@ -8,6 +8,7 @@ import { listOffsets as listEach } from "../server/routing/list-offsets.js";
 import type { OffsetQuery } from "../server/routing/request-types.js";
 import type { ListOffsetsRequest, ListOffsetsResponse } from "../wire/generated/messages.js";
 import type { FetchRequest, FetchResponse, Init } from "../wire/messages/messages.js";
+import { recordsFrom } from "./connections/subscribe-counts.js";
 import { type Edge, leaderMessage } from "./edge.js";
 import { listedOffsetMessage } from "./offset-messages.js";
 import {
@@ -36,6 +37,7 @@ export async function fetch(edge: Edge, request: FetchRequest, context: CallCont
   const parsed = parseFetch(request, edge.view.featureLevel);
   context.subscriptions?.touch(topicSubscription(parsed.topic));
   const { batches, readableOffset, logStartOffset, nextOffset, leader } = await routing.fetch(edge, parsed, context);
+  context.subscriptions?.fetched(parsed.topic, parsed.partition, nextOffset, recordsFrom(parsed.offset, batches));
   const sent = context.forwarded ? batches : batchesForClient(batches);
   const response = {
     batches: sent,

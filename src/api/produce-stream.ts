@@ -174,12 +174,14 @@ export class ProduceStream implements BidiHandler<ProduceRequest> {
       return;
     }
     noteBatch(context, message);
+    const { recordCount } = request.batch;
     try {
       this.#runs.produce(message.run, request, (run) =>
         this.#edge.dataPlane.produce(run, (outcome) => {
           if (!(outcome instanceof Error)) {
             const { clock, metrics } = this.#edge;
             metrics.produceSeconds.record((clock.monotonicMs() - receivedMs) / 1_000);
+            context.subscriptions?.wrote(request.topic, recordCount);
             pending.settle(this.#success(pending, outcome));
             return;
           }

@@ -17,6 +17,7 @@ import type {
   SubscribeResponse,
 } from "../wire/messages/messages.js";
 import { toStatus } from "../wire/status.js";
+import { SubscribeCount } from "./connections/subscribe-counts.js";
 import { type Edge, leaderAfter, leaderMessage, leaderOf, partRefused } from "./edge.js";
 import { stepRefusal } from "./security/authorize-step.js";
 import { toSubscribe } from "./security/needs.js";
@@ -113,6 +114,7 @@ export class SubscribeStream implements BidiHandler<SubscribeRequest>, Subscript
 
   started(subscription: Subscription, offset: Offset, term: Term, nodeId: NodeId = this.#edge.view.self): void {
     const leader = leaderMessage(this.#edge.view, { nodeId, term }, subscription.at);
+    subscription.count?.started(offset);
     const started = { subscriptionId: subscription.id, offset, leader, topicId: leader.topicId };
     this.#control({
       step: "started",
@@ -212,6 +214,7 @@ export class SubscribeStream implements BidiHandler<SubscribeRequest>, Subscript
     this.#subscriptions.set(id, subscription);
     if (!this.#authorize(subscription)) return;
     subscription.unlist = this.#stream.context.subscriptions?.hold(topicSubscription(at.topic));
+    subscription.count = new SubscribeCount(this.#stream.context.subscriptions, add);
     this.#track(subscription.seek(start));
   }
 
@@ -358,6 +361,7 @@ export class SubscribeStream implements BidiHandler<SubscribeRequest>, Subscript
     const batches = this.#stream.context.forwarded
       ? batchesForBroker(this.#edge.dataPlane, subscription.at.topic, frames)
       : frames.map(fetchedBatch);
+    subscription.count?.sent(batches, result.nextOffset);
     this.#write(
       {
         step: "batches",

@@ -1,6 +1,7 @@
 import { type QuireError, toQuireError } from "../base/errors.js";
 import type { NodeId, Offset, Term } from "../base/ids.js";
 import type { DataPlane, PartitionReader, Position, ReadTarget } from "../core/broker/data-plane-port.js";
+import type { SubscribeCount } from "./connections/subscribe-counts.js";
 
 /** The stream to which a subscription belongs. */
 export interface SubscriptionHost {
@@ -40,6 +41,8 @@ export class Subscription {
   bytesLeft = Number.POSITIVE_INFINITY;
   /** Removes the subscription from the list of connections. Set by the stream. */
   unlist: (() => void) | undefined;
+  /** Set by the stream. */
+  count: SubscribeCount | undefined;
   /** Whether the client raises `bytesLeft` with grants. Set by the stream. */
   hasOwnCredit = false;
 
@@ -118,6 +121,7 @@ export class Subscription {
     this.#search?.abort();
     this.#reader?.close();
     this.unlist?.();
+    this.count?.close();
   }
 
   #step(run: () => Promise<void>): Promise<void> {

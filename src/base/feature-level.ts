@@ -293,3 +293,6 @@ export const LISTED_CHANNELS_LEVEL = 10;
 
 /** Messages cross between MQTT and an exchange. A broker of a lower level passes no will on, and drops their mark. */
 export const CROSSING_LEVEL = 10;
+
+/** A broker can be asked for the clients that write and read a topic. */
+export const TOPIC_TRAFFIC_LEVEL = 10;

@@ -19,6 +19,7 @@ export type { AcksName, CompressionName } from "../base/records/record-batch.js"
 export type { DisplayName } from "../base/topics/display-name.js";
 export type { Growth } from "../base/topics/growth.js";
 export type { PartitionWait } from "../base/topics/partition-wait.js";
+export type { PartyKind, TopicParty, TopicTraffic } from "../base/traffic/topic-traffic.js";
 export type * from "../installed/client-types.js";
 export type { ClientConnections, ConnectionPage, ListConnectionsOptions } from "./admin/client-connections.js";
 export type { ClusterDescription, IncompleteReplica, ReplicaDescription } from "./admin/cluster-description.js";

@@ -30,7 +30,8 @@ export function createClientGuards({ config, logger, metrics, audit }: BrokerCon
     waivers: routing.waivers,
   });
   const lane = routing.scheduler.background("connections");
-  const connections = new ConnectionRegistry({ nodeId: view.self, clock, lane, random, scheduler: routing.scheduler });
+  const { scheduler, traffic } = routing;
+  const connections = new ConnectionRegistry({ nodeId: view.self, clock, lane, random, scheduler, book: traffic.book });
   const guards = {
     isRequired: config.auth.mode === "required",
     allowPlaintext: config.auth.allowPlaintext,

@@ -205,6 +205,7 @@ const adminExamples: Example[] = [
   ["StatisticsService.ListPartitionStatistics", { topic }, ["describe topic shop"]],
   ["StatisticsService.ListGroupStatistics", { topic }, ["describe topic shop"]],
   ["StatisticsService.ListQueueStatistics", {}, []],
+  ["StatisticsService.GetTopicTraffic", { topic }, ["describe topic shop"]],
   ["StatisticsService.GetLoad", {}, ["describe cluster"]],
   ["StatisticsService.GetHistory", { cluster: true }, ["describe cluster"]],
   ["StatisticsService.GetHistory", { nodeId: 1 }, ["describe cluster"]],

@@ -12,9 +12,15 @@ import type { LocalQueues } from "../../core/broker/queues/local-queues.js";
 import type { ActiveCall } from "../../server/listener/grpc/active-call.js";
 import type { JoinRequest } from "../../wire/generated/messages.js";
 import type { WorkRequest } from "../../wire/messages/work-messages.js";
-import type { ProduceRequest, SubscribeRequest, SubscribeResponse } from "../../wire/messages/messages.js";
+import type {
+  ProduceRequest,
+  ProduceResponse,
+  SubscribeRequest,
+  SubscribeResponse,
+} from "../../wire/messages/messages.js";
 import { fetchService, groupService, produceService, queueService } from "../../wire/services.js";
 import { noteBatch } from "./keyed-writes.js";
+import { SubscribeCount } from "./subscribe-counts.js";
 
 /** Sees the messages of a stream in both directions. */
 export interface MessageObserver {
@@ -28,13 +34,7 @@ export function tunnelledSubscriptions(
   queues: Pick<LocalQueues, "view">,
 ): MessageObserver | undefined {
   if (call.method === fetchService.Subscribe.path) return ofSubscribe(call);
-  if (call.method === produceService.Produce.path) {
-    return {
-      request({ batches }: ProduceRequest) {
-        for (const batch of batches) if (isTopicName(batch.topic)) noteBatch(call.context, batch);
-      },
-    };
-  }
+  if (call.method === produceService.Produce.path) return ofProduce(call);
   if (call.method === groupService.Join.path) {
     return ofFirst(call, (message: JoinRequest) =>
       message.step === "enter" && message.enter.group.length <= limits.topicNameLength
@@ -67,22 +67,51 @@ function ofFirst<Request>(
   };
 }
 
+/** The other broker stops reading while too many batches lack their outcome, which bounds `unanswered`. */
+function ofProduce({ context }: ActiveCall): MessageObserver {
+  const unanswered = new Map<number, { readonly topic: string; readonly records: number }>();
+  return {
+    request({ batches }: ProduceRequest) {
+      for (const each of batches) {
+        if (!isTopicName(each.topic)) continue;
+        noteBatch(context, each);
+        unanswered.set(each.correlationId, { topic: each.topic, records: each.batch?.recordCount ?? 0 });
+      }
+    },
+    response({ results }: ProduceResponse) {
+      for (const { correlationId, error } of results) {
+        const batch = unanswered.get(correlationId);
+        unanswered.delete(correlationId);
+        if (batch !== undefined && !error) context.subscriptions?.wrote(batch.topic, batch.records);
+      }
+    },
+  };
+}
+
 function ofSubscribe(call: ActiveCall): MessageObserver {
-  const releases = new Map<number, (() => void) | undefined>();
+  const log = call.context.subscriptions;
+  const open = new Map<number, { readonly count: SubscribeCount; readonly release: (() => void) | undefined }>();
+  const end = (subscriptionId: number): void => {
+    open.get(subscriptionId)?.release?.();
+    open.get(subscriptionId)?.count.close();
+    open.delete(subscriptionId);
+  };
   call.onEnd(() => {
-    for (const release of releases.values()) release?.();
+    for (const subscriptionId of open.keys()) end(subscriptionId);
   });
   return {
     request(message: SubscribeRequest) {
-      if (message.step !== "add" || releases.size >= limits.subscriptionsPerStream) return;
+      if (message.step !== "add" || open.size >= limits.subscriptionsPerStream) return;
       const { subscriptionId, topic } = message.add;
-      if (isTopicName(topic) && !releases.has(subscriptionId))
-        releases.set(subscriptionId, call.context.subscriptions?.hold(topicSubscription(topic)));
+      if (!isTopicName(topic) || open.has(subscriptionId)) return;
+      const count = new SubscribeCount(log, message.add);
+      open.set(subscriptionId, { count, release: log?.hold(topicSubscription(topic)) });
     },
     response(message: SubscribeResponse) {
-      if (message.step !== "end") return;
-      releases.get(message.end.subscriptionId)?.();
-      releases.delete(message.end.subscriptionId);
+      if (message.step === "end") end(message.end.subscriptionId);
+      else if (message.step === "started") open.get(message.started.subscriptionId)?.count.observe(message);
+      else if (message.step === "caughtUp") open.get(message.caughtUp.subscriptionId)?.count.observe(message);
+      else if (message.step === "batches") open.get(message.batches.subscriptionId)?.count.observe(message);
     },
   };
 }

@@ -72,7 +72,8 @@ export class FollowStream implements StreamHandler {
 
   async #run(request: FollowRequest): Promise<void> {
     const { edge, memory } = this.#shared;
-    const reader = await followTopic(edge, parseFollow(request, edge.view.featureLevel), this.#stream.session);
+    const selection = { ...parseFollow(request, edge.view.featureLevel), listing: { group: "" } };
+    const reader = await followTopic(edge, selection, this.#stream.session);
     this.#topicId = reader.topicId;
     for (const [partition, start] of await reader.starts(START_WAIT_MS)) {
       const offset = start ?? request.offsets[partition] ?? (resumes(request) ? undefined : AT_START);

@@ -16,6 +16,7 @@ import {
   listQueueStatistics,
   listTopicStatistics,
 } from "../statistics-service.js";
+import { getTopicTraffic } from "../topic-traffic.js";
 
 export const statisticsMethods: readonly MethodRow[] = [
   unary(statisticsService.GetClusterStatistics, {
@@ -53,6 +54,12 @@ export const statisticsMethods: readonly MethodRow[] = [
     writes: false,
     needs: toGetHistory,
     handle: getHistory,
+  }),
+  unary(statisticsService.GetTopicTraffic, {
+    deadlineMs: LOOKUP_MS,
+    writes: false,
+    needs: ({ topic }) => [onTopic("describe", topic)],
+    handle: getTopicTraffic,
   }),
   unary(statisticsService.GetLoad, {
     deadlineMs: LOOKUP_MS,

@@ -50,6 +50,7 @@ export async function transact(
     checkWholeFlows(parts, (position) => fieldOf(request, position));
     const appends = parts.map((part) => appendOf(edge, request, part, nowMs));
     const written = await whole.run(appends, progress, context);
+    for (const { topic, records } of parts) context.subscriptions?.wrote(topic, records.length);
     return answerByRecord(
       parts.map(({ partition, positions }, at) => ({ partition, positions, outcome: written[at] as WrittenRecords })),
       total,

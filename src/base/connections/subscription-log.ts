@@ -1,10 +1,11 @@
+import type { TrafficLog } from "../traffic/traffic-log.js";
 import type { ConnectionSubscription } from "./connection-description.js";
 
 /**
  * Notes what a connection reads, for the list of connections. Note a subscription only after its names and permissions
  * were checked.
  */
-export interface SubscriptionLog {
+export interface SubscriptionLog extends TrafficLog {
   /** Lists the subscription of a stream until the returned function is called. That function is idempotent. */
   hold(subscription: ConnectionSubscription): () => void;
   /** Lists the subscription of a single request for about a minute. */

@@ -1,10 +1,12 @@
 import { QuireError } from "../../base/errors.js";
 import type { ClusterLoad } from "../../base/load/load-source.js";
 import { checkGroupName, checkQueueGroupName, checkTopicName } from "../../base/names.js";
+import { PARTY_COUNT, type TopicTraffic } from "../../base/traffic/topic-traffic.js";
 import type { GetHistoryRequest } from "../../wire/generated/messages.js";
 import { clusterLoadFrom } from "../../wire/messages/load-messages.js";
 import type { Init } from "../../wire/messages/messages.js";
 import { GroupOrderCode, QueueOrderCode, TopicOrderCode } from "../../wire/messages/statistics-messages.js";
+import { topicTrafficFrom } from "../../wire/messages/traffic-messages.js";
 import { statisticsService } from "../../wire/services.js";
 import type { CallLimits } from "../connection/calls.js";
 import type { Metadata } from "../connection/metadata.js";
@@ -71,6 +73,22 @@ export class Statistics {
         cause,
       });
     }
+  }
+
+  /**
+   * Returns who writes and who reads a topic, in all protocols. `partiesMax` is the number of writers, and of readers,
+   * that are named: 1 to 50, by default 6. The others are summed.
+   *
+   * @throws QuireError TOPIC_NOT_FOUND, INVALID_NAME, INVALID_SETTING; UNSUPPORTED if all brokers run an older release
+   */
+  async traffic(topic: string, options: CallLimits & { readonly partiesMax?: number } = {}): Promise<TopicTraffic> {
+    checkTopicName(topic);
+    checkNames("traffic", options, ["partiesMax", "timeoutMs", "signal"]);
+    const { partiesMax = PARTY_COUNT.value, ...limits } = options;
+    const request = { topic, maxParties: checkNumber("partiesMax", partiesMax, PARTY_COUNT) };
+    return topicTrafficFrom(
+      await this.#metadata.calls.callUpgraded(statisticsService.GetTopicTraffic, request, limits),
+    );
   }
 
   /**

@@ -50,6 +50,7 @@ export class PartitionedReader {
       outOfRange,
       uncommitted,
       filter,
+      isInGroup: true,
       bytesMaxOf: (partition: number) => this.#buffers.roomBeside(this.#partitions.get(partition)?.buffer.bytes ?? 0),
       isBuffered: (batch: FetchedBatch) => {
         const waiting = this.#partitions.get(batch.partition)?.buffer.waiting;

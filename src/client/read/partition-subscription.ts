@@ -49,6 +49,8 @@ export interface PartitionSubscriptionParts {
   readonly outOfRange: NonNullable<ReadOptions["outOfRange"]>;
   readonly uncommitted: boolean;
   readonly filter?: Filter | undefined;
+  /** Whether the records are read for a consumer group. */
+  readonly isInGroup?: boolean | undefined;
   readonly options: ClientOptions;
   readonly ports: ClientPorts;
   readonly metadata: Metadata;
@@ -188,6 +190,7 @@ export class PartitionSubscription {
     const rack = this.#near?.rack;
     const add = {
       ...{ topic, partition: this.partition, position: this.#position, uncommitted, maxBytes: bytesMax ?? 0 },
+      isInGroup: this.#parts.isInGroup === true,
       ...(rack !== undefined && { rack }),
       ...(source === "lookup" && { grantedBytes: 0 }),
     };

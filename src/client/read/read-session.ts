@@ -13,7 +13,8 @@ import type { ReadOptions } from "./read-options.js";
 import { SubscribeConnection } from "./subscribe-connection.js";
 import { earliest } from "./topic-position.js";
 
-export interface ReadPlan extends Pick<PartitionSubscriptionParts, "bytesMaxOf" | "filter" | "needsLeader"> {
+export interface ReadPlan
+  extends Pick<PartitionSubscriptionParts, "bytesMaxOf" | "filter" | "isInGroup" | "needsLeader"> {
   readonly topic: string;
   /** Keyed by partition number. */
   readonly startPositions: ReadonlyMap<number, PositionMessage>;
@@ -92,6 +93,7 @@ export class ReadSession {
       outOfRange: plan.outOfRange,
       uncommitted: plan.uncommitted,
       filter: plan.filter,
+      isInGroup: plan.isInGroup,
       options,
       ports,
       metadata,

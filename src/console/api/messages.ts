@@ -24,6 +24,7 @@
  * | `GET /connections?contains=&order=&after=&pageSize=` | `ConnectionPage` of the client |
  * | `GET /clients?contains=&order=&after=&pageSize=` | `ClientsAnswer` |
  * | `GET /client-connections?protocol=&host=&user=&clientId=&id=`, and the above | `ConnectionPage` of one `ClientIdentity` |
+ * | `GET /topics/:topic/traffic?partiesMax=` | `TopicTraffic` of the client |
  * | `GET /load` | `ClusterLoad` of the client |
  * | `GET /history?cluster=true` or `?nodeId=` or `?topic=` or `?group=` or `?topic=&queue=`, with `&durationMs=` | `History` |
  * | `GET /topics/:topic/records?…` (the fields of `RecordQuery`) | lines of `SearchLine`, as the search goes on; ends when the browser cancels the request |

@@ -61,6 +61,9 @@ export function readRoutes(console: Pick<ClusterAnswer, "playground">): readonly
       ]);
       return { topic, partitions } satisfies TopicAnswer;
     }),
+    readRoute("/topics/:topic/traffic", ["partiesMax"], (quire, fields, { topic }) =>
+      quire.statistics().traffic(topic, given({ partiesMax: fields.wholeNumber("partiesMax") })),
+    ),
     readRoute("/topics/:topic/growth", [], (quire, _, { topic }) => growthOutlook(quire, topic)),
     readRoute("/groups", [...PAGE_FIELDS, "topic"], async (quire, fields) => {
       const order = fields.oneOf("order", ["name", "lagTime", "lagRecords"]);

@@ -31,6 +31,7 @@ import type { RemoteReads } from "./streams/follow/partition-read.js";
 import type { OpenWorkChannel } from "./streams/work/work-channel.js";
 import { Writer, type WriterSettings } from "./streams/write/writer.js";
 import { TopicLookup } from "./topic-lookup.js";
+import { BrokerTraffic } from "./traffic/broker-traffic.js";
 import { defineTransactionCalls, type TransactionCalls } from "./transactions/transaction-calls.js";
 
 /** The components of this broker that are needed to answer requests. */
@@ -74,6 +75,7 @@ export interface Routing extends LocalBroker {
   /** Opens the line of a group member to its coordinator. */
   readonly memberLines: Dial;
   readonly feeds: Feeds;
+  readonly traffic: BrokerTraffic;
   readonly topicLookup: TopicLookup;
   readonly accessCatchUp: AccessCatchUp;
   /** Limits the total size of the batches in forwarded requests that are still unanswered. */
@@ -116,6 +118,7 @@ export function createRouting(
   } = broker;
   const topicLookup = new TopicLookup({ view, clock, connect });
   const forwarder = new Forwarder({ view, clock, connect, topicLookup, leaderWaitMsMax });
+  const peers = new Peers({ view, clock, forwarder, dialPipe });
   const routing: Routing = {
     view,
     admin,
@@ -148,7 +151,8 @@ export function createRouting(
     topicLookup,
     accessCatchUp: new AccessCatchUp({ view, clock, accessAdmin, forwarder }),
     forwarder,
-    peers: new Peers({ view, clock, forwarder, dialPipe }),
+    peers,
+    traffic: new BrokerTraffic({ clock, peers, lane: () => broker.scheduler.background("statistics") }),
     get controllerCalls() {
       return controllerCalls;
     },

@@ -49,6 +49,7 @@ const Add = {
   filter: bytesField(8),
   grantedBytes: varintField(9),
   rack: bytesField(10),
+  isInGroup: varintField(11),
 } as const;
 const Grant = { subscriptionId: varintField(1), bytes: varintField(2) } as const;
 const Seek = { subscriptionId: varintField(1), position: bytesField(2) } as const;
@@ -112,6 +113,7 @@ function writeRequest(sink: Sink, request: Init<SubscribeRequest>): void {
     writeFilter(sink, Add.filter, request.add.filter);
     if (request.add.grantedBytes !== undefined) sink.alwaysInteger(Add.grantedBytes, request.add.grantedBytes);
     if (request.add.rack !== undefined) sink.alwaysBytes(Add.rack, Buffer.from(request.add.rack));
+    if (request.add.isInGroup !== undefined) sink.alwaysInteger(Add.isInGroup, Number(request.add.isInGroup));
     sink.end();
   } else if ("grant" in request && request.grant !== undefined) {
     sink.begin(Request.grant);
@@ -154,6 +156,7 @@ function readAdd(reader: ProtoReader): SubscribeAdd {
     else if (tag === Add.maxBytes) add.maxBytes = reader.integer();
     else if (tag === Add.grantedBytes) Object.assign(add, { grantedBytes: reader.integer() });
     else if (tag === Add.rack) Object.assign(add, { rack: reader.string() });
+    else if (tag === Add.isInGroup) Object.assign(add, { isInGroup: reader.bool() });
     else if (tag === Add.position) add.position = readPosition(reader.message());
     else if (tag === Add.filter) filter = readFilter(reader.message());
     else reader.skip(tag);

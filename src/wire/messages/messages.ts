@@ -172,6 +172,7 @@ export interface SubscribeAdd {
   /** Undefined if the field was not sent. */
   readonly grantedBytes?: number;
   readonly rack?: string;
+  readonly isInGroup?: boolean;
 }
 export interface SubscribeGrant {
   readonly subscriptionId: number;

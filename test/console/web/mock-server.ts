@@ -17,6 +17,7 @@ import type {
 import { SECURITY_HEADERS } from "../../../src/console/server/security-headers.js";
 import { MockCluster, type Scenario } from "./mock-cluster.js";
 import { readQueues } from "./mock-queues.js";
+import { mockTraffic } from "./mock-traffic.js";
 
 const PAGE = join(process.cwd(), "dist/src/console/web");
 const TYPES: Readonly<Record<string, string>> = {
@@ -171,6 +172,7 @@ function read(
   if (kind === "history") return cluster.history(query);
   if (kind === "playground") return PLAYGROUND;
   if (kind === "topics" && part === "records") return cluster.record(Number(partition), Number(offset));
+  if (kind === "topics" && part === "traffic") return mockTraffic(Number(query.get("partiesMax") ?? 6));
   if (kind === "topics" && name !== "") return cluster.topic(name);
   if (kind === "groups" && name !== "") return cluster.group(name);
   const order = query.get("order");

@@ -115,6 +115,22 @@ test("the retention of a topic is changed after its effect is shown", options, a
   ]);
 });
 
+test("a topic's writers and readers are lists of links, with figures and names as text", options, async (t) => {
+  const { page } = await openConsole(t, "/topics/orders");
+  const picture = page.getByRole("region", { name: "Writers and readers" });
+  await picture.getByText("Broker 3 did not answer, so its clients are missing.").waitFor();
+  const readers = picture.getByRole("list", { name: "Readers" });
+  const targets = await Promise.all((await readers.getByRole("link").all()).map((link) => link.getAttribute("href")));
+  assert.deepEqual(targets, ["/groups?kafka=..%2Fbilling", "/queues/orders/mailer"]);
+  const [group = "", queue = ""] = await readers.getByRole("listitem").allTextContents();
+  assert.match(group, /Kafka.*80\/s.*2 members.*Warning.*1,200 behind, 2 min/);
+  assert.match(queue, /–.*backlog unknown/);
+  await picture.getByText("99,994 more writers").waitFor();
+  await picture.getByRole("button", { name: "Show more" }).press("Enter");
+  await picture.getByText("99,950 more writers").waitFor();
+  assert.equal(await picture.locator("img").count(), 0);
+});
+
 test("a limit of the retention that is not edited keeps its exact value", options, async (t) => {
   const { page, server, open } = await openConsole(t, undefined);
   await page.route("**/api/topics/orders", async (route) => {

@@ -1,3 +1,4 @@
+import { shownName } from "../../../base/topics/display-name.js";
 import type { GroupStatistics, PartitionStatistics, StatisticsPage, Traffic } from "../../../client/index.js";
 import type { TopicAnswer } from "../../api/messages.js";
 import { formatAbout, formatByteRate, formatBytes, formatRate, plural } from "../model/format.js";
@@ -6,7 +7,7 @@ import { Figures } from "../parts/figures.js";
 import { HistoryChart } from "../parts/history-chart.js";
 import { Page } from "../parts/page.js";
 import { ActionButton, ForbiddenButton } from "../parts/permitted.js";
-import { Loaded } from "../parts/state.js";
+import { Failure, Loaded } from "../parts/state.js";
 import { Table } from "../parts/table.js";
 import { type Polled, usePolled } from "../shell/polled.js";
 import { pathOf, post, withQuery } from "../shell/requests.js";
@@ -22,6 +23,8 @@ import { sendRecord } from "./send-record.js";
 import { SurvivalPicture } from "./survival-picture.js";
 import { TopicSettings } from "./topic-settings.js";
 import { TopicTiers } from "./topic-tiers.js";
+import { DerivedTopics } from "./topics.js";
+import { TrafficPicture } from "./traffic-picture.js";
 
 const POLL_MS = 5_000;
 const RECORDS = [
@@ -32,12 +35,20 @@ const RECORDS = [
 export function TopicPage({ name }: { readonly name: string }) {
   const polled = usePolled<TopicAnswer>(pathOf("topics", name), POLL_MS);
   const problems = useProblems({ topic: name }).filter(({ topic }) => topic === name);
+  const title = shownName({ topic: name, display: polled.answer?.topic.display });
   return (
-    <Page title={name} above={{ href: "/topics", text: "Topics" }} actions={<Actions name={name} />}>
+    <Page title={title} above={{ href: "/topics", text: "Topics" }} actions={<Actions name={name} />}>
       <Problems problems={problems} isLinked={false} />
       <Loaded polled={polled} rows={2}>
         {({ partitions }) => <TopicFigures partitions={partitions} />}
       </Loaded>
+      <TrafficPicture topic={name}>
+        <small>Topic</small>
+        <strong>
+          <bdi>{title}</bdi>
+        </strong>
+        {polled.answer !== undefined && <small>{plural(polled.answer.partitions.length, "partition")}</small>}
+      </TrafficPicture>
       <HistoryChart
         title="Records per second"
         subject={{ topic: name }}
@@ -57,6 +68,7 @@ const Details = ({ polled: { answer }, name }: { readonly polled: Polled<TopicAn
     <Readers topic={name} />
     <QueuesOfTopic topic={name} />
     <Schedules topic={name} />
+    <DerivedTopics topic={name} />
     {answer !== undefined && (
       <>
         <SurvivalPicture topic={answer.topic} partitions={answer.partitions} />
@@ -136,44 +148,37 @@ function TopicFigures({ partitions }: { readonly partitions: readonly PartitionS
   );
 }
 
-/** The consumer groups that read the topic, with their lag in it. */
+/** The consumer groups that read the topic, with the trend of their lag in it. The picture says if there is none. */
 function Readers({ topic }: { readonly topic: string }) {
   const polled = usePolled<StatisticsPage<GroupStatistics>>(
     withQuery("/groups", { topic, order: "lagTime", pageSize: 20 }),
     POLL_MS,
   );
+  const { items = [], total = 0 } = polled.answer ?? {};
+  if (items.length === 0) return null;
   return (
     <section>
       <header class="section-head">
         <h2>Consumer groups</h2>
       </header>
-      <Loaded polled={polled} rows={2}>
-        {({ items, total }) =>
-          items.length === 0 ? (
-            <p class="empty">No consumer group reads this topic.</p>
-          ) : (
-            <>
-              <Table
-                label="Consumer groups that read the topic"
-                rows={items}
-                keyOf={groupKey}
-                href={links.group}
-                columns={[
-                  { title: "Consumer group", cell: (group) => <GroupName {...group} /> },
-                  { ...behindColumn, main: true },
-                  lagColumn,
-                  trendColumn,
-                  processedColumn,
-                  membersColumn,
-                ]}
-              />
-              {total > items.length && (
-                <p class="muted">and {plural(total - items.length, "more group")}, which are less far behind</p>
-              )}
-            </>
-          )
-        }
-      </Loaded>
+      <Failure polled={polled} />
+      <Table
+        label="Consumer groups that read the topic"
+        rows={items}
+        keyOf={groupKey}
+        href={links.group}
+        columns={[
+          { title: "Consumer group", cell: (group) => <GroupName {...group} /> },
+          { ...behindColumn, main: true },
+          lagColumn,
+          trendColumn,
+          processedColumn,
+          membersColumn,
+        ]}
+      />
+      {total > items.length && (
+        <p class="muted">and {plural(total - items.length, "more group")}, which are less far behind</p>
+      )}
     </section>
   );
 }

@@ -1,6 +1,6 @@
 import { type ComponentChild, type ComponentType, createContext } from "preact";
 import type { Permission } from "../../../base/access/access.js";
-import type { DisplayName, Problem } from "../../../client/index.js";
+import type { DisplayName, Problem, TopicParty } from "../../../client/index.js";
 import type { Advice } from "../model/advice.js";
 import type { Route } from "./route.js";
 
@@ -21,6 +21,8 @@ export interface ProtocolPages {
   problemLink?(problem: Problem): string | undefined;
   /** Returns the address of its page for a topic or queue group. Undefined if it has none for this name. */
   readonly pageOf?: (display: DisplayName) => string | undefined;
+  /** Returns the address of its page for a writer or reader of a topic. Undefined if it has none. */
+  readonly partyLink?: (party: TopicParty) => string | undefined;
   /** The pages that show the output of the commands in remedies, by the words of each command. */
   readonly remedies: Readonly<Record<string, (advice: Advice) => { readonly text: string; readonly href: string }>>;
 }

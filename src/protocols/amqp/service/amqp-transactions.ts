@@ -19,8 +19,9 @@ import type { SessionCall } from "../../../server/security/session-call.js";
 import { amqpLimits } from "../model/amqp-limits.js";
 import { amqpQueueNotFound, preconditionFailed } from "../model/amqp-refusals.js";
 import { amqpOf } from "../state/local-amqp.js";
-import type { AmqpQueue, Published } from "./amqp-queue.js";
+import { type AmqpQueue, NO_REFUSALS, type Published } from "./amqp-queue.js";
 import type { AmqpRouting } from "./amqp-routing.js";
+import { countPublished } from "./count-published.js";
 import type { Target } from "./crossing/subscribers-target.js";
 import { topicCall } from "./own-call.js";
 import { publishAll } from "./publish-in-turns.js";
@@ -112,10 +113,17 @@ export class AmqpTransactions {
       const appends = await this.#appendsOf(copies, call, wasBehind);
       if (appends.length + jobs.length === 0) return;
       const error = await this.#whole.run(appends, { offsets: [], jobs }, context).then(() => undefined, toQuireError);
-      if (error === undefined) return;
+      if (error === undefined) return this.#count(copies, call);
       const delayMs = retryDelayMs(attempt, RETRY_DELAYS, random);
       if (!isPassing(error) || delayMs >= context.remainingMs()) throw error;
       await delay(clock, delayMs);
+    }
+  }
+
+  #count(copies: Copies, call: SessionCall): void {
+    for (const [{ spec }, messages] of copies) {
+      const info = amqpOf(this.#routing.view).queue(spec);
+      if (info !== undefined) countPublished(call, info, messages, NO_REFUSALS);
     }
   }
 

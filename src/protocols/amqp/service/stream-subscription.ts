@@ -87,10 +87,11 @@ export class StreamSubscription implements Subscription {
         { kind: "offset", offset: offset(at) },
       ]),
     );
+    const listing = { group: "", stream: { vhost: stream.vhost, name: stream.name } };
     // A filter that matches everything turns batches of any format and compression into plain records.
     const reader = await followTopic(
       routing,
-      { topic: stream.topic, starts, from: { kind: "earliest" }, filter: compileFilter({}) },
+      { topic: stream.topic, starts, from: { kind: "earliest" }, filter: compileFilter({}), listing },
       call,
     );
     this.#reader = reader;

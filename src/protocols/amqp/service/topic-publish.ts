@@ -17,6 +17,7 @@ import type { StoredQueueInfo } from "../model/topology.js";
 import { amqpOf } from "../state/local-amqp.js";
 import { NO_REFUSALS, type Published, type Refusals } from "./amqp-queue.js";
 import type { AmqpRouting } from "./amqp-routing.js";
+import { countPublished } from "./count-published.js";
 import { hasLeftMqtt } from "./dead-letters/has-left-mqtt.js";
 import { sendDeadLetters } from "./dead-letters/send-dead-letters.js";
 import { topicCall } from "./own-call.js";
@@ -56,6 +57,7 @@ export async function publishToTopic(
         for (const { positions, outcome } of await write(routing, queue.topic, part, writing, {
           topicId: topic?.topicId,
           mayOverflow: true,
+          isCountedByCaller: true,
         })) {
           if (outcome instanceof QuireError) for (const position of positions) refusals.set(first + position, outcome);
         }
@@ -65,6 +67,7 @@ export async function publishToTopic(
       }
     }),
   );
+  countPublished(call, queue, messages, refusals);
   if (refusals.size === 0) return NO_REFUSALS;
   if (wasCurrent && amqpOf(routing.view).queue(queue)?.id !== queue.id)
     return refuseAll(refusals.keys(), refusalAfterDeletion?.());

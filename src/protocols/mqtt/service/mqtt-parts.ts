@@ -2,6 +2,7 @@ import { setMaxListeners } from "node:events";
 import { brokerStops } from "../../../server/routing/peers/lines.js";
 import type { ProducerIds } from "../../../server/routing/producer-ids.js";
 import { MqttOperator } from "./admin/mqtt-operator.js";
+import { topicReaders } from "./admin/topic-readers.js";
 import { SessionBackup } from "./backup/session-backup.js";
 import { defineMqttControllerCalls, type MqttControllerCalls } from "./controller-calls.js";
 import { Coordinators } from "./coordinator/coordinators.js";
@@ -47,6 +48,7 @@ export class MqttParts {
     this.coordinators = new Coordinators(routing, this.calls);
     this.operator = new MqttOperator(routing, this.calls);
     this.producerIds = routing.ownProducerIds;
+    routing.traffic.addReaders((topic) => topicReaders(this, topic));
   }
 
   get stopped(): AbortSignal {

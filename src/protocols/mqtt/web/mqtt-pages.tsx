@@ -5,6 +5,7 @@ import { withQuery } from "../../../console/web/shell/requests.js";
 import { DESCRIBE_CLUSTER, lacks } from "../../../console/web/shell/rights.js";
 import { route } from "../../../console/web/shell/route.js";
 import type { MqttMappings } from "../client/public-types.js";
+import { mqttLink } from "./mqtt-link.js";
 import { Mqtt } from "./mqtt-page.js";
 
 function MqttItem() {
@@ -21,6 +22,10 @@ export const mqttPages: ProtocolPages = {
   view: ([view]) => (view === "mqtt" ? { needs: [DESCRIBE_CLUSTER], page: <Mqtt /> } : undefined),
   NavigationItem: () => (lacks(DESCRIBE_CLUSTER) ? null : <MqttItem />),
   problemLink: ({ kind }) => (kind.startsWith("MQTT_") ? "/mqtt" : undefined),
+  partyLink({ kind, protocol, name }) {
+    if (protocol !== "mqtt") return undefined;
+    return kind === "others" ? "/mqtt" : mqttLink(kind === "sharedSubscription" ? "group" : "client", name);
+  },
   remedies: {
     "mqtt clients": ({ flags }) => ({ text: "Show the sessions", href: withQuery("/mqtt", flags) }),
     "mqtt mappings": () => ({ text: "Show the mappings", href: "/mqtt?tab=mappings" }),

@@ -92,6 +92,7 @@ export async function storeHalfMessage(
   routing.forwardedBytes.take(body.length);
   try {
     const outcome = await askHalfLeader(routing, { kind: "store", topic, partition, message }, context);
+    if (outcome !== "discarded") context.subscriptions?.wrote(topic, 1);
     return { transactionId, partition, isDiscarded: outcome === "discarded" };
   } finally {
     routing.forwardedBytes.give(body.length);

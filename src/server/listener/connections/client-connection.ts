@@ -1,10 +1,13 @@
 import type { CredentialKind } from "../../../base/access/access.js";
+import { hostOf } from "../../../base/address.js";
 import type { Caller } from "../../../base/call-context.js";
 import type { ConnectionDescription, ConnectionRates } from "../../../base/connections/connection-description.js";
 import type { QuireError } from "../../../base/errors.js";
 import { connectionLimits } from "../../../base/limits.js";
 import type { Clock } from "../../../base/ports.js";
 import { ANONYMOUS, type ClientLane } from "../../../base/scheduler/scheduler.js";
+import { PartyLog } from "../../routing/traffic/party-log.js";
+import type { TrafficBook } from "../../routing/traffic/traffic-book.js";
 import { SubscriptionTable } from "./subscription-table.js";
 
 /** What a server knows about a connection when it accepts it. */
@@ -22,6 +25,7 @@ export interface AcceptedConnection {
 /** What the connections of a registry share. */
 export interface ConnectionHost {
   readonly clock: Clock;
+  readonly book: TrafficBook;
   openLane(user: string, connection: ClientConnection): ClientLane;
 }
 
@@ -43,7 +47,7 @@ export class ClientConnection {
   readonly serial: number;
   readonly accepted: AcceptedConnection;
   readonly openedMs: number;
-  readonly subscriptions = new SubscriptionTable();
+  readonly subscriptions: SubscriptionTable = new SubscriptionTable(this);
   /** Undefined until the first call of a gRPC client. */
   userAgent: string | undefined;
   readonly #openedMonotonicMs: number;
@@ -55,6 +59,7 @@ export class ClientConnection {
   #credential: CredentialKind | undefined;
   #otherUsers = NO_USERS;
   #clientId = "";
+  #log: PartyLog | undefined;
   #requests = 0;
   /** Rates are measured from the older sample, so that they always cover at least one whole period. */
   #older: Sample;
@@ -75,6 +80,16 @@ export class ClientConnection {
     return this.#clientId;
   }
 
+  /** Counts the records of the present user and client id. It is created on first use. */
+  get log(): PartyLog {
+    if (this.#log !== undefined) return this.#log;
+    const { protocol, address } = this.accepted;
+    const [name, user, host] = [this.#clientId, this.#user ?? "", hostOf(address)];
+    this.#log = new PartyLog(this.#host.book, { kind: "client", protocol, name, user, host });
+    this.#log.isOpen = !this.#isClosed;
+    return this.#log;
+  }
+
   /** The users who have logged in, the latest first. */
   get users(): readonly string[] {
     return this.#user === undefined ? NO_USERS : [this.#user, ...this.#otherUsers];
@@ -93,6 +108,7 @@ export class ClientConnection {
   /** Called when the connection has ended. Its remaining work still runs. */
   closeLanes(): void {
     this.#isClosed = true;
+    this.#closeLog();
     for (const lane of this.#lanes) lane.close();
   }
 
@@ -105,11 +121,15 @@ export class ClientConnection {
    * cannot hide behind a later request.
    */
   identify(caller: Pick<Caller, "principal" | "credential"> | undefined, clientId: string): void {
-    if (clientId !== "") this.#clientId = clientId;
+    if (clientId !== "" && clientId !== this.#clientId) {
+      this.#clientId = clientId;
+      this.#closeLog();
+    }
     if (caller?.principal === undefined) return;
     const { principal, credential } = caller;
     if (this.#user !== undefined && principal !== this.#user)
       this.#otherUsers = this.users.filter((user) => user !== principal).slice(0, connectionLimits.otherUsers);
+    if (principal !== this.#user) this.#closeLog();
     this.#user = principal;
     this.#credential = credential;
   }
@@ -155,5 +175,10 @@ export class ClientConnection {
       subscriptions: this.subscriptions.list(),
       hasMoreSubscriptions: this.subscriptions.hasMore,
     };
+  }
+
+  #closeLog(): void {
+    if (this.#log !== undefined) this.#log.isOpen = false;
+    this.#log = undefined;
   }
 }

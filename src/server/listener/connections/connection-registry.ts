@@ -12,6 +12,7 @@ import { connectionLimits } from "../../../base/limits.js";
 import type { Clock, Random, Timer } from "../../../base/ports.js";
 import type { Lane, Scheduler } from "../../../base/scheduler/scheduler.js";
 import type { LocalConnections } from "../../routing/connections.js";
+import { TrafficBook } from "../../routing/traffic/traffic-book.js";
 import { type AcceptedConnection, ClientConnection, type ConnectionHost } from "./client-connection.js";
 import { connectionMatcher } from "./connection-matcher.js";
 
@@ -21,6 +22,8 @@ export interface ConnectionRegistryOptions {
   readonly lane: Lane;
   readonly random: Random;
   readonly scheduler: Scheduler;
+  /** Gets the counts of records. Default: one that nobody reads. */
+  readonly book?: TrafficBook;
 }
 
 interface Candidate extends ConnectionPlace {
@@ -45,6 +48,7 @@ export class ConnectionRegistry implements LocalConnections {
     this.#options = options;
     this.#host = {
       clock: options.clock,
+      book: options.book ?? new TrafficBook({ clock: options.clock, lane: () => options.lane }),
       openLane: (user, connection) => options.scheduler.client(user, this.#idOf(connection)),
     };
   }
@@ -133,6 +137,7 @@ export class ConnectionRegistry implements LocalConnections {
 
   #sample(): void {
     const { clock, lane } = this.#options;
+    this.#host.book.advance();
     void lane.each(this.#bySerial.values(), (connection) => connection.sample(clock.monotonicMs()));
   }
 

@@ -57,6 +57,9 @@ export const queueCluster = (
         context,
       );
     });
+    routing.traffic
+      .logOf({ kind: "deadLetters", name: group.name, topic: group.topic, group: group.name })
+      .wrote(topic, letters.length);
   },
   scheduleRefusal: (schedule) => scheduleRefusal(routing, schedule),
   askFlows: (request) => askFlows(routing, request, ownCall(countdown(routing.clock, FLOWS_MS))),

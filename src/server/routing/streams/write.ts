@@ -39,6 +39,8 @@ export interface WriteOptions {
    * partition, and thus an entry.
    */
   readonly sharesRounds?: boolean | undefined;
+  /** Whether the caller counts the stored records in the log of its client. By default, this function does. */
+  readonly isCountedByCaller?: boolean | undefined;
 }
 
 /**
@@ -85,9 +87,15 @@ export function write(
   topic: string,
   records: readonly PlainRecord[],
   call: SessionCall,
-  { topicId, partition, chain, mayOverflow, sharesRounds }: WriteOptions = {},
+  { topicId, partition, chain, mayOverflow, sharesRounds, isCountedByCaller }: WriteOptions = {},
 ): Promise<readonly WrittenPart[]> {
-  return new Promise((resolve, reject) => {
+  return new Promise((answer, reject) => {
+    const log = isCountedByCaller ? undefined : call.subscriptions;
+    const resolve = (parts: readonly WrittenPart[]): void => {
+      for (const { positions, outcome } of parts)
+        if (!(outcome instanceof QuireError)) log?.wrote(topic, positions.length);
+      answer(parts);
+    };
     const link = chain?.next();
     const refuse = (thrown: unknown): void => {
       link?.fail();

@@ -7,6 +7,7 @@ import { LoginThrottle } from "../../../../src/server/security/logins/login-thro
 import { BALANCER, ContractCluster } from "../../../support/contract-cluster.js";
 import { until } from "../../../support/until.js";
 import { binaryHeader, TEXT_HEADER } from "../../../wire/proxy/headers.js";
+import { amqpDriver } from "./amqp-driver.js";
 import type { Driver, Subscription } from "./driver.js";
 import { drivers } from "./drivers.js";
 import { grpcCallsDriver } from "./grpc-drivers.js";
@@ -76,6 +77,35 @@ claim("a client without credentials can neither write nor read", async (scene) =
   assertOneOf(await scene.attempt(undefined, (client) => client.write("a")), "unauthenticated", "closed");
   assertOneOf(await scene.attempt(undefined, (client) => client.subscribe()), "unauthenticated", "closed");
   assert.deepEqual(await scene.stored(), []);
+});
+
+claim("a topic lists its writer and its reader", async (scene, { protocol }) => {
+  const client = await scene.connect(scene.user.credentials);
+  const subscription = await client.subscribe();
+  await client.write("a");
+  await subscription.next();
+  const look = () => cluster.admin.statistics().traffic(scene.topic);
+  await until(async () => (await look()).readers.some((reader) => reader.protocol === protocol));
+  assert.deepEqual(
+    (await look()).writers.map((writer) => [writer.protocol, writer.user]),
+    [[protocol, scene.user.name]],
+  );
+});
+
+test("a user who may only describe a topic sees neither its clients nor its queue", async () => {
+  await using scene = await Scene.create(cluster, amqpDriver);
+  await (await scene.connect(scene.user.credentials)).write("a");
+  await until(async () => (await cluster.admin.statistics().traffic(scene.topic)).readers.length > 0);
+  const { security } = cluster.admin;
+  const user = `guest-${scene.topic}`;
+  await security.createUser(user);
+  await security.changeRules({
+    add: [{ principal: `user:${user}`, operation: "describe", resource: "topic", name: scene.topic }],
+  });
+  const { secret: token } = await security.createToken({ user });
+  await using guest = await cluster.brokers.connect({ tls: { ca: cluster.ca }, token });
+  const seen = await guest.statistics().traffic(scene.topic);
+  assert.deepEqual([seen.writers, seen.readers, seen.hidesClients], [[], [], true]);
 });
 
 claim("a client with a wrong token is told so, and can neither write nor read", async (scene) => {

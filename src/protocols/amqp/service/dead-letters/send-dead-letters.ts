@@ -56,7 +56,8 @@ export async function sendDeadLetters(
       ? undefined
       : routing.amqp.topology.catchUp(ownCall(countdown(routing.clock, CATCH_UP_MS)));
   if (behind !== undefined) await behind;
-  const call = ownSessionCall();
+  const source = { kind: "deadLetters", protocol: "amqp", name: queue.name, vhost: queue.vhost } as const;
+  const call = { ...ownSessionCall(), subscriptions: routing.traffic.logOf(source) };
   const lane = routing.scheduler.of(call);
   const routes = startSliced(lane, routeLetters(routing, queue, rules, letters, rights));
   const { copies, routed, refusals } = routes instanceof Promise ? await routes : routes;

@@ -122,6 +122,7 @@ export class FetchHandler {
       else {
         setRange(partition.data, outcome);
         const { frames, nextOffset } = outcome;
+        const recordsBefore = load.records;
         const early = request.isDueOnly ? frames.findIndex((frame) => this.#hasDelayedJob(frame)) : -1;
         if (early === 0) partition.data.errorCode = ErrorCode.POLICY_VIOLATION;
         else if (frames.length > 0) {
@@ -130,6 +131,9 @@ export class FetchHandler {
         } else if (nextOffset > partition.offset && isOld) consumer.old.noteGap(partition, nextOffset);
         else if (nextOffset > partition.offset)
           partition.data.batches.push(gapMarker({ from: partition.offset, to: nextOffset }, call.version));
+        // The position is approximate if the records have gaps, and the next request corrects it.
+        const records = load.records - recordsBefore;
+        call.subscriptions?.fetched(partition.topic, partition.partition, partition.offset + records, records);
       }
     }
     if (load.records > 0) {

@@ -194,8 +194,13 @@ export class ProduceHandler {
   ): Promise<void> | undefined {
     const timeoutMs = request.timeoutMs > 0 ? Math.min(request.timeoutMs, TIMEOUT_MS_MAX) : TIMEOUT_MS_DEFAULT;
     const write = { topic, partition, acks: ACKS.get(request.acks) ?? "quorum", timeoutMs, batch, lane: call.lane };
-    if (batch.isTransactional) return produceTransactional(this.#edge, request.transactionalId, write, call, done);
-    this.#edge.routing.dataPlane.produce(write, done);
+    const { recordCount } = batch;
+    const counted = (outcome: Outcome): void => {
+      if (!(outcome instanceof Error)) call.subscriptions?.wrote(topic, recordCount);
+      done(outcome);
+    };
+    if (batch.isTransactional) return produceTransactional(this.#edge, request.transactionalId, write, call, counted);
+    this.#edge.routing.dataPlane.produce(write, counted);
     return undefined;
   }
 

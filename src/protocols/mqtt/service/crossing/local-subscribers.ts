@@ -106,7 +106,7 @@ export class LocalSubscribers implements JoinedSubscribers {
       else if (bySource.get(home)?.push(record) === undefined) bySource.set(home, [record]);
     }
     // The rules for MQTT topics replace those of their Quire topic.
-    const writing = { ...ownSessionCall(call.signal), lane: call.lane };
+    const writing = { ...ownSessionCall(call.signal), lane: call.lane, subscriptions: call.subscriptions };
     const writes = [...bySource].flatMap(([source, records]) =>
       splitRecords(records, this.#writeBytesMax(source)).map(async ({ part }) => {
         const { topic, topicId, partition } = source;

@@ -1,7 +1,9 @@
 import type { QuireError } from "../../../../base/errors.js";
+import type { PartyLog } from "../../../../server/routing/traffic/party-log.js";
 import { withoutShare } from "../../model/names.js";
 import { type Grant, grantedQos } from "../../model/subscription.js";
 import type { Cut, SharedDelivery } from "../../state/sessions/steps.js";
+import { sharedParty } from "../admin/topic-readers.js";
 import { expected } from "../retrying.js";
 import type { ConnectionHandler, CoordinatorLine } from "./coordinator-line.js";
 import { Outgoing } from "./outgoing.js";
@@ -24,6 +26,7 @@ export class GroupMember implements ConnectionHandler {
   readonly sharing: Sharing;
   readonly #line: CoordinatorLine;
   readonly #connectionId: number;
+  #log: PartyLog | undefined;
   #deliveries: SharedDelivery[] = [];
   #lastSerial = 0;
   #settled: number[] = [];
@@ -120,8 +123,12 @@ export class GroupMember implements ConnectionHandler {
     for (const delivery of adopted) this.#settle(delivery);
   }
 
-  #settle({ serial }: SharedDelivery): void {
-    if (this.#settled.push(serial) === 1) this.sharing.session.host.routing.clock.soon(() => this.#flush());
+  #settle({ serial, source }: SharedDelivery): void {
+    const { host } = this.sharing.session;
+    const topic = host.topicOf(source);
+    this.#log ??= host.routing.traffic.logOf(sharedParty(this.sharing.filter));
+    if (topic !== undefined) this.#log.delivered(topic, 1);
+    if (this.#settled.push(serial) === 1) host.routing.clock.soon(() => this.#flush());
   }
 
   #flush(): void {

@@ -44,6 +44,9 @@ export class Host implements Sessions, HostParts {
   readonly traffic: HostParts["traffic"] = { received: [0, 0, 0], delivered: [0, 0, 0] };
   readonly #lines = new Map<ReplicaSetId, CoordinatorLine>();
   #id: string | undefined;
+  /** A broadcast asks for the same source once for each subscriber. */
+  #lastSource: ReplicaSetId | undefined;
+  #lastTopic: string | undefined;
   #shortenedDeliveries: Counter | undefined;
 
   constructor(routing: MqttRouting<CoordinatorParts>, sys: SysOptions) {
@@ -122,6 +125,14 @@ export class Host implements Sessions, HostParts {
   at(coordinator: ReplicaSetId, { host, seat: connectionId }: ConnectionId): HostedSession | undefined {
     const holder = this.#lines.get(coordinator)?.byConnection.get(connectionId);
     return host === this.#id && holder instanceof HostedSession ? holder : undefined;
+  }
+
+  topicOf(source: ReplicaSetId): string | undefined {
+    if (source !== this.#lastSource || this.#lastTopic === undefined) {
+      this.#lastSource = source;
+      this.#lastTopic = this.routing.view.partitionOf(source)?.topic.name;
+    }
+    return this.#lastTopic;
   }
 
   lineOf(key: string): CoordinatorLine {

@@ -1,4 +1,6 @@
 import type { QuireError } from "../../../../base/errors.js";
+import type { ReplicaSetId } from "../../../../base/ids.js";
+import type { PartyLog } from "../../../../server/routing/traffic/party-log.js";
 import type { NameAccess } from "../../../../server/security/name-access.js";
 import type { SessionCall } from "../../../../server/security/session-call.js";
 import type { MqttClient, MqttSubscription } from "../../model/descriptions.js";
@@ -6,6 +8,7 @@ import type { Message, Qos } from "../../model/message.js";
 import { mqttLimits } from "../../model/mqtt-limits.js";
 import { optionsOf, type SubscriptionRequest, toGrant } from "../../model/subscription.js";
 import type { InflightMessage } from "../../state/sessions/steps.js";
+import { sessionParty } from "../admin/topic-readers.js";
 import type { Connected, Given } from "../coordinator-notes.js";
 import { expected } from "../retrying.js";
 import type { Session, SessionClient, SessionClosing, SessionRequest } from "../session-port.js";
@@ -50,6 +53,7 @@ export class HostedSession implements Session, SessionParts, ConnectionHandler {
   #sender: Sender | undefined;
   #subscriptions: Subscriptions | undefined;
   #sys: SysSubscriptions | undefined;
+  #log: PartyLog | undefined;
 
   constructor(
     parts: Pick<SessionParts, "host" | "client" | "access" | "line" | "connectionId" | "unsettledWill">,
@@ -76,6 +80,19 @@ export class HostedSession implements Session, SessionParts, ConnectionHandler {
     this.isStored = this.#expiryMs > 0 || this.isPresent;
     for (const packetId of connected.receivedIds) this.#publishing().received(packetId);
     this.given(connected.flights);
+  }
+
+  get log(): PartyLog {
+    this.#log ??= this.host.routing.traffic.logOf(sessionParty(this.clientId, this.call.caller.principal ?? ""));
+    return this.#log;
+  }
+
+  get subscribedFilters(): Iterable<string> {
+    return this.#subscriptions?.grants.keys() ?? [];
+  }
+
+  queuedIn(sources: ReadonlySet<ReplicaSetId>): number {
+    return this.#sender?.queuedIn(sources) ?? 0;
   }
 
   /** @throws QuireError */

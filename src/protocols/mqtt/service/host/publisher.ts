@@ -24,6 +24,8 @@ interface Publish extends LaneRecord {
   readonly done: (refusal?: QuireError) => void;
   isChecked: boolean;
   refusal: QuireError | undefined;
+  /** The Quire topic, once the message is on its way there. */
+  topic: string;
 }
 
 interface Release {
@@ -95,6 +97,7 @@ export class Publisher implements LaneWriter {
       done,
       isChecked: !call.isLimited() && access.mayPublish(message.name),
       refusal: nameRefusal(host.routing, message.name),
+      topic: "",
     });
     this.#run();
   }
@@ -213,6 +216,7 @@ export class Publisher implements LaneWriter {
     const home = host.routing.mqtt.mappings.targetOf(message.name, record.key);
     if (home === undefined) this.#block(publish, preparedHome(host.routing, message.name));
     if (home === undefined || (needsOutbox ? this.#inLanes : this.#inOutbox) > 0) return false;
+    publish.topic = home.topic;
     publish.refusal = sizeRefusal(host.routing, home, bytes) ?? largeRefusal(publish, needsOutbox);
     if (publish.refusal === undefined) this.#send(this.#waiting.shift() as Publish, needsOutbox ? undefined : home);
     return true;
@@ -302,7 +306,10 @@ export class Publisher implements LaneWriter {
 
   #answered(publish: Publish, error: QuireError | undefined): void {
     this.#busyIds?.delete(publish.packetId);
-    if (publish.packetId !== 0 && (error ?? publish.refusal) === undefined) this.received(publish.packetId);
+    if ((error ?? publish.refusal) === undefined) {
+      if (publish.packetId !== 0) this.received(publish.packetId);
+      this.#session.log.wrote(publish.topic, 1);
+    }
     this.#finish(publish, error);
     this.#run();
   }

@@ -156,6 +156,15 @@ export class Sender implements LiveSubscriber {
     return this.#queue.size + (this.#held?.length ?? 0);
   }
 
+  /** Returns the number of the session's own messages from these sources that wait on this broker. */
+  queuedIn(sources: ReadonlySet<ReplicaSetId>): number {
+    const isOwn = (next: Outgoing | (() => void) | undefined): boolean =>
+      typeof next === "object" && next.settle === undefined && sources.has(next.source);
+    let count = this.#held?.filter(isOwn).length ?? 0;
+    for (let at = 0; at < this.#queue.size; at++) if (isOwn(this.#queue.at(at))) count += 1;
+    return count;
+  }
+
   #count(weight: number): void {
     this.#weight += weight;
     this.#session.host.memory.queued += weight;
@@ -193,6 +202,9 @@ export class Sender implements LiveSubscriber {
     if (!client.deliver(delivery)) return this.#skip(outgoing, qos, "too_large");
     if (readable.isShortened || (!client.takesProperties && needsProperties(message))) host.shortenedDeliveries.add();
     host.traffic.delivered[qos] += 1;
+    // A shared delivery counts for its group.
+    const topic = outgoing.settle === undefined ? host.topicOf(outgoing.source) : undefined;
+    if (topic !== undefined) this.#session.log.delivered(topic, 1);
     this.#outflow?.sent(1, message.name.length + message.payload.length);
     if (qos === 0) window.finish(outgoing, "finished");
     else window.sent(outgoing, delivery.packetId, qos);

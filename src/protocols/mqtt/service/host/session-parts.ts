@@ -1,5 +1,7 @@
 import type { QuireError } from "../../../../base/errors.js";
+import type { ReplicaSetId } from "../../../../base/ids.js";
 import type { Counter } from "../../../../base/ports.js";
+import type { PartyLog } from "../../../../server/routing/traffic/party-log.js";
 import type { NameAccess } from "../../../../server/security/name-access.js";
 import type { SessionCall } from "../../../../server/security/session-call.js";
 import type { Device } from "../../state/sessions/steps.js";
@@ -24,6 +26,8 @@ export interface HostParts {
   readonly memory: { publishingBytes: number; queued: number; largeSessionBytes: number };
   /** The PUBLISH packets since the start of the broker, by QoS. */
   readonly traffic: Record<"received" | "delivered", [number, number, number]>;
+  /** Returns the Quire topic of a source, or undefined after its deletion. */
+  topicOf(source: ReplicaSetId): string | undefined;
   /** Returns the line to the coordinator of a client id or a shared filter. */
   lineOf(key: string): CoordinatorLine;
 }
@@ -35,6 +39,8 @@ export interface SessionParts {
   readonly call: SessionCall;
   readonly access: NameAccess;
   readonly clientId: string;
+  /** Counts the messages of the session for their Quire topics. */
+  readonly log: PartyLog;
   readonly inflightMax: number;
   readonly queuedMax: number;
   readonly line: CoordinatorLine;

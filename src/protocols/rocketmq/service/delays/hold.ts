@@ -101,6 +101,7 @@ export async function hold(
   const options = { partition: 0, topicId: view.topic(name)?.topicId };
   const parts = await write(routing, name, placed.map(heldRecordOf), permitted, options);
   const written = allAnswered(parts.map(({ outcome }) => outcome))[0] as WrittenRecords;
+  call.subscriptions?.wrote(topic, records.length);
   return { ...written, partitions: placed.map((each) => each.partition) };
 }
 

@@ -7,6 +7,7 @@ import { onAbort } from "../../../../base/on-abort.js";
 import { topicNotFound } from "../../../../base/refusals.js";
 import { HeldChildren } from "../../../../base/topics/held-children.js";
 import { servedBytesMaxOf } from "../../../../base/topics/size-limits.js";
+import type { ReaderLog, ReaderOptions } from "../../../../base/traffic/traffic-log.js";
 import type { Position } from "../../../../core/broker/data-plane-port.js";
 import type { PartitionInfo, TopicInfo } from "../../../../core/cluster/view.js";
 import type { CallOutflow, SessionCall } from "../../../security/session-call.js";
@@ -36,6 +37,8 @@ export interface TopicSelection {
   readonly filter?: RecordMatcher | undefined;
   /** The client's rack. If this broker is in it, the records come from a replica in that rack. */
   readonly rack?: string | undefined;
+  /** How the reader is listed among those of the topic. */
+  readonly listing?: ReaderOptions | undefined;
 }
 
 /**
@@ -68,6 +71,7 @@ export class TopicReader {
   #mayRelease = true;
   readonly #outflow: CallOutflow;
   readonly #lane: SessionCall["lane"];
+  readonly #log: ReaderLog | undefined;
   readonly #ended = new AbortController();
   readonly #unwatch: readonly ((() => void) | undefined)[];
   #wake = (): void => {};
@@ -77,6 +81,7 @@ export class TopicReader {
     this.#routing = routing;
     this.#selection = selection;
     this.#lane = call.lane;
+    this.#log = call.subscriptions?.openReader(selection.topic, selection.listing);
     this.#turns = new ReaderTurns(routing.clock, () => this.#wake());
     this.#outflow = call.outflow(() => this.#wake());
     this.#unwatch = [
@@ -194,6 +199,8 @@ export class TopicReader {
     let records = 0;
     for (const { recordCount } of read.batches) records += recordCount;
     this.#outflow.sent(records, bodyBytesOf(read.batches));
+    const skipped = Math.max(0, read.fromOffset - (read.batches[0]?.baseOffset ?? read.fromOffset));
+    this.#log?.sent(read.partition, read.nextOffset, Math.max(0, records - skipped));
     return read;
   }
 
@@ -229,6 +236,7 @@ export class TopicReader {
     for (const reader of this.#readers.values()) reader.close();
     this.#turns.close();
     this.#outflow.close();
+    this.#log?.close();
     this.#ended.abort(reason);
     this.#wake();
   }

@@ -128,7 +128,7 @@ async function open(pull: Pull, filter: RecordMatcher): Promise<QueueCursor | An
     return answerOf(ResponseCode.PULL_OFFSET_MOVED, next, { earliest, latest });
   }
   const lasting = peer.openCall("Pull", call.signal);
-  const start = { topic, topicId, partition, filter, offset, earliest, latest };
+  const start = { topic, topicId, partition, filter, offset, earliest, latest, group: request.group };
   slot.cursor = new QueueCursor(routing, start, request.isRetry ? withImplied(edge, lasting, request) : lasting);
   return slot.cursor;
 }

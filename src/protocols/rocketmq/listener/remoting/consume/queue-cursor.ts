@@ -15,6 +15,7 @@ import { offsetAt, type QueueRecord, recordsOf } from "./queue-reads.js";
 
 export interface CursorStart extends TopicPartition {
   readonly topicId: string;
+  readonly group: string;
   readonly filter: RecordMatcher;
   readonly offset: number;
   readonly earliest: number;
@@ -71,7 +72,7 @@ export class QueueCursor {
     this.openedMs = routing.clock.monotonicMs();
     this.#earliestSinceMs = this.openedMs;
     const from = { kind: "offset", offset: offset(start.offset) } as const;
-    this.#reader = follow(routing, { topic, topicId, partition, filter }, from, call);
+    this.#reader = follow(routing, { topic, topicId, partition, filter, listing: { group: start.group } }, from, call);
   }
 
   /** Undefined if the cursor must read first. */
