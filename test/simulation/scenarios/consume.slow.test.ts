@@ -130,6 +130,26 @@ for (const fault of ["dies", "freezes", "stops", "is cut off"] as const) {
     }));
 }
 
+test("a broker that was frozen for longer than the session tells its client of the loss, and joins again", () =>
+  run(1, async ({ scenario, start, fill, describe }) => {
+    await fill(numbers(3));
+    const other = start({ memberId: "b", handlerMs: "never" });
+    await scenario.until(() => other.waiting.length === 3);
+    const { coordinator } = await describe();
+    other.send({ leave: true });
+    await scenario.until(() => other.ended);
+    const frozen = scenario.brokers.find((broker, at) => at + 1 !== coordinator && broker !== scenario.controller);
+    const program = start({ handlerMs: "never", sessionTimeoutMs: 1_000 }, frozen);
+    await scenario.until(() => program.waiting.length === 3);
+
+    frozen?.process?.pause();
+    await scenario.sleep(2 * SECOND_MS);
+    frozen?.process?.resume();
+
+    await scenario.until(() => program.told("assigned").length === 2 && program.waiting.length === 3);
+    assert.deepEqual([program.told("lost"), program.streams], [[0], 1]);
+  }));
+
 test("a member whose session has expired loses its records and joins again, and a replaced one is fenced", () =>
   run(1, async ({ scenario, start, fill }) => {
     await fill(numbers(3));

@@ -131,8 +131,12 @@ export class GroupConsumer implements MemberEvents {
    */
   async stop({ commitMs, leaveMs }: StopOptions): Promise<QuireError | undefined> {
     this.#isStopping = true;
-    // The coordinator must not learn that the partitions are released, because the client may still process them.
-    if (leaveMs === undefined) this.#member.close();
+    if (leaveMs === undefined) {
+      // The client keeps its partitions for its next stream, which also repeats a commit that fails here. Neither the
+      // coordinator nor the client may take them for released.
+      this.#member.close();
+      for (const partition of this.#partitions.values()) partition.isKnown = false;
+    }
     for (const partition of [...this.#partitions.values()]) this.#commitLast(partition);
     if (this.#partitions.size > 0) {
       await new Promise<void>((resolve) => {
