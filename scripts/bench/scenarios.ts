@@ -13,6 +13,7 @@ import { manyQueues } from "./loads/many-queues.js";
 import { mqttFanOut, mqttFleet, mqttIdle, mqttPairs, mqttPublish } from "./loads/mqtt.js";
 import { compaction, grow, growth, rollingRestart, scrape } from "./loads/operations.js";
 import { overload } from "./loads/overload.js";
+import { lacksPython, PYTHON_PARTS, pythonJobs } from "./loads/python-jobs.js";
 import {
   catchUp,
   coldRead,
@@ -33,7 +34,7 @@ import { tieredObjects } from "./loads/tiered-objects.js";
 import { missingMinio, tieredProduce, tieredRead, tieredReplace } from "./loads/tiers.js";
 import { smallTransactions, transform } from "./loads/transactions.js";
 import { baseline } from "./peers/baseline.js";
-import { bullmqFlows, bullmqJobs, rabbitmqJobs } from "./peers/job-servers.js";
+import { bullmqFlows, bullmqJobs, bullmqPythonJobs, rabbitmqJobs } from "./peers/job-servers.js";
 import type { Scenario } from "./scenario.js";
 
 const KIB = { "record-bytes": "1KiB" };
@@ -127,6 +128,13 @@ export const SCENARIOS: ReadonlyMap<string, Scenario> = new Map(
     "jobs-tenants": {
       title: "Like jobs, with at most 10 at once and 1,000 a second for each of 10,000 tenants",
       load: jobs({ tenants: 10_000 }, { tenantLimits: { concurrency: 10, rate: 1_000 } }),
+    },
+    "python-jobs": {
+      title: "One Python worker with a backlog of 100 B jobs",
+      load: pythonJobs,
+      parts: PYTHON_PARTS,
+      peers: { bullmq: bullmqPythonJobs },
+      obstacle: lacksPython,
     },
     "jobs-delayed": { title: "A million jobs that are due in random order within 50 s", load: delayedJobs },
     flows: {

@@ -224,7 +224,9 @@ class Worker(Member):
                     job._abort()
                     timed_out += 1
         # Beyond its free slots, the worker fetches what it finishes in a tick, so short jobs need no round trip each.
-        wanted = max(self._ended_in_tick - self._concurrency, self._ahead // 2)
+        # If it still runs dry, a round trip takes longer than a tick, and it fetches for more of them.
+        ticks_ahead = 1 if self._waiting else WAITING_TICKS_MAX - 1
+        wanted = max(self._ended_in_tick * ticks_ahead - self._concurrency, self._ahead // 2)
         self._ahead, self._ended_in_tick = min(wanted, AHEAD_MAX, AHEAD_BYTES_MAX // max(1, self._job_bytes)), 0
         if self._stopping is None:
             self._max_jobs = self._concurrency - timed_out + self._ahead

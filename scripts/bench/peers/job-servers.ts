@@ -1,8 +1,9 @@
-/** Runs the loads of the scenarios `jobs` and `flows` on Redis and RabbitMQ. */
+/** Runs the loads of the scenarios `jobs`, `flows` and `python-jobs` on Redis and RabbitMQ. */
 import { existsSync } from "node:fs";
 import { freePorts } from "../../../src/tools/local-cluster/free-ports.js";
 import { cachedFolder } from "../builds.js";
 import { sendAndWork } from "../loads/jobs.js";
+import { installInPython, pythonWorker } from "../loads/python-jobs.js";
 import type { Load, Meter, Setup } from "../scenario.js";
 import { startRabbitmq } from "./rabbitmq.js";
 import { startServer } from "./start-server.js";
@@ -23,23 +24,26 @@ function checkInstalled(program: string, debianPackage: string): void {
  * One Redis, which replicates nothing. With `--no-fsync` it writes nothing to disk, which is the fastest that BullMQ
  * can be.
  */
-async function startRedis(setup: Setup): Promise<{ readonly addresses: string[]; readonly library: string }> {
+async function startRedis(setup: Setup): Promise<string[]> {
   checkInstalled(REDIS, "redis-server");
   const [port = 0] = await freePorts(1);
   const durability = setup.fsync ? ["--appendonly", "yes", "--appendfsync", "always"] : [];
   await startServer(REDIS, ["--bind", "127.0.0.1", "--port", String(port), "--save", "", ...durability], port);
-  return { addresses: [`127.0.0.1:${port}`], library: install("bullmq@5") };
+  return [`127.0.0.1:${port}`];
 }
 
 export const bullmqFlows: Load = async (setup) => {
-  const plan = { system: "bullmqFlows", ...(await startRedis(setup)) } as const;
+  const plan = { system: "bullmqFlows", addresses: await startRedis(setup), library: install("bullmq@5") } as const;
   return await sendAndWork(setup, { plan, backlog: 1_000, meter: withoutCosts, unit: "flows" });
 };
 
 export const bullmqJobs: Load = async (setup) => {
-  const plan = { system: "bullmq", ...(await startRedis(setup)) } as const;
+  const plan = { system: "bullmq", addresses: await startRedis(setup), library: install("bullmq@5") } as const;
   return await sendAndWork(setup, { plan, backlog: 10_000, meter: withoutCosts });
 };
+
+export const bullmqPythonJobs: Load = async (setup) =>
+  await pythonWorker(setup, ["bullmq", ...(await startRedis(setup))], [installInPython("bullmq==3.4.4")]);
 
 /** Three nodes with quorum queues. */
 export const rabbitmqJobs: Load = async (setup) => {
