@@ -78,7 +78,7 @@ export async function listObjects<Kind extends AmqpKind>(
   return await filterInTurns(lane, objects, isShown);
 }
 
-/** Counts the queues that `listObjects` returns. Only a caller with limited permissions costs a pass over all of them. */
+/** Counts the queues that `listObjects` returns. Only a caller with limited permissions costs a pass over them. */
 export async function countQueues(routing: AmqpRouting, vhost: string, viewer: Viewer): Promise<number> {
   if (viewer.permissions !== undefined) return (await listObjects(routing, "queue", vhost, viewer)).length;
   return await runSliced(routing.scheduler.of(viewer), routing.amqp.topology.queueCount(vhost));
