@@ -9,8 +9,8 @@ import type { Routing } from "../../routing.js";
 import { consumeLimits } from "./consume-limits.js";
 import { ConsumedPartition, type ConsumePosition } from "./consumed-partition.js";
 import { LeaderRequests } from "./leader-requests.js";
-import { type MemberEvents, RelayedMember } from "./relayed-member.js";
 import type { RecordWindow } from "./record-window.js";
+import { type MemberEvents, RelayedMember } from "./relayed-member.js";
 
 export interface ConsumerPlan {
   readonly entry: GroupEntry;
