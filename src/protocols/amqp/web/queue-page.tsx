@@ -3,6 +3,7 @@ import { useState } from "preact/hooks";
 import { onQueue } from "../../../base/access/scoped-rule-names.js";
 import type { AmqpDetails, AmqpName } from "../../../client/index.js";
 import { formatAbout, formatCount, formatRate } from "../../../console/web/model/format.js";
+import { Problems, useProblems } from "../../../console/web/pages/problems.js";
 import { Figures } from "../../../console/web/parts/figures.js";
 import { HistoryChart } from "../../../console/web/parts/history-chart.js";
 import { Page } from "../../../console/web/parts/page.js";
@@ -108,6 +109,9 @@ interface QueueProps {
 function Summary({ queue }: QueueProps) {
   const { vhost, kind, durable, autoDelete, exclusive, nodeId, topic, group } = queue;
   const features = [queueKind(queue), durable ? "durable" : "transient", ...(autoDelete ? ["auto-delete"] : [])];
+  const problems = useProblems(topic === undefined ? undefined : { topic }).filter(
+    (problem) => topic !== undefined && problem.topic === topic && (problem.group ?? group) === group,
+  );
   const rates = [
     { name: "In", value: formatRate(queue.publishedPerSecond) },
     { name: "Out", value: formatRate(queue.deliveredPerSecond) },
@@ -125,12 +129,20 @@ function Summary({ queue }: QueueProps) {
           Queue in the virtual host <Text>{vhost}</Text>: {features.join(", ")}
           {nodeId !== undefined && `, on broker ${nodeId}`}.{" "}
           {exclusive && "Only the connection that has declared it can read or delete it."}
-          {topic !== undefined && group === undefined && <a href={links.records(topic)}>Browse its messages</a>}
-          {topic !== undefined && group !== undefined && (
-            <a href={links.queue(topic, group)}>Consumers, delayed messages and kept dead letters</a>
-          )}
         </p>
+        {topic !== undefined && (
+          <p class="muted">
+            See also{" "}
+            {group === undefined ? (
+              <a href={links.records(topic)}>its messages</a>
+            ) : (
+              <a href={links.queue(topic, group)}>its consumers, delayed messages and kept dead letters</a>
+            )}
+            , and <a href={links.topic(topic)}>its topic</a> with publishers and replicas.
+          </p>
+        )}
       </div>
+      <Problems problems={problems} isLinked={false} />
       <Figures
         figures={[...(kind === "stream" ? [{ name: "Messages", value: formatCount(queue.ready) }] : counts), ...rates]}
       />

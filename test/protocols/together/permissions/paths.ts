@@ -70,7 +70,7 @@ export const paths: Readonly<Record<string, Path>> = {
       };
     },
   },
-  "AMQP consumer: an operator's move": {
+  "AMQP move": {
     needs: ["read queue /:in", "write queue /:out", "write exchange /:amq.default"],
     implied: ["read topic in", "write topic out"],
     async open({ admin, shop }) {

@@ -20,7 +20,7 @@ import { publisherRefusal } from "../rights/publisher-refusal.js";
 import { onTopicOf } from "../rights/route-needs.js";
 import { withGetter } from "./get-messages.js";
 
-export interface Move {
+interface Move {
   readonly routing: AmqpRouting;
   readonly call: SessionCall;
   readonly source: AmqpQueue;
