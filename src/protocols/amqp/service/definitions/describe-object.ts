@@ -78,7 +78,7 @@ export async function describeAmqpObject(
 async function describeQueue(edge: Edge & AmqpRouting, at: AmqpName, call: SessionCall): Promise<Described> {
   const queue = await edge.amqp.topology.useQueue(at, "describe", { call, connection: undefined });
   const remainingMs = countdown(edge.clock, Math.min(amqpLimits.describedCountMs, call.remainingMs()));
-  const [describe, counts] = await Promise.all([
+  const [{ describe }, counts] = await Promise.all([
     queueDescriber(edge, edge.statistics, [queue], call),
     queue.count({ ...call, remainingMs }).catch((thrown: unknown) => {
       if (!(thrown instanceof QuireError)) throw thrown;
