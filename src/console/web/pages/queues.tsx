@@ -94,7 +94,10 @@ export function QueuesOfTopic({ topic }: { readonly topic: string }) {
       </header>
       <Table
         label="Queue groups of the topic"
-        columns={[{ title: NAME.title, cell: (queue) => (queue.display ? <Name {...queue} /> : queue.group) }, ...COLUMNS]}
+        columns={[
+          { title: NAME.title, cell: (queue) => (queue.display ? <Name {...queue} /> : queue.group) },
+          ...COLUMNS,
+        ]}
         rows={items}
         keyOf={keyOf}
         href={href}
