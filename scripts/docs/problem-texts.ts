@@ -114,7 +114,7 @@ export const PROBLEM_TEXTS: Readonly<Record<ProblemKind, ProblemText>> = {
   ROUTE_SUSPENDED: {
     meaning:
       "In the last five minutes, a binding, an alternate exchange, a dead-letter route or a schedule was refused, " +
-      "because its [authors](docs/operate/security.md#routes-and-their-authors) lack a permission.",
+      "because its [authors](docs/reference/security.md#routes-and-their-authors) lack a permission.",
     firstStep: "Restore the permission, declare the route again as a user who has it, or delete the route.",
   },
   SCHEDULE_HELD: {
