@@ -77,7 +77,7 @@ export class Statistics {
 
   /**
    * Returns who writes and who reads a topic, in all protocols. `partiesMax` is the number of writers, and of readers,
-   * that are named: 1 to 50, by default 6. The others are summed.
+   * that are named: 1 to 50, by default 6. The others are summed by protocol, unless one is alone.
    *
    * @throws QuireError TOPIC_NOT_FOUND, INVALID_NAME, INVALID_SETTING; UNSUPPORTED if all brokers run an older release
    */

@@ -122,7 +122,7 @@ export class ClientSession {
     const method = `${this.#options.protocol}/${name}`;
     this.#listed.countRequest();
     this.#listed.identify(caller, quota.client.clientId);
-    const subscriptions = this.#listed.subscriptions;
+    const subscriptions = this.#listed.log;
     if (this.#options.fleet !== undefined && signal === undefined && timeoutMs === Number.POSITIVE_INFINITY) {
       return new LongLivedCall({ guards: this.#guards, session: this, caller, method, quota, subscriptions });
     }

@@ -186,7 +186,7 @@ function Nobody({ side, topic, traffic }: SideProps) {
         <p>{isWhole ? "No records in the last minute." : "No known writer."}</p>
         <small>Producers and publishers of all protocols appear here with their rates.</small>
         <ActionButton needs={onTopic("write", topic)} onClick={() => sendRecord(topic)}>
-          Write the next record
+          Write a record
         </ActionButton>
       </div>
     );

@@ -8,6 +8,7 @@ import type { Clock } from "../../../base/ports.js";
 import { ANONYMOUS, type ClientLane } from "../../../base/scheduler/scheduler.js";
 import { PartyLog } from "../../routing/traffic/party-log.js";
 import type { TrafficBook } from "../../routing/traffic/traffic-book.js";
+import { CallerLog } from "./caller-log.js";
 import { SubscriptionTable } from "./subscription-table.js";
 
 /** What a server knows about a connection when it accepts it. */
@@ -40,6 +41,7 @@ interface Sample {
 /** The rates of a younger connection are divided by this time, so that its first request does not look like a flood. */
 const RATE_MS_MIN = 1_000;
 const NO_USERS: readonly string[] = [];
+const NO_LOGS: readonly CallerLog[] = [];
 const NO_LANES: readonly ClientLane[] = [];
 
 /** The entry of one connection in the registry. Its server reports requests and logins to it. */
@@ -47,7 +49,7 @@ export class ClientConnection {
   readonly serial: number;
   readonly accepted: AcceptedConnection;
   readonly openedMs: number;
-  readonly subscriptions: SubscriptionTable = new SubscriptionTable(this);
+  readonly subscriptions = new SubscriptionTable();
   /** Undefined until the first call of a gRPC client. */
   userAgent: string | undefined;
   readonly #openedMonotonicMs: number;
@@ -59,7 +61,8 @@ export class ClientConnection {
   #credential: CredentialKind | undefined;
   #otherUsers = NO_USERS;
   #clientId = "";
-  #log: PartyLog | undefined;
+  /** The newest first. */
+  #logs = NO_LOGS;
   #requests = 0;
   /** Rates are measured from the older sample, so that they always cover at least one whole period. */
   #older: Sample;
@@ -80,14 +83,22 @@ export class ClientConnection {
     return this.#clientId;
   }
 
-  /** Counts the records of the present user and client id. It is created on first use. */
-  get log(): PartyLog {
-    if (this.#log !== undefined) return this.#log;
+  /** The log for a call of the present user and client id. */
+  get log(): CallerLog {
+    const [user, clientId] = [this.#user ?? "", this.#clientId];
+    for (const log of this.#logs) if (log.user === user && log.clientId === clientId) return log;
+    const log = new CallerLog(this, { user, clientId });
+    this.#logs[connectionLimits.otherUsers]?.close();
+    this.#logs = [log].concat(this.#logs.slice(0, connectionLimits.otherUsers));
+    return log;
+  }
+
+  /** See `LoggedConnection`. */
+  openLog(user: string, name: string): PartyLog {
     const { protocol, address } = this.accepted;
-    const [name, user, host] = [this.#clientId, this.#user ?? "", hostOf(address)];
-    this.#log = new PartyLog(this.#host.book, { kind: "client", protocol, name, user, host });
-    this.#log.isOpen = !this.#isClosed;
-    return this.#log;
+    const log = new PartyLog(this.#host.book, { kind: "client", protocol, name, user, host: hostOf(address) });
+    log.isOpen = !this.#isClosed;
+    return log;
   }
 
   /** The users who have logged in, the latest first. */
@@ -108,7 +119,7 @@ export class ClientConnection {
   /** Called when the connection has ended. Its remaining work still runs. */
   closeLanes(): void {
     this.#isClosed = true;
-    this.#closeLog();
+    for (const log of this.#logs) log.close();
     for (const lane of this.#lanes) lane.close();
   }
 
@@ -121,15 +132,11 @@ export class ClientConnection {
    * cannot hide behind a later request.
    */
   identify(caller: Pick<Caller, "principal" | "credential"> | undefined, clientId: string): void {
-    if (clientId !== "" && clientId !== this.#clientId) {
-      this.#clientId = clientId;
-      this.#closeLog();
-    }
+    if (clientId !== "") this.#clientId = clientId;
     if (caller?.principal === undefined) return;
     const { principal, credential } = caller;
     if (this.#user !== undefined && principal !== this.#user)
       this.#otherUsers = this.users.filter((user) => user !== principal).slice(0, connectionLimits.otherUsers);
-    if (principal !== this.#user) this.#closeLog();
     this.#user = principal;
     this.#credential = credential;
   }
@@ -175,10 +182,5 @@ export class ClientConnection {
       subscriptions: this.subscriptions.list(),
       hasMoreSubscriptions: this.subscriptions.hasMore,
     };
-  }
-
-  #closeLog(): void {
-    if (this.#log !== undefined) this.#log.isOpen = false;
-    this.#log = undefined;
   }
 }

@@ -1,8 +1,6 @@
 import type { ConnectionSubscription } from "../../../base/connections/connection-description.js";
 import type { SubscriptionLog } from "../../../base/connections/subscription-log.js";
 import { connectionLimits } from "../../../base/limits.js";
-import type { ScopedName } from "../../../base/queues/served-queue.js";
-import type { ReaderLog, ReaderOptions } from "../../../base/traffic/traffic-log.js";
 
 interface Use {
   /** The number of streams that hold the subscription. */
@@ -16,17 +14,12 @@ interface Use {
 
 const SAMPLES_KEPT = Math.ceil(connectionLimits.requestListedMs / connectionLimits.sampleMs) + 1;
 
-/** The subscriptions of one connection. It also passes them on to the log of its client, like the counts of records. */
-export class SubscriptionTable implements SubscriptionLog {
-  readonly #client: { readonly log: SubscriptionLog };
+/** The subscriptions of one connection. */
+export class SubscriptionTable implements Pick<SubscriptionLog, "hold" | "touch"> {
   /** Created on first use, because most connections read nothing. */
   #entries: Map<string, Use & { readonly subscription: ConnectionSubscription }> | undefined;
   /** Stands for all subscriptions that found the table full. */
   #omitted: Use | undefined;
-
-  constructor(client: { readonly log: SubscriptionLog }) {
-    this.#client = client;
-  }
 
   get hasMore(): boolean {
     return this.#omitted !== undefined && isInUse(this.#omitted);
@@ -45,12 +38,10 @@ export class SubscriptionTable implements SubscriptionLog {
     const key = keyOf(subscription);
     const use = this.#useOf(key, subscription);
     use.holders += 1;
-    const release = this.#client.log.hold(subscription);
     let isHeld = true;
     return () => {
       if (!isHeld) return;
       isHeld = false;
-      release();
       use.holders -= 1;
       if (use !== this.#omitted && !isInUse(use)) this.#entries?.delete(key);
     };
@@ -58,19 +49,6 @@ export class SubscriptionTable implements SubscriptionLog {
 
   touch(subscription: ConnectionSubscription): void {
     this.#useOf(keyOf(subscription), subscription).samplesLeft = SAMPLES_KEPT;
-    this.#client.log.touch(subscription);
-  }
-
-  wrote(topic: string, records: number, exchange?: ScopedName): void {
-    this.#client.log.wrote(topic, records, exchange);
-  }
-
-  fetched(topic: string, partition: number, nextOffset: number, records: number): void {
-    this.#client.log.fetched(topic, partition, nextOffset, records);
-  }
-
-  openReader(topic: string, options?: ReaderOptions): ReaderLog {
-    return this.#client.log.openReader(topic, options);
   }
 
   /** Call it once for each sample. Forgets the subscriptions of old requests. */

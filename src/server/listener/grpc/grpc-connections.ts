@@ -59,7 +59,7 @@ export class GrpcConnections {
     listed.countRequest();
     listed.identify(caller, caller.clientId ?? clientIdOf(call));
     listed.userAgent ??= userAgentOf(call);
-    call.context = { ...call.context, lane: listed.laneOf(caller.principal), subscriptions: listed.subscriptions };
+    call.context = { ...call.context, lane: listed.laneOf(caller.principal), subscriptions: listed.log };
     if (!isLasting(call, this.#options.rules)) return;
     call.listedConnection = listed;
     lastingCalls.add(call);

@@ -1,4 +1,5 @@
 /** Collects the reports of all brokers on the clients of a topic, and selects the parties that an answer names. */
+import { groupBy } from "../../../base/algorithms/group-by.js";
 import { type CallContext, countdown, ownCall } from "../../../base/call-context.js";
 import { TOPIC_TRAFFIC_LEVEL } from "../../../base/feature-level.js";
 import type { NodeId } from "../../../base/ids.js";
@@ -100,12 +101,17 @@ export class MergedSide {
     return largest.keys();
   }
 
-  /** Returns these parties, followed by the sums of all others. */
+  /** Returns these parties, followed by the sums of all others. A sum of one party is replaced by that party. */
   parties(keys: readonly string[], side: "writers" | "readers"): TopicParty[] {
     const named = new Set(keys);
+    const unnamed = [...this.#rows].filter(([key]) => !named.has(key));
+    for (const [protocol, [only, second]] of groupBy(unnamed, ([, { party }]) => party.protocol)) {
+      const isAlone = second === undefined && !this.#others.some(({ party }) => party.protocol === protocol);
+      if (only !== undefined && only[1].party.kind !== "others" && isAlone) named.add(only[0]);
+    }
     const others = new Sums(this.#others);
     for (const [key, row] of this.#rows) if (!named.has(key)) others.add(row);
-    return [...keys.flatMap((key) => this.#rows.get(key) ?? []), ...others.rows()].map((row) => {
+    return [...[...named].flatMap((key) => this.#rows.get(key) ?? []), ...others.rows()].map((row) => {
       const party = this.#visible(row.party) ?? row.party;
       return {
         ...party,

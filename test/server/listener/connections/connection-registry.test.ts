@@ -10,6 +10,7 @@ import {
 import type { QuireError } from "../../../../src/base/errors.js";
 import { Scheduler } from "../../../../src/base/scheduler/scheduler.js";
 import { ConnectionRegistry } from "../../../../src/server/listener/connections/connection-registry.js";
+import { TrafficBook } from "../../../../src/server/routing/traffic/traffic-book.js";
 import { RandomStream } from "../../../../src/testing/kernel/random-stream.js";
 import { FakeClock } from "../../../support/fake-clock.js";
 import { immediateLane } from "../../../support/immediate-lane.js";
@@ -17,7 +18,9 @@ import { refusal } from "../../../support/refusals.js";
 
 function createRegistry(seed = 1) {
   const clock = new FakeClock();
+  const book = new TrafficBook({ clock, lane: () => immediateLane });
   const registry = new ConnectionRegistry({
+    book,
     lane: immediateLane,
     scheduler: new Scheduler(clock),
     nodeId: 2,
@@ -36,7 +39,7 @@ function createRegistry(seed = 1) {
   const list = (query: Partial<ConnectionQuery> = {}) =>
     registry.list({ selection: {}, order: "age", after: undefined, countMax: 100, ...query });
   const first = () => list().connections[0] ?? assert.fail("there is a connection");
-  return { clock, registry, open, list, first };
+  return { clock, book, registry, open, list, first };
 }
 
 test("rates cover the last five to ten seconds, and fall to zero", () => {
@@ -173,4 +176,20 @@ test("a connection is closed once, and never by an id from before a restart", as
     closes.map(({ message }) => message),
     [`an administrator has closed this connection (${id})`],
   );
+});
+
+test("clients that share a connection keep their own records, and are connected until it ends", () => {
+  const { book, registry, open } = createRegistry();
+  const { connection } = open();
+  const [producer, consumer] = ["producer", "consumer"].map((clientId) => {
+    connection.identify(undefined, clientId);
+    return connection.log;
+  });
+  consumer?.touch(queueSubscription({ topic: "orders", name: "mailer" }));
+  producer?.wrote("orders", 1);
+  connection.identify(undefined, "producer");
+  const [[writer], [worker]] = [book.of("writer", "orders"), book.of("worker", "orders")];
+  assert.deepEqual([writer?.party.name, worker?.party.name, worker?.isConnected], ["producer", "consumer", true]);
+  registry.remove(connection);
+  assert.equal(worker?.isConnected, false);
 });

@@ -67,6 +67,16 @@ test("of thousands of writers, the largest have their whole rates, and the rest 
   );
 });
 
+test("a rest of one party is named instead of summed", async () => {
+  const { brokers, look } = createBrokers();
+  for (const [at, name] of ["a", "b", "c"].entries()) brokers[0].logOf(client(name)).wrote("t", 9 - at);
+  brokers[1].logOf({ ...client("lone"), protocol: "amqp" }).wrote("t", 1);
+  assert.deepEqual(
+    (await look("writers", {}, 1)).map(({ name, count }) => name || count),
+    ["a", "lone", 2],
+  );
+});
+
 test("a stuck reader is named among busier ones, and its lag grows with the topic", async () => {
   const { brokers, look } = createBrokers();
   for (let n = 0; n < 200; n++) brokers[0].logOf(client(`busy-${n}`)).fetched("t", 0, 100, 50);
