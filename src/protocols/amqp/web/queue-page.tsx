@@ -30,7 +30,7 @@ const POLL_MS = 2_000;
 const READY = [{ name: "Ready", series: "waiting" }];
 const RATES = [
   { name: "Acknowledged", series: "done" },
-  { name: "Requeued or rejected", series: "failed" },
+  { name: "Nacked", series: "failed" },
 ];
 
 export function AmqpQueuePage({ vhost, name }: AmqpName) {
