@@ -7,10 +7,10 @@ import { LoginThrottle } from "../../../../src/server/security/logins/login-thro
 import { BALANCER, ContractCluster } from "../../../support/contract-cluster.js";
 import { until } from "../../../support/until.js";
 import { binaryHeader, TEXT_HEADER } from "../../../wire/proxy/headers.js";
-import { amqpDriver } from "./amqp-driver.js";
 import type { Driver, Subscription } from "./driver.js";
 import { drivers } from "./drivers.js";
 import { grpcCallsDriver } from "./grpc-drivers.js";
+import { rocketmqDriver } from "./rocketmq-driver.js";
 import { type Outcome, outcomeOf, Scene } from "./scene.js";
 
 const LARGE = "x".repeat(MIB - KIB);
@@ -92,9 +92,12 @@ claim("a topic lists its writer and its reader", async (scene, { protocol }) => 
   );
 });
 
-test("a user who may only describe a topic sees neither its clients nor its queue", async () => {
-  await using scene = await Scene.create(cluster, amqpDriver);
-  await (await scene.connect(scene.user.credentials)).write("a");
+test("a user who may only describe a topic sees neither its clients nor its queue group", async () => {
+  await using scene = await Scene.create(cluster, rocketmqDriver);
+  const client = await scene.connect(scene.user.credentials);
+  const subscription = await client.subscribe();
+  await client.write("a");
+  await subscription.next();
   await until(async () => (await cluster.admin.statistics().traffic(scene.topic)).readers.length > 0);
   const { security } = cluster.admin;
   const user = `guest-${scene.topic}`;
