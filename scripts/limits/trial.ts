@@ -10,7 +10,10 @@ export interface Population {
   use(round: number): Promise<unknown>;
 }
 
-/** Tries one limit of docs/reference/limits.md. Its names differ from those of other trials, so that all can share a cluster. */
+/**
+ * Tries one limit of docs/reference/limits.md. Its names differ from those of other trials, so that all can share a
+ * cluster.
+ */
 export interface Trial {
   readonly limit: number;
   /** Further flags of the brokers. */

@@ -1,4 +1,7 @@
-/** Runs the commands of "Move from RabbitMQ" in docs/move-in/rabbitmq.md. Only the address and the queue's name are replaced. */
+/**
+ * Runs the commands of "Move from RabbitMQ" in docs/move-in/rabbitmq.md. Only the address and the queue's name are
+ * replaced.
+ */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { type Channel, type ChannelModel, type ConsumeMessage, connect, type Options } from "amqplib";

@@ -1,6 +1,6 @@
 /**
- * One cluster grows, is rebalanced and shrinks by the commands of docs/operate/scaling.md. Each test continues with the cluster
- * that the last one has left.
+ * One cluster grows, is rebalanced and shrinks by the commands of docs/operate/scaling.md. Each test continues with the
+ * cluster that the last one has left.
  */
 
 import assert from "node:assert/strict";

@@ -11,13 +11,13 @@ import { isTopicName } from "../../base/names.js";
 import type { LocalQueues } from "../../core/broker/queues/local-queues.js";
 import type { ActiveCall } from "../../server/listener/grpc/active-call.js";
 import type { JoinRequest } from "../../wire/generated/messages.js";
-import type { WorkRequest } from "../../wire/messages/work-messages.js";
 import type {
   ProduceRequest,
   ProduceResponse,
   SubscribeRequest,
   SubscribeResponse,
 } from "../../wire/messages/messages.js";
+import type { WorkRequest } from "../../wire/messages/work-messages.js";
 import { fetchService, groupService, produceService, queueService } from "../../wire/services.js";
 import { noteBatch } from "./keyed-writes.js";
 import { SubscribeCount } from "./subscribe-counts.js";

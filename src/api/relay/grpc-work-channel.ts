@@ -10,9 +10,9 @@ import type {
 } from "../../server/routing/streams/work/work-channel.js";
 import type { BrokerStreams } from "../../wire/broker-streams.js";
 import type { WorkResponse } from "../../wire/generated/messages.js";
-import type { SettlementMessage } from "../../wire/messages/work-messages.js";
 import type { Init } from "../../wire/messages/messages.js";
 import { OUTCOMES } from "../../wire/messages/queue-messages.js";
+import type { SettlementMessage } from "../../wire/messages/work-messages.js";
 import { queueService } from "../../wire/services.js";
 import { fromStatus } from "../../wire/status.js";
 

@@ -1,4 +1,6 @@
-/** The terms of access control that brokers, the client and the console share. docs/operate/security.md explains them. */
+/**
+ * The terms of access control that brokers, the client and the console share. docs/operate/security.md explains them.
+ */
 import type { QuireError } from "../errors.js";
 import { targetOf } from "../topics/companion-topic.js";
 

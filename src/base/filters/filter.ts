@@ -2,8 +2,8 @@ import { QuireError } from "../errors.js";
 import { shown } from "../shown.js";
 
 /**
- * Selects records on the broker. If both `key` and `where` are set, a record must match both. docs/build/filters.md describes
- * the language.
+ * Selects records on the broker. If both `key` and `where` are set, a record must match both. docs/build/filters.md
+ * describes the language.
  */
 export interface Filter {
   /**

@@ -12,8 +12,8 @@ import type {
   WorkOpenMessage,
   WorkResponse,
 } from "../generated/messages.js";
-import type { SettlementMessage, WorkRequest } from "../messages/work-messages.js";
 import type { Init } from "../messages/messages.js";
+import type { SettlementMessage, WorkRequest } from "../messages/work-messages.js";
 import type { Codec } from "../method.js";
 import { ProtoReader } from "../protobuf/proto-reader.js";
 import { encode, type Sink, varintSize, writeVarint } from "../protobuf/proto-writer.js";

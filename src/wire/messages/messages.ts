@@ -13,7 +13,7 @@ import type { BatchJob, Duplicate } from "../../base/queues/job-options.js";
 import type { PackedResults } from "../../base/queues/packed-results.js";
 
 /** The type that a serializer accepts for a message. Every field may be left out, and bytes may be any `Uint8Array`. */
-export type Init<T> = T extends Buffer
+export type Init<T> = T extends Uint8Array
   ? Uint8Array
   : T extends PackedResults
     ? T

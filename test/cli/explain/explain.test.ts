@@ -24,7 +24,9 @@ const without = (set: number, removed: number): number => set & ~removed;
 const holdsQuorum = (set: number, size: number, n: number): boolean =>
   subsets(n).some((quorum) => members(quorum).length >= size && without(quorum, set) === 0);
 
-/** Applies the rules of docs/reference/safety.md to sets of brokers and disks instead of counts. Broker 0 is the leader. */
+/**
+ * Applies the rules of docs/reference/safety.md to sets of brokers and disks instead of counts. Broker 0 is the leader.
+ */
 function judge(
   { n, w, r }: QuorumSettings,
   failed: number,

@@ -1,6 +1,6 @@
 /**
- * Several model nodes and the messages between them. Checks the invariants of one replica set (`docs/reference/safety.md`) after
- * every step of every node.
+ * Several model nodes and the messages between them. Checks the invariants of one replica set
+ * (`docs/reference/safety.md`) after every step of every node.
  */
 import { assert } from "../../../src/base/assert.js";
 import { type LogIndex, logIndex, type ReplicaId, type Term } from "../../../src/base/ids.js";

@@ -1,4 +1,7 @@
-/** Walks the table of delay, expiry and priority in docs/build/protocols.md, with every protocol that can set each option. */
+/**
+ * Walks the table of delay, expiry and priority in docs/build/protocols.md, with every protocol that can set each
+ * option.
+ */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";

@@ -1,10 +1,10 @@
 import { KIB } from "../../../../base/limits.js";
 import type { JobOutcome } from "../../../../base/queues/job-results.js";
 import { PackedResults } from "../../../../base/queues/packed-results.js";
-import { type ByteReader, type PartsWriter, ownCopy } from "../../formats/bytes.js";
+import { type ByteReader, ownCopy, type PartsWriter } from "../../formats/bytes.js";
 import type { SettleStep } from "../state/queue-steps.js";
 import { UNTRIED } from "../state/tried-jobs.js";
-import { type FinishedJob, FinishedPage, type IdHashes, NO_ID, type NewFinishedJob } from "./finished-page.js";
+import { type FinishedJob, FinishedPage, type IdHashes, type NewFinishedJob, NO_ID } from "./finished-page.js";
 import type { Keeping } from "./finished-steps.js";
 
 /** What the stores of one partition share. */

@@ -6,7 +6,7 @@ async function batchSizeAt(featureLevel: number) {
   const edge = { routing: { view: { featureLevel } } };
   const subscription = { group: { name: "Billing", resourceNamespace: "" }, subscriptions: [] };
   const settings = await consumerSettings(edge as never, subscription as never, {} as never, { require() {} } as never);
-  return settings.subscription?.receiveBatchSize;
+  return (settings as { subscription?: { receiveBatchSize?: number } }).subscription?.receiveBatchSize;
 }
 
 it("a push consumer asks for large batches only when every broker limits them by its pace", async () => {
