@@ -71,6 +71,36 @@ def test_wrong_arguments_are_refused_before_anything_is_sent(topic: Topic[Any]) 
     assert topic.end_offsets() == {0: 0, 1: 0, 2: 0}
 
 
+def test_an_argument_of_the_wrong_type_is_named(broker: str, quire: quiremq.Client, topic: Topic[Any]) -> None:
+    wrong: list[tuple[Any, list[Any], str, object]] = [
+        (topic.send, [1], "job_id", 7),
+        (topic.send, [1], "timestamp_ms", 1.5),
+        (topic.create, [], "partitions", "3"),
+        (topic.work, ["g", print], "keep_finished", True),
+        (topic.consume, ["g", print], "where", 1),
+        (lambda **options: next(topic.read(**options)), [], "partitions", 1),
+        (quiremq.connect, [broker], "tls", "ca.crt"),
+        (quiremq.connect, [broker], "password", b"secret"),
+    ]
+    for method, arguments, name, value in wrong:
+        with pytest.raises(QuireError, match=f"INVALID_SETTING: {name} has the type {type(value).__name__}; use"):
+            method(*arguments, **{name: value})
+        with pytest.raises(TypeError, match=f"'prefetch'; the options are .*{name}"):
+            method(*arguments, prefetch=1)
+    untyped: Any = topic
+    with pytest.raises(TypeError, match="takes one argument"):
+        untyped.work("g", lambda channel, method, properties, body: None)
+    with pytest.raises(TypeError, match="name first"):
+        untyped.consume(print, "g")
+    with pytest.raises(TypeError, match="takes a function"):
+        untyped.send_all([1], {"key": "k"})
+    serializers: list[Any] = [quiremq.TEXT, quiremq.BYTES]
+    for serializer in serializers:
+        with pytest.raises(QuireError, match="the value has the type dict"):
+            quire.topic(topic.name, serializer).send({})
+    assert topic.end_offsets() == {0: 0, 1: 0, 2: 0}
+
+
 def test_an_invalid_record_fails_alone_in_a_shared_batch(broker: str, topic: Topic[Any]) -> None:
     async def send() -> list[Any]:
         async with quiremq.aio.connect(broker) as quire:

@@ -58,6 +58,14 @@ def test_a_password_logs_in_with_the_rules_of_its_user(secured: Secured) -> None
             quire.topic("orders").work("g", print)
 
 
+def test_if_not_exists_needs_no_permission_to_create_a_topic_that_exists(secured: Secured) -> None:
+    with quiremq.connect(secured.address, tls=secured.tls, user="a:b", password=PASSWORD) as quire:
+        quire.topic("orders").create(if_not_exists=True)
+        for name, if_not_exists in ("orders", False), ("missing", True):
+            with pytest.raises(QuireError, match="PERMISSION_DENIED"):
+                quire.topic(name).create(if_not_exists=if_not_exists)
+
+
 def test_a_stream_continues_with_a_new_token_when_the_old_one_is_revoked(secured: Secured) -> None:
     create = "(await security.createToken({ user: 'a:b' }))"
     old, old_id, new = secured.administer(f"...[{create}].flatMap((t) => [t.secret, t.id]), {create}.secret").split()

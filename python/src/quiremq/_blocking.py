@@ -17,7 +17,16 @@ from ._encode import encode, encode_chunks
 from ._job import Job
 from ._member import CLOSE_SECONDS
 from ._member import Member as AsyncMember
-from ._options import ConnectOptions, ConsumeOptions, CreateOptions, Duration, ReadOptions, SendOptions, WorkOptions
+from ._options import (
+    ConnectOptions,
+    ConsumeOptions,
+    CreateOptions,
+    Duration,
+    ReadOptions,
+    SendOptions,
+    WorkOptions,
+    check_options,
+)
 from ._records import JSON, Record, Serializer, V
 from ._writer import Sent
 
@@ -166,6 +175,7 @@ class Topic(Generic[V]):
 
     def read(self, **options: Unpack[ReadOptions]) -> Generator[Record[V], None, None]:
         """Yields each record once, without a group. It waits for new records unless `follow` is False."""
+        check_options(options, ReadOptions)
         # The event loop closes this generator when it is dropped, which ends the stream.
         batches = _reader.read_batches(self._topic._connection, self.name, **options)
 

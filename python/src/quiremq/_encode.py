@@ -8,7 +8,7 @@ from typing import NamedTuple
 
 from . import _proto as pb
 from ._errors import QuireError
-from ._options import SendOptions, in_range, milliseconds, time_ms
+from ._options import SendOptions, check_options, in_range, milliseconds, time_ms
 from ._records import Serializer, V
 
 CHUNK_RECORDS = 5_000
@@ -30,9 +30,9 @@ def _bytes(text: str | bytes) -> bytes:
 
 
 def encode(serializer: Serializer[V], value: V, options: SendOptions) -> Outgoing:
+    if options:
+        check_options(options, SendOptions)
     key, partition = options.get("key"), options.get("partition")
-    if not (key is None or isinstance(key, (str, bytes))):
-        raise QuireError("INVALID_FIELD", f"the key is {key!r}; use a str or bytes")
     key = None if key is None else _bytes(key)
     record = pb.AppendRecord(key=key, value=serializer.serialize(value))
     # A retry must carry the same timestamp.
@@ -40,8 +40,9 @@ def encode(serializer: Serializer[V], value: V, options: SendOptions) -> Outgoin
     record.timestamp_ms = time.time_ns() // 1_000_000 if timestamp_ms is None else timestamp_ms
     if headers := options.get("headers"):
         for name, content in headers.items() if isinstance(headers, Mapping) else headers:
-            if not isinstance(content, (str, bytes)):
-                raise QuireError("INVALID_FIELD", f"the header {name!r} is {content!r}; use a str or bytes")
+            if not isinstance(name, str) or not isinstance(content, (str, bytes)):
+                message = f"the header {name!r} is {content!r}; use a str as its name, and a str or bytes as its value"
+                raise QuireError("INVALID_FIELD", message)
             record.headers.append(pb.Header(key=name, value=_bytes(content)))
     if not _RECORD_OPTIONS.issuperset(options):
         record.job.CopyFrom(_job_options(options))
@@ -56,8 +57,6 @@ def encode(serializer: Serializer[V], value: V, options: SendOptions) -> Outgoin
 
 
 def _job_options(options: SendOptions) -> pb.JobOptions:
-    if unknown := options.keys() - SendOptions.__optional_keys__:
-        raise TypeError(f"unexpected option {min(unknown)!r}; the options are {', '.join(SendOptions.__annotations__)}")
     debounce, delay = options.get("debounce"), options.get("delay")
     replaces = options.get("replace") or debounce is not None
     if debounce is not None and delay is not None:
@@ -84,6 +83,8 @@ def encode_chunks(
 ) -> Iterator[list[Outgoing]]:
     if isinstance(values, (str, bytes, Mapping)):
         raise TypeError(f"send_all got a single {type(values).__name__}; pass a list of values, or call send")
+    if options is not None and not callable(options):
+        raise TypeError("send_all takes a function that returns the options, like `lambda value: {'priority': 5}`")
     chunk, size = [], 0
     for value in values:
         chunk.append(encode(serializer, value, options(value) if options else {}))

@@ -39,6 +39,9 @@ class Handlers(Generic[T]):
             raise TypeError(f"the handler is {handler!r}; pass a function")
         if inspect.isgeneratorfunction(handler) or inspect.isasyncgenfunction(handler):
             raise TypeError("the handler is a generator, whose body would never run; remove its `yield`")
+        # Otherwise a worker with a callback in the style of pika would turn the whole backlog into dead letters.
+        if not _takes_one_argument(handler):
+            raise TypeError(f"the handler is {handler!r}; pass a function that takes one argument, the job or record")
         self.is_async = inspect.iscoroutinefunction(handler) or inspect.iscoroutinefunction(type(handler).__call__)
         self.call: Callable[[Any], Any] = handler if self.is_async else self._call_in_thread
         self._handler, self._concurrency, self._run, self._ended = handler, concurrency, run, ended
@@ -107,6 +110,18 @@ class Handlers(Generic[T]):
         if returned is not None and inspect.isawaitable(returned):
             return asyncio.run_coroutine_threadsafe(_awaited(returned), self._loop).result()
         return returned
+
+
+def _takes_one_argument(handler: Callable[..., object]) -> bool:
+    try:
+        signature = inspect.signature(handler, follow_wrapped=False)
+    except (TypeError, ValueError):
+        return True  # Some built-in functions have no signature.
+    try:
+        signature.bind(None)
+    except TypeError:
+        return False
+    return True
 
 
 async def _awaited(awaitable: Awaitable[object]) -> object:

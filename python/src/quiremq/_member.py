@@ -30,6 +30,8 @@ class Member(ABC):
     _response: type[Message]
 
     def __init__(self, connection: Connection, topic: str, group: str) -> None:
+        if not isinstance(group, str):
+            raise TypeError(f"the group is {group!r}; pass its name first, and then the handler")
         self._connection, self._topic, self._group = connection, topic, group
         self._id = str(uuid.uuid4())
         self._description = f"{socket.gethostname()[:200]}, Python process {os.getpid()}"

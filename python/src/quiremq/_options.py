@@ -7,7 +7,10 @@ import os
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
 from datetime import datetime, timedelta
-from typing import Literal, TypedDict, overload
+from functools import cache
+from numbers import Integral
+from types import UnionType
+from typing import Literal, TypedDict, Union, get_args, get_origin, get_type_hints, overload
 
 from ._errors import QuireError
 
@@ -104,6 +107,34 @@ class WorkOptions(TypedDict, total=False):
 
 def refuse(name: str, value: object, remedy: str) -> QuireError:
     return QuireError("INVALID_SETTING", f"{name} is {value!r}; {remedy}", {"setting": name})
+
+
+def _classes(hint: object) -> tuple[type, ...]:
+    origin = get_origin(hint) or hint
+    if origin in (Union, UnionType):
+        return tuple(each for member in get_args(hint) for each in _classes(member) if each is not type(None))
+    return (origin,) if isinstance(origin, type) else (str,)  # Every Literal is a string.
+
+
+@cache
+def _option_classes(declaration: type) -> dict[str, tuple[type, ...]]:
+    return {name: _classes(hint) for name, hint in get_type_hints(declaration).items()}
+
+
+def check_options(options: Mapping[str, object], declaration: type) -> None:
+    """Compares the options with their TypedDict, because the errors of protobuf do not name the option."""
+    known = _option_classes(declaration)
+    for name, value in options.items():
+        if (classes := known.get(name)) is None:
+            raise TypeError(f"unexpected option {name!r}; the options are {', '.join(known)}")
+        if value is None or type(value) in classes:
+            continue
+        is_number = isinstance(value, Integral) and (int in classes or float in classes)
+        # True is an int, so `keep_finished=True` would mean one second.
+        if isinstance(value, bool) or not (is_number or isinstance(value, classes)):
+            # The value itself may be a secret.
+            message = f"{name} has the type {type(value).__name__}; use {' or '.join(at.__name__ for at in classes)}"
+            raise QuireError("INVALID_SETTING", message, {"setting": name})
 
 
 def seconds(name: str, duration: Duration) -> float:

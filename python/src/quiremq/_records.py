@@ -70,6 +70,8 @@ class _Json:
 
 class _Text:
     def serialize(self, value: str) -> bytes:
+        if not isinstance(value, str):
+            raise QuireError("INVALID_FIELD", f"the value has the type {type(value).__name__}; TEXT needs a str")
         return value.encode()
 
     def deserialize(self, data: bytes | None) -> str:
@@ -77,8 +79,12 @@ class _Text:
 
 
 class _Bytes:
-    def serialize(self, value: bytes) -> bytes:
-        return value
+    def serialize(self, value: bytes | None) -> bytes | None:
+        if value is None:
+            return None
+        if not isinstance(value, (bytes, bytearray, memoryview)):
+            raise QuireError("INVALID_FIELD", f"the value has the type {type(value).__name__}; BYTES needs bytes")
+        return bytes(value)
 
     def deserialize(self, data: bytes | None) -> bytes:
         return data or b""

@@ -25,6 +25,7 @@ from ._options import (
     ReadOptions,
     SendOptions,
     WorkOptions,
+    check_options,
     milliseconds,
 )
 from ._records import JSON, Record, Serializer, V
@@ -39,6 +40,7 @@ __all__ = ["Client", "Consumer", "Topic", "Worker", "connect"]
 
 def connect(brokers: str | Iterable[str] = "localhost:9701", **options: Unpack[ConnectOptions]) -> Client:
     """Use it as `async with connect(…) as quire`, or `quire = await connect(…)`. Both wait until a broker answers."""
+    check_options(options, ConnectOptions)
     return Client(Connection(brokers, **options))
 
 
@@ -122,6 +124,7 @@ class Topic(Generic[V]):
 
     async def create(self, **options: Unpack[CreateOptions]) -> None:
         """Creates the topic. Raises TOPIC_ALREADY_EXISTS unless `if_not_exists` is set."""
+        check_options(options, CreateOptions)
         may_exist, retries = options.pop("if_not_exists", False), self._connection.retries()
         request = pb.CreateTopicRequest(topic=_new_topic(self.name, **options))
         while True:
@@ -131,6 +134,8 @@ class Topic(Generic[V]):
                 return
             except QuireError as error:
                 if error.reason == "TOPIC_ALREADY_EXISTS" and may_exist:
+                    return
+                if error.reason == "PERMISSION_DENIED" and may_exist and await self._is_visible():
                     return
                 may_exist |= error._may_be_carried_out
                 await retries.pause(error)
@@ -152,6 +157,7 @@ class Topic(Generic[V]):
 
     async def read(self, **options: Unpack[ReadOptions]) -> AsyncGenerator[Record[V], None]:
         """Yields each record once, without a group. It waits for new records unless `follow` is False."""
+        check_options(options, ReadOptions)
         async with aclosing(_reader.read_batches(self._connection, self.name, **options)) as batches:
             async for batch in batches:
                 for message in batch:
@@ -165,12 +171,14 @@ class Topic(Generic[V]):
         self, group: str, handler: Callable[[Record[V]], object], **options: Unpack[ConsumeOptions]
     ) -> Consumer:
         """Joins a consumer group. The handler gets each record at least once, and those of a partition in order."""
+        check_options(options, ConsumeOptions)
         consumer = Consumer(self._connection, self.name, group, handler, self._serializer, **options)
         await self._client._add(consumer)
         return consumer
 
     async def work(self, group: str, handler: Callable[[Job[V]], object], **options: Unpack[WorkOptions]) -> Worker:
         """Starts a worker of a queue group. A job is done when the handler returns, and is retried if it raises."""
+        check_options(options, WorkOptions)
         worker = Worker(self._connection, self.name, group, handler, self._serializer, **options)
         await self._client._add(worker)
         return worker
@@ -186,6 +194,16 @@ class Topic(Generic[V]):
         """Cancels a job, and aborts it if it runs. Returns False if it is unknown or has ended."""
         return await _results.cancel(self._connection, self.name, group, job)
 
+    async def _is_visible(self) -> bool:
+        request = pb.GetTopicRequest(name=self.name)
+        try:
+            await self._connection.call("AdminService/GetTopic", request, pb.GetTopicResponse)
+        except QuireError as error:
+            if error.reason in ("TOPIC_NOT_FOUND", "PERMISSION_DENIED"):
+                return False
+            raise
+        return True
+
     async def _write(self, records: list[Outgoing]) -> list[Sent]:
         if self._connection.is_closed:
             raise client_closed()
@@ -196,8 +214,6 @@ class Topic(Generic[V]):
 
 
 def _new_topic(name: str, retention: Duration | None = None, compact: bool = False, **options: Any) -> pb.Topic:
-    if unknown := options.keys() - CreateOptions.__optional_keys__:
-        raise TypeError(f"create got the unexpected option {min(unknown)!r}")
     settings = pb.TopicSettings(
         retention_ms=milliseconds("retention", retention),
         cleanup=pb.CLEANUP_COMPACT if compact else None,
