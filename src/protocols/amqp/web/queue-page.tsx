@@ -12,7 +12,7 @@ import { Loaded } from "../../../console/web/parts/state.js";
 import { Text } from "../../../console/web/parts/text.js";
 import { usePolled } from "../../../console/web/shell/polled.js";
 import { withQuery } from "../../../console/web/shell/requests.js";
-import { offersChanges } from "../../../console/web/shell/rights.js";
+import { lacks, offersChanges, onGroup, onTopic } from "../../../console/web/shell/rights.js";
 import { links } from "../../../console/web/shell/route.js";
 import { onExchange } from "../model/amqp-permissions.js";
 import { amqpLinks } from "./amqp-links.js";
@@ -106,6 +106,11 @@ interface QueueProps {
   readonly queue: Details["object"];
 }
 
+/** The rules of a queue do not cover its topic and group, which have the history and their own pages. */
+const isStorageHidden = ({ topic, group }: Details["object"]): boolean =>
+  (topic !== undefined && lacks(onTopic("describe", topic))) ||
+  (group !== undefined && lacks(onGroup("describe", group)));
+
 function Summary({ queue }: QueueProps) {
   const { vhost, kind, durable, autoDelete, exclusive, nodeId, topic, group } = queue;
   const features = [queueKind(queue), durable ? "durable" : "transient", ...(autoDelete ? ["auto-delete"] : [])];
@@ -130,7 +135,7 @@ function Summary({ queue }: QueueProps) {
           {nodeId !== undefined && `, on broker ${nodeId}`}.{" "}
           {exclusive && "Only the connection that has declared it can read or delete it."}
         </p>
-        {topic !== undefined && (
+        {topic !== undefined && !isStorageHidden(queue) && (
           <p class="muted">
             See also{" "}
             {group === undefined ? (
@@ -150,8 +155,9 @@ function Summary({ queue }: QueueProps) {
   );
 }
 
-function Charts({ queue: { topic, group } }: QueueProps) {
-  if (topic === undefined || group === undefined) return null;
+function Charts({ queue }: QueueProps) {
+  const { topic, group } = queue;
+  if (topic === undefined || group === undefined || isStorageHidden(queue)) return null;
   const chart = { subject: { topic, queue: group }, height: 120 };
   return (
     <div class="columns">

@@ -82,6 +82,19 @@ test("a move goes on in steps, reports a refusal with its count, and then moves 
   assert.deepEqual(counts, [1_000, 500, 400]);
 });
 
+test("a user with rules only for the queue gets no charts or links that would be refused", options, async (t) => {
+  const { page } = await openConsole(t, QUEUE_PAGE, { amqp: { ...amqp, details } });
+  const storage = page.getByRole("link", { name: "its topic" }).or(page.getByText("Ready messages", { exact: true }));
+  await page.getByText("Unacked").waitFor();
+  assert.equal(await storage.count(), 2);
+  const rights = { unrestricted: false, rules: [] };
+  const json = { authMode: "required", readOnly: false, state: "active", user: "ada", rights };
+  await page.route("**/api/session", (route) => route.fulfill({ json }));
+  await page.reload();
+  await page.getByText("Unacked").waitFor();
+  assert.equal(await storage.count(), 0);
+});
+
 test("the navigation offers the page if the cluster has AMQP objects", options, async (t) => {
   const { page } = await openConsole(t, "/topics", { amqp });
   await page.getByRole("navigation").getByRole("link", { name: "AMQP" }).waitFor();
