@@ -6,6 +6,7 @@ import type { GroupEntry } from "../../enter-group.js";
 import { commitOffsets, committedOffsets } from "../../group-offsets.js";
 import type { CommitResult, GroupOffset } from "../../request-types.js";
 import type { Routing } from "../../routing.js";
+import { isMissing } from "../../topic-lookup.js";
 import { consumeLimits } from "./consume-limits.js";
 import { ConsumedPartition, type ConsumePosition } from "./consumed-partition.js";
 import { LeaderRequests } from "./leader-requests.js";
@@ -35,13 +36,7 @@ export interface ConsumerClient {
 }
 
 /** The refusals of a leader after which the member no longer has the partition. */
-const NOT_OWNED: ReadonlySet<Reason> = new Set([
-  "STALE_GENERATION",
-  "PARTITION_NOT_OWNED",
-  "GROUP_NOT_FOUND",
-  "TOPIC_NOT_FOUND",
-  "PARTITION_NOT_FOUND",
-]);
+const NOT_OWNED: ReadonlySet<Reason> = new Set(["STALE_GENERATION", "PARTITION_NOT_OWNED", "GROUP_NOT_FOUND"]);
 
 const keyOf = ({ topic, partition }: TopicPartition): string => `${topic}/${partition}`;
 
@@ -65,8 +60,7 @@ export class GroupConsumer implements MemberEvents {
     this.#client = client;
     const { group, member } = plan.entry;
     const { memberId } = member;
-    const refused = (partition: ConsumedPartition, error: QuireError): void =>
-      NOT_OWNED.has(error.reason) ? this.#end(partition) : client.fail(error);
+    const refused = (partition: ConsumedPartition, error: QuireError): void => this.#refused(partition, error);
     this.#claims = new LeaderRequests(routing, {
       isNeeded: ({ phase }) => phase === "claiming",
       send: (partitions, context) => {
@@ -209,6 +203,13 @@ export class GroupConsumer implements MemberEvents {
     this.#client.tell("assigned", partition.at(partition.processed));
     partition.reader = this.#client.read(partition);
     this.advanced(partition);
+  }
+
+  #refused(partition: ConsumedPartition, error: QuireError): void {
+    if (NOT_OWNED.has(error.reason)) this.#end(partition);
+    else if (!isMissing(error)) this.#client.fail(error);
+    // A view that is behind may lack a new partition. The request is repeated then, because the assignment is not.
+    else if (this.#isOwner(partition) === false) this.#end(partition);
   }
 
   /** Whether the member owns a partition in this broker's view. Undefined if the view is older than the assignment. */
