@@ -10,6 +10,9 @@ from cluster import PATIENCE_SECONDS, until
 
 import quiremq
 from quiremq import QuireError, Record, Topic
+from quiremq import _proto as pb
+from quiremq._connection import Connection
+from quiremq._consumer import Consumer
 
 
 def test_members_that_come_and_go_handle_each_record_once_and_in_order(topic: Topic[Any]) -> None:
@@ -88,3 +91,44 @@ def test_a_hanging_handler_ends_the_consumer(topic: Topic[Any]) -> None:
     with pytest.raises(QuireError, match="DEADLINE"):
         topic.consume("hangs", lambda _: is_over.wait(PATIENCE_SECONDS), progress_timeout=0.1).wait()
     is_over.set()
+
+
+def test_a_hanging_handler_ends_the_consumer_while_other_partitions_move(topic: Topic[Any]) -> None:
+    is_hanging, is_over = threading.Event(), threading.Event()
+
+    def handle(record: Record[str]) -> None:
+        if record.value == "hangs":
+            is_hanging.set()
+            is_over.wait(PATIENCE_SECONDS)
+
+    topic.send("hangs", partition=0)
+    consumer = topic.consume("hangs-alone", handle, concurrency=2, progress_timeout=0.5)
+    until(is_hanging.is_set)
+    until(lambda: topic.send("moves", partition=1) and consumer._member._task.done())
+    with pytest.raises(QuireError, match="DEADLINE"):
+        consumer.wait()
+    is_over.set()
+
+
+def test_settings_with_which_a_consumer_cannot_work_are_refused(topic: Topic[Any]) -> None:
+    wrong: list[tuple[str, Any]] = [
+        ("INVALID_SETTING", {"session_timeout": 0}),
+        ("INVALID_SETTING", {"dead_letter_topic": topic.name}),
+        ("TOPIC_NOT_FOUND", {"dead_letter_topic": "missing"}),
+    ]
+    for reason, options in wrong:
+        with pytest.raises(QuireError, match=reason):
+            topic.consume("refused", print, **options)
+
+
+def test_a_new_stream_holds_no_records_that_the_consumer_may_not_begin() -> None:
+    async def scenario() -> None:
+        consumer = Consumer(Connection("unused"), "t", "g", print, quiremq.JSON)
+        consumer._receive(pb.ConsumeResponse(assigned=[pb.ConsumePosition(generation=1, offset=7)]))
+        consumer._disconnected_at = float("-inf")
+        position = pb.ConsumePosition(generation=1, offset=8)
+        consumer._receive(pb.ConsumeResponse(records=[pb.FollowedRecord(offset=7)], position=position))
+        (held,) = consumer._first_request().open.held
+        assert (held.processed.offset, held.next_offset, len(consumer._partitions[0].records)) == (7, 7, 0)
+
+    asyncio.run(scenario())

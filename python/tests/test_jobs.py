@@ -242,3 +242,27 @@ def test_a_frozen_worker_learns_that_its_lease_is_lost(broker: str, topic: Topic
             assert worker.stdout.readline() == "aborted\n"
         finally:
             worker.kill()
+
+
+def test_sigterm_ends_a_child_that_was_forked_during_run() -> None:
+    program = """
+import os, signal, quiremq
+with quiremq.aio._on_stop_signal(print):
+    if (child := os.fork()) == 0:
+        signal.raise_signal(signal.SIGTERM)
+        os._exit(0)
+    assert os.waitstatus_to_exitcode(os.waitpid(child, 0)[1]) == -signal.SIGTERM
+"""
+    subprocess.run([sys.executable, "-c", program], check=True)
+
+
+def test_sys_exit_in_a_task_of_a_handler_fails_only_its_job(topic: Topic[Any]) -> None:
+    async def leave() -> None:
+        sys.exit(3)
+
+    async def handle(_: Job[int]) -> None:
+        await asyncio.gather(leave())
+
+    topic.work("g", handle, attempts=1, keep_finished=600)
+    with pytest.raises(QuireError, match=r"JOB_FAILED.*SystemExit: 3"):
+        topic.result("g", topic.send(1))

@@ -3,17 +3,20 @@
 import asyncio
 import subprocess
 import sys
+from collections.abc import AsyncIterator
 from concurrent.futures import ThreadPoolExecutor
 from datetime import datetime
 from itertools import islice
 from typing import Any
 
 import pytest
-from cluster import command, free_addresses, until
+from cluster import PATIENCE_SECONDS, command, free_addresses, until
 
 import quiremq
 from quiremq import QuireError, Topic
-from quiremq._connection import parse_brokers
+from quiremq import _proto as pb
+from quiremq._connection import Connection, Retries, parse_brokers
+from quiremq._errors import transient
 
 
 def test_the_package_leaves_the_names_of_the_protocol_to_other_stubs(broker: str) -> None:
@@ -178,3 +181,69 @@ def test_a_sender_follows_a_topic_that_is_created_again(broker: str, topic: Topi
     topic.create(partitions=1)
     places = topic.send_all(range(20), lambda number: {"key": str(number)})
     assert sorted(place[:2] for place in places) == [(0, offset) for offset in range(20)]
+
+
+def test_closing_ends_although_a_sender_goes_on(broker: str, topic: Topic[Any]) -> None:
+    async def scenario() -> None:
+        quire = await quiremq.aio.connect(broker)
+        shared = quire.topic(topic.name)
+        sent = [await shared.send(0)]
+
+        async def send_until_refused() -> None:
+            with pytest.raises(QuireError, match="CANCELLED"):
+                while len(sent) < 100:
+                    sent.append(await shared.send(len(sent)))
+
+        await asyncio.gather(send_until_refused(), quire.close())
+        assert sum(topic.end_offsets().values()) == len(sent)
+
+    asyncio.run(scenario())
+
+
+@pytest.mark.parametrize("refused", ["GetTopic", "Append"])
+def test_a_send_does_not_fail_at_the_timeout_of_an_earlier_one(broker: str, topic: Topic[Any], refused: str) -> None:
+    async def scenario() -> None:
+        async with quiremq.aio.connect(broker) as quire:
+            shared, connection = quire.topic(topic.name), quire._connection
+            attempt = connection.attempt
+            if refused == "Append":
+                await shared.send("warm-up", partition=1)
+
+            async def refuse(method: str, *rest: Any) -> Any:
+                if method.endswith(refused):
+                    raise transient("QUORUM_UNAVAILABLE", "no quorum")
+                return await attempt(method, *rest)
+
+            async def send(value: str, timeout: float) -> None:
+                connection.timeout = timeout
+                await shared.send(value, partition=0)
+
+            connection.attempt = refuse  # type: ignore[assignment,method-assign]
+            timeouts = {"early": 0.2, "late": PATIENCE_SECONDS, "hasty": 0.2}
+            early, late, hasty = (asyncio.create_task(send(*each)) for each in timeouts.items())
+            for failing in early, hasty:
+                with pytest.raises(QuireError):
+                    await failing
+            del connection.attempt
+            await late
+
+    asyncio.run(scenario())
+    assert [record.value for record in topic.read(partitions=[0], follow=False)] == ["late"]
+
+
+def test_a_stream_that_fails_right_after_opening_backs_off(topic: Topic[Any], monkeypatch: pytest.MonkeyPatch) -> None:
+    failures: list[int] = []
+    pause = Retries.pause
+
+    async def count(retries: Retries, error: QuireError) -> None:
+        failures.append(retries.failures)
+        await pause(retries, error)
+
+    async def stream(*_: object) -> AsyncIterator[pb.FollowResponse]:
+        yield pb.FollowResponse(records=[pb.FollowedRecord()] if len(failures) == 3 else [])
+        raise transient("STORE_UNAVAILABLE", "no store")
+
+    monkeypatch.setattr(Retries, "pause", count)
+    monkeypatch.setattr(Connection, "stream", stream)
+    next(topic.read())
+    assert failures == [0, 1, 2]

@@ -1,7 +1,10 @@
 """TLS and logins."""
 
+import os
+import shutil
 import subprocess
 from collections.abc import Callable, Iterator
+from pathlib import Path
 from typing import Any, NamedTuple
 
 import pytest
@@ -28,6 +31,7 @@ def secured(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Secured]:
     command("certs", "init", *certs)
     command("certs", "issue", "--broker", "1", "--host", "127.0.0.1", *certs)
     command("certs", "issue", "--user", "admin", *certs)
+    command("certs", "issue", "--user", "former", *certs)
 
     ca, user, own = folder / "certs/authority/ca.crt", folder / "certs/user-admin", folder / "certs/broker-1"
     admin = Tls(ca_file=ca, cert_file=user / "user.crt", key_file=user / "user.key")
@@ -79,6 +83,26 @@ def test_a_stream_continues_with_a_new_token_when_the_old_one_is_revoked(secured
         assert (next(reader).value, tokens) == ("after", [])
 
 
+def test_a_stream_continues_with_a_new_certificate_when_the_old_one_is_revoked(
+    secured: Secured, tmp_path: Path
+) -> None:
+    certs = Path(str(secured.admin.cert_file)).parents[1]
+    rule = "{ principal: 'user:*', operation: 'read', resource: 'topic', name: 'orders' }"
+    secured.administer(f"await security.createUser('former', {{}}), await security.changeRules({{ add: [{rule}] }})")
+    shutil.copytree(certs / "user-former", tmp_path, dirs_exist_ok=True)
+    tls = Tls(ca_file=secured.tls.ca_file, cert_file=tmp_path / "user.crt", key_file=tmp_path / "user.key")
+    with (
+        quiremq.connect(secured.address, tls=secured.admin) as admin,
+        quiremq.connect(secured.address, tls=tls) as quire,
+    ):
+        reader = quire.topic("orders").read(start={0: admin.topic("orders").send("before").offset})
+        assert next(reader).value == "before"
+        shutil.copytree(certs / "user-admin", tmp_path, dirs_exist_ok=True)
+        secured.administer("await security.deleteUser('former')")
+        quire.topic("orders").send("after")
+        assert next(reader).value == "after"
+
+
 def test_each_wrong_login_has_its_reason(secured: Secured, broker: str) -> None:
     attempts: list[tuple[str, str, dict[str, Any]]] = [
         ("CREDENTIALS_REQUIRED", secured.address, {"tls": secured.tls}),
@@ -90,6 +114,9 @@ def test_each_wrong_login_has_its_reason(secured: Secured, broker: str) -> None:
         ("TLS_FAILED", secured.address, {"tls": Tls(ca_file=secured.tls.ca_file, server_name="other.example")}),
         ("TLS_FAILED", broker, {"tls": secured.tls}),
         ("INVALID_SETTING", secured.address, {"tls": Tls(ca_file="missing.crt")}),
+        ("INVALID_SETTING", secured.address, {"tls": Tls(ca_file="")}),
+        ("INVALID_SETTING", secured.address, {"tls": Tls(ca_file=os.devnull)}),
+        ("INVALID_SETTING", secured.address, {"tls": secured.admin, "token": lambda: None}),
     ]
     for reason, address, options in attempts:
         with pytest.raises(QuireError, match=reason):

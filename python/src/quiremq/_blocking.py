@@ -10,6 +10,7 @@ import concurrent.futures
 import os
 import threading
 from collections.abc import Callable, Coroutine, Generator, Iterable
+from contextlib import suppress
 from typing import TYPE_CHECKING, Any, Generic, TypeVar, overload
 
 from . import _reader, aio
@@ -45,13 +46,20 @@ class _Background:
     def __init__(self) -> None:
         self.loop = asyncio.new_event_loop()
         self.pid = os.getpid()
-        self.thread = threading.Thread(target=self.loop.run_forever, name="quiremq", daemon=True)
+        self.thread = threading.Thread(target=self._serve, name="quiremq", daemon=True)
         self.thread.start()
+
+    def _serve(self) -> None:
+        # These errors of a handler's task pass through the loop, and without it every call would hang.
+        while True:
+            with suppress(SystemExit, KeyboardInterrupt):
+                self.loop.run_forever()
 
 
 def _background() -> _Background:
-    with _Background.lock:
-        _Background.shared = _Background.shared or _Background()
+    if _Background.shared is None:
+        with _Background.lock:
+            _Background.shared = _Background.shared or _Background()
     return _Background.shared
 
 

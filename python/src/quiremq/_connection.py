@@ -29,6 +29,7 @@ ATTEMPT_SECONDS = 15.0
 # Brokers send a heartbeat at least every 10 s. Pings notice silence much sooner, but a proxy may answer them itself.
 HEARTBEAT_SECONDS_MAX = 25.0
 PROBE_STAGGER_SECONDS = 0.1
+STABLE_SECONDS = 5.0
 MESSAGE_BYTES_MAX = 24 << 20
 _ADDRESS = re.compile(r"(?:([a-z]+)://)?(\[[\w:.%]+\]|[\w.-]+)(?::(\d{1,5}))?/?")
 _TLS_SCHEMES = ("quires", "grpcs", "tls", "https")
@@ -60,14 +61,17 @@ def parse_brokers(brokers: str | Iterable[str]) -> tuple[list[str], bool]:
     return addresses, wants_tls
 
 
-def _credentials(tls: Tls) -> grpc.ChannelCredentials:
+def _read_pems(tls: Tls) -> list[bytes | None]:
     if (tls.cert_file is None) != (tls.key_file is None):
         raise refuse("tls", tls, "set both cert_file and key_file, or neither")
     try:
-        pems = [path and Path(path).read_bytes() for path in (tls.ca_file, tls.key_file, tls.cert_file)]
+        pems = [None if at is None else Path(at).read_bytes() for at in (tls.ca_file, tls.key_file, tls.cert_file)]
     except OSError as problem:
         raise refuse("a file of tls", problem.filename, f"it cannot be read: {problem.strerror}") from None
-    return grpc.ssl_channel_credentials(*(pem or None for pem in pems))
+    # gRPC would trust the public authorities in place of an empty file.
+    if b"" in pems:
+        raise refuse("tls", tls, "one of its files is empty; use PEM files")
+    return pems
 
 
 class Retries:
@@ -76,6 +80,11 @@ class Retries:
     def __init__(self, deadline: float = float("inf")) -> None:
         self.deadline = deadline
         self.failures = 0
+        self._working_since = float("inf")
+
+    def note_progress(self) -> None:
+        """A stream that has worked retries without a limit. Its pauses shrink only if it has worked for a while."""
+        self.deadline, self._working_since = float("inf"), min(self._working_since, time.monotonic())
 
     @property
     def attempt_seconds(self) -> float:
@@ -83,6 +92,9 @@ class Retries:
 
     async def pause(self, error: QuireError) -> None:
         """Raises the error if it is final, or if no time is left."""
+        if time.monotonic() - self._working_since > STABLE_SECONDS:
+            self.failures = 0
+        self._working_since = float("inf")
         delay = max(min(error.retry_after, 10), min(1, 0.02 * 2 ** min(self.failures, 10)) * random.uniform(0.5, 1))
         if not error.is_retryable or time.monotonic() + delay >= self.deadline:
             raise error
@@ -108,6 +120,7 @@ class Connection:
     ) -> None:
         self._seeds, wants_tls = parse_brokers(brokers)
         self._tls = tls if isinstance(tls, Tls) else Tls() if tls or wants_tls else None
+        self._pems = _read_pems(self._tls) if self._tls else []
         if (user is None) != (password is None) or (user is not None and token is not None):
             raise refuse("user", user, "log in with a user and a password, or with a token")
         self._user, self._secret = user, token if password is None else password
@@ -141,8 +154,16 @@ class Connection:
         self.is_closed = True
         if self._search is not None:
             self._search.cancel()
-        while self._channels:
-            await self._channels.popitem()[1].close(None)
+        await self._close_channels()
+
+    @property
+    def _login(self) -> object:
+        return self._headers.get("authorization"), self._pems
+
+    async def _close_channels(self) -> None:
+        for address in list(self._channels):
+            if channel := self._channels.pop(address, None):
+                await channel.close(None)
 
     async def call(self, method: str, request: Message, response: type[M], retries: Retries | None = None) -> M:
         """Calls a method that is safe to repeat."""
@@ -154,7 +175,7 @@ class Connection:
                 await retries.pause(error)
 
     async def attempt(self, method: str, request: Message, response: type[M], timeout: float) -> M:
-        address, login = await self._choose(timeout), self._headers.get("authorization")
+        address, login = await self._choose(timeout), self._login
         try:
             return await self._call_at(address, method, request, response, timeout)
         except QuireError as error:
@@ -163,7 +184,7 @@ class Connection:
 
     async def stream(self, method: str, requests: AsyncIterator[Message], response: type[M]) -> AsyncGenerator[M, None]:
         """Runs one stream. Closing the generator cancels it."""
-        address, login = await self._choose(ATTEMPT_SECONDS), self._headers.get("authorization")
+        address, login = await self._choose(ATTEMPT_SECONDS), self._login
         start = self._channel(address).stream_stream(f"/quire.v1.{method}", _serialize, response.FromString)
         call = start(metadata=tuple(self._headers.items()))
         writing = start_task(_write_all(call, requests))
@@ -199,26 +220,38 @@ class Connection:
         finally:
             task.cancel()
 
-    async def _note_failure(self, error: QuireError, address: str, login: str | None) -> None:
+    async def _note_failure(self, error: QuireError, address: str, login: object) -> None:
         """Prepares the next attempt, and marks the error as retryable if that attempt will differ."""
         if error.reason in _BROKER_PROBLEMS and address == self._address:
             self._address, self._failed_address = None, address
         if error.reason == "TLS_FAILED":
             error.is_retryable = True
         elif error.reason in ("CREDENTIALS_EXPIRED", "CREDENTIALS_REFUSED"):
-            if self._headers.get("authorization") == login:
+            if self._login == login:
+                await self._renew_certificates()
                 await self._renew_secret()
-            error.is_retryable = self._headers.get("authorization") != login
+            error.is_retryable = self._login != login
+
+    async def _renew_certificates(self) -> None:
+        """gRPC cannot reload certificates, so changed files need new channels."""
+        with suppress(QuireError):  # The files may be half replaced.
+            if self._tls and (pems := _read_pems(self._tls)) != self._pems:
+                self._pems = pems
+                await self._close_channels()
 
     async def _renew_secret(self) -> None:
+        if (secret := self._secret) is None:
+            return
         try:
-            secret = await asyncio.to_thread(self._secret) if callable(self._secret) else self._secret
+            secret = await asyncio.wait_for(asyncio.to_thread(secret), self.timeout) if callable(secret) else secret
         except Exception as problem:
-            raise transient("CREDENTIALS_REQUIRED", f"the function for the secret has raised {problem!r}") from problem
+            raise transient("CREDENTIALS_REQUIRED", f"the function for the secret has failed: {problem!r}") from problem
+        if not isinstance(secret, str):
+            raise refuse("the type of the secret", type(secret), "use a str, or a plain function that returns one")
         if self._user is not None:
             pair = f"{self._user.replace(':', '%3A')}:{secret}"
             self._headers["authorization"] = f"Basic {base64.b64encode(pair.encode()).decode()}"
-        elif secret is not None:
+        else:
             if not re.fullmatch(r"[!-~]+", secret.strip()):
                 raise QuireError("INVALID_SETTING", "the token is empty or has invalid characters; copy it again")
             self._headers["authorization"] = f"Bearer {secret.strip()}"
@@ -241,7 +274,7 @@ class Connection:
         """Asks all brokers, each a little after the one before, so that a silent one costs no timeout."""
         addresses = list(dict.fromkeys(random.sample(self._seeds, len(self._seeds)) + self._discovered))
         addresses.sort(key=lambda address: address == self._failed_address)
-        login, errors = self._headers.get("authorization"), []
+        login, errors = self._login, []
         probes = [start_task(self._probe(*each)) for each in enumerate(addresses)]
         try:
             for probe in asyncio.as_completed(probes):
@@ -264,9 +297,8 @@ class Connection:
             request, method = pb.GetMetadataRequest(page_size=1), "ClusterService/GetMetadata"
             answer = await self._call_at(address, method, request, pb.GetMetadataResponse, self._silence)
         except QuireError as error:
-            # gRPC cannot reload certificates, but the next channel reads the files again.
-            if self._tls and error.reason in ("TLS_FAILED", "CREDENTIALS_EXPIRED") and address in self._channels:
-                await self._channels.pop(address).close(None)
+            if error.reason == "TLS_FAILED":
+                await self._renew_certificates()
             return error
         self._discovered = [broker.address for broker in answer.metadata.brokers if broker.address]
         return address
@@ -296,7 +328,8 @@ class Connection:
             else:
                 if self._tls.server_name:
                     options.append(("grpc.ssl_target_name_override", self._tls.server_name))
-                self._channels[address] = grpc.aio.secure_channel(f"dns:///{address}", _credentials(self._tls), options)
+                credentials = grpc.ssl_channel_credentials(*self._pems)
+                self._channels[address] = grpc.aio.secure_channel(f"dns:///{address}", credentials, options)
         return self._channels[address]
 
 

@@ -14,6 +14,7 @@ from typing import Any
 from . import _proto as pb
 from ._connection import Connection, log, start_task
 from ._encode import encode
+from ._errors import QuireError
 from ._handlers import Handlers, error_text
 from ._member import Member
 from ._options import Duration, in_range, milliseconds, refuse
@@ -37,14 +38,15 @@ class HandlerFailure(Exception):
 
 @dataclass(eq=False)
 class _Partition:
-    """During a turn, only the handler's thread or task removes records and changes `processed` and `error`."""
+    """During a turn, only the handler's thread or task removes records and changes the last four fields."""
 
     number: int
     generation: int
-    processed: int
     received: int
     records: deque[pb.FollowedRecord] = field(default_factory=deque)
     is_revoked: bool = False
+    processed: int = 0
+    turn_began_at: float = float("inf")
     failures: int = 0
     error: BaseException | None = None
 
@@ -76,6 +78,9 @@ class Consumer(Member):
         super().__init__(connection, topic, group)
         if on_failure not in ("stop", "skip"):
             raise refuse("on_failure", on_failure, 'use "stop" or "skip", or set dead_letter_topic')
+        if dead_letter_topic == topic:
+            raise refuse("dead_letter_topic", topic, "a topic cannot hold its own dead letters; use another one")
+        session_ms = milliseconds("session_timeout", session_timeout)
         progress_ms = milliseconds("progress_timeout", progress_timeout)
         self._open = pb.ConsumeOpen(
             group=group,
@@ -84,8 +89,8 @@ class Consumer(Member):
             client_id=self._description,
             start=position_of(start),
             filter=filter_of(key, where),
-            session_timeout_ms=milliseconds("session_timeout", session_timeout),
-            progress_timeout_ms=progress_ms,
+            session_timeout_ms=in_range("session_timeout in milliseconds", session_ms, 1_000, 1_800_000),
+            progress_timeout_ms=in_range("progress_timeout in milliseconds", progress_ms, 100, 86_400_000),
             drain_timeout_ms=progress_ms,
             max_records=RECORDS_MAX,
             max_partition_records=PARTITION_RECORDS_MAX,
@@ -97,10 +102,16 @@ class Consumer(Member):
         self._handlers: Handlers[_Partition] = Handlers(handler, concurrency, self._run_turn, self._turn_ended)
         self._partitions: dict[int, _Partition] = {}
         # By number, so that a partition that is lost and assigned again waits for its former turn.
-        self._busy: set[int] = set()
+        self._busy: dict[int, _Partition] = {}
         self._recoveries: dict[_Partition, asyncio.Task[None]] = {}
         self._processed: dict[int, pb.ConsumePosition] = {}
         self._released: list[pb.ConsumePosition] = []
+
+    async def _prepare(self) -> None:
+        # Otherwise a wrong name would show only when the first record has failed.
+        if self._dead_letters is not None:
+            request = pb.GetTopicRequest(name=self._dead_letters.topic)
+            await self._connection.call("AdminService/GetTopic", request, pb.GetTopicResponse)
 
     def _position(self, partition: _Partition) -> pb.ConsumePosition:
         return pb.ConsumePosition(
@@ -111,6 +122,10 @@ class Consumer(Member):
         self._processed.clear()
         request = pb.ConsumeRequest(open=self._open)
         for partition in self._partitions.values():
+            # Its records wait for `assigned`. While it has no leader, the broker would take that for a hanging handler.
+            if partition.number not in self._busy:
+                partition.records.clear()
+                partition.received = partition.processed
             next_offset = 0 if partition.is_revoked else partition.received
             request.open.held.append(pb.HeldPartition(processed=self._position(partition), next_offset=next_offset))
         return request
@@ -139,7 +154,7 @@ class Consumer(Member):
             number, offset = position.partition, position.offset
             held = self._partitions.get(number)
             if held is None or held.is_revoked or held.generation != position.generation:
-                self._partitions[number] = _Partition(number, position.generation, offset, offset)
+                self._partitions[number] = _Partition(number, position.generation, offset, processed=offset)
                 if held:
                     self._revoke(held)
             self._schedule(number)
@@ -152,6 +167,19 @@ class Consumer(Member):
             log.warning(
                 "group %s skips to offset %d of %s: %s", self._group, skipped.next_offset, place, skipped.reason
             )
+        if response.committed:
+            self._check_progress()
+
+    def _check_progress(self) -> None:
+        """The broker notices a hanging handler only if no other partition moves."""
+        timeout = self._open.progress_timeout_ms / 1000
+        for number, partition in self._busy.items():
+            if self._stopping is None and time.monotonic() - partition.turn_began_at > timeout + TURN_SECONDS:
+                place = f"offset {partition.processed} of {self._topic}/{number}"
+                message = f"the handler has run for over {timeout} s at {place}; fix it, or raise progress_timeout"
+                details = {"group": self._group, "progressTimeoutMs": str(self._open.progress_timeout_ms)}
+                self._fail(QuireError("DEADLINE", message, details))
+                self.stop(0)
 
     def _revoke(self, partition: _Partition) -> None:
         partition.is_revoked = True
@@ -174,21 +202,22 @@ class Consumer(Member):
             self._released.append(self._position(self._partitions.pop(number)))
             self._has_news.set()
         elif self._may_begin(partition):
-            self._busy.add(number)
+            self._busy[number] = partition
             self._handlers.submit(partition)
 
     async def _run_turn(self, partition: _Partition) -> None:
-        ends_at = time.monotonic() + TURN_SECONDS
+        partition.turn_began_at = time.monotonic()
         try:
             while self._may_begin(partition):
                 await self._handlers.call(Record(partition.records[0], self._serializer))
                 partition.processed, partition.failures = partition.records.popleft().offset + 1, 0
-                if time.monotonic() >= ends_at:
+                if time.monotonic() - partition.turn_began_at >= TURN_SECONDS:
                     break
         except BaseException as error:
             partition.error = error
             if isinstance(error, KeyboardInterrupt) and self._handlers.is_async:
                 raise
+        partition.turn_began_at = float("inf")
 
     def _turn_ended(self, partition: _Partition) -> None:
         error, partition.error = partition.error, None
@@ -200,7 +229,7 @@ class Consumer(Member):
             self._recoveries[partition].add_done_callback(lambda _: self._turn_ended(partition))
         else:
             self._recoveries.pop(partition, None)
-            self._busy.remove(partition.number)
+            del self._busy[partition.number]
             self._schedule(partition.number)
 
     async def _recover(self, partition: _Partition, error: BaseException) -> None:

@@ -14,7 +14,7 @@ from typing import Any
 
 from google.protobuf.message import Message
 
-from ._connection import Connection, Retries, log, start_task
+from ._connection import Connection, log, start_task
 from ._errors import QuireError, transient
 from ._options import Duration, seconds
 
@@ -62,6 +62,8 @@ class Member(ABC):
             raise self._error
 
     @abstractmethod
+    async def _prepare(self) -> None: ...
+    @abstractmethod
     def _first_request(self) -> Message: ...
     @abstractmethod
     def _next_request(self) -> Message | None: ...
@@ -102,13 +104,15 @@ class Member(ABC):
     async def _run(self) -> None:
         retries = self._connection.retries()
         try:
+            await self._prepare()
             while True:
                 try:
                     stream = self._connection.stream(self._method, self._requests(), self._response)
                     async with aclosing(stream):
                         async for response in stream:
                             if self._is_admission(response):
-                                retries, self._disconnected_at = Retries(), None
+                                retries.note_progress()
+                                self._disconnected_at = None
                                 if not self._opened.done():
                                     self._opened.set_result(None)
                             self._receive(response)

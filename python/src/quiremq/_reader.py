@@ -8,7 +8,7 @@ from datetime import datetime
 from itertools import islice
 
 from . import _proto as pb
-from ._connection import Connection, Retries
+from ._connection import Connection
 from ._errors import QuireError, from_status, transient
 from ._options import refuse, time_ms
 
@@ -74,7 +74,7 @@ async def read_batches(
         try:
             async with aclosing(connection.stream("FetchService/Follow", _only(request), pb.FollowResponse)) as stream:
                 async for response in stream:
-                    retries = Retries()
+                    retries.note_progress()
                     request.topic_id = response.topic_id
                     request.offsets.update(response.offsets)
                     records = list(response.records)

@@ -84,13 +84,9 @@ class Worker(Member):
         self._ticks = self._ended_in_tick = self._job_bytes = 0
         self._ahead = 0
 
-    async def _run(self) -> None:
-        try:
-            await self._connection.call("QueueService/ConfigureQueue", self._queue, pb.ConfigureQueueResponse)
-        except Exception as error:
-            return self._fail(error)
+    async def _prepare(self) -> None:
+        await self._connection.call("QueueService/ConfigureQueue", self._queue, pb.ConfigureQueueResponse)
         self._tick()
-        return await super()._run()
 
     def _first_request(self) -> pb.StreamJobsRequest:
         self._outbox = deque(self._unconfirmed.values())

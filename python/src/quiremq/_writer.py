@@ -19,13 +19,15 @@ from typing import NamedTuple
 from . import _proto as pb
 from ._connection import Connection, Retries, start_task
 from ._encode import Outgoing
-from ._errors import QuireError, from_status
+from ._errors import QuireError, from_status, transient
 
 BATCH_RECORDS = 10_000
 BATCH_BYTES = 1 << 20
 SEQUENCE_MAX = 2**31 - 1
 # Partitions that were added without `keep_order` refuse nothing, so only a fresh look finds them.
 LAYOUT_SECONDS = 5.0
+# Records whose timeouts end this close together fail together.
+DEADLINE_SLACK_SECONDS = 0.5
 _LAYOUT_PROBLEMS = ("PARTITIONS_ADDED", "NOT_READY", "TOPIC_NOT_FOUND", "PARTITION_NOT_FOUND")
 _RECORD_PROBLEMS = ("INVALID_FIELD", "RECORD_TOO_LARGE", "BATCH_TOO_LARGE")
 
@@ -105,7 +107,7 @@ class _Lane:
 class Writer:
     def __init__(self, connection: Connection, topic: str) -> None:
         self._connection = connection
-        self._topic = topic
+        self.topic = topic
         self._producer_id = 0
         self._layout = Layout("", 0, ())
         self._layout_expires = 0.0
@@ -157,8 +159,10 @@ class Writer:
 
     async def _replace_layout(self) -> None:
         entries: list[_Entry] = []
+        survivors: list[_Entry] = []
+        retries = Retries(self._unplaced[0][1].deadline) if self._unplaced else self._connection.retries()
         try:
-            layout = await self._fetch_layout()
+            layout = await self._fetch_layout(retries)
             if layout != self._layout:
                 # A key may move only when its earlier records have an outcome, or move with it.
                 self._next_layout = layout
@@ -171,16 +175,17 @@ class Writer:
             self._layout_expires = time.monotonic() + LAYOUT_SECONDS
             self._place(entries + self._unplaced)
         except Exception as error:
-            _fail(self._unplaced, error)
-        finally:
-            self._unplaced, self._refreshing = [], None
+            survivors = _give_up(self._unplaced, error, retries)
+        self._unplaced, self._refreshing = survivors, None
+        if survivors:
+            self._refresh()
 
-    async def _fetch_layout(self) -> Layout:
-        call, retries = self._connection.call, self._connection.retries()
+    async def _fetch_layout(self, retries: Retries) -> Layout:
+        call = self._connection.call
         if not self._producer_id:
             made = await call("ProduceService/InitProducer", pb.InitProducerRequest(), pb.InitProducerResponse, retries)
             self._producer_id = made.producer_id
-        request = pb.GetTopicRequest(name=self._topic)
+        request = pb.GetTopicRequest(name=self.topic)
         topic = (await call("AdminService/GetTopic", request, pb.GetTopicResponse, retries)).topic
         if topic.topic_id == self._layout.topic_id and topic.partitions < self._layout.partitions:
             return self._layout  # This broker is behind.
@@ -190,23 +195,26 @@ class Writer:
         while lane.waiting and self._next_layout is None:
             if partition == self._keyless % self._layout.partitions % self._layout.divisor(partition):
                 self._keyless += 1
-            batch = _take_batch(lane)
+            if not (batch := _take_batch(lane)):
+                break
+            # A batch that has waited behind others still gets the time for an answer.
+            retries = Retries(max(batch[0][1].deadline, time.monotonic() + min(5, self._connection.timeout)))
             try:
-                if batch and not await self._append(partition, lane, batch):
+                if not await self._append(partition, lane, batch, retries):
                     lane.waiting.extendleft(reversed(batch))
             except Exception as error:
                 # The new epoch fences the batch: if it is still on its way, it is stored before the next one or never.
                 lane.epoch, lane.sequence = lane.epoch + 1, 0
-                _fail(batch, error)
+                lane.waiting.extendleft(reversed(_give_up(batch, error, retries)))
         lane.task = None
 
-    async def _append(self, partition: int, lane: _Lane, batch: list[_Entry]) -> bool:
+    async def _append(self, partition: int, lane: _Lane, batch: list[_Entry], retries: Retries) -> bool:
         """Returns False if the batch is certainly not written, and its records should form new batches."""
         if lane.sequence + len(batch) > SEQUENCE_MAX:
             lane.epoch, lane.sequence = lane.epoch + 1, 0
         has_keys = any(record.partition is None and record.routing_key is not None for record, _, _ in batch)
         request = pb.AppendRequest(
-            topic=self._topic,
+            topic=self.topic,
             topic_id=self._layout.topic_id,
             partition=partition,
             routed_by=self._layout.divisor(partition) if has_keys else 0,
@@ -216,8 +224,6 @@ class Writer:
             base_sequence=lane.sequence,
             by_partition=True,
         )
-        # A batch that has waited behind others still gets the time for an answer.
-        retries = Retries(max(batch[0][1].deadline, time.monotonic() + min(5, self._connection.timeout)))
         is_in_doubt = False
         while True:
             try:
@@ -257,21 +263,22 @@ class Writer:
         except QuireError:
             if not is_in_doubt:
                 raise
-            message = f"the records may be written to {self._topic}, so sending them again can create duplicates"
-            raise QuireError("WRITE_OUTCOME_UNKNOWN", f"{message} ({error})", {"topic": self._topic}) from error
+            # It is not retryable, so `_give_up` sends none of these records again.
+            message = f"the records may be written to {self.topic}, so sending them again can create duplicates"
+            raise QuireError("WRITE_OUTCOME_UNKNOWN", f"{message} ({error})", {"topic": self.topic}) from error
 
 
 def _take_batch(lane: _Lane) -> list[_Entry]:
     batch: list[_Entry] = []
     size, now = 0, time.monotonic()
     while lane.waiting and len(batch) < lane.records_max:
-        record, write, _ = lane.waiting[0]
+        record, write, position = lane.waiting[0]
         if batch and size + record.size > BATCH_BYTES:
             break
         entry = lane.waiting.popleft()
         # After a failure, the later records of the same call would follow a gap.
         if write.error is not None or write.future.cancelled() or now >= write.deadline:
-            _fail([entry], QuireError("DEADLINE", "the record is not written: it has waited for the whole timeout"))
+            write.settle(position, transient("DEADLINE", "the record is not written: its timeout has passed"))
         else:
             batch.append(entry)
             size += record.size
@@ -290,6 +297,14 @@ def _confirm(batch: list[_Entry], part: pb.AppendedPart) -> None:
         write.settle(position, Sent(partition, base_offset + at, originals.get(at)))
 
 
-def _fail(entries: list[_Entry], error: Exception) -> None:
-    for _, write, position in entries:
-        write.settle(position, error)
+def _give_up(entries: list[_Entry], error: Exception, retries: Retries) -> list[_Entry]:
+    """Fails the records. Returns those that are certainly not written, and whose own timeout allows further retries."""
+    is_transient = isinstance(error, QuireError) and error.is_retryable
+    survivors = []
+    for entry in entries:
+        _, write, position = entry
+        if is_transient and write.deadline > retries.deadline + DEADLINE_SLACK_SECONDS:
+            survivors.append(entry)
+        else:
+            write.settle(position, error)
+    return survivors

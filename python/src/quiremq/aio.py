@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import os
 import signal
 import threading
 from collections.abc import AsyncGenerator, Callable, Generator, Iterable, Iterator
@@ -53,6 +54,7 @@ class Client:
         self._members: set[Member] = set()
         self._should_close = asyncio.Event()
         self._error: Exception | None = None
+        self._accepts_records = True
 
     def __await__(self) -> Generator[Any, None, Client]:
         return self.__aenter__().__await__()
@@ -88,7 +90,9 @@ class Client:
     async def close(self, timeout: Duration = CLOSE_SECONDS) -> None:
         """Closes workers and consumers, whose handlers get `timeout` to finish, and delivers the pending records."""
         await asyncio.gather(*(member.close(timeout) for member in self._members))
-        for writer in list(self._writers.values()):
+        # Otherwise a sender that goes on would keep the writers busy for ever.
+        self._accepts_records = False
+        for writer in self._writers.values():
             await writer.flush()
         await self._connection.close()
         self._should_close.set()
@@ -205,7 +209,7 @@ class Topic(Generic[V]):
         return True
 
     async def _write(self, records: list[Outgoing]) -> list[Sent]:
-        if self._connection.is_closed:
+        if not self._client._accepts_records:
             raise client_closed()
         writers = self._client._writers
         if self.name not in writers:
@@ -225,16 +229,19 @@ def _new_topic(name: str, retention: Duration | None = None, compact: bool = Fal
 @contextmanager
 def _on_stop_signal(stop: Callable[[], object]) -> Iterator[None]:
     """Calls `stop` at the first SIGINT or SIGTERM. A second signal has its former effect."""
-    is_main = threading.current_thread() is threading.main_thread()
+    is_main, pid = threading.current_thread() is threading.main_thread(), os.getpid()
     former = {number: signal.getsignal(number) for number in (signal.SIGINT, signal.SIGTERM) if is_main}
 
     def restore() -> None:
         for number, handler in former.items():
             signal.signal(number, handler or signal.SIG_DFL)
 
-    def on_signal(*_: object) -> None:
+    def on_signal(number: int, _: object) -> None:
         restore()
-        stop()
+        if os.getpid() == pid:
+            stop()
+        else:
+            signal.raise_signal(number)  # A child that a handler has forked inherits this function.
 
     for number in former:
         signal.signal(number, on_signal)
