@@ -82,6 +82,7 @@ test("the editors change only what was edited", options, async (t) => {
   assert.deepEqual(await page.getByRole("group", { name: "Value: format" }).getByRole("button").allTextContents(), [
     "None",
     "Hex",
+    "Base64",
   ]);
   await confirm(page, "Change the schedule");
   const data = (bytes: string) => ({ encoding: "base64", data: btoa(bytes) });

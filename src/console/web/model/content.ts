@@ -3,7 +3,7 @@ import { base64Of, bytesOfHex } from "./hex.js";
 
 /** A key, a value or the value of a header while it is edited. */
 export interface Content {
-  readonly format: "none" | "text" | "hex";
+  readonly format: "none" | "text" | "hex" | "base64";
   readonly text: string;
 }
 
@@ -11,9 +11,19 @@ export interface Content {
 const UNEDITABLE = /[^\P{Cc}\t\n]/u;
 
 function bytesOf({ format, text }: Content): Uint8Array | undefined {
+  if (format === "base64") return bytesOfBase64(text);
   if (format !== "hex") return new TextEncoder().encode(text);
   const digits = text.replace(/\s/g, "");
   return digits.length % 2 === 0 && /^[0-9a-f]*$/i.test(digits) ? bytesOfHex(digits) : undefined;
+}
+
+/** Ignores white space, because tools wrap long lines. The padding is optional. */
+function bytesOfBase64(text: string): Uint8Array | undefined {
+  try {
+    return Uint8Array.from(atob(text), (character) => character.charCodeAt(0));
+  } catch {
+    return undefined;
+  }
 }
 
 const asHex = (bytes: Uint8Array): Content => ({
@@ -38,8 +48,9 @@ export function editable({ kind, preview }: Data): Content {
 }
 
 /** Returns the same bytes in another format, or undefined if that format cannot hold them. */
-export function converted(content: Content, format: "text" | "hex"): Content | undefined {
+export function converted(content: Content, format: Exclude<Content["format"], "none">): Content | undefined {
   const bytes = bytesOf(content);
+  if (format === "base64") return bytes && { format, text: base64Of(bytes) };
   return bytes && (format === "hex" ? asHex(bytes) : asText(bytes));
 }
 

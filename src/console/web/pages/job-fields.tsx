@@ -63,7 +63,11 @@ const FORMATS = [
   { value: "none", text: "None" },
   { value: "text", text: "Text" },
   { value: "hex", text: "Hex" },
+  { value: "base64", text: "Base64" },
 ] as const;
+
+const problemOf = ({ format }: Content): string =>
+  format === "hex" ? "Use two hexadecimal digits for each byte." : "This is not valid base64.";
 
 const isBrokenJson = ({ format, text }: Content): boolean =>
   format === "text" && /^\s*[{[]/.test(text) && parseJsonTree(text) === undefined;
@@ -81,6 +85,7 @@ export function ContentField({
       none: isOptional ? NONE : undefined,
       text: converted(content, "text"),
       hex: converted(content, "hex"),
+      base64: converted(content, "base64"),
       [content.format]: content,
     }),
     [content, isOptional],
@@ -93,8 +98,8 @@ export function ContentField({
         value={content.text}
         placeholder={content.format === "none" ? "none" : "empty"}
         note={isBrokenJson(content) ? "This is not valid JSON. It is sent as it is." : undefined}
-        problem={isValidContent(content) ? undefined : "Use two hexadecimal digits for each byte."}
-        onChange={(text) => onChange({ format: content.format === "hex" ? "hex" : "text", text })}
+        problem={isValidContent(content) ? undefined : problemOf(content)}
+        onChange={(text) => onChange({ format: content.format === "none" ? "text" : content.format, text })}
       />
       <Choice
         label={`${label}: format`}
