@@ -296,3 +296,6 @@ export const CROSSING_LEVEL = 10;
 
 /** A broker can be asked for the clients that write and read a topic. */
 export const TOPIC_TRAFFIC_LEVEL = 10;
+
+/** A get asks the leader of an AMQP queue for several messages at once. */
+export const BATCHED_GETS_LEVEL = 10;

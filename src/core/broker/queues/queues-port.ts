@@ -276,9 +276,14 @@ export interface ConsumerRequests {
     readonly ready: number;
     readonly unacknowledged: number;
     readonly consumers: number;
+    /** The size of the ready bodies. Present if the queue limits it, and the leader has measured it. */
+    readonly readyBytes?: number | undefined;
   };
-  /** Leases one job to a connected worker, whatever its credit. Returns null only if none is ready. */
-  get(request: { readonly worker: string }): { readonly remaining: number } | null;
+  /**
+   * Leases one job to a connected worker, whatever its credit. Returns null only if none is ready. From feature level
+   * 10 on, the lease may have up to `countMax` jobs.
+   */
+  get(request: { readonly worker: string; readonly countMax?: number }): { readonly remaining: number } | null;
   purge(request: object): number;
   /** Decides to delete the queue, or returns the obstacle. From feature level 10 on. */
   close(request: {

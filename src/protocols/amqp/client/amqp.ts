@@ -407,8 +407,9 @@ function refuseRetry(): never {
   );
 }
 
+/** A broker that names a field knows the request, and refuses it for this object, such as a stream. */
 function explainUnsupported(error: unknown): never {
-  if (!(error instanceof QuireError) || error.reason !== "UNSUPPORTED") throw error;
+  if (!(error instanceof QuireError) || error.reason !== "UNSUPPORTED" || "field" in error.details) throw error;
   throw new QuireError("UNSUPPORTED", "the brokers run a release without this AMQP request; upgrade them", {
     cause: error,
   });

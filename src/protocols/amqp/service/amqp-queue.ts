@@ -83,6 +83,8 @@ export interface QueueCounts {
   readonly ready: number;
   readonly unacknowledged: number;
   readonly consumers: number;
+  /** The size of the ready bodies. Present if the queue has `max-length-bytes`, and knows the size. */
+  readonly readyBytes?: number;
 }
 
 export interface Delivery {
@@ -162,7 +164,15 @@ export interface Subscription extends DeliverySource {
   cancel(): Promise<void>;
 }
 
+export interface Got {
+  readonly delivery: Delivery;
+  /** The ready messages behind it. */
+  readonly remaining: number;
+}
+
 export interface Getter extends DeliverySource {
   /** Returns undefined only if the queue has no ready message. */
-  get(): Promise<{ readonly delivery: Delivery; readonly remaining: number } | undefined>;
+  get(): Promise<Got | undefined>;
+  /** Present if each get costs a commit. Returns up to `countMax` messages, and none only if none is ready. */
+  getSeveral?(countMax: number): Promise<readonly Got[]>;
 }

@@ -98,6 +98,7 @@ export class StreamQueue implements AmqpQueue {
     return new QuireError(
       "UNSUPPORTED",
       `${method} not supported by stream ${describeObject("queue", this.#first)}; ${remedy}`,
+      { details: { field: "name" } },
     );
   }
 }

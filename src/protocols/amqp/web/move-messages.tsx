@@ -71,8 +71,8 @@ function MoveMessages({ queue: { vhost, name, ready }, onChange }: MoveProps) {
           />
           <p>
             The messages keep their properties, exchange and routing key. Each leaves this queue only after the other
-            one has it, so a failure can duplicate messages, but not lose them. The TTL and the size limit of the other
-            queue apply.
+            one has it, so a failure can duplicate messages, but not lose them. The move stops when the other queue is
+            full, and that queue's TTL applies.
           </p>
         </>
       ) : (

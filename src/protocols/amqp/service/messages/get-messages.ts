@@ -2,7 +2,7 @@
 
 import type { QuireError } from "../../../../base/errors.js";
 import type { SessionCall } from "../../../../server/security/session-call.js";
-import type { AmqpQueue, Delivery, Disposition, Getter } from "../amqp-queue.js";
+import type { AmqpQueue, Delivery, Disposition, Got } from "../amqp-queue.js";
 
 interface Wanted<Shown> {
   readonly count: number;
@@ -20,41 +20,59 @@ export function getMessages<Shown>(
 ): Promise<Shown[]> {
   // Half of the time is left for the results.
   const reserveMs = call.remainingMs() / 2;
-  return withGetter(queue, call, async (getter, held) => {
+  return withGetter(queue, call, async ({ next, settle }) => {
     const messages: Shown[] = [];
+    const deliveries: Delivery[] = [];
     for (let total = 0; messages.length < count && total < bytesMax && call.remainingMs() >= reserveMs; ) {
-      const got = await getter.get();
+      const got = await next(count - messages.length);
       if (got === undefined) break;
-      held.add(got.delivery);
       const { shown, bytes } = show(got.delivery, got.remaining);
       messages.push(shown);
+      deliveries.push(got.delivery);
       total += bytes;
     }
     call.signal.throwIfAborted();
-    const deliveries = [...held];
-    held.clear();
-    if (deliveries.length > 0) await getter.settle(deliveries, disposition);
+    await settle(deliveries, disposition);
     return messages;
   });
 }
 
+export interface Taker {
+  /** Returns the next ready message. It may take up to `wanted` at once, and keeps the others for the next calls. */
+  next(wanted: number): Promise<Got | undefined>;
+  settle(deliveries: readonly Delivery[], disposition: Disposition): Promise<void>;
+}
+
 /**
- * Runs `use` with a getter, and closes it. The deliveries that `use` leaves in `held` return to the queue as if they
- * had never left it.
+ * Runs `use` with a getter, and closes it. The deliveries that `use` does not settle return to the queue as if they had
+ * never left it.
  *
  * @throws QuireError also if the queue has taken deliveries back, so that their results do not count
  */
 export async function withGetter<Result>(
   queue: AmqpQueue,
   call: SessionCall,
-  use: (getter: Getter, held: Set<Delivery>) => Promise<Result>,
+  use: (taker: Taker) => Promise<Result>,
 ): Promise<Result> {
   let lost: QuireError | undefined;
   const getter = queue.getter({ lost: (error) => (lost = error) }, call);
   const held = new Set<Delivery>();
+  let ahead: Got[] = [];
   let result: Result;
   try {
-    result = await use(getter, held);
+    result = await use({
+      async next(wanted) {
+        if (ahead.length > 0) return ahead.pop();
+        const several = (await getter.getSeveral?.(wanted)) ?? [(await getter.get()) ?? []].flat();
+        for (const { delivery } of several) held.add(delivery);
+        ahead = several.toReversed();
+        return ahead.pop();
+      },
+      async settle(deliveries, disposition) {
+        for (const delivery of deliveries) held.delete(delivery);
+        if (deliveries.length > 0) await getter.settle(deliveries, disposition);
+      },
+    });
   } finally {
     // The end of the call has requeued them already.
     if (held.size > 0 && !call.signal.aborted) await getter.settle([...held], "release");

@@ -2,6 +2,7 @@
 
 import { onQueue } from "../../../../base/access/scoped-rule-names.js";
 import { countdown } from "../../../../base/call-context.js";
+import { QuireError } from "../../../../base/errors.js";
 import { onCluster } from "../../../../server/routing/needs.js";
 import type { SessionCall } from "../../../../server/security/session-call.js";
 import { amqpLimits } from "../../model/amqp-limits.js";
@@ -12,13 +13,15 @@ import type { AmqpMessage } from "../../model/message.js";
 import { messageBytes } from "../../model/message-bytes.js";
 import type { AmqpName } from "../../model/topology.js";
 import { amqpOf } from "../../state/local-amqp.js";
-import type { AmqpQueue, Delivery, Getter } from "../amqp-queue.js";
+import type { AmqpQueue, Delivery } from "../amqp-queue.js";
 import type { AmqpRouting } from "../amqp-routing.js";
 import { usageOf } from "../publish.js";
 import { mayImpersonate } from "../rights/may-impersonate.js";
 import { publisherRefusal } from "../rights/publisher-refusal.js";
 import { onTopicOf } from "../rights/route-needs.js";
-import { withGetter } from "./get-messages.js";
+import { type Taker, withGetter } from "./get-messages.js";
+
+const UNLIMITED = Number.POSITIVE_INFINITY;
 
 interface Move {
   readonly routing: AmqpRouting;
@@ -49,59 +52,89 @@ export async function prepareMove(
   const source = await topology.useQueue(from, "read", by);
   const target = await topology.useQueue(to, "describe", by);
   await call.require(onTopicOf(amqpOf(routing.view), "write", to));
+  if (source.topic !== undefined && source.topic === target.topic) {
+    const problem = `${describeObject("queue", from)} and its destination read the same topic`;
+    throw preconditionFailed(`${problem}, so each moved message would return to it; choose another queue`, from);
+  }
   return { routing, call, source, target };
 }
 
 /** Moves at most `count` messages. It takes fewer if they are large or slow. */
 export async function moveMessages(move: Move, count: number): Promise<Stop & { readonly moved: number }> {
   const { routing, call, source, target } = move;
-  const { lengthMax } = target.rules;
-  const room =
-    lengthMax === undefined || target.kind === "stream" ? count : lengthMax - (await target.count(call)).ready;
-  if (room <= 0) {
-    const refusal = `${describeObject("queue", target.spec)} has reached its max-length of ${lengthMax}`;
-    return { moved: 0, refusal: `${refusal}; raise the limit, or wait for its consumers` };
+  const room = await roomOf(move);
+  if (typeof room === "string") return { moved: 0, refusal: room };
+  let moved = 0;
+  try {
+    return await withGetter(source, call, async (taker) => {
+      const taken = new Map<Delivery, AmqpMessage>();
+      const stop = await take(move, taker, taken, { ...room, count: Math.min(count, room.count) });
+      if (taken.size === 0) return { ...stop, moved };
+      const refusals = await target.publish(
+        Array.from(taken.values(), (message) => ({ message, delayMs: 0 })),
+        call,
+      );
+      // A deleted queue confirms every message.
+      if (routing.amqp.topology.queue(target.spec) !== target)
+        return { moved, refusal: amqpQueueNotFound(target.spec).message };
+      const confirmed = [...taken.keys()].filter((_, at) => !refusals.has(at));
+      moved = confirmed.length;
+      await taker.settle(confirmed, "ack");
+      const [refused] = refusals.values();
+      return { ...(refused === undefined ? stop : { refusal: refused.message }), moved };
+    });
+  } catch (thrown) {
+    if (moved === 0 || !(thrown instanceof QuireError)) throw thrown;
+    // An error would hide that the destination has the messages.
+    const problem = `${describeObject("queue", source.spec)} has not confirmed their removal (${thrown.reason})`;
+    return { moved, refusal: `the last ${moved} of the moved messages may be in both queues, because ${problem}` };
   }
-  return await withGetter(source, call, async (getter, held) => {
-    const taken = new Map<Delivery, AmqpMessage>();
-    const stop = await take(move, { getter, held, taken }, Math.min(count, room));
-    if (taken.size === 0) return { ...stop, moved: 0 };
-    const refusals = await target.publish(
-      Array.from(taken.values(), (message) => ({ message, delayMs: 0 })),
-      call,
+}
+
+/** The messages, and the bytes of their bodies, that the target takes without dropping or dead-lettering any. */
+interface Room {
+  readonly count: number;
+  readonly bytes: number;
+}
+
+/** Returns a refusal if the target has no room. */
+async function roomOf({ target, call }: Move): Promise<Room | string> {
+  const { lengthMax, lengthBytesMax, overflow } = target.rules;
+  if (target.kind === "stream" || (lengthMax ?? lengthBytesMax) === undefined)
+    return { count: UNLIMITED, bytes: UNLIMITED };
+  const { ready, readyBytes } = await target.count(call);
+  const count = (lengthMax ?? UNLIMITED) - ready;
+  if (count <= 0) return noRoom(target, `max-length of ${lengthMax}`);
+  if (lengthBytesMax !== undefined && readyBytes === undefined && overflow !== "reject-publish")
+    return (
+      `${describeObject("queue", target.spec)} has max-length-bytes, and its size is not known yet; ` +
+      "try again, and finish an upgrade of the brokers first"
     );
-    // A deleted queue confirms every message.
-    if (routing.amqp.topology.queue(target.spec) !== target)
-      return { moved: 0, refusal: amqpQueueNotFound(target.spec).message };
-    const confirmed = [...taken.keys()].filter((_, at) => !refusals.has(at));
-    for (const delivery of confirmed) held.delete(delivery);
-    if (confirmed.length > 0) await getter.settle(confirmed, "ack");
-    const [refused] = refusals.values();
-    return { ...(refused === undefined ? stop : { refusal: refused.message }), moved: confirmed.length };
-  });
+  return { count, bytes: (lengthBytesMax ?? UNLIMITED) - (readyBytes ?? 0) };
 }
 
-interface Taking {
-  readonly getter: Getter;
-  readonly held: Set<Delivery>;
-  /** The held deliveries that may move, with their messages for the target. */
-  readonly taken: Map<Delivery, AmqpMessage>;
-}
+const noRoom = ({ spec }: AmqpQueue, limit: string): string =>
+  `the next message would take ${describeObject("queue", spec)} beyond its ${limit}; ` +
+  "raise the limit, or wait for its consumers";
 
-async function take(move: Move, { getter, held, taken }: Taking, count: number): Promise<Stop> {
-  const leftMs = countdown(move.routing.clock, amqpLimits.moveMs);
-  let bytes = 0;
+/** @param taken gets the deliveries that may move, with their messages for the target */
+async function take(move: Move, taker: Taker, taken: Map<Delivery, AmqpMessage>, room: Room): Promise<Stop> {
+  const { routing, call, source, target } = move;
+  const leftMs = countdown(routing.clock, amqpLimits.moveMs);
+  let [bytes, bodyBytes] = [0, 0];
   do {
-    const got = await getter.get();
+    const got = await taker.next(room.count - taken.size);
     if (got === undefined) return { isDrained: true };
-    held.add(got.delivery);
-    const message = messageToMove(move.source, got.delivery);
+    const message = messageToMove(source, got.delivery);
+    bodyBytes += message.body.length;
+    if (bodyBytes > room.bytes)
+      return { refusal: noRoom(target, `max-length-bytes of ${target.rules.lengthBytesMax}`) };
     const refusal = refusalOf(move, message);
     if (refusal !== undefined) return { refusal };
-    await move.call.turn(usageOf(message));
+    await call.turn(usageOf(message));
     taken.set(got.delivery, message);
     bytes += messageBytes(message);
-  } while (taken.size < count && bytes < amqpLimits.moveBytes && leftMs() > 0);
+  } while (taken.size < room.count && bytes < amqpLimits.moveBytes && leftMs() > 0);
   return {};
 }
 

@@ -1,16 +1,22 @@
 import { countdown } from "../../../../base/call-context.js";
 import { QuireError } from "../../../../base/errors.js";
+import { BATCHED_GETS_LEVEL } from "../../../../base/feature-level.js";
 import { onAbort } from "../../../../base/on-abort.js";
 import { toWork } from "../../../../server/routing/streams/work.js";
 import type { SessionCall } from "../../../../server/security/session-call.js";
 import { amqpLimits } from "../../model/amqp-limits.js";
 import { describeObject } from "../../model/amqp-refusals.js";
-import type { Delivery, DeliveryEvents, Disposition, Getter } from "../amqp-queue.js";
+import type { Delivery, DeliveryEvents, Disposition, Getter, Got } from "../amqp-queue.js";
 import { topicCall } from "../own-call.js";
 import type { QueueLeaders } from "./queue-leaders.js";
 import { StoredWorker, type WorkerUser } from "./stored-worker.js";
 
-type Got = Awaited<ReturnType<Getter["get"]>>;
+interface Wanted {
+  readonly countMax: number;
+  /** Those of one lease. */
+  deliveries?: readonly Delivery[];
+  wake?: () => void;
+}
 
 /**
  * `basic.get` on a stored queue: a worker without credit, which asks the leader for each message. The worker stops when
@@ -23,8 +29,8 @@ export class StoredGetter implements Getter, WorkerUser {
   readonly #events: DeliveryEvents;
   readonly #call: SessionCall;
   #worker: StoredWorker | undefined;
-  /** The get that is under way. A surplus message, after a repeated request, finds no room and is released. */
-  #wanted: { delivery?: Delivery | undefined; wake?: () => void } | undefined;
+  /** The get that is under way. A surplus lease, after a repeated request, finds no room and is released. */
+  #wanted: Wanted | undefined;
   #last: Promise<unknown> = Promise.resolve();
   #wasUsed = false;
   #turn = 0;
@@ -37,11 +43,15 @@ export class StoredGetter implements Getter, WorkerUser {
   }
 
   get room(): number {
-    return Number(this.#closed === undefined && this.#wanted !== undefined && this.#wanted.delivery === undefined);
+    return this.#closed === undefined && this.#wanted?.deliveries === undefined ? (this.#wanted?.countMax ?? 0) : 0;
   }
 
-  get(): Promise<Got> {
-    const got = this.#last.then(() => this.#get());
+  async get(): Promise<Got | undefined> {
+    return (await this.getSeveral(1))[0];
+  }
+
+  getSeveral(countMax: number): Promise<readonly Got[]> {
+    const got = this.#last.then(() => this.#get(countMax));
     this.#last = got.catch(() => {});
     return got;
   }
@@ -65,8 +75,8 @@ export class StoredGetter implements Getter, WorkerUser {
     return this.#closed;
   }
 
-  deliver([delivery]: readonly Delivery[]): void {
-    if (this.#wanted !== undefined) this.#wanted.delivery = delivery;
+  deliver(deliveries: readonly Delivery[]): void {
+    if (this.#wanted !== undefined) this.#wanted.deliveries = deliveries;
     this.#wanted?.wake?.();
   }
 
@@ -93,13 +103,13 @@ export class StoredGetter implements Getter, WorkerUser {
     this.#wanted?.wake?.();
   }
 
-  async #get(): Promise<Got> {
+  async #get(countMax: number): Promise<Got[]> {
     const queue = this.#queue;
     const { topic, name } = queue.group;
     await topicCall(this.#call, queue.info).require(toWork(topic, name));
     await queue.earlier("addingReady");
     this.#wasUsed = true;
-    this.#wanted = {};
+    this.#wanted = { countMax: queue.routing.view.featureLevel >= BATCHED_GETS_LEVEL ? countMax : 1 };
     try {
       return await this.#ask(this.#wanted);
     } finally {
@@ -107,7 +117,7 @@ export class StoredGetter implements Getter, WorkerUser {
     }
   }
 
-  async #ask(wanted: { delivery?: Delivery | undefined; wake?: () => void }): Promise<Got> {
+  async #ask(wanted: Wanted): Promise<Got[]> {
     const { clock } = this.#queue.routing;
     const leftMs = countdown(clock, amqpLimits.leaderWaitMs);
     while (leftMs() > 0) {
@@ -117,13 +127,18 @@ export class StoredGetter implements Getter, WorkerUser {
         wanted.wake = resolve;
       });
       const remaining = await this.#askPartitions(worker, wanted, leftMs());
-      if (remaining !== undefined && wanted.delivery === undefined) {
+      if (remaining !== undefined && wanted.deliveries === undefined) {
         const timer = clock.after(leftMs(), () => wanted.wake?.());
         await woken;
         timer.cancel();
       }
-      if (wanted.delivery !== undefined) return { delivery: wanted.delivery, remaining: remaining ?? 0 };
-      if (remaining === undefined) return undefined;
+      const { deliveries } = wanted;
+      if (deliveries !== undefined)
+        return deliveries.map((delivery, at) => ({
+          delivery,
+          remaining: (remaining ?? 0) + deliveries.length - 1 - at,
+        }));
+      if (remaining === undefined) return [];
     }
     const problem = `no message of ${describeObject("queue", this.#queue.info)} has arrived within ${amqpLimits.leaderWaitMs} ms`;
     throw new QuireError("DEADLINE", `${problem}; check the leader of its topic`);
@@ -135,12 +150,13 @@ export class StoredGetter implements Getter, WorkerUser {
    */
   async #askPartitions(
     { workerId: worker, signal }: StoredWorker,
-    wanted: { delivery?: Delivery | undefined },
+    wanted: Wanted,
     waitMs: number,
   ): Promise<number | undefined> {
     const { length } = this.#queue.partitions;
-    for (let left = length; left > 0 && wanted.delivery === undefined; left--) {
-      const answer = await this.#queue.ask(this.#turn++ % length, { kind: "get", worker }, signal, waitMs);
+    const request = { kind: "get", worker, ...(wanted.countMax > 1 && { countMax: wanted.countMax }) } as const;
+    for (let left = length; left > 0 && wanted.deliveries === undefined; left--) {
+      const answer = await this.#queue.ask(this.#turn++ % length, request, signal, waitMs);
       if (answer !== null) return answer.remaining;
     }
     return undefined;

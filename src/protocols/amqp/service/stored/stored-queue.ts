@@ -125,7 +125,9 @@ export class StoredQueue implements AmqpQueue {
       call.signal,
       Math.min(call.remainingMs(), amqpLimits.leaderWaitMs),
     );
+    const isMeasured = counts.every(({ readyBytes }) => readyBytes !== undefined);
     return {
+      ...(isMeasured && { readyBytes: sumOf(counts, ({ readyBytes = 0 }) => readyBytes) }),
       ready: sumOf(counts, ({ ready }) => ready),
       unacknowledged: sumOf(counts, ({ unacknowledged }) => unacknowledged),
       // Each consumer joins every partition.

@@ -38,7 +38,7 @@ export async function answerConsumerRequest(
       use(dispatcher, consumers);
       await awaitMarkers(dispatcher);
       if (consumers.fenced?.isHeld === true && !(await consumers.fenced.mayGet())) return null;
-      return await get(dispatcher, consumers, request.worker);
+      return await get(dispatcher, consumers, request);
     case "purge":
       await awaitMarkers(dispatcher);
       await catchUp(dispatcher, consumers);
@@ -101,7 +101,9 @@ async function count(dispatcher: Dispatcher, consumers: Consumers): Promise<Part
   await dispatcher.partition.replica.readIndex();
   await awaitMarkers(dispatcher);
   await catchUp(dispatcher, consumers);
+  const readyBytes = consumers.limits?.readyBytes;
   return {
+    ...(readyBytes !== undefined && { readyBytes }),
     ready: await countReady(dispatcher, consumers),
     unacknowledged: dispatcher.leases.running,
     consumers: consumers.count,
@@ -122,7 +124,11 @@ async function countReady({ partition, state, leases, counter }: Dispatcher, { l
 }
 
 /** The message travels on the worker's stream like any other, beyond its credit. */
-async function get(dispatcher: Dispatcher, consumers: Consumers, worker: string): Promise<PartitionAnswer<"get">> {
+async function get(
+  dispatcher: Dispatcher,
+  consumers: Consumers,
+  { worker, countMax = 1 }: Parameters<ConsumerRequests["get"]>[0],
+): Promise<PartitionAnswer<"get">> {
   const { partition, group } = dispatcher;
   const { clock, deadlines } = partition.services;
   const endMs = clock.monotonicMs() + amqpLimits.getWaitMs;
@@ -135,7 +141,7 @@ async function get(dispatcher: Dispatcher, consumers: Consumers, worker: string)
     const taker = group.takerOf(worker);
     if (taker === undefined) throw notReady(dispatcher, `has no stream of ${worker}`);
     const draft = new LeaseDraft();
-    if (dispatcher.pick(draft, 1) > 0) {
+    if (dispatcher.pick(draft, countMax) > 0) {
       dispatcher.grant(draft, taker);
       return { remaining: await countReady(dispatcher, consumers) };
     }

@@ -81,6 +81,13 @@ export class MessageLimits implements MessageRules {
     return this.#removals.offsets.size;
   }
 
+  /** The size of the ready bodies. Undefined if the queue does not limit it, or some are not measured yet. */
+  get readyBytes(): number | undefined {
+    const ready = this.#ready;
+    if (ready?.sizes === undefined || ready.unsized.size > 0) return undefined;
+    return ready.end < readableOffset(this.#parts.partition.replica) ? undefined : ready.bytes;
+  }
+
   get isBlocked(): boolean {
     return this.#letters.isBlocked;
   }

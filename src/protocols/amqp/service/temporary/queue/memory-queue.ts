@@ -96,7 +96,9 @@ export class MemoryQueue implements AmqpQueue {
 
   get counts(): QueueCounts {
     this.#advance();
-    return { ready: this.#waiting.ready, unacknowledged: this.#held.size, consumers: this.#consumers.size };
+    const { ready, readyBytes } = this.#waiting;
+    const counts = { ready, unacknowledged: this.#held.size, consumers: this.#consumers.size };
+    return this.#rules.lengthBytesMax === undefined ? counts : { ...counts, readyBytes };
   }
 
   async publish(messages: readonly Published[]): Promise<Refusals> {

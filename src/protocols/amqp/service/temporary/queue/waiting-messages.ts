@@ -39,6 +39,10 @@ export class WaitingMessages {
     return this.#ready.size;
   }
 
+  get readyBytes(): number {
+    return this.#readyBytes;
+  }
+
   /** The time at which the last delay ends, or has ended. */
   get delayedUntilMs(): number {
     return this.#delayedUntilMs;
