@@ -17,6 +17,7 @@ import {
   topicSubject,
 } from "../server/statistics/history/subjects.js";
 import { shortenProblems } from "../server/statistics/problems/shorten-problems.js";
+import { visiblePart } from "../server/statistics/problems/visible-part.js";
 import type { QueueProgress } from "../server/statistics/queue-progress.js";
 import type { TopicState } from "../server/statistics/snapshot.js";
 import type { GroupOrder, QueueOrder, TopicOrder } from "../server/statistics/sorted-states.js";
@@ -99,7 +100,7 @@ export async function getClusterStatistics(
     measuredMs: snapshot.measuredMs,
     traffic: snapshot.traffic,
     brokers: snapshot.brokers.map(brokerMessage),
-    problems: listed.map((problem) => problemMessage(problem, edge.statistics.names)),
+    problems: listed.map((problem) => problemMessage(visiblePart(problem, context), edge.statistics.names)),
     problemCount: problems.length,
     shortenedProblemKinds: shortenedKinds,
     topics: snapshot.topics.size,
@@ -121,13 +122,17 @@ export async function listTopicStatistics(
   const contains = textField(request.contains, "contains");
   const owner = request.ownerTopic === undefined ? undefined : topicName(request.ownerTopic, "owner_topic");
   const withoutDerived = request.withoutDerived === true;
-  const page = new ListPage(request, `${order}${withoutDerived ? "-" : ""}${owner ? `:${owner}` : ""} ${contains}`);
+  const { byDisplayName = false } = request;
+  const page = new ListPage(
+    request,
+    `${orderKey(order, byDisplayName)}${withoutDerived ? "-" : ""}${owner ? `:${owner}` : ""} ${contains}`,
+  );
   checkReady(edge.view);
   const { names } = edge.statistics;
   const { sorted } = await edge.statistics.cluster();
   const needsNames = withoutDerived || owner !== undefined || contains !== "";
   let derived = 0;
-  const found = await select(edge, context, await sorted.topics(order), ({ topic }) => {
+  const found = await select(edge, context, await sorted.topics(order, byDisplayName), ({ topic }) => {
     const display = needsNames ? names.ofTopic(topic) : undefined;
     if (owner !== undefined && display?.ownerTopic !== owner) return false;
     if (!topic.name.toLowerCase().includes(contains) && !displayContains(display, contains)) return false;
@@ -140,7 +145,7 @@ export async function listTopicStatistics(
   const bytesOf = ({ topic }: TopicState): number =>
     TOPIC_BYTES + topic.name.length + bytesOfDisplay(names.ofTopic(topic));
   const { items, nextPageToken } =
-    order === "name" ? page.ofNames(found, nameOf, bytesOf) : page.ofItems(found, bytesOf);
+    order === "name" && !byDisplayName ? page.ofNames(found, nameOf, bytesOf) : page.ofItems(found, bytesOf);
   return {
     topics: items.map((state) => ({ ...topicMessage(state), display: names.ofTopic(state.topic) })),
     nextPageToken,
@@ -227,12 +232,14 @@ export async function listQueueStatistics(
     refuseOrder(request.order, "use 1 (name), 2 (oldest waiting), 3 (waiting) or 4 (dead)");
   const contains = textField(request.contains, "contains");
   const topic = request.topic === "" ? undefined : topicName(request.topic, "topic");
-  const page = new ListPage(request, `${order} ${topic ?? ""} ${contains}`);
+  const { byDisplayName = false } = request;
+  const page = new ListPage(request, `${orderKey(order, byDisplayName)} ${topic ?? ""} ${contains}`);
   checkReady(edge.view);
   const { sorted } = await edge.statistics.cluster();
   const { names } = edge.statistics;
   const nameOf = ({ info }: QueueProgress): string => `${info.topic} ${info.name}`;
-  const all = topic === undefined ? await sorted.queues(order) : sorted.queuesOf(topic, order);
+  const all =
+    topic === undefined ? await sorted.queues(order, byDisplayName) : sorted.queuesOf(topic, order, byDisplayName);
   const found = await select(edge, context, all, (queue) => {
     const { info } = queue;
     if (
@@ -246,7 +253,7 @@ export async function listQueueStatistics(
   const bytesOf = (queue: QueueProgress): number =>
     QUEUE_BYTES + nameOf(queue).length + bytesOfDisplay(names.ofQueue(queue.info));
   const { items, nextPageToken } =
-    order === "name" ? page.ofNames(found, nameOf, bytesOf) : page.ofItems(found, bytesOf);
+    order === "name" && !byDisplayName ? page.ofNames(found, nameOf, bytesOf) : page.ofItems(found, bytesOf);
   const queues = items.map((queue) => ({ ...queueMessage(queue), display: names.ofQueue(queue.info) }));
   return { queues, nextPageToken, total: found.length };
 }
@@ -300,6 +307,10 @@ function subjectOf({ view, groups, queues }: Edge, request: GetHistoryRequest): 
 const topicOrders: readonly (TopicOrder | undefined)[] = ["name", "name", "traffic", "size", "health"];
 const groupOrders: readonly (GroupOrder | undefined)[] = ["name", "name", "lagTime", "lagRecords"];
 const queueOrders: readonly (QueueOrder | undefined)[] = ["name", "name", "oldestWaiting", "waiting", "dead"];
+
+/** The page token of the order by name contains a name, and all others a number. */
+const orderKey = (order: string, byDisplayName: boolean): string =>
+  order === "name" && byDisplayName ? "displayName" : order;
 
 const refuseOrder = (order: number, remedy: string): never =>
   refuseField("order", `is ${order}, which this broker does not know`, remedy);

@@ -11,6 +11,8 @@ export interface CommandLine {
   readonly environment: Readonly<Record<string, string>>;
   /** Whether the command believes that a user types the input. */
   readonly isTerminal: boolean;
+  /** Whether the command believes that a user reads the output. */
+  readonly hasScreen: boolean;
 }
 
 /** A piece of output, or the end of a command. */
@@ -39,13 +41,14 @@ function* chunksOf(bytes: Buffer): Generator<Buffer> {
   for (let at = 0; at < bytes.length; at += CHUNK_BYTES) yield bytes.subarray(at, at + CHUNK_BYTES);
 }
 
-async function run({ args, input, folder, environment, isTerminal }: CommandLine): Promise<void> {
+async function run({ args, input, folder, environment, isTerminal, hasScreen }: CommandLine): Promise<void> {
   process.chdir(folder);
   Object.defineProperty(process, "stdin", {
     configurable: true,
     value: Readable.from(chunksOf(Buffer.from(input)), { objectMode: false }),
   });
   process.stdin.isTTY = isTerminal;
+  process.stdout.isTTY = hasScreen;
   const inherited = { ...process.env };
   Object.assign(process.env, environment);
   // A command has ended when its own process would end, so one that leaves a timer or a connection behind still hangs.

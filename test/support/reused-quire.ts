@@ -10,7 +10,7 @@ import { type QuireResult, quireEnvironment, type RunQuireOptions } from "./run-
 
 export interface ReusedQuireOptions
   extends Pick<RunQuireOptions, "input" | "folder" | "environment">,
-    Partial<Pick<CommandLine, "isTerminal">> {
+    Partial<Pick<CommandLine, "isTerminal" | "hasScreen">> {
   /** Called with all output of the command up to now. */
   readonly onOutput?: (written: Omit<QuireResult, "code">) => void;
 }
@@ -21,7 +21,10 @@ export class ReusedQuire implements AsyncDisposable {
 
   run(args: readonly string[], options: ReusedQuireOptions = {}): Promise<QuireResult> {
     const { input = "", folder = process.cwd(), environment = {}, isTerminal = false, onOutput } = options;
-    const result = this.#last.then(() => this.#ask({ args, input, folder, environment, isTerminal }, onOutput));
+    const { hasScreen = false } = options;
+    const result = this.#last.then(() =>
+      this.#ask({ args, input, folder, environment, isTerminal, hasScreen }, onOutput),
+    );
     this.#last = result.catch(() => {});
     return result;
   }

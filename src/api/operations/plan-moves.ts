@@ -1,4 +1,4 @@
-import type { CallContext } from "../../base/call-context.js";
+import { type CallContext, maySee } from "../../base/call-context.js";
 import { QuireError } from "../../base/errors.js";
 import { limits } from "../../base/limits.js";
 import { partitionNotFound } from "../../base/refusals.js";
@@ -14,6 +14,9 @@ import type { Init } from "../../wire/messages/messages.js";
 import type { Edge } from "../edge.js";
 import { integer, nodeIdField, refuseField, topicName } from "../validate.js";
 import { moveField, successorField, targetMessage, throttleField } from "./move-fields.js";
+
+/** People read only the first moves, and the names of 5,000 may not fit into a response. */
+const NAMED_MOVES_MAX = 100;
 
 /** Plans on this broker, from its own view and statistics, so that plans do not occupy the controller. */
 export async function planMoves(
@@ -37,10 +40,12 @@ export async function planMoves(
   const { work, moves, ...rest } = await previewMoves({ view, statistics, diskLimits, lane }, goal);
   return {
     ...rest,
-    moves: moves.map((move) => ({
+    moves: moves.map((move, at) => ({
       move: targetMessage({ ...move, topicId: idOf(move.topic) }),
       presentNodeIds: move.present,
       bytes: move.bytes,
+      display:
+        at < NAMED_MOVES_MAX && maySee(context, "topic", move.topic) ? statistics.names.of(move.topic) : undefined,
     })),
     partitions: work.moves,
     estimatedMs: Math.min(Number.MAX_SAFE_INTEGER, estimateDurationMs(work, bytesPerSecond)),

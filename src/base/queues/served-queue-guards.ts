@@ -3,7 +3,7 @@
  */
 import { QuireError } from "../errors.js";
 import { isSameFilter, normalFilter } from "../filters/filter.js";
-import { shellWord } from "../text/shell-word.js";
+import { lastOperand, looksLikeOption, optionWords, shellWord } from "../text/shell-word.js";
 import type { QueueSettings } from "./queue-settings.js";
 import { describeQueue, type ScopedName, type ServedQueue } from "./served-queue.js";
 
@@ -17,8 +17,11 @@ const ADOPT = "for that, create an ordinary topic, and declare a queue with the 
 const refusal = (message: string, { vhost, name }: ScopedName): QuireError =>
   new QuireError("PRECONDITION_FAILED", message, { details: { vhost, name } });
 
-export const servedQueueCommand = (verb: "delete" | "purge", { vhost, name }: ScopedName): string =>
-  `quire amqp queue ${verb} ${shellWord(name)}${vhost === "/" ? "" : ` --vhost ${shellWord(vhost)}`}`;
+export function servedQueueCommand(verb: "delete" | "purge", { vhost, name }: ScopedName): string {
+  const options = vhost === "/" ? [] : [optionWords("vhost", vhost)];
+  const words = looksLikeOption(name) ? [...options, lastOperand(name)] : [shellWord(name), ...options];
+  return `quire amqp queue ${verb} ${words.join(" ")}`;
+}
 
 /** @param part such as `topic orders` */
 export const servesQueue = (part: string, queue: ScopedName): string =>

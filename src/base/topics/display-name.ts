@@ -19,7 +19,10 @@ export interface DisplayName {
    * letters`, `retries`, `replies` or `delayed messages`.
    */
   readonly role: string;
-  /** The topic that it belongs to, if it has a role for a topic or for one of its queue groups. Otherwise empty. */
+  /**
+   * The topic that it belongs to, if it has a role for a topic or for one of its queue groups, or the topic that an
+   * AMQP queue has adopted. Otherwise empty.
+   */
   readonly ownerTopic: string;
   /** Whether a topic only serves something that another list shows. */
   readonly isDerived: boolean;
@@ -55,6 +58,10 @@ export function shownKind({ kind, vhost, protocol, role, name, ownerTopic }: Dis
   return ownerTopic === name ? "" : `${kind} of ${ownerTopic}`;
 }
 
+/** Like `shownName`, where an ordinary topic can have the same name: `orders (AMQP stream in shop)`. */
+export const distinctName = (row: Displayed): string =>
+  row.display?.vhost ? `${shownName(row)} (${shownKind(row.display)})` : shownName(row);
+
 /** `AMQP queue 'orders' in vhost 'shop'`. Backquotes are replaced, because they enclose commands in advice. */
 export const scopedTitle = (kind: string, { vhost, name }: ScopedName): string =>
   `${kind} '${name}'${vhost === "/" ? "" : ` in vhost '${vhost}'`}`.replace(/[`\p{Cc}]/gu, "\ufffd");
@@ -71,6 +78,9 @@ export function titleOf({ topic, group, display }: Displayed): string {
 /** Names a partition in a list. The topic of a queue or stream in a virtual host has only one. */
 export const partitionTitle = ({ topic, display, partition }: Displayed & { readonly partition: number }): string =>
   display?.vhost ? scopedTitle(display.kind, display) : `${topic}/${partition}`;
+
+/** Returns the text by which a list for people is sorted. */
+export const sortName = (row: Displayed): string => shownName(row).toLowerCase();
 
 /** Whether a search finds the name. @param part in small letters */
 export const displayContains = (display: DisplayName | undefined, part: string): boolean =>

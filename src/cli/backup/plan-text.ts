@@ -7,6 +7,7 @@ import { kafkaGroupsOf } from "../../tools/backup/kafka-offsets.js";
 import { consumerGroupsOf, type RestorePlan } from "../../tools/backup/restore-plan.js";
 import type { RestorePoint } from "../../tools/backup/restore-point.js";
 import { paragraph, plural, table } from "../output/print.js";
+import { servedQueueCell, servedQueueHead } from "../output/served-queue-text.js";
 import { factsOf, leftOutText, timeText } from "./summary.js";
 
 export const planFacts = ({
@@ -48,8 +49,12 @@ const warningText = (warning: string): string => paragraph(`Warning: ${printable
 /** @param wantedMs the time that the user has asked for */
 export function planText(plan: RestorePlan, wantedMs: number | undefined): string {
   const { topics, users, rules, quotas, shareGroups } = planFacts(plan);
+  const owners = plan.topics.map(({ source }) => {
+    const amqpQueue = source.amqpQueues?.find(({ ownsTopic }) => ownsTopic);
+    return amqpQueue === undefined ? {} : { amqpQueue };
+  });
   const rows = topics.map(
-    ({ name, from, action, partitions, replicas, bytes, consumerGroups, kafkaGroups, queueGroups, schedules }) => [
+    ({ name, from, action, partitions, replicas, bytes, consumerGroups, kafkaGroups, queueGroups, schedules }, at) => [
       name === from ? name : `${name} (was ${from})`,
       ...[
         action,
@@ -60,6 +65,7 @@ export function planText(plan: RestorePlan, wantedMs: number | undefined): strin
         schedules.length,
         formatBytes(bytes),
       ],
+      ...servedQueueCell(owners[at]?.amqpQueue),
     ],
   );
   const access =
@@ -68,7 +74,20 @@ export function planText(plan: RestorePlan, wantedMs: number | undefined): strin
       : `, with ${plural(users, "user")}, ${plural(rules, "rule")} and ${plural(quotas, "quota")}`;
   return [
     paragraph(pointText(plan.point, wantedMs)),
-    table(["TOPIC", "ACTION", "PARTITIONS", "REPLICAS", "GROUPS", "QUEUES", "SCHEDULES", "TO COPY"], rows),
+    table(
+      [
+        "TOPIC",
+        "ACTION",
+        "PARTITIONS",
+        "REPLICAS",
+        "GROUPS",
+        "QUEUES",
+        "SCHEDULES",
+        "TO COPY",
+        ...servedQueueHead(owners),
+      ],
+      rows,
+    ),
     `${plural(topics.length, "topic")} and ${formatBytes(sumOf(topics, ({ bytes }) => bytes))} to copy${access}.`,
     ...(shareGroups === undefined
       ? []

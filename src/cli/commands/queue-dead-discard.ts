@@ -5,7 +5,7 @@ import { jsonOption, yesOption } from "../options/shared-options.js";
 import { plural, print, printJson } from "../output/print.js";
 import { isConfirmed } from "../output/prompt.js";
 import { deadLetterChoice, deadLetterOptions, reportMissing } from "../queues/dead-letter-choice.js";
-import { queueArgument, queueTitle, queueTopicOption, typedName, withQueue } from "../queues/find-queue.js";
+import { queueArgument, queueTitle, queueTopicOption, queueWords, typedName, withQueue } from "../queues/find-queue.js";
 import { mayBePartial } from "../queues/partial-change.js";
 
 export const queueDeadDiscardCommand = command({
@@ -30,7 +30,7 @@ export const queueDeadDiscardCommand = command({
       const discarded = await queue.discardDead(choice).catch(mayBePartial);
       if (args.json) printJson({ topic, group, discarded });
       else print(`Discarded ${plural(discarded, "dead letter")} of ${queueTitle(found)}.`);
-      reportMissing(choice, discarded, args);
+      reportMissing(choice, discarded, queueWords(args, found));
     });
   },
 });

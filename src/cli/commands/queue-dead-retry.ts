@@ -3,7 +3,7 @@ import { connectionOptions } from "../options/connection.js";
 import { jsonOption } from "../options/shared-options.js";
 import { plural, print, printJson } from "../output/print.js";
 import { deadLetterChoice, deadLetterOptions, reportMissing } from "../queues/dead-letter-choice.js";
-import { queueArgument, queueTitle, queueTopicOption, withQueue } from "../queues/find-queue.js";
+import { queueArgument, queueTitle, queueTopicOption, queueWords, withQueue } from "../queues/find-queue.js";
 import { mayBePartial } from "../queues/partial-change.js";
 
 export const queueDeadRetryCommand = command({
@@ -22,7 +22,7 @@ export const queueDeadRetryCommand = command({
       const retried = await queue.retryDead(choice).catch(mayBePartial);
       if (args.json) printJson({ topic, group, retried });
       else print(`Retried ${plural(retried, "dead letter")} of ${queueTitle(found)}.`);
-      reportMissing(choice, retried, args);
+      reportMissing(choice, retried, queueWords(args, found));
     });
   },
 });

@@ -40,7 +40,7 @@ export const queueDescribeCommand = command({
         return { queue, warnings: args.json ? [] : await blockedReaderLines(quire, [queue]) };
       },
       json: ({ queue }) => queue,
-      text: ({ queue, warnings }) => [textOf(queue, queueWords(args)), ...warnings].join("\n\n"),
+      text: ({ queue, warnings }) => [textOf(queue, queueWords(args, queue)), ...warnings].join("\n\n"),
     }),
 });
 

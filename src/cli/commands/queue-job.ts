@@ -37,18 +37,23 @@ export const queueJobCommand = command({
   async run(args) {
     const which = jobOf(args);
     const timeoutMs = durationWithin("wait", args.wait || undefined, { min: 1, max: DELAY_MS_MAX });
-    await withQueue(args, async (queue, found) => {
-      const { topic, group } = found;
-      if (args.wait !== undefined)
-        await queue.result(which, timeoutMs === undefined ? {} : { timeoutMs }).catch(rethrowPrintable);
-      const job = await queue.job(which);
-      if (job !== undefined) return args.json ? printJson(jsonOf(withoutBytes(job))) : print(textOf(withoutBytes(job)));
-      const name = typeof which === "string" ? printable(which) : formatPlace(which);
-      const message =
-        `${queueTitle(found)} has no job ${name}; ` +
-        `to keep finished jobs, run: quire queue update ${queueWords(args)} --keep-finished 1h`;
-      throw new QuireError("JOB_NOT_FOUND", message, { details: { topic, group } });
-    });
+    await withQueue(
+      args,
+      async (queue, found) => {
+        const { topic, group } = found;
+        if (args.wait !== undefined)
+          await queue.result(which, timeoutMs === undefined ? {} : { timeoutMs }).catch(rethrowPrintable);
+        const job = await queue.job(which);
+        if (job !== undefined)
+          return args.json ? printJson(jsonOf(withoutBytes(job))) : print(textOf(withoutBytes(job)));
+        const name = typeof which === "string" ? printable(which) : formatPlace(which);
+        const message =
+          `${queueTitle(found)} has no job ${name}; ` +
+          `to keep finished jobs, run: quire queue update ${queueWords(args, found)} --keep-finished 1h`;
+        throw new QuireError("JOB_NOT_FOUND", message, { details: { topic, group } });
+      },
+      "read",
+    );
   },
 });
 

@@ -7,7 +7,9 @@ import { command } from "../command-line/command.js";
 import { showReport, watchOption } from "../live/show-report.js";
 import { connectionOptions } from "../options/connection.js";
 import { jsonOption, prefixOption } from "../options/shared-options.js";
-import { table } from "../output/print.js";
+import { isForPerson, table } from "../output/print.js";
+import { servedQueueCell, servedQueueHead } from "../output/served-queue-text.js";
+import { sortedByName } from "../output/sorted-by-name.js";
 import { typedName } from "../queues/find-queue.js";
 
 export const queueListCommand = command({
@@ -26,12 +28,14 @@ export const queueListCommand = command({
       title: "quire queue list",
       get: async (quire) =>
         (await quire.queues(ifGiven("topic", args.topic))).filter(
-          (queue) => queue.group.startsWith(args.prefix) || (!args.json && typedName(queue).startsWith(args.prefix)),
+          (queue) =>
+            queue.group.startsWith(args.prefix) ||
+            (!args.json && isForPerson() && typedName(queue).startsWith(args.prefix)),
         ),
       json: (queues) => queues,
       text: (queues) =>
         queues.length > 0
-          ? tableOf(queues)
+          ? (isForPerson() ? tableForPeople : tableForScripts)(queues)
           : args.topic === undefined && args.prefix === ""
             ? NONE
             : "No such queue groups.",
@@ -40,27 +44,33 @@ export const queueListCommand = command({
 
 const NONE = 'No queue groups. The first worker creates one: topic.work("NAME", handler)';
 
-const tableOf = (queues: readonly QueueDescription[]): string =>
+const STATE_HEAD = ["STATE", ...JOB_STATES.map((state) => state.toUpperCase()), "OLDEST", "WORKERS"];
+
+function stateCells(queue: QueueDescription): string[] {
+  const condition = queueCondition({ ...queue, workers: queue.workers.length });
+  return [
+    typeof condition === "string" ? condition : condition.text,
+    ...JOB_STATES.map((state) => formatReported(queue[state], queue)),
+    formatOldest(queue),
+    formatWorkers(queue),
+  ];
+}
+
+/** The name of an AMQP queue can contain spaces, so it comes last. */
+const tableForScripts = (queues: readonly QueueDescription[]): string =>
   table(
-    [
-      "GROUP",
-      "TOPIC",
-      "STATE",
-      ...JOB_STATES.map((state) => state.toUpperCase()),
-      "OLDEST",
-      "WORKERS",
-      ...(queues.some(({ display }) => display) ? ["KIND"] : []),
-    ],
-    queues.map((queue) => {
-      const condition = queueCondition({ ...queue, workers: queue.workers.length });
-      return [
-        typedName(queue),
-        queue.topic,
-        typeof condition === "string" ? condition : condition.text,
-        ...JOB_STATES.map((state) => formatReported(queue[state], queue)),
-        formatOldest(queue),
-        formatWorkers(queue),
-        ...(queue.display ? [queue.display.role || shownKind(queue.display)] : []),
-      ];
-    }),
+    ["GROUP", "TOPIC", ...STATE_HEAD, ...servedQueueHead(queues)],
+    queues.map((queue) => [queue.group, queue.topic, ...stateCells(queue), ...servedQueueCell(queue.amqpQueue)]),
+  );
+
+/** An AMQP queue shows a topic only if it has adopted one. */
+const tableForPeople = (queues: readonly QueueDescription[]): string =>
+  table(
+    ["GROUP", "TOPIC", ...STATE_HEAD, ...(queues.some(({ display }) => display) ? ["KIND"] : [])],
+    sortedByName(queues, typedName).map((queue) => [
+      typedName(queue),
+      queue.display?.vhost && queue.display.ownerTopic === "" ? "–" : queue.topic,
+      ...stateCells(queue),
+      ...(queue.display ? [queue.display.role || shownKind(queue.display)] : []),
+    ]),
   );

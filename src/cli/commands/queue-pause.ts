@@ -17,7 +17,7 @@ export const queuePauseCommand = command({
       if (args.json) return printJson({ topic, group, paused: true });
       print(
         `${queueSubject(found)} ${paused ? "was paused already" : "is paused"}. ` +
-          `No jobs begin until quire queue resume ${queueWords(args)}`,
+          `No jobs begin until quire queue resume ${queueWords(args, found)}`,
       );
     }),
 });

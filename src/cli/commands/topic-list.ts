@@ -1,14 +1,17 @@
+import { type DisplayName, distinctName } from "../../base/topics/display-name.js";
+import type { TopicDescription } from "../../client/index.js";
 import { command } from "../command-line/command.js";
 import { connectionOptions, withQuire } from "../options/connection.js";
 import { jsonOption, prefixOption } from "../options/shared-options.js";
-import { plural, print, printJson, printMessage, table } from "../output/print.js";
+import { isForPerson, plural, print, printJson, printMessage, table } from "../output/print.js";
 import { servedQueueCell, servedQueueHead } from "../output/served-queue-text.js";
+import { sortedByName } from "../output/sorted-by-name.js";
 
 export const topicListCommand = command({
   usage: "topic list",
   summary: "List topics",
   options: {
-    all: { type: "boolean", default: false, describe: "Also list derived topics, as --prefix and --json do" },
+    all: { type: "boolean", default: false, describe: "Also list derived topics. Only a terminal hides them" },
     ...prefixOption,
     ...jsonOption,
     ...connectionOptions,
@@ -18,19 +21,20 @@ export const topicListCommand = command({
     const found = await withQuire(args, (quire) => quire.topics({ prefix: args.prefix }));
     if (args.json) return printJson(found);
     if (found.length === 0) return print("No topics. To create one: quire topic create NAME");
-    const topics = args.all || args.prefix !== "" ? found : found.filter(({ display }) => display?.isDerived !== true);
+    const topics = isForPerson() ? shownTopics(found, args.all || args.prefix !== "") : found;
+    const hasOwnNames = isForPerson() && topics.some(({ display }) => display?.vhost);
     if (topics.length > 0)
       print(
         table(
-          ["TOPIC", "PARTITIONS", "N", "W", "R", "FLUSH", ...servedQueueHead(topics)],
-          topics.map(({ name, partitions, replicas, writeQuorum, readQuorum, settings, amqpQueue }) => [
-            name,
+          ["TOPIC", "PARTITIONS", "N", "W", "R", "FLUSH", ...(hasOwnNames ? ["STORED AS"] : servedQueueHead(topics))],
+          topics.map(({ name, partitions, replicas, writeQuorum, readQuorum, settings, amqpQueue, display }) => [
+            hasOwnNames ? shownTopic({ name, display }) : name,
             partitions,
             replicas,
             writeQuorum,
             readQuorum,
             settings.flush ?? "batch",
-            ...servedQueueCell(amqpQueue),
+            ...(hasOwnNames ? [display?.vhost ? name : ""] : servedQueueCell(amqpQueue)),
           ]),
         ),
       );
@@ -41,3 +45,12 @@ export const topicListCommand = command({
       );
   },
 });
+
+const shownTopic = ({ name, display }: { name: string; display?: DisplayName | undefined }): string =>
+  display?.vhost ? distinctName({ topic: name, display }) : name;
+
+const shownTopics = (all: readonly TopicDescription[], withDerived: boolean): TopicDescription[] =>
+  sortedByName(
+    all.filter(({ display }) => withDerived || display?.isDerived !== true),
+    shownTopic,
+  );

@@ -1,5 +1,6 @@
 /** The state of a mirror, for programs and for people. */
 
+import type { ScopedName } from "../../base/queues/served-queue.js";
 import { printable } from "../../base/text/fit-text.js";
 import {
   formatByteRate,
@@ -11,6 +12,7 @@ import {
 } from "../../base/text/format.js";
 import type { Mirror } from "../../tools/mirror/mirror.js";
 import { table } from "../output/print.js";
+import { servedQueueCell, servedQueueHead } from "../output/served-queue-text.js";
 
 export interface TopicReport {
   readonly topic: string;
@@ -22,6 +24,8 @@ export interface TopicReport {
   readonly lagMs: number;
   /** The offsets that the source has deleted before they were copied. */
   readonly missed: number;
+  /** The AMQP queue or stream that owns the topic in the source. */
+  readonly amqpQueue?: ScopedName;
 }
 
 /** The output of `--json`. Counts begin with the process. */
@@ -52,6 +56,7 @@ export function reportOf(mirror: Mirror): MirrorReport {
       lag: sum(partitions.map(({ lag }) => lag)),
       lagMs: Math.round(highest(partitions.map(({ lagMs }) => lagMs))),
       missed: sum(partitions.map(({ missed }) => missed)),
+      ...(source.amqpQueue && { amqpQueue: source.amqpQueue }),
     }))
     .sort((a, b) => (a.topic < b.topic ? -1 : 1));
   return {
@@ -72,7 +77,11 @@ export function reportOf(mirror: Mirror): MirrorReport {
 }
 
 /** Returns the state in one line, with the rates since the previous report. */
-export function statusLine(report: MirrorReport, previous: MirrorReport): string {
+export function statusLine(
+  report: MirrorReport,
+  previous: MirrorReport,
+  titleOf = (subject: string) => subject,
+): string {
   const { topics, groups, lag, lagMs, problems } = report;
   const seconds = Math.max(1, report.timeMs - previous.timeMs) / 1_000;
   const records = report.copiedRecords - previous.copiedRecords;
@@ -86,7 +95,7 @@ export function statusLine(report: MirrorReport, previous: MirrorReport): string
       `copying ${formatRate(records / seconds)}, ` +
         `${formatByteRate((report.copiedBytes - previous.copiedBytes) / seconds)}`,
     first !== undefined &&
-      `${plural(problems.length, "problem")}: ${printable(first.subject)}${problems.length > 1 ? ", …" : ""}`,
+      `${plural(problems.length, "problem")}: ${printable(titleOf(first.subject))}${problems.length > 1 ? ", …" : ""}`,
   ]
     .filter((part) => part !== false)
     .join(" · ");
@@ -94,15 +103,18 @@ export function statusLine(report: MirrorReport, previous: MirrorReport): string
 
 /** Returns what the mirror prints at its end. */
 export function summary({ topics, copiedRecords, copiedBytes, groups }: MirrorReport): string {
-  const rows = topics.map(({ topic, copy, partitions, running, lag, missed }) => [
+  const rows = topics.map(({ topic, copy, partitions, running, lag, missed, amqpQueue }) => [
     topic,
     copy,
     running ? partitions : "–",
     running ? formatCount(lag) : "stopped",
     formatCount(missed),
+    ...servedQueueCell(amqpQueue),
   ]);
   const total =
     `Copied ${plural(copiedRecords, "record")} (${formatBytes(copiedBytes)}) ` +
     `and the positions of ${plural(groups, "group")}.`;
-  return rows.length === 0 ? total : `${table(["TOPIC", "COPY", "PARTITIONS", "LAG", "MISSED"], rows)}\n\n${total}`;
+  return rows.length === 0
+    ? total
+    : `${table(["TOPIC", "COPY", "PARTITIONS", "LAG", "MISSED", ...servedQueueHead(topics)], rows)}\n\n${total}`;
 }

@@ -42,7 +42,7 @@ export async function runMirror(mirror: Mirror, options: RunOptions): Promise<vo
   const rest = others.length === 0 ? "" : `, and ${plural(others.length, "other problem")} above`;
   throw new QuireError(
     first.error.reason,
-    `the copy is not complete because of ${printable(first.subject)}${rest}; ` +
+    `the copy is not complete because of ${printable(findings.titleOf(first.subject))}${rest}; ` +
       "when that is solved, run the command again",
   );
 }
@@ -87,7 +87,7 @@ function reporter(mirror: Mirror, json: boolean): () => Promise<void> {
   let previousLine = "";
   return async () => {
     const report = reportOf(mirror);
-    const line = statusLine(report, previous);
+    const line = statusLine(report, previous, (subject) => mirror.context.findings.titleOf(subject));
     if (json) print(JSON.stringify(report));
     else if (line !== previousLine) print(`${new Date(report.timeMs).toISOString().replace(/\.\d+/, "")}  ${line}`);
     previous = report;

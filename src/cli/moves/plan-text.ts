@@ -1,4 +1,5 @@
 import { formatByteRate, formatBytes, formatCount, formatDuration } from "../../base/text/format.js";
+import { partitionTitle } from "../../base/topics/display-name.js";
 import type { BrokerLoad, MovePlan } from "../../client/index.js";
 import { paragraph, plural, table } from "../output/print.js";
 
@@ -12,8 +13,8 @@ export function planText(heading: string, plan: MovePlan): string {
   const { moves, brokers, notes, partial } = plan;
   const rows = moves
     .slice(0, MOVES_SHOWN_MAX)
-    .map(({ topic, partition, present, target, bytes }) => [
-      `${topic}/${partition}`,
+    .map(({ topic, partition, display, present, target, bytes }) => [
+      partitionTitle({ topic, partition, display }),
       present.join(","),
       target.join(","),
       target.every((nodeId) => present.includes(nodeId)) ? "nothing" : formatBytes(bytes),

@@ -21,7 +21,7 @@ export async function withTopicName<
   return vhost === undefined ? args : { ...args, topic: await withQuire(args, (quire) => topicOf(quire, name, vhost)) };
 }
 
-async function topicOf(quire: Quire, name: string, vhost: string): Promise<string> {
+export async function topicOf(quire: Quire, name: string, vhost: string): Promise<string> {
   const search = { contains: name.slice(0, limits.topicNameLength), pageSize: limits.pageSize };
   let after: string | undefined = "";
   while (after !== undefined) {
@@ -30,8 +30,11 @@ async function topicOf(quire: Quire, name: string, vhost: string): Promise<strin
     if (found !== undefined) return found.topic;
     after = next;
   }
+  // The statistics lack a topic that is a second old, and those of earlier releases lack all display names.
+  const owned = (await quire.topics()).find(({ amqpQueue }) => amqpQueue?.name === name && amqpQueue.vhost === vhost);
+  if (owned !== undefined) return owned.name;
   throw new QuireError(
     "TOPIC_NOT_FOUND",
-    `no topic belongs to an ${scopedTitle("AMQP queue", { vhost, name })}; quire topic list --all shows the topics`,
+    `no topic belongs to an ${scopedTitle("AMQP queue or stream", { vhost, name })}; quire topic list --all shows the topics`,
   );
 }

@@ -90,3 +90,6 @@ export const printJson = (value: unknown): void => print(jsonText(value, 2));
 export const printMessage = (text: string): void => {
   process.stderr.write(`${text}\n`);
 };
+
+/** Whether a person reads the output. A script that reads a list needs all rows, with the names that all calls take. */
+export const isForPerson = (): boolean => process.stdout.isTTY === true;

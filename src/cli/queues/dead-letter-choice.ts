@@ -5,7 +5,6 @@ import { formatPlace } from "../../console/web/model/queues.js";
 import { ExitCode } from "../command-line/exit-codes.js";
 import { parsePlace } from "../options/job-options.js";
 import { plural, printMessage } from "../output/print.js";
-import { type QueueName, queueWords } from "./find-queue.js";
 
 export type DeadLetterChoice = "all" | readonly JobPlace[];
 
@@ -35,9 +34,9 @@ export function deadLetterChoice({
 }
 
 /** Prints a message and sets the exit code if some of the named jobs were not dead letters. */
-export function reportMissing(choice: DeadLetterChoice, found: number, name: QueueName): void {
+export function reportMissing(choice: DeadLetterChoice, found: number, words: string): void {
   if (choice === "all" || found >= choice.length) return;
   process.exitCode = ExitCode.notFound;
   const missing = plural(choice.length - found, "named job is not a dead letter", "named jobs are not dead letters");
-  printMessage(`quire: ${missing}; quire queue dead list ${queueWords(name)} shows the present ones`);
+  printMessage(`quire: ${missing}; quire queue dead list ${words} shows the present ones`);
 }

@@ -1,10 +1,12 @@
 /** Finds the queue group that a command names. */
+
 import { QuireError } from "../../base/errors.js";
 import { ifGiven } from "../../base/if-given.js";
 import { checkQueueGroupName } from "../../base/names.js";
 import { printable } from "../../base/text/fit-text.js";
-import { shellWord } from "../../base/text/shell-word.js";
+import { optionWords, shellWord } from "../../base/text/shell-word.js";
 import { type Displayed, scopedTitle, titleOf } from "../../base/topics/display-name.js";
+import { queueWords as wordsOfFound } from "../../base/topics/name-words.js";
 import type { Queue, QueueDescription, QueueSummary, Quire } from "../../client/index.js";
 import { type ConnectionArgs, withQuire } from "../options/connection.js";
 
@@ -27,14 +29,17 @@ export interface QueueName {
   readonly vhost?: string | undefined;
 }
 
+type Use = "read" | "change";
+
 const TOPICS_SHOWN_MAX = 10;
 
 /**
- * The name is that of a queue group, or else that of an AMQP queue.
+ * The name is that of a queue group, or else that of an AMQP queue. A change of an AMQP queue needs its virtual host:
+ * otherwise, a command for a group that was deleted, or that the user may not see, would hit an unrelated queue.
  *
  * @throws QuireError INVALID_NAME, GROUP_NOT_FOUND, TOPIC_NOT_FOUND, and INVALID_FIELD if the name is ambiguous
  */
-export async function findQueue(quire: Quire, name: QueueName): Promise<QueueDescription> {
+export async function findQueue(quire: Quire, name: QueueName, use: Use = "read"): Promise<QueueDescription> {
   const { group, vhost } = name;
   if (vhost !== undefined) {
     const [found] = await amqpQueuesNamed(quire, name);
@@ -52,6 +57,11 @@ export async function findQueue(quire: Quire, name: QueueName): Promise<QueueDes
     // The original error matters more than a failure of this lookup.
     const [found, ...others] = await amqpQueuesNamed(quire, name).catch(() => []);
     if (found === undefined) throw thrown;
+    if (use === "change") {
+      const option = others.length === 0 ? optionWords("vhost", found.amqpQueue?.vhost ?? "/") : "--vhost";
+      const message = `no queue group has this name; to change the AMQP queue '${group}', add ${option}`;
+      throw new QuireError(thrown.reason, printable(message), { details: { group } });
+    }
     if (others.length === 0) return found;
     const vhosts = [found, ...others].slice(0, TOPICS_SHOWN_MAX).map(({ amqpQueue }) => amqpQueue?.vhost);
     throw new QuireError(
@@ -88,7 +98,9 @@ async function findGroup(quire: Quire, { group, topic }: QueueName): Promise<Que
 async function whyMissing(quire: Quire, group: string): Promise<string> {
   const isConsumerGroup = (await quire.groups().list({ prefix: group })).some(({ name }) => name === group);
   if (isConsumerGroup) return `${group} is a consumer group, not a queue group; use quire group describe ${group}`;
-  const ofTopic = (await quire.queues({ topic: group })).map(typedName);
+  const ofTopic = (await quire.queues({ topic: group })).map((queue) =>
+    queueWords({ ...queue, topic: undefined }, queue),
+  );
   if (ofTopic.length > 0) return `${group} is a topic; name one of its queue groups: ${ofTopic.join(", ")}`;
   return `there is no queue group ${group}; quire queue list shows the existing ones`;
 }
@@ -117,9 +129,10 @@ export async function rethrowWithQueueHint(
 export const withQueue = <T>(
   args: ConnectionArgs & QueueName,
   run: (queue: Queue, found: QueueDescription) => Promise<T>,
+  use: Use = "change",
 ): Promise<T> =>
   withQuire(args, async (quire) => {
-    const found = await findQueue(quire, args);
+    const found = await findQueue(quire, args, use);
     return await run(quire.topic(found.topic).queue(found.group), found);
   });
 
@@ -135,9 +148,9 @@ export const queueSubject = (queue: Displayed): string =>
 export const typedName = ({ group, display }: Pick<QueueSummary, "group" | "display">): string =>
   display?.vhost ? printable(display.name) : group;
 
-/** Returns the arguments with which a further command names the same group. */
-export const queueWords = ({ group, topic, vhost }: QueueName): string =>
-  printable(
-    `${shellWord(group)}${topic === undefined ? "" : ` --topic ${topic}`}` +
-      (vhost === undefined ? "" : ` --vhost ${shellWord(vhost)}`),
-  );
+/** Returns the arguments with which a further command names the same group, also to change it. */
+export function queueWords({ group, topic, vhost }: QueueName, found?: QueueSummary): string {
+  if (found?.amqpQueue !== undefined) return wordsOfFound(found);
+  const options = [topic !== undefined && `--topic ${topic}`, vhost !== undefined && optionWords("vhost", vhost)];
+  return printable([shellWord(group), ...options.filter(Boolean)].join(" "));
+}

@@ -24,6 +24,8 @@ export interface PlannedMove extends PartitionTarget {
   readonly present: readonly number[];
   /** The approximate number of bytes to copy. 0 if only the preferred leader changes. */
   readonly bytes: number;
+  /** Present in the first 100 moves if Quire or a protocol has named the topic. */
+  readonly display?: DisplayName;
 }
 
 export interface BrokerLoad {
@@ -138,7 +140,12 @@ export const moveTotals = (totals: MoveTotals | null): MoveTotals => ({
 export const movePlan = ({ moves, brokers, ...rest }: PlanMovesResponse): MovePlan => ({
   ...rest,
   brokers: brokers.map(({ nodeId, before, after }) => ({ nodeId, before: loadOf(before), after: loadOf(after) })),
-  moves: moves.map(({ move, presentNodeIds, bytes }) => ({ ...targetOf(move), present: presentNodeIds, bytes })),
+  moves: moves.map(({ move, presentNodeIds, bytes, display }) => ({
+    ...targetOf(move),
+    present: presentNodeIds,
+    bytes,
+    ...(display && { display }),
+  })),
 });
 
 /** @internal */

@@ -273,6 +273,8 @@ interface PageOptions extends CallLimits {
   readonly pageSize?: number;
   /** `StatisticsPage.next` of the previous page, for the same selection and order. Default: the first page. */
   readonly after?: string;
+  /** Sorts by the names that users gave, without regard to case, wherever the order uses names. */
+  readonly byDisplayName?: boolean;
 }
 
 export interface ListTopicStatisticsOptions extends PageOptions {
@@ -284,7 +286,7 @@ export interface ListTopicStatisticsOptions extends PageOptions {
   readonly ownerTopic?: string;
 }
 
-export interface ListGroupStatisticsOptions extends PageOptions {
+export interface ListGroupStatisticsOptions extends Omit<PageOptions, "byDisplayName"> {
   /** Selects the groups that read this topic, with their lag in this topic alone. Default: all groups. */
   readonly topic?: string;
   /** Whether the list also contains the groups of Kafka's clients. Default: false. */

@@ -99,14 +99,15 @@ export class Statistics {
   async topics(
     options: ListTopicStatisticsOptions = {},
   ): Promise<StatisticsPage<TopicStatistics> & { readonly derived?: number }> {
-    checkNames("topics", options, [...PAGE_NAMES, "withoutDerived", "ownerTopic"]);
-    const { withoutDerived, ownerTopic, ...page } = options;
+    checkNames("topics", options, [...PAGE_NAMES, "withoutDerived", "ownerTopic", "byDisplayName"]);
+    const { withoutDerived, ownerTopic, byDisplayName, ...page } = options;
     if (ownerTopic !== undefined) checkTopicName(ownerTopic);
     const { order = "name", contains = "", pageSize = PAGE_SIZE.value, after = "", ...limits } = page;
     const request = {
       contains,
       withoutDerived,
       ownerTopic,
+      byDisplayName,
       pageSize: checkNumber("pageSize", pageSize, PAGE_SIZE),
       pageToken: after,
       order: codeOf(TopicOrderCode, order),
@@ -165,10 +166,12 @@ export class Statistics {
 
   /** Returns a page of queue groups with their jobs and rates. @throws QuireError INVALID_SETTING, INVALID_NAME */
   async queues(options: ListQueueStatisticsOptions = {}): Promise<StatisticsPage<QueueStatistics>> {
-    checkNames("queues", options, [...PAGE_NAMES, "topic"]);
-    const { order = "name", contains = "", topic = "", pageSize = PAGE_SIZE.value, after = "", ...limits } = options;
+    checkNames("queues", options, [...PAGE_NAMES, "topic", "byDisplayName"]);
+    const { byDisplayName, ...page } = options;
+    const { order = "name", contains = "", topic = "", pageSize = PAGE_SIZE.value, after = "", ...limits } = page;
     if (topic !== "") checkTopicName(topic);
     const request = {
+      byDisplayName,
       contains,
       topic,
       pageSize: checkNumber("pageSize", pageSize, PAGE_SIZE),

@@ -370,6 +370,8 @@ export async function listQueues({ calls }: Metadata, options: ListQueuesOptions
     calls.callUpgraded(queueService.ListQueues, { topic, group, displayName, pageToken }, options),
   );
   const all = pages.flatMap(({ queues }) => queues.map(queueDescription));
-  // Brokers of earlier releases ignore the name.
-  return displayName === undefined ? all : all.filter(({ display }) => display?.name === displayName);
+  // Brokers of earlier releases ignore the name, and describe only that of an AMQP queue.
+  return displayName === undefined
+    ? all
+    : all.filter((queue) => (queue.display ?? queue.amqpQueue)?.name === displayName);
 }

@@ -1,4 +1,5 @@
 import { CONNECTION_ORDERS } from "../../base/connections/connection-description.js";
+import { rankOf } from "../../base/connections/connection-query.js";
 import { limits, MIB } from "../../base/limits.js";
 import type { ConnectionPage, ListConnectionsOptions, Quire } from "../../client/index.js";
 import { clientRows, connectionContains, identityOf, keyOfClient } from "./client-rows.js";
@@ -7,25 +8,34 @@ import type { ClientIdentity, ClientsAnswer } from "./messages.js";
 import { PAGE_FIELDS, pageOf } from "./read-routes.js";
 import { changeRoute, type Route, readRoute } from "./routes.js";
 
-/** The connections of clients are joined here, so a request reads at most this many. */
-const JOINED_MAX = 5 * limits.pageSize;
+/**
+ * The connections of clients are joined here, so a request reads at most this many pages. They fit into `JOINED_BYTES`,
+ * and each costs every broker a look at all its connections.
+ */
+const PAGES_MAX = 5;
+const JOINED_MAX = PAGES_MAX * limits.pageSize;
 const JOINED_BYTES = 16 * MIB;
 const PAGE_SIZE_DEFAULT = 100;
 const IDENTITY = ["protocol", "host", "user", "clientId", "id"] as const;
 
-/** Returns all selected connections, or only the first page if they are too many. */
+/** Returns the selected connections, or with `next` the first of them if they are too many. */
 async function listWhole(quire: Quire, selection: ListConnectionsOptions): Promise<ConnectionPage> {
   const list = (after?: string) => quire.connections().list({ ...selection, after, pageSize: limits.pageSize });
   let page = await list();
-  // The pages of an order by rate can repeat or miss a connection.
-  if (page.next === undefined || page.total > JOINED_MAX) return page;
-  if (selection.order !== "age") return await listWhole(quire, { ...selection, order: "age" });
-  const items = [...page.items];
-  while (page.next !== undefined && items.length < JOINED_MAX) {
+  if (page.next === undefined) return page;
+  // The pages of an order by rate can repeat or miss a connection. Only a part needs that order, to have the busiest.
+  if (page.total <= JOINED_MAX && selection.order !== "age")
+    return await listWhole(quire, { ...selection, order: "age" });
+  const pages = [page];
+  while (page.next !== undefined && pages.length < PAGES_MAX) {
     page = await list(page.next);
-    items.push(...page.items);
+    pages.push(page);
   }
-  return { ...page, items };
+  return {
+    ...page,
+    items: [...new Map(pages.flatMap(({ items }) => items).map((each) => [each.id, each])).values()],
+    unreportedBrokers: [...new Set(pages.flatMap(({ unreportedBrokers }) => unreportedBrokers))],
+  };
 }
 
 function pageIn<Item>(all: readonly Item[], fields: Fields) {
@@ -48,16 +58,17 @@ async function listClients(quire: Quire, fields: Fields): Promise<ClientsAnswer>
 async function listOfClient(quire: Quire, fields: Fields): Promise<ConnectionPage> {
   const [protocol = "", host = "", user = "", clientId = "", id = ""] = IDENTITY.map((name) => fields.text(name));
   const client: ClientIdentity = { protocol, host, user, clientId, id };
-  const found = await quire.connections().list({
+  const order = fields.oneOf("order", CONNECTION_ORDERS) ?? "age";
+  const found = await listWhole(quire, {
     ...{ protocol, user: user || undefined, clientId: clientId || undefined, id: id || undefined, contains: host },
-    order: fields.oneOf("order", CONNECTION_ORDERS),
-    pageSize: limits.pageSize,
+    order,
   });
   const own = found.items.filter(
     (connection) =>
       keyOfClient(identityOf(connection)) === keyOfClient(client) &&
       connectionContains(connection, fields.text("contains") ?? ""),
   );
+  own.sort((a, b) => rankOf(order, a.openedMs, a) - rankOf(order, b.openedMs, b));
   return { ...found, ...pageIn(own, fields) };
 }
 
@@ -72,7 +83,12 @@ export const connectionRoutes: readonly Route[] = [
     memoryBytes: JOINED_BYTES,
     run: (quire, { query }) => listClients(quire, Fields.ofQuery(query, PAGE_FIELDS)),
   },
-  readRoute("/client-connections", [...PAGE_FIELDS, ...IDENTITY], listOfClient),
+  {
+    kind: "read",
+    path: "/client-connections",
+    memoryBytes: JOINED_BYTES,
+    run: (quire, { query }) => listOfClient(quire, Fields.ofQuery(query, [...PAGE_FIELDS, ...IDENTITY])),
+  },
   changeRoute("/connections/:connection/close", [], (quire, _, { connection }) =>
     quire.connections().close(connection),
   ),

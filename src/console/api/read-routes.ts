@@ -49,6 +49,7 @@ export function readRoutes(console: Pick<ClusterAnswer, "playground">): readonly
     readRoute("/load", [], (quire) => quire.statistics().load()),
     readRoute("/topics", [...PAGE_FIELDS, "withoutDerived", "ownerTopic"], (quire, fields) =>
       quire.statistics().topics({
+        byDisplayName: true,
         ...pageOf(fields),
         ...given({ order: fields.oneOf("order", ["name", "traffic", "size", "health"]) }),
         ...given({ withoutDerived: fields.flag("withoutDerived"), ownerTopic: fields.text("ownerTopic") }),
@@ -79,7 +80,9 @@ export function readRoutes(console: Pick<ClusterAnswer, "playground">): readonly
     },
     readRoute("/queues", [...PAGE_FIELDS, "topic"], async (quire, fields) => {
       const order = fields.oneOf("order", ["name", "oldestWaiting", "waiting", "dead"]);
-      return await quire.statistics().queues({ ...pageOf(fields), ...given({ order, topic: fields.text("topic") }) });
+      return await quire
+        .statistics()
+        .queues({ byDisplayName: true, ...pageOf(fields), ...given({ order, topic: fields.text("topic") }) });
     }),
     readRoute("/history", [...SUBJECTS, "queue", "durationMs"], (quire, fields) =>
       quire.statistics().history(subjectOf(fields), given({ durationMs: fields.wholeNumber("durationMs") })),

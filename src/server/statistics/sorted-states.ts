@@ -1,7 +1,9 @@
 import { firstIndexWhere } from "../../base/algorithms/first-index-where.js";
 import type { Lane } from "../../base/scheduler/scheduler.js";
-import { runSliced } from "../../base/scheduler/sliced.js";
+import { runSliced, type Sliced, visitEach } from "../../base/scheduler/sliced.js";
 import { sortSliced } from "../../base/scheduler/sort-sliced.js";
+import { sortName } from "../../base/topics/display-name.js";
+import type { DisplayNames } from "./display-names.js";
 import { type GroupProgress, progressOf } from "./group-progress.js";
 import type { QueueProgress } from "./queue-progress.js";
 import type { Snapshot, TopicState } from "./snapshot.js";
@@ -37,6 +39,22 @@ function descending(a = Number.MAX_VALUE, b = Number.MAX_VALUE): number {
   return b - a;
 }
 
+const ascending = (a: string, b: string): number => (a < b ? -1 : Number(a > b));
+
+function* sortByName<Item>(items: readonly Item[], nameOf: (item: Item) => string): Sliced<Item[]> {
+  const named: { readonly item: Item; readonly name: string }[] = [];
+  yield* visitEach(items, (item) => named.push({ item, name: nameOf(item) }));
+  return (yield* sortSliced(named, (a, b) => ascending(a.name, b.name))).map(({ item }) => item);
+}
+
+function once<Value>(known: Map<string, Value>, key: string, compute: () => Value): Value {
+  const value = known.get(key) ?? compute();
+  known.set(key, value);
+  return value;
+}
+
+type Names = Pick<DisplayNames, "ofTopic" | "ofQueue">;
+
 /**
  * The topics and groups of one snapshot in all requested orders. Each order is computed once and shared by all
  * requests.
@@ -44,24 +62,26 @@ function descending(a = Number.MAX_VALUE, b = Number.MAX_VALUE): number {
 export class SortedStates {
   readonly #snapshot: Snapshot;
   readonly #lane: Lane;
-  readonly #topics = new Map<TopicOrder, Promise<readonly TopicState[]>>();
+  readonly #names: Names;
+  readonly #topics = new Map<string, Promise<readonly TopicState[]>>();
   readonly #groups = new Map<string, readonly GroupProgress[]>();
-  readonly #queues = new Map<QueueOrder, Promise<readonly QueueProgress[]>>();
+  readonly #queues = new Map<string, Promise<readonly QueueProgress[]>>();
 
-  constructor(snapshot: Snapshot, lane: Lane) {
+  constructor(snapshot: Snapshot, lane: Lane, names: Names) {
     this.#lane = lane;
     this.#snapshot = snapshot;
+    this.#names = names;
   }
 
-  topics(order: TopicOrder): Promise<readonly TopicState[]> {
-    let sorted = this.#topics.get(order);
-    if (sorted === undefined) {
+  /** Sorting is stable, so equal topics stay in the order of their names. */
+  topics(order: TopicOrder, byDisplayName = false): Promise<readonly TopicState[]> {
+    return once(this.#topics, `${order} ${byDisplayName}`, async () => {
+      if (order !== "name")
+        return await runSliced(this.#lane, sortSliced(await this.topics("name", byDisplayName), topicOrders[order]));
       const all = [...this.#snapshot.topics.values()];
-      // Sorting is stable, so equal topics stay in the order of their names.
-      sorted = order === "name" ? Promise.resolve(all) : runSliced(this.#lane, sortSliced(all, topicOrders[order]));
-      this.#topics.set(order, sorted);
-    }
-    return sorted;
+      const nameOf = ({ topic }: TopicState) => sortName({ topic: topic.name, display: this.#names.ofTopic(topic) });
+      return byDisplayName ? await runSliced(this.#lane, sortByName(all, nameOf)) : all;
+    });
   }
 
   groups(order: GroupOrder): readonly GroupProgress[] {
@@ -74,21 +94,26 @@ export class SortedStates {
     return sorted;
   }
 
-  queues(order: QueueOrder): Promise<readonly QueueProgress[]> {
-    const { queues } = this.#snapshot;
-    if (order === "name") return Promise.resolve(queues);
-    const sorted = this.#queues.get(order) ?? runSliced(this.#lane, sortSliced(queues, queueOrders[order]));
-    this.#queues.set(order, sorted);
-    return sorted;
+  queues(order: QueueOrder, byDisplayName = false): Promise<readonly QueueProgress[]> {
+    return once(this.#queues, `${order} ${byDisplayName}`, async () => {
+      if (order !== "name")
+        return await runSliced(this.#lane, sortSliced(await this.queues("name", byDisplayName), queueOrders[order]));
+      const { queues } = this.#snapshot;
+      return byDisplayName ? await runSliced(this.#lane, sortByName(queues, this.#nameOfQueue)) : queues;
+    });
   }
 
+  readonly #nameOfQueue = ({ info }: QueueProgress): string =>
+    sortName({ topic: info.topic, group: info.name, display: this.#names.ofQueue(info) });
+
   /** Returns the queue groups of a topic, without looking at those of other topics. */
-  queuesOf(topic: string, order: QueueOrder): readonly QueueProgress[] {
+  queuesOf(topic: string, order: QueueOrder, byDisplayName = false): readonly QueueProgress[] {
     const { queues } = this.#snapshot;
     const own = queues.slice(
       firstIndexWhere(queues, ({ info }) => info.topic >= topic),
       firstIndexWhere(queues, ({ info }) => info.topic > topic),
     );
+    if (byDisplayName) own.sort((a, b) => ascending(this.#nameOfQueue(a), this.#nameOfQueue(b)));
     return order === "name" ? own : own.sort(queueOrders[order]);
   }
 

@@ -62,7 +62,7 @@ export class Statistics {
   async #derive(snapshot: Snapshot, before: Promise<unknown> | undefined): Promise<ClusterStatistics> {
     await before?.catch(() => undefined);
     const problems = await runSliced(this.#lane, this.#problems.problemsIn(snapshot, this.#protocolProblems?.()));
-    this.#last = { snapshot, sorted: new SortedStates(snapshot, this.#lane), problems };
+    this.#last = { snapshot, sorted: new SortedStates(snapshot, this.#lane, this.names), problems };
     return this.#last;
   }
 

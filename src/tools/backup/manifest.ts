@@ -98,6 +98,7 @@ export interface ScheduleBackup extends Omit<RawSchedule, "topic" | "key" | "val
 
 /** The fields of an AMQP queue that also a build without AMQP needs. */
 interface ServedQueueBackup {
+  readonly vhost: string;
   readonly name: string;
   readonly ownsTopic: boolean;
 }

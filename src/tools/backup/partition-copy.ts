@@ -4,6 +4,7 @@ import { WHOLE_COPIES_LEVEL } from "../../base/feature-level.js";
 import { batchEnd, type Range } from "../../base/records/copied-batch.js";
 import { systemClock } from "../../base/system-ports.js";
 import { formatCount } from "../../base/text/format.js";
+import { partitionTitle } from "../../base/topics/display-name.js";
 import type {
   BackupCalls,
   BackupPartition,
@@ -78,7 +79,7 @@ export class PartitionCopy {
   }
 
   get name(): string {
-    return `${this.#place.topic}/${this.#place.partition}`;
+    return partitionTitle({ ...this.#place, display: this.#topic.display });
   }
 
   /**

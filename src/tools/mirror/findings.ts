@@ -1,4 +1,6 @@
 import type { QuireError } from "../../base/errors.js";
+import { titleOf } from "../../base/topics/display-name.js";
+import type { SourceTopic } from "./mirror-source.js";
 
 export interface Problem {
   /** What is not copied, such as `orders/3` or `group billing`. */
@@ -9,6 +11,9 @@ export interface Problem {
 /** The number of notices that are remembered. After that many, one may be told again. */
 const NOTICES_MAX = 100_000;
 
+/** A topic, its partition, its end or its queue groups. */
+const TOPIC_SUBJECT = /^(?:end of |queue groups? (?:\S+ )?of )?([\w.-]+)(?:\/\d+)?$/;
+
 /**
  * The problems of a mirror, and the things that it leaves out on purpose. Tells each once, although every round finds
  * it again.
@@ -17,6 +22,7 @@ export class Findings {
   readonly #tell: (line: string) => void;
   readonly #problems = new Map<string, QuireError>();
   readonly #notices = new Set<string>();
+  #titles: ReadonlyMap<string, string> = new Map();
   #isClosed = false;
 
   constructor(tell: (line: string) => void) {
@@ -25,6 +31,20 @@ export class Findings {
 
   get problems(): Problem[] {
     return [...this.#problems].map(([subject, error]) => ({ subject, error }));
+  }
+
+  /** Learns the topics of queues that have other names. Subjects stay as they are, because programs read them. */
+  nameTopics(topics: readonly Pick<SourceTopic, "name" | "display">[]): void {
+    this.#titles = new Map(
+      topics.flatMap(({ name, display }) =>
+        display?.vhost && display.name !== name ? [[name, titleOf({ topic: name, display })] as const] : [],
+      ),
+    );
+  }
+
+  /** Returns a subject in the words of users. */
+  titleOf(subject: string): string {
+    return this.#titles.get(TOPIC_SUBJECT.exec(subject)?.[1] ?? "") ?? subject;
   }
 
   has(subject: string): boolean {
@@ -38,11 +58,11 @@ export class Findings {
     // An outage takes many forms, which are all the same news.
     const isSame =
       known !== undefined && (known.reason === error.reason || (known.retry !== "never" && error.retry !== "never"));
-    if (!isSame) this.#tell(`${subject}: ${error.message}`);
+    if (!isSame) this.#tell(`${this.titleOf(subject)}: ${error.message}`);
   }
 
   solved(subject: string): void {
-    if (!this.#isClosed && this.#problems.delete(subject)) this.#tell(`${subject}: works again`);
+    if (!this.#isClosed && this.#problems.delete(subject)) this.#tell(`${this.titleOf(subject)}: works again`);
   }
 
   /** Drops the problems of subjects that are no longer mirrored. */
@@ -52,7 +72,7 @@ export class Findings {
   }
 
   notice(subject: string, text: string): void {
-    const line = `${subject}: ${text}`;
+    const line = `${this.titleOf(subject)}: ${text}`;
     if (this.#isClosed || this.#notices.has(line)) return;
     if (this.#notices.size >= NOTICES_MAX) this.#notices.clear();
     this.#notices.add(line);

@@ -10,7 +10,7 @@ import type { TopicChoice } from "./topic-choice.js";
 
 export interface SourceTopic
   extends Pick<TopicDescription, "name" | "topicId" | "partitions" | "replicas" | "settings" | "createdMs">,
-    Partial<Pick<TopicDescription, "writeQuorum" | "readQuorum" | "version" | "growths">> {
+    Partial<Pick<TopicDescription, "writeQuorum" | "readQuorum" | "version" | "growths" | "amqpQueue" | "display">> {
   /** Say which state of protocols the copy lacks. */
   readonly notices?: readonly string[];
   /** Why the description is not complete. A copy with other settings could delete records that the source keeps. */

@@ -95,6 +95,7 @@ export class Mirror {
       this.#drop(mirror);
       findings.notice(name, `was deleted in the source; its copy ${mirror.copy.name} stays in the target`);
     }
+    findings.nameTopics(all);
     // The subjects of topics are their names. All others contain a space or a slash.
     findings.forget((subject) => !/[ /]/.test(subject) && !chosen.has(subject) && !choice.named.includes(subject));
     for (const name of choice.named.filter((named) => !chosen.has(named))) {

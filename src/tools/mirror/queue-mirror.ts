@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
 import { QuireError } from "../../base/errors.js";
+import { titleOf } from "../../base/topics/display-name.js";
 import type { QueueDescription } from "../../client/index.js";
 import { configureQueue } from "./configure-queue.js";
 import type { FollowedGroup } from "./copy-finished-jobs.js";
@@ -39,7 +40,7 @@ export async function mirrorQueues(
   const existing = new Set<string>(groups.map(nameOf));
   for (const gone of previous)
     if (topics.get(gone.topic)?.isRunning === true && !existing.has(nameOf(gone)))
-      findings.notice(nameOf(gone), DELETED);
+      findings.notice(shown(gone), DELETED);
   const [groupsByTopic, copiesByTopic] = [byTopic(groups), byTopic(copies)];
   // A topic without groups may have parents whose first worker has not started yet.
   const all = (existing.size === 0 ? [] : running()).map(
@@ -55,6 +56,7 @@ export async function mirrorQueues(
 }
 
 const nameOf = ({ topic, group }: QueueDescription): string => `queue group ${group} of ${topic}`;
+const shown = (queue: QueueDescription): string => (queue.display?.vhost ? titleOf(queue) : nameOf(queue));
 const subjectOf = (topic: string): string => `queue groups of ${topic}`;
 
 function byTopic(groups: readonly QueueDescription[]): Map<string, QueueDescription[]> {
@@ -73,11 +75,11 @@ async function configureGroups(
   for (const original of groups) {
     const copy = copies.find(({ group }) => group === original.group);
     if (copy?.amqpQueue !== undefined) {
-      context.findings.notice(nameOf(original), "serves an AMQP queue in the target, so it is not copied");
+      context.findings.notice(shown(original), "serves an AMQP queue in the target, so it is not copied");
       continue;
     }
     if (copy !== undefined && copy.workers.length > 0) {
-      context.findings.notice(nameOf(original), "has workers in the target, so it is not copied");
+      context.findings.notice(shown(original), "has workers in the target, so it is not copied");
       continue;
     }
     if (copy === undefined || (context.followsSettings && !isDeepStrictEqual(copy.keepFinished, original.keepFinished)))

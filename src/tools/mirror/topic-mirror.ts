@@ -22,7 +22,7 @@ const NO_FENCES = `the copy has new partitions without their fences, ${WITHOUT_F
 
 /** Copies one topic into one other. If either is deleted and created again, a new object takes over. */
 export class TopicMirror {
-  readonly source: Pick<TopicDescription, "name" | "topicId">;
+  readonly source: Pick<SourceTopic, "name" | "topicId" | "amqpQueue">;
   readonly copy: Pick<TopicDescription, "name" | "topicId">;
   /** By partition number. */
   readonly partitions: PartitionMirror[] = [];

@@ -48,6 +48,8 @@ test("clients are joined across pages, and an answer says so if the connections 
     return [items.map(({ ids }) => ids.length), part];
   };
   assert.deepEqual(await ask(), [[2_500], undefined]);
+  const own = await api.get("/client-connections?protocol=grpc&host=10.0.0.7&user=shop&clientId=checkout");
+  assert.equal((own.json as { total: number }).total, 2_500);
   total = 150_000;
-  assert.deepEqual(await ask(), [[1_000], { joined: 1_000, connections: 150_000 }]);
+  assert.deepEqual(await ask(), [[5_000], { joined: 5_000, connections: 150_000 }]);
 });

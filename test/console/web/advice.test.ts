@@ -30,3 +30,7 @@ test("a name in quotes is one word, and an action on a topic gets the topic", ()
 test("a command names the topic and the group if the user's name would break it", () => {
   for (const name of ["-x", "a`b", "a\nb"]) assert.equal(queueWords(named(name)), "amqp --topic amqp.shop.q");
 });
+
+test("a console that ignores --vhost finds no topic name in the advice for a stream", () => {
+  assert.equal(topicWords(named("orders")), "'orders' --vhost shop");
+});

@@ -56,6 +56,7 @@ test("a restore brings back the state of every protocol", async (context) => {
     planText(plan, undefined),
     /Of AMQP: 1 virtual host, 1 policy, 2 exchanges, 3 queues and 3 bindings.\n\nOf MQTT: 1 mapping, 1 retained message and 1 session./,
   );
+  assert.match(planText(plan, undefined), /TO COPY +AMQP QUEUE\n.* B +\S+ in \S+\n/s);
   assert.deepEqual(planFacts(plan).mqtt, { mappings: 1, retained: 1, sessions: 1, warnings: [] });
   const ship = await quire.topic("orders").queue("ship").describe();
   assert.deepEqual([ship.waiting, ship.retrying, (await quire.schedules())[0]?.name], [0, 2, "nightly"]);

@@ -13,7 +13,10 @@ test("the queue groups of one topic are found without a look at the thousands of
       return { topic: `t${10_000 + Math.floor(at / 2)}` };
     },
   }));
-  const sorted = new SortedStates({ queues } as unknown as Snapshot, immediateLane);
+  const sorted = new SortedStates({ queues } as unknown as Snapshot, immediateLane, {
+    ofTopic: () => undefined,
+    ofQueue: () => undefined,
+  });
   const waitingIn = (topic: string): number[] => sorted.queuesOf(topic, "waiting").map(({ waiting }) => waiting);
   assert.deepEqual(["t10000", "t10700", "t19999", "t1070"].map(waitingIn), [
     [1, 0],

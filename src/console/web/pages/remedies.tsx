@@ -1,5 +1,6 @@
 import { useContext } from "preact/hooks";
 import type { Permission } from "../../../base/access/access.js";
+import { shownName } from "../../../base/topics/display-name.js";
 import type { Problem, QueueDescription } from "../../../client/index.js";
 import { type Advice, adviceOf, type CoreCommand } from "../model/advice.js";
 import { change } from "../parts/change.js";
@@ -34,9 +35,9 @@ const withQueue =
   (): void =>
     void get<QueueDescription>(pathOf("queues", topic, group)).then(open, (thrown) => toast(messageOf(thrown)));
 
-const keepJobs = ({ topic, group }: QueueDescription): void =>
+const keepJobs = ({ topic, group, display }: QueueDescription): void =>
   confirmChange({
-    title: `Keep the jobs of ${group}?`,
+    title: `Keep the jobs of ${shownName({ topic, group, display })}?`,
     children: (
       <p>
         The group is never abandoned. Its unfinished jobs keep retention from deleting records, so <code>{topic}</code>{" "}
@@ -44,7 +45,11 @@ const keepJobs = ({ topic, group }: QueueDescription): void =>
       </p>
     ),
     action: "Keep the jobs",
-    run: change(pathOf("queues", topic, group, "update"), { abandonAfterMs: 0 }, `${group} keeps its jobs`),
+    run: change(
+      pathOf("queues", topic, group, "update"),
+      { abandonAfterMs: 0 },
+      `${shownName({ topic, group, display })} keeps its jobs`,
+    ),
   });
 
 const updateQueue: OfferOf = (problem, { flags }) => {

@@ -1,5 +1,5 @@
 /** The dialogs for the changes of a topic that problems advise. */
-import { shownName } from "../../../base/topics/display-name.js";
+import { distinctName } from "../../../base/topics/display-name.js";
 import type { Advice } from "../model/advice.js";
 import { plural } from "../model/format.js";
 import { SIZE } from "../model/quantities.js";
@@ -12,7 +12,7 @@ import { pathOf } from "../shell/requests.js";
 function shown(topic: string): string {
   const { problems = [] } = cluster.value.answer ?? {};
   const problem = problems.find((each) => each.topic === topic && !each.kind.startsWith("QUEUE_"));
-  return shownName({ topic, display: problem?.display });
+  return distinctName({ topic, display: problem?.display });
 }
 
 const update = (topic: string, body: object) =>

@@ -24,6 +24,7 @@ export function amqpNames(view: ClusterView): ProtocolNames {
       if (!known.names.has(topic)) known.names.set(topic, ofOwner(view, topic.name));
       return known.names.get(topic);
     },
-    ofQueue: ({ amqp }) => amqp && named(amqp, "AMQP queue", false),
+    ofQueue: ({ amqp, topic }) =>
+      amqp && { ...named(amqp, "AMQP queue", false), ownerTopic: amqp.ownsTopic ? "" : topic },
   };
 }

@@ -147,6 +147,12 @@ export function* partitionsLeaderless(findings: Findings): Iterable<Problem | un
   const more = topics.length - TOPICS_NAMED;
   const first = topics.slice(0, TOPICS_NAMED).map((name) => listedTopic(name, findings));
   const names = `${first.join(", ")}${more > 0 ? ` and ${more.toLocaleString("en")} more` : ""}`;
+  const withoutNames = {
+    summary:
+      `${plural(partitions, "partition")} of ${plural(topics.length, "topic")} have no leader and accept no records, ` +
+      "although all brokers are up",
+    remedy: "On the brokers, run `quire doctor` and look for errors in the logs",
+  };
   yield {
     kind: "PARTITIONS_LEADERLESS",
     summary:
@@ -157,6 +163,6 @@ export function* partitionsLeaderless(findings: Findings): Iterable<Problem | un
       `Run \`quire topic describe ${topicArguments(topic, findings)}\`; ` +
       `on the brokers that it names, run \`quire doctor\` and look for errors in the logs`,
     sinceMs: firstMs,
-    ...(topics.length === 1 && { topic }),
+    ...(topics.length === 1 ? { topic } : { several: { topics: topics.slice(0, TOPICS_NAMED), withoutNames } }),
   };
 }

@@ -1,5 +1,5 @@
 import { formatCount, formatDuration, plural } from "../../../base/text/format.js";
-import { shellWord } from "../../../base/text/shell-word.js";
+import { lastOperand } from "../../../base/text/shell-word.js";
 import { descendantsOf } from "../../../base/topics/growth.js";
 import { groupKeyOf, readsWithoutOwners } from "../group-facts.js";
 import {
@@ -53,7 +53,7 @@ function namesOf({ info }: GroupState): { title: string; key: string; argument: 
   const { name, kafka } = info;
   const key = groupKeyOf(info);
   return kafka
-    ? { title: `Kafka group ${name}`, key, argument: `--kafka ${shellWord(name)}` }
+    ? { title: `Kafka group ${name}`, key, argument: `--kafka ${lastOperand(name)}` }
     : { title: `Consumer group ${name}`, key, argument: name };
 }
 

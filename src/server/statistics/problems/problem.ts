@@ -61,4 +61,9 @@ export interface Problem {
   readonly group?: string;
   /** Present if `group` is a group of Kafka's clients. */
   readonly kafka?: true;
+  /** Without `topic`: the topics that the texts name, and the texts for a user who may not see all of them. */
+  readonly several?: {
+    readonly topics: readonly string[];
+    readonly withoutNames: { readonly summary: string; readonly remedy: string };
+  };
 }

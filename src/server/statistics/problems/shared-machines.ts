@@ -23,13 +23,17 @@ export function* sharedMachines(findings: Findings): Iterable<Problem> {
   const fewer = isOfUser
     ? `, or run \`quire topic update ${topicArguments(topic.name, findings)} --replicas ${machines}\``
     : "";
+  const texts = (topics: string, otherwise: string) => ({
+    summary:
+      `${plural(partitions, "partition")} of ${topics} ${partitions === 1 ? "has" : "have"} ` +
+      "several replicas on one machine, which fail together",
+    remedy: mendable ? "Run `quire cluster rebalance`" : `Add machines until there are ${topic.replicas}${otherwise}`,
+  });
+  const several = { topics: [topic.name], withoutNames: texts(plural(affected.length, "topic"), "") };
   yield {
     kind: "REPLICAS_SHARE_MACHINE",
-    summary:
-      `${plural(partitions, "partition")} of ${names} ${partitions === 1 ? "has" : "have"} ` +
-      "several replicas on one machine, which fail together",
-    remedy: mendable ? "Run `quire cluster rebalance`" : `Add machines until there are ${topic.replicas}${fewer}`,
+    ...texts(names, fewer),
     sinceMs: seen.since("replicas share a machine"),
-    ...(affected.length === 1 && isOfUser && { topic: topic.name }),
+    ...(isOfUser && (affected.length === 1 ? { topic: topic.name } : { several })),
   };
 }

@@ -1,7 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { planText } from "../../../../src/cli/moves/plan-text.js";
+import { listQueues } from "../../../../src/client/queue/queue.js";
 import { queueRulesOf } from "../../../../src/protocols/amqp/model/queue-rules.js";
 import { freeSpace } from "../../../../src/server/statistics/problems/retention-advice.js";
+import { startTestCluster } from "../../../../src/testing/index.js";
 import { ObservedCluster } from "../../../server/statistics/problems/observed-cluster.js";
 
 const LATE = { waiting: 70, oldestWaitingMs: 86_400_000 };
@@ -13,4 +16,24 @@ test("the advice for the group and the topic of an AMQP queue names the commands
   assert.match(cluster.after(70)[0]?.remedy ?? "", /`quire amqp queue delete 'to pay' --vhost shop`/);
   cluster.jobs(LATE, {}, { ...queue, ownsTopic: true });
   assert.match(freeSpace("orders", cluster.snapshot()), /`quire amqp queue purge 'to pay' --vhost shop`/);
+});
+
+test("the plan of a move names the queue", async (context) => {
+  const cluster = await startTestCluster({ seed: 1, brokers: 3 });
+  context.after(() => cluster.stop());
+  const quire = await cluster.connect();
+  await quire.amqp().declare("queue", { name: "to pay" });
+  const { name: topic, partitionStates } = await quire.topic("amqp._2F.to_20pay").describe();
+  const target = partitionStates[0]?.replicas.toReversed() ?? [];
+  assert.match(planText("Plan", await quire.admin.planMove({ topic, partition: 0, target })), /^AMQP queue 'to pay' /m);
+});
+
+test("a queue is found by its name also with brokers that have no display names", async () => {
+  const queues = ["a", "b"].map((name) => ({ topic: name, group: "amqp", amqpQueue: { vhost: "/", name } }));
+  const metadata = { calls: { callUpgraded: async () => ({ queues, nextPageToken: "" }) } };
+  const found = await listQueues(metadata as unknown as Parameters<typeof listQueues>[0], { displayName: "b" });
+  assert.deepEqual(
+    found.map(({ topic }) => topic),
+    ["b"],
+  );
 });

@@ -18,3 +18,9 @@ test("an AMQP queue is copied as an ordinary topic and group, and the mirror sto
   await round();
   assert.equal((await copy.queue("amqp").describe()).waiting, 1);
 });
+
+test("the notices of a mirror name a queue whose topic has another name", async (context) => {
+  const { quire, round } = await setUp(context, "amqp._2F.new_20orders");
+  await quire.amqp().declare("queue", { name: "new orders" });
+  assert.match(await round(), /^AMQP queue 'new orders': belongs to an AMQP queue[^\n]*$/);
+});

@@ -1,6 +1,8 @@
 /** The console and the command line show the things of all protocols under the names that their users gave them. */
+
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
+import { servedQueueCommand } from "../../../../src/base/queues/served-queue-guards.js";
 import { shownKind, shownName } from "../../../../src/base/topics/display-name.js";
 import { text } from "../../../../src/client/index.js";
 import { ReusedQuire } from "../../../support/reused-quire.js";
@@ -13,6 +15,8 @@ const reused = new ReusedQuire();
 let clients: FiveClients;
 
 const run = (...args: string[]) => reused.run([...args, "--brokers", clients.cluster.brokers.addresses.join()]);
+const onScreen = async (...args: string[]): Promise<string> =>
+  (await reused.run([...args, "--brokers", clients.cluster.brokers.addresses.join()], { hasScreen: true })).stdout;
 
 before(async () => {
   clients = await FiveClients.start();
@@ -61,8 +65,11 @@ test("derived topics are left out of a list on request, and found under their ow
   assert.deepEqual(await namesOf({ contains: "rockets" }), ["Rockets (dead letters)"]);
   assert.deepEqual(await namesOf({ contains: "billing" }), ["Billing (retries)", "Billing (delayed retries)"]);
   assert.deepEqual(await namesOf({ contains: "bob's new_" }), [QUEUE, QUEUE]);
-  assert.doesNotMatch((await run("topic", "list")).stdout, /DLQ|RETRY|Bob|orders\.replies/);
-  assert.match((await run("topic", "list", "--all")).stdout, /orders\.replies/);
+  assert.doesNotMatch(await onScreen("topic", "list"), /DLQ|RETRY|Bob|orders\.replies/);
+  assert.match(
+    await onScreen("topic", "list", "--all"),
+    /^Bob's new_orders \(AMQP queue in shop\) .*orders\.replies/ms,
+  );
 });
 
 test("queues and connections are listed and found by the names of their users", async () => {
@@ -84,7 +91,9 @@ test("queues and connections are listed and found by the names of their users", 
     connections.items.flatMap(({ subscriptions }) => subscriptions.map(shownName)),
     [QUEUE],
   );
-  assert.match((await run("queue", "list")).stdout, /^Bob's new_orders .* AMQP queue in shop$/m);
+  const listed = await onScreen("queue", "list");
+  assert.match(listed, /^Bob's new_orders +– .* AMQP queue in shop\norders +orders .* AMQP queue$/m);
+  assert.doesNotMatch(listed, /amqp/);
 });
 
 test("commands take the name of an AMQP queue or stream, and ask for the virtual host if several have it", async () => {
@@ -104,4 +113,50 @@ test("commands take the name of an AMQP queue or stream, and ask for the virtual
     /^topic +amqp\._2F\.audit_20log$/m,
   );
   for (const command of ["queue", "topic"]) assert.equal((await run(command, "describe", "x", "--vhost", "/")).code, 4);
+});
+
+test("lists in a pipe have every topic and group, under the names that all calls take", async () => {
+  const words = async (thing: string, count: number): Promise<string[]> =>
+    (await run(thing, "list")).stdout
+      .split("\n")
+      .slice(1, -1)
+      .map((line) => line.split(/ +/, count).join(" "));
+  assert.deepEqual(
+    await words("topic", 1),
+    (await clients.quire.topics()).map(({ name }) => name),
+  );
+  assert.deepEqual(
+    await words("queue", 2),
+    (await clients.quire.queues()).map(({ group, topic }) => `${group} ${topic}`),
+  );
+});
+
+test("the pages of statistics can be sorted by the names of users", async () => {
+  const statistics = clients.quire.statistics();
+  for (const list of ["topics", "queues"] as const) {
+    const first = await statistics[list]({ byDisplayName: true, pageSize: 2 });
+    const rest = await statistics[list]({ byDisplayName: true, after: first.next ?? "" });
+    const names = [...first.items, ...rest.items].map((row) => shownName(row).toLowerCase());
+    assert.deepEqual([names, names.length], [names.toSorted(), first.total]);
+  }
+  const { items } = await statistics.queues({ byDisplayName: true, order: "dead" });
+  assert.deepEqual(items.slice(0, 2).map(shownName), ["Billing (delayed retries)", QUEUE]);
+});
+
+test("a change that names a missing group does not hit the AMQP queue of that name", async () => {
+  const { code, stderr } = await run("queue", "drain", "orders", "--yes");
+  assert.equal(code, 4);
+  assert.match(stderr, /to change the AMQP queue 'orders', add --vhost \/$/m);
+  assert.match((await run("queue", "jobs", "orders")).stdout, /^0:0 .* x$/m);
+});
+
+test("the advised command deletes a queue whose name looks like an option", async () => {
+  const channel = await clients.rabbit.createChannel();
+  await channel.assertQueue("--yes");
+  const [, ...words] = servedQueueCommand("delete", { vhost: "/", name: "--yes" }).split(" ");
+  const { code } = await reused.run(words, {
+    environment: { QUIRE_BROKERS: clients.cluster.brokers.addresses.join() },
+  });
+  assert.equal(code, 0);
+  await until(async () => (await clients.quire.queues({ displayName: "--yes" })).length === 0);
 });

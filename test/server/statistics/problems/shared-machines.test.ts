@@ -1,5 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import type { CallContext } from "../../../../src/base/call-context.js";
+import { visiblePart } from "../../../../src/server/statistics/problems/visible-part.js";
 import { ObservedCluster } from "./observed-cluster.js";
 
 test("replicas on one machine are a problem, whose remedy depends on the number of machines", () => {
@@ -15,4 +17,16 @@ test("replicas on one machine are a problem, whose remedy depends on the number 
   ]);
   cluster.view.setMachine(4, "small");
   assert.deepEqual(problems(), [`${found}. Run \`quire cluster rebalance\``]);
+});
+
+test("a problem of several topics names none to a user who may not see it", () => {
+  const cluster = new ObservedCluster();
+  cluster.view.addTopic("payments");
+  for (const nodeId of [2, 3]) cluster.view.setMachine(nodeId, "big");
+  const problem = cluster.after(1).find(({ kind }) => kind === "REPLICAS_SHARE_MACHINE");
+  assert.ok(problem !== undefined && problem.topic === undefined);
+  const textFor = (isAllowed: boolean): string =>
+    JSON.stringify(visiblePart(problem, { permissions: { allows: () => isAllowed } } as unknown as CallContext));
+  assert.match(textFor(true), /of orders and 1 other topic/);
+  assert.doesNotMatch(textFor(false), /orders|payments/);
 });

@@ -9,6 +9,8 @@ import {
 import { printable } from "../../../../base/text/fit-text.js";
 import { plural } from "../../../../base/text/format.js";
 import { namedThings } from "../../../../base/text/named-things.js";
+import { displayName } from "../../../../base/topics/display-name.js";
+import { queueWords } from "../../../../base/topics/name-words.js";
 import type { BackupPart, PartReport, RestoreTarget } from "../../../../tools/backup/backup-part.js";
 import { forEachLimited } from "../../../../tools/backup/for-each-limited.js";
 import { Milestone } from "../../../../tools/backup/milestones.js";
@@ -145,9 +147,10 @@ function reportOf(plan: AmqpPlan): PartReport {
     plural(queues, "queue"),
   ];
   const held = paused.map(
-    ({ name, topic, group }) =>
+    ({ vhost, name, topic, group = "" }) =>
       `AMQP queue ${printable(name)} stays paused, because its dead letters have no destination. ` +
-      `When they have one, run: quire queue resume ${group} --topic ${topic}`,
+      "When they have one, run: quire queue resume " +
+      queueWords({ topic, group, display: displayName({ kind: "AMQP queue", vhost, name }) }),
   );
   return {
     facts: { vhosts, policies, exchanges, queues, bindings, paused },
