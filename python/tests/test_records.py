@@ -32,6 +32,24 @@ for name, package, message in ("google/rpc/status", "google.rpc", "Status"), ("q
     subprocess.run([sys.executable, "-c", program], check=True)
 
 
+def test_a_process_that_was_forked_after_connecting_gets_an_error() -> None:
+    program = f"""
+import asyncio, os, quiremq
+async def connect(): await quiremq.aio.connect("{free_addresses(1)[0]}", timeout=0.01)
+def attempt(act):
+    try: act()
+    except Exception as error: print("forked" in str(error), flush=True)
+attempt(lambda: asyncio.run(connect()))
+if os.fork() == 0:
+    attempt(lambda: asyncio.run(connect()))
+    attempt(lambda: quiremq.connect("{free_addresses(1)[0]}", timeout=0.01))
+else:
+    os.wait()
+os._exit(0)
+"""
+    assert subprocess.check_output([sys.executable, "-c", program], text=True).split() == ["False", "True", "True"]
+
+
 def test_addresses_have_the_forms_of_the_typescript_client() -> None:
     assert parse_brokers("a, b:1;::1 [::1]:2") == (["a:9701", "b:1", "[::1]:9701", "[::1]:2"], False)
     assert parse_brokers(["https://a", "quire://b/"]) == (["a:443", "b:9701"], True)

@@ -7,13 +7,13 @@ from __future__ import annotations
 
 import asyncio
 import concurrent.futures
-import os
 import threading
 from collections.abc import Callable, Coroutine, Generator, Iterable
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any, Generic, TypeVar, overload
 
 from . import _reader, aio
+from ._connection import refuse_fork
 from ._encode import encode, encode_chunks
 from ._job import Job
 from ._member import CLOSE_SECONDS
@@ -45,7 +45,6 @@ class _Background:
 
     def __init__(self) -> None:
         self.loop = asyncio.new_event_loop()
-        self.pid = os.getpid()
         self.thread = threading.Thread(target=self._serve, name="quiremq", daemon=True)
         self.thread.start()
 
@@ -64,13 +63,13 @@ def _background() -> _Background:
 
 
 def _run(coroutine: Coroutine[Any, Any, T]) -> T:
-    background = _background()
-    if background.pid != os.getpid():
+    try:
+        refuse_fork()
+        if threading.current_thread() is (background := _background()).thread:
+            raise RuntimeError("an async handler cannot call the blocking client; remove `async`, or use quiremq.aio")
+    except RuntimeError:
         coroutine.close()
-        raise RuntimeError("this process was forked after `connect`; connect only after the fork, or use spawn")
-    if threading.current_thread() is background.thread:
-        coroutine.close()
-        raise RuntimeError("an async handler cannot call the blocking client; remove `async`, or use quiremq.aio")
+        raise
     future = asyncio.run_coroutine_threadsafe(coroutine, background.loop)
     try:
         while True:

@@ -6,11 +6,13 @@ from __future__ import annotations
 import asyncio
 import base64
 import logging
+import os
 import random
 import re
 import time
 from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Coroutine, Iterable
 from contextlib import suppress
+from functools import cache
 from pathlib import Path
 from typing import Any, TypeVar
 
@@ -45,6 +47,15 @@ _BROKER_PROBLEMS = {
     "TOO_MANY_STREAMS",
     "WRITE_OUTCOME_UNKNOWN",
 }
+
+
+_first_pid = cache(os.getpid)
+
+
+def refuse_fork() -> None:
+    """gRPC hangs or crashes in a process that was forked after its first use, even if all clients were closed."""
+    if _first_pid() != os.getpid():
+        raise RuntimeError("this process was forked after `connect`; connect only after the fork, or use spawn")
 
 
 def parse_brokers(brokers: str | Iterable[str]) -> tuple[list[str], bool]:
@@ -257,6 +268,7 @@ class Connection:
             self._headers["authorization"] = f"Bearer {secret.strip()}"
 
     async def _choose(self, timeout: float) -> str:
+        refuse_fork()
         if self.is_closed:
             raise client_closed()
         if self._address is not None:
