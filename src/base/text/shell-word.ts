@@ -13,7 +13,8 @@ const escapes = (character: string): string =>
 /** Like `shellWord`, with quotes also where a shell needs none. */
 export function quotedWord(text: string): string {
   if (!ESCAPED.test(text)) return `'${text.replaceAll("'", "'\\''")}'`;
-  return `$'${Array.from(text, (each) => (ESCAPED.test(each) || "'\\".includes(each) ? escapes(each) : each)).join("")}'`;
+  const characters = Array.from(text, (each) => (ESCAPED.test(each) || "'\\".includes(each) ? escapes(each) : each));
+  return `$'${characters.join("")}'`;
 }
 
 /** Returns a name as one argument. */

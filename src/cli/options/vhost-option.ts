@@ -35,6 +35,7 @@ export async function topicOf(quire: Quire, name: string, vhost: string): Promis
   if (owned !== undefined) return owned.name;
   throw new QuireError(
     "TOPIC_NOT_FOUND",
-    `no topic belongs to an ${scopedTitle("AMQP queue or stream", { vhost, name })}; quire topic list --all shows the topics`,
+    `no topic belongs to an ${scopedTitle("AMQP queue or stream", { vhost, name })}; ` +
+      "quire topic list --all shows the topics",
   );
 }
