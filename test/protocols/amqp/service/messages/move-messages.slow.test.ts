@@ -20,7 +20,8 @@ async function start(t: TestContext, brokers = 1) {
   await cluster.start();
   const quire = await cluster.connect();
   const amqp = quire.amqp();
-  const raw = new RawClient(cluster.startClient().connectSocket(`${hostOf(1)}:5672`));
+  const { clock, connectSocket } = cluster.startClient();
+  const raw = new RawClient(connectSocket(`${hostOf(1)}:5672`));
   await raw.open();
   await raw.call(1, "channel.open");
   await amqp.declare("queue", IN);
@@ -30,14 +31,21 @@ async function start(t: TestContext, brokers = 1) {
   };
   const peek = async (name: string) =>
     (await amqp.get({ name }, { count: 1_000 })).map(({ body }) => String(Buffer.from(body)));
-  return { cluster, quire, amqp, raw, fill, peek };
+  /** Moves messages to the queue `out`, and returns the simulated time. */
+  const timeMove = async (count: number): Promise<number> => {
+    const startMs = clock.monotonicMs();
+    assert.equal((await amqp.move(IN, { to: "out", count })).moved, count);
+    return clock.monotonicMs() - startMs;
+  };
+  return { cluster, clock, quire, amqp, raw, fill, peek, timeMove };
 }
 
 test("one request moves hundreds of messages in order, and a get leaves those beyond its size unchanged", async (t) => {
-  const { amqp, fill, peek } = await start(t, 3);
+  const { amqp, fill, peek, timeMove } = await start(t, 3);
   await amqp.declare("queue", { name: "out" });
   await fill("in", numbers(900));
-  assert.equal((await amqp.move(IN, { to: "out", count: 897 })).moved, 897);
+  const [oneMs, manyMs] = [await timeMove(1), await timeMove(896)];
+  assert.ok(manyMs < 10 * oneMs, `${manyMs} ms against ${oneMs} ms suggest a commit for each message`);
   assert.deepEqual(await peek("out"), numbers(897));
   await fill("in", Array(12).fill("x".repeat(100_000)));
   const got = await amqp.get(IN, { count: 99, mode: "ack" });
@@ -98,17 +106,21 @@ test("a stream refuses gets, moves and purges without asking for an upgrade", as
 });
 
 test("no message is lost when a broker is killed during a move", async (t) => {
-  const { cluster, amqp, fill, peek } = await start(t, 3);
+  const { cluster, clock, amqp, fill, peek, timeMove } = await start(t, 3);
   await amqp.declare("queue", { name: "out" });
   await fill("in", numbers(70));
-  for (const [round, afterMs] of [4, 8, 12].entries()) {
-    const broker = 1 + round;
-    const move = amqp.move(IN, { to: "out", count: 20 }).catch((error) => assert.ok(error instanceof QuireError));
-    await cluster.clock.advance(afterMs);
-    cluster.kill(broker);
-    await cluster.clock.advance(5_000);
+  await timeMove(1);
+  const moveMs = await timeMove(5);
+  for (const broker of [1, 2, 3]) {
+    let wasKilled = false;
+    clock.after((moveMs * broker) / 5, () => {
+      wasKilled = true;
+      cluster.kill(broker);
+    });
+    await amqp.move(IN, { to: "out", count: 20 }).catch((error) => assert.ok(error instanceof QuireError));
+    assert.ok(wasKilled, "the move was under way");
     cluster.restart(broker);
-    await Promise.all([move, cluster.clock.advance(10_000)]);
+    await cluster.clock.advance(15_000);
   }
   assert.deepEqual(new Set([...(await peek("in")), ...(await peek("out"))]), new Set(numbers(70)));
 });
