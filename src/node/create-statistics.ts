@@ -150,7 +150,7 @@ export function createStatistics(
       history: cluster.history,
       onRecorded,
       view,
-      snapshot: async () => (await cluster.cluster()).snapshot,
+      snapshot: async () => (await cluster.newest()).snapshot,
       ask: async (broker, query) =>
         (await peerClient.call(addressOf(broker), peerService.ReportHistory, query, to(broker))).subjects,
       clock,

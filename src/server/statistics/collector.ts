@@ -64,6 +64,11 @@ export class Collector {
     this.#placements = new Placements(options.view);
   }
 
+  /** The time for which the last snapshot is used again. */
+  get freshMs(): number {
+    return this.#freshMs;
+  }
+
   snapshot(): Promise<Snapshot> {
     const nowMs = this.#options.clock.monotonicMs();
     if (this.#snapshot !== undefined && (this.#isRunning || nowMs - this.#beganMs < this.#freshMs))

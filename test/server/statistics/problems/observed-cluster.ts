@@ -28,7 +28,7 @@ export const sized = (topic: string, logBytes: number): TopicReport => ({
   ...{ recordsIn: 0, bytesIn: 0, recordsOut: 0, bytesOut: 0 },
 });
 
-const HEALTHY: BrokerReport = {
+export const HEALTHY: BrokerReport = {
   ...{ httpAddress: "", release: "9.9.9", startedMs: BEGIN_MS - 3_600_000 },
   ...{ leaders: 0, replicas: 0, logBytes: 0, streams: 0 },
   ...{ memoryBytes: 50_000_000, cpu: 0.1, eventLoopDelayMs: 10, syncMs: 5, refusesRecords: false },
