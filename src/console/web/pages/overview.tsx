@@ -161,7 +161,8 @@ function leaderSpread(brokers: readonly BrokerStatistics[]): { readonly more?: s
   if (counts.length === 0) return {};
   const least = Math.min(...counts);
   const most = Math.max(...counts);
-  return { more: `each leads ${least === most ? "" : `${formatCount(least)} to `}${plural(most, "partition")}` };
+  const who = counts.length === 1 ? "leads" : "each leads";
+  return { more: `${who} ${least === most ? "" : `${formatCount(least)} to `}${plural(most, "partition")}` };
 }
 
 /**

@@ -4,7 +4,7 @@ import type { Loss } from "../placements.js";
 import type { BrokerState, Snapshot } from "../snapshot.js";
 import { type Findings, hasJustStarted } from "./findings.js";
 import type { Problem } from "./problem.js";
-import { listedTopic, topicArguments, topicTitle } from "./topic-names.js";
+import { topicArguments, topicsTitle } from "./topic-names.js";
 
 /** Elections take up to a few seconds, for example after a topic was created or a broker has died. */
 const ELECTION_MS = 5_000;
@@ -145,8 +145,8 @@ export function* partitionsLeaderless(findings: Findings): Iterable<Problem | un
   const [topic] = topics;
   if (topic === undefined) return;
   const more = topics.length - TOPICS_NAMED;
-  const first = topics.slice(0, TOPICS_NAMED).map((name) => listedTopic(name, findings));
-  const names = `${first.join(", ")}${more > 0 ? ` and ${more.toLocaleString("en")} more` : ""}`;
+  const first = topicsTitle(topics.slice(0, TOPICS_NAMED), findings);
+  const names = `${first}${more > 0 ? ` and ${more.toLocaleString("en")} more` : ""}`;
   const withoutNames = {
     summary:
       `${plural(partitions, "partition")} of ${plural(topics.length, "topic")} have no leader and accept no records, ` +
@@ -156,7 +156,7 @@ export function* partitionsLeaderless(findings: Findings): Iterable<Problem | un
   yield {
     kind: "PARTITIONS_LEADERLESS",
     summary:
-      `${plural(partitions, "partition")} of ${topics.length === 1 ? topicTitle(topic, findings) : `topics ${names}`} ` +
+      `${plural(partitions, "partition")} of ${names} ` +
       `${partitions === 1 ? "has" : "have"} no leader and ${partitions === 1 ? "accepts" : "accept"} ` +
       "no records, although all brokers are up",
     remedy:
