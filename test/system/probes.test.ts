@@ -54,6 +54,8 @@ test("the probes follow a broker from its start to its stop, which a browser wit
   await until("the broker is ready", async () => (await probe(`${url}/readyz`)) === "200 ok");
   await until("the broker has caught up", async () => (await probe(`${url}/completez`)) === "200 ok");
 
+  assert.equal(((await (await fetch(`${url}/api/cluster`)).json()) as { servedBy: number }).servedBy, 1);
+
   const headers = { "content-type": "application/json", origin: url };
   await until(
     "the topic exists",

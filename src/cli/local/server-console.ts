@@ -52,6 +52,7 @@ export async function startServerConsole({ config, origins }: Resolved, logger: 
   const state = () => ({
     notReady: broker === undefined ? STARTING : broker.notReady,
     address: broker?.address ?? "",
+    nodeId: broker?.nodeId,
   });
   try {
     const server = await BrokerConsole.start({

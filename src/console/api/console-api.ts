@@ -35,6 +35,8 @@ import type { Visitor } from "./visitor.js";
 export interface ConsoleApiOptions {
   /** Addresses of brokers (`host:port`). */
   readonly brokers: readonly string[];
+  /** The node id of the broker in which the console runs, if any. */
+  readonly servedBy?: number | undefined;
   readonly readOnly: boolean;
   /** Default: no TLS and no logins. */
   readonly security?: ConsoleSecurity;
@@ -91,7 +93,7 @@ class ClusterConsoleApi implements ConsoleApi {
     this.#visitors = new Visitors({ ...common, readOnly, random: systemRandom, logger });
     this.#scrapers = new Scrapers({ ...common, logger: logger.child({ path: "/metrics" }) });
     this.#routes = [
-      ...readRoutes({ playground: options.playground !== undefined }),
+      ...readRoutes({ playground: options.playground !== undefined, servedBy: options.servedBy }),
       searchRoute(clock),
       ...recordRoutes(clock),
       ...changeRoutes,

@@ -136,6 +136,11 @@ export interface ClusterAnswer extends ClusterStatistics {
   readonly clusterId: string;
   /** Whether the console can kill, pause and start brokers. */
   readonly playground: boolean;
+  /**
+   * The node id of the broker that serves the page. Its console may ask any broker, so `answeredBy` can differ. Missing
+   * for the console of `quire dev`, which runs outside the brokers.
+   */
+  readonly servedBy?: number | undefined;
 }
 
 export type ProblemsAnswer = Pick<ClusterStatistics, "problems">;

@@ -29,7 +29,7 @@ function subjectOf(fields: Fields): HistorySubject {
 }
 
 /** The requests that return the state of the cluster. */
-export function readRoutes(console: Pick<ClusterAnswer, "playground">): readonly Route[] {
+export function readRoutes(console: Pick<ClusterAnswer, "playground" | "servedBy">): readonly Route[] {
   return [
     readRoute(
       "/cluster",

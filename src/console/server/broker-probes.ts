@@ -12,6 +12,8 @@ export interface BrokerState {
   readonly notReady: string | undefined;
   /** The address for clients (`host:port`). Empty until the broker belongs to a cluster. */
   readonly address: string;
+  /** Undefined until the broker belongs to a cluster. */
+  readonly nodeId?: number | undefined;
 }
 
 /**

@@ -209,11 +209,12 @@ class LazyApi {
   }
 
   async #create(brokers: readonly string[]): Promise<ConsoleApi> {
-    const { readOnly, security = NO_SECURITY, playground, logger } = this.#options;
+    const { readOnly, security = NO_SECURITY, playground, logger, broker } = this.#options;
     const { createConsoleApi } = await import("../api/console-api.js");
     const onUnexpectedError = (error: unknown): void => logger.error({ error }, "the console's API has failed");
     return createConsoleApi({
       brokers,
+      servedBy: (await broker?.state())?.nodeId,
       readOnly,
       security,
       logger,

@@ -112,3 +112,15 @@ test("a hidden tab requests nothing", options, async (t) => {
   await page.clock.runFor(60_000);
   assert.equal(requests, 0);
 });
+
+test("the page names the broker that serves it, not the one that its console has asked", options, async (t) => {
+  const httpAddresses = { 1: "one.test:8080", 2: "two.test:8080", 3: "three.test:8080" };
+  const { page } = await openConsole(t, "/groups", { httpAddresses });
+  await page.locator("footer").getByText("Broker 2 ·").waitFor();
+  await page.route("**/api/cluster", (route) => route.abort());
+  await page.evaluate('document.dispatchEvent(new Event("visibilitychange"))');
+  const alert = page.getByRole("alert").filter({ hasText: "Broker 2, which serves this page, does not answer." });
+  await alert.getByRole("link", { name: "broker 1" }).waitFor();
+  assert.equal(await alert.getByRole("link", { name: "broker 2" }).count(), 0);
+  await page.unrouteAll();
+});

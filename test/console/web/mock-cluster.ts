@@ -94,6 +94,7 @@ export class MockCluster {
       groups: this.groups().length,
       queues: MOCK_QUEUES.length,
       answeredBy: 1,
+      servedBy: 2,
     };
   }
 

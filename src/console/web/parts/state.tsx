@@ -18,8 +18,8 @@ browserClock.every(1_000, () => {
 });
 
 const servingBroker = (): string => {
-  const nodeId = cluster.value.answer?.answeredBy;
-  return nodeId === undefined ? "The broker that serves this page" : `Broker ${nodeId}`;
+  const nodeId = cluster.value.answer?.servedBy;
+  return nodeId === undefined ? "The server of this page" : `Broker ${nodeId}`;
 };
 
 /** A line about a request that failed or takes long. Nothing otherwise. */

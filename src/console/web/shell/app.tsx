@@ -131,11 +131,15 @@ function Elsewhere() {
   const { answer, error } = cluster.value;
   if (!(error instanceof RequestError && error.reason === "UNREACHABLE") || answer === undefined) return null;
   const others = answer.brokers.filter(
-    ({ nodeId, httpAddress, alive }) => alive && httpAddress !== undefined && nodeId !== answer.answeredBy,
+    ({ nodeId, httpAddress, alive }) => alive && httpAddress !== undefined && nodeId !== answer.servedBy,
   );
   return (
     <div class="elsewhere" role="alert">
-      <strong>Broker {answer.answeredBy}, which serves this page, does not answer.</strong>
+      <strong>
+        {answer.servedBy === undefined
+          ? "The server of this page does not answer."
+          : `Broker ${answer.servedBy}, which serves this page, does not answer.`}
+      </strong>
       {others.length > 0 && (
         <span>
           Continue at{" "}

@@ -147,7 +147,7 @@ function Account() {
   );
 }
 
-/** The user, the broker that answers, the time, and the choices of this browser. */
+/** The user, the broker that serves the page, the time, and the choices of this browser. */
 export function Footer() {
   const { answer } = cluster.value;
   return (
@@ -155,7 +155,7 @@ export function Footer() {
       <Account />
       {answer !== undefined && (
         <p>
-          Broker {answer.answeredBy} · {formatClock(answer.measuredMs, zone.value)}
+          Broker {answer.servedBy ?? answer.answeredBy} · {formatClock(answer.measuredMs, zone.value)}
         </p>
       )}
       {session.value?.readOnly === true && <strong>Read-only</strong>}
