@@ -39,7 +39,7 @@ const PAGE_NAMES = ["contains", "pageSize", "after", "order", "timeoutMs", "sign
 
 /**
  * Reports rates, sizes, lag, problems and their history. `Quire.statistics` returns this object. All answers can be up
- * to two seconds old.
+ * to two seconds old. With 2,000 topics or more, they can be several seconds old, or a minute on a saturated broker.
  */
 export class Statistics {
   readonly #metadata: Metadata;
