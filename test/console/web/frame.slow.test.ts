@@ -116,7 +116,7 @@ test("a hidden tab requests nothing", options, async (t) => {
 test("the page names the broker that serves it, not the one that its console has asked", options, async (t) => {
   const httpAddresses = { 1: "one.test:8080", 2: "two.test:8080", 3: "three.test:8080" };
   const { page } = await openConsole(t, "/groups", { httpAddresses });
-  await page.locator("footer").getByText("Broker 2 ·").waitFor();
+  await page.getByRole("navigation", { name: "Console" }).getByText("Broker 2 ·").waitFor();
   await page.route("**/api/cluster", (route) => route.abort());
   await page.evaluate('document.dispatchEvent(new Event("visibilitychange"))');
   const alert = page.getByRole("alert").filter({ hasText: "Broker 2, which serves this page, does not answer." });
