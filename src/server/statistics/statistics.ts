@@ -71,8 +71,8 @@ export class Statistics {
   }
 
   /**
-   * Returns the state of the cluster, which is at most about a second old. In a large cluster, the previous state answers
-   * while the next one is made, so it can be a few seconds old, or up to a minute on a saturated broker.
+   * Returns the state of the cluster, which is at most about a second old. In a large cluster, the previous state
+   * answers while the next one is made, so it can be a few seconds old, or up to a minute on a saturated broker.
    */
   async cluster(): Promise<ClusterStatistics> {
     const last = this.#last;
