@@ -9,6 +9,7 @@ import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, write
 import { tmpdir } from "node:os";
 import { delimiter, join, resolve } from "node:path";
 import { after, before, type TestContext, test } from "node:test";
+import { stripVTControlCharacters } from "node:util";
 import { holderFiles } from "../../src/cli/certs/certificate-folder.js";
 import { freePorts } from "../../src/tools/local-cluster/free-ports.js";
 import { InProcessCluster } from "../support/in-process-cluster.js";
@@ -250,7 +251,8 @@ for (const [at, language] of ["go", "java"].entries()) {
     signal("SIGINT");
     await closed;
 
-    const lines = output.trim().split("\n");
+    // Maven resets the colors when it is interrupted.
+    const lines = stripVTControlCharacters(output).trim().split("\n");
     assert.deepEqual([new Set(lines).size, lines.at(-1)], [lines.length, "left the group"]);
     const { members, partitions } = await quire.groups().describe(`${language}-readers`);
     assert.deepEqual([members, partitions.map(({ lag }) => lag)], [0, [0]]);

@@ -202,8 +202,8 @@ const UNCHECKED = [
   // Any text. A route whose author is no user is suspended.
   /^(search|authorship\.authors\[0\]\.user)$/,
   /\.kafka_configs\[0\]\.value$/,
-  // The name of a rack is any short text.
-  /^(add\.)?rack$/,
+  // The name of a rack or of an AMQP queue is any short text.
+  /^((add\.)?rack|display_name)$/,
   // An import answers an invalid name with the outcome "skipped", and goes on with the other users.
   /^users\[0\]\.name$/,
   // Filters are nearly any text, and a request that changes nothing may have any version.
@@ -213,7 +213,7 @@ const UNCHECKED = [
   /^(name_prefix|contains|user|((topics\[0\]\.)?records\[0\]|schedule)\.headers\[0\]\.key|schedule\.(next_ms|problem))$/,
 ];
 
-const SET_BY_BROKER = /^(topic\.(partition_states|amqp_queue|growths)|schedule\.(held_by|authorship))/;
+const SET_BY_BROKER = /^(topic\.(partition_states|amqp_queue|growths|display)|schedule\.(held_by|authorship))/;
 /** An update ignores fields that are not in its mask. */
 const isIgnored = (method: string, field: string): boolean =>
   method.endsWith("UpdateTopic") && /^topic\.(replicas$|settings\.kafka_configs)/.test(field);
