@@ -30,7 +30,7 @@ export const writeMutants: readonly Mutant[] = [
   ),
   inSlowScenario(
     "a restarted broker has its former producer id",
-    "server/routing/routing.js",
+    "server/routing/create-routing.js",
     "producerIds.take(WRITER_OWNER)",
     "({ producerId: 1, epoch: 0, epochs: 99 })",
   ),

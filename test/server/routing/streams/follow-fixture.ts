@@ -3,7 +3,7 @@ import type { TestContext } from "node:test";
 import { toQuireError } from "../../../../src/base/errors.js";
 import { RELAY_LEVEL } from "../../../../src/base/feature-level.js";
 import { MIB } from "../../../../src/base/limits.js";
-import { createRouting } from "../../../../src/server/routing/routing.js";
+import { createRouting } from "../../../../src/server/routing/create-routing.js";
 import type { FollowedBatches } from "../../../../src/server/routing/streams/follow/feed-reader.js";
 import { LocalRead } from "../../../../src/server/routing/streams/follow/local-read.js";
 import {
