@@ -4,8 +4,7 @@ import { splitAddresses } from "../../base/broker-address.js";
 import { toQuireError } from "../../base/errors.js";
 import { printable } from "../../base/text/fit-text.js";
 import { plural } from "../../base/text/format.js";
-import type { ClusterDescription, Quire } from "../../client/index.js";
-import { EXAMPLES_MAX, type ProblemEntry, problemEntries } from "../../console/web/model/problem-entries.js";
+import type { ClusterDescription, Problem, Quire } from "../../client/index.js";
 import type { Config } from "../../server/config/settings.js";
 import { IF_DOUBT_HALTS } from "../../tools/doctor/check-quorums.js";
 import type { ClusterReport } from "../../tools/doctor/examine.js";
@@ -81,7 +80,7 @@ async function report(quire: Quire, config: Config): Promise<ClusterReport> {
     .cluster()
     .catch(() => undefined);
   const isHalted = controllerNodeId === 0 || leaderlessPartitions > 0;
-  const findings = problemEntries(statistics ?? { problems: [] }).map(findingOf);
+  const findings = (statistics?.problems ?? []).map(findingOf);
   if (isComplete(cluster))
     findings.unshift(
       ok(
@@ -112,12 +111,8 @@ export function remedyFor(
     : first;
 }
 
-function findingOf({ headline, first, listed, count }: ProblemEntry): Finding {
-  const examples = listed.slice(0, EXAMPLES_MAX);
-  const summaries = [headline, ...(count === 1 ? [] : examples.map(({ summary }) => `- ${summary}`))];
-  const remedies = new Set(examples.map(({ remedy }) => `${printable(remedy)}.`));
-  return (first.severity === "critical" ? problem : warning)("cluster", summaries.map(printable).join("\n"), {
-    meaning: `The cluster reports this as ${first.kind}.`,
-    remedy: [...remedies].join(" "),
+const findingOf = ({ kind, severity, summary, remedy }: Problem): Finding =>
+  (severity === "critical" ? problem : warning)("cluster", printable(summary), {
+    meaning: `The cluster reports this as ${kind}.`,
+    remedy: `${printable(remedy)}.`,
   });
-}
