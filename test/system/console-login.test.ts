@@ -132,7 +132,7 @@ test("a browser logs in, is offered what its user may do, and returns to the log
       "You lack the permission “delete” on the topic orders.",
     );
     assert.ok(await button(page, "Send a record").isEnabled());
-    await page.getByRole("link", { name: "Records" }).click();
+    await page.getByRole("link", { name: "Records", exact: true }).click();
     await page.getByText("Ulm").waitFor();
     await navigation.getByRole("link", { name: "Topics" }).click();
     await page.getByText("1 topic", { exact: true }).waitFor();
