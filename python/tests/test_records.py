@@ -6,6 +6,7 @@ import sys
 from collections.abc import AsyncIterator
 from concurrent.futures import ThreadPoolExecutor
 from datetime import datetime
+from functools import partial
 from itertools import islice
 from typing import Any
 
@@ -13,7 +14,7 @@ import pytest
 from cluster import PATIENCE_SECONDS, command, free_addresses, until
 
 import quiremq
-from quiremq import QuireError, Topic
+from quiremq import QuireError, Topic, _blocking
 from quiremq import _proto as pb
 from quiremq._connection import Connection, Retries, parse_brokers
 from quiremq._errors import transient
@@ -90,6 +91,34 @@ def test_wrong_arguments_are_refused_before_anything_is_sent(topic: Topic[Any]) 
     with pytest.raises(TypeError, match="delay_ms"):
         topic.send(1, delay_ms=5)  # type: ignore[call-arg]
     assert topic.end_offsets() == {0: 0, 1: 0, 2: 0}
+
+
+def test_a_refusal_names_the_option_and_not_the_field_of_the_protocol(topic: Topic[Any]) -> None:
+    send, work, far = partial(topic.send, 1), partial(topic.work, "g", print), datetime(2100, 1, 1)
+    wrong: list[tuple[Any, dict[str, Any], str]] = [
+        (send, {"unique": True}, "unique is set without job_id"),
+        (send, {"replace": True, "job_id": "a", "deduplicate": 1}, "deduplicate and replace are both set"),
+        (send, {"debounce": 1e10, "job_id": "a"}, "debounce in milliseconds is 10000000000000;"),
+        (send, {"debounce": 1, "job_id": "a", "deliver_at": far}, "debounce and deliver_at are both set"),
+        (send, {"attempts": -1}, "attempts is -1;"),
+        (send, {"delay": 1, "deliver_at": far}, "delay and deliver_at are both set"),
+        (send, {"deliver_at": far}, "deliver_at is 2"),
+        (send, {"timestamp_ms": -5}, "timestamp_ms is -5;"),
+        (work, {"attempts": 0}, "attempts is 0;"),
+        (work, {"retry_delay_min": 5, "retry_delay_max": 1}, "retry_delay_min in milliseconds is 5000;"),
+        (topic.create, {"retention": 0.001}, "retention in milliseconds is 1;"),
+        (partial(topic.consume, "g", print), {"where": "delay_ms ="}, 'where "delay_ms =" is incomplete'),
+    ]
+    for method, options, beginning in wrong:
+        with pytest.raises(QuireError) as refusal:
+            method(**options)
+        assert refusal.value.message.startswith(beginning)
+
+
+def test_a_broker_that_lacks_a_method_is_to_be_upgraded(quire: quiremq.Client) -> None:
+    call = quire._client._connection.call("GroupService/Newer", pb.GetTopicRequest(), pb.GetTopicResponse)
+    with pytest.raises(QuireError, match=r"UNSUPPORTED: .*; upgrade all brokers"):
+        _blocking._run(call)
 
 
 def test_an_argument_of_the_wrong_type_is_named(broker: str, quire: quiremq.Client, topic: Topic[Any]) -> None:

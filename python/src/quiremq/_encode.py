@@ -15,6 +15,7 @@ CHUNK_RECORDS = 5_000
 CHUNK_BYTES = 4 << 20
 # The largest record that a topic can allow, with room for its job options.
 RECORD_BYTES_MAX = (17 << 20) + 1024
+DELAY_MS_MAX = 366 * 86_400_000
 _RECORD_OPTIONS = {"key", "headers", "partition", "timestamp_ms"}
 
 
@@ -59,8 +60,16 @@ def encode(serializer: Serializer[V], value: V, options: SendOptions) -> Outgoin
 def _job_options(options: SendOptions) -> pb.JobOptions:
     debounce, delay = options.get("debounce"), options.get("delay")
     replaces = options.get("replace") or debounce is not None
-    if debounce is not None and delay is not None:
-        raise QuireError("INVALID_FIELD", "debounce and delay are both set; set one of them")
+    # Several options share the fields `id_mode` and `delay_ms`, so the broker could not say which one is wrong.
+    if mode := "debounce" if debounce is not None else "replace" if replaces else options.get("unique") and "unique":
+        if not options.get("job_id"):
+            raise QuireError("INVALID_FIELD", f"{mode} is set without job_id; set both")
+        if options.get("deduplicate"):
+            raise QuireError("INVALID_FIELD", f"deduplicate and {mode} are both set; set one of them")
+    if debounce is not None:
+        in_range("debounce in milliseconds", milliseconds("debounce", debounce), 0, DELAY_MS_MAX)
+        if other := next((name for name in ("delay", "deliver_at") if options.get(name) is not None), None):
+            raise QuireError("INVALID_FIELD", f"debounce and {other} are both set; set one of them")
     if options.get("unique") and replaces:
         raise QuireError("INVALID_FIELD", "unique keeps the first job, and replace or debounce the last; set one")
     return pb.JobOptions(

@@ -31,6 +31,22 @@ _REASONS_WITHOUT_DETAILS = {
 }
 # gRPC reports a refused certificate only in its message. A connection that breaks during the handshake does not match.
 _TLS_FAILURE = re.compile(r"SSL_ERROR_SSL|CERTIFICATE_VERIFY_FAILED|is not in peer certificate|Hostname Verification")
+# The fields of the protocol whose options have other names, apart from the path of their message.
+_OPTIONS = {
+    "deduplicate_ms": "deduplicate",
+    "delay_ms": "delay",
+    "deliver_at_ms": "deliver_at",
+    "expires_at_ms": "expires_at",
+    "failures_max": "attempts",
+    "keep_finished_ms": "keep_finished",
+    "retention_ms": "retention",
+    "retry_delay_ms_max": "retry_delay_max",
+    "retry_delay_ms_min": "retry_delay_min",
+    "offsets": "start",
+    "partition": "a partition",
+    "jobs": "job",
+}
+_FIELD = re.compile(r"(?:[\w\[\]]+\.)*(\w+)(?:\[\d+\])?(?: and (\w+))?(?= )")
 
 
 class QuireError(Exception):
@@ -61,13 +77,26 @@ def client_closed() -> QuireError:
     return QuireError("CANCELLED", "the client is closed; connect again")
 
 
+def _with_option_names(message: str) -> str:
+    """Renames the one or two fields at the start of a refusal. The rest may quote the user's text."""
+    if (match := _FIELD.match(message)) is None:
+        return message
+    names = " and ".join(_OPTIONS.get(field, field) for field in match.groups() if field)
+    rest = message[match.end() :]
+    has_other_unit = match[1] in _OPTIONS and "_ms" in match[1] and re.match(r" is -?\d+;", rest)
+    return f"{names} in milliseconds{rest}" if has_other_unit else names + rest
+
+
 def from_status(status: pb.Status) -> QuireError:
     code = _CODES.get(status.code, _Code.UNKNOWN)
     error = QuireError(_REASONS_WITHOUT_DETAILS.get(code, "INTERNAL"), status.message)
     for detail in status.details:
         if detail.type_url.endswith("/google.rpc.ErrorInfo"):
             info = pb.ErrorInfo.FromString(detail.value)
-            error = QuireError(info.reason, status.message, info.metadata)
+            field = info.metadata.get("field") or info.metadata.get("setting")
+            names_field = field is not None and status.message.startswith(field)
+            message = _with_option_names(status.message) if names_field else status.message
+            error = QuireError(info.reason, message, info.metadata)
         elif detail.type_url.endswith("/google.rpc.RetryInfo"):
             delay = pb.RetryInfo.FromString(detail.value).retry_delay
             error.retry_after = delay.seconds + delay.nanos / 1e9
@@ -85,6 +114,8 @@ def from_grpc(failure: grpc.aio.AioRpcError, address: str) -> QuireError:
     message = f"{address}: {failure.details()}"
     if _TLS_FAILURE.search(message):
         return QuireError("TLS_FAILED", f"{message}; check the `tls` option", {"address": address})
+    if failure.code() == _Code.UNIMPLEMENTED:
+        message += "; upgrade all brokers, then run: quire cluster upgrade"
     # A reset stream can have any of the codes UNAVAILABLE, CANCELLED, INTERNAL and UNKNOWN.
     error = QuireError(_REASONS_WITHOUT_DETAILS.get(failure.code(), "BROKER_UNREACHABLE"), message)
     error.is_retryable = error.reason in ("BROKER_UNREACHABLE", "DEADLINE", "THROTTLED")
