@@ -100,6 +100,8 @@ export interface ScheduleBackup extends Omit<RawSchedule, "topic" | "key" | "val
 interface ServedQueueBackup {
   readonly vhost: string;
   readonly name: string;
+  /** Absent for a stream. */
+  readonly group?: string | undefined;
   readonly ownsTopic: boolean;
 }
 

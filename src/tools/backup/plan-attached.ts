@@ -7,6 +7,7 @@ import { QuireError } from "../../base/errors.js";
 import type { FinishedJobs } from "../../client/backup/backup-calls.js";
 import type { Quire, TopicDescription } from "../../client/index.js";
 import type { PartitionPoint, RestorePoint, TopicPoint } from "./restore-point.js";
+import { savedTitle } from "./saved-title.js";
 
 interface AttachedPartitionPlan {
   /** The offset after the attached records. */
@@ -140,8 +141,8 @@ export async function unattachedWarnings(quire: Quire, topics: readonly TopicPoi
   return tiered
     .filter(({ topicId }) => stored.has(topicId))
     .map(
-      ({ name }) =>
-        `the object store has topic ${name} too, perhaps with newer records; ` +
+      (topic) =>
+        `the object store has ${savedTitle(topic)} too, perhaps with newer records; ` +
         "if its cluster is lost, run quire restore --attach --take-over before this restore",
     );
 }

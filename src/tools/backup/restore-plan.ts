@@ -32,6 +32,7 @@ import { type AuthorsPlan, planAuthors, savedRoutes } from "./plan-authors.js";
 import { accessNeedsLevel10 } from "./restore-access.js";
 import type { PartitionPoint, PointChunk, RestorePoint, TopicPoint } from "./restore-point.js";
 import { checkFenceLevel, checkPrepared, fenceWarnings, restoreSteps } from "./restore-steps.js";
+import { foundTitle, savedGroupTitle, savedTitle } from "./saved-title.js";
 import { shareGroupsOf } from "./share-groups-of.js";
 import { levelWarnings, topicAtLevel } from "./topic-at-level.js";
 import { withCompanions } from "./with-companions.js";
@@ -128,7 +129,7 @@ export async function planRestore(
       choices.replicasMax,
     );
     const found = existing.get(name);
-    const options = found === undefined ? await checkCreation(quire, name, wanted) : wanted;
+    const options = found === undefined ? await checkCreation(quire, name, chosen, wanted) : wanted;
     const attached =
       found && (await planAttached(quire, found, choices.groups ? chosen : withoutGroups(chosen), point));
     const whole = attached?.source ?? chosen;
@@ -284,14 +285,16 @@ const untieredWarnings = (topics: readonly PlannedTopic[]): string[] =>
   topics
     .filter(({ source, options }) => source.settings.tiered === true && options.settings?.tiered !== true)
     .map(
-      ({ name }) =>
-        `topic ${name} was tiered, but this cluster has no object store, so its disks must hold the whole history`,
+      ({ name, source }) =>
+        `${savedTitle(source, name)} was tiered, but this cluster has no object store, ` +
+        "so its disks must hold the whole history",
     );
 
 /** Returns the options that the cluster accepts. */
 async function checkCreation(
   quire: Quire,
   name: string,
+  source: TopicPoint,
   options: PlannedTopic["options"],
 ): Promise<PlannedTopic["options"]> {
   try {
@@ -299,12 +302,12 @@ async function checkCreation(
     return options;
   } catch (thrown) {
     if (isTieringRefused(options.settings, thrown))
-      return await checkCreation(quire, name, { ...options, settings: withoutTiering(options.settings ?? {}) });
+      return await checkCreation(quire, name, source, { ...options, settings: withoutTiering(options.settings ?? {}) });
     if (!(thrown instanceof QuireError && thrown.reason === "NOT_ENOUGH_BROKERS")) throw thrown;
     const { details } = thrown;
     const message =
-      `topic ${name} has ${options.replicas} replicas, and the cluster has room for ${details["brokers"]}; ` +
-      `add brokers, or use --replicas ${details["brokers"]}`;
+      `${savedTitle(source, name)} has ${options.replicas} replicas, and the cluster has room for ` +
+      `${details["brokers"]}; add brokers, or use --replicas ${details["brokers"]}`;
     throw new QuireError(thrown.reason, message, { details });
   }
 }
@@ -320,7 +323,7 @@ async function inspect(
   const refuse = (problem: string): never => {
     if (attached !== undefined) refuseAttached(found.name, source.name, problem);
     const remedy = `delete it, restore under another name with --rename ${source.name}=NAME, or choose other topics with --topic`;
-    throw new QuireError("TOPIC_ALREADY_EXISTS", `topic ${found.name} exists and ${problem}; ${remedy}`, {
+    throw new QuireError("TOPIC_ALREADY_EXISTS", `${foundTitle(found, source)} exists and ${problem}; ${remedy}`, {
       details: { topic: found.name },
     });
   };
@@ -339,8 +342,7 @@ async function inspect(
     ends[partition] = latest;
   }
   // Its clients would mix new messages with the restored ones, and its limits would apply to half of them.
-  if (!isBegun && found.amqpQueue !== undefined)
-    refuse(`belongs to the AMQP queue ${found.amqpQueue.name} in ${found.amqpQueue.vhost}`);
+  if (!isBegun && found.amqpQueue !== undefined) refuse("may be in use");
   const isStep = !attached && restoreSteps(source).some(({ partitions }) => partitions === found.partitions);
   if (found.partitions !== source.partitions.length && !isStep)
     refuse(`has ${found.partitions} partitions instead of ${source.partitions.length}`);
@@ -352,23 +354,19 @@ async function inspect(
  * Finished jobs can be restored only before their records. A queue group that is added afterwards would run them all
  * again.
  */
-async function checkQueues(
-  quire: Quire,
-  name: string,
-  { queues, name: saved }: TopicPoint,
-  attached?: AttachedPlan,
-): Promise<void> {
+async function checkQueues(quire: Quire, name: string, source: TopicPoint, attached?: AttachedPlan): Promise<void> {
+  const { queues, name: saved } = source;
   const existing = queues.length === 0 ? [] : await quire.queues({ topic: name });
   const missing = queues.find(({ group }) => !existing.some((queue) => queue.group === group));
   if (missing === undefined) return;
-  const problem = `has restored records but not the queue group ${missing.group}, which would run its finished jobs again`;
+  const problem =
+    `has restored records but not the ${savedGroupTitle(source, missing.group)}, ` +
+    "which would run its finished jobs again";
   if (attached !== undefined) refuseAttached(name, saved, problem, "use --no-groups");
   throw new QuireError(
     "TOPIC_ALREADY_EXISTS",
     `topic ${name} ${problem}; delete the topic and restore it anew, or use --no-groups`,
-    {
-      details: { topic: name },
-    },
+    { details: { topic: name } },
   );
 }
 
@@ -451,7 +449,7 @@ async function checkHiddenJobs(quire: Quire, topics: readonly PlannedTopic[]): P
     await checkLevel(
       quire,
       WHOLE_COPIES_LEVEL,
-      `${found.source.name} has jobs whose records compaction has replaced, which need`,
+      `${savedTitle(found.source)} has jobs whose records compaction has replaced, which need`,
     );
 }
 
@@ -462,13 +460,13 @@ async function checkJobFeatures(quire: Quire, topics: readonly PlannedTopic[]): 
   if (inRecords !== undefined && featureLevel < JOB_FEATURES_LEVEL) {
     throw jobFeaturesNotEnabled(
       featureLevel,
-      `${inRecords.name} has flows, unique or replacing jobs, or jobs with their own retries, which`,
+      `${savedTitle(inRecords)} has flows, unique or replacing jobs, or jobs with their own retries, which`,
     );
   }
   if (inGroups !== undefined)
     await checkLevel(
       quire,
       JOB_FEATURES_LEVEL,
-      `${inGroups.name} has kept results, rescheduled jobs or limits for each tenant, which need`,
+      `${savedTitle(inGroups)} has kept results, rescheduled jobs or limits for each tenant, which need`,
     );
 }

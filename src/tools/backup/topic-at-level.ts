@@ -2,6 +2,7 @@ import { EXACT_COPIES_LEVEL, GROWTH_LEVEL, KAFKA_CONFIGS_LEVEL } from "../../bas
 import { namedThings } from "../../base/text/named-things.js";
 import { detailsFilesOf } from "./manifest.js";
 import type { TopicPoint } from "./restore-point.js";
+import { ownerTitle } from "./saved-title.js";
 
 /** Leaves out the state that an older cluster cannot store, and without which no record or job is lost. */
 export function topicAtLevel(topic: TopicPoint, featureLevel: number): TopicPoint {
@@ -19,7 +20,7 @@ export function topicAtLevel(topic: TopicPoint, featureLevel: number): TopicPoin
 
 export function levelWarnings(topics: readonly TopicPoint[], featureLevel: number): string[] {
   const lacking = (level: number, state: string, has: (topic: TopicPoint) => boolean): string[] => {
-    const names = featureLevel < level ? topics.filter(has).map(({ name }) => name) : [];
+    const names = featureLevel < level ? topics.filter(has).map((topic) => ownerTitle(topic) ?? topic.name) : [];
     return namedThings(names, "topic", `${state} in`).map(
       (text) => `${text} need feature level ${level}, and are left out; run quire cluster upgrade first`,
     );

@@ -10,6 +10,7 @@ import type { Range } from "../../base/records/copied-batch.js";
 import { isCompanionGroup } from "../../base/topics/companion-topic.js";
 import { awaitingReplacements } from "./awaiting-replacements.js";
 import { copyHeldLetters, type MirroredPartition } from "./copy-held-letters.js";
+import { queueSubject } from "./findings.js";
 import { without } from "./finished-jobs.js";
 import { at, type MirrorContext } from "./mirror-context.js";
 import type { PartitionMirror } from "./partition-mirror.js";
@@ -98,7 +99,7 @@ async function copyRanges(
 ): Promise<void> {
   const { copy, partition } = mirrored;
   const { source, findings } = context;
-  const subject = `queue group ${group} of ${partition.source.topic}`;
+  const subject = queueSubject({ ...partition.source, group });
   // The target is read first, because another mirror may finish further jobs there at any time.
   const { finished: present } = await at(
     "target",

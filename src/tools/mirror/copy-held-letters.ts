@@ -6,6 +6,7 @@
 import { WHOLE_COPIES_LEVEL } from "../../base/feature-level.js";
 import { backupLimits } from "../../base/limits.js";
 import type { HeldDeadLetter, Range } from "../../base/records/copied-batch.js";
+import { queueSubject } from "./findings.js";
 import { without } from "./finished-jobs.js";
 import { at, type MirrorContext } from "./mirror-context.js";
 import type { JobProgress } from "./mirror-source.js";
@@ -53,7 +54,7 @@ export async function copyHeldLetters(
     for (const held of pages(storable)) await at("target", writer.setQueuePositions([{ ...change, held }]));
     if (storable.length > 0) lacking = except(lacking, (await readCopy()).held);
   }
-  if (lacking.length > 0) findings.notice(`queue group ${group} of ${place.topic}`, UNHELD_KEYS);
+  if (lacking.length > 0) findings.notice(queueSubject({ ...place, group }), UNHELD_KEYS);
   return original.finished;
 }
 

@@ -1,5 +1,6 @@
 import type { QuireError } from "../../base/errors.js";
 import { titleOf } from "../../base/topics/display-name.js";
+import type { QueueDescription } from "../../client/index.js";
 import type { SourceTopic } from "./mirror-source.js";
 
 export interface Problem {
@@ -10,6 +11,9 @@ export interface Problem {
 
 /** The number of notices that are remembered. After that many, one may be told again. */
 const NOTICES_MAX = 100_000;
+
+export const queueSubject = ({ topic, group }: Pick<QueueDescription, "topic" | "group">): string =>
+  `queue group ${group} of ${topic}`;
 
 /** A topic, its partition, its end or its queue groups. */
 const TOPIC_SUBJECT = /^(?:end of |queue groups? (?:\S+ )?of )?([\w.-]+)(?:\/\d+)?$/;
@@ -23,6 +27,7 @@ export class Findings {
   readonly #problems = new Map<string, QuireError>();
   readonly #notices = new Set<string>();
   #titles: ReadonlyMap<string, string> = new Map();
+  #queueTitles: ReadonlyMap<string, string> = new Map();
   #isClosed = false;
 
   constructor(tell: (line: string) => void) {
@@ -42,9 +47,15 @@ export class Findings {
     );
   }
 
+  /** Learns the queue groups that serve queues. Their names are generated even if their topics have the queue's. */
+  nameQueues(queues: readonly Pick<QueueDescription, "topic" | "group" | "display">[]): void {
+    const served = queues.filter(({ display }) => display?.vhost);
+    this.#queueTitles = new Map(served.map((queue) => [queueSubject(queue), titleOf(queue)]));
+  }
+
   /** Returns a subject in the words of users. */
   titleOf(subject: string): string {
-    return this.#titles.get(TOPIC_SUBJECT.exec(subject)?.[1] ?? "") ?? subject;
+    return this.#queueTitles.get(subject) ?? this.#titles.get(TOPIC_SUBJECT.exec(subject)?.[1] ?? "") ?? subject;
   }
 
   has(subject: string): boolean {

@@ -3,6 +3,7 @@ import { sumOf } from "../../base/algorithms/sum-of.js";
 import { QuireError } from "../../base/errors.js";
 import type { ScopedName } from "../../base/queues/served-queue.js";
 import { shown } from "../../base/shown.js";
+import { titleOf } from "../../base/topics/display-name.js";
 import { pause } from "../../base/waiting.js";
 import type { QueueDescription, TopicDescription } from "../../client/index.js";
 import { FinishedJobsReader } from "./finished-jobs.js";
@@ -243,9 +244,10 @@ export class Mirror {
     const original = origins.map((id) => byId.get(id)).find((topic) => topic !== undefined);
     if (original !== undefined) {
       this.#loops.set(topicId, original.topicId);
+      const title = original.display?.vhost ? titleOf({ ...original, topic: original.name }) : original.name;
       findings.notice(
         name,
-        `is left out, because it is a copy of ${original.name} in the target, and its records would go round in a loop`,
+        `is left out, because it is a copy of ${title} in the target, and its records would go round in a loop`,
       );
       return undefined;
     }

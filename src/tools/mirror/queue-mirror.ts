@@ -1,9 +1,9 @@
 import { isDeepStrictEqual } from "node:util";
 import { QuireError } from "../../base/errors.js";
-import { titleOf } from "../../base/topics/display-name.js";
 import type { QueueDescription } from "../../client/index.js";
 import { configureQueue } from "./configure-queue.js";
 import type { FollowedGroup } from "./copy-finished-jobs.js";
+import { queueSubject } from "./findings.js";
 import { at, attempt, type MirrorContext } from "./mirror-context.js";
 import { type Configured, copyJobs, TopicJobs } from "./topic-jobs.js";
 import type { TopicMirror } from "./topic-mirror.js";
@@ -37,10 +37,12 @@ export async function mirrorQueues(
     findings.forget((subject) => subject.startsWith(subjectOf("")) && !subjects.has(subject));
   });
   if (groups === undefined) return undefined;
-  const existing = new Set<string>(groups.map(nameOf));
+  const existing = new Set<string>(groups.map(queueSubject));
   for (const gone of previous)
-    if (topics.get(gone.topic)?.isRunning === true && !existing.has(nameOf(gone)))
-      findings.notice(shown(gone), DELETED);
+    if (topics.get(gone.topic)?.isRunning === true && !existing.has(queueSubject(gone)))
+      findings.notice(queueSubject(gone), DELETED);
+  // Only now, because the notices above need the names of the deleted queues.
+  findings.nameQueues(groups);
   const [groupsByTopic, copiesByTopic] = [byTopic(groups), byTopic(copies)];
   // A topic without groups may have parents whose first worker has not started yet.
   const all = (existing.size === 0 ? [] : running()).map(
@@ -55,8 +57,6 @@ export async function mirrorQueues(
   return groups;
 }
 
-const nameOf = ({ topic, group }: QueueDescription): string => `queue group ${group} of ${topic}`;
-const shown = (queue: QueueDescription): string => (queue.display?.vhost ? titleOf(queue) : nameOf(queue));
 const subjectOf = (topic: string): string => `queue groups of ${topic}`;
 
 function byTopic(groups: readonly QueueDescription[]): Map<string, QueueDescription[]> {
@@ -75,11 +75,11 @@ async function configureGroups(
   for (const original of groups) {
     const copy = copies.find(({ group }) => group === original.group);
     if (copy?.amqpQueue !== undefined) {
-      context.findings.notice(shown(original), "serves an AMQP queue in the target, so it is not copied");
+      context.findings.notice(queueSubject(original), "serves an AMQP queue in the target, so it is not copied");
       continue;
     }
     if (copy !== undefined && copy.workers.length > 0) {
-      context.findings.notice(shown(original), "has workers in the target, so it is not copied");
+      context.findings.notice(queueSubject(original), "has workers in the target, so it is not copied");
       continue;
     }
     if (copy === undefined || (context.followsSettings && !isDeepStrictEqual(copy.keepFinished, original.keepFinished)))

@@ -1,7 +1,9 @@
 /** The kinds of state of queue groups, share groups and schedules. */
 import { isDeepStrictEqual } from "node:util";
 import { EXACT_COPIES_LEVEL } from "../../base/feature-level.js";
+import { ifGiven } from "../../base/if-given.js";
 import { namedThings } from "../../base/text/named-things.js";
+import type { TopicPoint } from "../backup/restore-point.js";
 import { queueGroups as queueGroupsSection } from "../cluster-file/sections/queue-groups.js";
 import { schedules as schedulesSection } from "../cluster-file/sections/schedules.js";
 import { shareGroups as shareGroupsSection } from "../cluster-file/sections/share-groups.js";
@@ -10,16 +12,22 @@ import { namedQueues } from "./searches.js";
 import type { BackupView, MirrorView, StateKind } from "./state-kind.js";
 import { NO_DEFINITION } from "./topic-kinds.js";
 
+const savedQueues = ({ name: topic, queues, amqpQueues = [] }: TopicPoint) =>
+  queues.map(({ group }) => ({
+    topic,
+    group,
+    ...ifGiven(
+      "amqpQueue",
+      amqpQueues.find((queue) => queue.group === group),
+    ),
+  }));
+
 export const queueGroups: StateKind = {
   name: "queue groups",
   storedIn: { fields: ["queues"] },
   backup: {
     copied: "",
-    notChosen: ({ choices, saved }) =>
-      namedQueues(
-        choices.groups ? [] : saved.flatMap(({ name: topic, queues }) => queues.map(({ group }) => ({ topic, group }))),
-        "",
-      ),
+    notChosen: ({ choices, saved }) => namedQueues(choices.groups ? [] : saved.flatMap(savedQueues), ""),
   },
   mirror: { copied: "without deletions, and only while the group has no workers in the target" },
   definition: {

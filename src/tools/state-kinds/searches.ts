@@ -3,6 +3,7 @@ import { allows } from "../../base/access/access.js";
 import { QuireError } from "../../base/errors.js";
 import { SECURITY_LEVEL } from "../../base/feature-level.js";
 import { namedThings } from "../../base/text/named-things.js";
+import { scopedTitle } from "../../base/topics/display-name.js";
 import type { QueueDescription, Quire } from "../../client/index.js";
 
 /** The kinds of state, each with a search that returns texts for what exists of it. */
@@ -65,7 +66,12 @@ export async function accessOf(source: Quire, copy?: Quire): Promise<string[]> {
   ];
 }
 
-export function namedQueues(queues: readonly Pick<QueueDescription, "topic" | "group">[], before: string): string[] {
-  const names = queues.map(({ topic, group }) => `${group} of ${topic}`);
+export function namedQueues(
+  queues: readonly Pick<QueueDescription, "topic" | "group" | "amqpQueue">[],
+  before: string,
+): string[] {
+  const names = queues.map(({ topic, group, amqpQueue }) =>
+    amqpQueue === undefined ? `${group} of ${topic}` : scopedTitle("AMQP queue", amqpQueue),
+  );
   return namedThings(names, "queue group", before);
 }

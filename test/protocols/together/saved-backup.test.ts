@@ -97,7 +97,7 @@ test("a backup of the restored cluster has the same format, and the same fields 
 test("a restore without groups and access names all state that it skips", async (context) => {
   assert.deepEqual((await restored(context, { groups: false })).plan.leftOut, [
     "2 consumer groups (billing, readers)",
-    "3 queue groups (amqp of amqp.shop.graveyard, amqp of amqp.shop.orders, ship of orders)",
+    "3 queue groups (AMQP queue 'graveyard' in vhost 'shop', AMQP queue 'orders' in vhost 'shop', ship of orders)",
     "users, rules and quotas",
     "1 schedule (nightly of orders)",
     "the configurations of 1 share group (mailer)",

@@ -138,6 +138,24 @@ test("a backup has a format that release 0.3.0 refuses only while it has state o
   assert.equal(await format(), 6);
 });
 
+test("the refusals of a restore name the queue that owns a topic", async (t) => {
+  const cluster = await startTestCluster({ seed: 1, brokers: 3, now: NOW_MS });
+  t.after(() => cluster.stop());
+  const { source, backUp, restore } = await setUp(t, { clock: cluster.clock, quire: await cluster.connect() });
+  const topic = "amqp._2F.to_20pay";
+  await source.quire.amqp().declare("queue", { name: "to pay" });
+  await source.quire.topic(topic).send(1);
+  await backUp();
+  await assert.rejects(restore(source.quire), { message: /^AMQP queue 'to pay' exists and has records; / });
+
+  const { quire } = await start(t, NOW_MS);
+  await assert.rejects(restore(quire, { replicasMax: 3 }), { message: /^AMQP queue 'to pay' has 3 replicas, / });
+  const renames = new Map([[topic, "plain"]]);
+  await assert.rejects(restore(quire, { replicasMax: 3, renames }), { message: /^topic plain has 3 replicas, / });
+  await quire.topic(topic).create({ partitions: 2 });
+  await assert.rejects(restore(quire), { message: /, which AMQP queue 'to pay' needs, exists and has 2 partitions/ });
+});
+
 test("a restore of one topic adds only what its queue needs, and never mixes with a queue in use", async (t) => {
   const { source, backUp, restore } = await setUp(t);
   await source.quire.amqp().importDefinitions(SHOP);
@@ -148,7 +166,7 @@ test("a restore of one topic adds only what its queue needs, and never mixes wit
   await quire.amqp().importDefinitions({ vhosts: SHOP.vhosts, queues: SHOP.queues.slice(0, 1) });
   await assert.rejects(restore(quire), {
     reason: "TOPIC_ALREADY_EXISTS",
-    message: /belongs to the AMQP queue graveyard in shop/,
+    message: /^AMQP queue 'graveyard' in vhost 'shop' exists and may be in use; .* --rename amqp\.shop\.graveyard=NAME/,
   });
   await restore(quire, { topics: [ORDERS] });
   assert.deepEqual(await quire.amqp().list("vhost", { vhost: "shop" }), [
