@@ -37,7 +37,7 @@ export async function askCluster(config: Config, args: ConnectionArgs, first: Co
       ...(usesTls && { "ca-file": args["ca-file"] ?? tls.caFile }),
     });
     return await withConnection({ cluster: { ...cluster, brokers }, profile }, args.timeout, (quire) =>
-      report(quire, config),
+      clusterReport(quire, config),
     );
   } catch (thrown) {
     const { status, reason, message } = toQuireError(thrown);
@@ -71,7 +71,7 @@ export async function askCluster(config: Config, args: ConnectionArgs, first: Co
   }
 }
 
-async function report(quire: Quire, config: Config): Promise<ClusterReport> {
+export async function clusterReport(quire: Quire, config: Pick<Config, "peers">): Promise<ClusterReport> {
   const cluster = await quire.cluster();
   const { brokers, controllerNodeId, leaderlessPartitions, partitions } = cluster;
   // Brokers of release 0.1.0 have no statistics.

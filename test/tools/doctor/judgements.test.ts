@@ -2,8 +2,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { nodeId, replicaId, replicaSetId } from "../../../src/base/ids.js";
-import { remedyFor } from "../../../src/cli/doctor/ask-cluster.js";
+import { clusterReport, remedyFor } from "../../../src/cli/doctor/ask-cluster.js";
 import { leaderlessSets } from "../../../src/cli/doctor/leaderless-sets.js";
+import type { Quire } from "../../../src/client/index.js";
 import { resolve } from "../../../src/node/settings.js";
 import { checkClock } from "../../../src/tools/doctor/check-clock.js";
 import { judgeMount, judgeOpenFiles, judgeSpace, judgeSync } from "../../../src/tools/doctor/check-disk.js";
@@ -121,5 +122,17 @@ test("a recovery is proposed for a running cluster only if the missing brokers e
   assert.deepEqual(
     [isProposed([3, 4], [1, 2, 3]), isProposed([2, 3], [1, 2, 3]), isProposed([3], [1, 3])],
     [false, true, true],
+  );
+});
+
+test("each problem of the cluster is a finding of its own, also among many of one kind", async () => {
+  const summaries = [0, 1, 2, 3, 4].map((at) => `q${at} has no worker`);
+  const problems = summaries.map((summary) => ({ kind: "QUEUE_NO_WORKER", severity: "warning", summary, remedy: "R" }));
+  const cluster = { brokers: [], incomplete: [], controllerNodeId: 1, partitions: 0, leaderlessPartitions: 0 };
+  const quire = { cluster: async () => cluster, statistics: () => ({ cluster: async () => ({ problems }) }) };
+  const { findings } = await clusterReport(quire as unknown as Quire, { peers: [] });
+  assert.deepEqual(
+    findings.slice(1).map(({ summary }) => summary),
+    summaries,
   );
 });
