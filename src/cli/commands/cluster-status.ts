@@ -94,7 +94,7 @@ async function statusOf(quire: Quire): Promise<Status> {
 /** Warnings go to standard error, because scripts take any line on standard output for a failure. */
 function printProblems(status: Status): void {
   for (const line of missingInCluster(status)) print(line);
-  for (const line of warningLines(status.warnings)) printMessage(line);
+  for (const line of warningLines(status.warnings, process.stderr)) printMessage(line);
 }
 
 async function waitUntilComplete(
@@ -159,7 +159,7 @@ function statusText(cluster: Status): string {
     ...(changes.length === 0 ? [] : ["", ...changes.map(paragraph)]),
     ...(upgrade.length === 0 ? [] : ["", ...upgrade.map(paragraph)]),
     ...listenerAdvice(cluster).flatMap((advice) => ["", paragraph(advice)]),
-    ...(warnings.length === 0 ? [] : ["", ...warningLines(warnings).map(paragraph)]),
+    ...(warnings.length === 0 ? [] : ["", ...warningLines(warnings, process.stdout).map(paragraph)]),
     "",
     table(
       [

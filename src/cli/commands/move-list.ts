@@ -1,6 +1,5 @@
 import { QuireError } from "../../base/errors.js";
 import { formatBytes, formatCount } from "../../base/text/format.js";
-import { partitionTitle } from "../../base/topics/display-name.js";
 import type { MoveList, Quire } from "../../client/index.js";
 import { command } from "../command-line/command.js";
 import { showReport, watchOption } from "../live/show-report.js";
@@ -9,6 +8,7 @@ import { selectionFrom, selectionOptions, waitingConnectionOptions } from "../mo
 import { throttleText } from "../moves/plan-text.js";
 import { jsonOption } from "../options/shared-options.js";
 import { paragraph, plural, table } from "../output/print.js";
+import { partitionCell } from "../output/served-queue-text.js";
 
 export const moveListCommand = command({
   usage: "move list",
@@ -40,7 +40,7 @@ function textOf({ moves, totals, bytesPerSecond }: MoveList): string {
   if (totals.moves === 0) return `Nothing is moving. Moves run ${throttleText(bytesPerSecond)}.`;
   const rows = moves.map(
     ({ topic, partition, display, present, target, phase, totalBytes, missingBytes = 0, obstacle = "" }) => [
-      partitionTitle({ topic, partition, display }),
+      partitionCell({ topic, partition, display }),
       present.join(","),
       target.join(","),
       phase,

@@ -15,7 +15,7 @@ import { showReport, watchOption } from "../live/show-report.js";
 import { connectionOptions } from "../options/connection.js";
 import { jsonOption } from "../options/shared-options.js";
 import { plural, properties, table } from "../output/print.js";
-import { servedQueueRow } from "../output/served-queue-text.js";
+import { withServedQueueRow } from "../output/served-queue-text.js";
 import { findQueue, queueArgument, queueTopicOption, queueWords } from "../queues/find-queue.js";
 import { blockedReaderLines } from "../status/security-warnings.js";
 
@@ -48,9 +48,13 @@ function textOf(queue: QueueDescription, words: string): string {
   const condition = queueCondition({ ...queue, workers: queue.workers.length });
   const parts = [
     properties([
-      ...servedQueueRow(queue.amqpQueue),
-      ["group", queue.group],
-      ["topic", queue.topic],
+      ...withServedQueueRow(
+        [
+          ["group", queue.group],
+          ["topic", queue.topic],
+        ],
+        queue.amqpQueue,
+      ),
       ["state", typeof condition === "string" ? condition : condition.text],
       ["oldest waiting", formatOldest(queue)],
       ["workers", formatWorkers(queue)],

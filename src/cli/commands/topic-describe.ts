@@ -7,7 +7,7 @@ import { jsonOption, topicArgument } from "../options/shared-options.js";
 import { settingRows } from "../options/topic-settings.js";
 import { vhostOption, withTopicName } from "../options/vhost-option.js";
 import { plural, properties, table } from "../output/print.js";
-import { servedQueueRow } from "../output/served-queue-text.js";
+import { withServedQueueRow } from "../output/served-queue-text.js";
 import { unfinishedGrowthText } from "../status/growth.js";
 import { missingInTopic } from "../status/incomplete-replicas.js";
 import { type TierStatus, tierStatusOf, tierStatusText } from "../status/tier-status.js";
@@ -65,8 +65,7 @@ function textOf({ topic, partitions, tiers }: Described): string {
   const moving = partitions.filter(({ target }) => target !== undefined).length;
   return [
     properties([
-      ...servedQueueRow(topic.amqpQueue),
-      ["topic", topic.name],
+      ...withServedQueueRow([["topic", topic.name]], topic.amqpQueue),
       ["id", topic.topicId],
       ["created", new Date(topic.createdMs).toISOString()],
       ...settingRows(topic),

@@ -1,7 +1,7 @@
 import { formatByteRate, formatBytes, formatCount, formatDuration } from "../../base/text/format.js";
-import { partitionTitle } from "../../base/topics/display-name.js";
 import type { BrokerLoad, MovePlan } from "../../client/index.js";
 import { paragraph, plural, table } from "../output/print.js";
+import { partitionCell } from "../output/served-queue-text.js";
 
 const MOVES_SHOWN_MAX = 10;
 
@@ -14,7 +14,7 @@ export function planText(heading: string, plan: MovePlan): string {
   const rows = moves
     .slice(0, MOVES_SHOWN_MAX)
     .map(({ topic, partition, display, present, target, bytes }) => [
-      partitionTitle({ topic, partition, display }),
+      partitionCell({ topic, partition, display }),
       present.join(","),
       target.join(","),
       target.every((nodeId) => present.includes(nodeId)) ? "nothing" : formatBytes(bytes),

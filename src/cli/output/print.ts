@@ -92,4 +92,4 @@ export const printMessage = (text: string): void => {
 };
 
 /** Whether a person reads the output. A script that reads a list needs all rows, with the names that all calls take. */
-export const isForPerson = (): boolean => process.stdout.isTTY === true;
+export const isForPerson = (stream: NodeJS.WriteStream = process.stdout): boolean => stream.isTTY === true;

@@ -1,6 +1,10 @@
 /** Names the AMQP queue of a topic or a queue group. The output of clusters without AMQP has no such column or row. */
 import type { ScopedName } from "../../base/queues/served-queue.js";
 import { printable } from "../../base/text/fit-text.js";
+import { type Displayed, partitionTitle } from "../../base/topics/display-name.js";
+import { isForPerson } from "./print.js";
+
+type Row = readonly [string, string];
 
 export const servedQueueHead = (rows: readonly { readonly amqpQueue?: ScopedName }[]): string[] =>
   rows.some(({ amqpQueue }) => amqpQueue) ? ["AMQP QUEUE"] : [];
@@ -8,5 +12,12 @@ export const servedQueueHead = (rows: readonly { readonly amqpQueue?: ScopedName
 export const servedQueueCell = (queue: ScopedName | undefined): string[] =>
   queue === undefined ? [] : [printable(`${queue.name} in ${queue.vhost}`)];
 
-export const servedQueueRow = (queue: ScopedName | undefined): (readonly [string, string])[] =>
-  servedQueueCell(queue).map((text) => ["AMQP queue", text]);
+/** Adds the row of the queue to the rows with other names. Scripts find it after them, as in release 0.3.0. */
+export function withServedQueueRow(names: readonly Row[], queue: ScopedName | undefined): Row[] {
+  const served = servedQueueCell(queue).map((text): Row => ["AMQP queue", text]);
+  return isForPerson() ? [...served, ...names] : [...names, ...served];
+}
+
+/** Scripts get `TOPIC/PARTITION` also for an AMQP queue, because commands take a partition by these two. */
+export const partitionCell = ({ topic, partition, display }: Displayed & { readonly partition: number }): string =>
+  partitionTitle({ topic, partition, display: isForPerson() ? display : undefined });

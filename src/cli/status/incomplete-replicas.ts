@@ -4,9 +4,10 @@ import { OLDEST_FEATURE_LEVEL } from "../../base/feature-level.js";
 import { MIB } from "../../base/limits.js";
 import { formatBytes, formatDuration } from "../../base/text/format.js";
 import { COORDINATOR_TOPIC, KAFKA_GROUPS_TOPIC, MQTT_TOPIC } from "../../base/topics/coordinator-topic.js";
-import { type Displayed, partitionTitle } from "../../base/topics/display-name.js";
+import type { Displayed } from "../../base/topics/display-name.js";
 import type { ClusterDescription, ReplicaCondition, TopicDescription } from "../../client/index.js";
 import { plural } from "../output/print.js";
+import { partitionCell } from "../output/served-queue-text.js";
 
 const PLACES_MAX = 3;
 
@@ -95,7 +96,7 @@ function placeOf(place: Displayed & { readonly partition: number }): string {
   if (topic === "") return "cluster metadata";
   if (topic === KAFKA_GROUPS_TOPIC) return `Kafka group coordinator ${partition}`;
   if (topic === MQTT_TOPIC) return `MQTT coordinator ${partition}`;
-  return topic === COORDINATOR_TOPIC ? `transaction coordinator ${partition}` : partitionTitle(place);
+  return topic === COORDINATOR_TOPIC ? `transaction coordinator ${partition}` : partitionCell(place);
 }
 
 /** Returns the reasons why replicas of a topic are not complete. */

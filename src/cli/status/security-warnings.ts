@@ -7,6 +7,7 @@ import { formatCount } from "../../base/text/format.js";
 import type { ClusterStatistics, Problem, Quire } from "../../client/index.js";
 import { blocksReadersOf } from "../../console/web/model/blocked-readers.js";
 import { EXAMPLES_MAX, problemEntries } from "../../console/web/model/problem-entries.js";
+import { isForPerson } from "../output/print.js";
 
 export interface SecurityWarning extends Pick<Problem, "kind" | "summary" | "remedy"> {
   /** The number of all warnings of this kind. Present if the broker has listed only some of them. */
@@ -59,8 +60,12 @@ export async function securityWarnings(quire: Quire): Promise<SecurityWarning[]>
 
 const warningLine = ({ summary, remedy }: SecurityWarning): string => `Warning: ${summary}. ${remedy}.`;
 
-/** Returns the lines of one warning for each kind. Below a warning about several problems are the oldest of them. */
-export function warningLines(problems: readonly SecurityWarning[]): string[] {
+/**
+ * A person gets one warning for each kind, with the oldest of its problems below. A script gets one line for each
+ * problem, as in release 0.3.0.
+ */
+export function warningLines(problems: readonly SecurityWarning[], stream: NodeJS.WriteStream): string[] {
+  if (!isForPerson(stream)) return problems.map(warningLine);
   const shortenedProblemKinds = Object.fromEntries(
     problems.flatMap(({ kind, kindCount }) => (kindCount === undefined ? [] : [[kind, kindCount]])),
   );

@@ -6,21 +6,26 @@ import type { Line } from "../live/styled-line.js";
 import { plural } from "../output/print.js";
 import { MARKS } from "./top-columns.js";
 
-interface Space {
+export interface ProblemLayout {
+  /** Whether the problems of one kind are one entry. */
+  readonly combines: boolean;
   readonly width: number;
   readonly linesMax: number;
 }
 
 /**
- * Describes the problems, most urgent first, with one entry for each kind. If there is too little space, the examples
- * and remedies of the last entries are left out first, then the last entries themselves. The first entry is always
- * shown, and keeps its remedy as long as possible.
+ * Describes the problems, most urgent first. If there is too little space, the examples and remedies of the last
+ * entries are left out first, then the last entries themselves. The first entry is always shown, and keeps its remedy
+ * as long as possible.
  */
-export function problemLines(cluster: ClusterStatistics, { width, linesMax }: Space): Line[] {
+export function problemLines(cluster: ClusterStatistics, { combines, width, linesMax }: ProblemLayout): Line[] {
   const shown: { readonly summary: readonly Line[]; readonly remedy: readonly Line[]; isWhole: boolean }[] = [];
   let left = linesMax;
   let hidden = cluster.problemCount;
-  for (const entry of problemEntries(cluster)) {
+  const entries = combines
+    ? problemEntries(cluster)
+    : cluster.problems.flatMap((problem) => problemEntries({ problems: [problem] }));
+  for (const entry of entries) {
     const summary = summaryLines(entry, { width, nowMs: cluster.measuredMs });
     const remedy = remedyLines(entry, width);
     const isFirst = shown.length === 0;

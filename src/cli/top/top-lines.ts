@@ -6,9 +6,9 @@ import type { ClusterStatistics } from "../../client/index.js";
 import { diskUse } from "../../console/web/model/broker-resources.js";
 import type { Size } from "../live/run-live.js";
 import { type Line, type Span, textOf } from "../live/styled-line.js";
-import { plural } from "../output/print.js";
+import { isForPerson, plural } from "../output/print.js";
 import { fitColumns, type Part } from "./fit-columns.js";
-import { problemLines } from "./problem-lines.js";
+import { type ProblemLayout, problemLines } from "./problem-lines.js";
 import {
   BYTE_RATE_WIDTH,
   brokerColumns,
@@ -18,7 +18,7 @@ import {
   topicColumns,
 } from "./top-columns.js";
 import { HELP_LINES } from "./top-help.js";
-import type { TopSample } from "./top-sample.js";
+import type { TopRows, TopSample } from "./top-sample.js";
 import { ORDERS, type TopState, VIEWS } from "./top-state.js";
 
 /** The part of the screen that problems may take. The list gets the other lines. */
@@ -47,7 +47,7 @@ export function topLines(
   const { sample, state, warning } = screen;
   const above: Line[] = [
     ...(warning === undefined ? [] : [[{ text: warning, style: "red" } as const]]),
-    ...stateLines(sample.cluster, { width, linesMax: Math.max(1, Math.floor(rows * PROBLEMS_SHARE)) }),
+    ...stateLines(sample.cluster, { combines: true, width, linesMax: Math.max(1, Math.floor(rows * PROBLEMS_SHARE)) }),
     ...noteLines(sample),
     figuresLine(screen, width),
     [],
@@ -63,26 +63,33 @@ export function topLines(
   };
 }
 
-/** Returns a sample without a screen around it, for output that is not a terminal. */
+/** Returns a sample without a screen around it. A script gets each problem, and the names of topics and groups. */
 export function plainLines(sample: TopSample, time: string): readonly Line[] {
-  const { cluster, list } = sample;
+  const { cluster } = sample;
+  const list = isForPerson() ? sample.list : withoutDisplayNames(sample.list);
   const width = Number.POSITIVE_INFINITY;
   const figures = figuresOf(cluster).map(([name, value]) => `${name} ${value}`);
   return [
     [`${time}  ${figures.join("  ")}`],
-    ...stateLines(cluster, { width, linesMax: Number.POSITIVE_INFINITY }),
+    ...stateLines(cluster, { combines: isForPerson(), width, linesMax: Number.POSITIVE_INFINITY }),
     ...noteLines(sample),
     [],
     ...listLines({ cluster, list }, { first: 0, end: list.rows.length, width }),
   ];
 }
 
+function withoutDisplayNames(list: TopRows): TopRows {
+  if (list.view === "topics") return { ...list, rows: list.rows.map(({ display: _, ...row }) => row) };
+  if (list.view === "queues") return { ...list, rows: list.rows.map(({ display: _, ...row }) => row) };
+  return list;
+}
+
 const noteLines = ({ notes = [] }: TopSample): Line[] => notes.map((text) => [{ text, style: "yellow" }]);
 
 /** What needs attention, or that nothing does. */
-function stateLines(cluster: ClusterStatistics, space: { readonly width: number; readonly linesMax: number }): Line[] {
+function stateLines(cluster: ClusterStatistics, layout: ProblemLayout): Line[] {
   const { problems, brokers, topics, groups } = cluster;
-  if (problems.length > 0) return problemLines(cluster, space);
+  if (problems.length > 0) return problemLines(cluster, layout);
   return [
     [
       { text: "● All is well", style: "green" },

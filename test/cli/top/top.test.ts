@@ -1,8 +1,11 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { widthOf } from "../../../src/base/text/fit-text.js";
+import { displayName } from "../../../src/base/topics/display-name.js";
 import { Latest } from "../../../src/cli/live/latest.js";
 import { runLive } from "../../../src/cli/live/run-live.js";
+import { textOf } from "../../../src/cli/live/styled-line.js";
+import { plainLines } from "../../../src/cli/top/top-lines.js";
 import { type StatisticsSource, takeSample } from "../../../src/cli/top/top-sample.js";
 import { INITIAL_STATE } from "../../../src/cli/top/top-state.js";
 import { topView } from "../../../src/cli/top/top-view.js";
@@ -16,6 +19,7 @@ import type {
 } from "../../../src/client/index.js";
 import { FakeClock, settle } from "../../support/fake-clock.js";
 import { FakeTerminal } from "../../support/fake-terminal.js";
+import { withTerminal } from "../../support/with-terminal.js";
 
 const NOW_MS = 1_700_000_000_000;
 const traffic = { recordsIn: 1_200, bytesIn: 2_097_152, recordsOut: 2_400, bytesOut: 4_194_304 };
@@ -244,6 +248,20 @@ test("the problems of one kind are one entry", async (t) => {
   );
   terminal.resize(60, 5);
   assert.match(text(), /^■ 2 brokers .*\n {2}and 41 more problems\n/);
+});
+
+test("a pipe gets each problem and the names of topics, where a terminal gets kinds and display names", async () => {
+  const source = new FakeSource();
+  source.problems = [0, 1, 2, 3, 4].map((at) => problem("warning", `q${at} has no worker`, "QUEUE_NO_WORKER"));
+  source.topicList = [topic("amqp-16", { display: displayName({ kind: "AMQP queue", name: "to pay", vhost: "/" }) })];
+  const sample = await takeSample(source, INITIAL_STATE, { rowsMax: 100, signal: new AbortController().signal });
+  const text = () =>
+    plainLines(sample, "12:00")
+      .map((line) => line.map(textOf).join(""))
+      .join("\n");
+  assert.equal(withTerminal(false, text).match(/^▲ q\d has no worker .*\n {2}→ mend: q\d/gm)?.length, 5);
+  assert.match(withTerminal(false, text), /^amqp-16 /m);
+  assert.match(withTerminal(true, text), /^▲ 5 queues have .*^to pay \(AMQP queue\) /ms);
 });
 
 test("the most urgent problems come first, with their remedies if there is room", async (t) => {

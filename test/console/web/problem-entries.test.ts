@@ -3,6 +3,7 @@ import { test } from "node:test";
 import { warningLines } from "../../../src/cli/status/security-warnings.js";
 import { problemEntries } from "../../../src/console/web/model/problem-entries.js";
 import { severities } from "../../../src/server/statistics/problems/problem.js";
+import { withTerminal } from "../../support/with-terminal.js";
 
 const many = (kind: string, length: number) =>
   Array.from({ length }, (_, at) => ({ kind, summary: `S${at}`, remedy: `R${at}` }));
@@ -16,9 +17,18 @@ test("every kind of problem has a headline, and only an unknown one is named by 
   );
 });
 
-test("the status of a cluster has one warning for each kind, which counts the problems that are not listed", () => {
+test("in a pipe, the status of a cluster has one line for each warning", () => {
+  const lines = withTerminal(false, () => warningLines(many("GROUP_BEHIND", 5), process.stdout));
+  assert.deepEqual(
+    lines,
+    [0, 1, 2, 3, 4].map((at) => `Warning: S${at}. R${at}.`),
+  );
+});
+
+test("in a terminal, it has one warning for each kind, which counts the problems that are not listed", () => {
   const behind = many("GROUP_BEHIND", 50).map((warning) => ({ ...warning, kindCount: 1_200 }));
-  assert.deepEqual(warningLines([...behind, ...many("BROKER_INSECURE", 1)]), [
+  const lines = withTerminal(true, () => warningLines([...behind, ...many("BROKER_INSECURE", 1)], process.stdout));
+  assert.deepEqual(lines, [
     "Warning: 1,200 consumer groups fall behind:",
     "- S0. R0.",
     "- S1. R1.",

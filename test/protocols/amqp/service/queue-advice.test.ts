@@ -6,6 +6,7 @@ import { queueRulesOf } from "../../../../src/protocols/amqp/model/queue-rules.j
 import { freeSpace } from "../../../../src/server/statistics/problems/retention-advice.js";
 import { startTestCluster } from "../../../../src/testing/index.js";
 import { ObservedCluster } from "../../../server/statistics/problems/observed-cluster.js";
+import { withTerminal } from "../../../support/with-terminal.js";
 
 const LATE = { waiting: 70, oldestWaitingMs: 86_400_000 };
 
@@ -18,14 +19,17 @@ test("the advice for the group and the topic of an AMQP queue names the commands
   assert.match(freeSpace("orders", cluster.snapshot()), /`quire amqp queue purge 'to pay' --vhost shop`/);
 });
 
-test("the plan of a move names the queue", async (context) => {
+test("the plan of a move names the queue for a person, and the partition for a script", async (context) => {
   const cluster = await startTestCluster({ seed: 1, brokers: 3 });
   context.after(() => cluster.stop());
   const quire = await cluster.connect();
   await quire.amqp().declare("queue", { name: "to pay" });
   const { name: topic, partitionStates } = await quire.topic("amqp._2F.to_20pay").describe();
   const target = partitionStates[0]?.replicas.toReversed() ?? [];
-  assert.match(planText("Plan", await quire.admin.planMove({ topic, partition: 0, target })), /^AMQP queue 'to pay' /m);
+  const plan = await quire.admin.planMove({ topic, partition: 0, target });
+  const text = () => planText("Plan", plan);
+  assert.match(withTerminal(true, text), /^AMQP queue 'to pay' /m);
+  assert.match(withTerminal(false, text), /^amqp\._2F\.to_20pay\/0 /m);
 });
 
 test("a queue is found by its name also with brokers that have no display names", async () => {

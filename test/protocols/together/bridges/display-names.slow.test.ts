@@ -129,6 +129,9 @@ test("lists in a pipe have every topic and group, under the names that all calls
     await words("queue", 2),
     (await clients.quire.queues()).map(({ group, topic }) => `${group} ${topic}`),
   );
+  assert.match((await run("top", "queues", "--once")).stdout, /^amqp\S* +amqp\.shop\.Bob/m);
+  assert.match((await run("queue", "describe", "orders")).stdout, /^group +amqp\S*\ntopic +orders\nAMQP queue /);
+  assert.match(await onScreen("queue", "describe", "orders"), /^AMQP queue +orders in \/\ngroup /);
 });
 
 test("the pages of statistics can be sorted by the names of users", async () => {
