@@ -3,6 +3,7 @@
 import { describeFilter } from "../../../base/filters/filter.js";
 import { QUEUE_BEHIND_MS } from "../../../base/queues/job-states.js";
 import { formatBytes, formatDuration as formatExactly } from "../../../base/text/exact-units.js";
+import type { DisplayName } from "../../../base/topics/display-name.js";
 import { describeWait } from "../../../base/topics/partition-wait.js";
 import type {
   JobPlace,
@@ -68,7 +69,12 @@ interface QueueState extends Reported {
   readonly heldKeys: number;
   readonly fullPartitions: number;
   readonly workers: number;
+  readonly donePerSecond?: number | undefined;
+  readonly display?: DisplayName | undefined;
 }
+
+/** Whether the group is a queue in a virtual host that has adopted no topic. */
+const ownsTopic = ({ display }: QueueState): boolean => Boolean(display?.vhost) && display?.ownerTopic === "";
 
 /** Says why jobs do not run, or that they do. Returns a plain text if this is neither good nor bad. */
 export function queueCondition(queue: QueueState): ConditionText | string {
@@ -77,8 +83,11 @@ export function queueCondition(queue: QueueState): ConditionText | string {
   if (unreportedPartitions > 0)
     return { severity: "warning", text: `${plural(unreportedPartitions, "partition")} unknown` };
   if (fullPartitions > 0) return { severity: "bad", text: `${plural(fullPartitions, "partition")} full` };
-  if (workers === 0 && waiting > 0) return { severity: "warning", text: "no worker" };
+  // As in the cluster's problems: a backlog without consumers is an ordinary use of an AMQP queue, such as for delays.
+  const isUnattended = workers === 0 && waiting > 0 && !queue.donePerSecond;
+  if (isUnattended && !ownsTopic(queue)) return { severity: "warning", text: "no worker" };
   if (heldKeys > 0) return { severity: "warning", text: `${plural(heldKeys, "key")} held` };
+  if (isUnattended) return "no worker";
   if (oldestWaitingMs >= QUEUE_BEHIND_MS) return { severity: "warning", text: "behind" };
   return waiting + running > 0 ? { severity: "good", text: "working" } : "idle";
 }

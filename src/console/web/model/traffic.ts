@@ -65,9 +65,11 @@ export function lagText(party: TopicParty): { readonly text: string; readonly is
   if (lagRecords === undefined) return { text: `${paused}${isBacklog ? "backlog" : "lag"} unknown`, isWarning: false };
   if (lagRecords === 0) return { text: `${paused}${isBacklog ? "none waiting" : "up to date"}`, isWarning: false };
   const amount = `${lagBound(lagRecords, isFiltered)}${formatCount(lagRecords)} ${isBacklog ? "waiting" : "behind"}`;
+  // A backlog without consumers is an ordinary use of an AMQP queue.
+  const isParked = kind === "queue" && protocol === "amqp" && members === 0;
   return {
     text: `${paused}${amount}${lagMs >= 1_000 ? `, ${formatDuration(lagMs)}` : ""}`,
-    isWarning: lagMs >= LATE_MS || (members === 0 && kind !== "client"),
+    isWarning: !isParked && (lagMs >= LATE_MS || (members === 0 && kind !== "client")),
   };
 }
 
