@@ -1,10 +1,13 @@
 /** Answers the requests of `StatisticsService`. Every broker answers for the whole cluster. */
 
+import { onQueue as onServedQueue, ruleNameOfVhost } from "../base/access/scoped-rule-names.js";
 import { type CallContext, maySee } from "../base/call-context.js";
 import { QuireError } from "../base/errors.js";
 import { kafkaGroupLimits, limits } from "../base/limits.js";
 import { filterSliced, runSliced } from "../base/scheduler/sliced.js";
 import { type DisplayName, displayContains } from "../base/topics/display-name.js";
+import type { QueueGroupInfo } from "../core/cluster/queue-info.js";
+import { onQueue } from "../server/routing/needs.js";
 import { checkReady, findTopic } from "../server/routing/topics.js";
 import { groupKeyOf, KAFKA_BEGUN_AFTER } from "../server/statistics/group-facts.js";
 import type { GroupProgress } from "../server/statistics/group-progress.js";
@@ -258,7 +261,11 @@ export async function listQueueStatistics(
   return { queues, nextPageToken, total: found.length };
 }
 
-export async function getHistory(edge: Edge, request: GetHistoryRequest): Promise<Init<GetHistoryResponse>> {
+export async function getHistory(
+  edge: Edge,
+  request: GetHistoryRequest,
+  context: CallContext,
+): Promise<Init<GetHistoryResponse>> {
   const durationMs = integerOr(
     request.durationMs,
     "duration_ms",
@@ -266,7 +273,7 @@ export async function getHistory(edge: Edge, request: GetHistoryRequest): Promis
     DURATION_MS.max,
     DURATION_MS.otherwise,
   );
-  const subject = subjectOf(edge, request);
+  const subject = subjectOf(edge, request, context);
   checkReady(edge.view);
   const { history } = edge.statistics;
   if (history.isBehind)
@@ -276,7 +283,23 @@ export async function getHistory(edge: Edge, request: GetHistoryRequest): Promis
   return history.of(subject, { durationMs, nowMs: edge.clock.wallMs() });
 }
 
-function subjectOf({ view, groups, queues }: Edge, request: GetHistoryRequest): Subject | undefined {
+/**
+ * The history of an AMQP queue has only figures that its description has too, so the permissions for that description
+ * replace those for its topic and group.
+ */
+function checkServedQueue({ topic, name, amqp }: QueueGroupInfo, { permissions }: CallContext): void {
+  if (amqp === undefined || permissions === undefined) return;
+  const seesVhost = permissions.allows({ operation: "describe", resource: "vhost", name: ruleNameOfVhost(amqp.vhost) });
+  if (seesVhost && permissions.allows(onServedQueue("describe", amqp))) return;
+  const refusal = permissions.refusal(onQueue("describe", { topic, group: name }));
+  if (refusal !== undefined) throw refusal;
+}
+
+function subjectOf(
+  { view, groups, queues }: Edge,
+  request: GetHistoryRequest,
+  context: CallContext,
+): Subject | undefined {
   switch (request.subject) {
     case "cluster":
       return request.cluster ? clusterSubject : refuseField("cluster", "is false", "use true");
@@ -296,6 +319,7 @@ function subjectOf({ view, groups, queues }: Edge, request: GetHistoryRequest): 
       const { topic, group } = required(request.queue, "queue");
       const name = queueGroupName(group, "queue.group");
       const queue = queues.view.groupsOf(topicName(topic, "queue.topic")).find((other) => other.name === name);
+      if (queue !== undefined) checkServedQueue(queue, context);
       return queue && queueSubject(queue);
     }
     case undefined:

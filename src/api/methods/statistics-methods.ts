@@ -2,7 +2,7 @@ import type { Permission } from "../../base/access/access.js";
 import type { ConnectionDescription } from "../../base/connections/connection-description.js";
 import { shortened } from "../../base/shown.js";
 import { clusterLoad } from "../../server/routing/load.js";
-import { onCluster, onGroup, onQueue, onTopic } from "../../server/routing/needs.js";
+import { type Lookup, onCluster, onGroup, onQueue, onTopic } from "../../server/routing/needs.js";
 import type { GetHistoryRequest } from "../../wire/generated/messages.js";
 import { connectionService, statisticsService } from "../../wire/services.js";
 import { closeConnection, listConnections } from "../connections/connection-service.js";
@@ -91,9 +91,13 @@ export const connectionMethods: readonly MethodRow[] = [
   }),
 ];
 
-function toGetHistory(request: GetHistoryRequest): Permission[] {
+function toGetHistory(request: GetHistoryRequest, { queues }: Lookup): Permission[] {
   if (request.subject === "topic") return [onTopic("describe", request.topic)];
   if (request.subject === "group") return [onGroup("describe", request.group)];
   if (request.subject === "kafkaGroup") return [onGroup("describe", request.kafkaGroup)];
-  return request.subject === "queue" ? onQueue("describe", request.queue) : [onCluster("describe")];
+  if (request.subject !== "queue") return [onCluster("describe")];
+  const { topic, group } = request.queue;
+  const served = queues.view.groupsOf(topic).find(({ name }) => name === group)?.amqp;
+  // The permissions of an AMQP queue suffice too, so the handler decides.
+  return served === undefined ? onQueue("describe", request.queue) : [];
 }

@@ -106,7 +106,7 @@ interface QueueProps {
   readonly queue: Details["object"];
 }
 
-/** The rules of a queue do not cover its topic and group, which have the history and their own pages. */
+/** The rules of a queue do not cover its topic and group, which have their own pages. */
 const isStorageHidden = ({ topic, group }: Details["object"]): boolean =>
   (topic !== undefined && lacks(onTopic("describe", topic))) ||
   (group !== undefined && lacks(onGroup("describe", group)));
@@ -157,7 +157,7 @@ function Summary({ queue }: QueueProps) {
 
 function Charts({ queue }: QueueProps) {
   const { topic, group } = queue;
-  if (topic === undefined || group === undefined || isStorageHidden(queue)) return null;
+  if (topic === undefined || group === undefined) return null;
   const chart = { subject: { topic, queue: group }, height: 120 };
   return (
     <div class="columns">

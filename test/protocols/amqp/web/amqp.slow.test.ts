@@ -44,7 +44,7 @@ test("a queue's page opens from the list, and the texts of clients stay text", o
   const { page } = await openConsole(t, "/amqp", { amqp: { ...amqp, details } }, PHONE);
   const width = () => page.evaluate("document.documentElement.scrollWidth");
   assert.equal(await width(), PHONE.viewport.width);
-  await page.getByRole("link", { name }).click();
+  await page.getByRole("link", { name, exact: true }).click();
   const body = { kind: "text", preview: MARKUP, bytes: MARKUP.length };
   const message = {
     exchange: name,
@@ -54,12 +54,12 @@ test("a queue's page opens from the list, and the texts of clients stay text", o
     bodyBytes: body.bytes,
   };
   await page.route("**/amqp/queue/get", (route) => route.fulfill({ json: { messages: [message] } }));
-  await page.getByRole("button", { name: "Get messages" }).click();
+  await page.getByRole("button", { name: "Get messages", exact: true }).click();
   await page.getByRole("button", { name: "Get", exact: true }).click();
   await page.getByRole("article").getByText(MARKUP, { exact: true }).waitFor();
   assert.deepEqual([await page.locator("img").count(), await width()], [0, PHONE.viewport.width]);
   assert.equal(
-    await page.getByRole("link", { name: "e&f" }).getAttribute("href"),
+    await page.getByRole("link", { name: "e&f", exact: true }).getAttribute("href"),
     "/amqp/exchange?vhost=a%2Fb&name=e%26f",
   );
 });
@@ -72,7 +72,7 @@ test("a move goes on in steps, reports a refusal with its count, and then moves 
     counts.push(route.request().postDataJSON().count);
     return route.fulfill({ json: answers.shift() });
   });
-  await page.getByRole("button", { name: "Move messages" }).click();
+  await page.getByRole("button", { name: "Move messages", exact: true }).click();
   await page.getByLabel("To queue").fill("other");
   const move = page.getByRole("button", { name: "Move", exact: true });
   await move.click();
@@ -82,20 +82,19 @@ test("a move goes on in steps, reports a refusal with its count, and then moves 
   assert.deepEqual(counts, [1_000, 500, 400]);
 });
 
-test("a user with rules only for the queue gets no charts or links that would be refused", options, async (t) => {
+test("a user with rules only for the queue gets its charts, but no links that would be refused", options, async (t) => {
   const { page } = await openConsole(t, QUEUE_PAGE, { amqp: { ...amqp, details } });
-  const storage = page.getByRole("link", { name: "its topic" }).or(page.getByText("Ready messages", { exact: true }));
-  await page.getByText("Unacked").waitFor();
-  assert.equal(await storage.count(), 2);
+  const storage = page.getByRole("link", { name: "its topic", exact: true });
+  await storage.waitFor();
   const rights = { unrestricted: false, rules: [] };
   const json = { authMode: "required", readOnly: false, state: "active", user: "ada", rights };
   await page.route("**/api/session", (route) => route.fulfill({ json }));
   await page.reload();
-  await page.getByText("Unacked").waitFor();
+  await page.getByText("Ready messages", { exact: true }).waitFor();
   assert.equal(await storage.count(), 0);
 });
 
 test("the navigation offers the page if the cluster has AMQP objects", options, async (t) => {
   const { page } = await openConsole(t, "/topics", { amqp });
-  await page.getByRole("navigation").getByRole("link", { name: "AMQP" }).waitFor();
+  await page.getByRole("navigation").getByRole("link", { name: "AMQP", exact: true }).waitFor();
 });

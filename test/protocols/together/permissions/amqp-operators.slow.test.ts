@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import type { HistorySubject } from "../../../../src/client/index.js";
 import { startStage } from "./stage.js";
 
 const MOVER = ["read queue /:in", "write queue /:out", "write exchange /:amq.default"];
@@ -21,11 +22,27 @@ test("a message with another user's id moves only for a user who may impersonate
   });
 });
 
-test("the description of a queue neither shows nor counts bindings from hidden exchanges", async () => {
+test("the rules of a queue open its description and its history, but no hidden binding and no other history", async () => {
   await using stage = await startStage(["describe queue /:in", "describe exchange /:open"]);
   const { admin, shop } = stage;
   await admin.queue("in");
   for (const name of ["open", "hidden"]) await admin.exchange(name).then(() => admin.bind(name, "in"));
   const { incoming, incomingTotal } = await shop.quire.amqp().describe("queue", { name: "in" });
   assert.deepEqual([incoming.map(({ source }) => source), incomingTotal], [["open"], 1]);
+
+  await admin.queue("hidden");
+  await admin.from.queue("mailer").create();
+  const subjectOf = async (name: string) => {
+    const { topic = "", group = "" } = (await admin.quire.amqp().describe("queue", { name })).object;
+    return { topic, queue: group };
+  };
+  const [own, hidden] = [await subjectOf("in"), await subjectOf("hidden")];
+  const history = (subject: HistorySubject) => shop.quire.statistics().history(subject);
+  await assert.doesNotReject(history(own));
+  for (const subject of [hidden, { topic: own.topic }, { topic: "from", queue: "mailer" }])
+    await assert.rejects(history(subject), { reason: "PERMISSION_DENIED" });
+  await shop.addRules(`describe topic ${hidden.topic}`, `describe group ${hidden.queue}`);
+  await assert.doesNotReject(history(hidden), "the rules of its topic and group still suffice");
+  await shop.removeRules("describe vhost /");
+  await assert.rejects(history(own), { reason: "PERMISSION_DENIED" });
 });
