@@ -4,7 +4,7 @@ import { limits, MIB } from "../../base/limits.js";
 import type { ConnectionPage, ListConnectionsOptions, Quire } from "../../client/index.js";
 import { clientRows, connectionContains, identityOf, keyOfClient } from "./client-rows.js";
 import { Fields } from "./fields.js";
-import type { ClientIdentity, ClientsAnswer } from "./messages.js";
+import type { ClientIdentity, ClientsAnswer, JoinedConnections } from "./messages.js";
 import { PAGE_FIELDS, pageOf } from "./read-routes.js";
 import { changeRoute, type Route, readRoute } from "./routes.js";
 
@@ -44,6 +44,9 @@ function pageIn<Item>(all: readonly Item[], fields: Fields) {
   return { items: all.slice(start, end), total: all.length, next: end < all.length ? String(end) : undefined };
 }
 
+const partOf = ({ next, items, total }: ConnectionPage): Pick<JoinedConnections, "part"> =>
+  next === undefined ? {} : { part: { joined: items.length, connections: total } };
+
 async function listClients(quire: Quire, fields: Fields): Promise<ClientsAnswer> {
   const [order = "age", contains = ""] = [fields.oneOf("order", CONNECTION_ORDERS), fields.text("contains")];
   let found = await listWhole(quire, { order });
@@ -51,25 +54,24 @@ async function listClients(quire: Quire, fields: Fields): Promise<ClientsAnswer>
   return {
     ...found,
     ...pageIn(clientRows(found.items, { order, contains }), fields),
-    ...(found.next !== undefined && { part: { joined: found.items.length, connections: found.total } }),
+    ...partOf(found),
   };
 }
 
-async function listOfClient(quire: Quire, fields: Fields): Promise<ConnectionPage> {
+async function listOfClient(quire: Quire, fields: Fields): Promise<JoinedConnections> {
   const [protocol = "", host = "", user = "", clientId = "", id = ""] = IDENTITY.map((name) => fields.text(name));
   const client: ClientIdentity = { protocol, host, user, clientId, id };
   const order = fields.oneOf("order", CONNECTION_ORDERS) ?? "age";
-  const found = await listWhole(quire, {
-    ...{ protocol, user: user || undefined, clientId: clientId || undefined, id: id || undefined, contains: host },
-    order,
-  });
+  const contains = fields.text("contains") ?? "";
+  const selection = { protocol, user: user || undefined, clientId: clientId || undefined, id: id || undefined, order };
+  let found = await listWhole(quire, { ...selection, contains: host });
+  if (found.next !== undefined && contains !== "") found = await listWhole(quire, { ...selection, contains });
   const own = found.items.filter(
     (connection) =>
-      keyOfClient(identityOf(connection)) === keyOfClient(client) &&
-      connectionContains(connection, fields.text("contains") ?? ""),
+      keyOfClient(identityOf(connection)) === keyOfClient(client) && connectionContains(connection, contains),
   );
   own.sort((a, b) => rankOf(order, a.openedMs, a) - rankOf(order, b.openedMs, b));
-  return { ...found, ...pageIn(own, fields) };
+  return { ...found, ...pageIn(own, fields), ...partOf(found) };
 }
 
 /** The requests that list and close the connections of clients. */

@@ -381,8 +381,11 @@ export interface ClientRow extends ConnectionDescription {
   readonly nodeIds: readonly number[];
 }
 
-export interface ClientsAnswer extends ConnectionPage {
+export interface ClientsAnswer extends JoinedConnections {
   readonly items: readonly ClientRow[];
+}
+
+export interface JoinedConnections extends ConnectionPage {
   /** Present if the connections are too many to join all of them. */
   readonly part?: { readonly joined: number; readonly connections: number };
 }

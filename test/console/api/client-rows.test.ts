@@ -37,7 +37,9 @@ test("another machine, user or protocol is another client, and so is each AMQP c
 
 test("clients are joined across pages, and an answer says so if the connections are too many", async (t) => {
   let total = 2_500;
-  const list = async ({ after = "0", pageSize = 100 }: ListConnectionsOptions) => {
+  const list = async ({ after = "0", pageSize = 100, contains }: ListConnectionsOptions) => {
+    if (contains === ":77777")
+      return { items: [connection(77_777)], total: 1, next: undefined, unreportedBrokers: [], outdatedBrokers: [] };
     const [start, end] = [Number(after), Math.min(total, Number(after) + pageSize)];
     const items = Array.from({ length: end - start }, (_, at) => connection(start + at));
     return { items, total, next: end < total ? String(end) : undefined, unreportedBrokers: [], outdatedBrokers: [] };
@@ -52,4 +54,10 @@ test("clients are joined across pages, and an answer says so if the connections 
   assert.equal((own.json as { total: number }).total, 2_500);
   total = 150_000;
   assert.deepEqual(await ask(), [[5_000], { joined: 5_000, connections: 150_000 }]);
+  const ofClient = "/client-connections?protocol=grpc&host=10.0.0.7&user=shop&clientId=checkout";
+  assert.deepEqual(((await api.get(ofClient)).json as ClientsAnswer).part, { joined: 5_000, connections: 150_000 });
+  for (const path of ["/clients?", `${ofClient}&`]) {
+    const { items, part } = (await api.get(`${path}contains=:77777`)).json as ClientsAnswer;
+    assert.deepEqual([items.map(({ id }) => id), part], [["1-k3f9xa-77777"], undefined], "a search finds the others");
+  }
 });

@@ -53,29 +53,42 @@ test(
       `[...document.querySelectorAll(".subscriptions a")].map((link) => link.getAttribute("href"))`,
     );
     assert.deepEqual(targets, ["/groups?kafka=..%2Fa%26b", "/queues/orders/mailer", "/topics/orders"]);
-    await page.getByRole("button", { name: "Close connection 2-k3f9xa-17" }).click();
+    await page.getByRole("button", { name: "Close connection 2-k3f9xa-17", exact: true }).click();
     await page.getByRole("dialog").getByText(connection.clientId).waitFor();
     assert.deepEqual([await page.locator("img").count(), server.changes.length], [0, 0]);
-    await page.getByRole("button", { name: "Close the connection" }).click();
+    await page.getByRole("button", { name: "Close the connection", exact: true }).click();
     await page.getByText("Connection 2-k3f9xa-17 was closed").waitFor();
     assert.deepEqual(server.changes, [{ path: "connections/2-k3f9xa-17/close", body: {} }]);
   },
 );
 
-test("one row closes all connections of a client, and opens to the single ones", options, async (t) => {
-  const items = [1, 2, 3].map((nodeId) => ({ ...connection, id: `${nodeId}-k3f9xa-17`, nodeId, clientId: "checkout" }));
-  const { page, server } = await openConsole(t, "/connections", { connections: { ...connections, items, total: 3 } });
-  await page.getByRole("row", { name: /checkout.*3 brokers.*3 connections.*3\.6/ }).waitFor();
-  await page.getByRole("button", { name: "Close the connections of checkout" }).click();
-  await page.getByRole("dialog").getByRole("button", { name: "Close the connections" }).click();
-  await page.getByText("3 connections were closed").waitFor();
-  assert.deepEqual(
-    server.changes.map(({ path }) => path),
-    items.map(({ id }) => `connections/${id}/close`),
-  );
-  await page.getByRole("link", { name: "checkout" }).click();
-  await page.getByRole("button", { name: "Close connection 3-k3f9xa-17" }).waitFor();
-});
+test(
+  "one row closes all connections of a client, and opens to the single ones; both lists say if they are cut",
+  options,
+  async (t) => {
+    const items = [1, 2, 3].map((nodeId) => ({
+      ...connection,
+      id: `${nodeId}-k3f9xa-17`,
+      nodeId,
+      clientId: "checkout",
+    }));
+    const cut = { ...connections, items, total: 3, part: { joined: 5_000, connections: 7_200 } };
+    const { page, server } = await openConsole(t, "/connections", { connections: cut });
+    const note = page.getByText("This list is incomplete: it covers 5,000 of 7,200 connections.");
+    await note.waitFor();
+    await page.getByRole("row", { name: /checkout.*3 brokers.*3 connections.*3\.6/ }).waitFor();
+    await page.getByRole("button", { name: "Close the connections of checkout", exact: true }).click();
+    await page.getByRole("dialog").getByRole("button", { name: "Close the connections", exact: true }).click();
+    await page.getByText("3 connections were closed").waitFor();
+    assert.deepEqual(
+      server.changes.map(({ path }) => path),
+      items.map(({ id }) => `connections/${id}/close`),
+    );
+    await page.getByRole("link", { name: /^checkout / }).click();
+    await page.getByRole("button", { name: "Close connection 3-k3f9xa-17", exact: true }).waitFor();
+    await note.waitFor();
+  },
+);
 
 test("a read-only console offers no button to close a connection", options, async (t) => {
   const { page } = await openConsole(t, "/connections", { connections, readOnly: true });

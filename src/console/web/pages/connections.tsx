@@ -1,5 +1,5 @@
-import type { ConnectionDescription, ConnectionPage, ConnectionSubscription } from "../../../client/index.js";
-import type { ClientRow, ClientsAnswer } from "../../api/messages.js";
+import type { ConnectionDescription, ConnectionSubscription } from "../../../client/index.js";
+import type { ClientRow, ClientsAnswer, JoinedConnections } from "../../api/messages.js";
 import {
   CLOSE_EFFECT,
   furtherText,
@@ -102,13 +102,13 @@ export function Connections() {
   );
 }
 
-const warningsOf = ({ part, ...answer }: ClientsAnswer): string[] => [
+const warningsOf = ({ part, ...answer }: JoinedConnections): string[] => [
   ...missingBrokerTexts(answer),
   ...(part === undefined
     ? []
     : [
-        `These rows cover only the first ${formatCount(part.joined)} of ${formatCount(part.connections)} connections. ` +
-          "Use the filter, or open all connections.",
+        `This list is incomplete: it covers ${formatCount(part.joined)} of ${formatCount(part.connections)} ` +
+          "connections. The filter searches all of them.",
       ]),
 ];
 
@@ -136,7 +136,7 @@ const Clients = () => (
 
 const SingleConnections = ({ path }: { readonly path: string }) => (
   <div class="connections">
-    <PagedTable<ConnectionDescription, ConnectionPage>
+    <PagedTable<ConnectionDescription, JoinedConnections>
       path={path}
       thing="connection"
       searched={SEARCHED}
@@ -144,7 +144,7 @@ const SingleConnections = ({ path }: { readonly path: string }) => (
       actions={mayChange(onCluster("alter")) ? actionsColumn : undefined}
       keyOf={({ id }) => id}
       orderDefault="age"
-      warningsOf={missingBrokerTexts}
+      warningsOf={warningsOf}
       empty={<p class="empty">No connections.</p>}
     />
   </div>
