@@ -12,6 +12,7 @@ import { peerTimingOf } from "../core/links/peer-timing.js";
 import { protocols } from "../installed/broker.js";
 import type { Protocol } from "../protocols/protocol.js";
 import type { Config } from "../server/config/settings.js";
+import type { Audit } from "../server/security/audit.js";
 import { brokerInfoOf, resolveAddresses } from "./addresses.js";
 import { BrokerNode } from "./broker-node.js";
 import { type BrokerPorts, systemPorts } from "./broker-ports.js";
@@ -61,6 +62,8 @@ export interface RunningBroker {
    * replicas have caught up.
    */
   notCaughtUp(): Promise<string | undefined>;
+  /** Adds a line to the audit log. */
+  readonly audit: Audit;
   /** Resolves with the reason when this broker cannot continue, for example BROKER_REMOVED. Never rejects. */
   readonly failed: Promise<Error>;
   /**
@@ -191,6 +194,7 @@ export async function startBroker(config: Config, options: StartOptions = {}): P
         return notReady();
       },
       notCaughtUp: () => ownCompleteness.notCaughtUp(),
+      audit,
       failed,
       stop,
     };

@@ -126,18 +126,21 @@ test("a browser logs in, is offered what its user may do, and returns to the log
   });
 
   await t.test("a user of one topic reads and writes it, and is told what else needs a permission", async () => {
-    assert.ok(await button(page, "Delete").isDisabled());
+    await page.getByRole("button", { name: "Delete", exact: true, disabled: true }).waitFor();
     assert.equal(
       await button(page, "Delete").getAttribute("title"),
       "You lack the permission “delete” on the topic orders.",
     );
     assert.ok(await button(page, "Send a record").isEnabled());
     await page.getByRole("link", { name: "Records", exact: true }).click();
-    await page.getByText("Ulm").waitFor();
-    await navigation.getByRole("link", { name: "Topics" }).click();
+    await page.getByRole("table", { name: "Records", exact: true }).getByText("Ulm").waitFor();
+    await navigation.getByRole("link", { name: "Topics", exact: true }).click();
     await page.getByText("1 topic", { exact: true }).waitFor();
     assert.deepEqual(
-      [await button(page, "Create a topic").count(), await navigation.getByRole("link", { name: "Brokers" }).count()],
+      [
+        await button(page, "Create a topic").count(),
+        await navigation.getByRole("link", { name: "Brokers", exact: true }).count(),
+      ],
       [0, 0],
     );
     await page.goto(`${first}/brokers`);
@@ -157,12 +160,25 @@ test("a browser logs in, is offered what its user may do, and returns to the log
     ),
   );
 
+  await t.test("the audit log has the record that the user has sent", async () => {
+    const line = (): string | undefined => /.*console\/POST.*/.exec(readFileSync(auditFile, "utf8"))?.[0];
+    await until("the line", () => line() !== undefined);
+    const { event, user, address, object, outcome } = JSON.parse(line() ?? "");
+    assert.deepEqual(
+      [event, user, address, object, outcome],
+      ["change", "ada", "127.0.0.1", { topic: "orders", partition: 0, offset: 1 }, "OK"],
+    );
+  });
+
   await t.test("a token opens another broker of the same host, and a logout there ends only that session", async () => {
     await page.goto(`${second}/brokers`);
     await button(page, "Token").click();
     await page.getByLabel("API token or JWT").fill(`Bearer ${watcherToken} `);
     await button(page, "Log in").click();
-    await page.getByRole("rowheader", { name: "Broker 2" }).waitFor();
+    await page
+      .getByRole("table", { name: "Brokers", exact: true })
+      .getByRole("rowheader", { name: "Broker 2" })
+      .waitFor();
     await button(page, "Log out").click();
     await heading(page, "Log in").waitFor();
     await page.goto(`${first}/topics/orders/records?from=live`);

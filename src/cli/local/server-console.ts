@@ -70,6 +70,8 @@ export async function startServerConsole({ config, origins }: Resolved, logger: 
       },
       clock: systemClock,
       logger: logger.child({ part: "console" }),
+      audit: ({ user, address, ...fields }) =>
+        broker?.audit({ event: "change", caller: { principal: user || undefined, address }, fields }),
     });
     certificates?.follow((material) => server.renew(material));
     metrics.gauge("quire_build_info", (report) => report(1, { version, node_id: String(config.nodeId) }));

@@ -5,6 +5,7 @@ import { type Clock, type Logger, silentLogger } from "../../base/ports.js";
 import { systemClock, systemRandom } from "../../base/system-ports.js";
 import { type ConnectOptions, connect, type Quire } from "../../client/index.js";
 import { protocolRoutes } from "../../installed/console.js";
+import type { AuditChange } from "../console-change.js";
 import { type ConsoleSecurity, NO_SECURITY } from "../console-security.js";
 import type { Playground } from "../playground.js";
 import { accessRoutes } from "./access-routes.js";
@@ -42,6 +43,8 @@ export interface ConsoleApiOptions {
   readonly security?: ConsoleSecurity;
   /** Receives logins and the changes of users, with the addresses of their browsers. */
   readonly logger?: Logger;
+  /** Receives the changes that brokers do not audit. */
+  readonly audit?: AuditChange | undefined;
   /** Only for `quire dev`. */
   readonly playground?: Playground;
   /** Called with errors that are a fault of the console. The browser gets only a general message. */
@@ -190,7 +193,20 @@ class ClusterConsoleApi implements ConsoleApi {
         );
       }
       case "change": {
-        const answer = await visitor.use((quire) => route.run(quire, common));
+        const audit = (outcome: string, answer?: unknown): void => {
+          const object = route.audited?.(values, answer as never);
+          // A broker has written the denial already.
+          if (object === undefined || outcome === "PERMISSION_DENIED") return;
+          const method = `console/POST ${route.path.slice(1)}`;
+          this.#options.audit?.({ user: visitor.user, address: addressOf(request), method, object, outcome });
+        };
+        const answer = await visitor
+          .use((quire) => route.run(quire, common))
+          .catch((thrown: unknown) => {
+            audit(errorAnswer(thrown).error.reason);
+            throw thrown;
+          });
+        audit("OK", answer);
         this.#changeCount += 1;
         return sendJson(response, 200, toJson(answer ?? {}));
       }

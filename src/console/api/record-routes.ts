@@ -1,6 +1,7 @@
 import type { ServerResponse } from "node:http";
 import { limits } from "../../base/limits.js";
 import type { Clock } from "../../base/ports.js";
+import { shortened } from "../../base/shown.js";
 import { bytes, type Quire, QuireError, type ReceivedRecord } from "../../client/index.js";
 import { HttpError } from "./api-error.js";
 import { dataOf, recordOf, WHOLE_PREVIEW_BYTES } from "./data.js";
@@ -49,7 +50,15 @@ export function recordRoutes(clock: Clock): readonly Route[] {
     },
     download("key"),
     download("value"),
-    { kind: "change", path: "/topics/:topic/records", run: sendRecord },
+    {
+      kind: "change",
+      path: "/topics/:topic/records",
+      audited: ({ topic }, sent?: SentAnswer) => ({
+        topic: shortened(topic),
+        ...(sent && { partition: sent.partition, offset: sent.offset }),
+      }),
+      run: sendRecord,
+    },
   ];
 }
 

@@ -44,6 +44,11 @@ export type Route = {
   readonly memoryBytes?: number;
   /** Whether the request or its answer has a password or a token, and therefore needs HTTPS like a login. */
   readonly carriesSecret?: (body: unknown) => boolean;
+  /**
+   * Returns the object for the audit log, for a `change` that brokers do not audit. `answer` is undefined after a
+   * failure.
+   */
+  readonly audited?: (values: PathValues, answer: never) => object;
 } & (
   | { readonly kind: "read" | "change"; run(quire: Quire, request: ApiRequest): Promise<unknown> }
   | { readonly kind: "stream" | "stream-change"; run(quire: Quire, request: StreamRequest): Promise<void> }

@@ -3,6 +3,7 @@ import { packageFile } from "../../base/package-file.js";
 import type { Clock, Logger, Timer } from "../../base/ports.js";
 import { describeError } from "../../server/observe/describe-error.js";
 import type { TlsMaterial } from "../../wire/tls/tls-material.js";
+import type { AuditChange } from "../console-change.js";
 import type { BrokerSource } from "./broker-probes.js";
 import type { FromThread, ThreadOptions, ToThread } from "./thread-messages.js";
 
@@ -16,6 +17,7 @@ export interface BrokerConsoleOptions extends ThreadOptions {
   readonly broker: BrokerSource;
   readonly clock: Clock;
   readonly logger: Logger;
+  readonly audit?: AuditChange;
   /** The program of the thread. Only tests set it. */
   readonly program?: URL;
 }
@@ -110,6 +112,7 @@ export class BrokerConsole {
       worker.on("message", (message: FromThread) => {
         if (message.kind === "question") void this.#answer(worker, message);
         else if (message.kind === "log") logger[message.level](message.fields, message.message);
+        else if (message.kind === "audit") this.#options.audit?.(message.change);
         else if (message.kind === "cannotListen") reject(new CannotListenError(message.message, message.code));
         else {
           isListening = true;

@@ -10,6 +10,7 @@ import { ProxyGate } from "../../wire/proxy/proxy-gate.js";
 import { ProtocolGate } from "../../wire/wrong-port/protocol-gate.js";
 import type { ConsoleApi } from "../api/console-api.js";
 import type { ApiError } from "../api/messages.js";
+import type { AuditChange } from "../console-change.js";
 import { type ConsoleSecurity, NO_SECURITY } from "../console-security.js";
 import type { Playground } from "../playground.js";
 import { type BrokerSource, brokerProbes } from "./broker-probes.js";
@@ -42,6 +43,8 @@ export interface ConsoleServerOptions {
   /** Default: the folder into which the page is built. */
   readonly webFolder?: string;
   readonly logger: Logger;
+  /** Writes to the audit log of the broker beside this server. */
+  readonly audit?: AuditChange;
   /** Only tests set it. */
   readonly timeouts?: ConsoleTimeouts;
 }
@@ -209,7 +212,7 @@ class LazyApi {
   }
 
   async #create(brokers: readonly string[]): Promise<ConsoleApi> {
-    const { readOnly, security = NO_SECURITY, playground, logger, broker } = this.#options;
+    const { readOnly, security = NO_SECURITY, playground, logger, audit, broker } = this.#options;
     const { createConsoleApi } = await import("../api/console-api.js");
     const onUnexpectedError = (error: unknown): void => logger.error({ error }, "the console's API has failed");
     return createConsoleApi({
@@ -218,6 +221,7 @@ class LazyApi {
       readOnly,
       security,
       logger,
+      audit,
       onUnexpectedError,
       ...(playground && { playground }),
     });

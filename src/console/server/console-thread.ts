@@ -79,6 +79,7 @@ async function run(port: MessagePort, options: ThreadOptions): Promise<void> {
         metrics: () => questions.ask("metrics"),
       },
       logger: loggerFor(send),
+      audit: (change) => send({ kind: "audit", change }),
     });
     send({ kind: "listening", address });
   } catch (thrown) {

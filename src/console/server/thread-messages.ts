@@ -3,6 +3,7 @@
 import type { PortDirectory } from "../../base/port-directory.js";
 import type { MetricFamily } from "../../server/observe/metric-family.js";
 import type { TlsMaterial } from "../../wire/tls/tls-material.js";
+import type { ConsoleChange } from "../console-change.js";
 import type { ConsoleSecurity } from "../console-security.js";
 import type { BrokerState } from "./broker-probes.js";
 
@@ -29,6 +30,7 @@ export type FromThread =
   | { readonly kind: "listening"; readonly address: string }
   | { readonly kind: "cannotListen"; readonly code: string; readonly message: string }
   | { readonly kind: "question"; readonly id: number; readonly question: keyof Answers }
+  | { readonly kind: "audit"; readonly change: ConsoleChange }
   | {
       readonly kind: "log";
       readonly level: "debug" | "info" | "warn" | "error";

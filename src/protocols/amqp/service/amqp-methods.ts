@@ -3,7 +3,11 @@ import { ADMIN_MS, type MethodRow, onlyFor, unary } from "../../../api/method-ro
 import { altersCluster, bySession, filtered } from "../../../api/security/needs.js";
 import { shortened } from "../../../base/shown.js";
 import { NEVER_WAITS } from "../../../server/listener/grpc/method-rules.js";
-import type { GetAmqpMessagesResponse, MoveAmqpMessagesResponse } from "../../../wire/generated/messages.js";
+import type {
+  GetAmqpMessagesResponse,
+  MoveAmqpMessagesResponse,
+  PublishAmqpMessageResponse,
+} from "../../../wire/generated/messages.js";
 import { amqpService } from "../model/amqp-rpcs.js";
 import type { AmqpRouting } from "./amqp-routing.js";
 import * as amqp from "./amqp-service.js";
@@ -57,6 +61,11 @@ export const amqpMethods: readonly MethodRow<Edge & AmqpRouting>[] = onlyFor("cl
     needs: bySession,
     usesSession: true,
     usage: NEVER_WAITS,
+    change: ({ vhost, message }) => ({
+      ...{ vhost: shortened(vhost), exchange: shortened(message?.exchange ?? "") },
+      routingKey: shortened(message?.routingKey ?? ""),
+    }),
+    changed: ({ routed }: PublishAmqpMessageResponse) => ({ routed }),
     handle: (edge, request, _context, { session }) => publishAmqpMessage(edge, request, session),
   }),
   unary(amqpService.GetAmqpMessages, {

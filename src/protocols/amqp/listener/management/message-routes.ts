@@ -1,6 +1,7 @@
 /** Publishes and gets single messages, for scripts and for people who debug. */
 
 import { isUtf8 } from "node:buffer";
+import { audited } from "../../../../server/routing/audited.js";
 import { amqpLimits } from "../../model/amqp-limits.js";
 import { objectOf, shortText, wholeNumber } from "../../model/json-fields.js";
 import { messageBytes } from "../../model/message-bytes.js";
@@ -33,7 +34,9 @@ export const messageRoutes: Routes = {
         oneOf("payload_encoding", body["payload_encoding"], ["string", "base64"]) === "string" ? "utf8" : "base64",
       ),
     };
-    return ok({ routed: await publishMessage(routing, message, { vhost: at.vhost, user, call }) });
+    const target = { vhost: at.vhost, exchange: message.exchange, routingKey: message.routingKey };
+    const routed = await audited(call, target, () => publishMessage(routing, message, { vhost: at.vhost, user, call }));
+    return ok({ routed });
   },
 
   async "POST queues/:vhost/:name/get"(request) {
@@ -46,13 +49,15 @@ export const messageRoutes: Routes = {
     const isBase64 = oneOf("encoding", body["encoding"] ?? "auto", ["auto", "base64"]) === "base64";
     const truncate = wholeNumber("truncate", body["truncate"] ?? amqpLimits.bodyBytes, 0, Number.MAX_SAFE_INTEGER);
     const queue = await routing.amqp.topology.useQueue(at, "read", request);
-    const messages = await getMessages(queue, call, {
-      ...{ count, disposition, bytesMax: amqpLimits.managementBodyBytes },
-      show: (delivery, remaining) => ({
-        shown: { message_count: remaining, ...deliveryJson(delivery, truncate, isBase64) },
-        bytes: messageBytes(delivery.message),
+    const messages = await audited(call, { ...at, mode: disposition }, () =>
+      getMessages(queue, call, {
+        ...{ count, disposition, bytesMax: amqpLimits.managementBodyBytes },
+        show: (delivery, remaining) => ({
+          shown: { message_count: remaining, ...deliveryJson(delivery, truncate, isBase64) },
+          bytes: messageBytes(delivery.message),
+        }),
       }),
-    });
+    );
     return ok(messages);
   },
 };

@@ -49,8 +49,8 @@ test("the management API has the broker's TLS, users, rules and audit log, and l
     "PUT exchanges/shop/own",
   ];
   for (const line of [...reads, ...changes]) assert.equal((await callApi(ada, line)).status, 401, line);
-  const message = { routing_key: "orders", payload: "", payload_encoding: "string" };
-  assert.equal((await callApi(ada, "POST exchanges/shop/amq.default/publish", message)).status, 401);
+  const sent = { routing_key: "orders", payload: "", payload_encoding: "string" };
+  assert.equal((await callApi(ada, "POST exchanges/shop/amq.default/publish", sent)).status, 401);
   assert.equal(
     (await callApi(ada, "POST queues/shop/orders/get", { count: 1, ackmode: "ack_requeue_false" })).status,
     401,
@@ -62,11 +62,20 @@ test("the management API has the broker's TLS, users, rules and audit log, and l
     assert.equal((await callApi({ port, ca, ...options }, "GET whoami")).status, 401);
   await assert.rejects(callApi({ port }, "GET whoami"));
   assert.equal((await callApi(asAdmin, "DELETE queues/shop/orders/contents")).status, 204);
+  const message = { routing_key: "orders", properties: {}, payload: "confidential", payload_encoding: "string" };
+  await callApi(asAdmin, "POST exchanges/shop/amq.default/publish", message);
+  await callApi(asAdmin, "POST queues/shop/orders/get", { count: 1, ackmode: "ack_requeue_false" });
+  const properties = { headers: { note: "confidential" } };
+  await admin.amqp().publish({ vhost: "shop", routingKey: "orders", properties, body: "confidential" });
   const isAudited = (...words: string[]) =>
     cluster.audited().some((line) => words.every((word) => JSON.stringify(line).includes(word)));
   await until(
     () =>
       isAudited("amqp-management/DELETE queues/:vhost/:name/contents", "admin", "OK") &&
-      isAudited("amqp-management/PUT vhosts", "ada"),
+      isAudited("amqp-management/PUT vhosts", "ada") &&
+      isAudited("POST exchanges/:vhost/:name/publish", '"routingKey":"orders"', "OK") &&
+      isAudited("POST queues/:vhost/:name/get", '"mode":"ack"', "OK") &&
+      isAudited("PublishAmqpMessage", '"routingKey":"orders","routed":true', "OK"),
   );
+  assert.ok(!isAudited("confidential"));
 });
