@@ -113,6 +113,6 @@ export async function change(
 
 export async function logInAtProvider(page: Page): Promise<void> {
   await button(page, /^Continue with 127/).click();
-  await page.getByRole("link", { name: "Log in as cy" }).click();
+  await page.getByRole("link", { name: "Log in as cy", exact: true }).click();
   await page.getByRole("navigation").getByText("Logged in as oidc:cy").waitFor();
 }

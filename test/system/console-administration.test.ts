@@ -1,6 +1,7 @@
 /** A browser administers three brokers through a proxy, after a login at an OpenID Connect provider. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { isDeepStrictEqual } from "node:util";
 import type { Page } from "playwright-core";
 import { connect, type Problem } from "quiremq";
 import { withoutBrowser } from "../support/browser.js";
@@ -19,6 +20,10 @@ const post = (page: Page, path: string): Promise<number> =>
     path,
   );
 
+/** The test's client may ask a broker that learns of a change after the console does. */
+const untilEqual = (read: () => Promise<unknown>, expected: unknown): Promise<void> =>
+  until(JSON.stringify(expected), async () => isDeepStrictEqual(await read(), expected));
+
 async function redirect({ page, url }: Scene): Promise<void> {
   await page.goto(`${url}/login/callback?code=old&state=old`);
   await page.getByRole("alert").getByText("log in again").waitFor();
@@ -27,7 +32,7 @@ async function redirect({ page, url }: Scene): Promise<void> {
 }
 
 async function usersAndTokens({ page, quire, broker }: Scene): Promise<void> {
-  await page.getByRole("link", { name: "Access" }).click();
+  await page.getByRole("link", { name: "Access", exact: true }).click();
   await change(page, "Create a user", "Create the user", {
     Name: "ada",
     "New password": "a first one",
@@ -40,9 +45,10 @@ async function usersAndTokens({ page, quire, broker }: Scene): Promise<void> {
   await change(page, "Change roles: ada", "Change the roles", { Roles: "billing, ops" });
   await change(page, "Create a user", "Create the user", { Name: "bob" });
   await change(page, "Delete: bob", "Delete the user");
-  assert.deepEqual(await quire.security.users(), [
-    { name: "ada", roles: ["billing", "ops"], hasPassword: true, tokens: [] },
-  ]);
+  await untilEqual(
+    () => quire.security.users(),
+    [{ name: "ada", roles: ["billing", "ops"], hasPassword: true, tokens: [] }],
+  );
   await button(page, "Tokens").click();
   await change(page, "Create a token", "Create the token", { User: "ada", Description: MARKUP, "Valid for": "90 d" });
   const token = (await page.getByRole("group", { name: "Secret" }).locator("code").textContent()) ?? "";
@@ -53,16 +59,17 @@ async function usersAndTokens({ page, quire, broker }: Scene): Promise<void> {
   const client = await connect({ brokers: [broker], token, allowPlaintext: true });
   assert.equal((await client.security.caller().finally(() => client.close())).user, "ada");
   await change(page, /^Revoke: /, "Revoke the API token");
-  assert.deepEqual((await quire.security.users())[0]?.tokens, []);
+  await untilEqual(async () => (await quire.security.users())[0]?.tokens, []);
 }
 
 async function rulesAndQuotas({ page, quire }: Scene): Promise<void> {
   await button(page, "Rules").click();
   await change(page, "Add a rule", "Add the rule", { Principal: "role:ops", Name: "orders*" });
   await change(page, /^Change: allow/, "Replace the rule", { Effect: ["deny"] });
-  assert.deepEqual(await quire.security.rules(), [
-    { principal: "role:ops", deny: true, operation: "read", resource: "topic", name: "orders*" },
-  ]);
+  await untilEqual(
+    () => quire.security.rules(),
+    [{ principal: "role:ops", deny: true, operation: "read", resource: "topic", name: "orders*" }],
+  );
   await change(page, /^Delete: deny/, "Delete the rule");
   await button(page, "Quotas").click();
   await change(page, "Add a quota", "Set the quota", { User: "ada", "Bytes in/s": "1,234,567 B" });
@@ -71,10 +78,11 @@ async function rulesAndQuotas({ page, quire }: Scene): Promise<void> {
   await button(page, "Set the quota").click();
   await page.getByText("have a quota already").waitFor();
   await button(page, "Cancel").click();
-  const [quota] = await quire.security.quotas();
-  assert.deepEqual([quota?.bytesInPerSecond, quota?.connections], [1_234_567, 20]);
+  const limits = async () =>
+    (await quire.security.quotas()).map((quota) => [quota.bytesInPerSecond, quota.connections]);
+  await untilEqual(limits, [[1_234_567, 20]]);
   await change(page, "Delete: user ada", "Delete the quota");
-  assert.deepEqual([await quire.security.rules(), await quire.security.quotas()], [[], []]);
+  await untilEqual(() => Promise.all([quire.security.rules(), quire.security.quotas()]), [[], []]);
 }
 
 async function remedies({ page, quire, url }: Scene): Promise<void> {
@@ -112,7 +120,6 @@ async function remedies({ page, quire, url }: Scene): Promise<void> {
   await change(page, "Add partitions", "Add the partitions", { "New number of partitions": "2" });
   await change(page, "Reduce the replicas", "Reduce the replicas");
   await quire.admin.waitForMoves();
-  // The test's client may ask a broker that learns of a change after the console does.
   await until("the last change", async () => (await orders.describe()).replicas === 1);
   const { settings, partitions, replicas } = await orders.describe();
   assert.deepEqual([settings.retentionBytes, settings.segmentBytes, partitions, replicas], [20 << 20, 10 << 20, 2, 1]);
@@ -131,14 +138,14 @@ async function remedies({ page, quire, url }: Scene): Promise<void> {
   await page.getByRole("link", { name: "Brokers", exact: true }).click();
   await change(page, "Drain broker 3", "Drain the broker");
   await change(page, "Resume broker 3", "Resume the broker");
-  assert.equal((await quire.admin.broker(3)).state, "active");
+  await untilEqual(async () => (await quire.admin.broker(3)).state, "active");
   await page.unrouteAll({ behavior: "ignoreErrors" });
 }
 
 async function schemas({ page, quire }: Scene): Promise<void> {
   const definition = (type: string): string =>
     JSON.stringify({ title: MARKUP, type: "object", properties: { id: { type } } }, null, 2);
-  await page.getByRole("link", { name: "Schemas" }).click();
+  await page.getByRole("link", { name: "Schemas", exact: true }).click();
   await change(page, "Register a schema", "Register the schema", {
     Subject: "orders",
     Definition: definition("string"),
@@ -164,21 +171,15 @@ async function schemas({ page, quire }: Scene): Promise<void> {
 async function ordinaryUser({ page, quire, url }: Scene): Promise<void> {
   await quire.security.createUser("eve");
   await button(page, "Log out").click();
-  await page.getByRole("link", { name: "Log in" }).click();
+  await page.getByRole("link", { name: "Log in", exact: true }).click();
   await page.getByLabel("User name").fill("ada");
   await page.getByLabel("Password", { exact: true }).fill(PASSWORD);
   await button(page, "Log in").click();
-  await page.getByRole("link", { name: "Access" }).click();
+  await page.getByRole("link", { name: "Access", exact: true }).click();
+  await page.getByRole("button", { name: "Create a user", exact: true, disabled: true }).waitFor();
   await button(page, "Change password: ada").waitFor();
   assert.deepEqual(await page.getByRole("rowheader").allInnerTexts(), ["ada"]);
-  assert.deepEqual(
-    [
-      await button(page, "Create a user").isDisabled(),
-      await button(page, "Delete: ada").count(),
-      await post(page, "/api/users/delete"),
-    ],
-    [true, 0, 403],
-  );
+  assert.deepEqual([await button(page, "Delete: ada").count(), await post(page, "/api/users/delete")], [0, 403]);
   await button(page, "Tokens").click();
   await change(page, "Create a token", "Create the token", { Kind: ["key"] });
   await page.getByRole("group", { name: "Access key" }).waitFor();

@@ -33,7 +33,7 @@ for (const [way, close] of [
 ]) {
   test(`a dialog stays open although ${way} has closed another one in the same frame`, options, async (t) => {
     const { page } = await openConsole(t, QUEUE);
-    await page.getByRole("button", { name: "Pause" }).click();
+    await page.getByRole("button", { name: "Pause", exact: true }).click();
     await page.getByRole("dialog").waitFor();
     await page.evaluate(`(async () => {
       const closed = new Promise((resolve) => document.querySelector("dialog").addEventListener("close", resolve));
@@ -49,9 +49,9 @@ for (const [way, close] of [
 
 test("a change that ends after its dialog was closed leaves the next dialog open", options, async (t) => {
   const { page } = await openConsole(t, QUEUE);
-  await page.getByRole("button", { name: "Pause" }).click();
+  await page.getByRole("button", { name: "Pause", exact: true }).click();
   const change = await confirmAndDismiss(page, "**/pause");
-  await page.getByRole("button", { name: "Drain" }).click();
+  await page.getByRole("button", { name: "Drain", exact: true }).click();
   await page.getByRole("dialog").waitFor();
   await change.continue();
   await page.getByText("mailer is paused").waitFor();
@@ -60,8 +60,8 @@ test("a change that ends after its dialog was closed leaves the next dialog open
 
 test("a closed dialog returns the focus to its button", options, async (t) => {
   const { page } = await openConsole(t, QUEUE);
-  await page.getByRole("button", { name: "Drain" }).press("Enter");
-  await page.getByRole("dialog").getByRole("button", { name: "Cancel" }).press("Enter");
+  await page.getByRole("button", { name: "Drain", exact: true }).press("Enter");
+  await page.getByRole("dialog").getByRole("button", { name: "Cancel", exact: true }).press("Enter");
   await page.getByRole("dialog").waitFor({ state: "detached" });
   assert.equal(await page.evaluate(`document.activeElement === ${button("Drain")}`), true);
 });
@@ -88,7 +88,7 @@ test("a change that ends after its dialog was dismissed opens no other page", op
   const { page } = await openConsole(t, QUEUE);
   await page.getByRole("button", { name: "Delete", exact: true }).click();
   const change = await confirmAndDismiss(page, "**/delete");
-  await page.getByRole("link", { name: "Brokers" }).click();
+  await page.getByRole("link", { name: "Brokers", exact: true }).click();
   // The change has no visible effect to wait for. The page reacts in the task in which it has read the answer.
   await page.evaluate(`{
     const { json } = Response.prototype;
@@ -103,7 +103,7 @@ test("a change that ends after its dialog was dismissed opens no other page", op
 
 test("a change that fails after its dialog was dismissed shows its error", options, async (t) => {
   const { page } = await openConsole(t, QUEUE);
-  await page.getByRole("button", { name: "Pause" }).click();
+  await page.getByRole("button", { name: "Pause", exact: true }).click();
   const change = await confirmAndDismiss(page, "**/pause");
   await change.fulfill({ status: 503, json: { reason: "DEADLINE", message: "no answer" } });
   await page.getByRole("status").getByText("Pause the group: no answer").waitFor();

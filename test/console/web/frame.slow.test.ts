@@ -62,7 +62,7 @@ test(
 
 test("a list can be sorted on a phone", options, async (t) => {
   const { page } = await openConsole(t, "/topics", {}, PHONE);
-  await page.getByRole("button", { name: "On all disks" }).tap();
+  await page.getByRole("button", { name: "On all disks", exact: true }).tap();
   await page.waitForURL(/order=size/);
 });
 
@@ -102,15 +102,16 @@ test("the keyboard filters a list, moves through it, opens a row and closes a di
 
 test("a hidden tab requests nothing", options, async (t) => {
   const { page } = await openConsole(t, "/", {}, WIDE);
-  let requests = 0;
-  page.on("request", () => requests++);
+  // The page counts, because the events of its requests reach the test later.
+  await page.evaluate(
+    "{ const { fetch } = window; window.fetch = (...all) => (window.requests++, fetch(...all)); }; requests = 0",
+  );
   await page.clock.runFor(10_000);
-  assert.notEqual(requests, 0, "a visible one does");
+  assert.notEqual(await page.evaluate("requests"), 0, "a visible one does");
 
-  await page.evaluate("Object.defineProperty(document, 'hidden', { value: true })");
-  requests = 0;
+  await page.evaluate("Object.defineProperty(document, 'hidden', { value: true }); requests = 0");
   await page.clock.runFor(60_000);
-  assert.equal(requests, 0);
+  assert.equal(await page.evaluate("requests"), 0);
 });
 
 test("the page names the broker that serves it, not the one that its console has asked", options, async (t) => {
@@ -120,7 +121,7 @@ test("the page names the broker that serves it, not the one that its console has
   await page.route("**/api/cluster", (route) => route.abort());
   await page.evaluate('document.dispatchEvent(new Event("visibilitychange"))');
   const alert = page.getByRole("alert").filter({ hasText: "Broker 2, which serves this page, does not answer." });
-  await alert.getByRole("link", { name: "broker 1" }).waitFor();
-  assert.equal(await alert.getByRole("link", { name: "broker 2" }).count(), 0);
+  await alert.getByRole("link", { name: "broker 1", exact: true }).waitFor();
+  assert.equal(await alert.getByRole("link", { name: "broker 2", exact: true }).count(), 0);
   await page.unrouteAll();
 });

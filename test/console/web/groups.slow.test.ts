@@ -27,7 +27,7 @@ test("a partition that waits for its parent says so instead of naming a member",
 
 test("the offsets of a running group cannot be reset, and its consumers are named", options, async (t) => {
   const { page } = await openConsole(t, "/groups/billing");
-  await page.getByRole("button", { name: "Reset offsets" }).click();
+  await page.getByRole("button", { name: "Reset offsets", exact: true }).click();
   const dialog = page.getByRole("dialog", { name: "Stop the consumers of billing first" });
   await dialog.getByText("billing-worker-2").waitFor();
   assert.equal(await dialog.getByRole("radio").count(), 0);
@@ -35,14 +35,14 @@ test("the offsets of a running group cannot be reset, and its consumers are name
 
 test("offsets are reset only after a preview and a confirmation that name the effect", options, async (t) => {
   const { page, server } = await openConsole(t, "/groups/old-reports");
-  await page.getByRole("button", { name: "Reset offsets" }).click();
+  await page.getByRole("button", { name: "Reset offsets", exact: true }).click();
   const dialog = page.getByRole("dialog", { name: "Reset the offsets of old-reports" });
-  const reset = dialog.getByRole("button", { name: "Reset the offsets" });
+  const reset = dialog.getByRole("button", { name: "Reset the offsets", exact: true });
   assert.equal(await dialog.getByRole("radio", { checked: true }).count(), 0, "nothing is selected at first");
 
   await dialog.getByRole("radio", { name: /beginning/ }).check();
   assert.ok(await reset.isDisabled(), "a preview must be seen first");
-  await dialog.getByRole("button", { name: "Preview" }).click();
+  await dialog.getByRole("button", { name: "Preview", exact: true }).click();
   await dialog.getByText("The group will process 563,933,388 records again.").waitFor();
   assert.deepEqual(
     server.changes.map(({ body }) => body),
@@ -60,10 +60,10 @@ test("offsets are reset only after a preview and a confirmation that name the ef
 test("a group that is stuck on one record can skip it", options, async (t) => {
   const { page, server } = await openConsole(t, "/groups/old-reports");
   await page.getByText("Records wait from offset 48018113 of partition 3 in orders").waitFor();
-  await page.getByRole("button", { name: "Reset offsets" }).click();
+  await page.getByRole("button", { name: "Reset offsets", exact: true }).click();
   const dialog = page.getByRole("dialog", { name: "Reset the offsets of old-reports" });
   await dialog.getByRole("radio", { name: /Skip only the record .* offset 48018113 of partition 3 in orders/ }).check();
-  await dialog.getByRole("button", { name: "Preview" }).click();
+  await dialog.getByRole("button", { name: "Preview", exact: true }).click();
   await dialog.getByRole("status").waitFor();
   assert.deepEqual(server.changes.at(-1)?.body, {
     topics: ["orders"],
@@ -75,7 +75,7 @@ test("a group that is stuck on one record can skip it", options, async (t) => {
 
 test("a preview that arrives after the choice has changed does not permit the reset", options, async (t) => {
   const { page } = await openConsole(t, "/groups/old-reports");
-  await page.getByRole("button", { name: "Reset offsets" }).click();
+  await page.getByRole("button", { name: "Reset offsets", exact: true }).click();
   const dialog = page.getByRole("dialog");
   await page.route("**/reset", async (route) => {
     await dialog.getByRole("radio", { name: /The end/ }).check();
@@ -83,10 +83,10 @@ test("a preview that arrives after the choice has changed does not permit the re
   });
   await dialog.getByRole("radio", { name: /beginning/ }).check();
   const answered = page.waitForEvent("requestfinished", (request) => request.url().endsWith("/reset"));
-  await dialog.getByRole("button", { name: "Preview" }).click();
+  await dialog.getByRole("button", { name: "Preview", exact: true }).click();
   await answered;
   await page.evaluate("fetch('/api/session').then((response) => response.json())");
-  assert.ok(await dialog.getByRole("button", { name: "Reset the offsets" }).isDisabled());
+  assert.ok(await dialog.getByRole("button", { name: "Reset the offsets", exact: true }).isDisabled());
 });
 
 test("the charts of a Kafka group with an empty name ask for that name", options, async (t) => {

@@ -13,7 +13,7 @@ const press = (page: Page, name: string): Promise<void> =>
   page.getByRole("button", { name, exact: true }).press("Enter");
 
 async function confirm(page: Page, name: string): Promise<void> {
-  await page.getByRole("dialog").getByRole("button", { name }).click();
+  await page.getByRole("dialog").getByRole("button", { name, exact: true }).click();
   await page.getByRole("dialog").waitFor({ state: "detached" });
 }
 
@@ -22,7 +22,7 @@ test("a search offers to change only the selected dead letters", options, async 
   await page.getByLabel("Select job welcome-0").check();
   await page.getByRole("searchbox").fill("welcome-2");
   await page.getByText("6 matches").waitFor();
-  assert.ok(await page.getByRole("button", { name: "Discard selected" }).isDisabled());
+  assert.ok(await page.getByRole("button", { name: "Discard selected", exact: true }).isDisabled());
   await page.getByLabel("Select the 6 shown").check();
   await page.getByLabel("Select job welcome-21").uncheck();
   await press(page, "Discard selected");
@@ -41,8 +41,8 @@ test("a job shows its trace and result as text, and the failure among its thousa
   const flow = page.getByRole("region", { name: "Flow" });
   await flow.getByText("holds its parent").waitFor();
   assert.deepEqual(await flow.getByRole("link").allTextContents(), [MARKUP, "part-700", "part-0"]);
-  await flow.getByRole("button", { name: "998 more jobs" }).press("Enter");
-  await flow.getByRole("button", { name: "978 more jobs" }).waitFor();
+  await flow.getByRole("button", { name: /^998 more jobs/ }).press("Enter");
+  await flow.getByRole("button", { name: /^978 more jobs/ }).waitFor();
 
   await press(page, "Reschedule");
   await page.getByLabel("Run", { exact: true }).selectOption("at a time");
@@ -126,6 +126,6 @@ test("a user who may only read sees jobs, but can select and change nothing", op
   await page.getByRole("rowheader", { name: "digest" }).waitFor();
   assert.equal(await changes.or(page.getByRole("checkbox")).count(), 0);
   await open(`${QUEUE}/job?id=retrying`);
-  await page.getByRole("button", { name: "Promote", disabled: true }).waitFor();
+  await page.getByRole("button", { name: "Promote", exact: true, disabled: true }).waitFor();
   assert.equal(await changes.count(), 0);
 });

@@ -23,8 +23,8 @@ test("the load is shown as text, and a busy connection is closed from its row", 
   await page.getByRole("table", { name: "Busiest users" }).getByText("(no login)").waitFor();
   await page.getByRole("row", { name: /compaction.*61 %.*9,400\/s.*80 %/ }).waitFor();
   assert.equal(await page.evaluate("document.documentElement.scrollWidth"), PHONE.viewport.width);
-  await page.getByRole("button", { name: "Close connection 2-k3f9xa-17" }).click();
-  await page.getByRole("button", { name: "Close the connection" }).click();
+  await page.getByRole("button", { name: "Close connection 2-k3f9xa-17", exact: true }).click();
+  await page.getByRole("button", { name: "Close the connection", exact: true }).click();
   await page.getByText("Connection 2-k3f9xa-17 was closed").waitFor();
   assert.deepEqual(server.changes, [{ path: "connections/2-k3f9xa-17/close", body: {} }]);
   assert.equal(await page.locator("img").count(), 0);

@@ -66,7 +66,8 @@ test(
       { width: 1366, height: 620 },
     ]) {
       await page.setViewportSize(size);
-      for (const part of [".health", ".figures", ".chart"]) {
+      for (const part of [".health", ".figures", ".history:first-child .chart"]) {
+        // Each chart is drawn when its own answer arrives, so the first drawn one may be the second on the page.
         const box = await page.locator(part).first().boundingBox();
         assert.ok(box !== null && box.y >= 0 && box.y + box.height <= size.height, `${part} at ${size.width} px`);
       }
@@ -96,9 +97,9 @@ test("a value that stands out names the broker with which it is compared", optio
 
 test("the retention of a topic is changed after its effect is shown", options, async (t) => {
   const { page, server } = await openConsole(t, "/topics/orders");
-  await page.getByRole("button", { name: "Change retention" }).click();
+  await page.getByRole("button", { name: "Change retention", exact: true }).click();
   const dialog = page.getByRole("dialog", { name: "How long does orders keep its records?" });
-  const change = dialog.getByRole("button", { name: "Change the retention" });
+  const change = dialog.getByRole("button", { name: "Change the retention", exact: true });
   assert.equal(await dialog.getByLabel("Days").inputValue(), "7");
   await dialog.getByLabel("Days").fill("a week");
   assert.ok(await change.isDisabled());
@@ -126,7 +127,7 @@ test("a topic's writers and readers are lists of links, with figures and names a
   assert.match(group, /Kafka.*80\/s.*2 members.*Warning.*1,200 behind, 2 min/);
   assert.match(queue, /–.*backlog unknown/);
   await picture.getByText("99,994 more writers").waitFor();
-  await picture.getByRole("button", { name: "Show more" }).press("Enter");
+  await picture.getByRole("button", { name: "Show more", exact: true }).press("Enter");
   await picture.getByText("99,950 more writers").waitFor();
   assert.equal(await picture.locator("img").count(), 0);
 });
@@ -139,9 +140,9 @@ test("a limit of the retention that is not edited keeps its exact value", option
     await route.fulfill({ json: answer });
   });
   await open("/topics/orders");
-  await page.getByRole("button", { name: "Change retention" }).click();
+  await page.getByRole("button", { name: "Change retention", exact: true }).click();
   await page.getByLabel("GB in each partition").fill("2");
-  await page.getByRole("button", { name: "Change the retention" }).click();
+  await page.getByRole("button", { name: "Change the retention", exact: true }).click();
   await page.getByText("The retention of orders was changed").waitFor();
   assert.deepEqual(server.changes[0]?.body, { settings: { retentionMs: 120_000, retentionBytes: 2_000_000_000 } });
 });
@@ -150,7 +151,7 @@ test("a second click on “Next” while the page loads does not count as anothe
   const { page } = await openConsole(t, "/topics");
   await page.route(/\/api\/topics\?.*after=/, () => {});
   const pages = page.getByRole("navigation", { name: "Pages" });
-  await pages.getByRole("button", { name: "Next" }).click();
-  await pages.getByRole("button", { name: "Next" }).click();
+  await pages.getByRole("button", { name: "Next", exact: true }).click();
+  await pages.getByRole("button", { name: "Next", exact: true }).click();
   assert.match((await pages.textContent()) ?? "", /101–200 of/);
 });

@@ -15,7 +15,7 @@ test("the numbers of a group with unreported partitions are lower bounds or unkn
   assert.deepEqual(cells.slice(1, 6), ["≥ 12", "≥ 12 min", "≥ 1", "≥ 1", "–"]);
   await page.getByRole("link", { name: /invoices/ }).click();
   await page.getByText("The numbers lack the jobs of 2 partitions").waitFor();
-  await page.getByRole("button", { name: "Drain" }).click();
+  await page.getByRole("button", { name: "Drain", exact: true }).click();
   await page.getByRole("dialog").getByText("at least 53 jobs").waitFor();
 });
 
@@ -27,11 +27,11 @@ test("a group shows its dead letters first, then errors, workers and progress, a
     .getByText(`mailbox is full ${MARKUP}`)
     .waitFor();
   assert.equal(await page.locator("main img").count(), 0);
-  await jobs.getByRole("button", { name: "Show more" }).click();
+  await jobs.getByRole("button", { name: "Show more", exact: true }).click();
   await jobs.getByRole("link", { name: /welcome-24/ }).waitFor();
-  await jobs.getByRole("button", { name: "Retrying" }).click();
+  await jobs.getByRole("button", { name: /^Retrying \d/ }).click();
   await jobs.getByRole("row", { name: /mailbox is full.* in 2 min/ }).waitFor();
-  await jobs.getByRole("button", { name: "Running" }).press("Enter");
+  await jobs.getByRole("button", { name: /^Running \d/ }).press("Enter");
   await jobs.getByRole("row", { name: /mail-1 pid 4711 40 %/ }).waitFor();
   assert.match(page.url(), /state=running/);
 });
@@ -71,10 +71,10 @@ test("every change waits for a confirmation that names its effect", options, asy
 
 test("a job is cancelled by its id, and an unknown id leaves the dialog open", options, async (t) => {
   const { page, server } = await openConsole(t, "/queues/orders/mailer");
-  await page.getByRole("button", { name: "Cancel a job" }).click();
+  await page.getByRole("button", { name: "Cancel a job", exact: true }).click();
   const cancel = async (id: string): Promise<void> => {
     await page.getByLabel("Job id").fill(id);
-    await page.getByRole("button", { name: "Cancel the job" }).click();
+    await page.getByRole("button", { name: "Cancel the job", exact: true }).click();
   };
   await cancel("unknown");
   await page.getByRole("alert").getByText("Nothing was cancelled").waitFor();

@@ -16,14 +16,14 @@ test("a search shows its progress until a click stops it", options, async (t) =>
   const { page, server } = await openConsole(t, `${RECORDS}?text=plain`, { endlessSearch: true });
   await page.getByText("Scanned 100 of about 48,204,551 · 11 records").first().waitFor();
   assert.equal(server.searches, 1);
-  await page.getByRole("button", { name: "Stop" }).first().click();
+  await page.getByRole("button", { name: "Stop", exact: true }).first().click();
   await until(() => server.searches === 0);
   await page.getByText("Scanned 100 · 11 records").first().waitFor();
 });
 
 test("a search continues at the end of its list", options, async (t) => {
   const { page } = await openConsole(t, RECORDS);
-  await page.getByRole("button", { name: "Continue" }).last().click();
+  await page.getByRole("button", { name: "Continue", exact: true }).last().click();
   await page.getByText("Scanned 200 · 200 records").last().waitFor();
   assert.equal(await page.locator("[data-row]").count(), 200);
 });
@@ -36,7 +36,7 @@ test(
     const rows = page.locator("[data-row]");
     await page.getByText("Live · 5 records").waitFor();
     await rows.first().click();
-    await page.getByRole("button", { name: "Copy" }).waitFor();
+    await page.getByRole("button", { name: "Copy", exact: true }).waitFor();
     server.arrive(48_204_551);
     await page.getByText("Live · 5 records · close the record to see newer ones").waitFor();
     assert.equal(await rows.first().getAttribute("aria-expanded"), "true");
@@ -61,7 +61,7 @@ test("numbers keep their digits, and fields their order", options, async (t) => 
 
 test("a new record is sent only after a dialog has named the effect", options, async (t) => {
   const { page, server } = await openConsole(t, RECORDS);
-  await page.getByRole("button", { name: "Send a record" }).click();
+  await page.getByRole("button", { name: "Send a record", exact: true }).click();
   const dialog = page.getByRole("dialog");
   await dialog.getByLabel("Key").fill("c-1");
   await dialog.getByLabel("Partition").fill("7");
@@ -73,7 +73,7 @@ test("a new record is sent only after a dialog has named the effect", options, a
     )
     .waitFor();
   assert.equal(server.changes.length, 0);
-  await dialog.getByRole("button", { name: "Send" }).click();
+  await dialog.getByRole("button", { name: "Send", exact: true }).click();
   await page.getByText("Sent to orders: partition 7, offset 48204551").waitFor();
   const text = (data: string) => ({ encoding: "text", data });
   const body = {
@@ -87,12 +87,12 @@ test("a new record is sent only after a dialog has named the effect", options, a
 
 test("the list of the newest records is read again after a record was sent", options, async (t) => {
   const { page } = await openConsole(t, RECORDS);
-  await page.getByRole("button", { name: "Continue" }).first().waitFor();
-  await page.getByRole("button", { name: "Send a record" }).click();
+  await page.getByRole("button", { name: "Continue", exact: true }).first().waitFor();
+  await page.getByRole("button", { name: "Send a record", exact: true }).click();
   const searched = page.waitForRequest(
     (request) => request.method() === "GET" && request.url().endsWith(`/api${RECORDS}`),
   );
-  await page.getByRole("dialog").getByRole("button", { name: "Send" }).click();
+  await page.getByRole("dialog").getByRole("button", { name: "Send", exact: true }).click();
   await searched;
 });
 
@@ -100,11 +100,11 @@ const newRecordOf = ({ changes: [change] }: MockServer): NewRecord => (change?.b
 
 test("a record that is sent again keeps its bytes, its key and its partition", options, async (t) => {
   const { page, server } = await openConsole(t, linkTo(4));
-  await page.getByRole("button", { name: "Send again" }).click();
+  await page.getByRole("button", { name: "Send again", exact: true }).click();
   const dialog = page.getByRole("dialog");
   await dialog.getByText("A copy of the record at offset 4 (32 B) is added at the end of partition 7.").waitFor();
   assert.equal(server.changes.length, 0);
-  await dialog.getByRole("button", { name: "Send again" }).click();
+  await dialog.getByRole("button", { name: "Send again", exact: true }).click();
   await until(() => server.changes.length === 1);
   const { partition, key, value } = newRecordOf(server);
   assert.deepEqual({ partition, key }, { partition: 7, key: { encoding: "text", data: "c-4" } });
@@ -121,8 +121,8 @@ test("a record that is sent again keeps a null header", options, async (t) => {
     await route.fulfill({ json: { ...(await (await route.fetch()).json()), headers } });
   });
   await open(linkTo(4));
-  await page.getByRole("button", { name: "Send again" }).click();
-  await page.getByRole("dialog").getByRole("button", { name: "Send again" }).click();
+  await page.getByRole("button", { name: "Send again", exact: true }).click();
+  await page.getByRole("dialog").getByRole("button", { name: "Send again", exact: true }).click();
   await until(() => server.changes.length === 1);
   assert.deepEqual(newRecordOf(server).headers, [{ name: "h", value: null }]);
 });
@@ -189,7 +189,7 @@ test(
       if (lines !== undefined) await route.fulfill({ body: lines.map((line) => `${JSON.stringify(line)}\n`).join("") });
     });
     await open(RECORDS);
-    const button = (name: string) => page.getByRole("button", { name });
+    const button = (name: string) => page.getByRole("button", { name, exact: true });
     await button("Continue").click();
     await page.getByText("no answer").waitFor();
     await button("Continue").waitFor();

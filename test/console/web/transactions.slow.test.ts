@@ -30,10 +30,10 @@ test("a transaction is shown as text, and aborted after a confirmation", options
   await page.getByText("Broker 3 did not answer").waitFor();
   await page.getByText("orders/0, orders/1, orders/2 and 22 more").waitFor();
   assert.equal(await page.evaluate("document.documentElement.scrollWidth"), PHONE.viewport.width);
-  await page.getByRole("button", { name: "Abort transaction 1007-42" }).click();
+  await page.getByRole("button", { name: "Abort transaction 1007-42", exact: true }).click();
   await page.getByRole("dialog").getByText(MARKUP).waitFor();
   assert.deepEqual([await page.locator("img").count(), server.changes.length], [0, 0]);
-  await page.getByRole("button", { name: "Abort the transaction" }).click();
+  await page.getByRole("button", { name: "Abort the transaction", exact: true }).click();
   await page.getByText("Transaction 1007-42 was aborted").waitFor();
   assert.deepEqual(server.changes, [{ path: "transactions/1007-42/abort", body: {} }]);
 });
@@ -48,5 +48,5 @@ test("a read-only console offers no abort", options, async (t) => {
 test("a cluster below feature level 4 shows the way to transactions, and no error", options, async (t) => {
   const { page } = await openConsole(t, "/transactions");
   await page.getByText("quire cluster upgrade").waitFor();
-  assert.equal(await page.getByRole("button", { name: "Retry" }).count(), 0);
+  assert.equal(await page.getByRole("button", { name: "Retry", exact: true }).count(), 0);
 });

@@ -132,9 +132,9 @@ test("the console shows the texts of devices as text, and deletes after a confir
   skip: withoutBrowser,
 }, async (t) => {
   const page = await openPage(t, PHONE);
-  const click = (role: "link" | "button", name: string) => page.getByRole(role, { name }).first().click();
+  const click = (role: "link" | "button", name: string | RegExp) => page.getByRole(role, { name, exact: true }).click();
   await page.goto(`http://${cluster.brokers.httpAddresses[0]}/mqtt`);
-  await click("link", "<img>");
+  await click("link", /<img>/);
   await page.getByRole("row", { name: /a\/long/ }).waitFor();
   assert.equal(await page.locator("img").count(), 0);
   await click("button", "Delete session");

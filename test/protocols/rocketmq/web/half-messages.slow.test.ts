@@ -44,12 +44,15 @@ test(
       { ...message, state: "dead", preview: MARKUP + "x".repeat(800) },
     ];
     const { page, server } = await openConsole(t, "/transactions", { transactions, halfMessages }, PHONE);
-    await page.getByRole("table", { name: "Topics with half messages" }).getByRole("link", { name: "orders" }).click();
-    await page.getByRole("button", { name: "Discard 01A7" }).click();
+    await page
+      .getByRole("table", { name: "Topics with half messages" })
+      .getByRole("link", { name: "orders", exact: true })
+      .click();
+    await page.getByRole("button", { name: "Discard 01A7", exact: true }).click();
     await page.getByRole("dialog").getByText(MARKUP).waitFor();
     assert.equal(await page.evaluate("document.documentElement.scrollWidth"), PHONE.viewport.width);
     assert.deepEqual([await page.locator("img").count(), server.changes.length], [0, 0]);
-    await page.getByRole("button", { name: "Discard the message" }).click();
+    await page.getByRole("button", { name: "Discard the message", exact: true }).click();
     await page.getByText("The half message was discarded").waitFor();
     assert.deepEqual(server.changes, [{ path: "topics/orders/half-messages/0-ab/discard", body: {} }]);
   },
