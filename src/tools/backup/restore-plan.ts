@@ -449,7 +449,7 @@ async function checkHiddenJobs(quire: Quire, topics: readonly PlannedTopic[]): P
     await checkLevel(
       quire,
       WHOLE_COPIES_LEVEL,
-      `${savedTitle(found.source)} has jobs whose records compaction has replaced, which need`,
+      `${found.source.name} has jobs whose records compaction has replaced, which need`,
     );
 }
 
@@ -460,13 +460,13 @@ async function checkJobFeatures(quire: Quire, topics: readonly PlannedTopic[]): 
   if (inRecords !== undefined && featureLevel < JOB_FEATURES_LEVEL) {
     throw jobFeaturesNotEnabled(
       featureLevel,
-      `${savedTitle(inRecords)} has flows, unique or replacing jobs, or jobs with their own retries, which`,
+      `${inRecords.name} has flows, unique or replacing jobs, or jobs with their own retries, which`,
     );
   }
   if (inGroups !== undefined)
     await checkLevel(
       quire,
       JOB_FEATURES_LEVEL,
-      `${savedTitle(inGroups)} has kept results, rescheduled jobs or limits for each tenant, which need`,
+      `${inGroups.name} has kept results, rescheduled jobs or limits for each tenant, which need`,
     );
 }
