@@ -287,10 +287,13 @@ export async function getHistory(
  * The history of an AMQP queue has only figures that its description has too, so the permissions for that description
  * replace those for its topic and group.
  */
-function checkServedQueue({ topic, name, amqp }: QueueGroupInfo, { permissions }: CallContext): void {
-  if (amqp === undefined || permissions === undefined) return;
-  const seesVhost = permissions.allows({ operation: "describe", resource: "vhost", name: ruleNameOfVhost(amqp.vhost) });
-  if (seesVhost && permissions.allows(onServedQueue("describe", amqp))) return;
+function checkQueueHistory({ topic, name, amqp }: QueueGroupInfo, { permissions }: CallContext): void {
+  if (permissions === undefined) return;
+  const seesServedQueue =
+    amqp !== undefined &&
+    permissions.allows({ operation: "describe", resource: "vhost", name: ruleNameOfVhost(amqp.vhost) }) &&
+    permissions.allows(onServedQueue("describe", amqp));
+  if (seesServedQueue) return;
   const refusal = permissions.refusal(onQueue("describe", { topic, group: name }));
   if (refusal !== undefined) throw refusal;
 }
@@ -319,7 +322,7 @@ function subjectOf(
       const { topic, group } = required(request.queue, "queue");
       const name = queueGroupName(group, "queue.group");
       const queue = queues.view.groupsOf(topicName(topic, "queue.topic")).find((other) => other.name === name);
-      if (queue !== undefined) checkServedQueue(queue, context);
+      if (queue !== undefined) checkQueueHistory(queue, context);
       return queue && queueSubject(queue);
     }
     case undefined:
