@@ -240,7 +240,7 @@ export class BrokerNode {
     // Cluster time is computed from the clocks of the brokers. Before the replica of the cluster metadata has started,
     // the network knows only the founders.
     disk.time.start(network);
-    await controlPlane.reconciler.start();
+    await replicas.whileOpening(() => controlPlane.reconciler.start());
     this.#context.heldPorts.release(this.#context.listen);
     await clientServer.start();
     await this.#listeners.start(this.#context, this.parts);

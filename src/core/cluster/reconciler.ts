@@ -49,10 +49,12 @@ export interface ReconcilerOptions {
 const STARTS_MAX = 64;
 const RECONFIGURATIONS_MAX = 24;
 /**
- * The maximum number of replicas that `Reconciler.start` opens concurrently. Each of them may read the end of its log
- * from disk.
+ * `Reconciler.start` opens one in this many replicas concurrently, at least `RESUMES_MIN` and at most `STARTS_MAX`. A
+ * few replicas may each have a large snapshot and log tail to read. Thousands are mostly small: they wait for several
+ * turns of the event loop each, and concurrent ones share those turns.
  */
-const RESUMES_MAX = 8;
+const REPLICAS_PER_RESUME = 64;
+const RESUMES_MIN = 8;
 const RETRY_MS_MIN = 50;
 /** Half of the time limit of a round of `LearnerCatchUp`. */
 const RETRY_MS_MAX = 1_000;
@@ -139,7 +141,8 @@ export class Reconciler {
     this.#knowsDisk = true;
     this.#unwatch = this.#options.machine.watch((change) => this.#metadataChanged(change));
     const ids = this.#busyFirst([...this.#stored.keys()]);
-    await Promise.all(Array.from({ length: RESUMES_MAX }, () => this.#resume(ids)));
+    const resumes = Math.min(STARTS_MAX, Math.max(RESUMES_MIN, Math.ceil(this.#stored.size / REPLICAS_PER_RESUME)));
+    await Promise.all(Array.from({ length: resumes }, () => this.#resume(ids)));
     this.#metadataChanged({ all: true, brokers: true, replicaSets: [], topics: [], groups: [] });
   }
 

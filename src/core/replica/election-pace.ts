@@ -27,11 +27,19 @@ export class ElectionPace {
 
   constructor(options: ElectionPaceOptions) {
     const { clock, tickMs, electionTicks, limits, start } = options;
-    const isDone = (replica: LocalReplica): boolean => replica.consensus.hasLiveLeader || !replica.ticking;
-    const shared = { clock, tickMs, ticksMax: Math.ceil(electionTicks / 2), isDone, start };
+    const isElected = (replica: LocalReplica): boolean => replica.consensus.hasLiveLeader || !replica.ticking;
+    // A leader sends heartbeats until all members have answered. Elections that outran the slowest broker would load it
+    // with ever more of them.
+    const isAnswered = (replica: LocalReplica): boolean => isElected(replica) && !replica.consensus.isProbing;
+    const shared = { clock, tickMs, ticksMax: Math.ceil(electionTicks / 2), start };
     this.#options = options;
-    this.#urgent = new Pace({ ...shared, runningMax: limits.urgentCampaignsMax });
-    this.#idle = new Pace({ ...shared, runningMax: limits.idleCampaignsMax });
+    this.#urgent = new Pace({ ...shared, isDone: isElected, runningMax: limits.urgentCampaignsMax });
+    this.#idle = new Pace({ ...shared, isDone: isAnswered, runningMax: limits.idleCampaignsMax });
+  }
+
+  /** See `LocalReplicaManager.whileOpening`. */
+  pauseIdle(isPaused: boolean): void {
+    this.#idle.isPaused = isPaused;
   }
 
   /** Returns true if the replica may campaign now. Otherwise it waits for `start`. Another call updates its rank. */
@@ -41,7 +49,7 @@ export class ElectionPace {
     const isSought = this.#isRecent(replica.soughtMs, nowMs);
     const isWritten = this.#isRecent(replica.writtenMs, nowMs);
     const { blocksCandidate, campaignAttempts } = replica.consensus;
-    if (isSought || isWritten || (blocksCandidate && campaignAttempts === 0)) {
+    if (isSought || isWritten || (blocksCandidate && (campaignAttempts === 0 || this.#idle.isPaused))) {
       this.#idle.leave(replica);
       return this.#urgent.enter(replica, isSought && isWritten ? 0 : campaignAttempts === 0 ? 1 : 2);
     }

@@ -25,6 +25,8 @@ export class Pace<Item> {
   #ticks = 0;
   #timer: Timer | undefined;
   #isStopped = false;
+  /** While this is true, no further item starts. */
+  isPaused = false;
 
   constructor(options: PaceOptions<Item>) {
     this.#options = options;
@@ -42,9 +44,9 @@ export class Pace<Item> {
     if (this.#running.has(item)) return true;
     if (this.#waiting[rank]?.has(item) === true) return false;
     this.leave(item);
-    const { clock, tickMs, runningMax } = this.#options;
+    const { clock, tickMs } = this.#options;
     this.#timer ??= clock.every(tickMs, () => this.#tick());
-    if (this.#running.size < runningMax) {
+    if (this.#hasRoom()) {
       this.#running.set(item, this.#ticks);
       return true;
     }
@@ -65,14 +67,18 @@ export class Pace<Item> {
     this.#waiting.length = 0;
   }
 
+  #hasRoom(): boolean {
+    return !this.isPaused && this.#running.size < this.#options.runningMax;
+  }
+
   #tick(): void {
-    const { runningMax, ticksMax, isDone, start } = this.#options;
+    const { ticksMax, isDone, start } = this.#options;
     this.#ticks += 1;
     for (const [item, since] of this.#running)
       if (isDone(item) || this.#ticks - since >= ticksMax) this.#running.delete(item);
     for (const items of this.#waiting) {
       for (const item of items) {
-        if (this.#running.size >= runningMax) return;
+        if (!this.#hasRoom()) return;
         items.delete(item);
         this.#running.set(item, this.#ticks);
         start(item);

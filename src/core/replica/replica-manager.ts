@@ -156,6 +156,16 @@ export class LocalReplicaManager implements ReplicaManager, WatchedReplicas {
     return this.#enqueue(spec.replicaSetId, () => this.#open(spec));
   }
 
+  /**
+   * Runs `openAll`, and starts no elections of idle replica sets meanwhile. They would slow the opening, for which
+   * clients wait. After a restart of all brokers, they would also address replicas that are not open yet, and the
+   * first broker to open a replica would lead it instead of the preferred one.
+   */
+  whileOpening(openAll: () => Promise<void>): Promise<void> {
+    this.#ticker.pauseIdleElections(true);
+    return openAll().finally(() => this.#ticker.pauseIdleElections(false));
+  }
+
   update(id: ReplicaSetId, logSettings: LogSettings): void {
     this.#logSettings.set(id, logSettings);
     const replica = this.#replicas.get(id);

@@ -82,6 +82,10 @@ export class ReplicaTicker {
     return this.#elections.isInUse(replica, nowMs);
   }
 
+  pauseIdleElections(isPaused: boolean): void {
+    this.#elections.pauseIdle(isPaused);
+  }
+
   stop(): void {
     this.#isStopped = true;
     this.#timer?.cancel();

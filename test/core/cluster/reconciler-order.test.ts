@@ -98,3 +98,19 @@ test("metadata that catches up early starts no replica before the reconciler kno
   await restarted.reconciler.start();
   assert.equal([...restarted.host.all()].length, 3);
 });
+
+test("a restarted broker opens few replicas eight at a time, and thousands 64 at a time", async () => {
+  const { cluster } = await withTopic(1);
+  const { info, metadataReplicaId } = cluster.brokers.get(node(2)) ?? assert.fail();
+  const disk = await cluster.stop(node(2));
+  const concurrent = async (count: number): Promise<number> => {
+    const replicas = new Map(Array.from({ length: count }, (_, at) => [id(at + 1), metadataReplicaId]));
+    const restarted = new FakeBroker(cluster, info, metadataReplicaId, { ...disk, replicas });
+    let starts = 0;
+    restarted.host.start = () => new Promise(() => (starts += 1));
+    void restarted.reconciler.start();
+    await cluster.clock.settle();
+    return starts;
+  };
+  assert.deepEqual([await concurrent(100), await concurrent(20_000)], [8, 64]);
+});

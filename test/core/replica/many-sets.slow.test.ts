@@ -144,3 +144,34 @@ test("many awake leaders send fewer heartbeats, but enough for their followers",
   }
   assert.equal(heartbeats, 2 * sets.length, "one in eight ticks instead of one in two");
 });
+
+test("while brokers open their replicas, only the replica sets for which clients wait campaign", async () => {
+  const fixture = await Fixture.with(100);
+  const { cluster, sets } = fixture;
+  const finish: (() => void)[] = [];
+  for (const id of [2, 3]) void cluster.manager(id).whileOpening(() => new Promise((done) => finish.push(done)));
+  cluster.kill(1);
+  for (let tick = 0; tick < 2 * timing.electionTicks; tick++) {
+    await fixture.tick();
+    assert.deepEqual(fixture.sent, []);
+  }
+  cluster.manager(3).seekLeader(replicaSetId(50));
+  await cluster.untilQuiet();
+  assert.deepEqual(sets.filter(fixture.isLedElsewhere), [50]);
+  for (const done of finish) done();
+  await cluster.until("all have a leader", () => sets.every(fixture.isLedElsewhere));
+});
+
+test("idle elections do not outrun a broker that has not answered their leaders", async () => {
+  const fixture = await Fixture.with(300);
+  const { cluster, sets } = fixture;
+  // Broker 1 returns at once, without any open replica but the first.
+  cluster.kill(1);
+  await cluster.untilQuiet();
+  fixture.silent = 1;
+  await cluster.start(1);
+  for (let tick = 0; tick < timing.electionTicks / 2; tick++) await fixture.tick();
+  const led = sets.filter(fixture.isLedElsewhere).length;
+  assert.ok(led >= 32 && led <= 64, `${led} leaders send heartbeats in vain`);
+  await cluster.until("all have a leader", () => sets.every(fixture.isLedElsewhere));
+});

@@ -108,6 +108,22 @@ export const replicaMutants: readonly Mutant[] = [
   ),
   leftTo(
     MANY_SETS,
+    mutant("idle replica sets campaign while their broker opens its replicas", [
+      "core/replica/pace.js",
+      "!this.isPaused && ",
+      "",
+    ]),
+  ),
+  leftTo(
+    MANY_SETS,
+    mutant("idle elections outrun the slowest broker", [
+      "core/replica/election-pace.js",
+      " && !replica.consensus.isProbing",
+      "",
+    ]),
+  ),
+  leftTo(
+    MANY_SETS,
     mutant("the election for which a client waits stays behind idle ones", [
       "core/replica/election-pace.js",
       "isSought || isWritten ||",

@@ -58,15 +58,41 @@ export const levelDatabases: Databases = {
   remove: (folder) => rm(folder, { recursive: true, force: true }),
 };
 
+interface Read {
+  readonly key: string;
+  readonly resolve: (value: Buffer | undefined | Promise<Buffer | undefined>) => void;
+}
+
 class LevelDatabase implements Database {
   readonly #level: Level<string, Buffer>;
+  #reads: Read[] = [];
 
   constructor(level: Level<string, Buffer>) {
     this.#level = level;
   }
 
+  /**
+   * Reads that begin together share one job of the thread pool. Waking a thread costs more than a read, and a starting
+   * broker reads several values for each replica.
+   */
   get(key: string): Promise<Buffer | undefined> {
-    return this.#level.get(key);
+    if (this.#reads.length === 0) process.nextTick(() => this.#beginReads());
+    return new Promise((resolve) => this.#reads.push({ key, resolve }));
+  }
+
+  #beginReads(): void {
+    const reads = this.#reads;
+    this.#reads = [];
+    if (reads.length === 0) return;
+    this.#level.getMany(reads.map(({ key }) => key)).then(
+      (values) => {
+        for (const [at, { resolve }] of reads.entries()) resolve(values[at]);
+      },
+      () => {
+        // One damaged value must not fail the reads of the others.
+        for (const { key, resolve } of reads) resolve(this.#level.get(key));
+      },
+    );
   }
 
   batch(changes: Change[], { sync }: { readonly sync: true }): Promise<void> {
@@ -78,6 +104,7 @@ class LevelDatabase implements Database {
   }
 
   close(): Promise<void> {
+    this.#beginReads();
     return this.#level.close();
   }
 }

@@ -88,19 +88,33 @@ export class MirroredDatabase {
    * @throws QuireError LOG_CORRUPT, or the error of a failed read, if both copies are damaged below `prefix`
    */
   entries(prefix: string): Promise<Entry[]> {
-    return this.collect(prefix, (entries: Entry[], entry) => entries.push(entry));
-  }
-
-  /** Like `entries`, but `add` decides what stays in memory. It appends exactly one item for each entry. */
-  collect<Item>(prefix: string, add: (items: Item[], entry: Entry) => void): Promise<Item[]> {
     return this.#read(prefix, async (copy) => {
-      const items: Item[] = [];
+      const entries: Entry[] = [];
       for await (const stored of copy.entries(prefix)) {
         const [entry] = this.#checked([stored], 1) ?? [];
         if (entry === undefined) return undefined;
+        entries.push(entry);
+      }
+      return entries.length === this.#content.countOf(prefix) ? entries : undefined;
+    });
+  }
+
+  /**
+   * Like `entries`, for a prefix with few keys. Reads each value by its key, which costs far less than a scan. `add`
+   * decides what stays in memory.
+   */
+  collect<Item>(prefix: string, add: (items: Item[], entry: Entry) => void): Promise<Item[]> {
+    return this.#read(prefix, async (copy) => {
+      const items: Item[] = [];
+      const keys = this.keys(prefix).sort();
+      for (const key of keys) {
+        const value = await copy.get(key);
+        const [entry] = (value && this.#checked([[key, value]], 1)) ?? [];
+        if (entry === undefined) return undefined;
         add(items, entry);
       }
-      return items.length === this.#content.countOf(prefix) ? items : undefined;
+      // A write may have added or removed keys between two reads.
+      return this.keys(prefix).sort().join() === keys.join() ? items : undefined;
     });
   }
 

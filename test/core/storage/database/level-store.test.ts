@@ -163,3 +163,36 @@ test("the pages of small logs survive a restart, in order and apart from those o
   assert.deepEqual(Object.fromEntries(await again.logPages()), { "1-1": all.slice(0, 12), "1-11": all });
   await again.close();
 });
+
+test("the reads of 64 replicas that open together take three jobs of the thread pool, and no scan", async (context) => {
+  const store = await openLevelStore(fresh());
+  const ids = Array.from({ length: 64 }, (_, at) => replicaSetId(at + 1));
+  await Promise.all(ids.map((id) => store.saveHardState(id, { term: term(id), votedFor: null })));
+  for (const index of [9, 10])
+    await Promise.all(ids.map((id) => store.saveSnapshot(id, snapshot(index, `${id}@${index}`), [logIndex(9)])));
+  const methods = (["get", "getMany", "iterator"] as const).map((name) => context.mock.method(Level.prototype, name));
+  const read = await Promise.all(
+    ids.map(async (id) => [
+      (await store.hardState(id)).term,
+      ...(await store.snapshots(id)).map(({ state }) => String(state)),
+    ]),
+  );
+  assert.deepEqual(
+    read,
+    ids.map((id) => [id, `${id}@10`, `${id}@9`]),
+  );
+  assert.deepEqual(
+    methods.map(({ mock }) => mock.callCount()),
+    [0, 3, 0],
+  );
+  await store.close();
+});
+
+test("a read that fails does not fail those that share its job", async (context) => {
+  const damaged: string[] = [];
+  const store = await openLevelStore(fresh(), (what) => damaged.push(what));
+  await store.put("a", Buffer.from("1"));
+  context.mock.method(Level.prototype, "getMany", () => Promise.reject(new Error("another key is damaged")));
+  assert.deepEqual([String(await store.get("a")), damaged], ["1", []]);
+  await store.close();
+});

@@ -78,3 +78,16 @@ test("the keys below a prefix are known without a read", async () => {
   first.entries = () => assert.fail("the disk is read");
   assert.deepEqual([database.keys("a/1/"), database.keys("a/"), database.keys("b/")], [["a/1/y"], ["a/1"], []]);
 });
+
+test("values that are read by their keys are those of one moment, and a lost one comes from the other copy", async () => {
+  const found: string[] = [];
+  let writing = Promise.resolve();
+  const first = inMemory(() => writing);
+  const database = mirrored(first, found);
+  const keysRead = (): Promise<string[]> => database.collect("value/", (keys: string[], [key]) => keys.push(key));
+  await database.batch(put("old"));
+  writing = database.batch([{ type: "put", key: "value/0", value: [Buffer.from("new")] }]);
+  assert.deepEqual([await keysRead(), found], [["value/0", "value/a"], []]);
+  await first.batch([{ type: "del", key: "value/a" }], { sync: true });
+  assert.deepEqual([await keysRead(), found], [["value/0", "value/a"], ["value/"]]);
+});
