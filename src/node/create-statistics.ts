@@ -19,6 +19,7 @@ import type { Routing } from "../server/routing/routing.js";
 import { BrokerReporter } from "../server/statistics/broker-reporter.js";
 import { GroupLags } from "../server/statistics/group-lags.js";
 import { HistoryRecorder } from "../server/statistics/history/history-recorder.js";
+import { hurryOf } from "../server/statistics/hurry.js";
 import { IncompleteReplicas } from "../server/statistics/incomplete-replicas.js";
 import { QueueMeter } from "../server/statistics/queue-meter.js";
 import { ResourceMeter } from "../server/statistics/resource-meter.js";
@@ -64,6 +65,7 @@ export function createStatistics(
   const { config, disk, ports, peerClient, httpAddress, durations } = context;
   const { clock, processUsage } = ports;
   const lane = context.scheduler.background("statistics");
+  const hurry = hurryOf(lane);
   const all = (): ReturnType<LocalReplicaManager["all"]> => replicas.all();
   const resources = new ResourceMeter({
     usage: processUsage,
@@ -100,6 +102,7 @@ export function createStatistics(
     release,
     clock,
     lane,
+    hurry,
   });
   const addressOf = (broker: NodeId): string => {
     const address = view.broker(broker)?.peerAddress;
@@ -138,6 +141,7 @@ export function createStatistics(
         : (await peerClient.call(addressOf(broker), peerService.ReportPartitions, query, to(broker))).partitions,
     clock,
     lane,
+    hurry,
   });
   const forPeers: OwnStatistics = {
     report: (after) => (after === null ? own.report() : own.reportAfter(after)),

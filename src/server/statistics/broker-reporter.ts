@@ -13,6 +13,7 @@ import type {
 } from "../../core/links/broker-report.js";
 import type { FollowerDelays } from "./follower-delays.js";
 import type { GroupLags, MeasuredLags } from "./group-lags.js";
+import type { Hurry } from "./hurry.js";
 import type { MeasuredQueue, QueueMeter } from "./queue-meter.js";
 import type { ResourceMeter } from "./resource-meter.js";
 import { type MeasuredStore, TierMeter } from "./tier-meter.js";
@@ -37,6 +38,8 @@ export interface BrokerReporterOptions extends TopicMeterOptions {
   readonly httpAddress: string;
   readonly release: string;
   readonly lane: Lane;
+  /** For the first report, because this broker counts as silent until it has one. */
+  readonly hurry?: Hurry;
 }
 
 /** The time for which a report is used again. It is short, because the brokers that ask add their own time. */
@@ -123,10 +126,10 @@ export class BrokerReporter {
   }
 
   #fresh(): Promise<MadeReport> {
-    const { clock } = this.#options;
+    const { clock, hurry } = this.#options;
     if (this.#made !== undefined && clock.monotonicMs() < this.#freshUntilMs) return this.#made;
     const beganMs = clock.monotonicMs();
-    const made = this.#make();
+    const made = this.#latest === undefined && hurry !== undefined ? hurry(this.#make()) : this.#make();
     this.#made = made;
     this.#freshUntilMs = Number.POSITIVE_INFINITY;
     const ended = (): void => {

@@ -5,6 +5,7 @@ import type { PartitionReport, PartitionsQuery } from "../../core/links/broker-r
 import { Collector, type CollectorOptions } from "./collector.js";
 import { DisplayNames, type DisplayNamesOptions } from "./display-names.js";
 import { History } from "./history/history.js";
+import type { Hurry } from "./hurry.js";
 import { PartitionReports, type PartitionReportsOptions } from "./partition-reports.js";
 import { Backlogs, type ExamineBacklog } from "./problems/backlogs.js";
 import type { FindProblems } from "./problems/findings.js";
@@ -25,6 +26,7 @@ export interface StatisticsOptions extends CollectorOptions, Pick<DisplayNamesOp
   readonly askPartitions: PartitionReportsOptions["ask"];
   readonly protocolProblems?: () => readonly FindProblems[];
   readonly examineBacklog?: ExamineBacklog;
+  readonly hurry?: Hurry;
   readonly clock: Clock;
 }
 
@@ -42,6 +44,11 @@ const STALE_MS_MAX = 4_000;
 const WAIT_MS_MAX = 300;
 /** An even older state would mislead. */
 const AGE_MS_MAX = 60_000;
+/**
+ * From this age on, a request hurries the next state. Among thousands of elections, a state would otherwise take
+ * minutes, and an operator needs it most then.
+ */
+const OVERDUE_MS = AGE_MS_MAX / 2;
 
 /** The statistics of the whole cluster, as this broker sees them. */
 export class Statistics {
@@ -52,6 +59,7 @@ export class Statistics {
   readonly #partitions: PartitionReports;
   readonly #problems: ProblemWatch;
   readonly #protocolProblems: StatisticsOptions["protocolProblems"];
+  readonly #hurry: Hurry;
   readonly #lane: Lane;
   readonly #clock: Clock;
   #newest: { readonly snapshot: Snapshot; readonly statistics: Promise<ClusterStatistics> } | undefined;
@@ -64,6 +72,7 @@ export class Statistics {
     this.names = new DisplayNames(options);
     const backlogs = options.examineBacklog && new Backlogs(options.examineBacklog, options.clock);
     this.#problems = new ProblemWatch(backlogs, this.names);
+    this.#hurry = options.hurry ?? ((work) => work);
     this.#lane = options.lane;
     this.#clock = options.clock;
     this.#collector = new Collector(options);
@@ -77,15 +86,16 @@ export class Statistics {
   async cluster(): Promise<ClusterStatistics> {
     const last = this.#last;
     const ageMs = this.#clock.monotonicMs() - this.#lastMs;
-    if (last === undefined || last.snapshot.topics.size < LARGE_TOPICS_MIN || ageMs >= AGE_MS_MAX)
-      return await this.newest();
+    const isOverdue = last === undefined || ageMs >= OVERDUE_MS;
+    const next = (): Promise<ClusterStatistics> => (isOverdue ? this.#hurry(this.newest()) : this.newest());
+    if (last === undefined || last.snapshot.topics.size < LARGE_TOPICS_MIN || ageMs >= AGE_MS_MAX) return await next();
     if (ageMs < this.#collector.freshMs + STALE_MS_MAX) {
       this.#renew();
       return last;
     }
     return await new Promise((resolve, reject) => {
       const timer = this.#clock.after(WAIT_MS_MAX, () => resolve(last));
-      this.newest()
+      next()
         .then(resolve, reject)
         .finally(() => timer.cancel());
     });

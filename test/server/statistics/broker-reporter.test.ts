@@ -17,7 +17,7 @@ import { finish } from "./history/snapshot-of.js";
 
 test("a report that has waited a minute for the disk is replaced within seconds", async () => {
   const clock = new FakeClock();
-  const state = { lookMs: 60_000, isFull: false };
+  const state = { lookMs: 60_000, isFull: false, hurried: 0 };
   const disk = { measured: { sizeBytes: 1_000, freeBytes: 400 }, look: async () => clock.advance(state.lookMs) };
   const reporter = new BrokerReporter({
     lane: immediateLane,
@@ -30,6 +30,7 @@ test("a report that has waited a minute for the disk is replaced within seconds"
     resources: new ResourceMeter({ usage: undefined, syncs: new RecentDurations(), disk, reserveBytes: 100, clock }),
     streams: () => 0,
     refusesRecords: () => state.isFull,
+    hurry: (work: Promise<unknown>) => work.finally(() => (state.hurried += 1)),
     security: () => ({}),
     clock,
   } as unknown as BrokerReporterOptions);
@@ -37,6 +38,7 @@ test("a report that has waited a minute for the disk is replaced within seconds"
   Object.assign(state, { lookMs: 0, isFull: true });
   clock.advance(10_000);
   assert.equal((await reporter.report()).refusesRecords, true);
+  assert.equal(state.hurried, 1, "only the first report is hurried");
 });
 
 test("a partition counts once as under-replicated if one replica is down and another lacks records", async () => {

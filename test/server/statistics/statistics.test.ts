@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import type { BrokerReport } from "../../../src/core/links/broker-report.js";
+import { hurryOf } from "../../../src/server/statistics/hurry.js";
 import { Statistics } from "../../../src/server/statistics/statistics.js";
 import { FakeClock } from "../../support/fake-clock.js";
 import { FakeGroupsView } from "../../support/fake-groups-view.js";
@@ -15,6 +16,7 @@ async function withTopics(count: number) {
   const view = new FakeView(1, [brokerAt(1, "127.0.0.1:1")]);
   view.addTopics(Array.from({ length: count }, (_, at) => `t${at}`));
   const asked: ((report: BrokerReport) => void)[] = [];
+  const debts: number[] = [];
   const statistics = new Statistics({
     view,
     groups: new FakeGroupsView(),
@@ -23,6 +25,7 @@ async function withTopics(count: number) {
     askPartitions: async () => [],
     clock,
     lane: immediateLane,
+    hurry: hurryOf({ owe: (debt) => debts.push(debt) }),
   });
   const answer = async (): Promise<void> => {
     for (const resolve of asked.splice(0)) resolve(HEALTHY);
@@ -31,7 +34,7 @@ async function withTopics(count: number) {
   const ageOf = (state: ReturnType<Statistics["cluster"]>): Promise<number | "waits"> =>
     Promise.race([state.then(({ snapshot }) => clock.wallMs() - snapshot.measuredMs), nextTurn("waits" as const)]);
   await Promise.all([statistics.cluster(), answer()]);
-  return { clock, statistics, answer, ageOf };
+  return { clock, statistics, answer, ageOf, debts };
 }
 
 test("a large cluster answers with its previous state while it makes the next one", async () => {
@@ -60,6 +63,18 @@ test("a broker that is too busy for a new state answers with the previous one, f
   const late = statistics.cluster();
   clock.advance(300);
   assert.equal(await ageOf(late), "waits");
+});
+
+test("requests hurry the first state and an overdue one, until it is complete", async () => {
+  const { clock, statistics, answer, debts } = await withTopics(2_000);
+  assert.deepEqual(debts.splice(0), [1, 0]);
+  clock.advance(29_999);
+  void statistics.cluster();
+  clock.advance(1);
+  void statistics.newest();
+  assert.deepEqual(debts, [], "neither a younger state nor the history hurries");
+  await Promise.all([statistics.cluster(), statistics.cluster(), answer()]);
+  assert.deepEqual(debts, [1, 1, 0]);
 });
 
 test("a small cluster never answers with a state that is older than a second", async () => {

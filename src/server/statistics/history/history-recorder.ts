@@ -55,6 +55,7 @@ export class HistoryRecorder {
   #next: number;
   /** The time since which steps are missing. */
   #missingSinceMs: number | undefined = 0;
+  #isRecording = false;
   #isCopying = false;
 
   constructor(options: HistoryRecorderOptions) {
@@ -81,12 +82,23 @@ export class HistoryRecorder {
   }
 
   async #record(): Promise<void> {
-    const { history, view, snapshot, clock, lane } = this.#options;
+    const { view, clock } = this.#options;
     const isLate = clock.monotonicMs() - this.#dueMs > LATE_MS_MAX;
     this.#schedule();
     const step = this.#presentStep() - 1;
     // A broker that is cut off from the others sees only its own traffic. It copies these steps later.
     if (isLate || !view.ready || view.controller === undefined) return;
+    // Steps that waited for the same slow snapshot would each record it, and so delay the next snapshot even more.
+    if (this.#isRecording) return;
+    this.#isRecording = true;
+    const state = await this.#recordStep(step).finally(() => {
+      this.#isRecording = false;
+    });
+    await this.#copyMissing(state);
+  }
+
+  async #recordStep(step: number): Promise<Snapshot> {
+    const { history, snapshot, clock, lane } = this.#options;
     let state = await snapshot();
     if (state.traffic === undefined) {
       await delay(clock, REPEAT_MS);
@@ -98,7 +110,7 @@ export class HistoryRecorder {
     if (this.#next - step > FINE.steps) this.#missingSinceMs = 0;
     else if (step !== this.#next) this.#missingSinceMs ??= Math.min(step, this.#next) * FINE.stepMs;
     this.#next = step + 1;
-    await this.#copyMissing(state);
+    return state;
   }
 
   #presentStep(): number {

@@ -21,6 +21,8 @@ class Cluster {
   readonly aheadMs = new Map<number, number>();
   /** The times at which brokers have requested the state of the cluster. */
   readonly askedMs: number[] = [];
+  /** The state of the cluster is complete only when this has resolved. */
+  measured = Promise.resolve();
   readonly #recorders = new Map<number, HistoryRecorder>();
   readonly #startedMs: number[];
   readonly #firstMs = this.clock.wallMs();
@@ -48,7 +50,7 @@ class Cluster {
           return cutOff.has(id) ? undefined : nodeId(3);
         },
       },
-      snapshot: async () => this.#snapshot(),
+      snapshot: () => Promise.resolve(this.#snapshot()).finally(() => this.measured),
       ask: async (from, query) => {
         if (this.silent.has(from)) throw new Error("no answer");
         return this.histories.get(from)?.page(query) ?? [];
@@ -153,4 +155,18 @@ test("brokers record a step one after the other, within half a second", async (t
   const cluster = new Cluster(t, 3);
   await cluster.pass(11);
   assert.deepEqual(cluster.askedMs.slice(-3), [10_100, 10_220, 10_340]);
+});
+
+test("a snapshot that takes a minute is recorded once, and not for each step that ends meanwhile", async (t) => {
+  const cluster = new Cluster(t, 1);
+  await cluster.pass(15);
+  const record = t.mock.method(cluster.histories.get(1) ?? assert.fail(), "record");
+  let complete = (): void => {};
+  cluster.measured = new Promise((resolve) => (complete = resolve));
+  await cluster.pass(60);
+  complete();
+  await cluster.pass(3);
+  assert.equal(record.mock.callCount(), 1);
+  await cluster.pass(10);
+  assert.equal(record.mock.callCount(), 2);
 });
