@@ -5,7 +5,6 @@ QUIRE_LEDGER_ROUNDS repeats the faults.
 
 import asyncio
 import logging
-import os
 import random
 from collections import Counter, defaultdict
 from collections.abc import Callable, Iterable
@@ -13,13 +12,13 @@ from functools import partial
 from pathlib import Path
 
 import pytest
-from cluster import PATIENCE_SECONDS, Cluster, until
+from cluster import OPTIONS, PATIENCE_SECONDS, Cluster, until
 
 import quiremq
 from quiremq import Job, QuireError, Record
 from quiremq import _proto as pb
 
-ROUNDS = int(os.environ.get("QUIRE_LEDGER_ROUNDS", "1"))
+ROUNDS = int(OPTIONS.get("QUIRE_LEDGER_ROUNDS", "1"))
 KEYS = 12
 log = logging.getLogger(__name__)
 Place = tuple[int, int]
