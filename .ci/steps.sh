@@ -69,7 +69,7 @@ run_steps() {
     "") chosen=("${always[@]}") ;;
     --help) usage && return ;;
     --release)
-      export QUIRE_THOROUGH=1
+      export TEST_THOROUGH=1
       chosen=("${always[@]}" "${long_suites[@]}")
       ;;
   esac

@@ -41,7 +41,7 @@ const peers = packedProject(join(root, "test", "peers"), oldest);
 runIn(peers, ["--test-reporter=spec", "oldest-peers.mjs"]);
 
 testLibraries([]);
-if (process.env.QUIRE_THOROUGH === "1") for (const versions of OTHER_LIBRARIES) testLibraries(versions.split(" "));
+if (process.env.TEST_THOROUGH === "1") for (const versions of OTHER_LIBRARIES) testLibraries(versions.split(" "));
 
 /** @param {readonly string[]} versions */
 function testLibraries(versions) {

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import os
 import random
 import signal
 import socket
@@ -16,8 +15,6 @@ from typing import Any
 ROOT = Path(__file__).parents[2]
 PROGRAM = ["node", str(ROOT / "dist/package/main.js")]
 PATIENCE_SECONDS = 90
-# Brokers and clients would take these variables for their settings, and a broker refuses those that it does not know.
-OPTIONS = {name: os.environ.pop(name) for name in list(os.environ) if name.startswith("QUIRE_")}
 
 
 def until(condition: Callable[[], object]) -> None:

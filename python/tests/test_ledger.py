@@ -1,10 +1,11 @@
 """Sends, reads, consumes and works while brokers are frozen and killed, and then balances the books.
 
-QUIRE_LEDGER_ROUNDS repeats the faults.
+TEST_LEDGER_ROUNDS repeats the faults.
 """
 
 import asyncio
 import logging
+import os
 import random
 from collections import Counter, defaultdict
 from collections.abc import Callable, Iterable
@@ -12,13 +13,13 @@ from functools import partial
 from pathlib import Path
 
 import pytest
-from cluster import OPTIONS, PATIENCE_SECONDS, Cluster, until
+from cluster import PATIENCE_SECONDS, Cluster, until
 
 import quiremq
 from quiremq import Job, QuireError, Record
 from quiremq import _proto as pb
 
-ROUNDS = int(OPTIONS.get("QUIRE_LEDGER_ROUNDS", "1"))
+ROUNDS = int(os.environ.get("TEST_LEDGER_ROUNDS", "1"))
 KEYS = 12
 log = logging.getLogger(__name__)
 Place = tuple[int, int]

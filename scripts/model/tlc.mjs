@@ -15,17 +15,17 @@ const artifact = {
 };
 
 /**
- * Returns the jar of TLC, or the reason why there is none. Maven copies it to `folder`, unless QUIRE_TLC_JAR names one.
+ * Returns the jar of TLC, or the reason why there is none. Maven copies it to `folder`, unless TEST_TLC_JAR names one.
  * @param {string} folder
  */
 export function findTlc(folder) {
   if (spawnSync("java", ["-version"]).status !== 0) return { missing: "Java 11 or later is not installed" };
-  const given = process.env["QUIRE_TLC_JAR"];
+  const given = process.env["TEST_TLC_JAR"];
   if (given !== undefined)
-    return existsSync(given) ? { jar: given } : { missing: `QUIRE_TLC_JAR is ${given}, which does not exist` };
+    return existsSync(given) ? { jar: given } : { missing: `TEST_TLC_JAR is ${given}, which does not exist` };
   if (spawnSync("mvn", ["-version"]).status !== 0)
     return {
-      missing: "Maven is not installed, which downloads TLC; QUIRE_TLC_JAR can name a jar of the TLA+ tools instead",
+      missing: "Maven is not installed, which downloads TLC; TEST_TLC_JAR can name a jar of the TLA+ tools instead",
     };
   const { group, name, version, sha256 } = artifact;
   const args = ["-B", "-q", "dependency:copy", `-Dartifact=${group}:${name}:${version}`, `-DoutputDirectory=${folder}`];

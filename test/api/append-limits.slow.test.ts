@@ -14,7 +14,7 @@ const manyKeys = (count: number): Message[] => Array.from({ length: count }, (_,
 
 test("more than 200,000 records are appended through any broker if they need no result each, and are refused otherwise", async (context) => {
   const { asked, replicas } = await startPair(context);
-  const count = process.env["QUIRE_THOROUGH"] ? 1_000_000 : 200_001;
+  const count = process.env["TEST_THOROUGH"] ? 1_000_000 : 200_001;
   const records = Array(count).fill({});
   const answer = await asked.stubs.ask(
     "ProduceService.Append",

@@ -64,7 +64,7 @@ for (const target of [
         if (draw(4) > 0) target.reseal?.(input);
         await check(target, input).catch((cause: unknown) => {
           throw new Error(
-            `QUIRE_FUZZ_SEED=${seed} repeats this input, which begins with ${input.toString("hex", 0, 200)}: ${cause}`,
+            `TEST_FUZZ_SEED=${seed} repeats this input, which begins with ${input.toString("hex", 0, 200)}: ${cause}`,
             { cause },
           );
         });

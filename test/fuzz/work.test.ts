@@ -54,7 +54,7 @@ for (const target of [...wireTargets, ...logTargets, ...kafkaTargets, ...filterT
       const bytes = inputs.reduce((sum, { length }) => sum + length, 0);
       assert.ok(
         blocks > 0 && blocks <= BLOCKS_PER_BYTE_MAX * bytes,
-        `${bytes} bytes take ${blocks} blocks with QUIRE_FUZZ_SEED=${seed}`,
+        `${bytes} bytes take ${blocks} blocks with TEST_FUZZ_SEED=${seed}`,
       );
     }
   });

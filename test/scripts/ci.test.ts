@@ -11,10 +11,10 @@ const skip = spawnSync("bash", ["-c", "true"]).status !== 0 && "needs bash";
  */
 function run(args: string[] = [], failing = "nothing", beforeCommand = ":") {
   const stubs = `exec 3>&2
-    npm() { ${beforeCommand}; echo "npm $* \${QUIRE_THOROUGH-}"; [[ "$*" != *"${failing}"* ]]; }; node() { :; }
+    npm() { ${beforeCommand}; echo "npm $* \${TEST_THOROUGH-}"; [[ "$*" != *"${failing}"* ]]; }; node() { :; }
     for name in $(compgen -A function install_); do eval "$name() { :; }"; done`;
   const script = readFileSync(".ci/run", "utf8").replace("source .ci/install.sh", (line) => `${line}\n${stubs}`);
-  const env = { ...process.env, QUIRE_THOROUGH: undefined };
+  const env = { ...process.env, TEST_THOROUGH: undefined };
   return spawnSync("bash", ["-c", script, ".ci/run", ...args], { env, encoding: "utf8" });
 }
 

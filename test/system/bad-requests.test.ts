@@ -29,7 +29,7 @@ const CONCURRENCY = 8;
  * The leader gets every case. The broker that forwards gets every invalid one, and one in this many of the others,
  * because it runs the same checks.
  */
-const FORWARD_EVERY = process.env["QUIRE_THOROUGH"] === "1" ? 1 : 5;
+const FORWARD_EVERY = process.env["TEST_THOROUGH"] === "1" ? 1 : 5;
 const body = encode("quire.v1.Records", { records: [{ value: Buffer.from("x") }] });
 const batch = {
   base_timestamp_ms: 1_700_000_000_000,

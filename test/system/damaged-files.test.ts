@@ -11,7 +11,7 @@ import { RandomStream } from "../../src/testing/kernel/random-stream.js";
 import { TestCluster, until } from "./test-cluster.js";
 
 /** For other and more rounds: `ROUNDS=300 SEED=7 npm test -- damaged-files`. */
-const ROUNDS = Number(process.env["ROUNDS"] ?? (process.env["QUIRE_THOROUGH"] === "1" ? 12 : 5));
+const ROUNDS = Number(process.env["ROUNDS"] ?? (process.env["TEST_THOROUGH"] === "1" ? 12 : 5));
 const SEED = Number(process.env["SEED"] ?? 1);
 const SECTOR_BYTES = 512;
 const PARTITIONS = 3;

@@ -5,7 +5,7 @@ import { CheckedLoad } from "./checked-load.js";
 import { TestCluster } from "./test-cluster.js";
 
 /** For a longer run: `FAULT_ROUNDS=200 npm test -- leader-faults`. */
-const ROUNDS = Number(process.env["FAULT_ROUNDS"] ?? (process.env["QUIRE_THOROUGH"] === "1" ? 6 : 4));
+const ROUNDS = Number(process.env["FAULT_ROUNDS"] ?? (process.env["TEST_THOROUGH"] === "1" ? 6 : 4));
 
 interface Fault {
   readonly name: string;

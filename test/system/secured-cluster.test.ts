@@ -8,7 +8,7 @@ import { makeLeader } from "./make-leader.js";
 import { until } from "./test-cluster.js";
 
 /** For a longer run: `FAULT_ROUNDS=60 npm test -- secured-cluster`. */
-const ROUNDS = Number(process.env["FAULT_ROUNDS"] ?? (process.env["QUIRE_THOROUGH"] === "1" ? 4 : 2));
+const ROUNDS = Number(process.env["FAULT_ROUNDS"] ?? (process.env["TEST_THOROUGH"] === "1" ? 4 : 2));
 /** The arguments of `quire certs` that replace every key, in their order. */
 const ROTATIONS: readonly (readonly string[])[] = [
   ["renew", "--new-key"],

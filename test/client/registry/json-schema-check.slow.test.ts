@@ -229,7 +229,7 @@ const INTERACTIONS = [
 
 test("whenever the check proves compatibility, Ajv finds no value that contradicts it", () => {
   const ajv = new Ajv2020({ strict: false, validateSchema: false, meta: false, code: { optimize: false } });
-  const rounds = Number(process.env["QUIRE_FUZZ_SEEDS"] ?? 0) + 1;
+  const rounds = Number(process.env["TEST_FUZZ_SEEDS"] ?? 0) + 1;
   let proofs = 0;
   for (let seed = 1; seed <= rounds; seed++) {
     const groups = [

@@ -12,5 +12,5 @@ test("a scenario that fails after a fault names the step and how to replay it", 
         assert.ok(leader.process === before, "the leader has lived");
       },
     ),
-    /after "kill" of the leader at step 1: .*the leader has lived.*replay: QUIRE_STEP=1 node/s,
+    /after "kill" of the leader at step 1: .*the leader has lived.*replay: TEST_STEP=1 node/s,
   ));

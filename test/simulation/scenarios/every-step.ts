@@ -26,7 +26,7 @@ export const STEP_FAULTS: readonly StepFault[] = [
 ];
 
 export interface EveryStepOptions extends StepFault {
-  /** The distance between the steps that get the fault. With `QUIRE_THOROUGH=1`, it is 1. */
+  /** The distance between the steps that get the fault. With `TEST_THOROUGH=1`, it is 1. */
   readonly stride: number;
   /** The time from the fault until the broker starts again or its links work again. Default: 5 s. */
   readonly repairAfterMs?: number | "never";
@@ -57,10 +57,10 @@ export interface StepRun {
 const STEP_KINDS: ReadonlySet<string> = new Set(["packet", "sync", "sync-folder", "write-database"]);
 
 /**
- * Runs `script` without a fault, and then with the fault at every `stride`-th step. `QUIRE_STEP=N` runs only step N.
+ * Runs `script` without a fault, and then with the fault at every `stride`-th step. `TEST_STEP=N` runs only step N.
  */
 export async function atEveryStep(options: EveryStepOptions, script: (run: StepRun) => Promise<void>): Promise<void> {
-  const { QUIRE_STEP: only, QUIRE_THOROUGH: thorough } = process.env;
+  const { TEST_STEP: only, TEST_THOROUGH: thorough } = process.env;
   if (only !== undefined) return void (await runWithFault(options, Number(only), script));
   const steps = options.steps ?? (await runWithFault(options, 0, script));
   const stride = thorough === "1" ? 1 : options.stride;
@@ -107,7 +107,7 @@ export async function runWithFault(
     const file =
       process.argv[1]?.endsWith(".test.js") === true ? relative(".", process.argv[1]) : "dist/test/PATH.test.js";
     throw new Error(
-      `the scenario fails ${fault}: ${cause}\nreplay: QUIRE_STEP=${faultStep} node --enable-source-maps ${file}`,
+      `the scenario fails ${fault}: ${cause}\nreplay: TEST_STEP=${faultStep} node --enable-source-maps ${file}`,
       { cause },
     );
   });

@@ -7,7 +7,7 @@ import { acknowledge } from "../run/growth/growth-stage.js";
 import { atEveryStep, type StepFault } from "./every-step.js";
 import { numbers, Scenario, SECOND_MS } from "./scenario.js";
 
-const ACTIONS = process.env["QUIRE_THOROUGH"] === "1" ? (["kill", "cut off"] as const) : (["kill"] as const);
+const ACTIONS = process.env["TEST_THOROUGH"] === "1" ? (["kill", "cut off"] as const) : (["kill"] as const);
 const FAULTS = ACTIONS.flatMap((action): StepFault[] => [
   { action, victim: "leader" },
   { action, victim: "controller" },

@@ -1,11 +1,11 @@
-/** Kafka clients on the simulated network. `QUIRE_THOROUGH=1` tries more seeds. */
+/** Kafka clients on the simulated network. `TEST_THOROUGH=1` tries more seeds. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Machine } from "../../../src/testing/kernel/machine.js";
 import { KafkaWorkload } from "../../support/kafka-workload.js";
 import { numbers, Scenario, SECOND_MS } from "./scenario.js";
 
-const SEEDS = numbers(process.env["QUIRE_THOROUGH"] === "1" ? 20 : 1).map((at) => at + 1);
+const SEEDS = numbers(process.env["TEST_THOROUGH"] === "1" ? 20 : 1).map((at) => at + 1);
 const CLIENT = "kafka-client";
 const HOSTS = ["b1", "b2", "b3"];
 const FAULTS = ["lose responses", "kill", "cut off", "stop", "lose power"] as const;

@@ -48,7 +48,7 @@ test("an AMQP connection with damaged or misplaced frames ends without a fault o
     assert.deepEqual(
       left,
       { connections: 0, faults: 0, bytes: 0, channels: 0 },
-      `QUIRE_FUZZ_SEED=${seed}: ${scene.warnings}`,
+      `TEST_FUZZ_SEED=${seed}: ${scene.warnings}`,
     );
     assert.ok(scene.messages.length > 0);
   }

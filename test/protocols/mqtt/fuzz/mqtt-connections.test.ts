@@ -50,7 +50,7 @@ function assertNothingLeft(scene: ListenerScene, seed: number): void {
   assert.deepEqual(
     left,
     { connections: 0, faults: 0, bytes: 0, sessions: 0 },
-    `QUIRE_FUZZ_SEED=${seed}: ${JSON.stringify(left)} ${scene.warnings}`,
+    `TEST_FUZZ_SEED=${seed}: ${JSON.stringify(left)} ${scene.warnings}`,
   );
   assert.ok(scene.messages.length > 0);
 }
@@ -85,7 +85,7 @@ test("the same holds for a damaged WebSocket", async (t) => {
     }
     await until(
       () => scene.accepted.length === CONNECTIONS_PER_SEED && scene.listener.connections === 0,
-      `the connections of QUIRE_FUZZ_SEED=${seed} end`,
+      `the connections of TEST_FUZZ_SEED=${seed} end`,
     );
     assertNothingLeft(scene, seed);
   }

@@ -1,6 +1,6 @@
 /**
  * Whatever one protocol accepts, the clients of all five read, or it is skipped or shortened, and counted.
- * QUIRE_BRIDGE_SEED tries other messages.
+ * TEST_BRIDGE_SEED tries other messages.
  */
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
@@ -9,7 +9,7 @@ import kafkajs from "kafkajs";
 import { until } from "../../../support/until.js";
 import { FiveClients, type Headers } from "./five-clients.js";
 
-const seed = Number(process.env["QUIRE_BRIDGE_SEED"] ?? 1);
+const seed = Number(process.env["TEST_BRIDGE_SEED"] ?? 1);
 const MESSAGES = 60;
 
 const ODD = [

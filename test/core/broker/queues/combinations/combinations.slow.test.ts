@@ -1,5 +1,5 @@
 /**
- * Combines the options of jobs at random, and compares a cluster with a model after each operation. `QUIRE_JOB_SEEDS=7`
+ * Combines the options of jobs at random, and compares a cluster with a model after each operation. `TEST_JOB_SEEDS=7`
  * or `=1..500` chooses the seeds.
  */
 import assert from "node:assert/strict";
@@ -7,9 +7,9 @@ import { test } from "node:test";
 import { type GroupSpec, HOUR_MS, type JobSpec, MINUTE_MS } from "./job-spec.js";
 import { withModel } from "./with-model.js";
 
-const { QUIRE_THOROUGH, QUIRE_JOB_SEEDS = QUIRE_THOROUGH === "1" ? "1..30" : "2..3" } = process.env;
-assert.match(QUIRE_JOB_SEEDS, /^\d+(\.\.\d+)?$/);
-const [first = 1, last = first] = QUIRE_JOB_SEEDS.split("..").map(Number);
+const { TEST_THOROUGH, TEST_JOB_SEEDS = TEST_THOROUGH === "1" ? "1..30" : "2..3" } = process.env;
+assert.match(TEST_JOB_SEEDS, /^\d+(\.\.\d+)?$/);
+const [first = 1, last = first] = TEST_JOB_SEEDS.split("..").map(Number);
 
 const GROUP: GroupSpec = {
   ...{

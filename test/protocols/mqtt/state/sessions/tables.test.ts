@@ -112,7 +112,7 @@ function forRandomSteps(run: (steps: readonly [choice: number, clientId: string,
   const step = fc.tuple(fc.noBias(fc.nat(999)), fc.constantFrom(...CLIENTS), fc.noBias(fc.nat(209)));
   fc.assert(fc.property(fc.array(step, { minLength: 120, maxLength: 120 }), run), {
     seed: 54,
-    numRuns: process.env["QUIRE_THOROUGH"] ? 1_000 : 20,
+    numRuns: process.env["TEST_THOROUGH"] ? 1_000 : 20,
     endOnFailure: true,
   });
 }
