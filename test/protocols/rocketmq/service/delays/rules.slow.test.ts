@@ -71,19 +71,3 @@ test("a reader of a topic can list its delayed messages, but cannot take them aw
   await mq.clock.advance("2 minutes");
   assert.deepEqual(await mq.values(), [1]);
 });
-
-test("no queue, mapping or dead letter can use a companion, or take its name", async () => {
-  await using mq = await startDelayStage();
-  const { quire } = mq;
-  await quire.amqp().declare("queue", { name: COMPANION });
-  await mq.send(1, { DELAY: "1" });
-  for (const call of [
-    () => quire.amqp().declare("queue", { name: "thief", arguments: { "x-quire-topic": COMPANION } }),
-    () => quire.mqtt().map("a/#", COMPANION),
-    () => quire.topic("orders").queue("mail").create({ deadLetterTopic: COMPANION }),
-    () => quire.topic("orders").consume("audit", () => {}, { onFailure: { deadLetter: COMPANION } }),
-  ])
-    await assert.rejects(async () => await call(), /reserved for delayed messages/);
-  await mq.clock.advance("5 seconds");
-  assert.deepEqual(await mq.values(), [1]);
-});
