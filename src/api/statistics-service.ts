@@ -1,13 +1,11 @@
 /** Answers the requests of `StatisticsService`. Every broker answers for the whole cluster. */
 
-import { onQueue as onServedQueue, ruleNameOfVhost } from "../base/access/scoped-rule-names.js";
+import { checkPermissions } from "../base/access/check-permissions.js";
 import { type CallContext, maySee } from "../base/call-context.js";
 import { QuireError } from "../base/errors.js";
 import { kafkaGroupLimits, limits } from "../base/limits.js";
 import { filterSliced, runSliced } from "../base/scheduler/sliced.js";
 import { type DisplayName, displayContains } from "../base/topics/display-name.js";
-import type { QueueGroupInfo } from "../core/cluster/queue-info.js";
-import { onQueue } from "../server/routing/needs.js";
 import { checkReady, findTopic } from "../server/routing/topics.js";
 import { groupKeyOf, KAFKA_BEGUN_AFTER } from "../server/statistics/group-facts.js";
 import type { GroupProgress } from "../server/statistics/group-progress.js";
@@ -42,6 +40,7 @@ import type {
 import type { Init } from "../wire/messages/messages.js";
 import type { Edge } from "./edge.js";
 import { ListPage } from "./list-page.js";
+import { toSeeQueueHistory } from "./security/needs.js";
 import {
   brokerMessage,
   groupMessage,
@@ -283,25 +282,10 @@ export async function getHistory(
   return history.of(subject, { durationMs, nowMs: edge.clock.wallMs() });
 }
 
-/**
- * The history of an AMQP queue has only figures that its description has too, so the permissions for that description
- * replace those for its topic and group.
- */
-function checkQueueHistory({ topic, name, amqp }: QueueGroupInfo, { permissions }: CallContext): void {
-  if (permissions === undefined) return;
-  const seesServedQueue =
-    amqp !== undefined &&
-    permissions.allows({ operation: "describe", resource: "vhost", name: ruleNameOfVhost(amqp.vhost) }) &&
-    permissions.allows(onServedQueue("describe", amqp));
-  if (seesServedQueue) return;
-  const refusal = permissions.refusal(onQueue("describe", { topic, group: name }));
-  if (refusal !== undefined) throw refusal;
-}
-
 function subjectOf(
   { view, groups, queues }: Edge,
   request: GetHistoryRequest,
-  context: CallContext,
+  { permissions }: CallContext,
 ): Subject | undefined {
   switch (request.subject) {
     case "cluster":
@@ -322,7 +306,8 @@ function subjectOf(
       const { topic, group } = required(request.queue, "queue");
       const name = queueGroupName(group, "queue.group");
       const queue = queues.view.groupsOf(topicName(topic, "queue.topic")).find((other) => other.name === name);
-      if (queue !== undefined) checkQueueHistory(queue, context);
+      // Another group may have taken this name since the call was permitted.
+      if (queue && permissions) checkPermissions(permissions, toSeeQueueHistory(queue, permissions));
       return queue && queueSubject(queue);
     }
     case undefined:

@@ -1,13 +1,14 @@
-import type { Permission } from "../../base/access/access.js";
+import type { Permission, Permissions } from "../../base/access/access.js";
+import type { Caller } from "../../base/call-context.js";
 import type { ConnectionDescription } from "../../base/connections/connection-description.js";
 import { shortened } from "../../base/shown.js";
 import { clusterLoad } from "../../server/routing/load.js";
-import { type Lookup, onCluster, onGroup, onQueue, onTopic } from "../../server/routing/needs.js";
+import { type Lookup, onCluster, onGroup, onTopic } from "../../server/routing/needs.js";
 import type { GetHistoryRequest } from "../../wire/generated/messages.js";
 import { connectionService, statisticsService } from "../../wire/services.js";
 import { closeConnection, listConnections } from "../connections/connection-service.js";
 import { LOOKUP_MS, type MethodRow, unary } from "../method-row.js";
-import { altersCluster, describesCluster, filtered } from "../security/needs.js";
+import { altersCluster, describesCluster, filtered, toSeeQueueHistory } from "../security/needs.js";
 import {
   getClusterStatistics,
   getHistory,
@@ -91,13 +92,12 @@ export const connectionMethods: readonly MethodRow[] = [
   }),
 ];
 
-function toGetHistory(request: GetHistoryRequest, { queues }: Lookup): Permission[] {
+function toGetHistory(request: GetHistoryRequest, { queues }: Lookup, _: Caller, granted?: Permissions): Permission[] {
   if (request.subject === "topic") return [onTopic("describe", request.topic)];
   if (request.subject === "group") return [onGroup("describe", request.group)];
   if (request.subject === "kafkaGroup") return [onGroup("describe", request.kafkaGroup)];
   if (request.subject !== "queue") return [onCluster("describe")];
   const { topic, group } = request.queue;
-  const served = queues.view.groupsOf(topic).find(({ name }) => name === group)?.amqp;
-  // The permissions of an AMQP queue suffice too, so the handler decides.
-  return served === undefined ? onQueue("describe", request.queue) : [];
+  const found = queues.view.groupsOf(topic).find(({ name }) => name === group);
+  return toSeeQueueHistory(found ?? { topic, name: group }, granted);
 }

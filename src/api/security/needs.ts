@@ -3,9 +3,11 @@
  * server/routing/needs.ts.
  */
 
-import type { Permission } from "../../base/access/access.js";
+import type { Permission, Permissions } from "../../base/access/access.js";
+import { onQueue as onServedQueue, ruleNameOfVhost } from "../../base/access/scoped-rule-names.js";
 import type { Caller } from "../../base/call-context.js";
 import type { AccessCommand } from "../../core/cluster/access-info.js";
+import type { QueueGroupInfo } from "../../core/cluster/queue-info.js";
 import {
   asProducer,
   type Lookup,
@@ -46,6 +48,24 @@ export const toSubscribe = ({ topic }: { readonly topic: string }): Permission[]
 
 export const toWork = ({ queueId }: { readonly queueId: number }, lookup: Lookup): Permission[] =>
   onJobs("read", queueOf(lookup, queueId), lookup);
+
+/**
+ * The history of an AMQP queue has only figures that its description has too, so the permissions for that description
+ * replace those for its topic and group. A user who has neither gets the same refusal as for a group that is missing.
+ */
+export function toSeeQueueHistory(
+  { topic, name, amqp }: Pick<QueueGroupInfo, "topic" | "name" | "amqp">,
+  granted: Permissions | undefined,
+): Permission[] {
+  if (amqp !== undefined && granted !== undefined) {
+    const served: Permission[] = [
+      { operation: "describe", resource: "vhost", name: ruleNameOfVhost(amqp.vhost) },
+      onServedQueue("describe", amqp),
+    ];
+    if (served.every((permission) => granted.allows(permission))) return served;
+  }
+  return onQueue("describe", { topic, group: name });
+}
 
 /**
  * A pattern also matches topics that are created later, so it needs the permission for all names that begin like it.

@@ -1,11 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { createMethodTable } from "../../../src/api/method-table.js";
-import type { AccessRule } from "../../../src/base/access/access.js";
+import type { AccessRule, Permission } from "../../../src/base/access/access.js";
 import { checkPermissions } from "../../../src/base/access/check-permissions.js";
 import { ownCall } from "../../../src/base/call-context.js";
 import { offset } from "../../../src/base/ids.js";
 import { changeMqtt } from "../../../src/protocols/mqtt/state/mappings/mqtt-admin.js";
+import { authorize } from "../../../src/server/listener/grpc/authorize.js";
 import { deleteTopic, trim, updateTopic } from "../../../src/server/routing/topics.js";
 import { UserPermissions } from "../../../src/server/security/user-permissions.js";
 import { Scenario } from "../../simulation/scenarios/scenario.js";
@@ -72,4 +73,31 @@ test("a general call that deletes messages needs the permission of the owner's c
       await assert.rejects(call(plain), { reason: "PERMISSION_DENIED", message });
       await call(owner);
     }
+  }));
+
+test("a queue's history is refused before its fields are checked, and only after the newest rules have arrived", () =>
+  Scenario.run(async (scenario) => {
+    await ScenarioQueue.declare(scenario, "q");
+    let { permissions } = userWith({ resource: "topic", deny: true });
+    let newest = permissions;
+    const access = {
+      permissions: {
+        allows: (permission: Permission) => permissions.allows(permission),
+        refusal: (needed: readonly Permission[]) => permissions.refusal(needed),
+      },
+      newestRules: async () => void (permissions = newest),
+    };
+    const routing = scenario.controller?.routing ?? assert.fail();
+    const step = authorize({ accessOf: () => access } as never, createMethodTable(), routing);
+    const method = "/quire.v1.StatisticsService/GetHistory";
+    const ask = async (topic: string) =>
+      await step({ method, context: {}, request: { subject: "queue", queue: { topic, group: "amqp" } } } as never);
+
+    // Otherwise the refusal of a wrong duration would show which queues exist.
+    for (const topic of ["q", "missing"]) await assert.rejects(ask(topic), { reason: "PERMISSION_DENIED" });
+    const ownRules = [{ resource: "vhost", deny: false } as const, { resource: "queue", deny: false } as const];
+    newest = userWith({ resource: "topic", deny: true }, ...ownRules).permissions;
+    await ask("q");
+    assert.equal(permissions, newest);
+    await assert.rejects(ask("missing"), { reason: "PERMISSION_DENIED" });
   }));

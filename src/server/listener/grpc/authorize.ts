@@ -21,7 +21,8 @@ export const authorize =
     call.context = { ...call.context, permissions };
     if (call.isStream || ("needs" in row && row.usesSession === true)) call.guards = { ...call.guards, ...access };
     if ("steps" in row) return undefined;
-    const needs = (): readonly Permission[] => row.needs(call.request as never, lookup, call.context.caller);
+    const needs = (): readonly Permission[] =>
+      row.needs(call.request as never, lookup, call.context.caller, permissions);
     const admit = (needed: readonly Permission[]): void => {
       if (row.waits === true) access.whenWithdrawn(needed, (refusal) => call.end(refusal));
     };

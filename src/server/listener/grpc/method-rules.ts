@@ -1,13 +1,17 @@
 /** The rules with which a protocol over gRPC describes its methods to the steps of this folder. */
-import type { Permission } from "../../../base/access/access.js";
+import type { Permission, Permissions } from "../../../base/access/access.js";
 import type { Caller } from "../../../base/call-context.js";
 import type { Usage } from "../../security/quotas/meter.js";
 import type { ActiveCall } from "./active-call.js";
 
 /** The rule of a unary method or a server stream. `Lookup` resolves the ids in requests. */
 export interface CallRule<Request, Lookup> {
-  /** Returns the permissions that a request needs. The request is decoded, but its fields are not checked yet. */
-  readonly needs: (request: Request, lookup: Lookup, caller: Caller) => readonly Permission[];
+  /**
+   * Returns the permissions that a request needs. The request is decoded, but its fields are not checked yet.
+   *
+   * @param granted the caller's permissions, for a request that either of two sets of permissions allows
+   */
+  readonly needs: (request: Request, lookup: Lookup, caller: Caller, granted?: Permissions) => readonly Permission[];
   /**
    * Whether the call can last long. It then ends when one of its permissions is withdrawn, or its credential is
    * revoked.
