@@ -29,7 +29,7 @@ export class AuditLog {
   }
 
   readonly record: Audit = (event) => {
-    if (event.event === "denied" || event.event === "waived" || event.event === "login-refused") {
+    if (isRefusal(event)) {
       if (this.#refusals === 0) this.#timer = this.#clock.after(1_000, () => this.flush());
       this.#refusals += 1;
       if (this.#refusals > REFUSALS_PER_SECOND) return;
@@ -45,6 +45,10 @@ export class AuditLog {
     this.#refusals = 0;
   }
 }
+
+/** A change can end with a denial if its handler checks the permissions. */
+const isRefusal = ({ event, fields }: AuditEvent): boolean =>
+  event === "change" ? fields["outcome"] === "PERMISSION_DENIED" : event !== "login";
 
 function lineOf({
   event,

@@ -15,12 +15,12 @@ test("a flood of refusals is counted, and displaces no change", async () => {
   const lines: Readonly<Record<string, unknown>>[] = [];
   const log = new AuditLog(clock, (line) => lines.push(line));
   for (let n = 0; n < 1_000; n++) log.record({ event: "denied", caller, fields: {} });
-  log.record({ event: "change", caller, fields: {} });
+  for (const outcome of ["PERMISSION_DENIED", "OK"]) log.record({ event: "change", caller, fields: { outcome } });
   await clock.advance(1_000);
   log.record({ event: "login-refused", caller, fields: {} });
   assert.deepEqual(
     lines.slice(99).map(({ event, refusals }) => refusals ?? event),
-    ["denied", "change", 900, "login-refused"],
+    ["denied", "change", 901, "login-refused"],
   );
 });
 
