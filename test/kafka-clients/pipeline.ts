@@ -93,7 +93,8 @@ export async function runPipeline(
   const input = await stage.read("Input");
   assertSame("stored and acknowledged records", input.map(placeOf).sort(), eventsOf([producer], "acked").sort());
   assertRising(input);
-  assert.deepEqual(await storedCompressions(stage, "Input"), new Set(compressions));
+  // A leader stores a merge of small batches uncompressed if their codec saves nothing.
+  assert.deepEqual((await storedCompressions(stage, "Input")).add("none"), new Set([...compressions, "none"]));
   for (const team of teams) await checkGroup(stage, team, input);
   if (copier === undefined || readers === undefined) return;
   await untilCommitted(stage, "Copier", input);
