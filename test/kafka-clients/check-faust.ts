@@ -10,12 +10,6 @@ stageTest(
     await stage.createTopics("Input", "Output");
     const expected: string[] = [];
     for (const run of [1, 2]) {
-      for (const partition of PARTITIONS) {
-        for (const count of [2 * run - 1, 2 * run]) {
-          await stage.quire.topic("Input").send(`word${partition}`, { partition });
-          expected.push(`word${partition} ${count}`);
-        }
-      }
       const env = { PYTHONPATH: CLIENT_FOLDER, BROKERS: stage.brokers };
       const worker = stage.start(
         "faust",
@@ -25,6 +19,14 @@ stageTest(
           env,
         },
       );
+      // After restoring a table, Faust resumes its input before it seeks, and may process waiting records twice.
+      await stage.until("the worker is ready", () => worker.lastOutput.includes("Worker ready"));
+      for (const partition of PARTITIONS) {
+        for (const count of [2 * run - 1, 2 * run]) {
+          await stage.quire.topic("Input").send(`word${partition}`, { partition });
+          expected.push(`word${partition} ${count}`);
+        }
+      }
       const lastOffsets = new Map(PARTITIONS.map((partition) => [partition, 2 * run - 1]));
       await stage.until("the worker has committed", () =>
         commitProgress(stage, "Words", "Input").hasPassed(lastOffsets),
