@@ -85,7 +85,9 @@ test("a queue's history is refused before its fields are checked, and only after
         allows: (permission: Permission) => permissions.allows(permission),
         refusal: (needed: readonly Permission[]) => permissions.refusal(needed),
       },
-      newestRules: async () => void (permissions = newest),
+      newestRules: async () => {
+        permissions = newest;
+      },
     };
     const routing = scenario.controller?.routing ?? assert.fail();
     const step = authorize({ accessOf: () => access } as never, createMethodTable(), routing);

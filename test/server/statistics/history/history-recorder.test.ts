@@ -50,7 +50,11 @@ class Cluster {
           return cutOff.has(id) ? undefined : nodeId(3);
         },
       },
-      snapshot: () => Promise.resolve(this.#snapshot()).finally(() => this.measured),
+      snapshot: async () => {
+        const snapshot = this.#snapshot();
+        await this.measured;
+        return snapshot;
+      },
       ask: async (from, query) => {
         if (this.silent.has(from)) throw new Error("no answer");
         return this.histories.get(from)?.page(query) ?? [];
