@@ -4,7 +4,7 @@ import { readCommandLine } from "./lib/command-line.mjs";
 import { root, start, startTool } from "./lib/project.mjs";
 
 /** Released programs and brokers speak the protocols of these commits. */
-const RELEASES = { "0.1.0": "3cdeabf", "0.2.0": "c0ded637", "0.3.0": "5ad6bde8" };
+const RELEASES = { "0.1.0": "3cdeabf", "0.2.0": "c0ded637", "0.3.0": "5ad6bde8", "0.4.0": "5ee9a457" };
 const STEPS_AT_ONCE = 2;
 
 /**

@@ -14,7 +14,7 @@
  * | 8 | Merged batches, whose record index names their producers, and the machines of brokers. |
  * | 9 | Distinct keys with one hash, abandoned queue groups, whole copies of queues, and more below. Since `8f281569`; closed by release 0.3.0, `5ad6bde8`. |
  * | 10 | The constants below with this value. Since `f566b2d5`; closed by release 0.4.0, `5ee9a457`. |
- * | 11 | The constants below with this value. |
+ * | 11 | The constants below with this value. Since commit `308d97bc`. |
  */
 export const OLDEST_FEATURE_LEVEL = 1;
 export const NEWEST_FEATURE_LEVEL = 11;
