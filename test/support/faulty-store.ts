@@ -73,6 +73,10 @@ export class FaultyStore implements ReplicaStore {
     return this.#write(() => this.disk.put(key, value));
   }
 
+  verify(): AsyncIterable<never> {
+    return this.disk.verify();
+  }
+
   /** Waits for the writes under way, so that none reaches the disk after another process has opened it. */
   async close(): Promise<void> {
     while (this.#queue.length > 0 && !this.#isDead) await turn();

@@ -65,5 +65,7 @@ export class MemoryStore implements ReplicaStore {
     this.#values.set(key, value);
   }
 
+  async *verify(): AsyncIterable<never> {}
+
   async close(): Promise<void> {}
 }

@@ -25,6 +25,14 @@ export interface PageChange {
   readonly bytes: Buffer | undefined;
 }
 
+/** One step of `ReplicaStore.verify`. */
+export interface VerifiedStep {
+  /** The number of bytes that it has read: about 1 MiB at most, or one large value. */
+  readonly bytes: number;
+  /** Whether it has restored a damaged copy of the database. The store has logged that. */
+  readonly isRepaired: boolean;
+}
+
 export interface ReplicaStore {
   replicas(): Promise<readonly ReplicaRecord[]>;
   /** Atomically saves the ids of a replica and its initial snapshot. Resolves when they are on disk. */
@@ -60,6 +68,13 @@ export interface ReplicaStore {
   get(key: string): Promise<Buffer | undefined>;
   /** Saves a value. Resolves when it is on disk. */
   put(key: string, value: Buffer): Promise<void>;
+  /**
+   * Reads both copies of the database, and restores a damaged copy from the other one. Reads and writes continue
+   * meanwhile. The caller sets the pace by asking for the next step, and may stop at any step.
+   *
+   * @throws QuireError LOG_CORRUPT if both copies are damaged; or the error of a failed write
+   */
+  verify(): AsyncIterable<VerifiedStep>;
   close(): Promise<void>;
 }
 

@@ -128,7 +128,7 @@ function withFlippedBit(bytes: Buffer, random: RandomStream): Buffer {
 }
 
 export const databaseDamaged = (why: string): QuireError =>
-  new QuireError("LOG_CORRUPT", `the database is databaseDamaged: ${why}`);
+  new QuireError("LOG_CORRUPT", `the database is damaged: ${why}`);
 
 export interface SimDatabaseOptions {
   readonly image: DatabaseImage;
@@ -157,6 +157,11 @@ export class SimDatabase implements Database {
 
   async *entries(prefix: string): AsyncGenerator<[string, Buffer]> {
     yield* await this.#read(() => this.#image.entries(prefix));
+  }
+
+  async *verifyFiles(): AsyncGenerator<number> {
+    if (!(await this.#read(() => this.#image.isOpenable))) throw databaseDamaged("a file is missing");
+    yield 0;
   }
 
   batch(changes: Change[]): Promise<void> {

@@ -215,7 +215,7 @@ test("a full disk writes what fits, then fails with ENOSPC, also for the databas
     await write(file, "x", 1_000);
     assert.equal((await files.space("/data")).freeBytes, 999);
   });
-  assert.deepEqual(disk.counts, { full: 2 });
+  assert.deepEqual(disk.counts, { full: 3 });
 });
 
 test("a database keeps synced batches after a power loss, and all or nothing of a batch that was being written", async () => {

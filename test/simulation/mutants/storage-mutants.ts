@@ -16,8 +16,8 @@ export const storageMutants: readonly Mutant[] = [
   ]),
   mutant("rule 2: the database answers before the batch is on disk", [
     "core/storage/database/mirrored-database.js",
-    "await Promise.all(this.#copies.map((copy) => copy.batch(",
-    "void Promise.all(this.#copies.map((copy) => copy.batch(",
+    "await this.#writeToCopies(",
+    "void this.#writeToCopies(",
   ]),
   leftTo(
     "test/core/storage/database/open-mirrored.test.ts",

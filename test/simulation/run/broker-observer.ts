@@ -254,6 +254,7 @@ export class BrokerObserver implements ReplicaManagerObserver {
       saveLogPages: (logKey, changes) => store.saveLogPages(logKey, changes),
       get: (key) => store.get(key),
       put: (key, value) => store.put(key, value),
+      verify: () => store.verify(),
       close: () => store.close(),
     };
   }

@@ -2,6 +2,11 @@
  * The port for key-value databases. `level-database.ts` is the adapter for a real disk. A single database may lose or
  * change values without an error, so `mirrored-database.ts` combines two databases into a reliable one.
  */
+import { QuireError } from "../../../base/errors.js";
+
+/** Whether an error of a database means that it is damaged, and not that its disk is full or failing. */
+export const isDamage = (error: unknown): error is QuireError =>
+  error instanceof QuireError && error.reason === "LOG_CORRUPT";
 
 export type Change<Value = Buffer> =
   | { readonly type: "put"; readonly key: string; readonly value: Value }
@@ -9,10 +14,22 @@ export type Change<Value = Buffer> =
 
 export interface Database {
   get(key: string): Promise<Buffer | undefined>;
-  /** Writes all changes or none. Resolves when they are on disk. */
+  /**
+   * Writes all changes or none. Resolves when they are on disk.
+   *
+   * @throws QuireError LOG_CORRUPT if the database is damaged; any other error if the disk has failed
+   */
   batch(changes: Change[], options: { readonly sync: true }): Promise<void>;
-  /** Returns the keys that begin with `prefix`, with their values, in ascending order of the keys. */
+  /** Returns the keys that begin with `prefix` in ascending order, with the values that they had at one moment. */
   entries(prefix: string): AsyncIterable<[string, Buffer]>;
+  /**
+   * Reads the files that the next opening would need, and yields the number of bytes of each step. Absent if the
+   * database has no files.
+   *
+   * @throws QuireError LOG_CORRUPT
+   */
+  verifyFiles?(): AsyncIterable<number>;
+  /** Idempotent. */
   close(): Promise<void>;
 }
 

@@ -1,7 +1,7 @@
 import { QuireError } from "../../../base/errors.js";
 import { type LogIndex, type ReplicaSetId, term } from "../../../base/ids.js";
 import type { HardState } from "../../consensus/types.js";
-import type { PageChange, ReplicaRecord, ReplicaStore, Snapshot } from "../replica-store.js";
+import type { PageChange, ReplicaRecord, ReplicaStore, Snapshot, VerifiedStep } from "../replica-store.js";
 import type { Databases } from "./database.js";
 import { levelDatabases } from "./level-database.js";
 import type { ChangeInParts, MirroredDatabase } from "./mirrored-database.js";
@@ -121,6 +121,10 @@ export class LevelStore implements ReplicaStore {
 
   put(key: string, value: Buffer): Promise<void> {
     return this.#write([put(keys.value(key), value)]);
+  }
+
+  verify(): AsyncIterable<VerifiedStep> {
+    return this.#database.verify();
   }
 
   async close(): Promise<void> {

@@ -1,46 +1,35 @@
 import { QuireError } from "../../../base/errors.js";
-import type { Change, Database } from "./database.js";
+import type { VerifiedStep } from "../replica-store.js";
+import { type Change, type Database, type Databases, isDamage } from "./database.js";
 import { type DatabaseContent, decodeValue, encodeValue, entryChecksum } from "./database-content.js";
-
-/** The key of the `Note` in each copy of the database. All other keys contain a slash. */
-export const NOTE_KEY = "check";
-
-/**
- * A note in each copy of the database. It shows later whether the copy is complete and up to date. Every write updates
- * the notes in both copies.
- */
-export interface Note {
-  /** The number of the last write. */
-  readonly sequence: number;
-  /** `DatabaseContent.sum` after the last write. */
-  readonly sum: number;
-  /**
-   * The value of `Databases.openings` for the first copy, read after the last opening by a release later than 0.1.0. If
-   * the value has risen since, release 0.1.0 may have opened the first copy and changed it. Release 0.1.0 knows neither
-   * notes nor the second copy.
-   *
-   * In the note of the second copy, `opening` means that the first copy is being opened, and `lost` that the first copy
-   * must not be used.
-   */
-  readonly openings: number | "opening" | "lost";
-}
-
-export const putNote = (note: Note): Change => ({
-  type: "put",
-  key: NOTE_KEY,
-  value: encodeValue(Buffer.from(JSON.stringify(note))),
-});
+import { type Note, putNote } from "./note.js";
+import { inSteps, verifyCopy, verifyValues } from "./verify-copy.js";
 
 /** A value is given in parts, because adding the checksum copies it anyway. A snapshot can have many megabytes. */
 export type ChangeInParts = Change<readonly Buffer[]>;
 
 type Entry = readonly [key: string, value: Buffer];
 
+/** One of the two copies. A repair replaces it with a new object. */
+interface Copy {
+  readonly folder: string;
+  readonly database: Database;
+  /** Whether it has missed a write. It then gets no more reads or writes. */
+  isBroken?: boolean;
+  /** The keys that a new copy still lacks. Such a copy gets all writes, but no note and no reads. */
+  missing?: Set<string> | undefined;
+  /** The repair that will replace it. */
+  repair?: Promise<void> | undefined;
+}
+
+const isComplete = ({ isBroken, missing }: Copy): boolean => !isBroken && missing === undefined;
+
 interface MirroredDatabaseOptions {
-  readonly copies: readonly [Database, Database];
+  readonly databases: Databases;
+  readonly copies: readonly [Copy, Copy];
   readonly content: DatabaseContent;
   readonly note: Note;
-  /** Called with a key or key prefix for which one copy does not return the last written values. */
+  /** Called with a message to log when a copy is damaged, and when its repair has ended. */
   readonly onDamaged: (what: string) => void;
 }
 
@@ -50,18 +39,28 @@ interface MirroredDatabaseOptions {
  * to detect a value that is missing, damaged, outdated or stored under the wrong key. It then returns the value from
  * the other copy.
  *
+ * A damaged copy is replaced by a new database, which is filled from the other copy in steps. Reads and writes continue
+ * meanwhile. The new copy gets its note last, so a start after a crash does not trust it.
+ *
  * Only one write is under way at a time.
  */
 export class MirroredDatabase {
-  readonly #copies: readonly [Database, Database];
+  readonly #databases: Databases;
+  readonly #copies: [Copy, Copy];
   readonly #content: DatabaseContent;
   readonly #onDamaged: (what: string) => void;
   #note: Note;
   /** Resolves when all queued operations have ended: writes, and reads that are repeated between two writes. */
   #lastTurn: Promise<unknown> = Promise.resolve();
+  /** Resolves when all repairs have ended. One repair runs at a time, because each needs the other copy. */
+  #lastRepair: Promise<unknown> = Promise.resolve();
+  /** The error of a write, or of a repair that has left only one complete copy. Nothing is written afterwards. */
+  #failure: unknown;
+  #isClosed = false;
 
-  constructor({ copies, content, note, onDamaged }: MirroredDatabaseOptions) {
-    this.#copies = copies;
+  constructor({ databases, copies, content, note, onDamaged }: MirroredDatabaseOptions) {
+    this.#databases = databases;
+    this.#copies = [...copies];
     this.#content = content;
     this.#note = note;
     this.#onDamaged = onDamaged;
@@ -124,12 +123,35 @@ export class MirroredDatabase {
   }
 
   batch(changes: readonly ChangeInParts[]): Promise<void> {
-    return this.#inTurn(() => this.#write(changes));
+    return this.#writeInTurn(() => this.#write(changes));
   }
 
+  /** See `ReplicaStore.verify`. */
+  async *verify(): AsyncGenerator<VerifiedStep> {
+    for (const at of [0, 1] as const) {
+      await this.#lastRepair;
+      const copy = this.#copies[at];
+      const steps = verifyCopy(copy.database, this.#note.sequence);
+      try {
+        let step = await steps.next();
+        for (; !step.done; step = await steps.next()) yield { bytes: step.value, isRepaired: false };
+        if (this.#isClosed) return;
+        if (step.value === undefined) continue;
+        await this.#repair(copy, step.value);
+        if (this.#isClosed) return;
+        yield { bytes: 0, isRepaired: true };
+      } finally {
+        await steps.return(undefined);
+      }
+    }
+  }
+
+  /** Abandons a repair that is under way. The next opening completes it. */
   async close(): Promise<void> {
+    this.#isClosed = true;
+    await this.#lastRepair;
     await this.#lastTurn;
-    await Promise.all(this.#copies.map((copy) => copy.close()));
+    await Promise.all(this.#copies.map(({ database }) => database.close()));
   }
 
   async #write(changes: readonly ChangeInParts[]): Promise<void> {
@@ -142,9 +164,105 @@ export class MirroredDatabase {
     let { sum } = this.#content;
     for (const [key, checksum] of checksums) sum += (checksum ?? 0) - (this.#content.checksumOf(key) ?? 0);
     const note = { ...this.#note, sequence: this.#note.sequence + 1, sum };
-    await Promise.all(this.#copies.map((copy) => copy.batch([...stored, putNote(note)], { sync: true })));
+    await this.#writeToCopies(stored, note);
     for (const [key, checksum] of checksums) this.#content.set(key, checksum);
     this.#note = note;
+  }
+
+  /** Resolves when the changes are on disk in both copies, or in a complete copy if the other one is damaged. */
+  async #writeToCopies(changes: Change[], note: Note): Promise<void> {
+    const copies = this.#copies.filter(({ isBroken }) => !isBroken);
+    const withNote = [...changes, putNote(note)];
+    const results = await Promise.allSettled(
+      copies.map(({ database, missing }) => database.batch(missing ? changes : withNote, { sync: true })),
+    );
+    const isKept = copies.some((copy, at) => isComplete(copy) && results[at]?.status === "fulfilled");
+    for (const [at, copy] of copies.entries()) {
+      const result = results[at];
+      if (result?.status === "rejected") {
+        if (!isKept || !isDamage(result.reason)) throw result.reason;
+        copy.isBroken = true;
+        void this.#repair(copy, result.reason.message).catch(() => undefined);
+      }
+      if (copy.missing) for (const { key } of changes) copy.missing.delete(key);
+    }
+  }
+
+  /** Replaces a damaged copy, unless that has happened already. A failure is logged. */
+  #repair(copy: Copy, why: string): Promise<void> {
+    copy.repair ??= this.#lastRepair.then(async () => {
+      if (this.#failure !== undefined) throw this.#failure;
+      if (this.#isClosed) return;
+      const name = `the database in ${copy.folder}`;
+      this.#onDamaged(`${name} is damaged (${why}); it is restored from its other copy`);
+      try {
+        await this.#replace(copy);
+        if (!this.#isClosed) this.#onDamaged(`${name} has been restored; if this happens again, replace the disk`);
+      } catch (error) {
+        copy.repair = undefined;
+        if (!this.#copies.every(isComplete)) this.#failure = error;
+        this.#onDamaged(`${name} cannot be restored: ${(error as Error).message}`);
+        throw error;
+      }
+    });
+    this.#lastRepair = Promise.allSettled([this.#lastRepair, copy.repair]).then(() => undefined);
+    return copy.repair;
+  }
+
+  async #replace(damaged: Copy): Promise<void> {
+    const at = damaged === this.#copies[0] ? 0 : 1;
+    const source = this.#copies[at === 0 ? 1 : 0];
+    // If both copies are damaged, each may still have the values that the other one has lost.
+    const steps = verifyValues(source.database, this.#note.sequence);
+    let step = await steps.next();
+    while (!step.done) step = this.#isClosed ? await steps.return(undefined) : await steps.next();
+    if (this.#isClosed) return;
+    if (step.value !== undefined) throw bothDamaged(`(${step.value})`);
+
+    const copy = await this.#writeInTurn(() => this.#makeEmpty(at));
+    for await (const { entries } of inSteps(source.database)) {
+      if (this.#isClosed) return;
+      await this.#writeInTurn(() => this.#fill(copy, entries));
+    }
+    await this.#writeInTurn(() => this.#complete(copy));
+  }
+
+  /** Replaces a copy with an empty database. */
+  async #makeEmpty(at: 0 | 1): Promise<Copy> {
+    const damaged = this.#copies[at];
+    const { folder } = damaged;
+    if (!isComplete(this.#copies[at === 0 ? 1 : 0])) throw bothDamaged("(a write has failed in the other copy)");
+    if (at === 0) {
+      // Otherwise the next start could take the new first copy for the work of release 0.1.0, and trust it.
+      this.#note = { ...this.#note, openings: "lost" };
+      await this.#copies[1].database.batch([putNote(this.#note)], { sync: true });
+    }
+    damaged.isBroken = true;
+    await damaged.database.close();
+    await this.#databases.remove(folder);
+    const database = await this.#databases.open(folder);
+    this.#copies[at] = { folder, database, missing: new Set(this.#content.keys()) };
+    return this.#copies[at];
+  }
+
+  /** Writes those of the entries that a new copy lacks. It has a later value of the others. */
+  async #fill({ database, missing }: Copy, entries: readonly Entry[]): Promise<void> {
+    const lacking = entries.filter((entry) => missing?.has(entry[0]) && this.#checked([entry], 1) !== undefined);
+    await database.batch(
+      lacking.map(([key, value]) => ({ type: "put", key, value })),
+      { sync: true },
+    );
+    for (const [key] of lacking) missing?.delete(key);
+  }
+
+  /** Gives a new copy its note. As at a start, the first copy gets the note before the second one. */
+  async #complete(copy: Copy): Promise<void> {
+    const [lost] = copy.missing ?? [];
+    if (lost !== undefined || copy.isBroken) throw bothDamaged(`at ${lost ?? "a new write"}`);
+    const note = { ...this.#note, openings: await this.#databases.openings(this.#copies[0].folder) };
+    for (const { database } of this.#copies) await database.batch([putNote(note)], { sync: true });
+    this.#note = note;
+    copy.missing = undefined;
   }
 
   /**
@@ -153,7 +271,8 @@ export class MirroredDatabase {
    * @param read resolves with undefined if the copy has other values
    */
   async #read<T>(at: string, read: (copy: Database) => Promise<T | undefined>): Promise<T> {
-    const found = await read(this.#copies[0]).catch(() => undefined);
+    const { database } = this.#copies.find(isComplete) ?? this.#copies[0];
+    const found = await read(database).catch(() => undefined);
     // A write may have changed the values during the read. Only a read between two writes can show that a copy is
     // damaged.
     return found ?? this.#inTurn(() => this.#readEither(at, read));
@@ -161,15 +280,29 @@ export class MirroredDatabase {
 
   async #readEither<T>(at: string, read: (copy: Database) => Promise<T | undefined>): Promise<T> {
     let failure: unknown;
-    for (const copy of this.#copies) {
-      const found = await read(copy).catch((error: unknown) => {
+    for (const copy of this.#copies.filter(isComplete)) {
+      const found = await read(copy.database).catch((error: unknown) => {
         failure = error;
         return undefined;
       });
       if (found !== undefined) return found;
-      this.#onDamaged(at);
+      const why = failure instanceof Error ? failure.message : `it does not return the last written value of ${at}`;
+      void this.#repair(copy, why).catch(() => undefined);
     }
-    throw failure ?? bothDamaged(at);
+    throw failure ?? bothDamaged(`at ${at}`);
+  }
+
+  /** A failed write is final, because the copies may differ afterwards (safety rule 11). */
+  #writeInTurn<T>(write: () => Promise<T>): Promise<T> {
+    return this.#inTurn(async () => {
+      if (this.#failure !== undefined) throw this.#failure;
+      try {
+        return await write();
+      } catch (error) {
+        this.#failure = error;
+        throw error;
+      }
+    });
   }
 
   #inTurn<T>(run: () => Promise<T>): Promise<T> {
@@ -191,12 +324,9 @@ export class MirroredDatabase {
   }
 }
 
-const bothDamaged = (key: string): QuireError =>
+const bothDamaged = (where: string): QuireError =>
   new QuireError(
     "LOG_CORRUPT",
-    `both copies of the database are damaged at ${key}; ` +
+    `both copies of the database are damaged ${where}; ` +
       "remove this broker's data folder and restart the broker, which then gets its data from the other brokers",
-    {
-      details: { key },
-    },
   );

@@ -5,9 +5,10 @@
 import { assert } from "../../../base/assert.js";
 import { QuireError } from "../../../base/errors.js";
 import { MIB } from "../../../base/limits.js";
-import type { Change, Database, Databases } from "./database.js";
+import { type Change, type Database, type Databases, isDamage } from "./database.js";
 import { DatabaseContent, decodeValue, entryChecksum } from "./database-content.js";
-import { MirroredDatabase, NOTE_KEY, type Note, putNote } from "./mirrored-database.js";
+import { MirroredDatabase } from "./mirrored-database.js";
+import { NOTE_KEY, type Note, putNote } from "./note.js";
 
 /** The state of one copy of the database, found by reading all of it. */
 export interface Finding {
@@ -83,7 +84,9 @@ export async function openMirrored(
     }
     if (right === "second") await noteOpenings(second, first.isWhole ? await databases.openings(folder) : "lost");
     const [source, target] = right === "first" ? [first, second] : [second, first];
-    if (source.isWhole && !target.isWhole)
+    // A crash can leave a copy one write behind, but not more.
+    const hasLostWrites = (target.note?.sequence ?? 0) < (source.note?.sequence ?? 0) - 1;
+    if (source.isWhole && (!target.isWhole || hasLostWrites))
       onDamaged(
         `the database in ${target.folder} is missing, incomplete or damaged; it is restored from its other copy`,
       );
@@ -98,11 +101,14 @@ export async function openMirrored(
     // for damaged and replace it. If that process ended too early, release 0.1.0 would not find its data.
     for (const copy of copies) await copy.batch([putNote(note)], { sync: true });
     return new MirroredDatabase({
-      copies,
+      databases,
+      copies: [
+        { folder: first.folder, database: copies[0] },
+        { folder: second.folder, database: copies[1] },
+      ],
       content: source.content,
       note,
-      onDamaged: (key) =>
-        onDamaged(`one copy of the database in ${folder} is damaged at ${key}; the other copy is read`),
+      onDamaged,
     });
   } catch (error) {
     await Promise.all(open.map((database) => database.close()));
@@ -133,7 +139,7 @@ async function openFirst(databases: Databases, folder: string, second: Copy, ope
  */
 async function openCopy(databases: Databases, folder: string, onOpened?: () => Promise<void>): Promise<Copy> {
   const database = await databases.open(folder).catch((error: unknown) => {
-    if (error instanceof QuireError && error.reason === "LOG_CORRUPT") return undefined;
+    if (isDamage(error)) return undefined;
     throw error;
   });
   await onOpened?.();

@@ -28,7 +28,11 @@ function inMemory(delay: () => Promise<void> = async () => undefined): Database 
 
 const mirrored = (first: Database, found: string[]): MirroredDatabase =>
   new MirroredDatabase({
-    copies: [first, inMemory()],
+    databases: { openings: async () => 1, open: async () => inMemory(), remove: async () => undefined },
+    copies: [
+      { folder: "db", database: first },
+      { folder: "db-copy", database: inMemory() },
+    ],
     content: new DatabaseContent(),
     note: { sequence: 0, sum: 0, openings: 1 },
     onDamaged: (at) => found.push(at),
@@ -66,7 +70,7 @@ test("a value that one copy has lost is read from the other one, also during uni
   }
   assert.deepEqual([String((await reading)[0]), String((await reading)[1])], ["kept", "value/a,kept"]);
   assert.ok(batches < 100, "the read did not wait for the last batch");
-  assert.deepEqual(found.sort(), ["value/", "value/a"]);
+  assert.match(found[0] ?? "", /^the database in db is damaged/);
 });
 
 test("the keys below a prefix are known without a read", async () => {
@@ -89,5 +93,10 @@ test("values that are read by their keys are those of one moment, and a lost one
   writing = database.batch([{ type: "put", key: "value/0", value: [Buffer.from("new")] }]);
   assert.deepEqual([await keysRead(), found], [["value/0", "value/a"], []]);
   await first.batch([{ type: "del", key: "value/a" }], { sync: true });
-  assert.deepEqual([await keysRead(), found], [["value/0", "value/a"], ["value/"]]);
+  assert.deepEqual(await keysRead(), ["value/0", "value/a"]);
+  await database.batch([]);
+  assert.match(
+    found[0] ?? "",
+    /^the database in db is damaged \(it does not return the last written value of value\/\)/,
+  );
 });

@@ -8,7 +8,7 @@ import { replicaSetId, term } from "../../../../src/base/ids.js";
 import { encodeValue } from "../../../../src/core/storage/database/database-content.js";
 import { levelDatabases } from "../../../../src/core/storage/database/level-database.js";
 import { openLevelStore, openStoreIn } from "../../../../src/core/storage/database/level-store.js";
-import type { Note } from "../../../../src/core/storage/database/mirrored-database.js";
+import type { Note } from "../../../../src/core/storage/database/note.js";
 import { type Finding, rightCopy } from "../../../../src/core/storage/database/open-mirrored.js";
 import { RandomStream } from "../../../../src/testing/kernel/random-stream.js";
 
