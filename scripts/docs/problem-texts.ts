@@ -19,8 +19,20 @@ export const PROBLEM_TEXTS: Readonly<Record<ProblemKind, ProblemText>> = {
       "Find their brokers with `quire topic describe TOPIC`, or `quire cluster status` for coordinators, and read " +
       "their logs. See [Damage](docs/operate/disasters.md#damage).",
   },
+  DISK_FAILING: {
+    meaning:
+      "A write or sync has failed. The broker hands over its leaderships, and reopens its data folder when the disk " +
+      "writes again.",
+    firstStep: "Read the kernel's log (`dmesg`), and repair or replace the disk.",
+  },
+  DISK_HUNG: {
+    meaning:
+      "A read, write or sync has not ended within `disk.hungAfterMs`. The broker hands over its leaderships until " +
+      "the disk has been well for 10 seconds.",
+    firstStep: "Check whether the volume is attached, throttled or overloaded, and read the kernel's log (`dmesg`).",
+  },
   DISK_FULL: {
-    meaning: "Less than `disk.reserveBytes` is free, so the broker refuses records.",
+    meaning: "Less than `disk.reserveBytes` is free, so the broker refuses records and hands over its leaderships.",
     firstStep: "Trim the largest topic with the command shown, or enlarge the disk.",
   },
   CERTIFICATE_EXPIRED: {

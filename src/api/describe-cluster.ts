@@ -1,6 +1,7 @@
 /** Describes the cluster and its topics, with their incomplete replicas. */
 
 import { brokerStateNumber } from "../base/cluster/broker-state.js";
+import { diskHealthNumber } from "../base/cluster/disk-health.js";
 import { encodeListeners } from "../base/cluster/listener-addresses.js";
 import { conditionNumber, type ReplicaCondition } from "../base/cluster/replica-condition.js";
 import { METADATA_REPLICA_SET, type NodeId, type ReplicaSetId } from "../base/ids.js";
@@ -75,6 +76,7 @@ export function* describeCluster(
         rack,
         machine: hasMachines ? machineOf({ ...broker, nodeId }) : "",
         alive: view.isAlive(nodeId),
+        diskHealth: view.isAlive(nodeId) ? diskHealthNumber(view.diskHealthOf(nodeId)) : 0,
         incarnation,
         state: brokerStateNumber(state ?? "active"),
         replicas: replicas.get(nodeId) ?? 0,

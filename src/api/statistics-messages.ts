@@ -1,5 +1,6 @@
 /** Converts statistics to messages. */
 import { brokerStateNumber } from "../base/cluster/broker-state.js";
+import { diskHealthNumber } from "../base/cluster/disk-health.js";
 import type { ReplicaSetId } from "../base/ids.js";
 import type { ClusterView, PartitionInfo } from "../core/cluster/view.js";
 import type { PartitionReport } from "../core/links/broker-report.js";
@@ -25,10 +26,12 @@ const TOPIC_NAMES_MAX = 100;
 
 export const listedTopics = ({ topics }: GroupProgress): readonly string[] => topics.slice(0, TOPIC_NAMES_MAX);
 
-export function brokerMessage({ info, isAlive, report, traffic }: BrokerState): Init<BrokerStatisticsMessage> {
+export function brokerMessage(broker: BrokerState): Init<BrokerStatisticsMessage> {
+  const { info, isAlive, report, traffic } = broker;
   const { nodeId, address, listeners } = info;
   const state = brokerStateNumber(info.state ?? "active");
-  if (report === undefined) return { nodeId, address, listeners, state, alive: isAlive };
+  const diskHealth = isAlive ? diskHealthNumber(broker.diskHealth ?? "healthy") : 0;
+  if (report === undefined) return { nodeId, address, listeners, state, diskHealth, alive: isAlive };
   const {
     topics: _topics,
     groups: _groups,
@@ -53,6 +56,7 @@ export function brokerMessage({ info, isAlive, report, traffic }: BrokerState): 
     address,
     listeners,
     state,
+    diskHealth,
     alive: isAlive,
     reported: true,
     traffic,

@@ -2,6 +2,7 @@
 
 export type { AccessRule, CredentialKind, Operation, Quota, Resource } from "../base/access/access.js";
 export type { BrokerStateName } from "../base/cluster/broker-state.js";
+export type { DiskHealth } from "../base/cluster/disk-health.js";
 export type { ReplicaCondition } from "../base/cluster/replica-condition.js";
 export type {
   ConnectionDescription,

@@ -20,7 +20,7 @@ import type { Routing } from "../server/routing/routing.js";
 import { answerEach, ownAskLeaders } from "../server/routing/transactions/ask-leaders.js";
 import { LoadSeries } from "../server/statistics/load/load-series.js";
 import { advertisedBy } from "./addresses.js";
-import { announceDiskRoom } from "./announce-disk-room.js";
+import { announceDisk } from "./announce-disk.js";
 import { BackgroundJobs } from "./background-jobs.js";
 import type { BrokerContext } from "./broker-context.js";
 import { addBrokerGauges } from "./broker-gauges.js";
@@ -223,7 +223,7 @@ export class BrokerNode {
   async start(): Promise<void> {
     const { config, membership, self, listeners, disk, logger } = this.#context;
     const { metadata, view, network, replicas, controlPlane, clientServer } = this.parts;
-    announceDiskRoom(this.#context, network);
+    announceDisk(this.#context, view, network);
     raiseDataFormat(disk.folder, metadata, logger);
     const addLoggedBrokers = followBrokers(this.#context, this.parts);
     const spec = {

@@ -43,6 +43,11 @@ export function createPeerNetwork(
         replicas().onLeadershipClaims(from, leaderships, full);
       },
       onClock: (from, wallMs) => disk.time.onPeerClock(from, wallMs),
+      onDiskHealth: (from, health) => {
+        // The brokers may share their storage. A sick broker must not hand its leaderships to an idle one that is too.
+        if (health !== "healthy" && health !== view.diskHealthOf(from)) disk.monitor.probe();
+        view.onDiskHealth(from, health);
+      },
       onNote,
       onMismatch: (address) => void stopIfLeftBehind(context, address),
       onRemoved: () => fatal(brokerRemoved(self.nodeId)),

@@ -1,7 +1,7 @@
 import { QuireError } from "../base/errors.js";
+import { reportsFullDisk } from "../core/storage/is-out-of-space.js";
 
-/** These patterns match the text of errors, because LevelDB does not report their codes. */
-const FULL = /\b(?:ENOSPC|EDQUOT)\b|No space left on device|Disk quota exceeded/;
+/** Matches the text of errors, because LevelDB does not report their codes. */
 const FAILING = /\bEIO\b|Input\/output error/;
 
 /**
@@ -13,7 +13,7 @@ export function explainDiskFailure(folder: string, thrown: unknown): unknown {
   const options = { details: { folder }, cause: thrown };
   for (let cause = thrown; cause instanceof Error; cause = cause.cause) {
     const problem = `so the broker cannot start: ${cause.message}`;
-    if (FULL.test(cause.message)) {
+    if (reportsFullDisk(cause)) {
       const remedy =
         "free some space or enlarge the disk, but delete nothing in this folder, and start the broker again";
       return new QuireError("DISK_FULL", `the disk of ${folder} is full, ${problem}; ${remedy}`, options);

@@ -1,3 +1,4 @@
+import type { DiskHealth } from "../base/cluster/disk-health.js";
 import { nodeId } from "../base/ids.js";
 import type { Logger, Metrics } from "../base/ports.js";
 import { Scheduler } from "../base/scheduler/scheduler.js";
@@ -5,7 +6,10 @@ import { ClusterClock } from "../core/cluster/cluster-clock.js";
 import type { ClusterMembershipStore } from "../core/cluster/formation/cluster-membership.js";
 import { type DataFolder, openDataFolder } from "../core/storage/data-folder.js";
 import { DiskSpace } from "../core/storage/disk-space.js";
+import { DiskMonitor } from "../core/storage/health/disk-monitor.js";
+import { watchFiles, watchStore } from "../core/storage/health/watched-ports.js";
 import { mismatch, SMALL_LOGS_FORMAT } from "../core/storage/identity.js";
+import type { OpenStore } from "../core/storage/replica-store.js";
 import { SegmentedLogs } from "../core/storage/segmented-logs.js";
 import { TimeFile } from "../core/storage/time-file.js";
 import type { Config } from "../server/config/settings.js";
@@ -20,6 +24,8 @@ interface DiskOptions {
   readonly metrics: Metrics;
   /** Absent in tools, which have no other work. */
   readonly scheduler?: Scheduler;
+  /** The health of the disk before the data folder was reopened. */
+  readonly formerHealth?: DiskHealth | undefined;
 }
 
 /** The parts of a broker that use its disk. */
@@ -28,6 +34,7 @@ export interface Disk {
   readonly logs: SegmentedLogs;
   readonly membership: ClusterMembershipStore;
   readonly space: DiskSpace;
+  readonly monitor: DiskMonitor;
   /** The cluster time. It continues from the time that is stored on the disk. */
   readonly time: ClusterClock;
   close(): Promise<void>;
@@ -41,7 +48,13 @@ const MEMBERSHIP_KEY = "membership";
  */
 export async function openDisk(options: DiskOptions): Promise<Disk> {
   const { config, ports, logger, metrics, scheduler = new Scheduler(ports.clock) } = options;
-  const { files, openStore, clock, random, pid } = ports;
+  const { clock, random, pid } = ports;
+  const { reserveBytes, hungAfterMs } = config.disk;
+  const ofDisk = { files: ports.files, folder: config.dataFolder, clock, reserveBytes };
+  const space = new DiskSpace({ ...ofDisk, brokers: config.processes });
+  const monitor = new DiskMonitor({ ...ofDisk, space, hungAfterMs, former: options.formerHealth });
+  const files = watchFiles(ports.files, monitor.optional);
+  const openStore: OpenStore = async (...given) => watchStore(await ports.openStore(...given), monitor.essential);
   const folder = await openDataFolder({
     files,
     openStore,
@@ -60,13 +73,6 @@ export async function openDisk(options: DiskOptions): Promise<Disk> {
     await folder.close();
     throw error;
   }
-  const space = new DiskSpace({
-    files,
-    folder: config.dataFolder,
-    clock,
-    reserveBytes: config.disk.reserveBytes,
-    brokers: config.processes,
-  });
   await space.look().catch(async (error: unknown) => {
     await folder.close();
     throw error;
@@ -77,7 +83,7 @@ export async function openDisk(options: DiskOptions): Promise<Disk> {
     saved: new TimeFile(files, config.dataFolder),
   });
   const logs = new SegmentedLogs({
-    files,
+    files: watchFiles(ports.files, monitor.essential),
     clock,
     time,
     metrics,
@@ -97,8 +103,16 @@ export async function openDisk(options: DiskOptions): Promise<Disk> {
     logs,
     membership: { load: () => store.get(MEMBERSHIP_KEY), save: (membership) => store.put(MEMBERSHIP_KEY, membership) },
     space,
+    monitor,
     time,
-    close: () => endAll([() => space.close(), () => time.close(), () => logs.close(), () => folder.close()]),
+    close: () =>
+      endAll([
+        () => monitor.close(),
+        () => space.close(),
+        () => time.close(),
+        () => logs.close(),
+        () => folder.close(),
+      ]),
   };
 }
 

@@ -1,3 +1,4 @@
+import type { DiskHealth } from "../../src/base/cluster/disk-health.js";
 import { NEWEST_FEATURE_LEVEL, OLDEST_FEATURE_LEVEL } from "../../src/base/feature-level.js";
 import { type NodeId, nodeId, type ReplicaSetId, replicaId, replicaSetId, term } from "../../src/base/ids.js";
 import { MIB } from "../../src/base/limits.js";
@@ -34,6 +35,7 @@ export class FakeView implements ClusterView {
   readonly access = new FakeAccess();
   readonly #protocols = new ProtocolSections(installedSections);
   readonly #brokers = new Map<number, BrokerInfo>();
+  readonly sickDisks = new Map<number, DiskHealth>();
   readonly #dead = new Set<number>();
   readonly #topics = new Map<string, TopicInfo>();
   readonly #leaders = new Map<ReplicaSetId, PartitionLeader>();
@@ -165,6 +167,9 @@ export class FakeView implements ClusterView {
   }
   isAlive(id: NodeId): boolean {
     return !this.#dead.has(id);
+  }
+  diskHealthOf(id: NodeId): DiskHealth {
+    return this.sickDisks.get(id) ?? "healthy";
   }
   featureLevelOf(id: NodeId): number | undefined {
     return this.isAlive(id) ? NEWEST_FEATURE_LEVEL : undefined;

@@ -1,4 +1,5 @@
 import { type BrokerStateName, brokerStateOfNumber } from "../../base/cluster/broker-state.js";
+import { type DiskHealth, diskHealthOfNumber } from "../../base/cluster/disk-health.js";
 import { hasListeners, listenersIn } from "../../base/cluster/listener-addresses.js";
 import { conditionOfNumber, type ReplicaCondition } from "../../base/cluster/replica-condition.js";
 import { OLDEST_FEATURE_LEVEL } from "../../base/feature-level.js";
@@ -54,6 +55,11 @@ export interface BrokerDescription {
   readonly alive: boolean;
   /** `active`, `drained` or `leaving`. `Quire.admin` changes the state. */
   readonly state: BrokerStateName;
+  /**
+   * `healthy`, `full`, `hung` or `failing`. A broker with a sick disk hands over its leaderships. Missing if the broker
+   * is not connected, or if the answering broker runs a release before 0.5.0.
+   */
+  readonly diskHealth?: DiskHealth;
   /** The identity of the broker's data folder. It changes when the broker starts with an empty disk. */
   readonly incarnation: string;
   /** The number of partitions that have a replica on the broker. */
@@ -158,12 +164,14 @@ export function clusterDescription({
 function brokerDescription(broker: BrokerMessage): BrokerDescription {
   const { nodeId, address, peerAddress, rack, alive, incarnation, replicas, leaders } = broker;
   const { incompleteReplicas, missingRecords, missingBytes, remainingMs, conditions } = broker;
+  const diskHealth = diskHealthOfNumber(broker.diskHealth);
   return {
     ...{ nodeId, address, peerAddress, rack, alive, incarnation, replicas, leaders },
     ...(broker.kafkaAddress && { kafkaAddress: broker.kafkaAddress }),
     ...hasListeners(listenersIn(broker)),
     ...(broker.machine && { machine: broker.machine }),
     state: brokerStateOfNumber(broker.state) ?? "active",
+    ...(diskHealth && { diskHealth }),
     ...(incompleteReplicas !== undefined && { incompleteReplicas }),
     ...(missingRecords !== undefined && { missingRecords }),
     ...(missingBytes !== undefined && { missingBytes }),

@@ -1,4 +1,5 @@
 import { type BrokerStateName, brokerStateOfNumber } from "../../base/cluster/broker-state.js";
+import { type DiskHealth, diskHealthOfNumber } from "../../base/cluster/disk-health.js";
 import { hasListeners } from "../../base/cluster/listener-addresses.js";
 import type { DisplayName } from "../../base/topics/display-name.js";
 import type {
@@ -47,6 +48,8 @@ export interface BrokerStatistics {
   readonly alive: boolean;
   /** `active`, `drained` or `leaving`. */
   readonly state: BrokerStateName;
+  /** `healthy`, `full`, `hung` or `failing`. Missing if the broker is not connected, and before release 0.5.0. */
+  readonly diskHealth?: DiskHealth;
   /** The address of the broker's console and metrics (`host:port`). Undefined also if the broker serves none. */
   readonly httpAddress: string | undefined;
   /** The release of Quire that the broker runs. */
@@ -350,12 +353,14 @@ export const clusterStatistics = ({
 function brokerStatistics(message: BrokerStatisticsMessage): BrokerStatistics {
   const { nodeId, address, alive, reported } = message;
   const known = reported ? message : undefined;
+  const diskHealth = diskHealthOfNumber(message.diskHealth);
   return {
     nodeId,
     address,
     ...hasListeners(message.listeners),
     alive,
     state: brokerStateOfNumber(message.state) ?? "active",
+    ...(diskHealth && { diskHealth }),
     httpAddress: orUndefined(message.httpAddress),
     release: known?.release,
     startedMs: known?.startedMs,

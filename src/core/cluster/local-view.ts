@@ -1,4 +1,5 @@
 import { SortedByName } from "../../base/algorithms/sorted-by-name.js";
+import type { DiskHealth } from "../../base/cluster/disk-health.js";
 import { NEWEST_FEATURE_LEVEL } from "../../base/feature-level.js";
 import { METADATA_REPLICA_SET, type NodeId, type ReplicaSetId } from "../../base/ids.js";
 import type { Clock } from "../../base/ports.js";
@@ -54,6 +55,7 @@ export class LocalView implements ClusterView, GroupsView {
   readonly #lane: Pick<Lane, "each"> | undefined;
   readonly #leaders = new LeaderTable();
   readonly #links = new Map<NodeId, Link>();
+  readonly #sickDisks = new Map<NodeId, DiskHealth>();
   readonly #misplaced = new Set<ReplicaSetId>();
   readonly #watchers: ViewWatchers;
   readonly #metadataWatchers = new Set<(change: MetadataChange) => void>();
@@ -146,6 +148,11 @@ export class LocalView implements ClusterView, GroupsView {
 
   isAlive(nodeId: NodeId): boolean {
     return nodeId === this.self || this.#links.has(nodeId);
+  }
+
+  diskHealthOf(nodeId: NodeId): DiskHealth {
+    const health = this.#sickDisks.get(nodeId);
+    return health !== undefined && this.isAlive(nodeId) ? health : "healthy";
   }
 
   /** Returns the incarnation of another broker; undefined while that broker is not connected. */
@@ -315,6 +322,15 @@ export class LocalView implements ClusterView, GroupsView {
 
   onPeerDown(nodeId: NodeId): void {
     if (this.#links.delete(nodeId)) this.#linkChanged(nodeId);
+  }
+
+  /** Sets the health of the disk of this broker or of another one. */
+  onDiskHealth(nodeId: NodeId, health: DiskHealth): void {
+    if (health === (this.#sickDisks.get(nodeId) ?? "healthy")) return;
+    if (health === "healthy") this.#sickDisks.delete(nodeId);
+    else this.#sickDisks.set(nodeId, health);
+    this.#watchers.notifySoon().concernsCluster = true;
+    this.#version += 1;
   }
 
   #metadataChanged(change: MetadataChange): void {

@@ -4,6 +4,7 @@
  * term wins.
  */
 
+import type { DiskHealth } from "../../base/cluster/disk-health.js";
 import type { AddressByProtocol } from "../../base/cluster/listener-addresses.js";
 import type { NodeId, ReplicaId, ReplicaSetId, Term } from "../../base/ids.js";
 import type { Cleanup } from "../../base/topics/cleanup.js";
@@ -205,6 +206,8 @@ export interface ClusterView {
   broker(nodeId: NodeId): BrokerInfo | undefined;
   /** Whether the link to a broker is up. True for this broker itself. */
   isAlive(nodeId: NodeId): boolean;
+  /** The health of a broker's disk, as that broker has announced it. `healthy` while the broker is not connected. */
+  diskHealthOf(nodeId: NodeId): DiskHealth;
   /** Returns all topics of users, sorted by name. The other methods also know the internal topics. */
   topics(): readonly TopicInfo[];
   topic(name: string): TopicInfo | undefined;

@@ -8,6 +8,7 @@
  */
 
 import { addressProblem } from "../../base/address.js";
+import type { DiskHealth } from "../../base/cluster/disk-health.js";
 import type { DiskRoom } from "../../base/cluster/disk-room.js";
 import { QuireError } from "../../base/errors.js";
 import { OLDEST_FEATURE_LEVEL } from "../../base/feature-level.js";
@@ -34,6 +35,8 @@ export interface PeerNetworkEvents extends PeerEvents {
    * opens, then regularly. The first call can come before `onPeerUp`. Older releases do not send the time.
    */
   onClock(from: NodeId, wallMs: number): void;
+  /** Called when a peer reports the health of its disk, and with `healthy` when its control stream closes. */
+  onDiskHealth?(from: NodeId, health: DiskHealth): void;
   /** Called with a request or an answer of `LinkCalls`. */
   onNote(from: NodeId, note: string): void;
   /** Called each time a peer refuses a stream because this broker was removed from the cluster. */
@@ -53,8 +56,8 @@ export interface PeerLinkOptions {
   readonly events: PeerNetworkEvents;
   /** Returns the replica sets that this broker leads. */
   readonly leaderships: () => readonly Leadership[];
-  /** Whether the disk of this broker has room for records. */
-  readonly diskRoom: () => DiskRoom;
+  /** Returns the state of this broker's disk. */
+  readonly disk: () => { readonly diskRoom: DiskRoom; readonly diskHealth: DiskHealth };
   readonly dial: Dial;
   readonly clock: Clock;
   readonly random: Random;
@@ -166,8 +169,8 @@ export class PeerLink {
     this.#flushSoon();
   }
 
-  announceDiskRoom(): void {
-    this.#dialers.control.open?.sendQueue.pushStatus({ diskRoom: this.#options.diskRoom() });
+  announceDisk(): void {
+    this.#dialers.control.open?.sendQueue.pushStatus(this.#options.disk());
     this.#flushSoon();
   }
 
@@ -217,13 +220,19 @@ export class PeerLink {
     if (stream.kind === "control") {
       this.#peerLeaderships.clear();
       this.#peerDiskRoom = "enough";
+      this.#options.events.onDiskHealth?.(this.nodeId, "healthy");
     }
     this.#goDown("closed");
   }
 
-  received(envelopes: readonly ReplicaEnvelope[], { leaderships, diskRoom, wallMs, notes }: PeerStatus): void {
+  received(envelopes: readonly ReplicaEnvelope[], status: PeerStatus): void {
+    const { leaderships, diskRoom, diskHealth, wallMs, notes } = status;
     this.#noteReceived();
-    if (diskRoom !== undefined) this.#peerDiskRoom = diskRoom;
+    if (diskRoom !== undefined) {
+      this.#peerDiskRoom = diskRoom;
+      // Releases before 0.5.0 report only the room.
+      this.#options.events.onDiskHealth?.(this.nodeId, diskHealth ?? (diskRoom === "enough" ? "healthy" : "full"));
+    }
     if (wallMs !== undefined) this.#options.events.onClock(this.nodeId, wallMs);
     if (leaderships !== undefined) this.#receivedLeaderships(leaderships);
     let position = 0;
@@ -326,7 +335,7 @@ export class PeerLink {
         this.#noteReceived();
         if (kind === "control") {
           this.#announceAll();
-          this.announceDiskRoom();
+          this.announceDisk();
           this.announceClock();
         }
         this.#review();

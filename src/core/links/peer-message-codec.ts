@@ -3,6 +3,7 @@
  * their responses). A field has the same number in all of these messages.
  */
 
+import { type DiskHealth, diskHealthNumber, diskHealthOfNumber } from "../../base/cluster/disk-health.js";
 import type { DiskRoom } from "../../base/cluster/disk-room.js";
 import { OLDEST_FEATURE_LEVEL } from "../../base/feature-level.js";
 import { replicaSetId, term } from "../../base/ids.js";
@@ -57,6 +58,7 @@ export interface OutgoingMessage {
   readonly piece?: Piece;
   readonly leaderships?: LeadershipsMessage;
   readonly diskRoom?: DiskRoom;
+  readonly diskHealth?: DiskHealth;
   /** The time of this broker's clock, in milliseconds since 1970. */
   readonly wallMs?: number;
   readonly notes?: readonly string[] | undefined;
@@ -68,6 +70,8 @@ export interface IncomingMessage {
   readonly leaderships: LeadershipsMessage | undefined;
   /** Whether the sender's disk has room for records; undefined if unchanged. */
   readonly diskRoom: DiskRoom | undefined;
+  /** Undefined if unchanged, and from releases before 0.5.0. */
+  readonly diskHealth: DiskHealth | undefined;
   /** The time of the sender's clock, in milliseconds since 1970. */
   readonly wallMs: number | undefined;
   /** The requests and answers of `LinkCalls`. */
@@ -108,6 +112,7 @@ const Message = {
   wallMs: varintField(5),
   notes: bytesField(6),
   piece: bytesField(7),
+  diskHealth: varintField(8),
 } as const;
 const PieceField = { messageBytes: varintField(1), offset: varintField(2), data: bytesField(3) } as const;
 /** The values of `DiskRoom` in peer.proto, by number. 0 means unchanged. */
@@ -153,6 +158,7 @@ function writeMessage(sink: Sink, message: OutgoingMessage): void {
   if (message.piece !== undefined) writePiece(sink, message.piece);
   if (message.leaderships !== undefined) writeLeaderships(sink, message.leaderships);
   if (message.diskRoom !== undefined) sink.integer(Message.diskRoom, DISK_ROOMS.indexOf(message.diskRoom));
+  if (message.diskHealth !== undefined) sink.integer(Message.diskHealth, diskHealthNumber(message.diskHealth));
   if (message.wallMs !== undefined) sink.integer(Message.wallMs, message.wallMs);
   if (message.notes !== undefined) for (const note of message.notes) sink.string(Message.notes, note);
 }
@@ -184,6 +190,7 @@ export function decodePeerMessage(bytes: Buffer): IncomingMessage {
   let hello: Hello | undefined;
   let leaderships: LeadershipsMessage | undefined;
   let diskRoom: DiskRoom | undefined;
+  let diskHealth: DiskHealth | undefined;
   let wallMs: number | undefined;
   let notes: string[] | undefined;
   let piece: Piece | undefined;
@@ -193,6 +200,7 @@ export function decodePeerMessage(bytes: Buffer): IncomingMessage {
     else if (tag === Message.hello) hello = readHello(reader.message());
     else if (tag === Message.leaderships) leaderships = readLeaderships(reader.message());
     else if (tag === Message.diskRoom) diskRoom = DISK_ROOMS[reader.int32()];
+    else if (tag === Message.diskHealth) diskHealth = diskHealthOfNumber(reader.int32());
     else if (tag === Message.wallMs) wallMs = reader.integer();
     else if (tag === Message.piece) piece = readPiece(reader.message());
     else if (tag === Message.notes) {
@@ -200,7 +208,7 @@ export function decodePeerMessage(bytes: Buffer): IncomingMessage {
       notes.push(reader.string());
     } else reader.skip(tag);
   }
-  const message = { hello, envelopes, leaderships, diskRoom, wallMs, notes };
+  const message = { hello, envelopes, leaderships, diskRoom, diskHealth, wallMs, notes };
   return piece === undefined ? message : { ...message, piece };
 }
 

@@ -1,4 +1,5 @@
 import { addressProblem } from "../../base/address.js";
+import type { DiskHealth } from "../../base/cluster/disk-health.js";
 import type { DiskRoom } from "../../base/cluster/disk-room.js";
 import { QuireError } from "../../base/errors.js";
 import { OPERATIONS_LEVEL } from "../../base/feature-level.js";
@@ -67,6 +68,7 @@ export class PeerNetwork implements Peers, IncomingStreamOwner {
   readonly #handshakes = new Set<IncomingStream>();
   readonly #ownLeaderships = new Map<ReplicaSetId, Term>();
   #diskRoom: DiskRoom = "enough";
+  #diskHealth: DiskHealth = "healthy";
   readonly #loggedRefusals = new Set<string>();
   readonly #ticker: Timer;
   #tickedMs: number;
@@ -166,7 +168,13 @@ export class PeerNetwork implements Peers, IncomingStreamOwner {
    */
   announceDiskRoom(room: DiskRoom): void {
     this.#diskRoom = room;
-    for (const link of this.#links.values()) link.announceDiskRoom();
+    for (const link of this.#links.values()) link.announceDisk();
+  }
+
+  /** Like `announceDiskRoom`, for the health of this broker's disk. */
+  announceDiskHealth(health: DiskHealth): void {
+    this.#diskHealth = health;
+    for (const link of this.#links.values()) link.announceDisk();
   }
 
   /** Sends the time of this broker's clock to all peers. A peer also receives the time when it connects. */
@@ -276,7 +284,7 @@ export class PeerNetwork implements Peers, IncomingStreamOwner {
       hello: { protocolVersion: PROTOCOL_VERSION, ...self, toNodeId: node },
       events,
       leaderships: () => [...this.#ownLeaderships].map(([replicaSetId, term]) => ({ replicaSetId, term, leads: true })),
-      diskRoom: () => this.#diskRoom,
+      disk: () => ({ diskRoom: this.#diskRoom, diskHealth: this.#diskHealth }),
       dial,
       clock,
       random,

@@ -14,6 +14,7 @@ import {
   writeIdentity,
   writeIdentityCopy,
 } from "./identity.js";
+import { isOutOfSpace } from "./is-out-of-space.js";
 import type { OpenStore, ReplicaStore } from "./replica-store.js";
 
 const LOGS = "logs";
@@ -53,16 +54,6 @@ export async function openDataFolder(options: DataFolderOptions): Promise<DataFo
     );
   }
 }
-
-/**
- * Whether an error or one of its causes reports a full disk. Node sets an error code, but LevelDB mentions the full
- * disk only in the message.
- */
-const isOutOfSpace = (error: unknown): boolean =>
-  error instanceof Error &&
-  (("code" in error && error.code === "ENOSPC") ||
-    /no space left on device/i.test(error.message) ||
-    isOutOfSpace(error.cause));
 
 async function open(options: DataFolderOptions): Promise<DataFolder> {
   const { files, openStore, folder, nodeId, pid, logger } = options;

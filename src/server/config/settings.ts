@@ -270,6 +270,14 @@ const settingsAfterProtocols = {
     max: 1024 * GIB,
     doc: "Free disk space below which the broker refuses records from producers.",
   }),
+  "disk.hungAfterMs": duration({
+    default: 2 * SECOND_MS,
+    min: 200,
+    max: 600 * SECOND_MS,
+    doc:
+      "A disk hangs if a read, write or sync takes this long. The broker then hands over its leaderships. " +
+      "A sick disk counts as healthy again after five times this duration without a fault.",
+  }),
   "disk.smallLogBytesMax": bytes({
     default: 32 * KIB,
     min: 0,

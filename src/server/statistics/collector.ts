@@ -92,7 +92,8 @@ export class Collector {
     const brokers = view.brokers().map((info) => {
       const isAlive = view.isAlive(info.nodeId);
       const asked = isAlive ? this.#asked.get(info.nodeId) : undefined;
-      return { info, isAlive, report: asked?.report, silentSinceMs: asked?.silentSinceMs };
+      const diskHealth = view.diskHealthOf(info.nodeId);
+      return { info, isAlive, diskHealth, report: asked?.report, silentSinceMs: asked?.silentSinceMs };
     });
     const { self, controller } = view;
     return await runSliced(

@@ -27,6 +27,7 @@ interface Recent {
 
 /** Two such intervals are the last ten seconds. */
 const SAMPLE_MS = 5_000;
+const LOOK_MS_MAX = 250;
 const QUANTILE = 0.99;
 const NOTHING: Recent = { cpu: 0, eventLoopDelayMs: 0, syncMs: undefined };
 
@@ -66,7 +67,7 @@ export class ResourceMeter {
 
   async report(): Promise<ResourceReport> {
     const { disk, reserveBytes, clock, usage } = this.#options;
-    await disk.look();
+    await this.#lookBriefly();
     this.update();
     const { sizeBytes, freeBytes } = disk.measured;
     const atMs = clock.monotonicMs();
@@ -86,6 +87,18 @@ export class ResourceMeter {
       eventLoopDelayMs: Math.max(a.eventLoopDelayMs, b.eventLoopDelayMs),
       syncMs: a.syncMs === undefined || b.syncMs === undefined ? (a.syncMs ?? b.syncMs) : Math.max(a.syncMs, b.syncMs),
     };
+  }
+
+  /** A hung disk can block the measurement, or all threads of the pool. The last measurement then counts. */
+  #lookBriefly(): Promise<void> {
+    const { disk, clock } = this.#options;
+    return new Promise((resolve, reject) => {
+      const timer = clock.after(LOOK_MS_MAX, resolve);
+      disk
+        .look()
+        .then(resolve, reject)
+        .finally(() => timer.cancel());
+    });
   }
 
   stop(): void {

@@ -1,3 +1,4 @@
+import type { DiskHealth } from "../../base/cluster/disk-health.js";
 import type { NodeId } from "../../base/ids.js";
 import type { Sliced } from "../../base/scheduler/sliced.js";
 import { COORDINATOR_TOPIC, KAFKA_GROUPS_TOPIC, MQTT_TOPIC } from "../../base/topics/coordinator-topic.js";
@@ -17,6 +18,8 @@ import { TopicStates } from "./topic-states.js";
 export interface BrokerState {
   readonly info: BrokerInfo;
   readonly isAlive: boolean;
+  /** Known also without a report, because the links carry it. Default: `healthy`. */
+  readonly diskHealth?: DiskHealth;
   /** Undefined if the broker did not report, for example because it is down, silent, or runs an older release. */
   readonly report: BrokerReport | undefined;
   /**

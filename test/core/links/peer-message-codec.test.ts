@@ -61,15 +61,24 @@ test("Hellos, leaderships, disk room and clocks arrive unchanged, also after gen
       hello,
       leaderships,
       fc.constantFrom("enough", "low", "none"),
+      fc.constantFrom("healthy", "full", "hung", "failing"),
       fc.integer({ min: 1, max: Number.MAX_SAFE_INTEGER }),
-      (first, second, diskRoom, wallMs) => {
-        const bytes = encodePeerMessage({ hello: first, leaderships: second, diskRoom, wallMs, notes: ["1", "ä"] });
+      (first, second, diskRoom, diskHealth, wallMs) => {
+        const bytes = encodePeerMessage({
+          hello: first,
+          leaderships: second,
+          diskRoom,
+          diskHealth,
+          wallMs,
+          notes: ["1", "ä"],
+        });
         for (const each of [bytes, rewritten(bytes)]) {
           assert.deepEqual(decodePeerMessage(each), {
             hello: first,
             envelopes: [],
             leaderships: second,
             diskRoom,
+            diskHealth,
             wallMs,
             notes: ["1", "ä"],
           });

@@ -223,6 +223,7 @@ function configOf(options: SimBrokerOptions, { isFounder }: { readonly isFounder
       // Short, so that groups without members are deleted during a run.
       "groups-expire-ms": `${keepsGroups === true ? 3_600_000 : 15_000 * pace}`,
       "disk-reserve-bytes": "1MiB",
+      "disk-hung-after-ms": `${2_000 * pace}`,
       "journal-append-bytes-max": `${journalBytesMax}B`,
       "disk-small-log-bytes-max": `${options.smallLogBytesMax ?? 0}B`,
       "replication-inflight-bytes-max": `${inflightBytesMax}B`,

@@ -7,6 +7,8 @@ import { formatCount } from "./format.js";
 const HEADLINES: Readonly<Record<string, string>> = {
   CONTROLLER_MISSING: "The cluster has no controller",
   PARTITIONS_LEADERLESS: "Partitions have no leader",
+  DISK_FAILING: "# disks fail to write",
+  DISK_HUNG: "# disks hang",
   DISK_FULL: "# disks are full",
   CERTIFICATE_EXPIRED: "Certificates have expired",
   BROKER_DOWN: "# brokers are down or unreachable",

@@ -108,15 +108,20 @@ const Name = ({ broker: { nodeId, address, listeners = {}, release } }: { readon
   </span>
 );
 
-const State = ({ broker: { alive, state, leaders } }: { readonly broker: BrokerStatistics }) => (
-  <span class="two-lines">
-    <Condition severity={alive ? (state === "active" ? "good" : "warning") : "bad"}>
-      {alive ? "up" : "down"}
-      {state !== "active" && `, ${state}`}
-    </Condition>
-    {leaders !== undefined && <small>leads {formatCount(leaders)}</small>}
-  </span>
-);
+function State({ broker }: { readonly broker: BrokerStatistics }) {
+  const { alive, state, leaders, diskHealth = "healthy" } = broker;
+  const isSick = diskHealth !== "healthy";
+  return (
+    <span class="two-lines">
+      <Condition severity={!alive || isSick ? "bad" : state === "active" ? "good" : "warning"}>
+        {alive ? "up" : "down"}
+        {state !== "active" && `, ${state}`}
+        {isSick && `, disk ${diskHealth}`}
+      </Condition>
+      {leaders !== undefined && <small>leads {formatCount(leaders)}</small>}
+    </span>
+  );
+}
 
 const TrafficOf = ({ traffic }: Pick<BrokerStatistics, "traffic">) =>
   traffic === undefined ? (

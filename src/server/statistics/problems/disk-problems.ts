@@ -1,5 +1,7 @@
+import { describeDisk } from "../../../base/cluster/disk-health.js";
 import { type Sliced, scan } from "../../../base/scheduler/sliced.js";
-import { formatBytes, formatDuration } from "../../../base/text/format.js";
+import { capitalized } from "../../../base/text/capitalized.js";
+import { formatBytes, formatDuration, plural } from "../../../base/text/format.js";
 import type { BrokerReport } from "../../../core/links/broker-report.js";
 import type { BrokerState, Snapshot } from "../snapshot.js";
 import type { Findings } from "./findings.js";
@@ -31,16 +33,47 @@ interface Disk {
   readonly name: string;
 }
 
-/** Finds disks that are full, or will be within a day. */
+const FAULTS = {
+  hung: {
+    kind: "DISK_HUNG",
+    remedy:
+      "Check whether its volume is attached, throttled or overloaded, and read the kernel's log (dmesg). " +
+      "The broker returns by itself when the disk is well",
+  },
+  failing: {
+    kind: "DISK_FAILING",
+    remedy:
+      "Read the broker's log and the kernel's log (dmesg). The broker returns by itself when the disk writes again; " +
+      "if the disk is broken, start the broker with an empty folder on a new one",
+  },
+} as const;
+
+/** Finds disks that hang or fail. It needs no reports, which such a disk may prevent. */
+function faultyDisks({ now, seen }: Pick<Findings, "now" | "seen">): Problem[] {
+  return now.brokers.flatMap(({ info: { nodeId }, diskHealth, report }) => {
+    if (diskHealth !== "hung" && diskHealth !== "failing") return [];
+    const condition = describeDisk(nodeId, diskHealth);
+    const leaders = report?.leaders ?? 0;
+    const effect = leaders > 0 ? `, and the broker still leads ${plural(leaders, "partition")}` : "";
+    return {
+      ...FAULTS[diskHealth],
+      summary: `${capitalized(condition)}${effect}`,
+      sinceMs: seen.since(condition),
+      nodeId,
+    };
+  });
+}
+
+/** Finds disks that hang, fail or are full, or will be full within a day. */
 export function* diskProblems({ now, earlier, seen, names }: Findings): Sliced<Problem[]> {
-  const problems: Problem[] = [];
+  const problems = faultyDisks({ now, seen });
   for (const disk of disksOf(now)) {
     const { brokers, reports, name } = disk;
     const [first] = brokers;
     if (first === undefined) continue;
     const { nodeId } = first.info;
     const condition = `the disk of broker ${nodeId} is full`;
-    if (reports.some(({ refusesRecords }) => refusesRecords)) {
+    if (brokers.some(({ diskHealth, report }) => diskHealth === "full" || report?.refusesRecords === true)) {
       problems.push({
         kind: "DISK_FULL",
         ...(yield* fullDisk(disk, { now, names })),
@@ -68,7 +101,7 @@ export function* diskProblems({ now, earlier, seen, names }: Findings): Sliced<P
 function disksOf({ brokers }: Snapshot): Disk[] {
   const disks: BrokerState[][] = [];
   for (const broker of brokers) {
-    if (broker.report?.diskBytes === undefined) continue;
+    if (broker.report?.diskBytes === undefined && broker.diskHealth !== "full") continue;
     const sharing = disks.find(([first]) => first !== undefined && shareDisk(first, broker));
     if (sharing === undefined) disks.push([broker]);
     else sharing.push(broker);
@@ -100,7 +133,9 @@ function* fullDisk(
 ): Sliced<Pick<Problem, "summary" | "remedy" | "topic">> {
   const { most: largest, totalBytes } = yield* summaryOf(yield* bytesByTopic(reports));
   const { diskBytes = 0, diskFreeBytes = 0 } = reports[0] ?? {};
-  const summary = `${name} is full, so ${reports.length === 1 ? "it accepts" : "they accept"} no records`;
+  const summary = reports.some(({ refusesRecords }) => refusesRecords)
+    ? `${name} is full, so ${reports.length === 1 ? "it accepts" : "they accept"} no records`
+    : `${name} was full a moment ago, or has exhausted its quota`;
   if (largest === undefined || totalBytes < TOPICS_PART * (diskBytes - diskFreeBytes))
     return {
       summary: `${summary}; topics use only ${formatBytes(totalBytes)} of it`,

@@ -5,6 +5,8 @@
 export const severities = {
   CONTROLLER_MISSING: "critical",
   PARTITIONS_LEADERLESS: "critical",
+  DISK_FAILING: "critical",
+  DISK_HUNG: "critical",
   DISK_FULL: "critical",
   CERTIFICATE_EXPIRED: "critical",
   BROKER_DOWN: "critical",

@@ -1,3 +1,4 @@
+import { isWritable } from "../../../base/cluster/disk-health.js";
 import type { BrokerState, Snapshot } from "../snapshot.js";
 import { type Findings, hasJustStarted } from "./findings.js";
 import type { Problem } from "./problem.js";
@@ -55,7 +56,8 @@ export const isSilent = ({ silentSinceMs }: BrokerState, { measuredMs }: Snapsho
 export function* slowBrokers({ now, seen }: Findings): Iterable<Problem> {
   for (const broker of now.brokers) {
     const { nodeId } = broker.info;
-    if (!broker.isAlive) continue;
+    // A hung or failing disk explains the delays, and is a problem of its own.
+    if (!broker.isAlive || !isWritable(broker.diskHealth ?? "healthy")) continue;
     const condition = `broker ${nodeId} is slow`;
     const sign = signOf(broker, now, seen.wasSeen(condition) ? FACTOR.end : FACTOR.begin);
     const { silentSinceMs } = broker;

@@ -1,0 +1,225 @@
+import type { DiskHealth } from "../../../base/cluster/disk-health.js";
+import { KIB, MIB } from "../../../base/limits.js";
+import type { Clock, Timer } from "../../../base/ports.js";
+import type { DiskSpace } from "../disk-space.js";
+import { type Files, writeFile } from "../files.js";
+import { isOutOfSpace } from "../is-out-of-space.js";
+import { PendingCalls } from "./pending-calls.js";
+import { type DiskWatcher, watchFiles } from "./watched-ports.js";
+
+export interface DiskMonitorOptions {
+  readonly files: Files;
+  readonly folder: string;
+  readonly space: Pick<DiskSpace, "room" | "measured" | "look" | "watch">;
+  readonly reserveBytes: number;
+  readonly hungAfterMs: number;
+  readonly clock: Clock;
+  /** The health before the data folder was reopened. It lasts until the recovery time has passed. */
+  readonly former?: DiskHealth | undefined;
+}
+
+/** Durations as multiples of `hungAfterMs`, which is 2 s by default. */
+const TIMES = {
+  probePeriod: 0.25,
+  /** A slower probe does not show that the disk is well. */
+  goodProbeMax: 0.5,
+  /** The time without a sign after which the disk is healthy. It doubles with each relapse, up to `recoveryMax`. */
+  recoveryMin: 5,
+  recoveryMax: 20,
+  /** A disk that becomes sick within this time after its recovery has a relapse. */
+  relapse: 30,
+  /** A disk on which all probes fail for this long needs a person, or a new mount. */
+  broken: 15,
+} as const;
+
+const PROBE_FILE = "probe";
+const PROBE_BYTES = 4 * KIB;
+/** A start writes the entries of the journal to their segments, and new tables for both databases. */
+const REOPENING_BYTES = 64 * MIB;
+
+/**
+ * Judges the health of a broker's disk from three signs: too little free space, a call that does not end, and a failed
+ * write. The disk is sick from the first sign. It is healthy again after probes have succeeded for the recovery time
+ * without a sign, so that leaderships do not move back and forth. A healthy disk is not probed and needs no timer.
+ */
+export class DiskMonitor {
+  /** Watches the logs, the journal and the database, which write nothing after a failure (safety rule 11). */
+  readonly essential: DiskWatcher;
+  /** Watches the files whose writers try again. */
+  readonly optional: DiskWatcher;
+  readonly #options: DiskMonitorOptions;
+  readonly #calls: PendingCalls;
+  readonly #files: Files;
+  readonly #watchers = new Set<() => void>();
+  #health: DiskHealth;
+  /** The first error since the last good probe, or the one that has stopped an essential part. */
+  #failure: Error | undefined;
+  #hasStoppedParts = false;
+  #canReopen = false;
+  #hasHung = false;
+  #hasSign = false;
+  #sickSinceMs: number;
+  #lastSignMs: number;
+  #failingSinceMs: number | undefined;
+  #recoveredMs = Number.NEGATIVE_INFINITY;
+  #recoveryMs: number;
+  #timer: Timer | undefined;
+  #isProbing = false;
+  #isRunning = false;
+
+  constructor(options: DiskMonitorOptions) {
+    const { clock, hungAfterMs, files, former = "healthy" } = options;
+    this.#options = options;
+    this.#health = former;
+    this.#sickSinceMs = clock.monotonicMs();
+    this.#lastSignMs = this.#sickSinceMs;
+    this.#recoveryMs = TIMES.recoveryMin * hungAfterMs;
+    const calls = new PendingCalls({ clock, hungAfterMs, onHung: () => this.#onHung() });
+    this.#calls = calls;
+    this.essential = { calls, onFailed: (error) => this.#onFailed(error, { isEssential: true }) };
+    this.optional = { calls, onFailed: (error) => this.#onFailed(error, { isEssential: false }) };
+    this.#files = watchFiles(files, this.optional);
+  }
+
+  get health(): DiskHealth {
+    return this.#health;
+  }
+
+  /** The time since the disk became sick. Undefined while it is healthy, and while it recovers without a sign. */
+  get sickForMs(): number | undefined {
+    return this.#hasSign ? this.#options.clock.monotonicMs() - this.#sickSinceMs : undefined;
+  }
+
+  get failure(): Error | undefined {
+    return this.#failure;
+  }
+
+  /** Whether a failed write has stopped a log, the journal or the database, and the disk can write again. */
+  get canReopen(): boolean {
+    return this.#canReopen;
+  }
+
+  /** Whether all probes have failed for a long time, for another reason than a lack of space. */
+  get isBroken(): boolean {
+    const { clock, hungAfterMs } = this.#options;
+    const sinceMs = this.#failingSinceMs;
+    return sinceMs !== undefined && clock.monotonicMs() - sinceMs >= TIMES.broken * hungAfterMs;
+  }
+
+  /** Calls `changed` when `health` or `canReopen` changes, and when a sign appears or ends. Never during a disk call. */
+  watch(changed: () => void): () => void {
+    this.#watchers.add(changed);
+    return () => this.#watchers.delete(changed);
+  }
+
+  /** Begins to judge. Earlier signs count too. Tools that only read a data folder do not call it. */
+  start(): void {
+    this.#isRunning = true;
+    this.#options.space.watch(() => this.#judgeSoon());
+    this.#judge();
+  }
+
+  /** Probes the disk now. An idle broker has no other way to find a sign. */
+  probe(): void {
+    if (this.#isProbing || !this.#isRunning) return;
+    this.#isProbing = true;
+    void this.#probe().finally(() => {
+      this.#isProbing = false;
+      this.#judge();
+    });
+  }
+
+  close(): void {
+    this.#isRunning = false;
+    this.#timer?.cancel();
+    this.#calls.close();
+  }
+
+  #onHung(): void {
+    this.#hasHung = true;
+    this.#judge();
+  }
+
+  #onFailed(error: Error, { isEssential }: { readonly isEssential: boolean }): void {
+    if (this.#hasStoppedParts) return;
+    this.#hasStoppedParts = isEssential;
+    this.#failure = error;
+    this.#judgeSoon();
+  }
+
+  #judgeSoon(): void {
+    this.#options.clock.soon(() => this.#judge());
+  }
+
+  /** Writes a new file, because the blocks of an existing one could be overwritten on a full disk. Never rejects. */
+  async #probe(): Promise<void> {
+    const { folder, clock, space, hungAfterMs } = this.#options;
+    const path = `${folder}/${PROBE_FILE}`;
+    const beganMs = clock.monotonicMs();
+    const failureBefore = this.#failure;
+    const looking = space.look();
+    try {
+      await writeFile(this.#files, path, Buffer.alloc(PROBE_BYTES), { sync: true });
+      await this.#files.remove(path);
+    } catch (error) {
+      this.#failingSinceMs = isOutOfSpace(error) ? undefined : (this.#failingSinceMs ?? beganMs);
+      return;
+    } finally {
+      await looking;
+    }
+    this.#failingSinceMs = undefined;
+    if (this.#calls.isHung || clock.monotonicMs() - beganMs > TIMES.goodProbeMax * hungAfterMs) return;
+    this.#hasHung = false;
+    if (this.#failure !== failureBefore) return;
+    if (this.#hasStoppedParts) this.#allowReopening();
+    else this.#failure = undefined;
+  }
+
+  #allowReopening(): void {
+    const { space, reserveBytes } = this.#options;
+    if (this.#canReopen || space.measured.freeBytes < Math.min(reserveBytes / 2, REOPENING_BYTES)) return;
+    this.#canReopen = true;
+    this.#notify();
+  }
+
+  #sign(): DiskHealth | undefined {
+    const failure = this.#failure;
+    if (failure !== undefined && !isOutOfSpace(failure)) return "failing";
+    if (this.#hasHung) return "hung";
+    return failure !== undefined || this.#options.space.room !== "enough" ? "full" : undefined;
+  }
+
+  #judge(): void {
+    if (!this.#isRunning) return;
+    const { clock, hungAfterMs } = this.#options;
+    const nowMs = clock.monotonicMs();
+    const before = { health: this.#health, hasSign: this.#hasSign };
+    const sign = this.#sign();
+    if (sign !== undefined || before.hasSign) this.#lastSignMs = nowMs;
+    this.#hasSign = sign !== undefined;
+    if (sign !== undefined && before.health === "healthy") this.#becomeSick(nowMs);
+    if (sign !== undefined) this.#health = sign;
+    else if (before.health !== "healthy" && nowMs - this.#lastSignMs >= this.#recoveryMs) {
+      this.#health = "healthy";
+      this.#recoveredMs = nowMs;
+    }
+    if (this.#health === "healthy") {
+      this.#timer?.cancel();
+      this.#timer = undefined;
+    } else this.#timer ??= clock.every(TIMES.probePeriod * hungAfterMs, () => this.probe());
+    if (this.#health !== before.health || this.#hasSign !== before.hasSign) this.#notify();
+  }
+
+  #becomeSick(nowMs: number): void {
+    const { hungAfterMs } = this.#options;
+    const isRelapse = nowMs - this.#recoveredMs < TIMES.relapse * hungAfterMs;
+    this.#sickSinceMs = nowMs;
+    this.#recoveryMs = isRelapse
+      ? Math.min(2 * this.#recoveryMs, TIMES.recoveryMax * hungAfterMs)
+      : TIMES.recoveryMin * hungAfterMs;
+  }
+
+  #notify(): void {
+    for (const changed of [...this.#watchers]) changed();
+  }
+}
