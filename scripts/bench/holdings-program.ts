@@ -41,11 +41,19 @@ function countFileOpenings(): void {
   syncBuiltinESMExports();
 }
 
-/** LevelDB syncs in native code, which the probe does not see. */
+/** LevelDB syncs in a child process, or up to release 0.4.0 in native code. The probe sees neither. */
 function countDatabaseSyncs(): void {
   const add = counter("databaseSyncs" satisfies keyof Holdings);
   const { Level } = createRequire(process.argv[1] ?? "")("level") as typeof import("level");
   observe(Level.prototype, "batch", (_, options) => add((options as { sync?: boolean } | undefined)?.sync ? 1 : 0));
+  subscribe("child_process", (message) => {
+    const { process: started } = message as { process: object };
+    // A child gets its method `send` when it is spawned, just after this message.
+    queueMicrotask(() => {
+      if ("send" in started)
+        observe(started, "send", (call) => add((call as { name?: string }).name === "batch" ? 1 : 0));
+    });
+  });
 }
 
 let metadata: MetadataState | undefined;

@@ -11,6 +11,7 @@ const PROGRAMS = [
   "cli/program/quire",
   "cli/program/main",
   "console/server/console-thread",
+  "core/storage/database/level/level-program",
   "tools/bench/probes/probe-program",
   "tools/bench/workers/worker-program",
 ];

@@ -3,11 +3,12 @@
  * copies.
  */
 import { existsSync } from "node:fs";
-import { cp, mkdtemp, rm, symlink } from "node:fs/promises";
+import { copyFile, mkdir, mkdtemp, readdir, rm, symlink } from "node:fs/promises";
 import { tmpdir } from "node:os";
-import { basename, join, resolve } from "node:path";
+import { join, resolve } from "node:path";
 import { QuireError } from "../../base/errors.js";
 import { noOpMetrics, silentLogger } from "../../base/ports.js";
+import { isUnreadable } from "../../core/storage/database/level/level-files.js";
 import { levelDatabases } from "../../core/storage/database/level-database.js";
 import { openLevelStore } from "../../core/storage/database/level-store.js";
 import type { Files } from "../../core/storage/files.js";
@@ -59,15 +60,18 @@ export function withDiskCopy<T>(config: Config, use: (copy: DiskCopy) => Promise
 
 async function copyDatabase(from: string, to: string): Promise<void> {
   if (!existsSync(from)) return;
-  await cp(from, to, { recursive: true, dereference: true, filter: (path) => basename(path) !== LOCK }).catch(
-    (error: NodeJS.ErrnoException) => {
+  await mkdir(to);
+  for (const name of (await readdir(from)).filter((each) => each !== LOCK)) {
+    await copyFile(join(from, name), join(to, name)).catch(async (error: NodeJS.ErrnoException) => {
+      // Without the unreadable file, the copy is as damaged as the original.
+      if (isUnreadable(error)) return rm(join(to, name), { force: true });
       if (error.code !== "ENOSPC") throw error;
       throw new QuireError(
         "DISK_FULL",
         `${tmpdir()} has no room for a copy of ${from}; set TMPDIR to a folder on another disk`,
       );
-    },
-  );
+    });
+  }
 }
 
 /**

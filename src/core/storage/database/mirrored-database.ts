@@ -194,7 +194,8 @@ export class MirroredDatabase {
       if (this.#failure !== undefined) throw this.#failure;
       if (this.#isClosed) return;
       const name = `the database in ${copy.folder}`;
-      this.#onDamaged(`${name} is damaged (${why}); it is restored from its other copy`);
+      const reason = why.replace(`${name} is damaged: `, "");
+      this.#onDamaged(`${name} is damaged (${reason}); it is restored from its other copy`);
       try {
         await this.#replace(copy);
         if (!this.#isClosed) this.#onDamaged(`${name} has been restored; if this happens again, replace the disk`);

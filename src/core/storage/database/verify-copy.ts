@@ -1,6 +1,6 @@
 /** Verifies one copy of the database while it is in use. */
 import { MIB } from "../../../base/limits.js";
-import type { Database } from "./database.js";
+import { type Database, isDamage } from "./database.js";
 import { decodeValue, entryChecksum } from "./database-content.js";
 import { NOTE_KEY, type Note } from "./note.js";
 
@@ -20,7 +20,8 @@ export async function* verifyCopy(database: Database, sequence: number): Verific
   try {
     yield* database.verifyFiles?.() ?? [];
   } catch (error) {
-    return (error as Error).message;
+    if (!isDamage(error)) throw error;
+    return error.message;
   }
   return yield* verifyValues(database, sequence);
 }

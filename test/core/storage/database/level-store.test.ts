@@ -6,6 +6,8 @@ import { after, test } from "node:test";
 import { Level } from "level";
 import { logIndex, nodeId, offset, replicaId, replicaSetId, term } from "../../../../src/base/ids.js";
 import type { Configuration } from "../../../../src/core/consensus/types.js";
+import { levelCalls } from "../../../../src/core/storage/database/level/level-calls.js";
+import { LevelProcess } from "../../../../src/core/storage/database/level/level-process.js";
 import { openLevelStore } from "../../../../src/core/storage/database/level-store.js";
 import type { Snapshot } from "../../../../src/core/storage/replica-store.js";
 
@@ -28,6 +30,9 @@ const snapshot = (index: number, state = `state ${index}`): Snapshot => ({
   state: Buffer.from(state),
 });
 const [one, two, eleven] = [replicaSetId(1), replicaSetId(2), replicaSetId(11)];
+
+const namesOf = (calls: readonly { arguments: readonly unknown[] }[]): unknown[] =>
+  calls.map((call) => call.arguments[0]);
 
 test("replicas, hard states, snapshots and values survive a restart", async () => {
   const path = fresh();
@@ -109,19 +114,23 @@ test("changes during a sync share the next one, in order", async () => {
   await store.close();
 });
 
-test("every batch is synced in both copies before it is answered", async () => {
+test("every batch is written to both copies before it is answered", async (context) => {
   const store = await openLevelStore(fresh());
-  const batch = Reflect.get(Level.prototype, "batch") as (this: unknown, ...args: unknown[]) => unknown;
-  const options: unknown[] = [];
-  Reflect.set(Level.prototype, "batch", function (this: unknown, ...args: unknown[]) {
-    options.push({ sync: (args[1] as { sync?: boolean }).sync });
-    return batch.apply(this, args);
-  });
+  const call = context.mock.method(LevelProcess.prototype, "call");
   await store.saveHardState(one, { term: term(1), votedFor: null });
   await store.saveSnapshot(one, snapshot(1), []);
-  Reflect.set(Level.prototype, "batch", batch);
-  assert.deepEqual(options, Array(4).fill({ sync: true }));
+  assert.deepEqual(namesOf(call.mock.calls), Array(4).fill("batch"));
+  assert.equal(new Set(call.mock.calls.map((each) => each.this)).size, 2);
   await store.close();
+});
+
+test("LevelDB syncs every batch", async (context) => {
+  await levelCalls.open(fresh());
+  const batch = context.mock.method(Level.prototype, "batch");
+  await levelCalls.batch([{ type: "del", key: "a" }]);
+  await levelCalls.close();
+  const [, options]: readonly unknown[] = batch.mock.calls[0]?.arguments ?? [];
+  assert.equal((options as { sync?: boolean }).sync, true);
 });
 
 test("closing the store waits for the changes under way", async () => {
@@ -138,13 +147,12 @@ test("closing the store waits for the changes under way", async () => {
   await again.close();
 });
 
-test("after a failed write nothing is written again", async () => {
+test("after a failed write nothing is written again", async (context) => {
   const store = await openLevelStore(fresh());
   await store.put("a", Buffer.from("1"));
-  const level = Reflect.get(Level.prototype, "batch") as unknown;
-  Reflect.set(Level.prototype, "batch", () => Promise.reject(new Error("EIO")));
+  const call = context.mock.method(LevelProcess.prototype, "call", () => Promise.reject(new Error("EIO")));
   await assert.rejects(store.put("b", Buffer.from("2")), { message: "EIO" });
-  Reflect.set(Level.prototype, "batch", level);
+  call.mock.restore();
   await assert.rejects(store.put("c", Buffer.from("3")), { reason: "REPLICA_FAILED" });
   assert.equal(await store.get("c"), undefined);
   await store.close();
@@ -164,13 +172,13 @@ test("the pages of small logs survive a restart, in order and apart from those o
   await again.close();
 });
 
-test("the reads of 64 replicas that open together take three jobs of the thread pool, and no scan", async (context) => {
+test("the reads of 64 replicas that open together take three calls, and no scan", async (context) => {
   const store = await openLevelStore(fresh());
   const ids = Array.from({ length: 64 }, (_, at) => replicaSetId(at + 1));
   await Promise.all(ids.map((id) => store.saveHardState(id, { term: term(id), votedFor: null })));
   for (const index of [9, 10])
     await Promise.all(ids.map((id) => store.saveSnapshot(id, snapshot(index, `${id}@${index}`), [logIndex(9)])));
-  const methods = (["get", "getMany", "iterator"] as const).map((name) => context.mock.method(Level.prototype, name));
+  const call = context.mock.method(LevelProcess.prototype, "call");
   const read = await Promise.all(
     ids.map(async (id) => [
       (await store.hardState(id)).term,
@@ -181,18 +189,17 @@ test("the reads of 64 replicas that open together take three jobs of the thread 
     read,
     ids.map((id) => [id, `${id}@10`, `${id}@9`]),
   );
-  assert.deepEqual(
-    methods.map(({ mock }) => mock.callCount()),
-    [0, 3, 0],
-  );
+  assert.deepEqual(namesOf(call.mock.calls), Array(3).fill("getMany"));
   await store.close();
 });
 
-test("a read that fails does not fail those that share its job", async (context) => {
+test("a read that fails does not fail those that share its call", async (context) => {
   const damaged: string[] = [];
   const store = await openLevelStore(fresh(), (what) => damaged.push(what));
   await store.put("a", Buffer.from("1"));
-  context.mock.method(Level.prototype, "getMany", () => Promise.reject(new Error("another key is damaged")));
+  context.mock.method(LevelProcess.prototype, "call", () => Promise.reject(new Error("another key is damaged")), {
+    times: 1,
+  });
   assert.deepEqual([String(await store.get("a")), damaged], ["1", []]);
   await store.close();
 });

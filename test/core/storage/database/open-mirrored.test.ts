@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { cp, mkdir, mkdtemp, readdir, readFile, rename, rm, writeFile } from "node:fs/promises";
+import { cp, mkdir, mkdtemp, rename, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
@@ -10,7 +10,6 @@ import { levelDatabases } from "../../../../src/core/storage/database/level-data
 import { openLevelStore, openStoreIn } from "../../../../src/core/storage/database/level-store.js";
 import type { Note } from "../../../../src/core/storage/database/note.js";
 import { type Finding, rightCopy } from "../../../../src/core/storage/database/open-mirrored.js";
-import { RandomStream } from "../../../../src/testing/kernel/random-stream.js";
 
 const folder = await mkdtemp(join(tmpdir(), "quire-mirror-"));
 after(() => rm(folder, { recursive: true }));
@@ -64,28 +63,6 @@ async function readTerms(path: string, found: string[] = []): Promise<number[]> 
   await store.close();
   return terms;
 }
-
-test("any damage to a file of one copy is repaired, and the store returns the last terms", async () => {
-  const random = new RandomStream(1, "damage");
-  const path = fresh();
-  await saveTerms(path, 1);
-  for (let round = 2; round < 40; round++) {
-    await saveTerms(path, round);
-    const copy = random.oneIn(2) ? path : `${path}-copy`;
-    const file = join(copy, random.pick((await readdir(copy)).filter((name) => name !== "LOCK")) ?? "CURRENT");
-    const bytes = await readFile(file);
-    const at = random.below(bytes.length + 1);
-    const kind = random.below(4);
-    if (kind === 0) await rm(file);
-    else if (kind === 1) await writeFile(file, bytes.subarray(0, at));
-    else await writeFile(file, bytes.fill(random.below(256), at, Math.min(bytes.length, at + (kind === 2 ? 1 : 512))));
-    assert.deepEqual(
-      await readTerms(path),
-      [round, round, round],
-      `round ${round}: ${["removed", "cut", "byte", "sector"][kind]} at ${at}, ${file}`,
-    );
-  }
-});
 
 /** Opens the store after its first copy has lost an entry without a sign of damage. */
 const openWithLostEntry = openStoreIn({

@@ -1,0 +1,61 @@
+/** The functions that a `LevelProcess` runs. It has at most one database open. */
+import { Level } from "level";
+import type { Change } from "../database.js";
+
+/**
+ * The size of the write buffer and of the block cache. LevelDB's defaults are 4 and 8 MiB, but these databases are
+ * small, and their values are rarely read.
+ */
+const BUFFER_BYTES = 1024 * 1024;
+/** An answer to a scan ends after this many entries, or with the entry that exceeds this many bytes. */
+const SCAN_ENTRIES = 1000;
+const SCAN_BYTES = 256 * 1024;
+/** A character that sorts after every character of a key. */
+const END = "\uffff";
+/**
+ * `abstract-level` copies the options of a batch for each operation, and adds these fields to the copy. That takes a
+ * third of the time if they exist already.
+ */
+const OPERATION_FIELDS = { type: "put", key: "", value: undefined, keyEncoding: "utf8", valueEncoding: "buffer" };
+
+interface Scan {
+  nextv(size: number): Promise<[string, Buffer][]>;
+  close(): Promise<void>;
+}
+
+let level: Level<string, Buffer>;
+const scans = new Map<number, Scan>();
+
+export const levelCalls = {
+  open(folder: string): Promise<void> {
+    scans.clear();
+    level = new Level<string, Buffer>(folder, {
+      keyEncoding: "utf8",
+      valueEncoding: "buffer",
+      writeBufferSize: BUFFER_BYTES,
+      cacheSize: BUFFER_BYTES,
+    });
+    return level.open();
+  },
+
+  getMany: (keys: string[]): Promise<(Buffer | undefined)[]> => level.getMany(keys),
+
+  batch: (changes: Change[]): Promise<void> => level.batch(changes, { ...OPERATION_FIELDS, sync: true }),
+
+  /** Begins or continues a scan. Returns no entries at its end. */
+  scan(id: number, prefix: string): Promise<[string, Buffer][]> {
+    const options = { gte: prefix, lt: `${prefix}${END}`, highWaterMarkBytes: SCAN_BYTES };
+    const scan = scans.get(id) ?? level.iterator(options);
+    scans.set(id, scan);
+    return scan.nextv(SCAN_ENTRIES);
+  },
+
+  async endScan(id: number): Promise<void> {
+    await scans.get(id)?.close();
+    scans.delete(id);
+  },
+
+  close: (): Promise<void> => level.close(),
+};
+
+export type LevelCalls = typeof levelCalls;
