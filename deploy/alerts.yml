@@ -21,9 +21,9 @@ groups:
   - name: quire-cluster
     interval: 1s
     rules:
-      # The other brokers tell a dead broker from one whose metrics cannot be reached.
+      # The other brokers tell a dead broker from one whose metrics cannot be reached. If one of them reaches all, none is down.
       - alert: QuireBrokerDown
-        expr: up{job="quire"} == 0 unless on (cluster) max by (cluster) (quire_brokers - quire_brokers_connected) == 0
+        expr: up{job="quire"} == 0 unless on (cluster) min by (cluster) (quire_brokers - quire_brokers_connected) == 0
         labels:
           severity: critical
         annotations:
@@ -33,7 +33,7 @@ groups:
           first_step: Start the broker again. If it does not start, the end of its log says why.
 
       - alert: QuireMetricsMissing
-        expr: up{job="quire"} == 0 and on (cluster) max by (cluster) (quire_brokers - quire_brokers_connected) == 0
+        expr: up{job="quire"} == 0 and on (cluster) min by (cluster) (quire_brokers - quire_brokers_connected) == 0
         for: 30s
         labels:
           severity: warning
@@ -50,12 +50,17 @@ groups:
           severity: critical
         annotations:
           summary: "Broker {{ $labels.instance }} does not reach all others (missing: {{ $value }})"
-          cause: The network between brokers is down, or a broker that Prometheus does not watch is down.
-          effect: Partitions whose replicas do not reach each other accept no records.
-          first_step: Run `quire cluster status`, and check the connections to the `peerListen` ports of the brokers that it shows as down.
+          cause: A link between brokers is broken, or a broker that Prometheus does not watch is down.
+          effect: Replicas that do not reach their leader fall behind. A partition stops if its leader reaches too few of them.
+          first_step: Run `quire cluster status`, which names the link or the broker, and check the connections to the `peerListen` ports.
 
+      # Only the brokers with the most links count, because a broker does not see the leaders behind a broken link.
       - alert: QuirePartitionsLeaderless
-        expr: max by (cluster) (quire_partitions_leaderless) > 0
+        expr: |
+          max by (cluster) (
+            quire_partitions_leaderless
+              unless on (cluster, instance) quire_brokers_connected < on (cluster) group_left () max by (cluster) (quire_brokers_connected)
+          ) > 0
         for: 10s
         labels:
           severity: critical

@@ -41,8 +41,8 @@ export const PROBLEM_TEXTS: Readonly<Record<ProblemKind, ProblemText>> = {
   },
   BROKER_DOWN: {
     meaning:
-      "A broker has exited, is hanging or is unreachable. The problem names the partitions that are stopped or at " +
-      "risk.",
+      "A broker has exited or is hanging, or no other broker reaches it. The problem names the partitions that are " +
+      "stopped or at risk.",
     firstStep:
       "Start it, or check its network. If it [does not start](docs/operate/disasters.md#a-broker-does-not-start), " +
       "read the end of its log. If it is lost, [replace it](docs/operate/scaling.md#replace-a-broker).",
@@ -50,6 +50,12 @@ export const PROBLEM_TEXTS: Readonly<Record<ProblemKind, ProblemText>> = {
   BROKER_SILENT: {
     meaning: "A connected broker has not answered for 3 seconds.",
     firstStep: "Check its CPU, memory and disk. Restart it if it does not recover.",
+  },
+  LINK_BROKEN: {
+    meaning:
+      "Two brokers run, but have not been connected for 3 seconds. Neither gets the records of the partitions that " +
+      "the other leads, so one more failure can stop these partitions.",
+    firstStep: "Check the network and the firewall between the addresses shown. Stop no broker meanwhile.",
   },
   STORE_DAMAGED: {
     meaning:

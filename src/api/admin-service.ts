@@ -23,6 +23,7 @@ import type {
   UpdateTopicResponse,
 } from "../wire/generated/messages.js";
 import type { Empty, Init } from "../wire/messages/messages.js";
+import { adminService } from "../wire/services.js";
 import { parseCreateTopic, parseUpdateTopic } from "./admin-requests.js";
 import { partitionStates } from "./describe-cluster.js";
 import type { Edge } from "./edge.js";
@@ -30,6 +31,7 @@ import { listedAtOnce } from "./metadata-pages.js";
 import { decodePageToken, tokenAfterPage } from "./page-token.js";
 import { topicMessage } from "./topic-messages.js";
 import { integerOr, nodeIdField, offsetField, partitionNumber, refuseField, topicName } from "./validate.js";
+import { atWidestView } from "./widest-view.js";
 
 const PAGE_SIZE_DEFAULT = 100;
 
@@ -51,7 +53,11 @@ function described({ view, statistics }: Edge, topic: TopicInfo): Init<TopicMess
   };
 }
 
-export async function getTopic(
+/** Only operators ask for the states of replicas. Other requests are frequent, and get this broker's view. */
+export const getTopic: typeof getTopicHere = (edge, request, context) =>
+  (request.replicaStates ? atWidestView(adminService.GetTopic, getTopicHere) : getTopicHere)(edge, request, context);
+
+async function getTopicHere(
   edge: Edge,
   request: GetTopicRequest,
   context: CallContext,

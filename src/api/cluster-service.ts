@@ -1,15 +1,18 @@
 import { type CallContext, maySee } from "../base/call-context.js";
+import { notConnected } from "../base/refusals.js";
 import { runSliced } from "../base/scheduler/sliced.js";
 import type { ServerStream } from "../server/listener/grpc/server-stream.js";
 import { checkReady } from "../server/routing/topics.js";
 import type {
+  DescribeClusterRequest,
   DescribeClusterResponse,
   GetMetadataRequest,
   GetMetadataResponse,
   WatchMetadataRequest,
   WatchMetadataResponse,
 } from "../wire/generated/messages.js";
-import type { Empty, Init } from "../wire/messages/messages.js";
+import type { Init } from "../wire/messages/messages.js";
+import { clusterService } from "../wire/services.js";
 import { describeCluster } from "./describe-cluster.js";
 import type { Edge } from "./edge.js";
 import type { MetadataFeed } from "./metadata-feed.js";
@@ -19,7 +22,7 @@ import { MetadataWatch } from "./metadata-watch.js";
 import { decodePageToken, encodePageToken } from "./page-token.js";
 import { responseBytesMax } from "./response-size.js";
 import { visibleTopics } from "./security/visible-topics.js";
-import { count, integerOr, refuseField, topicName } from "./validate.js";
+import { count, integerOr, nodeIdField, refuseField, topicName } from "./validate.js";
 
 const TOPIC_NAMES_MAX = 10_000;
 
@@ -69,16 +72,31 @@ export async function getMetadata(
 
 export async function getClusterDescription(
   edge: Edge,
-  _request: Empty,
+  request: DescribeClusterRequest,
   context: CallContext,
 ): Promise<Init<DescribeClusterResponse>> {
   checkReady(edge.view);
-  const completeness = await edge.completeness.ofCluster();
+  if (request.nodeId !== 0 && request.nodeId !== edge.view.self) return await viewOfOther(edge, request, context);
+  const completeness = request.skipReplicas ? undefined : await edge.completeness.ofCluster();
   const description = await runSliced(edge.scheduler.of(context), describeCluster(edge.view, completeness));
   const incomplete = description.incomplete
     ?.filter(({ topic }) => !topic || maySee(context, "topic", topic))
     .map((replica) => ({ ...replica, display: edge.statistics.names.of(replica.topic ?? "") }));
-  return { ...description, incomplete };
+  return { ...description, incomplete, oneWayNodeIds: edge.oneWayPeers?.() ?? [] };
+}
+
+/** Asks another broker for a client that cannot reach it. @throws QuireError BROKER_UNREACHABLE, INVALID_FIELD */
+async function viewOfOther(
+  { view, brokerCalls }: Edge,
+  request: DescribeClusterRequest,
+  context: CallContext,
+): Promise<DescribeClusterResponse> {
+  const nodeId = nodeIdField(request.nodeId, "node_id");
+  const other = view.isAlive(nodeId) ? view.broker(nodeId) : undefined;
+  if (other === undefined || brokerCalls === undefined || context.forwarded) throw notConnected(nodeId);
+  const answer = await brokerCalls.call(other, context, clusterService.DescribeCluster, request);
+  // A broker of an older release does not name itself.
+  return { ...answer, answeredByNodeId: nodeId };
 }
 
 export function watchMetadata(

@@ -8,7 +8,7 @@ import { METADATA_REPLICA_SET, type NodeId, type ReplicaSetId } from "../base/id
 import { type Sliced, scan } from "../base/scheduler/sliced.js";
 import { isInternalTopic } from "../base/topics/coordinator-topic.js";
 import { scanPartitions } from "../core/cluster/all-topics.js";
-import type { Amount, IncompleteReplica } from "../core/cluster/completeness.js";
+import type { Amount, IncompleteReplica, Quorums } from "../core/cluster/completeness.js";
 import type { Completeness } from "../core/cluster/completeness-survey.js";
 import { machineOf } from "../core/cluster/failure-domains.js";
 import type { ClusterView, TopicInfo } from "../core/cluster/view.js";
@@ -25,20 +25,26 @@ import { partitionMetadata } from "./metadata-messages.js";
 /** The maximum number of incomplete replicas that a description lists. The others are only counted. */
 const NAMED_MAX = 100;
 
+/** @param completeness undefined if the replicas were not examined */
 export function* describeCluster(
   view: ClusterView,
-  { incomplete, remainingMs }: Completeness,
+  completeness: Completeness | undefined,
 ): Sliced<Init<DescribeClusterResponse>> {
+  const incomplete = completeness?.incomplete ?? [];
   const topics = view.topics().length;
   const replicas = new Map<NodeId, number>();
   const leaders = new Map<NodeId, number>();
-  let [partitions, leaderless, moving] = [0, 0, 0];
+  const leaderless: ReplicaSetId[] = [];
+  let partitions = 0;
+  let moving = 0;
+  let highestId = 0;
   yield* scanPartitions(view, (partition, { name }) => {
     if (!isInternalTopic(name)) partitions += 1;
     if (partition.move !== undefined) moving += 1;
     for (const { nodeId } of partition.replicas) replicas.set(nodeId, (replicas.get(nodeId) ?? 0) + 1);
     const leader = view.leader(partition.replicaSetId);
-    if (leader === undefined) leaderless += 1;
+    highestId = Math.max(highestId, partition.replicaSetId);
+    if (leader === undefined) leaderless.push(partition.replicaSetId);
     else leaders.set(leader.nodeId, (leaders.get(leader.nodeId) ?? 0) + 1);
   });
   const missingOn = new Map<NodeId, Missing>();
@@ -81,19 +87,22 @@ export function* describeCluster(
         state: brokerStateNumber(state ?? "active"),
         replicas: replicas.get(nodeId) ?? 0,
         leaders: leaders.get(nodeId) ?? 0,
-        ...(missingOn.get(nodeId) ?? new Missing()).fields,
-        remainingMs: remainingMs.get(nodeId),
+        ...(completeness && (missingOn.get(nodeId) ?? new Missing()).fields),
+        remainingMs: completeness?.remainingMs.get(nodeId),
         featureLevel: view.featureLevelOf(nodeId) ?? 0,
       }),
     ),
     topics,
     partitions,
-    leaderlessPartitions: leaderless,
+    leaderlessPartitions: leaderless.length,
     underReplicatedPartitions: underReplicated.size,
-    incompleteReplicas: incomplete.length,
+    incompleteReplicas: completeness?.incomplete.length,
     incomplete: incomplete.slice(0, NAMED_MAX).map((replica) => named(view, replica)),
     featureLevel: view.featureLevel,
     movingPartitions: moving,
+    answeredByNodeId: view.self,
+    leaderlessIds: leaderless,
+    highestId,
   };
 }
 
@@ -131,13 +140,18 @@ function named(view: ClusterView, replica: IncompleteReplica): Init<IncompleteRe
 /** Returns the partitions of a topic, with the condition of each replica. */
 export function partitionStates(
   view: ClusterView,
-  { assignments }: TopicInfo,
-  { incomplete }: Completeness,
+  { assignments, ...topic }: TopicInfo,
+  { incomplete, quorums }: Completeness,
 ): Init<PartitionMessage>[] {
+  const ifOther = (used: Quorums | undefined): Quorums | undefined =>
+    used?.replicas === topic.replicas && used.writeQuorum === topic.writeQuorum && used.readQuorum === topic.readQuorum
+      ? undefined
+      : used;
   const found = new Map(incomplete.map((replica) => [`${replica.replicaSetId}@${replica.nodeId}`, replica]));
   return assignments.map((partition) => ({
     ...partitionMetadata(view, partition),
     targetNodeIds: partition.move?.target ?? [],
+    quorumsInEffect: ifOther(quorums?.get(partition.replicaSetId)),
     replicaStates: partition.replicas.map(({ nodeId }) =>
       replicaState(
         found.get(`${partition.replicaSetId}@${nodeId}`) ?? { nodeId, condition: "complete", missing: undefined },

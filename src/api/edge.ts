@@ -13,6 +13,7 @@ import type { Audit } from "../server/security/audit.js";
 import type { Statistics } from "../server/statistics/statistics.js";
 import type { PartitionLeaderMessage, StatusMessage } from "../wire/messages/messages.js";
 import { toStatus } from "../wire/status.js";
+import type { BrokerCalls } from "./broker-calls.js";
 import type { KafkaGroupAdmin } from "./kafka-group-admin.js";
 
 export interface EdgeLimits extends CallLimits {
@@ -26,6 +27,10 @@ export interface EdgeLimits extends CallLimits {
 export interface Edge extends Routing {
   readonly completeness: Pick<CompletenessSurvey, "ofTopic" | "ofCluster">;
   readonly statistics: Pick<Statistics, "cluster" | "partitions" | "history" | "names">;
+  /** Without it, this broker answers every request from its own view. */
+  readonly brokerCalls?: BrokerCalls | undefined;
+  /** Returns the brokers that accept this broker's connections, but do not connect to it. */
+  readonly oneWayPeers?: (() => readonly number[]) | undefined;
   readonly diskLimits: DiskLimits;
   readonly connections: LocalConnections;
   readonly load: LocalLoad;

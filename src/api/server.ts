@@ -33,7 +33,16 @@ import type { Tunnel } from "./tunnel.js";
 export interface PublicServerOptions
   extends Pick<
     Edge,
-    "completeness" | "statistics" | "load" | "diskLimits" | "kafkaGroups" | "logger" | "audit" | "limits"
+    | "completeness"
+    | "statistics"
+    | "brokerCalls"
+    | "oneWayPeers"
+    | "load"
+    | "diskLimits"
+    | "kafkaGroups"
+    | "logger"
+    | "audit"
+    | "limits"
   > {
   readonly routing: Routing;
   readonly methods: MethodTable;
@@ -102,6 +111,8 @@ export class PublicServer {
       logger,
       audit,
       limits,
+      brokerCalls: options.brokerCalls,
+      oneWayPeers: options.oneWayPeers,
       metrics: edgeMetrics,
       pingClient,
     };

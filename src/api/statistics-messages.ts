@@ -1,4 +1,5 @@
 /** Converts statistics to messages. */
+import type { Connectivity } from "../base/cluster/broken-links.js";
 import { brokerStateNumber } from "../base/cluster/broker-state.js";
 import { diskHealthNumber } from "../base/cluster/disk-health.js";
 import type { ReplicaSetId } from "../base/ids.js";
@@ -26,18 +27,20 @@ const TOPIC_NAMES_MAX = 100;
 
 export const listedTopics = ({ topics }: GroupProgress): readonly string[] => topics.slice(0, TOPIC_NAMES_MAX);
 
-export function brokerMessage(broker: BrokerState): Init<BrokerStatisticsMessage> {
+export function brokerMessage(broker: BrokerState, { running }: Connectivity): Init<BrokerStatisticsMessage> {
   const { info, isAlive, report, traffic } = broker;
   const { nodeId, address, listeners } = info;
+  const alive = running.has(nodeId);
   const state = brokerStateNumber(info.state ?? "active");
   const diskHealth = isAlive ? diskHealthNumber(broker.diskHealth ?? "healthy") : 0;
-  if (report === undefined) return { nodeId, address, listeners, state, diskHealth, alive: isAlive };
+  if (report === undefined) return { nodeId, address, listeners, state, diskHealth, alive };
   const {
     topics: _topics,
     groups: _groups,
     kafkaGroups: _kafka,
     queues: _queues,
     followers: _followers,
+    links: _links,
     refusesRecords: _refuses,
     ...rest
   } = report;
@@ -57,7 +60,7 @@ export function brokerMessage(broker: BrokerState): Init<BrokerStatisticsMessage
     listeners,
     state,
     diskHealth,
-    alive: isAlive,
+    alive,
     reported: true,
     traffic,
     store: report.store?.counts,

@@ -101,7 +101,7 @@ export async function getClusterStatistics(
   return {
     measuredMs: snapshot.measuredMs,
     traffic: snapshot.traffic,
-    brokers: snapshot.brokers.map(brokerMessage),
+    brokers: snapshot.brokers.map((broker) => brokerMessage(broker, snapshot.connectivity)),
     problems: listed.map((problem) => problemMessage(visiblePart(problem, context), edge.statistics.names)),
     problemCount: problems.length,
     shortenedProblemKinds: shortenedKinds,

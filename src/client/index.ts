@@ -1,6 +1,7 @@
 /** The public interface of the TypeScript client. Programs cannot import any other module of the package. */
 
 export type { AccessRule, CredentialKind, Operation, Quota, Resource } from "../base/access/access.js";
+export type { BrokenLink } from "../base/cluster/broken-links.js";
 export type { BrokerStateName } from "../base/cluster/broker-state.js";
 export type { DiskHealth } from "../base/cluster/disk-health.js";
 export type { ReplicaCondition } from "../base/cluster/replica-condition.js";
@@ -24,6 +25,7 @@ export type { PartyKind, TopicParty, TopicTraffic } from "../base/traffic/topic-
 export type * from "../installed/client-types.js";
 export type { ClientConnections, ConnectionPage, ListConnectionsOptions } from "./admin/client-connections.js";
 export type { ClusterDescription, IncompleteReplica, ReplicaDescription } from "./admin/cluster-description.js";
+export type { ClusterStatus } from "./admin/cluster-status.js";
 export type {
   GroupDescription,
   GroupMemberDescription,

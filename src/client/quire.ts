@@ -3,6 +3,7 @@ import { aborted, pause } from "../base/waiting.js";
 import { type ClassOf, type ProtocolMethods, protocolClasses } from "../installed/client.js";
 import { ClientConnections } from "./admin/client-connections.js";
 import type { ClusterDescription } from "./admin/cluster-description.js";
+import { type ClusterStatus, clusterStatus } from "./admin/cluster-status.js";
 import type { Groups } from "./admin/groups.js";
 import { Operations } from "./admin/operations.js";
 import type { Security } from "./admin/security.js";
@@ -323,11 +324,19 @@ export class Quire implements AsyncDisposable {
   }
 
   /**
-   * Returns the state of the cluster, its brokers and its incomplete replicas. Can take a few seconds if a replica is
-   * incomplete.
+   * Returns the state of the cluster, its brokers and its incomplete replicas, as one broker sees it. Can take a few
+   * seconds if a replica is incomplete.
    */
   cluster(limits: CallLimits = {}): Promise<ClusterDescription> {
     return this.#parts.admin.describeCluster(limits);
+  }
+
+  /**
+   * Like `cluster`, but compares the views of all brokers, and adds the problems. It therefore tells a broken link from
+   * a dead broker. A broker that hangs delays the result by a few seconds.
+   */
+  status(limits: CallLimits = {}): Promise<ClusterStatus> {
+    return clusterStatus(this.#parts, limits);
   }
 
   /**

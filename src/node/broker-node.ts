@@ -151,6 +151,7 @@ function createParts(
     dataPlane,
     routing,
     tiers,
+    network,
     protocols: () => protocols.all,
     clientServer: () => clientServer,
   });

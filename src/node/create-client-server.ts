@@ -47,6 +47,7 @@ export function createClientServer(context: BrokerContext, parts: ClientServerPa
   const whenDisconnected = (address: string, closed: () => void): void => server.whenDisconnected(address, closed);
   const quotaStep = enforceQuotas(quotas, methods, whenDisconnected);
   const idsStep = awaitNamedIds(routing, methods);
+  const brokerCalls = new ForwardedCalls(context.peerClient, view, metrics);
   const server: PublicServer = new PublicServer({
     routing,
     methods,
@@ -59,6 +60,8 @@ export function createClientServer(context: BrokerContext, parts: ClientServerPa
     }),
     completeness: controlPlane.completeness.survey,
     statistics: statistics.cluster,
+    brokerCalls,
+    oneWayPeers: statistics.oneWayPeers,
     diskLimits: diskLimitsOf(config),
     kafkaGroups: parts.protocols.only("kafkaGroups"),
     logger: logger.child({ part: "rpc" }),
@@ -73,7 +76,7 @@ export function createClientServer(context: BrokerContext, parts: ClientServerPa
       view,
       methods,
       queues: routing.queues,
-      calls: new ForwardedCalls(context.peerClient, view, metrics),
+      calls: brokerCalls,
       streams: tunnelStreams,
     }),
     limits: {

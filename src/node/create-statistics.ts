@@ -9,6 +9,7 @@ import type { LocalTiers } from "../core/broker/tiers/local-tiers.js";
 import type { LocalView } from "../core/cluster/local-view.js";
 import type { BrokerReport } from "../core/links/broker-report.js";
 import type { OwnStatistics } from "../core/links/peer-handlers.js";
+import type { PeerNetwork } from "../core/links/peer-network.js";
 import { peerService } from "../core/links/peer-service.js";
 import type { LocalReplicaManager } from "../core/replica/replica-manager.js";
 import type { RunningProtocol } from "../protocols/protocol.js";
@@ -38,6 +39,7 @@ interface StatisticsParts {
   readonly dataPlane: LocalDataPlane;
   readonly routing: Routing;
   readonly tiers: LocalTiers | undefined;
+  readonly network: Pick<PeerNetwork, "oneWayPeers">;
   /** Functions, because these parts depend on the statistics and are created after them. */
   readonly protocols: () => readonly RunningProtocol[];
   readonly clientServer: () => PublicServer;
@@ -47,6 +49,7 @@ export interface BrokerStatistics {
   /** Reports the statistics of this broker. */
   readonly own: BrokerReporter;
   readonly cluster: Statistics;
+  readonly oneWayPeers: () => readonly NodeId[];
   /** Answers other brokers. */
   readonly forPeers: OwnStatistics;
   /** Measures until it is stopped. */
@@ -60,7 +63,7 @@ const REPORT_MS_MAX = 1_000;
 
 export function createStatistics(
   context: BrokerContext,
-  { view, replicas, dataPlane, routing, tiers, protocols, clientServer }: StatisticsParts,
+  { view, replicas, dataPlane, routing, tiers, network, protocols, clientServer }: StatisticsParts,
 ): BrokerStatistics {
   const { config, disk, ports, peerClient, httpAddress, durations } = context;
   const { clock, processUsage } = ports;
@@ -76,6 +79,7 @@ export function createStatistics(
   });
   const { lacksTls, lacksLogins } = exposureOf(config);
   const rows = new RowFeed(clock, ports.random);
+  const oneWayPeers = (): NodeId[] => network.oneWayPeers();
   const own = new BrokerReporter({
     rows,
     view,
@@ -98,6 +102,7 @@ export function createStatistics(
       lacksLogins,
       certificates: context.transport.certificateExpiries().map(({ kind, expiresMs }) => ({ kind, expiresMs })),
     }),
+    oneWayPeers,
     httpAddress,
     release,
     clock,
@@ -160,7 +165,7 @@ export function createStatistics(
       clock,
       lane,
     });
-  return { own, cluster, forPeers, resources, startRecorder };
+  return { own, cluster, oneWayPeers, forPeers, resources, startRecorder };
 }
 
 /** Also registers the metrics of the cache. */

@@ -18,49 +18,50 @@ import {
   listTopicStatistics,
 } from "../statistics-service.js";
 import { getTopicTraffic } from "../topic-traffic.js";
+import { atWidestView } from "../widest-view.js";
 
 export const statisticsMethods: readonly MethodRow[] = [
   unary(statisticsService.GetClusterStatistics, {
     deadlineMs: LOOKUP_MS,
     writes: false,
     needs: describesCluster,
-    handle: getClusterStatistics,
+    handle: atWidestView(statisticsService.GetClusterStatistics, getClusterStatistics),
   }),
   unary(statisticsService.ListTopicStatistics, {
     deadlineMs: LOOKUP_MS,
     writes: false,
     needs: filtered,
-    handle: listTopicStatistics,
+    handle: atWidestView(statisticsService.ListTopicStatistics, listTopicStatistics),
   }),
   unary(statisticsService.ListPartitionStatistics, {
     deadlineMs: LOOKUP_MS,
     writes: false,
     needs: ({ topic }) => [onTopic("describe", topic)],
-    handle: listPartitionStatistics,
+    handle: atWidestView(statisticsService.ListPartitionStatistics, listPartitionStatistics),
   }),
   unary(statisticsService.ListGroupStatistics, {
     deadlineMs: LOOKUP_MS,
     writes: false,
     needs: ({ topic }) => (topic === "" ? [] : [onTopic("describe", topic)]),
-    handle: listGroupStatistics,
+    handle: atWidestView(statisticsService.ListGroupStatistics, listGroupStatistics),
   }),
   unary(statisticsService.ListQueueStatistics, {
     deadlineMs: LOOKUP_MS,
     writes: false,
     needs: filtered,
-    handle: listQueueStatistics,
+    handle: atWidestView(statisticsService.ListQueueStatistics, listQueueStatistics),
   }),
   unary(statisticsService.GetHistory, {
     deadlineMs: LOOKUP_MS,
     writes: false,
     needs: toGetHistory,
-    handle: getHistory,
+    handle: atWidestView(statisticsService.GetHistory, getHistory),
   }),
   unary(statisticsService.GetTopicTraffic, {
     deadlineMs: LOOKUP_MS,
     writes: false,
     needs: ({ topic }) => [onTopic("describe", topic)],
-    handle: getTopicTraffic,
+    handle: atWidestView(statisticsService.GetTopicTraffic, getTopicTraffic),
   }),
   unary(statisticsService.GetLoad, {
     deadlineMs: LOOKUP_MS,

@@ -42,6 +42,7 @@ export const doctorCommand = command({
       isDeep: args.deep,
       doctorCommand: doctorCommandWith(args),
       askCluster: () => askCluster(config, args, first),
+      askOthers: (addresses) => askCluster(config, args, first, addresses),
     });
     if (examination.findings.some(({ severity }) => severity === "problem")) process.exitCode = ExitCode.failed;
     if (args.json) return printJson(examination);

@@ -1,10 +1,10 @@
-/** Asks a running broker, as a client, what its cluster reports. */
+/** Asks the running brokers, as a client, what they report about their cluster. */
 
 import { splitAddresses } from "../../base/broker-address.js";
 import { toQuireError } from "../../base/errors.js";
 import { printable } from "../../base/text/fit-text.js";
 import { plural } from "../../base/text/format.js";
-import type { ClusterDescription, Problem, Quire } from "../../client/index.js";
+import type { ClusterDescription, ClusterStatus, Problem, Quire } from "../../client/index.js";
 import type { Config } from "../../server/config/settings.js";
 import { IF_DOUBT_HALTS } from "../../tools/doctor/check-quorums.js";
 import type { ClusterReport } from "../../tools/doctor/examine.js";
@@ -12,6 +12,7 @@ import { type Finding, ok, problem, warning } from "../../tools/doctor/finding.j
 import { isProfileFor } from "../access/choose-cluster.js";
 import { readProfile } from "../access/profile.js";
 import { type ConnectionArgs, connectionOf, withConnection } from "../options/connection.js";
+import { criticalLines, criticalProblems, isHealthy } from "../status/critical-problems.js";
 import { isComplete, missingInCluster } from "../status/incomplete-replicas.js";
 import { leaderlessSets, withMajority } from "./leaderless-sets.js";
 
@@ -20,13 +21,19 @@ const addressOf = ({ advertise, listen }: Config): string => advertise || listen
 /**
  * @param first the first broker of the machine. A profile that names it also serves for the further brokers, whose
  *   addresses follow from its own
+ * @param others the addresses of other brokers, to which the client connects instead of this one
  */
-export async function askCluster(config: Config, args: ConnectionArgs, first: Config): Promise<ClusterReport> {
+export async function askCluster(
+  config: Config,
+  args: ConnectionArgs,
+  first: Config,
+  others?: readonly string[],
+): Promise<ClusterReport> {
   const { tls } = config;
   const usesTls = tls.certFile !== "" && tls.mode === "require";
   const asked = args.brokers ?? addressOf(config);
   try {
-    const brokers = splitAddresses(asked);
+    const brokers = others ?? splitAddresses(asked);
     const named =
       args.brokers === undefined && isProfileFor(await readProfile(args.profile), [addressOf(first)])
         ? addressOf(first)
@@ -72,31 +79,39 @@ export async function askCluster(config: Config, args: ConnectionArgs, first: Co
 }
 
 export async function clusterReport(quire: Quire, config: Pick<Config, "peers">): Promise<ClusterReport> {
-  const cluster = await quire.cluster();
-  const { brokers, controllerNodeId, leaderlessPartitions, partitions } = cluster;
-  // Brokers of release 0.1.0 have no statistics.
-  const statistics = await quire
-    .statistics()
-    .cluster()
-    .catch(() => undefined);
-  const isHalted = controllerNodeId === 0 || leaderlessPartitions > 0;
-  const findings = (statistics?.problems ?? []).map(findingOf);
-  if (isComplete(cluster))
-    findings.unshift(
-      ok(
-        "cluster",
-        `${plural(brokers.length, "broker")}, ${plural(partitions, "partition")}, every replica is complete`,
-      ),
+  const status = await quire.status();
+  const { brokers, leaderlessPartitions, problems, problemsUnknown } = status;
+  const findings = [replicasFinding(status), ...problems.map(findingOf)];
+  if (problemsUnknown !== undefined)
+    findings.push(
+      warning("cluster", `the brokers do not report their problems: ${problemsUnknown}`, {
+        meaning: "The cluster may have problems that are not shown here.",
+        remedy: "Run this command again. If the brokers are overloaded, give it a longer --timeout.",
+      }),
     );
-  else {
-    const meaning = isHalted
-      ? "Without a leader, a partition cannot be written or read."
-      : "The cluster tolerates fewer failures than it should.";
-    const advice = { meaning, remedy: remedyFor(cluster.brokers, isHalted), command: "quire cluster status --wait" };
-    findings.unshift((isHalted ? problem : warning)("cluster", missingInCluster(cluster).join("\n"), advice));
-  }
   const topics = leaderlessPartitions > 0 ? await quire.topics().catch(() => []) : [];
-  return { findings, brokers, leaderless: leaderlessSets(cluster, topics, config.peers.length) };
+  return { findings, brokers, leaderless: leaderlessSets(status, topics, config.peers.length) };
+}
+
+function replicasFinding(status: ClusterStatus): Finding {
+  const { brokers, brokenLinks, controllerNodeId, leaderlessPartitions, partitions } = status;
+  const command = "quire cluster status --wait";
+  if (isComplete(status)) {
+    const summary = `${plural(brokers.length, "broker")}, ${plural(partitions, "partition")}, every replica is complete`;
+    if (isHealthy(status)) return ok("cluster", summary);
+    return warning("cluster", `${summary}, but the cluster is not healthy`, {
+      meaning: criticalProblems(status).length > 0 ? "It has a critical problem." : criticalLines(status).join(" "),
+      remedy: "Solve that problem before you stop a broker.",
+    });
+  }
+  const isHalted = controllerNodeId === 0 || leaderlessPartitions > 0;
+  const meaning = isHalted
+    ? "Without a leader, a partition cannot be written or read."
+    : "The cluster tolerates fewer failures than it should.";
+  // A doubt can end only when the replicas reach each other, so a recovery is not the next step.
+  const remedy =
+    brokenLinks.length > 0 ? `Repair the links first. ${remedyFor(brokers, false)}` : remedyFor(brokers, isHalted);
+  return (isHalted ? problem : warning)("cluster", missingInCluster(status).join("\n"), { meaning, remedy, command });
 }
 
 export function remedyFor(

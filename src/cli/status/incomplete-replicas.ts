@@ -24,9 +24,13 @@ const REASONS: Readonly<Record<ReplicaCondition, string>> = {
   unknown: "unknown: a broker did not answer or runs an older release",
 };
 
+const CUT_OFF = "not connected to the other brokers";
+
 /** The incomplete replicas of one broker. */
 interface Shortfall {
   readonly nodeId: number;
+  /** Whether the broker is known to run. */
+  readonly alive?: boolean;
   readonly replicas: number;
   readonly conditions: readonly ReplicaCondition[];
   readonly missingRecords?: number | undefined;
@@ -121,6 +125,7 @@ export function missingInTopic({ partitionStates }: TopicDescription): string[] 
 
 function lineOf({
   nodeId,
+  alive = false,
   replicas,
   conditions,
   missingRecords = 0,
@@ -140,5 +145,6 @@ function lineOf({
     ...(amount === "" ? [] : [`${amount} missing`]),
     ...(remainingMs === undefined ? [] : [`about ${formatDuration(remainingMs)} left`]),
   ];
-  return `Broker ${nodeId}: ${parts.join(", ")} (${conditions.map((condition) => REASONS[condition]).join("; ")})`;
+  const reasons = conditions.map((condition) => (alive && condition === "down" ? CUT_OFF : REASONS[condition]));
+  return `Broker ${nodeId}: ${parts.join(", ")} (${reasons.join("; ")})`;
 }

@@ -1,6 +1,6 @@
 /**
- * The problems of security, placement, transactions, lag, queues and MQTT that `quire cluster status` shows. They
- * never change its exit code, because scripts wait for it between restarts.
+ * The problems of security, placement, transactions, lag, queues and MQTT that `quire cluster status` shows as
+ * warnings. A warning never changes its exit code, because scripts wait for it between restarts.
  */
 
 import { formatCount } from "../../base/text/format.js";
@@ -28,11 +28,10 @@ const KINDS: readonly string[] = [
 /** A broker waits for a second for others that do not report. */
 const STATISTICS_MS_MAX = 3_000;
 
-/**
- * Returns none if there are no statistics, as with brokers of release 0.1.0: the rest of the status matters most when a
- * cluster is in trouble.
- */
-async function problemsOf(quire: Quire): Promise<Pick<ClusterStatistics, "problems" | "shortenedProblemKinds">> {
+type Problems = Pick<ClusterStatistics, "problems" | "shortenedProblemKinds">;
+
+/** Returns none if there are no statistics, as with brokers of release 0.1.0. */
+async function problemsOf(quire: Quire): Promise<Problems> {
   const statistics = await quire
     .statistics()
     .cluster({ timeoutMs: STATISTICS_MS_MAX })
@@ -48,8 +47,7 @@ export async function blockedReaderLines(
   return (await problemsOf(quire)).problems.filter((problem) => blocksReadersOf(problem, topics)).map(warningLine);
 }
 
-export async function securityWarnings(quire: Quire): Promise<SecurityWarning[]> {
-  const { problems, shortenedProblemKinds = {} } = await problemsOf(quire);
+export function securityWarnings({ problems, shortenedProblemKinds = {} }: Problems): SecurityWarning[] {
   return problems
     .filter(({ kind }) => KINDS.includes(kind) || kind.startsWith("MQTT_"))
     .map(({ kind, summary, remedy }) => {

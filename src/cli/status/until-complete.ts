@@ -1,23 +1,30 @@
 import { QuireError, toQuireError } from "../../base/errors.js";
 import { systemClock } from "../../base/system-ports.js";
 import { delay } from "../../base/waiting.js";
-import type { ClusterDescription, Quire } from "../../client/index.js";
+import type { CallLimits, ClusterDescription, Quire } from "../../client/index.js";
 import { plural } from "../output/print.js";
 import { isComplete, missingInCluster } from "./incomplete-replicas.js";
 
-export interface UntilCompleteOptions {
+interface WaitLimits {
   /** Default: no limit. */
   readonly timeoutMs?: number;
   /** When `timeoutMs` has begun, on the monotonic clock. Default: now. */
   readonly sinceMs?: number;
   readonly signal?: AbortSignal;
+}
+
+export interface UntilCompleteOptions extends WaitLimits {
   /**
    * The minimum number of brokers; default 1. Without a higher number, a cluster could count as complete before all its
    * brokers have joined.
    */
   readonly brokers?: number;
-  /** Called with each description of a cluster that is not complete or has too few brokers. */
-  readonly onIncomplete?: (cluster: ClusterDescription) => void;
+}
+
+interface Poll<State> extends WaitLimits {
+  readonly ask: (limits: CallLimits) => Promise<State>;
+  /** Returns why the wait goes on, or undefined if it is over. */
+  readonly obstacleIn: (state: State) => string | undefined;
 }
 
 /**
@@ -29,29 +36,40 @@ const PAUSE_MS_MAX = 1_000;
 /** The default of the client option `requestTimeoutMs`. With less time left, a request gets only that time. */
 const REQUEST_MS = 10_000;
 
+/** Resolves when the cluster is complete and has at least `options.brokers` brokers. Fails like `pollCluster`. */
+export const untilComplete = (
+  quire: Quire,
+  { brokers = 1, ...limits }: UntilCompleteOptions = {},
+): Promise<ClusterDescription> =>
+  pollCluster({
+    ...limits,
+    ask: (callLimits) => quire.cluster(callLimits),
+    obstacleIn(cluster) {
+      if (!isComplete(cluster)) return missingInCluster(cluster).join("\n");
+      const joined = cluster.brokers.length;
+      return joined < brokers ? `${joined} of ${plural(brokers, "broker")} have joined` : undefined;
+    },
+  });
+
 /**
- * Resolves when the cluster is complete and has at least `options.brokers` brokers. Repeats requests that fail, unless
- * the user is refused.
+ * Asks for the state of the cluster until it has no obstacle. Repeats requests that fail, unless the user is refused.
  *
- * @throws QuireError NOT_READY after `timeoutMs`, with the reasons why the cluster is not complete; or the abort reason
- * of `signal`
+ * @throws QuireError NOT_READY after `timeoutMs`, with the last obstacle; or the abort reason of `signal`
  */
-export async function untilComplete(quire: Quire, options: UntilCompleteOptions = {}): Promise<ClusterDescription> {
-  const { timeoutMs = Number.POSITIVE_INFINITY, signal, brokers = 1, onIncomplete } = options;
+export async function pollCluster<State>(options: Poll<State>): Promise<State> {
+  const { timeoutMs = Number.POSITIVE_INFINITY, signal, ask, obstacleIn } = options;
   const deadlineMs = (options.sinceMs ?? systemClock.monotonicMs()) + timeoutMs;
   const remainingMs = (): number => Math.max(0, Math.ceil(deadlineMs - systemClock.monotonicMs()));
   let missing: string | undefined;
   for (let pauseMs = PAUSE_MS_MIN; remainingMs() > 0; pauseMs = Math.min(2 * pauseMs, PAUSE_MS_MAX)) {
     signal?.throwIfAborted();
     try {
-      const cluster = await quire.cluster({
+      const state = await ask({
         ...(signal && { signal }),
         ...(remainingMs() < REQUEST_MS && { timeoutMs: remainingMs() }),
       });
-      if (isComplete(cluster) && cluster.brokers.length >= brokers) return cluster;
-      onIncomplete?.(cluster);
-      missing =
-        missingInCluster(cluster).join("\n") || `${cluster.brokers.length} of ${plural(brokers, "broker")} have joined`;
+      missing = obstacleIn(state);
+      if (missing === undefined) return state;
     } catch (thrown) {
       signal?.throwIfAborted();
       const { status, retry, reason, message } = toQuireError(thrown);

@@ -44,7 +44,7 @@ export interface BrokerStatistics {
    * Missing if the broker serves none.
    */
   readonly listeners?: Readonly<Record<string, string>>;
-  /** Whether the broker is connected to the broker that answered the request, or is that broker itself. */
+  /** Whether the broker has answered the request, or is reached by that broker or by one that reports to it. */
   readonly alive: boolean;
   /** `active`, `drained` or `leaving`. */
   readonly state: BrokerStateName;

@@ -153,6 +153,11 @@ export interface PartitionDescription {
    * true. Also missing if the responding broker runs an earlier release that does not report it.
    */
   readonly replicaStates?: readonly ReplicaDescription[];
+  /**
+   * The N, W and R that the partition uses now, if they are known to differ from those of the topic, because a change
+   * is not in effect yet. Present only together with `replicaStates`.
+   */
+  readonly quorumsInEffect?: Pick<TopicDescription, "replicas" | "writeQuorum" | "readQuorum">;
 }
 
 export interface TopicDescription {
@@ -161,7 +166,10 @@ export interface TopicDescription {
   readonly topicId: string;
   /** The number of partitions, which can only increase. */
   readonly partitions: number;
-  /** The number of replicas of each partition (N). */
+  /**
+   * The number of replicas of each partition (N). This number and the next two are the requested ones; see
+   * `PartitionDescription.quorumsInEffect`.
+   */
   readonly replicas: number;
   /** The number of replicas that must have a record on disk before it is committed (W). */
   readonly writeQuorum: number;
@@ -228,13 +236,14 @@ export function topicDescription(topic: TopicMessage): TopicDescription {
       ...(settings?.tiered !== undefined && { tiered: settings.tiered }),
     },
     partitionStates: partitionStates.map(
-      ({ partition, replicaNodeIds, leaderNodeId, term, replicaStates, targetNodeIds }) => ({
+      ({ partition, replicaNodeIds, leaderNodeId, term, replicaStates, targetNodeIds, quorumsInEffect }) => ({
         partition,
         replicas: replicaNodeIds,
         ...(targetNodeIds.length > 0 && { target: targetNodeIds }),
         leader: leaderNodeId === 0 ? undefined : leaderNodeId,
         term,
         ...(replicaStates.length > 0 && { replicaStates: replicaStates.map(replicaDescription) }),
+        ...(quorumsInEffect && { quorumsInEffect: { ...quorumsInEffect } }),
       }),
     ),
   };

@@ -3,7 +3,7 @@
 import type { ReplicaCondition } from "../../base/cluster/replica-condition.js";
 import type { LogIndex, NodeId, ReplicaSetId, Term } from "../../base/ids.js";
 import { type Sliced, scan } from "../../base/scheduler/sliced.js";
-import type { CompletenessReport, IncompleteReplica, OwnReplica } from "./completeness.js";
+import type { CompletenessReport, IncompleteReplica, OwnReplica, Quorums } from "./completeness.js";
 
 export interface ReplicaSetMembers {
   readonly replicaSetId: ReplicaSetId;
@@ -142,4 +142,18 @@ function isNewest({ leading, term }: OwnReplica, replicas: readonly Reported[]):
     replicas.filter(({ replica }) => replica.term === term && voters.includes(replica.replicaId)).length >
     voters.length - readQuorum
   );
+}
+
+/**
+ * Returns the quorums of the leader of a set or, without a leader, those of the newest configuration of its replicas.
+ * Undefined if none reports its quorums.
+ */
+export function quorumsInEffect(replicas: readonly Pick<Reported, "replica">[]): Quorums | undefined {
+  const leaders = replicas.filter(({ replica }) => replica.leading !== undefined && replica.quorums !== undefined);
+  const [newest] = (leaders.length > 0 ? leaders : replicas)
+    .flatMap(({ replica }) => replica.quorums ?? [])
+    // A replica that is still empty has no voters.
+    .filter((quorums) => quorums.replicas > 0)
+    .sort((a, b) => b.basis - a.basis || Number(a.isChanging) - Number(b.isChanging));
+  return newest && { replicas: newest.replicas, writeQuorum: newest.writeQuorum, readQuorum: newest.readQuorum };
 }

@@ -4,8 +4,8 @@ import type { Lane } from "../../base/scheduler/scheduler.js";
 import { filterSliced, runSliced, type Sliced, scan } from "../../base/scheduler/sliced.js";
 import { delay } from "../../base/waiting.js";
 import { scanPartitions } from "./all-topics.js";
-import type { CompletenessReport, IncompleteReplica } from "./completeness.js";
-import { type Goals, judge, type ReplicaSetMembers, Reports } from "./completeness-judge.js";
+import type { CompletenessReport, IncompleteReplica, Quorums } from "./completeness.js";
+import { type Goals, judge, quorumsInEffect, type ReplicaSetMembers, Reports } from "./completeness-judge.js";
 import type { ClusterView, PartitionInfo, TopicInfo } from "./view.js";
 
 export interface Completeness {
@@ -15,6 +15,8 @@ export interface Completeness {
    * without a known rate are left out.
    */
   readonly remainingMs: ReadonlyMap<NodeId, number>;
+  /** The quorums that the replica sets use, as far as they are known. Only a survey of a topic asks for all. */
+  readonly quorums?: ReadonlyMap<ReplicaSetId, Quorums>;
 }
 
 export interface CompletenessSurveyOptions {
@@ -91,7 +93,8 @@ export class CompletenessSurvey {
     const { clock, lane } = this.#options;
     const beganMs = clock.monotonicMs();
     const goals: Goals = new Map();
-    let incomplete = await this.#judgeAll(sets, about, goals);
+    const quorums = new Map<ReplicaSetId, Quorums>();
+    let incomplete = await this.#judgeAll(sets, about, goals, quorums);
     const before = await runSliced(lane, missingBytes(incomplete));
     for (
       let pauseMs = PAUSE_MS_MIN;
@@ -104,16 +107,20 @@ export class CompletenessSurvey {
         rest,
         rest.map(({ replicaSetId }) => replicaSetId),
         goals,
+        quorums,
       );
     }
     const elapsedMs = clock.monotonicMs() - beganMs;
-    return { incomplete, remainingMs: remaining(before, await runSliced(lane, missingBytes(incomplete)), elapsedMs) };
+    const remainingMs = remaining(before, await runSliced(lane, missingBytes(incomplete)), elapsedMs);
+    return { incomplete, remainingMs, quorums };
   }
 
+  /** Collects the reports once. Updates `goals` and `quorums`. */
   async #judgeAll(
     sets: readonly ReplicaSetMembers[],
     about: readonly ReplicaSetId[],
     goals: Goals,
+    quorums: Map<ReplicaSetId, Quorums>,
   ): Promise<readonly IncompleteReplica[]> {
     const { view, report, lane } = this.#options;
     const reports = new Reports();
@@ -122,6 +129,11 @@ export class CompletenessSurvey {
     await Promise.allSettled(
       alive.map(async ({ nodeId }) => runSliced(lane, reports.add(nodeId, await report(nodeId, about)))),
     );
+    const noteQuorums = (id: ReplicaSetId): void => {
+      const used = quorumsInEffect(reports.own(id));
+      if (used !== undefined) quorums.set(id, used);
+    };
+    await runSliced(lane, scan(about, noteQuorums));
     return await runSliced(lane, judge(sets, { reports, goals, isAlive: (id) => view.isAlive(id) }));
   }
 }

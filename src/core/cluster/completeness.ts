@@ -49,6 +49,21 @@ export interface Leading {
   readonly readQuorum: number;
 }
 
+/** The N, W and R of a replica set. */
+export interface Quorums {
+  readonly replicas: number;
+  readonly writeQuorum: number;
+  readonly readQuorum: number;
+}
+
+/** The quorums in the configuration of one replica. */
+export interface OwnQuorums extends Quorums {
+  /** Whether the configuration is joint. The quorums are then the former ones, which still count. */
+  readonly isChanging: boolean;
+  /** See `Configuration.basis`. */
+  readonly basis: number;
+}
+
 /** A broker's report on one of its replicas. */
 export interface OwnReplica {
   readonly replicaSetId: ReplicaSetId;
@@ -60,6 +75,8 @@ export interface OwnReplica {
   readonly leading: Leading | undefined;
   /** `complete` if the broker knows of no problem, otherwise `failed` or `doubt`. */
   readonly condition: ReplicaCondition;
+  /** Absent in a report on all replica sets, which must stay small, and from older releases. */
+  readonly quorums?: OwnQuorums;
 }
 
 export interface CompletenessReport {
@@ -83,7 +100,8 @@ export function* reportCompleteness(
     // A replica may be removed or replaced between two slices.
     const replica = host.get(id);
     if (replica === undefined) return;
-    report.own.push(ownReplica(replica));
+    const own = ownReplica(replica);
+    report.own.push(ids.length === 0 ? own : { ...own, quorums: quorumsOf(replica.configuration) });
     if (replica.serving) report.lagging.push(...lagging(replica, targetOf(id)));
   });
   return report;
@@ -106,6 +124,14 @@ function ownReplica(replica: Replica): OwnReplica {
     condition: failure !== undefined ? "failed" : log.doubt !== undefined ? "doubt" : "complete",
   };
 }
+
+const quorumsOf = ({ voters, w, r, incoming, basis = 0 }: Replica["configuration"]): OwnQuorums => ({
+  replicas: voters.length,
+  writeQuorum: w,
+  readQuorum: r,
+  isChanging: incoming !== undefined,
+  basis,
+});
 
 function lagging(leader: Replica, target: TargetConfiguration | undefined): IncompleteReplica[] {
   const { replicaSetId, log, commitIndex } = leader;

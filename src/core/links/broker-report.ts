@@ -3,6 +3,7 @@
  * as `ReportStatisticsResponse` and `ReportPartitionsResponse` (peer.proto), whose decoded form is the same.
  */
 
+import type { Links } from "../../base/cluster/broken-links.js";
 import type { StoreCounts, TierSizes } from "../../base/topics/tier-sums.js";
 import type { HeldSchedule } from "../broker/queues/queues-port.js";
 import type { TierReport } from "../broker/tiers/tiers-port.js";
@@ -97,6 +98,8 @@ export interface BrokerReport extends ResourceReport, SecurityReport {
   readonly store?: StoreReport | null;
   /** All other brokers, as the replication to them shows. */
   readonly followers: readonly FollowerReport[];
+  /** Null from an older release. */
+  readonly links?: Links | null;
   /** Only in the answer to a cursor: the first page of the changed rows. `topics` and `queues` are then empty. */
   readonly rows?: RowsPage | null;
 }
@@ -218,7 +221,7 @@ export interface PartitionReport extends Traffic {
   readonly tier?: TierSizes | null;
   readonly logStartOffset: number;
   readonly highWatermark: number;
-  /** Node ids of the connected brokers whose replicas lack records. */
+  /** Node ids of the brokers whose replicas lack records, or to which the leader is not connected. */
   readonly incompleteNodeIds: readonly number[];
 }
 

@@ -9,7 +9,13 @@ import type { Codec } from "../../wire/method.js";
 import { ProtoReader } from "../../wire/protobuf/proto-reader.js";
 import { encode, type Sink } from "../../wire/protobuf/proto-writer.js";
 import { bytesField, isList, varintField } from "../../wire/protobuf/tags.js";
-import type { CompletenessReport, IncompleteReplica, Leading, OwnReplica } from "../cluster/completeness.js";
+import type {
+  CompletenessReport,
+  IncompleteReplica,
+  Leading,
+  OwnQuorums,
+  OwnReplica,
+} from "../cluster/completeness.js";
 
 const SET_ID = varintField(1);
 const Report = { own: bytesField(1), lagging: bytesField(2) } as const;
@@ -20,6 +26,14 @@ const Own = {
   condition: varintField(4),
   replicaId: varintField(5),
   leading: bytesField(6),
+  quorums: bytesField(10),
+} as const;
+const Quorum = {
+  voters: varintField(1),
+  write: varintField(2),
+  read: varintField(3),
+  isChanging: varintField(4),
+  basis: varintField(5),
 } as const;
 const Lead = { committed: varintField(1), voter: varintField(2), readQuorum: varintField(3) } as const;
 const Lagging = { replicaSetId: varintField(1), replica: bytesField(2) } as const;
@@ -76,6 +90,7 @@ function writeReport(sink: Sink, { own, lagging }: CompletenessReport): void {
     sink.integer(Own.condition, conditionNumber(replica.condition));
     sink.integer(Own.replicaId, replica.replicaId);
     if (replica.leading !== undefined) writeLeading(sink, replica.leading);
+    if (replica.quorums !== undefined) writeQuorums(sink, replica.quorums);
     sink.end();
   }
   for (const { replicaSetId: id, nodeId: broker, condition, missing } of lagging) {
@@ -101,10 +116,34 @@ function writeLeading(sink: Sink, { committed, voters, readQuorum }: Leading): v
   sink.end();
 }
 
+function writeQuorums(sink: Sink, { replicas, writeQuorum, readQuorum, isChanging, basis }: OwnQuorums): void {
+  sink.begin(Own.quorums);
+  sink.integer(Quorum.voters, replicas);
+  sink.integer(Quorum.write, writeQuorum);
+  sink.integer(Quorum.read, readQuorum);
+  sink.integer(Quorum.isChanging, Number(isChanging));
+  sink.integer(Quorum.basis, basis);
+  sink.end();
+}
+
+function readQuorums(reader: ProtoReader): OwnQuorums {
+  const quorums = { replicas: 0, writeQuorum: 0, readQuorum: 0, isChanging: false, basis: 0 };
+  for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
+    if (tag === Quorum.voters) quorums.replicas = reader.int32();
+    else if (tag === Quorum.write) quorums.writeQuorum = reader.int32();
+    else if (tag === Quorum.read) quorums.readQuorum = reader.int32();
+    else if (tag === Quorum.isChanging) quorums.isChanging = reader.int32() !== 0;
+    else if (tag === Quorum.basis) quorums.basis = reader.integer();
+    else reader.skip(tag);
+  }
+  return quorums;
+}
+
 function readOwn(reader: ProtoReader): OwnReplica {
   let [set, inTerm, match, replica] = [0, 0, 0, 0];
   let condition: ReplicaCondition = "unknown";
   let leading: Leading | undefined;
+  let quorums: OwnQuorums | undefined;
   for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
     if (tag === Own.replicaSetId) set = reader.integer();
     else if (tag === Own.term) inTerm = reader.integer();
@@ -112,6 +151,7 @@ function readOwn(reader: ProtoReader): OwnReplica {
     else if (tag === Own.condition) condition = conditionOfNumber(reader.int32());
     else if (tag === Own.replicaId) replica = reader.integer();
     else if (tag === Own.leading) leading = readLeading(reader.message());
+    else if (tag === Own.quorums) quorums = readQuorums(reader.message());
     else reader.skip(tag);
   }
   return {
@@ -121,6 +161,7 @@ function readOwn(reader: ProtoReader): OwnReplica {
     match: logIndex(match),
     condition,
     leading,
+    ...(quorums !== undefined && { quorums }),
   };
 }
 

@@ -112,6 +112,11 @@ export class PeerLink {
     return this.#state === "up";
   }
 
+  /** Whether this broker can connect to the peer, but the peer has not connected to this broker. */
+  get isOneWay(): boolean {
+    return this.#oneWaySinceMs !== undefined && !this.isUp;
+  }
+
   get queuedBytes(): number {
     return this.#dialers.bulk.open?.sendQueue.bytes ?? 0;
   }

@@ -145,6 +145,11 @@ export class PeerNetwork implements Peers, IncomingStreamOwner {
     return this.#links.get(node)?.diskRoom ?? "enough";
   }
 
+  /** Returns the peers that accept the connections of this broker, but do not connect to it. */
+  oneWayPeers(): NodeId[] {
+    return [...this.#links.values()].filter(({ isOneWay }) => isOneWay).map(({ nodeId }) => nodeId);
+  }
+
   get peers(): Iterable<NodeId> {
     return this.#links.keys();
   }

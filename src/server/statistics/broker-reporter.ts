@@ -35,6 +35,8 @@ export interface BrokerReporterOptions extends TopicMeterOptions {
   /** Whether this broker's disk is too full for records. */
   readonly refusesRecords: () => boolean;
   readonly security: () => SecurityReport;
+  /** Returns the brokers that accept this broker's connections, but do not connect to it. */
+  readonly oneWayPeers?: () => readonly number[];
   readonly httpAddress: string;
   readonly release: string;
   readonly lane: Lane;
@@ -79,7 +81,16 @@ export class BrokerReporter {
   }
 
   /** @throws QuireError NOT_READY while this broker does not know the topics of the cluster */
-  report(): Promise<BrokerReport> {
+  async report(): Promise<BrokerReport> {
+    const report = await this.#measured();
+    // The links are not reused with the rest. A dead broker would count as running while an old report names it.
+    const { view, oneWayPeers } = this.#options;
+    const others = view.brokers().filter(({ nodeId }) => nodeId !== view.self);
+    const connectedNodeIds = others.flatMap(({ nodeId }) => (view.isAlive(nodeId) ? nodeId : []));
+    return { ...report, links: { connectedNodeIds, oneWayNodeIds: oneWayPeers?.() ?? [] } };
+  }
+
+  #measured(): Promise<BrokerReport> {
     const { clock, lane } = this.#options;
     return new Promise((resolve, reject) => {
       const timer = clock.after(BUSY_WAIT_MS, () => {
@@ -113,6 +124,7 @@ export class BrokerReporter {
       const replica = replicas.get(info.replicaSetId);
       if (replica?.serving !== true) return [];
       const tier = tiers.measure(replica, found, info.partition);
+      const notConnected = info.replicas.flatMap(({ nodeId }) => (view.isAlive(nodeId) ? [] : nodeId));
       return {
         ...rates.of(info.replicaSetId),
         ...(tier && { tier }),
@@ -120,7 +132,7 @@ export class BrokerReporter {
         logBytes: replica.log.bytes,
         logStartOffset: earliestOffset(replica),
         highWatermark: replica.highWatermark,
-        incompleteNodeIds: incomplete.of(replica, info),
+        incompleteNodeIds: [...incomplete.of(replica, info), ...notConnected],
       };
     });
   }

@@ -9,7 +9,7 @@ import type { ClusterView } from "../../core/cluster/view.js";
 import type { BrokerReport } from "../../core/links/broker-report.js";
 import { Placements } from "./placements.js";
 import { QueueStates } from "./queue-states.js";
-import { combine, type Snapshot } from "./snapshot.js";
+import { combine, connectivityIn, type Snapshot } from "./snapshot.js";
 import { TopicStates } from "./topic-states.js";
 
 export interface CollectorOptions {
@@ -86,9 +86,6 @@ export class Collector {
     for (const nodeId of this.#asked.keys()) if (!view.isAlive(nodeId)) this.#asked.delete(nodeId);
     await Promise.all(view.brokers().map(({ nodeId }) => (view.isAlive(nodeId) ? this.#ask(nodeId) : undefined)));
     const measuredMs = clock.wallMs();
-    const placements = await runSliced(lane, this.#placements.all());
-    const queues = await runSliced(lane, this.#queuesIn(placements));
-    this.#freshMs = Math.max(FRESH_MS, placements.size * FRESH_MS_PER_TOPIC);
     const brokers = view.brokers().map((info) => {
       const isAlive = view.isAlive(info.nodeId);
       const asked = isAlive ? this.#asked.get(info.nodeId) : undefined;
@@ -96,6 +93,10 @@ export class Collector {
       return { info, isAlive, diskHealth, report: asked?.report, silentSinceMs: asked?.silentSinceMs };
     });
     const { self, controller } = view;
+    const { brokenLinks } = connectivityIn({ self, brokers });
+    const placements = await runSliced(lane, this.#placements.all(brokenLinks));
+    const queues = await runSliced(lane, this.#queuesIn(placements));
+    this.#freshMs = Math.max(FRESH_MS, placements.size * FRESH_MS_PER_TOPIC);
     return await runSliced(
       lane,
       combine({ measuredMs, self, controller, brokers, placements, groups: groups.groups(), queues }, this.#states),

@@ -1,3 +1,4 @@
+import type { BrokenLink } from "../../base/cluster/broken-links.js";
 import type { NodeId } from "../../base/ids.js";
 import type { Sliced } from "../../base/scheduler/sliced.js";
 import { allTopics } from "../../core/cluster/all-topics.js";
@@ -15,7 +16,7 @@ export interface Placement {
   readonly holders: ReadonlySet<NodeId>;
   /** The number of partitions without a known leader. */
   readonly leaderless: number;
-  /** The number of partitions with a replica whose broker is down. */
+  /** The number of partitions with a replica whose broker is down, or not connected to the leader. */
   readonly degraded: number;
   /** The number of partitions that have a leader, but fewer than W connected replicas. They accept no records. */
   readonly blocked: number;
@@ -51,6 +52,7 @@ const NO_LOSSES: Placement["losses"] = new Map();
 export class Placements {
   readonly #view: ClusterView;
   #version = -1;
+  #brokenLinks = "";
   #all: ReadonlyMap<string, Placement> = new Map();
 
   constructor(view: ClusterView) {
@@ -58,9 +60,11 @@ export class Placements {
   }
 
   /** Returns the placements by topic name, sorted by name. The internal topics come last. */
-  *all(): Sliced<ReadonlyMap<string, Placement>> {
+  *all(brokenLinks: readonly BrokenLink[] = []): Sliced<ReadonlyMap<string, Placement>> {
     const { version } = this.#view;
-    if (version === this.#version) return this.#all;
+    const broken = new Set(brokenLinks.flatMap(({ nodeIds: [low, high] }) => [`${low}-${high}`, `${high}-${low}`]));
+    const brokenKey = [...broken].join();
+    if (version === this.#version && brokenKey === this.#brokenLinks) return this.#all;
     const all = new Map<string, Placement>();
     // Thousands of topics have the same few sets of brokers, and a set takes 200 bytes.
     const known = new Map<string, ReadonlySet<NodeId>>();
@@ -84,7 +88,7 @@ export class Placements {
         losses: new Map(),
       };
       for (const partition of topic.assignments) {
-        this.#add(placement, partition);
+        this.#add(placement, partition, broken);
         if (hasMachines && this.#isCrowded(partition)) placement.crowded += 1;
         yield;
       }
@@ -94,6 +98,7 @@ export class Placements {
     }
     this.#all = all;
     this.#version = version;
+    this.#brokenLinks = brokenKey;
     return all;
   }
 
@@ -102,7 +107,12 @@ export class Placements {
     return countMachines(brokers) < brokers.length;
   }
 
-  #add(placement: MutablePlacement, { replicaSetId, replicas, move }: PartitionInfo): void {
+  /** @param broken the broken links in both directions, such as `1-2` and `2-1` */
+  #add(
+    placement: MutablePlacement,
+    { replicaSetId, replicas, move }: PartitionInfo,
+    broken: ReadonlySet<string>,
+  ): void {
     if (move !== undefined) placement.moving += 1;
     const leader = this.#view.leader(replicaSetId);
     let alive = 0;
@@ -114,6 +124,8 @@ export class Placements {
     else placement.leaders.add(leader.nodeId);
     if (alive === replicas.length) {
       if (leader === undefined) placement.unexplained += 1;
+      else if (broken.size > 0 && replicas.some(({ nodeId }) => broken.has(`${leader.nodeId}-${nodeId}`)))
+        placement.degraded += 1;
       return;
     }
     placement.degraded += 1;

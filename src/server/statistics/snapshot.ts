@@ -1,3 +1,4 @@
+import { type Connectivity, connectivityOf, type Links } from "../../base/cluster/broken-links.js";
 import type { DiskHealth } from "../../base/cluster/disk-health.js";
 import type { NodeId } from "../../base/ids.js";
 import type { Sliced } from "../../base/scheduler/sliced.js";
@@ -17,6 +18,7 @@ import { TopicStates } from "./topic-states.js";
 /** A broker and its report. */
 export interface BrokerState {
   readonly info: BrokerInfo;
+  /** Whether the link to the broker is up. `Snapshot.connectivity` says whether the broker runs. */
   readonly isAlive: boolean;
   /** Known also without a report, because the links carry it. Default: `healthy`. */
   readonly diskHealth?: DiskHealth;
@@ -65,6 +67,7 @@ export interface Snapshot {
   readonly controller: NodeId | undefined;
   /** All brokers of the cluster, sorted by node id. */
   readonly brokers: readonly BrokerState[];
+  readonly connectivity: Connectivity;
   /** All topics by name, sorted. */
   readonly topics: ReadonlyMap<string, TopicState>;
   /** The partitions that coordinate transactions, which are not in `topics`. Undefined before the first transaction. */
@@ -123,6 +126,7 @@ export function* combine(
     self,
     controller,
     brokers: states,
+    connectivity: connectivityIn(parts),
     topics,
     coordinators: placements.get(COORDINATOR_TOPIC),
     kafkaCoordinators: placements.get(KAFKA_GROUPS_TOPIC),
@@ -131,6 +135,21 @@ export function* combine(
     queues: yield* earlier.queues.combine(parts),
     traffic,
   };
+}
+
+/** Compares the links of the broker that makes the snapshot with those that the others report. */
+export function connectivityIn({ self, brokers }: Pick<SnapshotParts, "self" | "brokers">): Connectivity {
+  const known = new Set<number>(brokers.map(({ info }) => info.nodeId));
+  const onlyKnown = (nodeIds: readonly number[] = []): number[] => nodeIds.filter((nodeId) => known.has(nodeId));
+  const alive = brokers.flatMap(({ info, isAlive }) => (isAlive && info.nodeId !== self ? info.nodeId : []));
+  const reports = new Map<number, Links>();
+  for (const { info, report } of brokers) {
+    const connected = info.nodeId === self ? alive : report?.links?.connectedNodeIds;
+    if (connected === undefined) continue;
+    const oneWayNodeIds = onlyKnown(report?.links?.oneWayNodeIds);
+    reports.set(info.nodeId, { connectedNodeIds: onlyKnown(connected), oneWayNodeIds });
+  }
+  return connectivityOf(reports);
 }
 
 function withKafkaGroups(

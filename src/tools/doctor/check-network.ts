@@ -73,6 +73,8 @@ export async function checkOwnAddresses(config: Config, isRunning: boolean): Pro
 export interface PeerSituation {
   readonly config: Config;
   readonly identity: Identity | undefined;
+  /** The brokers that are known to run, because they or others have reported it. */
+  readonly running: ReadonlySet<number>;
   /** The reason that a TLS handshake with this address has logged. */
   readonly tlsFailureAt: (address: string) => string | undefined;
 }
@@ -85,6 +87,11 @@ export function judgePeer(peer: ProbedPeer, situation: PeerSituation): Finding {
     return problem("network", `${peerName(peer)}: ${probe.why}`, {
       meaning,
       remedy: "Correct the name in DNS, or in peers or join.",
+    });
+  if (probe.kind === "connection" && situation.running.has(peer.nodeId ?? 0))
+    return problem("network", `${peerName(peer)} runs, but the link to it is broken: ${probe.why}`, {
+      meaning,
+      remedy: "Check the network and the firewall between this machine and that address.",
     });
   if (probe.kind === "connection") {
     const remedy = "Start that broker, or open the firewall for its port. If it runs, use quire doctor on its machine.";

@@ -13,7 +13,7 @@ import { type ContentsOptions, checkContents } from "./check-contents.js";
 import { checkDisk } from "./check-disk.js";
 import { checkFolder } from "./check-folder.js";
 import { checkOwnAddresses, judgePeer, type PeerAddress, type ProbedPeer, peerName } from "./check-network.js";
-import { checkQuorums, type Leaderless } from "./check-quorums.js";
+import { checkQuorums, IF_DOUBT_HALTS, type Leaderless } from "./check-quorums.js";
 import { checkExpiries, checkSettings } from "./check-settings.js";
 import { checkStore } from "./check-store.js";
 import { isInUse } from "./disk-copy.js";
@@ -22,10 +22,10 @@ import type { Copy, FolderContents } from "./folder-contents.js";
 import { openTransport } from "./open-transport.js";
 import { probeBroker } from "./probe-broker.js";
 
-/** The cluster as a running broker reports it to a client. */
+/** The cluster as its running brokers report it to a client. */
 export interface ClusterReport {
   readonly findings: readonly Finding[];
-  /** Undefined if the broker did not report. */
+  /** Undefined if no broker has reported. */
   readonly brokers?: readonly KnownBroker[];
   /** The replica sets that are known to have no leader, including the metadata. */
   readonly leaderless: readonly Leaderless[];
@@ -35,12 +35,17 @@ export interface KnownBroker {
   readonly nodeId: number;
   readonly incarnation: string;
   readonly peerAddress: string;
+  /** Whether any broker that has reported reaches this one. Absent in stored metadata. */
+  readonly alive?: boolean;
 }
 
 export interface ExamineOptions extends ContentsOptions {
   /** The settings of all brokers of this machine. */
   readonly machine: readonly Config[];
+  /** Connects to the examined broker. */
   readonly askCluster: () => Promise<ClusterReport>;
+  /** Connects to other brokers, at these addresses for clients. */
+  readonly askOthers?: (addresses: readonly string[]) => Promise<ClusterReport>;
 }
 
 export interface Examination {
@@ -62,9 +67,9 @@ export async function examine(options: ExamineOptions): Promise<Examination> {
   // If the broker has started meanwhile, its writes may have looked like damage.
   const isRunning = wasRunning || (await isInUse(config.dataFolder));
   const stored = isRunning ? undefined : read;
-  const cluster = isRunning ? await options.askCluster() : undefined;
-  const known = cluster?.brokers ?? (stored?.contents && [...stored.contents.metadata.sections.brokers.all.values()]);
-  const { certificates, network, peers } = await checkPeers(
+  const own = isRunning ? await options.askCluster() : undefined;
+  const known = own?.brokers ?? (stored?.contents && [...stored.contents.metadata.sections.brokers.all.values()]);
+  const { certificates, judge, peers } = await checkPeers(
     config,
     folder.identity,
     peerAddresses(
@@ -78,7 +83,12 @@ export async function examine(options: ExamineOptions): Promise<Examination> {
       : [],
   );
   const lost = (known ?? []).filter(isLost);
-  const missing = await missingBrokers(peers, folder.identity, options.machine);
+  const others =
+    own?.brokers === undefined ? await reportOfOthers(options, peers, folder.identity, isRunning) : undefined;
+  const cluster = own && others ? withoutOwnView(own, others) : own;
+  // This machine may fail to reach a broker that the others reach.
+  const running = new Set((own?.brokers ?? others?.brokers)?.flatMap(({ nodeId, alive }) => (alive ? nodeId : [])));
+  const missing = (await missingBrokers(peers, folder.identity, options.machine)).filter((id) => !running.has(id));
   const findings = [
     checkSettings(config),
     ...certificates,
@@ -91,7 +101,7 @@ export async function examine(options: ExamineOptions): Promise<Examination> {
       peers: clocks,
     }),
     ...(await checkOwnAddresses(config, isRunning)),
-    ...network,
+    ...judge(running),
     ...(await checkStore(config)),
     ...(isRunning ? [] : lost.map(stillLost)),
     ...(cluster?.findings ?? []),
@@ -102,6 +112,38 @@ export async function examine(options: ExamineOptions): Promise<Examination> {
   ];
   return { nodeId: config.nodeId, isRunning, findings };
 }
+
+/**
+ * Asks the brokers that have answered the probe, if the examined one runs but does not report, or is stopped and does
+ * not reach all others. Returns undefined if they do not report either.
+ */
+async function reportOfOthers(
+  { askOthers }: ExamineOptions,
+  peers: readonly ProbedPeer[],
+  identity: Identity | undefined,
+  isRunning: boolean,
+): Promise<ClusterReport | undefined> {
+  const addresses = peers.flatMap(({ probe }) =>
+    probe.kind === "answer" && identity?.clusterId !== undefined && probe.answer.clusterId === identity.clusterId
+      ? probe.answer.broker.address
+      : [],
+  );
+  if (addresses.length === 0 || (!isRunning && addresses.length === peers.length)) return undefined;
+  const report = await askOthers?.(addresses);
+  return report?.brokers === undefined ? undefined : report;
+}
+
+/** Keeps the finding that the examined broker does not report, but takes the state of the cluster from the others. */
+const withoutOwnView = (own: ClusterReport, others: ClusterReport): ClusterReport => ({
+  ...others,
+  findings: [
+    ...own.findings.map(({ remedy = "", ...finding }) => ({
+      ...finding,
+      remedy: remedy.replace(` ${IF_DOUBT_HALTS}`, ""),
+    })),
+    ...others.findings,
+  ],
+});
 
 /** A broker deletes the other copies when it starts. */
 const copiesInUse = (contents: FolderContents | undefined): readonly Copy[] =>
@@ -138,7 +180,7 @@ async function checkPeers(config: Config, identity: Identity | undefined, addres
   if (typeof transport === "string") {
     return {
       certificates: [refusal("certificates", transport)],
-      network: [skipped("network", "other brokers cannot be asked without certificates")],
+      judge: (): Finding[] => [skipped("network", "other brokers cannot be asked without certificates")],
       peers: [],
     };
   }
@@ -153,8 +195,9 @@ async function checkPeers(config: Config, identity: Identity | undefined, addres
     const peers = probed.filter(
       ({ nodeId, probe }) => probe.kind === "answer" || nodeId === undefined || !answering.has(nodeId),
     );
-    const network = peers.map((peer) => judgePeer(peer, { config, identity, tlsFailureAt: transport.tlsFailureAt }));
-    return { certificates: checkExpiries(transport.certificateExpiries(), systemClock.wallMs()), network, peers };
+    const judge = (running: ReadonlySet<number>): Finding[] =>
+      peers.map((peer) => judgePeer(peer, { config, identity, running, tlsFailureAt: transport.tlsFailureAt }));
+    return { certificates: checkExpiries(transport.certificateExpiries(), systemClock.wallMs()), judge, peers };
   } finally {
     transport.close();
   }

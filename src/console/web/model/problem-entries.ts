@@ -13,6 +13,7 @@ const HEADLINES: Readonly<Record<string, string>> = {
   CERTIFICATE_EXPIRED: "Certificates have expired",
   BROKER_DOWN: "# brokers are down or unreachable",
   BROKER_SILENT: "# brokers do not answer",
+  LINK_BROKEN: "Links between brokers are broken",
   STORE_DAMAGED: "# topics have damaged objects in the store",
   STORE_MISSING: "# brokers have no object store",
   STORE_FAILING: "The object store fails",

@@ -18,11 +18,12 @@ export const isDown = (nodeId: number): string => `broker ${nodeId} is down`;
 const KAFKA_GROUPS_STOP = "some of Kafka's groups cannot rebalance or commit";
 const MQTT_STOPS = "some MQTT clients cannot connect or continue their sessions";
 
-/** Finds brokers that are down. What a dead broker causes belongs to its own problem. */
+/** Finds brokers that no reporting broker reaches. What a dead broker causes belongs to its own problem. */
 export function* brokersDown({ now, seen }: Findings): Iterable<Problem> {
   const self = now.brokers.find(({ info }) => info.nodeId === now.self);
   if (self?.report !== undefined && hasJustStarted(self.report, now, CONNECT_MS)) return;
-  const down = now.brokers.filter(({ isAlive }) => !isAlive);
+  const down = now.brokers.filter(({ info }) => !now.connectivity.running.has(info.nodeId));
+  const isAlone = down.length > 1 && now.connectivity.running.size === 1;
   const isControlled = now.controller !== undefined || seen.ongoingSince("no controller", ELECTION_MS) === undefined;
   for (const { info } of down) {
     const stops = (coordinators: Snapshot["coordinators"]): boolean =>
@@ -39,12 +40,15 @@ export function* brokersDown({ now, seen }: Findings): Iterable<Problem> {
     yield {
       kind: "BROKER_DOWN",
       summary: `Broker ${info.nodeId} is down or unreachable${effect === "" ? "" : `: ${effect}`}`,
-      remedy: remedyFor(info, isControlled),
+      remedy: `${isAlone ? aloneText(now.self) : ""}${remedyFor(info, isControlled)}`,
       sinceMs: seen.since(isDown(info.nodeId)),
       nodeId: info.nodeId,
     };
   }
 }
+
+const aloneText = (self: number): string =>
+  `Run \`quire cluster status\`, because broker ${self} reaches no other broker and may be the one that is cut off. `;
 
 function remedyFor({ nodeId, address, state, incarnation }: BrokerState["info"], isControlled: boolean): string {
   if (state === "leaving")

@@ -6,6 +6,7 @@ import type { Findings, FindProblems } from "./findings.js";
 import { groupProblems } from "./group-problems.js";
 import { growthProblems } from "./growth-problems.js";
 import { replicasIncomplete } from "./incomplete-replicas.js";
+import { brokenLinks } from "./link-problems.js";
 import { type Problem, severities } from "./problem.js";
 import { queueProblems } from "./queue-problems.js";
 import { routeProblems } from "./route-problems.js";
@@ -40,8 +41,9 @@ export function* findProblems(
   ofProtocols: readonly FindProblems[] = [],
 ): Sliced<readonly Problem[]> {
   const ofBrokers = [...brokersDown(findings), ...slowBrokers(findings), ...(yield* diskProblems(findings))];
-  const explained = new Set(ofBrokers.flatMap(({ nodeId }) => nodeId ?? []));
-  const all = [...ofBrokers];
+  const cutOff = findings.now.connectivity.brokenLinks.flatMap(({ nodeIds }) => nodeIds);
+  const explained = new Set([...ofBrokers.flatMap(({ nodeId }) => nodeId ?? []), ...cutOff]);
+  const all = [...ofBrokers, ...brokenLinks(findings)];
   for (const find of [() => replicasIncomplete(findings, explained), ...FINDERS, ...ofProtocols]) {
     yield;
     for (const problem of find(findings)) {

@@ -11,6 +11,7 @@ export const severities = {
   CERTIFICATE_EXPIRED: "critical",
   BROKER_DOWN: "critical",
   BROKER_SILENT: "critical",
+  LINK_BROKEN: "critical",
   STORE_DAMAGED: "critical",
   STORE_MISSING: "critical",
   STORE_FAILING: "warning",

@@ -113,7 +113,7 @@ test("an open transaction is a problem only while other records wait behind it",
       new RegExp(`topic mqtt wait behind the open transaction ${producerId}-0,.* 1 record in partition 0`),
     );
     assert.deepEqual(await linesAfter(0, "other"), []);
-    assert.ok((await securityWarnings(quire)).some(({ kind }) => kind === "TRANSACTION_BLOCKS_READERS"));
+    assert.ok(securityWarnings(await quire.status()).some(({ kind }) => kind === "TRANSACTION_BLOCKS_READERS"));
 
     await callUnary(channel, transactionService.EndTransaction, {
       producerId,

@@ -131,7 +131,9 @@ export async function startStage(rules: readonly string[], brokers = 1, more: ob
       (await admin.quire.topics()).some((topic) => topic.name === name) &&
       (await admin.quire.topic(name).offsets("latest")).get(0) !== 0,
     suspended: async () =>
-      (await securityWarnings(admin.quire)).flatMap(({ kind, summary }) => (kind === "ROUTE_SUSPENDED" ? summary : [])),
+      securityWarnings(await admin.quire.statistics().cluster()).flatMap(({ kind, summary }) =>
+        kind === "ROUTE_SUSPENDED" ? summary : [],
+      ),
     async [Symbol.asyncDispose]() {
       for (const end of deferred) await end();
       for (const each of clusters) await each.stop();

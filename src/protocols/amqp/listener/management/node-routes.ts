@@ -17,11 +17,11 @@ export const nodeRoutes: Routes = {
 /** A broker that does not report has no numbers. Quire has no memory alarm, and a cut-off broker does not diverge. */
 async function nodesJson({ statistics, call }: ApiRequest) {
   await call.require([DESCRIBE_CLUSTER]);
-  const { brokers, measuredMs } = (await statistics.cluster()).snapshot;
-  return brokers.map(({ info, isAlive, report }) => ({
+  const { brokers, connectivity, measuredMs } = (await statistics.cluster()).snapshot;
+  return brokers.map(({ info, report }) => ({
     name: nodeName(info.nodeId),
     type: "disc",
-    running: isAlive,
+    running: connectivity.running.has(info.nodeId),
     being_drained: info.state !== undefined,
     partitions: [],
     ...(report && {

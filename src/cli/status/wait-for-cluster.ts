@@ -1,0 +1,110 @@
+/** `quire cluster status --wait`, which scripts run before they stop the next broker. */
+
+import { QuireError, type Reason, toQuireError } from "../../base/errors.js";
+import { systemClock } from "../../base/system-ports.js";
+import { formatBytes, formatDuration } from "../../base/text/format.js";
+import { delay } from "../../base/waiting.js";
+import type { ClusterStatus, Quire } from "../../client/index.js";
+import { interruption } from "../command-line/signals.js";
+import { type ConnectionArgs, TIMEOUT_MS_MAX, withQuire } from "../options/connection.js";
+import { plural, printMessage } from "../output/print.js";
+import { showProgressBar } from "../output/progress-bar.js";
+import { allowsRestart, restartObstacles } from "./critical-problems.js";
+import { isComplete, isUnreported, missingInCluster } from "./incomplete-replicas.js";
+import { pollCluster } from "./until-complete.js";
+
+const WAIT_IS_ENDLESS =
+  "--wait cannot end before all brokers of release 0.1.0 are upgraded; see quire cluster status without it";
+/** The reasons for which a connection fails while the brokers have not started yet. */
+const NOT_STARTED: ReadonlySet<Reason> = new Set(["BROKER_UNREACHABLE", "NOT_READY", "SHUTTING_DOWN", "DEADLINE"]);
+const RECONNECT_MS = 100;
+/** Without a terminal, a wait that lasts is explained at this interval. An ordinary restart takes less time. */
+const EXPLAIN_MS = 30_000;
+
+/**
+ * Resolves when a broker may be stopped. Also waits for a cluster that does not answer yet.
+ *
+ * @param timeoutMs includes the time to connect. Default: no limit
+ * @throws QuireError NOT_READY or the error of the connection after `timeoutMs`; CANCELLED after Ctrl-C
+ */
+export async function waitForCluster(args: ConnectionArgs, timeoutMs: number | undefined): Promise<ClusterStatus> {
+  const sinceMs = systemClock.monotonicMs();
+  const signal = interruption();
+  const progress = new Progress();
+  const wait = (quire: Quire): Promise<ClusterStatus> =>
+    pollCluster({
+      ...(timeoutMs !== undefined && { timeoutMs }),
+      sinceMs,
+      signal,
+      ask: (limits) => quire.status(limits),
+      obstacleIn(status) {
+        if (allowsRestart(status)) return undefined;
+        const reasons = [...missingInCluster(status), ...restartObstacles(status)];
+        progress.show(status, reasons);
+        return reasons.join("\n");
+      },
+    });
+  try {
+    for (let connection = args; ; ) {
+      const outcome = await withQuire(connection, wait, signal).catch(toQuireError);
+      if (!(outcome instanceof QuireError)) return outcome;
+      const leftMs = Math.floor(sinceMs + (timeoutMs ?? Number.POSITIVE_INFINITY) - systemClock.monotonicMs());
+      if (signal.aborted) throw new QuireError("CANCELLED", "interrupted");
+      if (!NOT_STARTED.has(outcome.reason) || leftMs < 2 * RECONNECT_MS) throw outcome;
+      progress.explain([outcome.message]);
+      await delay(systemClock, RECONNECT_MS);
+      if (leftMs < TIMEOUT_MS_MAX) connection = { ...args, timeout: `${leftMs - RECONNECT_MS}ms` };
+    }
+  } finally {
+    progress.stop();
+  }
+}
+
+/** Shows what the command waits for: in a bar on a terminal, and otherwise in rare lines. */
+class Progress {
+  readonly #bar = showProgressBar("Waiting");
+  #missingBytesMax = 0;
+  #explainedMs = systemClock.monotonicMs();
+  #hasWarned = false;
+
+  show(status: ClusterStatus, reasons: readonly string[]): void {
+    const missingBytes = status.brokers.reduce((sum, broker) => sum + (broker.missingBytes ?? 0), 0);
+    this.#missingBytesMax = Math.max(this.#missingBytesMax, missingBytes);
+    const share = this.#missingBytesMax === 0 ? 0 : 1 - missingBytes / this.#missingBytesMax;
+    this.#bar.update(share, () => waitingText(status, missingBytes));
+    if (process.stderr.isTTY === true) return;
+    if (!isUnreported(status)) this.#printRarely(reasons);
+    else if (!this.#hasWarned) printMessage(WAIT_IS_ENDLESS);
+    this.#hasWarned ||= isUnreported(status);
+  }
+
+  /** Shows why there is no status. */
+  explain(reasons: readonly string[]): void {
+    this.#bar.update(undefined, () => reasons.join("; "));
+    if (process.stderr.isTTY !== true) this.#printRarely(reasons);
+  }
+
+  stop(): void {
+    this.#bar.stop();
+  }
+
+  #printRarely(reasons: readonly string[]): void {
+    if (systemClock.monotonicMs() - this.#explainedMs < EXPLAIN_MS) return;
+    this.#explainedMs = systemClock.monotonicMs();
+    for (const reason of reasons) printMessage(`Still waiting. ${reason}`);
+  }
+}
+
+function waitingText(status: ClusterStatus, missingBytes: number): string {
+  if (isUnreported(status)) return WAIT_IS_ENDLESS;
+  const [obstacle] = restartObstacles(status);
+  if (obstacle !== undefined && (isComplete(status) || status.brokenLinks.length > 0)) return obstacle;
+  const { brokers, incompleteReplicas = 0 } = status;
+  const incomplete = brokers.filter((broker) => (broker.incompleteReplicas ?? 0) > 0);
+  const remainingMs = Math.max(0, ...incomplete.map((broker) => broker.remainingMs ?? Number.POSITIVE_INFINITY));
+  const left = remainingMs > 0 && Number.isFinite(remainingMs) ? `, about ${formatDuration(remainingMs)} left` : "";
+  return (
+    `${plural(incompleteReplicas, "replica")} ` +
+    `incomplete${missingBytes > 0 ? `, ${formatBytes(missingBytes)} missing` : ""}${left}`
+  );
+}

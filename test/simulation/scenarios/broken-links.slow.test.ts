@@ -1,0 +1,115 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { clusterReport } from "../../../src/cli/doctor/ask-cluster.js";
+import { allowsRestart, criticalLines, isHealthy } from "../../../src/cli/status/critical-problems.js";
+import { missingInCluster } from "../../../src/cli/status/incomplete-replicas.js";
+import type { ClusterStatus } from "../../../src/client/index.js";
+import type { SimBroker } from "../run/sim-broker.js";
+import { cutOff } from "./cut-off.js";
+import { Scenario, type ScenarioClient, SECOND_MS } from "./scenario.js";
+
+const run = (script: Parameters<typeof Scenario.run>[0]): Promise<void> =>
+  Scenario.run(script, { partitions: 3 }, { measures: true });
+
+const kindsOf = ({ problems }: Pick<ClusterStatus, "problems">): string[] => problems.map(({ kind }) => kind);
+const downIn = ({ brokers }: { readonly brokers: readonly { nodeId: number; alive: boolean }[] }): number[] =>
+  brokers.flatMap(({ nodeId, alive }) => (alive ? [] : nodeId));
+
+/** Breaks the link between the controller and another broker. Returns that broker. */
+async function breakLink(scenario: Scenario) {
+  const { controller, brokers } = scenario;
+  const other = brokers.find((broker) => broker !== controller);
+  assert.ok(controller !== undefined && other !== undefined);
+  const heal = cutOff(scenario, controller, [other]);
+  await scenario.sleep(20 * SECOND_MS);
+  return { other, heal, nodeIds: [controller.nodeId, other.nodeId].sort() };
+}
+
+/** Connects a client whose packets reach only one broker. */
+async function connectOnlyTo(scenario: Scenario, broker: SimBroker, direct: boolean): Promise<ScenarioClient> {
+  const client = await scenario.connect({ brokers: [broker.address], direct });
+  const others = scenario.brokers.filter((other) => other !== broker).map(({ machine }) => machine.name);
+  scenario.network.faults.partition([client.process.machine.name], others);
+  return client;
+}
+
+test("a broken link is named as a link, no broker or partition counts as down, and the cluster is healthy again after it", () =>
+  run(async (scenario, { quire, topic }) => {
+    await scenario.until(async () => allowsRestart(await quire.status()));
+    const { heal, nodeIds } = await breakLink(scenario);
+    await Promise.all([0, 1, 2].map((partition) => topic.send(partition, { partition })));
+    const status = await quire.status();
+    assert.deepEqual(status.answeredBy, [1, 2, 3]);
+    assert.deepEqual(status.brokenLinks, [{ nodeIds }]);
+    assert.deepEqual([downIn(status), status.leaderlessPartitions, kindsOf(status)], [[], 0, ["LINK_BROKEN"]]);
+    assert.deepEqual([isHealthy(status), allowsRestart(status)], [false, false]);
+    assert.match(criticalLines(status).join("\n"), /^Critical: The link between brokers \d and \d is broken, although/);
+    assert.doesNotMatch(missingInCluster(status).join("\n"), /down|No controller|without a leader/);
+    const { findings, leaderless } = await clusterReport(quire, { peers: [] });
+    assert.deepEqual(leaderless, []);
+    assert.ok(findings.some(({ severity, summary }) => severity === "problem" && summary.startsWith("The link")));
+    assert.doesNotMatch(JSON.stringify(findings), /recover|replace|Start /);
+    heal();
+    await scenario.until(async () => allowsRestart(await quire.status()));
+    assert.ok(isHealthy(await quire.status()));
+  }));
+
+for (const direct of [true, false]) {
+  test(`a client that reaches only one end of a broken link gets the truth (direct: ${direct})`, () =>
+    run(async (scenario) => {
+      const { other, nodeIds } = await breakLink(scenario);
+      const { quire } = await connectOnlyTo(scenario, other, direct);
+      const status = await quire.status();
+      assert.equal(status.answeredBy.length, 2);
+      assert.deepEqual(status.brokenLinks, [{ nodeIds }]);
+      assert.deepEqual([downIn(status), status.leaderlessPartitions, kindsOf(status)], [[], 0, ["LINK_BROKEN"]]);
+      assert.notEqual(status.controllerNodeId, 0);
+    }));
+}
+
+test("the statistics and the description of a topic are true at the end of a broken link, whose own view is not", () =>
+  run(async (scenario) => {
+    const { other } = await breakLink(scenario);
+    const { quire, topic } = await connectOnlyTo(scenario, other, false);
+    await scenario.until(async () => kindsOf(await quire.statistics().cluster()).length > 0);
+    const own = await quire.cluster();
+    assert.deepEqual([downIn(own).length, own.leaderlessPartitions > 0], [1, true]);
+    const statistics = await quire.statistics().cluster();
+    assert.deepEqual([downIn(statistics), kindsOf(statistics)], [[], ["LINK_BROKEN"]]);
+    const [listed] = (await quire.statistics().topics()).items;
+    assert.deepEqual([listed?.leaderlessPartitions, listed?.underReplicatedPartitions], [0, 2]);
+    const partitions = await quire.statistics().partitions(topic.name);
+    assert.equal(partitions.filter(({ incompleteNodeIds }) => incompleteNodeIds.length > 0).length, 2);
+    const { partitionStates } = await topic.describe({ replicaStates: true });
+    assert.ok(partitionStates.every(({ leader }) => leader !== undefined));
+  }));
+
+test("a broker that only the client reaches is cut off and not down, and without any link nothing has a leader", () =>
+  run(async (scenario, { quire }) => {
+    const [first, second] = scenario.brokers;
+    assert.ok(first !== undefined && second !== undefined);
+    cutOff(scenario, first);
+    await scenario.sleep(10 * SECOND_MS);
+    const status = await quire.status();
+    assert.deepEqual([downIn(status), status.leaderlessPartitions, kindsOf(status)], [[], 0, ["LINK_BROKEN"]]);
+    assert.match(criticalLines(status).join("\n"), /The links between broker 1 and brokers 2, 3 are broken/);
+    assert.match(missingInCluster(status).join("\n"), /^Broker 1: 4 replicas incomplete \(not connected to the other/);
+    cutOff(scenario, second);
+    await scenario.sleep(10 * SECOND_MS);
+    const halted = await quire.status();
+    assert.deepEqual([downIn(halted), halted.leaderlessPartitions, halted.controllerNodeId], [[], 3, 0]);
+    assert.doesNotMatch(JSON.stringify((await clusterReport(quire, { peers: [] })).findings), /recover|Start /);
+  }));
+
+test("a broker that hangs delays the status by a few seconds, and is down and not behind a broken link", () =>
+  run(async (scenario, { quire }) => {
+    await scenario.until(async () => allowsRestart(await quire.status()));
+    for (const afterMs of [0, 10 * SECOND_MS]) {
+      if (afterMs === 0) scenario.brokers[0]?.process?.pause();
+      await scenario.sleep(afterMs);
+      const beganMs = scenario.nowMs;
+      const status = await quire.status();
+      assert.ok(scenario.nowMs - beganMs < 6 * SECOND_MS, `took ${scenario.nowMs - beganMs} ms`);
+      assert.deepEqual([downIn(status), status.brokenLinks, isHealthy(status)], [[1], [], false]);
+    }
+  }));
