@@ -86,6 +86,8 @@ export class PeerLink {
    * The start of the timeout for a silent peer. Messages from the peer and pauses of this process restart the timeout.
    */
   #receivedMs: number;
+  /** Like `#receivedMs`, but answers on the streams that this broker has dialled do not count. */
+  #incomingMs = 0;
   #isFlushPending = false;
   readonly #peerLeaderships = new Map<ReplicaSetId, Term>();
   #peerDiskRoom: DiskRoom = "enough";
@@ -207,6 +209,7 @@ export class PeerLink {
     }
     this.#incoming[stream.kind] = stream;
     this.#noteReceived();
+    this.#incomingMs = this.#receivedMs;
     // If the peer has moved, its Hello may be the only source of the new address.
     if (
       hello !== undefined &&
@@ -233,6 +236,7 @@ export class PeerLink {
   received(envelopes: readonly ReplicaEnvelope[], status: PeerStatus): void {
     const { leaderships, diskRoom, diskHealth, wallMs, notes } = status;
     this.#noteReceived();
+    this.#incomingMs = this.#receivedMs;
     if (diskRoom !== undefined) {
       this.#peerDiskRoom = diskRoom;
       // Releases before 0.5.0 report only the room.
@@ -269,7 +273,18 @@ export class PeerLink {
       this.#closeStreams(
         new QuireError("BROKER_UNREACHABLE", `broker ${this.nodeId} sent nothing for ${Math.round(silentMs)} ms`),
       );
+    this.#closeAbandoned(nowMs);
     this.#watchOneWay(nowMs);
+  }
+
+  /**
+   * Closes incoming streams that the peer has given up. If a firewall drops only the connections that the peer opens,
+   * their end never arrives, and the peer's answers on the other streams would keep the link up forever.
+   */
+  #closeAbandoned(nowMs: number): void {
+    if (this.#incoming.control === undefined || nowMs - this.#incomingMs <= 2 * this.#options.timing.cutMs) return;
+    const error = new QuireError("BROKER_UNREACHABLE", `the streams of broker ${this.nodeId} have fallen silent`);
+    for (const kind of KINDS) this.#incoming[kind]?.refuse(error);
   }
 
   /** Logs a problem if this broker can connect to the peer, but the peer does not connect to this broker. */
@@ -296,12 +311,14 @@ export class PeerLink {
    */
   restartTimeouts(nowMs: number): void {
     this.#receivedMs = nowMs;
+    this.#incomingMs = nowMs;
     for (const kind of KINDS) this.#dialers[kind].restartTimeout(nowMs);
   }
 
   /** Takes a delay of this process out of the peer's silence, because its messages may wait unread in a socket. */
   excuse(lateMs: number, nowMs: number): void {
     this.#receivedMs = Math.min(nowMs, this.#receivedMs + lateMs);
+    this.#incomingMs = Math.min(nowMs, this.#incomingMs + lateMs);
   }
 
   /** Closes all open streams in both directions. Both brokers then dial again. */

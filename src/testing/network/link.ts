@@ -60,6 +60,8 @@ export class Link {
   readonly #context: NetworkContext;
   #blocked: "not" | "responses" | "all" = "not";
   #blockedSinceMs = 0;
+  /** A block that outlasts `unblock`. */
+  broken: "not" | "requests" | "responses" | "all" = "not";
   readonly #stalled = new Set<Stalled>();
   /** Added to the latency of each packet. */
   extraDelayMs = 0;
@@ -74,6 +76,7 @@ export class Link {
 
   /** Whether packets are blocked. `isResponse`: they come from the side that accepted the connection. */
   blocks(isResponse: boolean): boolean {
+    if (this.broken === "all" || this.broken === (isResponse ? "responses" : "requests")) return true;
     return this.#blocked === "all" || (isResponse && this.#blocked === "responses");
   }
 

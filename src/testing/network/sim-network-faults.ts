@@ -61,6 +61,27 @@ export class SimNetworkFaults {
     this.#block(servers, clients, "responses");
   }
 
+  /**
+   * Blocks the packets between two hosts, also beyond `heal` and `endAll`, until the returned function is called.
+   *
+   * @param isOneWay whether only the connections that `a` opens are affected, as with a rule of a firewall
+   */
+  breakLink(a: string, b: string, { isOneWay }: { readonly isOneWay: boolean }): () => void {
+    this.#started("broken link", `${a} ${isOneWay ? "-x>" : "|"} ${b}`);
+    const there = this.#network.link(a, b);
+    const back = this.#network.link(b, a);
+    there.broken = isOneWay ? "requests" : "all";
+    back.broken = isOneWay ? "responses" : "all";
+    return () => {
+      for (const link of [there, back]) {
+        link.broken = "not";
+        // The end of a block lets the waiting senders continue.
+        link.block("all");
+        link.unblock();
+      }
+    };
+  }
+
   /** Adds to the latency in one direction; 0 ends the fault. */
   delay(from: string, to: string, extraDelayMs: number): void {
     if (extraDelayMs > 0) this.#started("delay", `${from} -> ${to} ${extraDelayMs} ms`);
