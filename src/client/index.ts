@@ -24,7 +24,12 @@ export type { PartitionWait } from "../base/topics/partition-wait.js";
 export type { PartyKind, TopicParty, TopicTraffic } from "../base/traffic/topic-traffic.js";
 export type * from "../installed/client-types.js";
 export type { ClientConnections, ConnectionPage, ListConnectionsOptions } from "./admin/client-connections.js";
-export type { ClusterDescription, IncompleteReplica, ReplicaDescription } from "./admin/cluster-description.js";
+export type {
+  BrokerDescription,
+  ClusterDescription,
+  IncompleteReplica,
+  ReplicaDescription,
+} from "./admin/cluster-description.js";
 export type { ClusterStatus } from "./admin/cluster-status.js";
 export type {
   GroupDescription,

@@ -5,6 +5,7 @@ import { dryRunOption, jsonOption, yesOption } from "../options/shared-options.j
 import { planJson, planLines } from "../output/cluster-plan-text.js";
 import { plural, print, printJson, printMessage } from "../output/print.js";
 import { isConfirmed } from "../output/prompt.js";
+import { pendingInTopics, printJsonWith, printPending } from "../status/pending-changes.js";
 
 export const applyCommand = command({
   usage: "apply <file>",
@@ -47,8 +48,8 @@ export const applyCommand = command({
       const plan = await planChanges(quire, file, { prunes: args.prune, environment: process.env });
       if (plan.warning !== undefined && !args.json) printMessage(`quire: ${plan.warning}`);
       if (!args.json) for (const line of planLines(plan)) print(line);
-      const finish = (text: string, applied = false): void =>
-        args.json ? printJson({ applied, ...planJson(plan) }) : print(text);
+      const finish = (text: string): void =>
+        args.json ? printJson({ applied: false, ...planJson(plan) }) : print(text);
       if (plan.changes.length + plan.conflicts.length === 0) return finish("The cluster matches the file.");
       if (args.check) {
         process.exitCode = ExitCode.drift;
@@ -61,7 +62,13 @@ export const applyCommand = command({
       const question = `This permanently deletes ${plural(deletions, "object")}, including any records and jobs.`;
       if (deletions > 0 && !(await isConfirmed({ question, word: "prune", yes: args.yes }))) return;
       await run();
-      finish(`Made ${changes}.`, true);
+      const pending = await pendingInTopics(
+        quire,
+        plan.changes.flatMap(({ changedTopic }) => changedTopic ?? []),
+      );
+      if (args.json) return printJsonWith({ applied: true, ...planJson(plan) }, pending);
+      print(`Made ${changes}.`);
+      printPending(pending);
     });
   },
 });

@@ -1,4 +1,5 @@
 import { QuireError } from "../../base/errors.js";
+import { systemClock } from "../../base/system-ports.js";
 import { formatCount } from "../../base/text/format.js";
 import type { BrokerProgress } from "../../client/index.js";
 import { command } from "../command-line/command.js";
@@ -9,6 +10,9 @@ import { jsonOption } from "../options/shared-options.js";
 import { paragraph, plural, print, printJson } from "../output/print.js";
 
 const KEPT_NAMED_MAX = 10;
+/** A drain that takes longer is probably held up. */
+const HAND_OVER_MS = 10_000;
+const OBSTACLE = "each needs a complete replica on another broker (see quire cluster status)";
 
 export const brokerDrainCommand = command({
   usage: "broker drain <broker>",
@@ -25,6 +29,7 @@ export const brokerDrainCommand = command({
       await admin.drainBroker(nodeId);
       const started = await admin.broker(nodeId);
       if (args["no-wait"] || started.state === "leaving") return started;
+      const beganMs = systemClock.monotonicMs();
       return await follow<BrokerProgress, BrokerProgress>({
         label: `Draining broker ${nodeId}`,
         advice: [`to wait again: quire broker drain ${nodeId}`, `to cancel: quire broker resume ${nodeId}`],
@@ -33,7 +38,7 @@ export const brokerDrainCommand = command({
           text: `it still leads ${plural(leaders, "partition")}`,
           count: leaders - keptLeaders,
           bytes: 0,
-          obstacles: [],
+          obstacles: systemClock.monotonicMs() - beganMs > HAND_OVER_MS ? [OBSTACLE] : [],
         }),
       });
     });
@@ -56,7 +61,10 @@ function textOf({ nodeId, state, leaders, keptLeaders, kept }: BrokerProgress): 
     ];
   const resume = `To let it lead again: quire broker resume ${nodeId}`;
   if (leaders > keptLeaders)
-    return [`Broker ${nodeId} is being drained. To wait for the end: quire broker drain ${nodeId}`];
+    return [
+      `Broker ${nodeId} is being drained. To wait for the end: quire broker drain ${nodeId}`,
+      `It still leads ${plural(leaders, "partition")}, and ${OBSTACLE}.`,
+    ];
   if (leaders === 0) return [`Broker ${nodeId} is drained, and leads nothing.`, resume];
   const names = kept.slice(0, KEPT_NAMED_MAX).map(({ topic, partition }) => `${topic}/${partition}`);
   const more = keptLeaders > names.length ? ` and ${formatCount(keptLeaders - names.length)} more` : "";

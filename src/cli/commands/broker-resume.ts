@@ -12,17 +12,19 @@ export const brokerResumeCommand = command({
   examples: [["$0 broker resume 2", "its leaderships return within seconds"]],
   async run(args) {
     const nodeId = nodeIdFrom(args.broker);
-    const before = await withQuire(args, async ({ admin }) => {
-      const { state } = await admin.broker(nodeId);
+    const { state: before, alive } = await withQuire(args, async ({ admin }) => {
+      const broker = await admin.broker(nodeId);
       await admin.resumeBroker(nodeId);
-      return state;
+      return broker;
     });
     if (args.json) return printJson({ nodeId, before, state: "active" });
     if (before === "active") return print(`Broker ${nodeId} is active already.`);
     const rest =
       before === "leaving"
         ? "To return the replicas that have left it: quire cluster rebalance"
-        : "Its leaderships return within seconds.";
+        : alive
+          ? "Its leaderships return within seconds."
+          : "It is not connected, so its leaderships return only when it runs and has caught up.";
     print(paragraph(`Broker ${nodeId} is active again. ${rest}`));
   },
 });

@@ -2,7 +2,7 @@ import { QuireError } from "../../base/errors.js";
 import type { MovePlan, Quire } from "../../client/index.js";
 import { command } from "../command-line/command.js";
 import { approvePlan, estimateFor } from "../moves/approve-plan.js";
-import { followMoves } from "../moves/follow.js";
+import { followMoves, noteObstacles } from "../moves/follow.js";
 import { planOptions, throttleFrom } from "../moves/move-options.js";
 import { planText } from "../moves/plan-text.js";
 import { withQuire } from "../options/connection.js";
@@ -30,7 +30,10 @@ export const clusterRebalanceCommand = command({
         return args.json && args["dry-run"] ? report("planned", "") : undefined;
       }
       await quire.admin.startMoves(plan.moves);
-      if (args["no-wait"]) return report("started", "The moves have started. To wait for them: quire move list --wait");
+      if (args["no-wait"]) {
+        await noteObstacles(quire, {});
+        return report("started", "The moves have started. To wait for them: quire move list --wait");
+      }
       await followMoves(quire, {});
       await checkCarriedOut(quire, plan);
       report("complete", `The plan is carried out: ${plural(plan.partitions, "partition")} changed.`);

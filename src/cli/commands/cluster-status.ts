@@ -2,8 +2,9 @@ import { QuireError } from "../../base/errors.js";
 import type { BrokerDescription, ClusterStatus, Quire } from "../../client/index.js";
 import { command } from "../command-line/command.js";
 import { ExitCode } from "../command-line/exit-codes.js";
+import { interruption } from "../command-line/signals.js";
 import { showReport, watchOption } from "../live/show-report.js";
-import { connectionOptions, TIMEOUT_MS_MAX, withQuire } from "../options/connection.js";
+import { type ConnectionArgs, connectionOptions, TIMEOUT_MS_MAX, withQuire } from "../options/connection.js";
 import { jsonOption } from "../options/shared-options.js";
 import { durationOf } from "../options/unit-options.js";
 import { isForPerson, paragraph, plural, print, printJson, printMessage, table } from "../output/print.js";
@@ -14,7 +15,7 @@ import { internalPartitionsNote } from "../status/internal-partitions.js";
 import { listenerAdvice, servedProtocols } from "../status/listener-status.js";
 import { type SecurityWarning, securityWarnings, warningLines } from "../status/security-warnings.js";
 import { upgradeAdvice } from "../status/upgrade-advice.js";
-import { waitForCluster } from "../status/wait-for-cluster.js";
+import { type ClusterWait, waitForCluster } from "../status/wait-for-cluster.js";
 
 const TIMEOUT_DEFAULT = "10s";
 const COMPLETE = "Every partition has a leader and all its replicas, and every replica is complete.";
@@ -77,7 +78,7 @@ export const clusterStatusCommand = command({
       };
       return showReport({ ...connection, watch: true, json: args.json }, report);
     }
-    const status = args.wait ? shown(await waitForCluster(connection, waitMs)) : await withQuire(connection, statusOf);
+    const status = args.wait ? await statusAfterWait(connection, waitMs) : await withQuire(connection, statusOf);
     if (!status.healthy || (args.check && !isComplete(status))) process.exitCode = ExitCode.unavailable;
     if (args.json) printJson(status);
     else if (args.check) printProblems(status);
@@ -86,6 +87,13 @@ export const clusterStatusCommand = command({
 });
 
 const statusOf = async (quire: Quire): Promise<Status> => shown(await quire.status());
+
+async function statusAfterWait(args: ConnectionArgs, timeoutMs: number | undefined): Promise<Status> {
+  const signal = interruption();
+  const withClient: ClusterWait["withClient"] = (wait, connectMs) =>
+    withQuire(connectMs === undefined ? args : { ...args, timeout: `${connectMs}ms` }, wait, signal);
+  return shown(await waitForCluster({ withClient, timeoutMs, signal }));
+}
 
 function shown(status: ClusterStatus): Status {
   const { shortenedProblemKinds: _, ...rest } = status;

@@ -1,7 +1,7 @@
 import { QuireError } from "../../base/errors.js";
 import { command } from "../command-line/command.js";
 import { approvePlan, estimateFor } from "../moves/approve-plan.js";
-import { followMoves } from "../moves/follow.js";
+import { followMoves, noteObstacles } from "../moves/follow.js";
 import { nodeIdFrom, planOptions, throttleFrom } from "../moves/move-options.js";
 import { withQuire } from "../options/connection.js";
 import { topicArgument } from "../options/shared-options.js";
@@ -52,11 +52,13 @@ export const partitionMoveCommand = command({
         return args.json && args["dry-run"] ? report("planned", "") : undefined;
       }
       await quire.admin.startMoves(plan.moves, { pin: true });
-      if (args["no-wait"])
+      if (args["no-wait"]) {
+        await noteObstacles(quire, { topic, partition });
         return report(
           "started",
           `The move has started. To wait for it: quire move list --wait --topic ${topic} --partition ${partition}`,
         );
+      }
       await followMoves(quire, { topic, partition });
       // Only the controller is sure to know the end of the move. Another broker may still show its target.
       const state = (await quire.topic(topic).describe()).partitionStates[partition];

@@ -5,7 +5,8 @@ import { tieringNotes } from "../explain/tiering-notes.js";
 import { connectionOptions, withQuire } from "../options/connection.js";
 import { jsonOption } from "../options/shared-options.js";
 import { replicationOptions, topicSettingOptions, topicSettingsFrom } from "../options/topic-settings.js";
-import { plural, print, printJson } from "../output/print.js";
+import { plural, print } from "../output/print.js";
+import { pendingChanges, printJsonWith, printPending } from "../status/pending-changes.js";
 
 export const topicCreateCommand = command({
   usage: "topic create <topic>",
@@ -35,8 +36,8 @@ export const topicCreateCommand = command({
   async run(args) {
     checkTopicName(args.topic);
     const settings = topicSettingsFrom(args);
-    const topic = await withQuire(args, (quire) =>
-      quire.topic(args.topic).create({
+    const { topic, pending } = await withQuire(args, async (quire) => {
+      const created = await quire.topic(args.topic).create({
         ...ifGiven("partitions", args.partitions),
         ...ifGiven("replicas", args.replicas),
         ...ifGiven("writeQuorum", args["write-quorum"]),
@@ -44,16 +45,17 @@ export const topicCreateCommand = command({
         settings,
         validateOnly: args["dry-run"],
         ifNotExists: args["if-not-exists"],
-      }),
-    );
-    if (args.json) return printJson(topic);
+      });
+      const firstNew = args["dry-run"] ? created.partitions : 0;
+      return { topic: created, pending: await pendingChanges(quire, created, { quorums: false, firstNew }) };
+    });
+    if (args.json) return printJsonWith(topic, pending);
     const { name, partitions, replicas, writeQuorum, readQuorum } = topic;
     const quorum = `N=${replicas} W=${writeQuorum} R=${readQuorum}`;
-    print(
-      `Topic ${name} ${args["dry-run"] ? "can be created" : "is ready"}: ${plural(partitions, "partition")}, ` +
-        `${quorum}.`,
-    );
+    const state = args["dry-run"] ? "can be created" : pending.length === 0 ? "is ready" : "exists";
+    print(`Topic ${name} ${state}: ${plural(partitions, "partition")}, ${quorum}.`);
     if (!args["dry-run"]) print(`The failures that it survives: quire topic explain ${name}`);
     for (const line of tieringNotes(topic, settings)) print(line);
+    printPending(pending);
   },
 });

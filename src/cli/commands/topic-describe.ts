@@ -1,12 +1,13 @@
 import type { Quire, ReplicaDescription, TopicDescription } from "../../client/index.js";
 import { parentText } from "../../console/web/model/growth.js";
+import { formerQuorums, pendingQuorums } from "../../console/web/model/pending-change.js";
 import { command } from "../command-line/command.js";
 import { showReport, watchOption } from "../live/show-report.js";
 import { connectionOptions } from "../options/connection.js";
 import { jsonOption, topicArgument } from "../options/shared-options.js";
 import { settingRows } from "../options/topic-settings.js";
 import { vhostOption, withTopicName } from "../options/vhost-option.js";
-import { plural, properties, table } from "../output/print.js";
+import { paragraph, plural, properties, table } from "../output/print.js";
 import { withServedQueueRow } from "../output/served-queue-text.js";
 import { unfinishedGrowthText } from "../status/growth.js";
 import { missingInTopic } from "../status/incomplete-replicas.js";
@@ -62,13 +63,14 @@ function jsonOf({ topic, partitions, tiers }: Described): object {
 
 function textOf({ topic, partitions, tiers }: Described): string {
   const missing = missingInTopic(topic);
+  const pending = pendingQuorums(topic);
   const moving = partitions.filter(({ target }) => target !== undefined).length;
   return [
     properties([
       ...withServedQueueRow([["topic", topic.name]], topic.amqpQueue),
       ["id", topic.topicId],
       ["created", new Date(topic.createdMs).toISOString()],
-      ...settingRows(topic),
+      ...settingRows(topic).flatMap((row) => (row[0] === "quorum" ? quorumRows(topic, row[1]) : [row])),
     ]),
     ...(tiers === undefined ? [] : tierStatusText(tiers)),
     table(
@@ -93,12 +95,22 @@ function textOf({ topic, partitions, tiers }: Described): string {
         ...(topic.growths ? [parentText(topic, partition)] : []),
       ]),
     ),
+    ...(pending === undefined ? [] : [paragraph(pending)]),
     ...unfinishedGrowthText(topic),
     ...(moving > 0
       ? [`${plural(moving, "partition")} ${moving === 1 ? "is" : "are"} moving: quire move list --topic ${topic.name}`]
       : []),
     ...(missing.length > 0 ? [missing.join("\n")] : []),
   ].join("\n\n");
+}
+
+function quorumRows(topic: TopicDescription, requested: string): (readonly [string, string])[] {
+  const former = formerQuorums(topic);
+  if (former === undefined) return [["quorum", requested]];
+  return [
+    ["quorum", `${requested} (requested)`],
+    ["in effect", former],
+  ];
 }
 
 /** Lists the brokers with a complete replica. */

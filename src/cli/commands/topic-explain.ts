@@ -4,6 +4,7 @@ import { explainCompaction } from "../../base/topics/explain-compaction.js";
 import { type DurabilitySettings, explainDurability } from "../../base/topics/explain-durability.js";
 import { majority } from "../../base/topics/quorum-settings.js";
 import type { PartitionDescription, TopicDescription } from "../../client/index.js";
+import { pendingQuorums } from "../../console/web/model/pending-change.js";
 import { command } from "../command-line/command.js";
 import { currentTolerance, type PartitionReplicas } from "../explain/current-tolerance.js";
 import { currentToleranceText, explanationText } from "../explain/explanation-text.js";
@@ -12,7 +13,8 @@ import { connectionOptions, withQuire } from "../options/connection.js";
 import { jsonOption } from "../options/shared-options.js";
 import { flushOptions, replicationOptions } from "../options/topic-settings.js";
 import { durationOf } from "../options/unit-options.js";
-import { paragraph, print, printJson } from "../output/print.js";
+import { paragraph, print } from "../output/print.js";
+import { printJsonWith, printPending } from "../status/pending-changes.js";
 
 const REPLICAS_DEFAULT = 3;
 const FLUSH_INTERVAL_MS_DEFAULT = 1_000;
@@ -39,18 +41,23 @@ export const topicExplainCommand = command({
         : await withQuire(args, (quire) => quire.topic(name).describe({ replicaStates: isUnchanged }));
     const settings = settingsOf(topic, args);
     const explanation = explainDurability(settings);
+    const pending = [topic && pendingQuorums(topic)].flatMap((sentence) => sentence ?? []);
+    // The requested quorums say nothing about the present while the former ones are in effect.
     const now =
-      topic !== undefined && isUnchanged
+      topic !== undefined && isUnchanged && pending.length === 0
         ? currentTolerance(topic.partitionStates.map(replicasOf), explanation.tolerance)
         : [];
     const store = topic && explainStore(topic.settings);
     if (args.json)
-      return printJson({
-        ...settings,
-        ...explanation,
-        ...(store !== undefined && { store }),
-        ...(now.length > 0 && { now }),
-      });
+      return printJsonWith(
+        {
+          ...settings,
+          ...explanation,
+          ...(store !== undefined && { store }),
+          ...(now.length > 0 && { now }),
+        },
+        pending,
+      );
     const title =
       name === undefined ? "These settings" : isUnchanged ? `Topic ${name}` : `Topic ${name} with these settings`;
     print(explanationText(title, settings, explanation));
@@ -58,6 +65,7 @@ export const topicExplainCommand = command({
     const compaction = topic && compactionOf(topic.settings);
     if (compaction !== undefined) print(`\n${paragraph(`Compaction ${explainCompaction(compaction)}`)}`);
     if (now.length > 0) print(`\n${currentToleranceText(now)}`);
+    printPending(pending);
   },
 });
 

@@ -21,9 +21,10 @@ import {
   topicSettingsFrom,
 } from "../options/topic-settings.js";
 import { vhostOption, withTopicName } from "../options/vhost-option.js";
-import { paragraph, print, printJson, printMessage, table } from "../output/print.js";
+import { isForPerson, paragraph, print, printJson, printMessage, table } from "../output/print.js";
 import { isConfirmed } from "../output/prompt.js";
 import { growWithProgress, orderLines, waitingLines } from "../status/growth.js";
+import { pendingChanges, printJsonWith, printPending } from "../status/pending-changes.js";
 
 export const topicUpdateCommand = command({
   usage: "topic update <topic>",
@@ -94,7 +95,7 @@ export const topicUpdateCommand = command({
     const bytesPerSecond = throttleFrom(args);
     if (bytesPerSecond !== undefined && args.replicas === undefined)
       throw new QuireError("INVALID_FIELD", "--throttle needs --replicas, because nothing else moves records");
-    const changed = await withQuire(args, async (quire) => {
+    const update = async (quire: Quire): Promise<Changed | undefined> => {
       const topic = quire.topic(args.topic);
       const before = await topic.describe();
       const { partitions = 0, replicas = before.replicas } = args;
@@ -128,10 +129,18 @@ export const topicUpdateCommand = command({
         { ...args, bytesPerSecond },
       );
       return after && { before, after };
+    };
+    const changed = await withQuire(args, async (quire) => {
+      const made = await update(quire);
+      if (made === undefined) return undefined;
+      const namesQuorums = args.replicas !== undefined || Object.keys(quorums).length > 0;
+      const expected = { quorums: namesQuorums, firstNew: made.before.partitions };
+      return { ...made, pending: await pendingChanges(quire, made.after, expected) };
     });
     if (changed === undefined) return;
-    if (args.json) return printJson(changed.after);
-    print(difference(changed));
+    if (args.json) return printJsonWith(changed.after, changed.pending);
+    print(difference(changed, changed.pending.length === 0));
+    printPending(changed.pending);
     const notes = tieringNotes(changed.after, settings);
     if (notes.length > 0) print(["", ...notes].join("\n"));
   },
@@ -191,13 +200,17 @@ function childrenText({ before, after }: Changed): string {
   );
 }
 
-function difference({ before, after, outlook }: Changed): string {
+function difference({ before, after, outlook }: Changed, isInEffect: boolean): string {
   const former = new Map(settingRows(before));
   const rows = settingRows(after).flatMap(([name, now]) =>
     former.get(name) === now ? [] : [[name, former.get(name) ?? "", now]],
   );
   if (rows.length === 0) return `Topic ${after.name} has these settings already.`;
-  const parts = [`Topic ${after.name} is changed.`, "", table(["SETTING", "BEFORE", "NOW"], rows)];
+  // A script gets the same headline and columns either way.
+  const parts =
+    isInEffect || !isForPerson(process.stdout)
+      ? [`Topic ${after.name} is changed.`, "", table(["SETTING", "BEFORE", "NOW"], rows)]
+      : [`The change of topic ${after.name} is accepted.`, "", table(["SETTING", "BEFORE", "REQUESTED"], rows)];
   if (after.partitions !== before.partitions && outlook !== undefined) {
     const waiting = waitingLines(outlook);
     parts.push("", childrenText({ before, after }), ...(waiting.length > 0 ? ["", ...waiting] : []));
@@ -211,6 +224,9 @@ function difference({ before, after, outlook }: Changed): string {
     );
   }
   if (rows.some(([name]) => name === "quorum" || name === "flush"))
-    parts.push("", `The failures that it survives now: quire topic explain ${after.name}`);
+    parts.push(
+      "",
+      `The failures that it survives ${isInEffect ? "now" : "afterwards"}: quire topic explain ${after.name}`,
+    );
   return parts.join("\n");
 }

@@ -2,7 +2,7 @@ import { checkQuorum, majority } from "../../base/topics/quorum-settings.js";
 import type { Quire, TopicDescription, UpdateTopicOptions } from "../../client/index.js";
 import { plural, printMessage } from "../output/print.js";
 import { approvePlan, estimateFor, type PlanArgs } from "./approve-plan.js";
-import { followMoves } from "./follow.js";
+import { followMoves, noteObstacles } from "./follow.js";
 
 /**
  * Carries out a change of a topic that names its replicas. Returns the changed topic, or undefined if the user has not
@@ -29,6 +29,7 @@ export async function changeReplicas(
   if (after.partitionStates.every(({ target }) => target === undefined)) return after;
   if (args["no-wait"]) {
     printMessage(`The replicas change in the background. To wait for them: quire move list --wait --topic ${name}`);
+    await noteObstacles(quire, { topic: name });
     return after;
   }
   await followMoves(quire, { topic: name }, { canCancel: false });

@@ -80,6 +80,14 @@ export function movesRemainder({ moves, missingBytes, obstacles }: MoveTotals): 
   return { text, count: moves, bytes: missingBytes, obstacles };
 }
 
+/** Says on standard error what holds up moves that a command has started and does not wait for. */
+export async function noteObstacles(quire: Quire, selection: MoveSelection): Promise<void> {
+  // The moves have started, so the command must not fail.
+  const list = await quire.admin.moves({ ...selection, limit: 1 }).catch(() => undefined);
+  const obstacles = list?.totals.obstacles ?? [];
+  if (obstacles.length > 0) printMessage(`Moves are waiting, because ${obstacles.join(", and ")}.`);
+}
+
 /** Waits for the selected moves. @param canCancel whether `move cancel` ends these moves */
 export function followMoves(quire: Quire, selection: MoveSelection, { canCancel = true } = {}): Promise<void> {
   const { topic, partition } = selection;

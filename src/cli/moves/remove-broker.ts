@@ -1,6 +1,6 @@
 import { QuireError } from "../../base/errors.js";
 import type { BrokerProgress, MovePlan, Quire } from "../../client/index.js";
-import { paragraph, plural, print, printJson } from "../output/print.js";
+import { paragraph, plural, print, printJson, printMessage } from "../output/print.js";
 import { approvePlan, estimateFor, type PlanArgs } from "./approve-plan.js";
 import { follow, movesRemainder, type Remainder } from "./follow.js";
 
@@ -44,12 +44,16 @@ export async function removeBroker(
     await admin.removeBroker(nodeId, removal);
   } else if (args.bytesPerSecond !== undefined) await admin.throttleMoves(args.bytesPerSecond);
   const again = `quire broker remove ${nodeId}`;
-  if (args["no-wait"])
+  if (args["no-wait"]) {
+    const started = await admin.broker(nodeId);
+    const { obstacles } = started.moves;
+    if (obstacles.length > 0) printMessage(`The removal is waiting, because ${obstacles.join(", and ")}.`);
     return report(
-      await admin.broker(nodeId),
+      started,
       plan,
       `The removal of broker ${nodeId} has started. To wait until it may be switched off: ${again}`,
     );
+  }
   const after = await follow({
     label: `Removing broker ${nodeId}`,
     advice: [`to wait again: ${again}`, `to cancel: quire broker resume ${nodeId}`],
@@ -68,6 +72,6 @@ function remainder({ replicas, moves }: BrokerProgress): Remainder {
   const text =
     replicas > 0
       ? `choosing brokers for ${plural(replicas, "replica")}; they must be connected and have room`
-      : "handing over its part in the cluster metadata";
+      : "handing over its part in the cluster metadata, which needs a majority of the remaining voters";
   return { text, count: replicas, bytes: 0, obstacles: [] };
 }

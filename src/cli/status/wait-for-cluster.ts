@@ -5,8 +5,7 @@ import { systemClock } from "../../base/system-ports.js";
 import { formatBytes, formatDuration } from "../../base/text/format.js";
 import { delay } from "../../base/waiting.js";
 import type { ClusterStatus, Quire } from "../../client/index.js";
-import { interruption } from "../command-line/signals.js";
-import { type ConnectionArgs, TIMEOUT_MS_MAX, withQuire } from "../options/connection.js";
+import { TIMEOUT_MS_MAX } from "../options/connection.js";
 import { plural, printMessage } from "../output/print.js";
 import { showProgressBar } from "../output/progress-bar.js";
 import { allowsRestart, restartObstacles } from "./critical-problems.js";
@@ -21,15 +20,21 @@ const RECONNECT_MS = 100;
 /** Without a terminal, a wait that lasts is explained at this interval. An ordinary restart takes less time. */
 const EXPLAIN_MS = 30_000;
 
+export interface ClusterWait {
+  /** Connects a client within the command's usual time, or within `connectMs`, and runs `wait` with it. */
+  readonly withClient: (wait: (quire: Quire) => Promise<ClusterStatus>, connectMs?: number) => Promise<ClusterStatus>;
+  /** Includes the time to connect. Undefined for no limit. */
+  readonly timeoutMs: number | undefined;
+  readonly signal: AbortSignal;
+}
+
 /**
  * Resolves when a broker may be stopped. Also waits for a cluster that does not answer yet.
  *
- * @param timeoutMs includes the time to connect. Default: no limit
  * @throws QuireError NOT_READY or the error of the connection after `timeoutMs`; CANCELLED after Ctrl-C
  */
-export async function waitForCluster(args: ConnectionArgs, timeoutMs: number | undefined): Promise<ClusterStatus> {
+export async function waitForCluster({ withClient, timeoutMs, signal }: ClusterWait): Promise<ClusterStatus> {
   const sinceMs = systemClock.monotonicMs();
-  const signal = interruption();
   const progress = new Progress();
   const wait = (quire: Quire): Promise<ClusterStatus> =>
     pollCluster({
@@ -45,15 +50,15 @@ export async function waitForCluster(args: ConnectionArgs, timeoutMs: number | u
       },
     });
   try {
-    for (let connection = args; ; ) {
-      const outcome = await withQuire(connection, wait, signal).catch(toQuireError);
+    for (let connectMs: number | undefined; ; ) {
+      const outcome = await withClient(wait, connectMs).catch(toQuireError);
       if (!(outcome instanceof QuireError)) return outcome;
       const leftMs = Math.floor(sinceMs + (timeoutMs ?? Number.POSITIVE_INFINITY) - systemClock.monotonicMs());
       if (signal.aborted) throw new QuireError("CANCELLED", "interrupted");
       if (!NOT_STARTED.has(outcome.reason) || leftMs < 2 * RECONNECT_MS) throw outcome;
       progress.explain([outcome.message]);
       await delay(systemClock, RECONNECT_MS);
-      if (leftMs < TIMEOUT_MS_MAX) connection = { ...args, timeout: `${leftMs - RECONNECT_MS}ms` };
+      if (leftMs < TIMEOUT_MS_MAX) connectMs = leftMs - RECONNECT_MS;
     }
   } finally {
     progress.stop();

@@ -60,7 +60,14 @@ export function readRoutes(console: Pick<ClusterAnswer, "playground" | "servedBy
         quire.topic(name).describe(),
         quire.statistics().partitions(name),
       ]);
-      return { topic, partitions } satisfies TopicAnswer;
+      // Only such a partition can be late with a change of its quorums, and the states of replicas are not free.
+      const mayBeLate = partitions.some(
+        ({ leaderNodeId, incompleteNodeIds, targetNodeIds }) =>
+          leaderNodeId === undefined || incompleteNodeIds.length > 0 || targetNodeIds !== undefined,
+      );
+      if (!mayBeLate) return { topic, partitions } satisfies TopicAnswer;
+      const examined = quire.topic(name).describe({ replicaStates: true, timeoutMs: CLUSTER_TIMEOUT_MS });
+      return { topic: await examined.catch(() => topic), partitions } satisfies TopicAnswer;
     }),
     readRoute("/topics/:topic/traffic", ["partiesMax"], (quire, fields, { topic }) =>
       quire.statistics().traffic(topic, given({ partiesMax: fields.wholeNumber("partiesMax") })),

@@ -14,6 +14,7 @@ import {
   type Series,
   unreachable,
 } from "../time-series.js";
+import { linkCases } from "./link-cases.js";
 import { storeCases } from "./store-cases.js";
 import "./false-alarms.js";
 
@@ -48,21 +49,6 @@ const clusterCases: readonly Case[] = [
         summary: "Prometheus gets no metrics from b3, although the broker runs",
       },
     ],
-  },
-  {
-    claim: "brokers that are cut off from each other are an alert at each of them",
-    series: {
-      'quire_brokers_connected{instance="b1"}': from(10, 3, 2),
-      'quire_brokers_connected{instance="b2"}': from(10, 3, 2),
-      'quire_brokers_connected{instance="b3"}': from(10, 3, 1),
-    },
-    notAfter: 16,
-    after: 20,
-    alerts: ["b1", "b2", "b3"].map((instance) => ({
-      alert: "QuireBrokersDisconnected",
-      labels: { instance },
-      summary: `Broker ${instance} does not reach all others (missing: ${instance === "b3" ? 2 : 1})`,
-    })),
   },
   {
     claim: "two dead brokers of three leave partitions without a leader, and the cluster without a controller",
@@ -516,6 +502,7 @@ const mqttCases: readonly Case[] = [
 
 const cases: readonly Case[] = [
   ...clusterCases,
+  ...linkCases,
   ...brokerCases,
   ...groupCases,
   ...queueCases,

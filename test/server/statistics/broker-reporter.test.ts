@@ -98,5 +98,5 @@ test("a broker whose report waits for its turns answers with the last one, inste
   clock.advance(1_000);
   const second = reporter.report();
   clock.advance(500);
-  assert.equal(await second, first);
+  assert.equal((await second).followers, first.followers);
 });

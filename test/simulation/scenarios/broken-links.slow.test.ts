@@ -11,7 +11,8 @@ import { Scenario, type ScenarioClient, SECOND_MS } from "./scenario.js";
 const run = (script: Parameters<typeof Scenario.run>[0]): Promise<void> =>
   Scenario.run(script, { partitions: 3 }, { measures: true });
 
-const kindsOf = ({ problems }: Pick<ClusterStatus, "problems">): string[] => problems.map(({ kind }) => kind);
+const kindsOf = ({ problems }: Pick<ClusterStatus, "problems">): string[] =>
+  problems.flatMap(({ kind, severity }) => (severity === "critical" ? kind : []));
 const downIn = ({ brokers }: { readonly brokers: readonly { nodeId: number; alive: boolean }[] }): number[] =>
   brokers.flatMap(({ nodeId, alive }) => (alive ? [] : nodeId));
 
@@ -113,3 +114,31 @@ test("a broker that hangs delays the status by a few seconds, and is down and no
       assert.deepEqual([downIn(status), status.brokenLinks, isHealthy(status)], [[1], [], false]);
     }
   }));
+
+test("a link that is broken in one direction is named with the broker that cannot be reached", () =>
+  run(async (scenario, { quire }) => {
+    scenario.network.faults.breakLink("b1", "b2", { isOneWay: true });
+    await scenario.sleep(15 * SECOND_MS);
+    const summary = "The link between brokers 1 and 2 is broken in one direction: broker 1 cannot connect to broker 2";
+    const status = await quire.status();
+    assert.deepEqual(status.brokenLinks, [{ nodeIds: [1, 2], unreachableNodeId: 2 }]);
+    assert.equal(status.problems[0]?.summary, summary);
+    await scenario.until(async () => (await quire.statistics().cluster()).problems[0]?.summary === summary);
+  }));
+
+test("the status names a full disk, and allows no restart until the disk has room", () =>
+  Scenario.run(
+    async (scenario, { quire }) => {
+      const { disk } = scenario.brokers[1] as SimBroker;
+      const { capacityBytes } = disk;
+      disk.capacityBytes -= disk.freeBytes - 512 * 1024;
+      await scenario.until(async () => !isHealthy(await quire.status()));
+      const status = await quire.status();
+      assert.match(criticalLines(status).join("\n"), /^Critical: The disk of broker 2 /);
+      assert.equal(allowsRestart(status), false);
+      disk.capacityBytes = capacityBytes;
+      await scenario.until(async () => allowsRestart(await quire.status()), 120 * SECOND_MS);
+    },
+    { partitions: 3 },
+    { measures: true },
+  ));

@@ -11,7 +11,7 @@ function fail(message) {
 
 const quire = (args, output = "inherit") => spawnSync("quire", args, { encoding: "utf8", stdio: ["ignore", output, "inherit"] });
 
-// The exit code does not count, because it also reports partitions without a leader.
+// The exit code does not count, because it also reports critical problems.
 const { stdout } = quire(["cluster", "status", "--json", "--timeout", "30s"], "pipe");
 if (!stdout) fail("The cluster does not answer, so nothing was changed. If this change repairs it and does not lower replicas, repeat it with --no-hooks.");
 
@@ -26,5 +26,5 @@ for (const flags of [["--no-wait"], []]) {
 
 // Kubernetes restarts the pods from the highest number down, even while one with a lower number is down.
 if (COMPLETE_WITHIN_SECONDS !== "0" && quire(["cluster", "status", "--wait", "--timeout", `${COMPLETE_WITHIN_SECONDS}s`]).status !== 0) {
-  fail("A restart could stop partitions now, so no pod was changed. If this upgrade is the repair, repeat it with --set hook.completeWithinSeconds=0.");
+  fail("A restart could stop partitions now, or the cluster has a critical problem, so no pod was changed. If this upgrade is the repair, repeat it with --set hook.completeWithinSeconds=0.");
 }

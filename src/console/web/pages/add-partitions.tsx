@@ -1,13 +1,14 @@
 import type { TopicDescription } from "../../../client/index.js";
 import type { GrowthOutlook, TopicAnswer } from "../../api/messages.js";
 import { factorProblem, unorderedTitle, waitingTitle } from "../model/growth.js";
+import { pendingPartitions } from "../model/pending-change.js";
 import { COUNT, problemOf } from "../model/quantities.js";
-import { change } from "../parts/change.js";
 import { ActionRow } from "../parts/confirm.js";
 import { CloseRow, Dialog, openDialog } from "../parts/dialog.js";
 import { Fetched } from "../parts/fetched.js";
 import { Field, useForm } from "../parts/field.js";
-import { pathOf } from "../shell/requests.js";
+import { toast } from "../parts/toast.js";
+import { pathOf, post } from "../shell/requests.js";
 
 const ORDERS = { keep: "Keep the order of each key", ignore: "Do not keep the order" };
 
@@ -47,7 +48,10 @@ function PartitionsForm({ topic, advised }: { readonly topic: TopicDescription; 
         action="Add the partitions"
         isDangerous
         isReady={partitions > present && problem === undefined}
-        run={change(pathOf("topics", name, "update"), body, `The topic ${name} has ${partitions} partitions`)}
+        run={async () => {
+          const changed = await post<TopicDescription>(pathOf("topics", name, "update"), body);
+          toast(pendingPartitions(changed, present) ?? `The topic ${name} has ${partitions} partitions`);
+        }}
       />
     </>
   );

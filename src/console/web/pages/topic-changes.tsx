@@ -73,5 +73,9 @@ export const changeReplicas = (topic: string, replicas: number): void =>
     ),
     action: "Reduce the replicas",
     isDangerous: true,
-    run: update(topic, { replicas }),
+    run: change(
+      pathOf("topics", topic, "update"),
+      { replicas },
+      `The replicas of ${shown(topic)} are being reduced. The page “Brokers” shows the moves`,
+    ),
   });

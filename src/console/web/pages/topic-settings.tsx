@@ -3,6 +3,7 @@ import { explainCompaction } from "../../../base/topics/explain-compaction.js";
 import { explainDurability } from "../../../base/topics/explain-durability.js";
 import type { TopicDescription } from "../../../client/index.js";
 import { formatDay } from "../model/format.js";
+import { formerQuorums, quorumsText } from "../model/pending-change.js";
 import { retention, tiering } from "../model/retention.js";
 import { ActionButton } from "../parts/permitted.js";
 import { zone } from "../shell/preferences.js";
@@ -21,6 +22,7 @@ export function TopicSettings({ topic }: { readonly topic: TopicDescription }) {
     flushIntervalMs: settings.flushIntervalMs ?? FLUSH_INTERVAL_MS_DEFAULT,
   });
   const compaction = compactionOf(settings);
+  const former = formerQuorums(topic);
   return (
     <section>
       <header class="section-head">
@@ -50,6 +52,14 @@ export function TopicSettings({ topic }: { readonly topic: TopicDescription }) {
           <>
             <dt>Timestamps</dt>
             <dd>The leader gives each record the time at which it accepts the record.</dd>
+          </>
+        )}
+        {former !== undefined && (
+          <>
+            <dt>In effect</dt>
+            <dd>
+              {former}. The following describes the requested {quorumsText(topic)}.
+            </dd>
           </>
         )}
         {sentences.map(({ about, text }) => (

@@ -2,6 +2,7 @@ import { shownName } from "../../../base/topics/display-name.js";
 import type { GroupStatistics, PartitionStatistics, StatisticsPage, Traffic } from "../../../client/index.js";
 import type { TopicAnswer } from "../../api/messages.js";
 import { formatAbout, formatByteRate, formatBytes, formatRate, plural } from "../model/format.js";
+import { pendingQuorums } from "../model/pending-change.js";
 import { confirmChange } from "../parts/confirm.js";
 import { Figures } from "../parts/figures.js";
 import { HistoryChart } from "../parts/history-chart.js";
@@ -36,9 +37,11 @@ export function TopicPage({ name }: { readonly name: string }) {
   const polled = usePolled<TopicAnswer>(pathOf("topics", name), POLL_MS);
   const problems = useProblems({ topic: name }).filter(({ topic }) => topic === name);
   const title = shownName({ topic: name, display: polled.answer?.topic.display });
+  const pending = polled.answer && pendingQuorums(polled.answer.topic);
   return (
     <Page title={title} above={{ href: "/topics", text: "Topics" }} actions={<Actions name={name} />}>
       <Problems problems={problems} isLinked={false} />
+      {pending !== undefined && <p class="note">{pending}</p>}
       <Loaded polled={polled} rows={2}>
         {({ partitions }) => <TopicFigures partitions={partitions} />}
       </Loaded>

@@ -1,6 +1,6 @@
 import { allows, type Operation, type Permission, type Resource } from "../../../base/access/access.js";
 import { QuireError } from "../../../base/errors.js";
-import type { Caller, Quire } from "../../../client/index.js";
+import type { Caller, Quire, TopicDescription } from "../../../client/index.js";
 import type { Difference, Shape } from "../format/shapes.js";
 
 /** The cluster as one caller sees it. */
@@ -51,6 +51,8 @@ export interface Action {
   /** Checks what needs the permissions or secrets of the action, and changes nothing. @throws QuireError */
   rehearse?(): unknown;
   run(): Promise<unknown>;
+  /** The topic as it was before, if the action takes effect only after `run`, as a change of quorums does. */
+  readonly changedTopic?: TopicDescription;
 }
 
 export interface Comparison<Entry, Found> {

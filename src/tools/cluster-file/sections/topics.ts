@@ -236,6 +236,11 @@ function update(before: TopicDescription, change: UpdateTopicOptions, cluster: C
   if (writeQuorum < before.writeQuorum) losses.push("Acknowledged records are on fewer disks.");
   if (unsyncedMs({ ...before.settings, ...settings }) > unsyncedMs(before.settings))
     losses.push("A power failure can lose more acknowledged records.");
+  const isGradual =
+    partitions !== before.partitions ||
+    replicas !== before.replicas ||
+    writeQuorum !== before.writeQuorum ||
+    readQuorum !== before.readQuorum;
   const topic = cluster.quire.topic(name);
   return {
     needs: [may("alter", "topic", name)],
@@ -249,6 +254,7 @@ function update(before: TopicDescription, change: UpdateTopicOptions, cluster: C
       if (cluster.may(may("create", "topic", name)))
         await topic.create({ ...trial, validateOnly: true, ifNotExists: true });
     },
+    ...(isGradual && { changedTopic: before }),
     // A request must name a field, even if only `kafkaConfigs` differ.
     run: () => topic.update({ partitions, ...change }),
   };
