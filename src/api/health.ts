@@ -13,9 +13,9 @@ import type { RpcServer } from "../wire/transport.js";
 type Watcher = ServerWritableStream<{ readonly service: string }, HealthCheckResponse>;
 
 /**
- * Shows whether this broker should receive requests. It should not while it recovers, stops, or is cut off from the
- * cluster. Incomplete replicas make no difference: a broker forwards the requests that it cannot answer, and a load
- * balancer that avoided all brokers with incomplete replicas could have none left.
+ * Shows whether this broker should receive requests. It should not while it recovers, stops, is cut off from the
+ * cluster, or is one of a few with a sick disk. Incomplete replicas make no difference: a broker forwards the requests
+ * that it cannot answer, and a load balancer that avoided all brokers with incomplete replicas could have none left.
  */
 export interface Readiness {
   readonly serving: boolean;

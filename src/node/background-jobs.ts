@@ -133,12 +133,12 @@ function createFounderCalls(
  * of the metadata, and remove brokers.
  */
 function createBrokerStateJobs(
-  { ports, logger }: BrokerContext,
-  { view, metadata, replicas, hasRoomAt }: BackgroundJobsParts,
+  { disk, ports, logger }: BrokerContext,
+  { view, metadata, replicas }: BackgroundJobsParts,
 ): readonly { stop(): void }[] {
   const shared = { view, host: replicas, clock: ports.clock };
   return [
-    new LeadershipDrain({ ...shared, hasRoom: hasRoomAt, logger }),
+    new LeadershipDrain({ ...shared, disk: disk.monitor, logger }),
     new BrokerChanges({ ...shared, machine: metadata, logger: logger.child({ part: "controller" }) }),
   ];
 }
@@ -146,7 +146,7 @@ function createBrokerStateJobs(
 /** Creates the job that moves leaderships back to the preferred brokers of their partitions. */
 function createLeaderBalancer(
   { ports, logger }: BrokerContext,
-  { view, routing, statistics, controlPlane, hasRoomAt }: BackgroundJobsParts,
+  { view, routing, statistics, controlPlane }: BackgroundJobsParts,
 ): LeaderBalancer {
   const countOpen = (broker: NodeId): Promise<number> => controlPlane.completeness.countOpen(broker);
   const starting = new StartingBrokers({ view, clock: ports.clock, countOpen });
@@ -157,7 +157,6 @@ function createLeaderBalancer(
       view.topic(topic)?.settings.tiered !== undefined &&
       hasShortLog(statistics.cluster.latest()?.snapshot, topic, brokers),
     transfer: (_leader, at, to) => transferLeader(routing, at, to, ownCall(countdown(ports.clock, TRANSFER_MS_MAX))),
-    hasRoom: hasRoomAt,
     clock: ports.clock,
     logger,
   });

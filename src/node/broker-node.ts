@@ -1,4 +1,5 @@
 import type { PublicServer } from "../api/server.js";
+import { describeDisk } from "../base/cluster/disk-health.js";
 import { addressFields } from "../base/cluster/listener-addresses.js";
 import { METADATA_REPLICA_SET, type NodeId } from "../base/ids.js";
 import { limits } from "../base/limits.js";
@@ -7,6 +8,7 @@ import type { QueueCluster } from "../core/broker/queues/queues-port.js";
 import type { LocalTiers } from "../core/broker/tiers/local-tiers.js";
 import type { TransactionRequest } from "../core/broker/transactions/transactions-port.js";
 import { metadataInitial } from "../core/cluster/formation/cluster-membership.js";
+import { isAvoided } from "../core/cluster/is-avoided.js";
 import { LocalView } from "../core/cluster/local-view.js";
 import { OwnLeaderships } from "../core/cluster/own-leaderships.js";
 import { LinkCalls } from "../core/links/link-calls.js";
@@ -215,6 +217,8 @@ export class BrokerNode {
   get notReady(): string | undefined {
     const { clientServer, view } = this.parts;
     if (clientServer.isServing) return undefined;
+    const health = view.diskHealthOf(view.self);
+    if (isAvoided(view, view.self) || health === "failing") return describeDisk(view.self, health);
     return view.ready
       ? "the broker knows no controller: it is cut off from the others, or most of them are down"
       : "the broker is catching up with the cluster metadata";

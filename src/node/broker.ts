@@ -12,7 +12,6 @@ import { peerTimingOf } from "../core/links/peer-timing.js";
 import { protocols } from "../installed/broker.js";
 import type { Protocol } from "../protocols/protocol.js";
 import type { Config } from "../server/config/settings.js";
-import type { Audit } from "../server/security/audit.js";
 import { brokerInfoOf, resolveAddresses } from "./addresses.js";
 import { BrokerNode } from "./broker-node.js";
 import { type BrokerPorts, systemPorts } from "./broker-ports.js";
@@ -28,7 +27,9 @@ import { HeldPorts } from "./held-ports.js";
 import { openAudit } from "./open-audit.js";
 import { refusePendingRecovery } from "./pending-recovery.js";
 import { recordDurations } from "./record-durations.js";
+import { type BrokerRun, ReopeningBroker, type RunOptions } from "./reopening-broker.js";
 import { reportExposure } from "./report-exposure.js";
+import type { RunningBroker } from "./running-broker.js";
 
 export interface StartOptions {
   readonly logger?: Logger;
@@ -49,28 +50,7 @@ export interface StartOptions {
   readonly signal?: AbortSignal;
 }
 
-export interface RunningBroker {
-  readonly nodeId: number;
-  /** The address for clients (`host:port`). */
-  readonly address: string;
-  /** The address for other brokers (`host:port`). */
-  readonly peerAddress: string;
-  /** Says why this broker should get no requests. Undefined while `grpc.health.v1` reports SERVING. */
-  readonly notReady: string | undefined;
-  /**
-   * Says why the next broker of a rolling restart must wait for this one. Undefined if this broker is ready and its
-   * replicas have caught up.
-   */
-  notCaughtUp(): Promise<string | undefined>;
-  /** Adds a line to the audit log. */
-  readonly audit: Audit;
-  /** Resolves with the reason when this broker cannot continue, for example BROKER_REMOVED. Never rejects. */
-  readonly failed: Promise<Error>;
-  /**
-   * Moves leaderships to other brokers, waits a limited time for running requests, and closes all parts. Idempotent.
-   */
-  stop(): Promise<void>;
-}
+export type { RunningBroker };
 
 const PEER_GRACE_MS = 500;
 
@@ -82,17 +62,25 @@ const PEER_GRACE_MS = 500;
  *   reason why the broker cannot start, such as INVALID_SETTING, DATA_FOLDER_IN_USE, DISK_FULL, or REPLICA_FAILED if
  *   the disk fails
  */
-export async function startBroker(config: Config, options: StartOptions = {}): Promise<RunningBroker> {
-  const {
-    logger = silentLogger,
-    httpAddress = "",
-    ports = systemPorts,
-    signal = new AbortController().signal,
-  } = options;
+export function startBroker(config: Config, options: StartOptions = {}): Promise<RunningBroker> {
+  const { logger = silentLogger, ports = systemPorts, metrics = noOpMetrics } = options;
+  return ReopeningBroker.start(
+    {
+      startRun: (run) => startRun(config, { ...options, ...run }),
+      hungAfterMs: config.disk.hungAfterMs,
+      clock: ports.clock,
+      logger,
+    },
+    { metrics, signal: options.signal ?? new AbortController().signal },
+  );
+}
+
+async function startRun(config: Config, options: StartOptions & RunOptions): Promise<BrokerRun> {
+  const { logger = silentLogger, httpAddress = "", ports = systemPorts, signal, former } = options;
   const { clock, random } = ports;
-  const { metrics, ...durations } = recordDurations(options.metrics ?? noOpMetrics, clock);
+  const { metrics, ...durations } = recordDurations(options.metrics, clock);
   const scheduler = new Scheduler(clock);
-  options.metrics?.collectIn?.(scheduler.background("statistics"));
+  options.metrics.collectIn?.(scheduler.background("statistics"));
   const heldPorts = new HeldPorts();
   const undo: (() => Promise<void>)[] = [async () => heldPorts.releaseAll()];
   let stopping: Promise<void> | undefined;
@@ -108,10 +96,10 @@ export async function startBroker(config: Config, options: StartOptions = {}): P
     const transport = await openBrokerTransport({ config, ports, logger, metrics });
     undo.push(async () => transport.close());
     reportExposure(config, { logger, metrics });
-    const addresses = await resolveAddresses(config, ports.freeAddress, heldPorts);
+    const addresses = former?.addresses ?? (await resolveAddresses(config, ports.freeAddress, heldPorts));
     const { audit, close: closeAudit } = await openAudit(config, clock, logger);
     undo.push(closeAudit);
-    const disk = await openDisk({ config, ports, logger, metrics, scheduler });
+    const disk = await openDisk({ config, ports, logger, metrics, scheduler, formerHealth: former?.monitor.health });
     undo.push(() => disk.close());
     await refusePendingRecovery(disk.folder.store, config.dataFolder);
     const self = brokerInfoOf(config, disk.folder.identity.incarnation, addresses);
@@ -194,6 +182,8 @@ export async function startBroker(config: Config, options: StartOptions = {}): P
         return notReady();
       },
       notCaughtUp: () => ownCompleteness.notCaughtUp(),
+      addresses,
+      monitor: disk.monitor,
       audit,
       failed,
       stop,

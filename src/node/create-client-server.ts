@@ -3,6 +3,7 @@ import { createMethodTable } from "../api/method-table.js";
 import { PublicServer } from "../api/server.js";
 import { Tunnel } from "../api/tunnel.js";
 import { limits } from "../base/limits.js";
+import { isAvoided } from "../core/cluster/is-avoided.js";
 import { ForwardedCalls } from "../core/links/forwarded-calls.js";
 import type { PeerStreams } from "../core/links/peer-streams.js";
 import type { ClientGuards } from "../server/listener/client-guards.js";
@@ -89,7 +90,7 @@ export function createClientServer(context: BrokerContext, parts: ClientServerPa
     },
     readiness: {
       get serving(): boolean {
-        return view.ready && view.controller !== undefined;
+        return view.ready && view.controller !== undefined && !isAvoided(view, view.self);
       },
       watch: (changed) => view.watch(changed),
     },

@@ -34,6 +34,7 @@ export function createDataPlane(
     time: disk.time,
     hasRoom: (bytes) => disk.space.admits(bytes),
     hasRoomAt,
+    isHandingOver: () => (disk.monitor.sickForMs ?? 0) < 2 * disk.monitor.answerMsMax,
     recordBytesMax: config.produce.recordBytesMax,
     batchBytesMax: config.produce.batchBytesMax,
     inflightBytesMax: config.produce.inflightBytesMax,

@@ -26,7 +26,10 @@ export function createPeerNetwork(
   { view, metadata, replicas, onNote }: PeerNetworkParts,
 ): PeerNetwork {
   const { self, membership, config, disk, transport, ports, logger, fatal } = context;
-  return new PeerNetwork({
+  const confirmOwnHealth = async (): Promise<void> => {
+    if (await disk.monitor.probe()) network.announceDiskHealth(disk.monitor.health);
+  };
+  const network: PeerNetwork = new PeerNetwork({
     self: { ...self, clusterId: membership.founding.clusterId, featureLevel: NEWEST_FEATURE_LEVEL },
     events: {
       onMessage: (from, envelope, position) => replicas().receive(from, envelope, position),
@@ -44,8 +47,8 @@ export function createPeerNetwork(
       },
       onClock: (from, wallMs) => disk.time.onPeerClock(from, wallMs),
       onDiskHealth: (from, health) => {
-        // The brokers may share their storage. A sick broker must not hand its leaderships to an idle one that is too.
-        if (health !== "healthy" && health !== view.diskHealthOf(from)) disk.monitor.probe();
+        // A sick broker waits for this confirmation before it hands its leaderships to this one (`LeadershipDrain`).
+        if (health !== "healthy" && health !== view.diskHealthOf(from)) void confirmOwnHealth();
         view.onDiskHealth(from, health);
       },
       onNote,
@@ -63,4 +66,5 @@ export function createPeerNetwork(
     logger: logger.child({ part: "peers" }),
     timing: peerTimingOf(config.timing),
   });
+  return network;
 }

@@ -10,6 +10,7 @@ import type { PeerNetwork } from "../core/links/peer-network.js";
 import { FillPace } from "../core/replica/fill-pace.js";
 import { LocalReplicaManager, type ReplicaManagerOptions } from "../core/replica/replica-manager.js";
 import type { Replica } from "../core/replica/replica-ports.js";
+import { UnsyncedBytes } from "../core/replica/unsynced-bytes.js";
 import type { RunningProtocol } from "../protocols/protocol.js";
 import type { Routing } from "../server/routing/routing.js";
 import type { BrokerContext } from "./broker-context.js";
@@ -37,6 +38,8 @@ interface ReplicaManagerParts {
 }
 
 const INFLIGHT_MESSAGES_MAX = 64;
+/** A healthy disk does not reach this multiple, although it also stores what other leaders have in flight. */
+const UNSYNCED_PER_INFLIGHT = 3;
 
 export function createReplicaManager(context: BrokerContext, parts: ReplicaManagerParts): LocalReplicaManager {
   const { self, disk, logger, metrics, config, ports } = context;
@@ -54,6 +57,8 @@ export function createReplicaManager(context: BrokerContext, parts: ReplicaManag
     logger: logger.child({ part: "replica" }),
     metrics,
     takesRecords: (bytes) => disk.space.takes(bytes),
+    diskHealthOf: (broker) => parts.view.diskHealthOf(broker),
+    unsynced: new UnsyncedBytes(UNSYNCED_PER_INFLIGHT * config.produce.inflightBytesMax),
     onRecords: (from, bytes) => replicated.add(bytes, config.rack, parts.view.broker(from)?.rack),
     featureLevel: () => metadata.state.sections.featureLevel.level,
     fillPace: new FillPace(

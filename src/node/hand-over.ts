@@ -1,8 +1,9 @@
-import { METADATA_REPLICA_SET, type NodeId, type ReplicaSetId } from "../base/ids.js";
+import { isWritable } from "../base/cluster/disk-health.js";
+import type { NodeId, ReplicaSetId } from "../base/ids.js";
 import type { Clock } from "../base/ports.js";
 import { machineOf } from "../core/cluster/failure-domains.js";
+import { leadersByUrgency } from "../core/cluster/leadership-drain.js";
 import type { ClusterView } from "../core/cluster/view.js";
-import type { LocalReplica } from "../core/replica/replica.js";
 import type { LocalReplicaManager } from "../core/replica/replica-manager.js";
 import type { Member, Replica } from "../core/replica/replica-ports.js";
 import { awaitView } from "../server/routing/await-view.js";
@@ -23,11 +24,8 @@ export async function handOverAll(
   parts: { readonly view: ClusterView; readonly replicas: LocalReplicaManager },
 ): Promise<void> {
   const { clock } = ports;
-  const led = [...parts.replicas.all()].filter((replica) => replica.role === "leader" && replica.failure === undefined);
-  // The time may not suffice for all. The workers take the last ones first, which should be those in use.
-  const rank = ({ replicaSetId, writtenMs }: LocalReplica): number =>
-    replicaSetId === METADATA_REPLICA_SET ? Number.MAX_VALUE : Math.max(0, writtenMs);
-  led.sort((a, b) => rank(a) - rank(b));
+  // The time may not suffice for all. The workers take the last ones first.
+  const led = leadersByUrgency(parts.replicas.all());
   const total = led.length;
   if (total === 0) return;
   const giveUpMs = clock.monotonicMs() + TIMEOUT_MS;
@@ -71,10 +69,10 @@ async function untilLedElsewhere(ids: readonly ReplicaSetId[], view: ClusterView
 }
 
 /**
- * Returns the connected voter whose log lacks the fewest entries, because it can take over soonest. A drained broker
- * would hand the leadership over again, so it comes after the other voters that have all committed entries. A broker of
- * the same machine probably stops too, so it is chosen only if no other voter is connected. A replica in doubt is never
- * chosen, because it starts no election.
+ * Returns the connected voter whose log lacks the fewest entries, because it can take over soonest. A drained or sick
+ * broker would hand the leadership over again, so it comes after the other voters that have all committed entries. A
+ * broker of the same machine probably stops too, so it is chosen only if no other voter is connected. A replica in
+ * doubt, or on a disk that cannot store its vote, is never chosen.
  */
 export function successorOf(leader: Replica, self: NodeId, view: ClusterView): Member | undefined {
   const { voters, learners } = leader.configuration;
@@ -84,15 +82,14 @@ export function successorOf(leader: Replica, self: NodeId, view: ClusterView): M
     .filter(
       ({ nodeId }) => nodeId !== self && view.isAlive(nodeId) && !learners.some((learner) => learner.nodeId === nodeId),
     )
+    .filter(({ nodeId }) => isWritable(view.diskHealthOf(nodeId)))
     .filter(({ replicaId }) => leader.progressOf(replicaId)?.isInDoubt !== true);
   const machineAt = (nodeId: NodeId): string => machineOf(view.broker(nodeId) ?? { nodeId });
   const elsewhere = connected.filter((voter) => machineAt(voter.nodeId) !== machineAt(self));
   const candidates = elsewhere.length > 0 ? elsewhere : connected;
   const matchOf = ({ replicaId }: Member): number => leader.matchOf(replicaId) ?? 0;
   candidates.sort((a, b) => matchOf(b) - matchOf(a));
-  return (
-    candidates.find(
-      (voter) => view.broker(voter.nodeId)?.state === undefined && matchOf(voter) >= leader.commitIndex,
-    ) ?? candidates[0]
-  );
+  const wouldKeep = ({ nodeId }: Member): boolean =>
+    view.broker(nodeId)?.state === undefined && view.diskHealthOf(nodeId) === "healthy";
+  return candidates.find((voter) => wouldKeep(voter) && matchOf(voter) >= leader.commitIndex) ?? candidates[0];
 }

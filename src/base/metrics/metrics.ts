@@ -313,6 +313,13 @@ export const coreMetrics = {
     labels: [],
     help: "1 while this broker refuses records because its disk is full, otherwise 0.",
   },
+  quire_disk_sick: {
+    type: "gauge",
+    labels: ["reason"],
+    help:
+      "1 while this broker's disk is `full`, `hung` or `failing`, otherwise 0. " +
+      "The broker then hands over its leaderships.",
+  },
   quire_insecure: {
     type: "gauge",
     labels: ["missing"],

@@ -51,6 +51,7 @@ export async function startServerConsole({ config, origins }: Resolved, logger: 
   let broker: RunningBroker | undefined;
   const state = () => ({
     notReady: broker === undefined ? STARTING : broker.notReady,
+    notLive: broker?.notLive,
     address: broker?.address ?? "",
     nodeId: broker?.nodeId,
   });

@@ -1,7 +1,6 @@
 /** Answers the requests of monitoring systems: `/livez`, `/readyz`, `/completez` and `/metrics`. */
 import type { IncomingMessage, ServerResponse } from "node:http";
-import { promisify } from "node:util";
-import { gzip } from "node:zlib";
+import { gzipSync } from "node:zlib";
 import { systemClock } from "../../base/system-ports.js";
 import type { MetricFamily } from "../../server/observe/metric-family.js";
 import type { MetricsFormat } from "../../server/observe/metrics-text.js";
@@ -10,6 +9,8 @@ import { preferred } from "./accept.js";
 export interface BrokerState {
   /** Why the broker should get no requests. Undefined while `grpc.health.v1` reports SERVING. */
   readonly notReady: string | undefined;
+  /** Why the broker cannot recover by itself from a fault of its disk. */
+  readonly notLive?: string | undefined;
   /** The address for clients (`host:port`). Empty until the broker belongs to a cluster. */
   readonly address: string;
   /** Undefined until the broker belongs to a cluster. */
@@ -50,7 +51,8 @@ export function brokerProbes(broker: BrokerSource): Readonly<Record<string, Answ
   return {
     async "/livez"(_request, response) {
       const state = await within(ANSWER_TIMEOUT_MS, broker.state());
-      sendText(response, state === undefined ? NO_ANSWER : OK);
+      if (state === undefined) sendText(response, NO_ANSWER);
+      else sendText(response, state.notLive === undefined ? OK : { status: 503, text: state.notLive });
     },
     async "/readyz"(_request, response) {
       const state = await within(ANSWER_TIMEOUT_MS, broker.state());
@@ -91,7 +93,8 @@ async function readMetrics(
   // Loaded at the first request, because a broker without monitoring does not need its 10 MB.
   const { formatMetrics } = await import("../../server/observe/metrics-text.js");
   const { contentType, text } = await formatMetrics(families, format);
-  return { contentType, content: isCompressed ? await promisify(gzip)(text) : Buffer.from(text) };
+  // `gzip` would wait for a thread of the pool, and a hung disk can block all of them.
+  return { contentType, content: isCompressed ? gzipSync(text) : Buffer.from(text) };
 }
 
 const OK = { status: 200, text: "ok" };

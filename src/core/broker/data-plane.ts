@@ -76,6 +76,8 @@ export interface DataPlaneOptions extends ModuleServices, QueueOptions, Transact
    */
   readonly hasRoom: (bytes: number) => boolean;
   readonly hasRoomAt: (broker: NodeId) => boolean;
+  /** See `RoomOptions`. */
+  readonly isHandingOver?: () => boolean;
   readonly onCommitted?: ProduceOptions["onCommitted"];
   readonly recordBytesMax: number;
   readonly batchBytesMax: number;
@@ -182,7 +184,12 @@ export class LocalDataPlane implements DataPlane {
       refusedBatches: new RefusedBatches(clock),
       mergers,
     };
-    const room = { hasRoom, hasRoomAt, isAlive: (broker: NodeId) => view.isAlive(broker) };
+    const room = {
+      hasRoom,
+      hasRoomAt,
+      isHandingOver: options.isHandingOver,
+      isAlive: (broker: NodeId) => view.isAlive(broker),
+    };
     const commitSeconds = metrics.histogram("quire_commit_duration_seconds", {});
     const onCommitted = (bytes: number, tookMs: number): void => {
       commitSeconds.record(tookMs / 1_000);

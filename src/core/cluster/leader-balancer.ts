@@ -43,7 +43,7 @@ export interface Misplaced {
   readonly preferredAliveForMs: number | undefined;
   /**
    * The rest of the pause after a failed transfer, or for a short log; 0 or less if the pause is over. Infinity while
-   * the preferred broker's disk has no room for records, or that broker is starting.
+   * the preferred broker's disk is sick, or that broker is starting.
    */
   readonly holdMs: number;
 }
@@ -75,8 +75,6 @@ export interface LeaderBalancerOptions {
   readonly view: LocalView;
   /** Calls `ClusterAdmin.transferLeader` at the partition's leader, which may be this broker. */
   readonly transfer: (leader: NodeId, at: TopicPartition, to: NodeId) => Promise<void>;
-  /** Whether a broker's disk has room for records. A broker without room would refuse them, so it should not lead. */
-  readonly hasRoom: (broker: NodeId) => boolean;
   /**
    * Whether the preferred broker has much less of a tiered topic on its disk than the leader, so that it would serve
    * recent records from the store.
@@ -179,15 +177,15 @@ export class LeaderBalancer {
   }
 
   #shortUntilMs(id: ReplicaSetId, topic: string, brokers: Pick<Misplaced, "leader" | "preferred">): number {
-    const { clock, hasRoom, hasShortLog } = this.#options;
-    if (hasShortLog?.(topic, brokers) !== true || !hasRoom(brokers.leader)) return 0;
+    const { view, clock, hasShortLog } = this.#options;
+    if (hasShortLog?.(topic, brokers) !== true || view.diskHealthOf(brokers.leader) !== "healthy") return 0;
     const sinceMs = this.#shortSinceMs.get(id) ?? clock.monotonicMs();
     this.#shortSinceMs.set(id, sinceMs);
     return sinceMs + SHORT_LOG_MS;
   }
 
   *#misplaced(starting: ReadonlySet<NodeId>): Iterable<Misplaced> {
-    const { view, clock, hasRoom } = this.#options;
+    const { view, clock } = this.#options;
     const nowMs = clock.monotonicMs();
     for (const replicaSetId of view.misplaced()) {
       const found = view.partitionOf(replicaSetId);
@@ -199,6 +197,7 @@ export class LeaderBalancer {
         this.#failures.get(replicaSetId)?.untilMs ?? nowMs,
         this.#shortUntilMs(replicaSetId, found.topic.name, { leader, preferred }),
       );
+      const mayLead = view.diskHealthOf(preferred) === "healthy" && !starting.has(preferred);
       yield {
         at: { topic: found.topic.name, partition: found.partition.partition },
         replicaSetId,
@@ -206,7 +205,7 @@ export class LeaderBalancer {
         preferred,
         ledForMs: view.ledForMs(replicaSetId),
         preferredAliveForMs: view.aliveForMs(preferred),
-        holdMs: hasRoom(preferred) && !starting.has(preferred) ? untilMs - nowMs : Number.POSITIVE_INFINITY,
+        holdMs: mayLead ? untilMs - nowMs : Number.POSITIVE_INFINITY,
       };
     }
   }

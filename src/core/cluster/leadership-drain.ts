@@ -1,41 +1,54 @@
 import { toQuireError } from "../../base/errors.js";
-import type { NodeId } from "../../base/ids.js";
+import { METADATA_REPLICA_SET, type NodeId } from "../../base/ids.js";
 import type { Clock, Logger } from "../../base/ports.js";
-import type { Replica, ReplicaManager } from "../replica/replica-ports.js";
+import type { Replica } from "../replica/replica-ports.js";
 import { handOver } from "./controller/transfer-leader.js";
 import type { LocalView } from "./local-view.js";
+import { takersFromDrained, takersFromSick } from "./takers.js";
 import { WorkQueue } from "./work-queue.js";
+
+/** The disk of this broker. */
+export interface OwnDisk {
+  /** Undefined while the disk shows no sign of sickness. */
+  readonly sickForMs: number | undefined;
+  /** The time after which another broker would have announced that its disk hangs too. */
+  readonly answerMsMax: number;
+  watch(changed: () => void): () => void;
+}
+
+type RankedReplica = Replica & { readonly writtenMs?: number };
 
 export interface LeadershipDrainOptions {
   readonly view: LocalView;
-  readonly host: Pick<ReplicaManager, "get">;
-  /** Whether a broker's disk has room for records. */
-  readonly hasRoom: (broker: NodeId) => boolean;
+  readonly host: { all(): Iterable<RankedReplica> };
+  readonly disk?: OwnDisk;
   readonly clock: Clock;
   readonly logger: Logger;
 }
 
 /**
  * The maximum number of concurrent transfers. More of them would wait for the same disks, and each partition would
- * pause for longer.
+ * pause for longer. The partitions of a sick broker may be paused already.
  */
-const CONCURRENCY = 16;
+const CONCURRENCY = { drained: 16, sick: 64 } as const;
 const RETRY_MS_MIN = 100;
 const RETRY_MS_MAX = 2_000;
 
+type Outcome = "moved" | "failed" | "kept";
+
 /**
- * Hands over all leaderships of this broker while it is drained or leaving, including that of the metadata and those
- * that it wins later. Keeps a leadership if no broker in normal service can take it. Sets a timer only after a failed
- * transfer.
+ * Hands over all leaderships of this broker while it is drained or leaving, or while its disk is sick. This includes
+ * the leadership of the metadata, and those that it wins later. Keeps a leadership if no other broker may take it. Sets
+ * a timer only after a failed transfer. A transfer needs nothing from this broker's disk.
  */
 export class LeadershipDrain {
   readonly #options: LeadershipDrainOptions;
   readonly #work: WorkQueue<"leaderships">;
-  readonly #unwatch: () => void;
+  readonly #unwatch: (() => void)[];
   #stopped = false;
 
   constructor(options: LeadershipDrainOptions) {
-    const { view, clock } = options;
+    const { view, disk, clock } = options;
     this.#options = options;
     this.#work = new WorkQueue({
       clock,
@@ -45,45 +58,56 @@ export class LeadershipDrain {
       run: () => this.#handOverAll(),
     });
     const check = (): void => {
-      if (this.#isDraining) this.#work.add("leaderships");
+      if (this.#cause !== undefined) this.#work.add("leaderships");
     };
-    this.#unwatch = view.watch(check);
+    this.#unwatch = disk === undefined ? [view.watch(check)] : [view.watch(check), disk.watch(check)];
     check();
   }
 
   stop(): void {
     this.#stopped = true;
-    this.#unwatch();
+    for (const unwatch of this.#unwatch) unwatch();
     void this.#work.stop();
   }
 
+  get #cause(): "sick" | "drained" | undefined {
+    if (this.#stopped) return undefined;
+    if (this.#options.disk?.sickForMs !== undefined) return "sick";
+    return this.#isDrained ? "drained" : undefined;
+  }
+
   /** Old metadata may show a state that was cancelled, or that of a former broker with the same node id. */
-  get #isDraining(): boolean {
+  get #isDrained(): boolean {
     const { view } = this.#options;
-    return !this.#stopped && view.ready && view.broker(view.self)?.state !== undefined;
+    return view.ready && view.broker(view.self)?.state !== undefined;
   }
 
   async #handOverAll(): Promise<"done" | "again"> {
     const { view, host, logger } = this.#options;
-    const led = [...view.ledBy(view.self)];
+    const cause = this.#cause;
+    const hasHealthyBroker = view
+      .brokers()
+      .some(({ nodeId }) => view.isAlive(nodeId) && view.diskHealthOf(nodeId) === "healthy");
+    if (cause === undefined || !(hasHealthyBroker || this.#isDrained)) return "done";
+    const led = leadersByUrgency(host.all());
     // The view shows a new leader only after its announcement, so transfers are counted here when they begin.
     const loads = new Map(view.brokers().map(({ nodeId }) => [nodeId, view.ledBy(nodeId).size]));
     const counts = { moved: 0, failed: 0, kept: 0 };
     const work = async (): Promise<void> => {
-      for (let id = led.pop(); id !== undefined && this.#isDraining; id = led.pop()) {
-        const replica = host.get(id);
-        if (replica?.role === "leader") counts[await this.#handOver(replica, loads)] += 1;
-      }
+      for (let replica = led.pop(); replica !== undefined && this.#cause !== undefined; replica = led.pop())
+        if (replica.role === "leader") counts[await this.#handOver(replica, loads)] += 1;
     };
-    await Promise.all(Array.from({ length: CONCURRENCY }, work));
-    if (counts.moved > 0) logger.info(counts, "this broker is drained, and has handed over leaderships");
+    await Promise.all(Array.from({ length: CONCURRENCY[cause] }, work));
+    const state = cause === "sick" ? "has a sick disk" : "is drained";
+    if (counts.moved > 0) logger.info(counts, `this broker ${state}, and has handed over leaderships`);
     return counts.failed > 0 ? "again" : "done";
   }
 
-  async #handOver(replica: Replica, loads: Map<NodeId, number>): Promise<"moved" | "failed" | "kept"> {
+  async #handOver(replica: Replica, loads: Map<NodeId, number>): Promise<Outcome> {
     const { replicaSetId } = replica;
     const takers = this.#takersOf(replica, loads);
     for (const to of takers) {
+      if (!this.#mayTake(to)) continue;
       loads.set(to, (loads.get(to) ?? 0) + 1);
       try {
         await handOver(replica, to, `replica set ${replicaSetId}`);
@@ -100,16 +124,41 @@ export class LeadershipDrain {
   }
 
   /**
+   * Brokers may share their storage, and an idle one does not know that its disk is sick too. Each broker therefore
+   * probes its disk when another one becomes sick, and reports its health again. Releases before 0.5.0 do not.
+   */
+  #mayTake(broker: NodeId): boolean {
+    const { view, disk } = this.#options;
+    const sickForMs = disk?.sickForMs;
+    if (disk === undefined || sickForMs === undefined || this.#isDrained) return this.#isDrained;
+    const hasAnswered = view.diskReportAgeMs(broker) < sickForMs || sickForMs >= disk.answerMsMax;
+    return hasAnswered && view.diskHealthOf(broker) === "healthy";
+  }
+
+  /**
    * Returns the brokers that may take a leadership, the best first. The preferred broker comes before those with fewer
    * leaderships, because the balancer would move the leadership to it anyway.
    */
   #takersOf({ replicaSetId, configuration }: Replica, loads: ReadonlyMap<NodeId, number>): NodeId[] {
-    const { view, hasRoom } = this.#options;
+    const { view } = this.#options;
     const preferred = view.partitionOf(replicaSetId)?.partition.replicas[0]?.nodeId;
     const load = (nodeId: NodeId): number => (nodeId === preferred ? -1 : (loads.get(nodeId) ?? 0));
-    return (configuration.incoming ?? configuration).voters
-      .map(({ nodeId }) => nodeId)
-      .filter((nodeId) => view.isAlive(nodeId) && view.broker(nodeId)?.state === undefined)
-      .sort((a, b) => Number(hasRoom(b)) - Number(hasRoom(a)) || load(a) - load(b));
+    const isUnfit = (nodeId: NodeId): number =>
+      Number(view.broker(nodeId)?.state !== undefined || view.diskHealthOf(nodeId) !== "healthy");
+    const fromSick = this.#cause === "sick" ? takersFromSick(view, configuration) : [];
+    const takers = fromSick.length === 0 && this.#isDrained ? takersFromDrained(view, configuration) : fromSick;
+    return takers.sort((a, b) => isUnfit(a) - isUnfit(b) || load(a) - load(b));
   }
+}
+
+/**
+ * Returns the replicas that lead, the metadata and the busiest partitions last. The view would lack a leader that does
+ * not serve yet, and on a hung disk it may never serve.
+ */
+export function leadersByUrgency<Ranked extends RankedReplica>(replicas: Iterable<Ranked>): Ranked[] {
+  const rank = ({ replicaSetId, writtenMs = 0 }: Ranked): number =>
+    replicaSetId === METADATA_REPLICA_SET ? Number.MAX_VALUE : Math.max(0, writtenMs);
+  return [...replicas]
+    .filter((replica) => replica.role === "leader" && replica.failure === undefined)
+    .sort((a, b) => rank(a) - rank(b));
 }

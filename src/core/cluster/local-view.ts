@@ -55,7 +55,7 @@ export class LocalView implements ClusterView, GroupsView {
   readonly #lane: Pick<Lane, "each"> | undefined;
   readonly #leaders = new LeaderTable();
   readonly #links = new Map<NodeId, Link>();
-  readonly #sickDisks = new Map<NodeId, DiskHealth>();
+  readonly #disks = new Map<NodeId, { readonly health: DiskHealth; readonly reportedMs: number }>();
   readonly #misplaced = new Set<ReplicaSetId>();
   readonly #watchers: ViewWatchers;
   readonly #metadataWatchers = new Set<(change: MetadataChange) => void>();
@@ -151,8 +151,13 @@ export class LocalView implements ClusterView, GroupsView {
   }
 
   diskHealthOf(nodeId: NodeId): DiskHealth {
-    const health = this.#sickDisks.get(nodeId);
-    return health !== undefined && this.isAlive(nodeId) ? health : "healthy";
+    const disk = this.#disks.get(nodeId);
+    return disk !== undefined && this.isAlive(nodeId) ? disk.health : "healthy";
+  }
+
+  /** Returns the time since a broker last reported the health of its disk; Infinity if it never has. */
+  diskReportAgeMs(nodeId: NodeId): number {
+    return this.#clock.monotonicMs() - (this.#disks.get(nodeId)?.reportedMs ?? Number.NEGATIVE_INFINITY);
   }
 
   /** Returns the incarnation of another broker; undefined while that broker is not connected. */
@@ -326,9 +331,10 @@ export class LocalView implements ClusterView, GroupsView {
 
   /** Sets the health of the disk of this broker or of another one. */
   onDiskHealth(nodeId: NodeId, health: DiskHealth): void {
-    if (health === (this.#sickDisks.get(nodeId) ?? "healthy")) return;
-    if (health === "healthy") this.#sickDisks.delete(nodeId);
-    else this.#sickDisks.set(nodeId, health);
+    const isChanged = health !== (this.#disks.get(nodeId)?.health ?? "healthy");
+    this.#disks.set(nodeId, { health, reportedMs: this.#clock.monotonicMs() });
+    // A sick broker waits for the others to confirm their health.
+    if (!isChanged && this.diskHealthOf(this.self) === "healthy") return;
     this.#watchers.notifySoon().concernsCluster = true;
     this.#version += 1;
   }

@@ -1,7 +1,7 @@
 import { Fifo } from "../../base/algorithms/fifo.js";
 import { unreachable } from "../../base/assert.js";
 import { QuireError } from "../../base/errors.js";
-import { offset, type ReplicaId, type ReplicaSetId } from "../../base/ids.js";
+import { type LogIndex, offset, type ReplicaId, type ReplicaSetId } from "../../base/ids.js";
 import type { Core } from "../consensus/core.js";
 import type {
   Effect,
@@ -23,6 +23,7 @@ import type { LeaderHint, Payload, Peers, Placed, SnapshotPayload } from "./repl
 import type { ReplicationBudget } from "./replication-budget.js";
 import type { ReplicationDelays } from "./replication-delays.js";
 import { Replicator } from "./replicator.js";
+import type { UnsyncedShare } from "./unsynced-bytes.js";
 import type { WaitingProposals } from "./waiting-proposals.js";
 
 export interface CoreRunnerOptions extends AppliedStateOptions {
@@ -37,6 +38,8 @@ export interface CoreRunnerOptions extends AppliedStateOptions {
   readonly budget: ReplicationBudget;
   readonly delays: ReplicationDelays;
   readonly frames: FrameOptions;
+  /** Undefined for the cluster metadata, which is small and must not wait for records. */
+  readonly unsynced: UnsyncedShare | undefined;
 }
 
 export interface RunnerRequests {
@@ -75,6 +78,8 @@ export class CoreRunner implements AppliedStateListener {
   #isStopped = false;
   #savingHardState: Promise<void> | undefined;
   #lastBaseOffset = offset(0);
+  /** The commit index while committed entries wait for this broker's disk. See `#apply`. */
+  #heldThrough: LogIndex | undefined;
 
   constructor(options: CoreRunnerOptions, requests: RunnerRequests, listener: CoreRunnerListener) {
     this.#options = options;
@@ -122,6 +127,8 @@ export class CoreRunner implements AppliedStateListener {
           if (this.#isStopped) return;
           this.#carryOut(effect);
         }
+        if (next.kind === "synced") this.#options.unsynced?.update(this.#options.log);
+        if (this.#heldThrough !== undefined) this.#apply(this.#heldThrough);
       }
     } finally {
       this.#isStepping = false;
@@ -135,6 +142,7 @@ export class CoreRunner implements AppliedStateListener {
   stop(): void {
     this.#isStopped = true;
     this.state.stop();
+    this.#options.unsynced?.release();
     this.#replicator?.updateBudget();
   }
 
@@ -176,6 +184,7 @@ export class CoreRunner implements AppliedStateListener {
         return;
       case "truncate":
         if (this.#changeLog(() => log.truncate(effect.from))) waiting.truncated(effect.from);
+        this.#options.unsynced?.update(log);
         return;
       case "append":
         this.#append(effect.entries);
@@ -195,7 +204,7 @@ export class CoreRunner implements AppliedStateListener {
         this.#install(effect.snapshot, effect.state as SnapshotPayload).catch((error: Error) => this.fail(error));
         return;
       case "apply":
-        this.state.applyThrough(effect.through);
+        this.#apply(effect.through);
         return;
       case "accepted":
         this.#onAccepted(effect.id, effect.at);
@@ -230,6 +239,19 @@ export class CoreRunner implements AppliedStateListener {
     }
   }
 
+  /**
+   * Applies committed entries. While the broker has too many unsynced bytes, a serving leader applies only those on its
+   * own disk. The others are not acknowledged yet, so the limits for batches in flight stop the producers of every
+   * protocol. They are applied after their sync, or when the leadership has moved.
+   */
+  #apply(through: LogIndex): void {
+    const { core, log, unsynced } = this.#options;
+    const isServing = core.role === "leader" && this.state.appliedTerm === core.term;
+    const mustWait = unsynced?.total.isFull === true && isServing && through > log.syncedIndex;
+    this.#heldThrough = mustWait ? through : undefined;
+    this.state.applyThrough(mustWait ? log.syncedIndex : through);
+  }
+
   #saveHardState(hardState: HardState): void {
     const { store, replicaSetId } = this.#options;
     this.#savingHardState = store.saveHardState(replicaSetId, hardState).then(
@@ -258,6 +280,7 @@ export class CoreRunner implements AppliedStateListener {
     const isAppended = this.#changeLog(() => {
       const frames = framesOf(entries, log.endOffset, options);
       log.append(frames);
+      this.#options.unsynced?.appended(frames);
       // Until their commit, these bodies would push those of the logs that this broker leads out of memory.
       if (!this.#isRead() && machine.detail === "outline") log.releaseBodies(log.lastIndex);
       this.#lastBaseOffset = frames.at(-1)?.baseOffset ?? this.#lastBaseOffset;
@@ -282,6 +305,7 @@ export class CoreRunner implements AppliedStateListener {
     await this.state.install(meta, payload);
     if (this.#isStopped) return;
     const { pending, waiting } = this.#requests;
+    this.#options.unsynced?.update(this.#options.log);
     waiting.installed(meta.index);
     this.state.restore(meta, payload);
     pending.applied(meta.index);

@@ -23,6 +23,7 @@ import type { ReplicationBudget } from "./replication-budget.js";
 import type { ReplicationDelays } from "./replication-delays.js";
 import { type CutPolicy, usableSnapshots } from "./snapshot-plan.js";
 import { installingKey } from "./snapshots.js";
+import type { UnsyncedShare } from "./unsynced-bytes.js";
 
 const LOG_BEGINNING: LogPosition = { index: logIndex(0), term: term(0) };
 /**
@@ -62,6 +63,7 @@ export interface OpenOptions {
   readonly budget: ReplicationBudget;
   readonly delays: ReplicationDelays;
   readonly frames: FrameOptions;
+  readonly unsynced: UnsyncedShare | undefined;
   readonly events: ReplicaEvents;
 }
 
@@ -198,6 +200,7 @@ async function createReplica(log: Log, options: OpenOptions): Promise<LocalRepli
     budget: options.budget,
     delays: options.delays,
     frames: options.frames,
+    unsynced: options.unsynced,
     events: options.events,
   });
 }

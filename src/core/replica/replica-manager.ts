@@ -1,4 +1,5 @@
 import { assert } from "../../base/assert.js";
+import type { DiskHealth } from "../../base/cluster/disk-health.js";
 import { QuireError } from "../../base/errors.js";
 import { METADATA_REPLICA_SET, type NodeId, type ReplicaId, type ReplicaSetId } from "../../base/ids.js";
 import type { Clock, Counter, Logger, Metrics, Random } from "../../base/ports.js";
@@ -31,6 +32,7 @@ import { ReplicaTicker } from "./replica-ticker.js";
 import { ReplicationBudget } from "./replication-budget.js";
 import { ReplicationDelays } from "./replication-delays.js";
 import type { CutPolicy } from "./snapshot-plan.js";
+import { type UnsyncedBytes, UnsyncedShare } from "./unsynced-bytes.js";
 
 export interface ReplicaManagerOptions extends FrameOptions {
   readonly self: NodeId;
@@ -48,6 +50,10 @@ export interface ReplicaManagerOptions extends FrameOptions {
    * used.
    */
   readonly takesRecords: (bytes: number) => boolean;
+  /** Default: all disks are healthy. */
+  readonly diskHealthOf?: (nodeId: NodeId) => DiskHealth;
+  /** Default: no limit. */
+  readonly unsynced?: UnsyncedBytes;
   /** Called with the size of the new records in a leader's message. */
   readonly onRecords?: (from: NodeId, bytes: number) => void;
   /** Paces the reads that fill the learners of partitions. */
@@ -253,6 +259,7 @@ export class LocalReplicaManager implements ReplicaManager, WatchedReplicas {
     if (replica === undefined) return this.#early.add(from, envelope);
     if (replica.replicaId !== envelope.to) return;
     const { message } = envelope;
+    if (this.#wouldPileUp(envelope)) return;
     const bytes = newRecordBytes(replica, envelope);
     // If the disk has no room for the records, the message is dropped as if it were lost. This broker reports the full
     // disk to its peers separately, and the leader sends the entries again when there is room.
@@ -264,6 +271,17 @@ export class LocalReplicaManager implements ReplicaManager, WatchedReplicas {
     // After a late heartbeat, a follower would sleep although its leader is gone.
     if (this.#links.down.has(from)) replica.step({ kind: "peer-down", nodeId: from });
     this.#ticker.review(replica);
+  }
+
+  /**
+   * Whether a message would add to the entries that wait for a hung disk. Each leader limits what it sends without an
+   * acknowledgement, but begins anew after an election or a broken link.
+   */
+  #wouldPileUp({ replicaSetId, message }: ReplicaEnvelope): boolean {
+    const { self, unsynced, diskHealthOf } = this.#options;
+    if (unsynced?.isFull !== true || diskHealthOf?.(self) !== "hung" || replicaSetId === METADATA_REPLICA_SET)
+      return false;
+    return message.kind === "snapshot" || (message.kind === "append" && message.entries.length > 0);
   }
 
   /** Only a steady flow of requests keeps a replica awake for long. */
@@ -327,7 +345,7 @@ export class LocalReplicaManager implements ReplicaManager, WatchedReplicas {
     const known = await this.#known.get(replicaSetId);
     refuseOlder(spec, known);
     if (former !== undefined) await this.#remove(replicaSetId);
-    const { peers, store, logs, logger, machineFor } = this.#options;
+    const { peers, store, logs, logger, machineFor, unsynced } = this.#options;
     const preferredLeader = known?.replicaId === replicaId ? undefined : this.#preferredLeaderOf(spec);
     const replica: LocalReplica = await openReplica({
       spec,
@@ -345,6 +363,7 @@ export class LocalReplicaManager implements ReplicaManager, WatchedReplicas {
       budget: replicaSetId === METADATA_REPLICA_SET ? new ReplicationBudget(this.#core.inflightBytesMax) : this.#budget,
       delays: this.#delays,
       frames: this.#options,
+      unsynced: replicaSetId === METADATA_REPLICA_SET ? undefined : unsynced && new UnsyncedShare(unsynced),
       events: {
         ticking: (self, isNeeded) => this.#setTicking(self, isNeeded),
         leadershipChanged: (self) => this.#onLeadershipChanged(self),
@@ -380,10 +399,11 @@ export class LocalReplicaManager implements ReplicaManager, WatchedReplicas {
     this.#ticker.review(replica);
   }
 
-  /** Returns the preferred leader of a new replica set: the first voter, unless its broker is down. */
+  /** Returns the preferred leader of a new replica set: the first voter, unless its broker is down or sick. */
   #preferredLeaderOf({ initial }: ReplicaSpec): ReplicaId | undefined {
     const [first] = initial.voters;
-    return first === undefined || this.#links.down.has(first.nodeId) ? undefined : first.replicaId;
+    if (first === undefined || this.#links.down.has(first.nodeId)) return undefined;
+    return (this.#options.diskHealthOf?.(first.nodeId) ?? "healthy") === "healthy" ? first.replicaId : undefined;
   }
 
   #onLeadershipChanged(replica: Replica): void {

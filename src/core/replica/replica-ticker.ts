@@ -1,3 +1,4 @@
+import type { DiskHealth } from "../../base/cluster/disk-health.js";
 import { METADATA_REPLICA_SET, type NodeId } from "../../base/ids.js";
 import type { Clock, Timer } from "../../base/ports.js";
 import type { Lane } from "../../base/scheduler/scheduler.js";
@@ -5,6 +6,7 @@ import type { CoreOptions } from "../consensus/types.js";
 import { ElectionPace } from "./election-pace.js";
 import type { PaceLimits } from "./pace-limits.js";
 import type { LocalReplica } from "./replica.js";
+import { SickCampaigns } from "./sick-campaigns.js";
 
 /** The number of ticks in a round above which replicas with a live leader skip rounds. */
 const ROUND_TICKS_MAX = 256;
@@ -19,6 +21,7 @@ export interface ReplicaTickerOptions {
   readonly tickMs: number;
   readonly core: Pick<CoreOptions, "heartbeatTicks" | "electionTicks">;
   readonly isDown: (nodeId: NodeId) => boolean;
+  readonly diskHealthOf?: (nodeId: NodeId) => DiskHealth;
 }
 
 /**
@@ -31,6 +34,7 @@ export interface ReplicaTickerOptions {
 export class ReplicaTicker {
   readonly #options: ReplicaTickerOptions;
   readonly #elections: ElectionPace;
+  readonly #sickCampaigns: SickCampaigns;
   readonly #awake = new Set<LocalReplica>();
   /** The replicas that get no ticks until `#elections` lets them campaign. */
   readonly #held = new Set<LocalReplica>();
@@ -43,6 +47,8 @@ export class ReplicaTicker {
 
   constructor(options: ReplicaTickerOptions) {
     this.#options = options;
+    const { self, isDown, diskHealthOf = () => "healthy" } = options;
+    this.#sickCampaigns = new SickCampaigns({ self, isDown, diskHealthOf, electionTicks: options.core.electionTicks });
     this.#elections = new ElectionPace({
       ...options,
       electionTicks: options.core.electionTicks,
@@ -101,7 +107,7 @@ export class ReplicaTicker {
   }
 
   #beginRound(): void {
-    this.#metadata?.tick();
+    if (this.#metadata !== undefined && !this.#sickCampaigns.skipsTick(this.#metadata)) this.#metadata.tick();
     if (this.#isInRound) return;
     this.#rounds += 1;
     this.#isInRound = this.#awake.size > this.#options.limits.directMax;
@@ -131,7 +137,7 @@ export class ReplicaTicker {
   }
 
   #tick(replica: LocalReplica): void {
-    if (!this.#awake.has(replica)) return;
+    if (!this.#awake.has(replica) || this.#sickCampaigns.skipsTick(replica)) return;
     // The proposals of a former leader need ticks to fail in time.
     if (replica.consensus.isCampaignDue && !replica.hasWaitingProposals && !this.#elections.enter(replica)) {
       this.#awake.delete(replica);

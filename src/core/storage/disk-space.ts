@@ -27,7 +27,7 @@ const UNLIMITED: FileSystemSpace = { sizeBytes: Number.POSITIVE_INFINITY, freeBy
 
 /**
  * Decides whether the disk has room for more records. Records are refused before the disk is full. Otherwise, a log
- * could fail to write an entry, and would then accept no entries until the broker restarts.
+ * could fail to write an entry, and would then accept no entries until the data folder is reopened.
  *
  * The free space is measured when records arrive, so an idle broker does nothing. While the free space is low, a timer
  * also measures it for the callers of `watch`, because producers may have stopped sending. Bytes that were accepted

@@ -19,7 +19,7 @@ async function setUp(...founders: number[]) {
   const metadata = cluster.set(METADATA_REPLICA_SET);
   const controller = (): FakeBroker => at(metadata.leader?.nodeId ?? 0);
   const startJobs = ({ view, machine, host }: FakeBroker): void => {
-    const shared = { view, host, clock, logger: silentLogger, hasRoom: () => true };
+    const shared = { view, host, clock, logger: silentLogger };
     new BrokerChanges({ ...shared, machine });
     new LeadershipDrain(shared);
     new LeaderBalancer({

@@ -57,6 +57,7 @@ function viewOf(
     topics: () => [topic],
     topic: () => undefined,
     isAlive: (nodeId: NodeId) => !down.includes(nodeId),
+    diskHealthOf: () => "healthy" as const,
   };
   return { view, topic };
 }

@@ -46,7 +46,6 @@ function setUp(answer: (to: number) => Promise<void>, hasShortLog = () => false,
     placements: [[2, 3, 1].map(node)],
   });
   const transfers: string[] = [];
-  const full = new Set<number>();
   const starting = new StartingBrokers({ view, clock, countOpen });
   const balancer = new LeaderBalancer({
     isStarting: (broker) => starting.isStarting(broker),
@@ -54,7 +53,6 @@ function setUp(answer: (to: number) => Promise<void>, hasShortLog = () => false,
     clock,
     logger: silentLogger,
     hasShortLog,
-    hasRoom: (broker) => !full.has(broker),
     transfer: async (leader, at, to) => {
       transfers.push(`${leader}: ${at.topic}/${at.partition} to ${to}`);
       await answer(to);
@@ -71,7 +69,7 @@ function setUp(answer: (to: number) => Promise<void>, hasShortLog = () => false,
       leader: { nodeId: node(1), term: term(1) },
       failure: undefined,
     });
-  return { clock, view, transfers, full, balancer, leads, control };
+  return { clock, view, transfers, balancer, leads, control };
 }
 
 test("the controller returns a leadership to the preferred broker, and then has no timer", async () => {
@@ -133,14 +131,14 @@ test("a leadership returns once the preferred broker is back and stable; until t
 });
 
 test("no leadership moves to a broker with a full disk", async () => {
-  const { clock, view, transfers, full, leads, control } = setUp(async () => leads(2, 1, 2));
+  const { clock, view, transfers, leads, control } = setUp(async () => leads(2, 1, 2));
   control();
   for (const broker of [2, 3]) view.onPeerUp(node(broker), `disk-${broker}`, NEWEST_FEATURE_LEVEL);
   leads(3, 1, 1);
-  full.add(2);
+  view.onDiskHealth(node(2), "full");
   await clock.advance(60_000);
   assert.deepEqual(transfers, []);
-  full.delete(2);
+  view.onDiskHealth(node(2), "healthy");
   await clock.advance(10_000);
   assert.deepEqual(transfers, ["3: orders/0 to 2"]);
 });

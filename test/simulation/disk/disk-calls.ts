@@ -22,6 +22,7 @@ export class DiskCalls {
     this.#process.performEffect(() => {
       this.#underWay.add(call);
       world.trace.detail(world.trace.hashOf(call.path), call.bytes, call.checksum?.() ?? 0);
+      this.#disk.noteCall(this.#process, call.operation);
       const delayMs = this.#disk.speed.delayMs(call.operation, call.bytes, world.nowMs);
       world.after(delayMs, call.operation, () => this.#complete(call, done), kernel);
     });

@@ -14,6 +14,8 @@ const USES_PLATTER: ReadonlySet<Operation> = new Set<Operation>([
 export class DiskSpeed {
   /** Multiplies the duration of each call; above 0. */
   slowness = 1;
+  /** No call ends before this time, as if each thread of the pool waited for the disk. */
+  hungUntilMs = 0;
   readonly #random: RandomStream;
   readonly #callMs: number;
   readonly #syncMs: number;
@@ -35,6 +37,11 @@ export class DiskSpeed {
 
   /** The duration of a call that starts now, in simulated milliseconds. */
   delayMs(operation: Operation, bytes: number, nowMs: number): number {
+    const hungMs = Math.max(0, this.hungUntilMs - nowMs);
+    return hungMs + this.#workMs(operation, bytes, nowMs + hungMs);
+  }
+
+  #workMs(operation: Operation, bytes: number, nowMs: number): number {
     const jitter = this.#random.between(0.5, 2);
     const hiccupMs = this.#random.oneIn(this.#hiccupOneIn) ? this.#hiccupMs : 0;
     if (!USES_PLATTER.has(operation)) return (this.#callMs * jitter + hiccupMs) * this.slowness;

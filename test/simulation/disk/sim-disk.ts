@@ -38,6 +38,8 @@ export interface DiskCopy {
   readonly databases: ReadonlyMap<string, DatabaseImage>;
 }
 
+const WRITES: ReadonlySet<Operation> = new Set<Operation>(["write", "sync", "sync-folder", "write-database"]);
+
 /** The disk of a simulated machine: its files and databases, which outlive processes, and its faults. */
 export class SimDisk {
   readonly speed: DiskSpeed;
@@ -53,6 +55,9 @@ export class SimDisk {
   #image: DiskImage;
   #databases = new Map<string, DatabaseImage>();
   #plannedFaults: PlannedFault[] = [];
+  #failing: (Fault & { readonly untilMs: number }) | undefined;
+  /** The last process that has tried to write since the disk began to hang or fail. */
+  #blocked: SimProcess | undefined;
 
   constructor({ world, machine, capacityBytes, sectorBytes }: SimDiskOptions) {
     this.#world = world;
@@ -121,11 +126,39 @@ export class SimDisk {
     this.#plannedFaults.push(fault);
   }
 
+  /** Lets no call that begins in this time end before it is over. */
+  hang(forMs: number): void {
+    if (!this.isBlocking) this.#blocked = undefined;
+    this.speed.hungUntilMs = Math.max(this.speed.hungUntilMs, this.#world.nowMs + forMs);
+  }
+
+  /** Makes all writes and syncs fail for this time. */
+  failWrites(code: Fault["code"], forMs: number): void {
+    if (!this.isBlocking) this.#blocked = undefined;
+    this.#failing = { code, untilMs: this.#world.nowMs + forMs };
+  }
+
+  /** Whether the time of `hang` or `failWrites` lasts. */
+  get isBlocking(): boolean {
+    return this.#world.nowMs < Math.max(this.speed.hungUntilMs, this.#failing?.untilMs ?? 0);
+  }
+
+  /** Whether the disk hangs or fails, and the process has tried to write meanwhile. */
+  hasBlocked(process: SimProcess): boolean {
+    return this.isBlocking && this.#blocked === process;
+  }
+
+  noteCall(process: SimProcess, operation: Operation): void {
+    if (WRITES.has(operation)) this.#blocked = process;
+  }
+
   /** Ends all faults that have not taken effect. Damage stays. */
   heal(): void {
     this.#plannedFaults = [];
     this.fault = () => undefined;
     this.speed.slowness = 1;
+    this.speed.hungUntilMs = 0;
+    this.#failing = undefined;
     this.media.heal();
   }
 
@@ -203,7 +236,8 @@ export class SimDisk {
       (planned) => planned.operation === operation && (planned.where?.(path) ?? true),
     );
     const [planned] = at < 0 ? [] : this.#plannedFaults.splice(at, 1);
-    const fault = planned ?? this.fault(operation, path);
+    const isFailing = WRITES.has(operation) && this.#world.nowMs < (this.#failing?.untilMs ?? 0);
+    const fault = planned ?? (isFailing ? this.#failing : this.fault(operation, path));
     if (fault !== undefined) this.#count(`${operation}-${fault.code}`, path);
     return fault;
   }

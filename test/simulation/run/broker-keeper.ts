@@ -12,9 +12,15 @@ const CHECK_MS = 3_000;
 const NEEDS_NEW_DISK: ReadonlySet<string> = new Set(["LOG_CORRUPT", "DATA_FOLDER_MISMATCH"]);
 const DISK_ERRORS: ReadonlySet<string> = new Set(["EIO", "ENOSPC"]);
 
+/** A broker recovers by itself from a write that its disk has refused. */
+const isDiskError = (error: unknown): boolean =>
+  error instanceof Error &&
+  !(error instanceof QuireError && error.reason === "LOG_CORRUPT") &&
+  (DISK_ERRORS.has((error as NodeJS.ErrnoException).code ?? "") || isDiskError(error.cause));
+
 /**
- * Does what an operator does after faults: starts dead brokers, restarts those with failed replicas, and replaces
- * unusable disks.
+ * Does what an operator does after faults: starts dead brokers, restarts those whose replicas have failed for another
+ * reason than a refused write, and replaces unusable disks.
  */
 export class BrokerKeeper {
   /** Brokers whose disks were damaged by a fault. */
@@ -34,7 +40,8 @@ export class BrokerKeeper {
   restartFailed(): void {
     const { world, brokers, plan } = this.#simulation;
     for (const broker of brokers) {
-      const hasFailed = [...(broker.replicas?.all() ?? [])].some(({ failure }) => failure !== undefined);
+      const replicas = [...(broker.replicas?.all() ?? [])];
+      const hasFailed = replicas.some(({ failure }) => failure !== undefined && !isDiskError(failure));
       if (hasFailed && broker.process?.isPaused !== true) broker.process?.die();
     }
     world.after(CHECK_MS * plan.pace, "check for failed replicas", () => this.restartFailed());

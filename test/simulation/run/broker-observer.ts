@@ -80,12 +80,18 @@ export class BrokerObserver implements ReplicaManagerObserver {
   }
 
   created(replicas: LocalReplicaManager): void {
-    const { cluster, process, onCreated } = this.#options;
+    const { process, onCreated } = this.#options;
+    if (this.#replicas === undefined) process.onDeath(() => this.#stopped());
+    // The broker has reopened its data folder.
+    else if (process.isAlive) this.#stopped();
     this.#replicas = replicas;
     onCreated(this, replicas);
-    process.onDeath(() => {
-      for (const { replicaSetId, replicaId } of this.#observed) cluster.findChecker(replicaSetId)?.stopped(replicaId);
-    });
+  }
+
+  #stopped(): void {
+    const { cluster } = this.#options;
+    for (const { replicaSetId, replicaId } of this.#observed) cluster.findChecker(replicaSetId)?.stopped(replicaId);
+    this.#observed.clear();
   }
 
   /** Checks all replicas of the process. @throws Violation */

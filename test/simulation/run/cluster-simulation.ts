@@ -283,6 +283,7 @@ export class ClusterSimulation {
       undefined
     )
       await this.world.run(this.world.nowMs + LAST_TIME_ENTRY_MS * this.plan.pace);
+    await this.#reachGoals([["sick brokers return by themselves", () => this.#faults.sickDisks.stillSick()]], true);
     while (!(await this.#compareReplicas()));
   }
 

@@ -3,6 +3,7 @@ import { BrokerKeeper } from "./broker-keeper.js";
 import type { ClusterSimulation } from "./cluster-simulation.js";
 import { createFaultActions } from "./fault-actions.js";
 import { FAULT_KINDS, type FaultKind, isDeceptive } from "./fault-kinds.js";
+import { SickDisks } from "./sick-disks.js";
 import { AimedFaults } from "./transactions/aimed-faults.js";
 
 const DAY_MS = 86_400_000;
@@ -12,6 +13,7 @@ const FREE_BYTES_AFTER_FAULTS = 64 * 1024 * 1024;
 /** Injects the faults of the plan at random times. */
 export class FaultInjector {
   readonly keeper: BrokerKeeper;
+  readonly sickDisks: SickDisks;
   readonly #simulation: ClusterSimulation;
   readonly #random: RandomStream;
   readonly #actions: Readonly<Record<FaultKind, () => unknown>>;
@@ -23,6 +25,7 @@ export class FaultInjector {
     // Another name would give each seed another run.
     this.#random = simulation.world.random("nemesis");
     this.keeper = new BrokerKeeper(simulation, this.#random);
+    this.sickDisks = new SickDisks(simulation);
     this.#actions = createFaultActions({ simulation, random: this.#random, keeper: this.keeper });
     this.#aimed = simulation.plan.transactions && new AimedFaults(simulation, simulation.plan.transactions.aimedMs);
     if (simulation.transactions !== undefined)
@@ -37,6 +40,7 @@ export class FaultInjector {
       const isClockFault = kind === "clock rate" || kind === "clock jump";
       if (seconds !== undefined && !(isClockFault && wrongClock !== undefined)) this.#repeat(kind, seconds * 1_000);
     }
+    this.sickDisks.start();
     this.#disturbClock();
     this.#aimed?.start();
     this.#simulation.observer.options.tiers?.store.startFaults();
@@ -46,6 +50,7 @@ export class FaultInjector {
   /** Ends all faults, makes room on the disks, and starts all dead brokers. */
   end(): void {
     this.#isOver = true;
+    this.sickDisks.end();
     this.#aimed?.end();
     this.#simulation.observer.options.tiers?.store.endFaults();
     const { network, brokers, clients, world } = this.#simulation;

@@ -1,3 +1,4 @@
+import type { DiskHealth } from "../../../src/base/cluster/disk-health.js";
 import { KIB } from "../../../src/base/limits.js";
 import type { ProcessUsage } from "../../../src/base/ports.js";
 import type { TierStore } from "../../../src/core/broker/tiers/tiers-port.js";
@@ -104,6 +105,18 @@ export class SimBroker {
 
   get isRunning(): boolean {
     return this.process !== undefined;
+  }
+
+  /** Undefined until the present process has started the broker. */
+  get running(): RunningBroker | undefined {
+    return this.#running;
+  }
+
+  /** The broker's own judgement. Undefined while it starts, stops or reopens its data folder. */
+  get diskHealth(): DiskHealth | undefined {
+    const view = this.routing?.view;
+    const isServing = this.#running !== undefined && !/reopens|stops/.test(this.#running.notReady ?? "");
+    return isServing ? view?.diskHealthOf(view.self) : undefined;
   }
 
   /** Starts a machine that is off as a new broker, with an empty disk. */

@@ -1,10 +1,15 @@
 import { murmur2 } from "../../../base/algorithms/murmur2.js";
 import type { NodeId } from "../../../base/ids.js";
 import type { GroupInfo } from "../../cluster/group-info.js";
+import { isAvoided } from "../../cluster/is-avoided.js";
 import type { ClusterView } from "../../cluster/view.js";
 
+/** A broker with a hung or failing disk stops following the metadata, so its groups move like those of a dead one. */
+export const mayCoordinate = (view: Pick<ClusterView, "brokers" | "isAlive" | "diskHealthOf">, id: NodeId): boolean =>
+  view.isAlive(id) && !isAvoided(view, id);
+
 /**
- * Chooses a group's coordinator: the current one if this broker is connected to it, otherwise the first live broker by
+ * Chooses a group's coordinator: the current one if it may still coordinate, otherwise the first live broker by
  * rendezvous hashing.
  * @param without a broker that is stopping and must not be chosen
  * @returns undefined if no broker can be chosen
@@ -15,7 +20,8 @@ export function chooseCoordinator(
   group: GroupInfo | undefined,
   without?: NodeId,
 ): NodeId | undefined {
-  if (group !== undefined && group.coordinator !== without && view.isAlive(group.coordinator)) return group.coordinator;
+  if (group !== undefined && group.coordinator !== without && mayCoordinate(view, group.coordinator))
+    return group.coordinator;
   return firstAlive(view, name, without);
 }
 
@@ -28,7 +34,7 @@ function firstAlive(view: ClusterView, name: string, without: NodeId | undefined
   let first: NodeId | undefined;
   let highest = -1;
   for (const { nodeId, state } of view.brokers()) {
-    if (nodeId === without || !view.isAlive(nodeId)) continue;
+    if (nodeId === without || !mayCoordinate(view, nodeId)) continue;
     const weight = (murmur2(Buffer.from(`${nodeId}/${name}`)) >>> 0) + (state === undefined ? 2 ** 32 : 0);
     if (weight > highest) {
       first = nodeId;

@@ -1,5 +1,6 @@
 import type { GroupInfo, GroupMemberInfo } from "../../cluster/group-info.js";
 import type { ClusterView } from "../../cluster/view.js";
+import { mayCoordinate } from "./choose-coordinator.js";
 
 /**
  * Whether the view has a newer state of a group than `known`. If the group is missing from the view, either it was
@@ -26,10 +27,10 @@ export function isNewer(
 export const isOthers = (
   { coordinator }: GroupInfo,
   before: GroupInfo | undefined,
-  view: Pick<ClusterView, "self" | "isAlive">,
+  view: Pick<ClusterView, "self" | "brokers" | "isAlive" | "diskHealthOf">,
 ): boolean =>
   coordinator !== view.self &&
-  (view.isAlive(coordinator) || (before !== undefined && before.coordinator !== coordinator));
+  (mayCoordinate(view, coordinator) || (before !== undefined && before.coordinator !== coordinator));
 
 /** Whether two members have the same properties, apart from the member id. */
 export const isSameMember = (a: GroupMemberInfo, b: GroupMemberInfo): boolean =>

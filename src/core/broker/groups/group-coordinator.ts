@@ -12,7 +12,7 @@ import {
 } from "../../cluster/group-info.js";
 import type { ClusterView, TopicInfo, ViewChange } from "../../cluster/view.js";
 import { subscribesTo } from "./assignment-input.js";
-import { chooseCoordinator } from "./choose-coordinator.js";
+import { chooseCoordinator, mayCoordinate } from "./choose-coordinator.js";
 import { notCoordinator } from "./group-errors.js";
 import type { MemberFilter } from "./group-filter.js";
 import { GroupRunner } from "./group-runner.js";
@@ -224,7 +224,7 @@ export class GroupCoordinator {
     const names = [...this.#changed];
     this.#changed.clear();
     const { view, groups } = this.#options;
-    if (this.#closed || !view.ready || this.#isCutOff) return;
+    if (this.#closed || this.#isPaused) return;
     for (const name of names) {
       const runner = this.#runners.get(name);
       const group = groups.group(name);
@@ -234,16 +234,21 @@ export class GroupCoordinator {
     }
   }
 
+  get #isPaused(): boolean {
+    const { view } = this.#options;
+    return !view.ready || this.#isCutOff || !mayCoordinate(view, view.self);
+  }
+
   #viewChanged(change?: ViewChange): void {
     const { view, groups } = this.#options;
     if (this.#closed) return;
     this.#checkController();
-    if (!view.ready || this.#isCutOff) return this.#pause();
+    if (this.#isPaused) return this.#pause();
     this.#checkTopics(change);
     const ids = view
       .brokers()
       .map(({ nodeId }) => nodeId)
-      .filter((nodeId) => view.isAlive(nodeId));
+      .filter((nodeId) => mayCoordinate(view, nodeId));
     const alive = `${ids.join()} of ${view.controller}`;
     if (alive === this.#alive) return;
     const isFirst = this.#alive === "";
@@ -273,8 +278,8 @@ export class GroupCoordinator {
 
   /**
    * Ends all streams without changing the metadata, so that members keep their partitions when they enter again. Called
-   * after `CUT_OFF_MS` without a controller. Also called while this broker's replica of the metadata is rebuilt after
-   * damage, because existing groups and topics may then be missing from the view.
+   * after `CUT_OFF_MS` without a controller, and while this broker's disk is sick. Also called while its replica of the
+   * metadata is rebuilt after damage, because existing groups and topics may then be missing from the view.
    */
   #pause(): void {
     this.#endAll();
@@ -299,7 +304,7 @@ export class GroupCoordinator {
    */
   #takeOverOrphans(): void {
     const { view, groups } = this.#options;
-    if (this.#closed || view.controller !== view.self) return;
+    if (this.#closed || view.controller !== view.self || !mayCoordinate(view, view.self)) return;
     for (const group of groups.groups()) {
       if (isOrphan(group, view)) this.#run(group.name);
       else if (group.protocol !== undefined && !this.#protocols.has(group.protocol)) this.#evict(group);
@@ -346,7 +351,7 @@ const isOwn = (group: GroupInfo | undefined, view: ClusterView): boolean =>
   group !== undefined && group.coordinator === view.self && isCoordinated(group);
 
 const isOrphan = (group: GroupInfo, view: ClusterView): boolean =>
-  isCoordinated(group) && !view.isAlive(group.coordinator);
+  isCoordinated(group) && !mayCoordinate(view, group.coordinator);
 
 /** Whether a member subscribes to one of the topics. Equal subscriptions are checked only once. */
 function isSubscribed(group: GroupInfo | undefined, topics: readonly string[]): boolean {

@@ -1,3 +1,4 @@
+import { describeDisk } from "../../../base/cluster/disk-health.js";
 import { QuireError } from "../../../base/errors.js";
 import type { NodeId } from "../../../base/ids.js";
 import { readOnlyTopic } from "../../../base/refusals.js";
@@ -16,6 +17,8 @@ export interface RoomOptions {
   readonly hasRoomAt: (broker: NodeId) => boolean;
   /** Whether another broker is connected to this one. */
   readonly isAlive: (broker: NodeId) => boolean;
+  /** Whether this broker's disk has only just become full, so that its leaderships may be about to move. */
+  readonly isHandingOver?: (() => boolean) | undefined;
 }
 
 /**
@@ -30,8 +33,23 @@ export function checkRoom(options: RoomOptions, at: TopicPartition, bytes: numbe
   if (topic?.growths !== undefined && !isOpen(topic, at.partition)) throw notOpen(at);
   checkVoters(options, at, configuration);
   if (configuration.incoming !== undefined) checkVoters(options, at, configuration.incoming);
-  if (!options.hasRoom(bytes)) throw diskFull(at, [options.view.self]);
+  if (options.hasRoom(bytes)) return;
+  const { view, isAlive, hasRoomAt, isHandingOver } = options;
+  const others = configuration.voters.filter(
+    ({ nodeId }) => nodeId !== view.self && isAlive(nodeId) && hasRoomAt(nodeId),
+  );
+  throw others.length >= configuration.w && isHandingOver?.() === true
+    ? handingOver(at, view.self)
+    : diskFull(at, [view.self]);
 }
+
+/** Some protocols pass DISK_FULL on to their clients, but all of them wait for another leader. */
+const handingOver = ({ topic, partition }: TopicPartition, self: NodeId): QuireError =>
+  new QuireError(
+    "NOT_READY",
+    `${describeDisk(self, "full")}, and ${topic}/${partition} is getting another leader; try again in a moment`,
+    { details: { topic, partition }, retryAfterMs: 50 },
+  );
 
 function checkVoters(
   { hasRoomAt, isAlive, view }: RoomOptions,

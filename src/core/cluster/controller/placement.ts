@@ -27,7 +27,7 @@ export const defaultReplicas = (view: Pick<ClusterView, "brokers">): number =>
  */
 export function candidatesFor(
   replicas: number,
-  view: Pick<ClusterView, "brokers" | "broker" | "isAlive">,
+  view: Pick<ClusterView, "brokers" | "broker" | "isAlive" | "diskHealthOf">,
   loadOf: (nodeId: NodeId) => BrokerLoad = () => NO_LOAD,
 ): Candidate[] {
   const all = view
@@ -44,10 +44,20 @@ export function candidatesFor(
     );
   const alive = all.filter(({ nodeId }) => view.isAlive(nodeId));
   const running = new Set(alive.map(machineOf));
-  if (running.size >= replicas) return withFewDrained(alive, replicas, view);
+  if (running.size >= replicas) return withFewDrained(withoutSick(alive, replicas, view), replicas, view);
   const widened = all.filter((broker) => view.isAlive(broker.nodeId) || !running.has(machineOf(broker)));
   return widened.length >= replicas ? widened : all;
 }
+
+/** Leaves out the brokers with sick disks, unless their machines or racks are needed to keep the replicas apart. */
+function withoutSick(candidates: Candidate[], replicas: number, view: Pick<ClusterView, "diskHealthOf">): Candidate[] {
+  const healthy = candidates.filter(({ nodeId }) => view.diskHealthOf(nodeId) === "healthy");
+  return keepsApart(healthy, candidates, replicas) ? healthy : candidates;
+}
+
+/** Whether some of the candidates separate the replicas as well as all of them. */
+const keepsApart = (some: readonly Candidate[], all: readonly Candidate[], replicas: number): boolean =>
+  countMachines(some) >= replicas && countRacks(some) >= Math.min(replicas, countRacks(all));
 
 /**
  * Keeps the drained brokers of fewer machines than a partition has replicas, so that each partition gets a broker that
@@ -59,9 +69,7 @@ function withFewDrained(candidates: Candidate[], replicas: number, view: Pick<Cl
   const keptMachines = [...new Set(drained.map(machineOf))].slice(0, replicas - 1);
   const surplus = drained.filter((candidate) => !keptMachines.includes(machineOf(candidate)));
   const rest = candidates.filter((candidate) => !surplus.includes(candidate));
-  return countMachines(rest) >= replicas && countRacks(rest) >= Math.min(replicas, countRacks(candidates))
-    ? rest
-    : candidates;
+  return keepsApart(rest, candidates, replicas) ? rest : candidates;
 }
 
 export interface PlacementRequest {

@@ -1,3 +1,4 @@
+import { describeDisk, isWritable } from "../../../base/cluster/disk-health.js";
 import { QuireError } from "../../../base/errors.js";
 import { indexPlus, type NodeId } from "../../../base/ids.js";
 import { partitionNotFound } from "../../../base/refusals.js";
@@ -55,6 +56,12 @@ export async function transferLeader(
   if (!view.isAlive(to))
     throw new QuireError("BROKER_UNREACHABLE", `broker ${to} is not connected; it cannot become the leader now`, {
       details: { nodeId: to },
+    });
+  const health = view.diskHealthOf(to);
+  if (health !== "healthy" && (!isWritable(health) || view.diskHealthOf(view.self) === "healthy"))
+    throw new QuireError("NOT_READY", `broker ${to} cannot lead ${name} now: ${describeDisk(to, health)}`, {
+      details: { nodeId: to },
+      retryAfterMs: 1_000,
     });
   await handOver(own, to, name);
 }

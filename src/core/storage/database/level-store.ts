@@ -159,7 +159,7 @@ export class LevelStore implements ReplicaStore {
       throw new QuireError(
         "REPLICA_FAILED",
         `the database stopped after an error: ${this.#failure.message}; ` +
-          "correct the problem with the disk, then restart the broker",
+          "the broker reopens it when the disk writes again",
         {
           cause: this.#failure,
         },

@@ -28,6 +28,8 @@ const TIMES = {
   recoveryMax: 20,
   /** A disk that becomes sick within this time after its recovery has a relapse. */
   relapse: 30,
+  /** Another broker needs at most this long to find out that its disk hangs too. */
+  answerMax: 2,
   /** A disk on which all probes fail for this long needs a person, or a new mount. */
   broken: 15,
 } as const;
@@ -64,7 +66,7 @@ export class DiskMonitor {
   #recoveredMs = Number.NEGATIVE_INFINITY;
   #recoveryMs: number;
   #timer: Timer | undefined;
-  #isProbing = false;
+  #probing: Promise<boolean> | undefined;
   #isRunning = false;
 
   constructor(options: DiskMonitorOptions) {
@@ -88,6 +90,10 @@ export class DiskMonitor {
   /** The time since the disk became sick. Undefined while it is healthy, and while it recovers without a sign. */
   get sickForMs(): number | undefined {
     return this.#hasSign ? this.#options.clock.monotonicMs() - this.#sickSinceMs : undefined;
+  }
+
+  get answerMsMax(): number {
+    return TIMES.answerMax * this.#options.hungAfterMs;
   }
 
   get failure(): Error | undefined {
@@ -119,14 +125,14 @@ export class DiskMonitor {
     this.#judge();
   }
 
-  /** Probes the disk now. An idle broker has no other way to find a sign. */
-  probe(): void {
-    if (this.#isProbing || !this.#isRunning) return;
-    this.#isProbing = true;
-    void this.#probe().finally(() => {
-      this.#isProbing = false;
+  /** Probes the disk, and resolves with whether it has written in time. An idle broker has no other sign. */
+  probe(): Promise<boolean> {
+    if (!this.#isRunning) return Promise.resolve(false);
+    this.#probing ??= this.#probe().finally(() => {
+      this.#probing = undefined;
       this.#judge();
     });
+    return this.#probing;
   }
 
   close(): void {
@@ -152,7 +158,7 @@ export class DiskMonitor {
   }
 
   /** Writes a new file, because the blocks of an existing one could be overwritten on a full disk. Never rejects. */
-  async #probe(): Promise<void> {
+  async #probe(): Promise<boolean> {
     const { folder, clock, space, hungAfterMs } = this.#options;
     const path = `${folder}/${PROBE_FILE}`;
     const beganMs = clock.monotonicMs();
@@ -163,16 +169,17 @@ export class DiskMonitor {
       await this.#files.remove(path);
     } catch (error) {
       this.#failingSinceMs = isOutOfSpace(error) ? undefined : (this.#failingSinceMs ?? beganMs);
-      return;
+      return false;
     } finally {
       await looking;
     }
     this.#failingSinceMs = undefined;
-    if (this.#calls.isHung || clock.monotonicMs() - beganMs > TIMES.goodProbeMax * hungAfterMs) return;
+    if (this.#calls.isHung || clock.monotonicMs() - beganMs > TIMES.goodProbeMax * hungAfterMs) return false;
     this.#hasHung = false;
-    if (this.#failure !== failureBefore) return;
+    if (this.#failure !== failureBefore) return false;
     if (this.#hasStoppedParts) this.#allowReopening();
     else this.#failure = undefined;
+    return true;
   }
 
   #allowReopening(): void {
@@ -206,7 +213,7 @@ export class DiskMonitor {
     if (this.#health === "healthy") {
       this.#timer?.cancel();
       this.#timer = undefined;
-    } else this.#timer ??= clock.every(TIMES.probePeriod * hungAfterMs, () => this.probe());
+    } else this.#timer ??= clock.every(TIMES.probePeriod * hungAfterMs, () => void this.probe());
     if (this.#health !== before.health || this.#hasSign !== before.hasSign) this.#notify();
   }
 

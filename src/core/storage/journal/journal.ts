@@ -346,5 +346,5 @@ const failedBefore = (key: string): QuireError =>
   new QuireError(
     "REPLICA_FAILED",
     `log ${key} stopped after an error, and its last entries are only in the journal; ` +
-      "correct the problem with the disk, then restart the broker",
+      "the broker reopens it when the disk writes again",
   );

@@ -405,7 +405,7 @@ export class SegmentedLog implements Log {
     if (failure === undefined) return;
     throw new QuireError(
       "REPLICA_FAILED",
-      `this log stopped after an error: ${failure.message}; correct the problem with the disk, then restart the broker`,
+      `this log stopped after an error: ${failure.message}; the broker reopens it when the disk writes again`,
       {
         cause: failure,
       },

@@ -35,7 +35,11 @@ export function amqpAdmin(options: Options): AmqpAdmin {
         if (command.kind !== "declare-amqp-queue") return command;
         const { topic, leader, ...declaration } = command;
         if (!("mayNameTopic" in topic)) return { ...declaration, topic };
-        const mayLead = leader !== undefined && view.isAlive(leader) && view.broker(leader)?.state === undefined;
+        const mayLead =
+          leader !== undefined &&
+          view.isAlive(leader) &&
+          view.broker(leader)?.state === undefined &&
+          view.diskHealthOf(leader) === "healthy";
         const turn = mayLead ? { first: leader, rotation: turns.followers++ } : { rotation: turns.leaders++ };
         return { ...declaration, topic: { ...topic, ...newTopic(options, topicDefaults, turn) } };
       }),

@@ -3,6 +3,7 @@ import type { NodeId } from "../../../base/ids.js";
 import { type Sliced, scan } from "../../../base/scheduler/sliced.js";
 import { scanPartitions } from "../../../core/cluster/all-topics.js";
 import type { MoveProgress } from "../../../core/cluster/move-info.js";
+import { takesFromDrained } from "../../../core/cluster/takers.js";
 import type { ClusterView, PartitionInfo, TopicPartition } from "../../../core/cluster/view.js";
 import { type MoveTotals, totalsOf } from "./moves.js";
 
@@ -29,8 +30,7 @@ export function* brokerProgress(
 ): Sliced<BrokerProgress> {
   // The state is read before the counts, so that a removed broker is never shown with the counts of an earlier time.
   const broker = view.broker(nodeId);
-  const canLead = (other: NodeId): boolean =>
-    other !== nodeId && view.isAlive(other) && view.broker(other)?.state === undefined;
+  const canLead = (other: NodeId): boolean => takesFromDrained(view, { from: nodeId, to: other });
   let [replicas, leaders] = [0, 0];
   const kept: TopicPartition[] = [];
   const movesOff: MoveProgress[] = [];

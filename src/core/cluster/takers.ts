@@ -1,0 +1,35 @@
+/** Decides which brokers may take a leadership from a broker that is drained or has a sick disk. */
+import { isWritable } from "../../base/cluster/disk-health.js";
+import type { NodeId } from "../../base/ids.js";
+import type { Configuration, QuorumSet } from "../replica/replica-ports.js";
+import type { ClusterView } from "./view.js";
+
+type View = Pick<ClusterView, "self" | "broker" | "isAlive" | "diskHealthOf">;
+
+const votersOf = (configuration: Configuration): NodeId[] =>
+  (configuration.incoming ?? configuration).voters.map(({ nodeId }) => nodeId);
+
+/**
+ * Whether the broker `to` may take a leadership of the drained broker `from`. A sick broker would hand it back, unless
+ * the drained broker is sick too.
+ */
+export function takesFromDrained(view: View, { from, to }: { readonly from: NodeId; readonly to: NodeId }): boolean {
+  if (to === from || !view.isAlive(to) || view.broker(to)?.state !== undefined) return false;
+  const health = view.diskHealthOf(to);
+  return health === "healthy" || (isWritable(health) && view.diskHealthOf(from) !== "healthy");
+}
+
+export const takersFromDrained = (view: View, configuration: Configuration): NodeId[] =>
+  votersOf(configuration).filter((to) => takesFromDrained(view, { from: view.self, to }));
+
+/**
+ * Returns the voters with healthy disks, including drained ones. Returns none if too few voters can write to elect a
+ * leader and commit its first entry. The present leader still serves reads, and a transfer would end that.
+ */
+export function takersFromSick(view: View, configuration: Configuration): NodeId[] {
+  const canWrite = (nodeId: NodeId): boolean => view.isAlive(nodeId) && isWritable(view.diskHealthOf(nodeId));
+  const hasQuorum = ({ voters, w, r }: QuorumSet): boolean =>
+    voters.filter(({ nodeId }) => canWrite(nodeId)).length >= Math.max(w, r);
+  if (!hasQuorum(configuration) || !hasQuorum(configuration.incoming ?? configuration)) return [];
+  return votersOf(configuration).filter((nodeId) => view.isAlive(nodeId) && view.diskHealthOf(nodeId) === "healthy");
+}

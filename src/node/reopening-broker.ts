@@ -1,0 +1,175 @@
+import { describeDisk, diskHealths } from "../base/cluster/disk-health.js";
+import { QuireError } from "../base/errors.js";
+import type { Clock, Logger, Metrics } from "../base/ports.js";
+import { pause } from "../base/waiting.js";
+import type { DiskMonitor } from "../core/storage/health/disk-monitor.js";
+import type { Audit } from "../server/security/audit.js";
+import type { Addresses } from "./addresses.js";
+import { RunMetrics } from "./run-metrics.js";
+import type { RunningBroker } from "./running-broker.js";
+
+/** All parts of a broker, from one opening of its data folder until they stop. */
+export interface BrokerRun extends Omit<RunningBroker, "notLive"> {
+  readonly addresses: Addresses;
+  readonly monitor: Pick<DiskMonitor, "health" | "failure" | "canReopen" | "isBroken" | "watch">;
+}
+
+export interface RunOptions {
+  readonly metrics: Metrics;
+  readonly signal: AbortSignal;
+  /** The run that this one replaces. */
+  readonly former?: BrokerRun;
+}
+
+interface ReopeningOptions {
+  readonly startRun: (options: RunOptions) => Promise<BrokerRun>;
+  readonly hungAfterMs: number;
+  readonly clock: Clock;
+  readonly logger: Logger;
+}
+
+/** Durations as multiples of `hungAfterMs`, which is 2 s by default. */
+const TIMES = {
+  /** The pause before a reopening that follows another one. It doubles each time, up to `pauseMax`. */
+  pauseMin: 0.5,
+  pauseMax: 16,
+  /** After a run of this length, the next reopening begins without a pause. */
+  steadyRun: 30,
+  stopMax: 30,
+} as const;
+
+/** The reasons with which a start reports a full or failing disk. */
+const DISK_REASONS: ReadonlySet<string> = new Set(["DISK_FULL", "REPLICA_FAILED"]);
+
+/**
+ * A broker that reopens its data folder after a failed write, as soon as the disk writes again. It stops all its parts
+ * and starts them anew in the same process. The logs, the journal and the databases thus get exactly the recovery of a
+ * start, and no state in memory outlives the data that it described. Clients reconnect as after a restart.
+ */
+export class ReopeningBroker implements RunningBroker {
+  readonly nodeId: number;
+  readonly address: string;
+  readonly peerAddress: string;
+  readonly failed: Promise<Error>;
+  readonly #options: ReopeningOptions;
+  readonly #metrics: RunMetrics;
+  readonly #stopRequest = new AbortController();
+  /** The present run, or the last one during a reopening. */
+  #run: BrokerRun;
+  #isReopening = false;
+  /** Why the reopening does not succeed. */
+  #obstacle: string | undefined;
+  #pauseMs = 0;
+  #fail: (why: Error) => void = () => undefined;
+  #reopening: Promise<void> = Promise.resolve();
+  #stopping: Promise<void> | undefined;
+
+  static async start(options: ReopeningOptions, { metrics, signal }: RunOptions): Promise<ReopeningBroker> {
+    const runMetrics = new RunMetrics(metrics);
+    const broker = new ReopeningBroker(options, runMetrics, await options.startRun({ metrics: runMetrics, signal }));
+    metrics.gauge("quire_disk_sick", (report) => {
+      for (const reason of diskHealths.slice(1)) report(Number(broker.#run.monitor.health === reason), { reason });
+    });
+    return broker;
+  }
+
+  private constructor(options: ReopeningOptions, metrics: RunMetrics, run: BrokerRun) {
+    this.#options = options;
+    this.#metrics = metrics;
+    this.#run = run;
+    this.nodeId = run.nodeId;
+    this.address = run.address;
+    this.peerAddress = run.peerAddress;
+    this.failed = new Promise((resolve) => {
+      this.#fail = resolve;
+    });
+    this.#follow(run);
+  }
+
+  get notReady(): string | undefined {
+    return this.#isReopening ? "the broker reopens its data folder after a failed write" : this.#run.notReady;
+  }
+
+  get notLive(): string | undefined {
+    if (this.#isReopening) return this.#obstacle;
+    const { isBroken, failure } = this.#run.monitor;
+    return isBroken ? `${describeDisk(this.nodeId, "failing")}, and does not recover: ${failure?.message}` : undefined;
+  }
+
+  async notCaughtUp(): Promise<string | undefined> {
+    return this.#isReopening ? this.notReady : this.#run.notCaughtUp();
+  }
+
+  readonly audit: Audit = (entry) => this.#run.audit(entry);
+
+  stop(): Promise<void> {
+    this.#stopRequest.abort();
+    this.#stopping ??= this.#isReopening ? this.#reopening.then(() => this.#stopIfReopened()) : this.#run.stop();
+    return this.#stopping;
+  }
+
+  async #stopIfReopened(): Promise<void> {
+    if (!this.#isReopening) await this.#run.stop();
+  }
+
+  #follow(run: BrokerRun): void {
+    const { clock, hungAfterMs } = this.#options;
+    const startedMs = clock.monotonicMs();
+    void run.failed.then(this.#fail);
+    const check = (): void => {
+      if (!run.monitor.canReopen) return;
+      unwatch();
+      if (clock.monotonicMs() - startedMs >= TIMES.steadyRun * hungAfterMs) this.#pauseMs = 0;
+      this.#reopening = this.#reopen(run).catch(this.#fail);
+    };
+    const unwatch = run.monitor.watch(check);
+    check();
+  }
+
+  /** @throws Error that would also end a start, unless the cause is a full or failing disk */
+  async #reopen(former: BrokerRun): Promise<void> {
+    const { startRun, logger } = this.#options;
+    const { signal } = this.#stopRequest;
+    // A disk may accept the probe and refuse other writes. Each reopening disconnects this broker's clients.
+    await this.#pause();
+    if (signal.aborted) return;
+    logger.warn({ why: former.monitor.failure?.message }, "the disk writes again: this broker reopens its data folder");
+    this.#isReopening = true;
+    await this.#stopFormer(former);
+    while (!signal.aborted) {
+      try {
+        this.#metrics.endRun();
+        this.#run = await startRun({ metrics: this.#metrics, signal, former });
+        this.#isReopening = false;
+        this.#obstacle = undefined;
+        return this.#follow(this.#run);
+      } catch (error) {
+        this.#obstacle = `the data folder cannot be reopened: ${(error as Error).message}`;
+        if (signal.aborted) return;
+        if (!(error instanceof QuireError && DISK_REASONS.has(error.reason))) throw error;
+        logger.error({ error }, "this broker could not reopen its data folder, and tries again");
+      }
+      await this.#pause();
+    }
+  }
+
+  /** Waits however long it takes, because a late write of the former run would damage the reopened folder. */
+  async #stopFormer(former: BrokerRun): Promise<void> {
+    const { clock, hungAfterMs, logger } = this.#options;
+    const timer = clock.after(TIMES.stopMax * hungAfterMs, () => {
+      this.#obstacle = "the data folder cannot be reopened, because its files do not close";
+      logger.error({}, `${this.#obstacle}; restart the broker`);
+    });
+    // Parts that have failed report their error again when they close.
+    await former.stop().catch((error: unknown) => logger.info({ error }, "not all parts have closed cleanly"));
+    timer.cancel();
+    this.#obstacle = undefined;
+  }
+
+  async #pause(): Promise<void> {
+    const { clock, hungAfterMs } = this.#options;
+    const pauseMs = this.#pauseMs;
+    this.#pauseMs = Math.min(Math.max(2 * pauseMs, TIMES.pauseMin * hungAfterMs), TIMES.pauseMax * hungAfterMs);
+    await pause(clock, pauseMs, this.#stopRequest.signal);
+  }
+}
