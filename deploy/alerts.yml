@@ -103,7 +103,7 @@ groups:
         annotations:
           summary: Replicas of broker {{ $labels.instance }} stopped because of an error
           cause: Usually a disk that refuses writes or returns damaged data.
-          effect: The partitions go on with their other replicas. The broker refills replicas with a damaged log by itself; others stay stopped until it restarts.
+          effect: The partitions go on with their other replicas. The broker repairs damaged logs and recovers from failed writes by itself; other replicas stay stopped until it restarts.
           first_step: Look for errors in the broker's log, check its disk, then restart the broker.
 
       # A planned restart or a dead broker causes elections for a minute or two.
@@ -149,14 +149,34 @@ groups:
         expr: rate(quire_journal_sync_duration_seconds_sum[1m]) / (rate(quire_journal_sync_duration_seconds_count[1m]) > 0)
 
       - alert: QuireDiskFull
-        expr: quire_disk_refuses_records == 1
+        expr: quire_disk_refuses_records == 1 or max without (reason) (quire_disk_sick{reason="full"}) == 1
         labels:
           severity: critical
         annotations:
           summary: Broker {{ $labels.instance }} accepts no records, because its disk is full
-          cause: Less than `disk.reserveBytes` is free.
-          effect: Producers get DISK_FULL for partitions that this broker leads or needs for its quorum. Consumers go on.
+          cause: Less than `disk.reserveBytes` is free, or a write has found no space.
+          effect: Producers get DISK_FULL for partitions that need this broker for their quorum. Other brokers take over its leaderships, and consumers go on.
           first_step: Find the largest topic in the dashboard, and delete old records with `quire topic trim` or `quire topic update --retention-size`. For a tiered topic, use `--local-retention-size`, which deletes no history.
+
+      - alert: QuireDiskHung
+        expr: quire_disk_sick{reason="hung"} == 1
+        labels:
+          severity: critical
+        annotations:
+          summary: The disk of broker {{ $labels.instance }} hangs
+          cause: A read, write or sync has not ended within `disk.hungAfterMs`.
+          effect: Other brokers take over its leaderships. Partitions that need this broker for their quorum accept no records.
+          first_step: Check whether the volume is attached, throttled or overloaded. The broker returns by itself.
+
+      - alert: QuireDiskFailing
+        expr: quire_disk_sick{reason="failing"} == 1
+        labels:
+          severity: critical
+        annotations:
+          summary: The disk of broker {{ $labels.instance }} fails to write
+          cause: A write or sync has failed.
+          effect: Other brokers take over its leaderships. Partitions that need this broker for their quorum accept no records.
+          first_step: Read the kernel's log (`dmesg`), and repair or replace the disk. The broker returns by itself when the disk writes again.
 
       - alert: QuireDiskFullSoon
         expr: quire_disk_full_seconds < 86400 and quire_disk_refuses_records == 0

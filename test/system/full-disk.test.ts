@@ -112,20 +112,16 @@ async function start(t: TestContext) {
   return { cluster, disk, topic, sender: new Sender(topic, (await cluster.connect()).topic("filling")) };
 }
 
-/** Checks that the error names the broker with the full disk. */
-function assertFull(error: number | QuireError | undefined, brokers: string): void {
-  assert.ok(error instanceof QuireError, String(error));
-  assert.deepEqual([error.reason, error.details["brokers"]], ["DISK_FULL", brokers], String(error));
-}
-
-test("a broker with a full disk refuses records while the others continue, and catches up when it has space, also after a restart", {
+test("a broker with a full disk hands over its leadership while the others continue, and catches up when it has space, also after a restart", {
   skip,
 }, async (t) => {
-  const { cluster, disk, sender } = await start(t);
+  const { cluster, disk, topic, sender } = await start(t);
   await using _ = cluster;
   for (const nodeId of [1, 3]) disk(nodeId).resize(LARGE_BYTES);
-  const [refusal] = await sender.fillUntilRefused([1]);
-  assertFull(refusal, "2");
+  await until("another broker leads partition 1", async () => {
+    assert.equal(typeof (await sender.send(1)), "number", String(sender.last[1]));
+    return disk(2).freeBytes < RESERVE_BYTES && ![undefined, 2].includes((await topic.partitions())[1]?.leader ?? undefined);
+  });
   const untilRefused = (hasNoRoom: () => boolean): Promise<void> =>
     until("broker 2 refuses records", async () => {
       await Promise.all([sender.send(0), sender.send(2)]);
@@ -153,7 +149,7 @@ test("a broker with a full disk refuses records while the others continue, and c
     for (const partition of [0, 2]) assert.equal(typeof (await sender.send(partition)), "number");
   assert.ok(disk(2).freeBytes > RESERVE_BYTES / 3, `${disk(2).freeBytes} bytes are left`);
   disk(2).resize(LARGE_BYTES);
-  await until("broker 2 accepts records again", async () => typeof (await sender.send(1)) === "number");
+  await until("broker 2 has room again", () => cluster.logOf(2).some(({ room }) => room === "enough"));
   // Without broker 1, a quorum needs broker 2, so it must have caught up.
   await cluster.broker(1).stop();
   for (const partition of [0, 1, 2])

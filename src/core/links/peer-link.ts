@@ -234,13 +234,14 @@ export class PeerLink {
   }
 
   received(envelopes: readonly ReplicaEnvelope[], status: PeerStatus): void {
-    const { leaderships, diskRoom, diskHealth, wallMs, notes } = status;
+    const { leaderships, diskRoom, diskHealth = "healthy", wallMs, notes } = status;
     this.#noteReceived();
     this.#incomingMs = this.#receivedMs;
     if (diskRoom !== undefined) {
       this.#peerDiskRoom = diskRoom;
-      // Releases before 0.5.0 report only the room.
-      this.#options.events.onDiskHealth?.(this.nodeId, diskHealth ?? (diskRoom === "enough" ? "healthy" : "full"));
+      // The room changes a moment before the health, and releases before 0.5.0 report only the room.
+      const isJustFull = diskHealth === "healthy" && diskRoom !== "enough";
+      this.#options.events.onDiskHealth?.(this.nodeId, isJustFull ? "full" : diskHealth);
     }
     if (wallMs !== undefined) this.#options.events.onClock(this.nodeId, wallMs);
     if (leaderships !== undefined) this.#receivedLeaderships(leaderships);

@@ -70,7 +70,7 @@ const FAULTS = [
 ] as const satisfies readonly { inject: typeof fill; [field: string]: unknown }[];
 
 for (const { name, health, problem, inject } of FAULTS) {
-  test(`a controller with a ${name} disk gives up all leaderships, says why, and returns by itself`, () =>
+  test(`a controller whose disk is ${name} gives up all leaderships, says why, and returns by itself`, () =>
     Scenario.run(
       async (scenario, { quire, topic }) => {
         const sender = new Sender(scenario, topic);
