@@ -1,6 +1,6 @@
 import { QuireError } from "../../base/errors.js";
 import type { Logger } from "../../base/ports.js";
-import { systemClock } from "../../base/system-ports.js";
+import { holdProcess, systemClock } from "../../base/system-ports.js";
 import type { RunningBroker } from "../../node/broker.js";
 import { command } from "../command-line/command.js";
 import { ExitCode } from "../command-line/exit-codes.js";
@@ -95,11 +95,13 @@ async function runUntilStopped(
   logger: Logger,
 ): Promise<void> {
   tellParent("ready");
+  // A broker that reopens its data folder has no socket that would keep this process running.
+  const release = holdProcess();
   const failure = await Promise.race([broker.failed, stopRequested]);
   if (failure === undefined) logger.info({}, "stopping");
   else if (isRemoval(failure)) reportRemoval(failure, logger);
   else logger.error({ error: failure }, "the broker cannot continue");
-  await broker.stop();
+  await broker.stop().finally(release);
   logger.info({}, "stopped");
   if (failure !== undefined && !isRemoval(failure)) throw failure;
 }

@@ -39,6 +39,14 @@ test("a thread answers for the broker, and its port is free after the stop", asy
   await (await BrokerConsole.start(taken)).stop();
 });
 
+test("/livez fails with the reason if the broker cannot recover from a fault of its disk", async (t) => {
+  const state = async () => ({ notReady: "sick", notLive: "the disk fails", address: "" });
+  const console = await BrokerConsole.start({ ...options, broker: { ...broker, state } });
+  t.after(() => console.stop());
+  const { status, body } = await ask(console.address, "/livez");
+  assert.deepEqual([status, body.toString()], [503, "the disk fails\n"]);
+});
+
 test("many requests for metrics cost the broker one collection, and each gets the format that it accepts", async (context) => {
   const { open, opened } = gate();
   let collections = 0;

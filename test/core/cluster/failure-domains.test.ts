@@ -264,3 +264,13 @@ test("a new partition gets a broker that is not drained, also if several machine
       assert.ok(row.some((nodeId) => nodeId % 1_000 === 3));
   }
 });
+
+test("new partitions avoid a sick broker, unless its machine or rack is needed", () => {
+  const candidates = (brokers: readonly BrokerInfo[]): number[] => {
+    const view = { ...viewOf(brokers, [], []).view, diskHealthOf: (at: NodeId) => (at === 3 ? "hung" : "healthy") };
+    return candidatesFor(3, view).map(({ nodeId }) => nodeId);
+  };
+  assert.deepEqual(candidates(brokersOn([1, 1, 1, 1])), [1, 2, 4]);
+  assert.deepEqual(candidates(brokersOn([1, 1, 1])), [1, 2, 3]);
+  assert.deepEqual(candidates(brokersOn([1, 1, 1, 1], 3)), [1, 2, 3, 4]);
+});
