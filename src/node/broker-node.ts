@@ -217,8 +217,9 @@ export class BrokerNode {
   get notReady(): string | undefined {
     const { clientServer, view } = this.parts;
     if (clientServer.isServing) return undefined;
-    const health = view.diskHealthOf(view.self);
-    if (isAvoided(view, view.self) || health === "failing") return describeDisk(view.self, health);
+    const { health, failure } = this.#context.disk.monitor;
+    const hasStopped = failure !== undefined && health !== "healthy";
+    if (hasStopped || isAvoided(view, view.self)) return describeDisk(view.self, health);
     return view.ready
       ? "the broker knows no controller: it is cut off from the others, or most of them are down"
       : "the broker is catching up with the cluster metadata";
