@@ -120,7 +120,9 @@ test("a broker with a full disk hands over its leadership while the others conti
   for (const nodeId of [1, 3]) disk(nodeId).resize(LARGE_BYTES);
   await until("another broker leads partition 1", async () => {
     assert.equal(typeof (await sender.send(1)), "number", String(sender.last[1]));
-    return disk(2).freeBytes < RESERVE_BYTES && ![undefined, 2].includes((await topic.partitions())[1]?.leader ?? undefined);
+    return (
+      disk(2).freeBytes < RESERVE_BYTES && ![undefined, 2].includes((await topic.partitions())[1]?.leader ?? undefined)
+    );
   });
   const untilRefused = (hasNoRoom: () => boolean): Promise<void> =>
     until("broker 2 refuses records", async () => {
