@@ -14,6 +14,7 @@ import {
   type Series,
   unreachable,
 } from "../time-series.js";
+import { diskCases } from "./disk-cases.js";
 import { linkCases } from "./link-cases.js";
 import { storeCases } from "./store-cases.js";
 import "./false-alarms.js";
@@ -147,42 +148,6 @@ const diskOfAll: Series = Object.fromEntries(
 );
 
 const brokerCases: readonly Case[] = [
-  {
-    claim: "a disk that hangs, fails or refuses writes for lack of space is an alert at once",
-    series: {
-      'quire_disk_sick{instance="b1",reason="hung"}': from(10, 0, 1),
-      'quire_disk_sick{instance="b2",reason="failing"}': from(10, 0, 1),
-      'quire_disk_sick{instance="b3",reason="full"}': from(10, 0, 1),
-    },
-    notAfter: 8,
-    after: 10,
-    alerts: [
-      { alert: "QuireDiskHung", labels: { instance: "b1", reason: "hung" }, summary: "The disk of broker b1 hangs" },
-      {
-        alert: "QuireDiskFailing",
-        labels: { instance: "b2", reason: "failing" },
-        summary: "The disk of broker b2 fails to write",
-      },
-      {
-        alert: "QuireDiskFull",
-        labels: { instance: "b3" },
-        summary: "Broker b3 accepts no records, because its disk is full",
-      },
-    ],
-  },
-  {
-    claim: "a full disk is an alert at once",
-    series: { 'quire_disk_refuses_records{instance="b2"}': from(10, 0, 1) },
-    notAfter: 8,
-    after: 10,
-    alerts: [
-      {
-        alert: "QuireDiskFull",
-        labels: { instance: "b2" },
-        summary: "Broker b2 accepts no records, because its disk is full",
-      },
-    ],
-  },
   {
     claim: "a disk that is full within a day is an alert",
     series: { 'quire_disk_full_seconds{instance="b2"}': always(36_000) },
@@ -526,6 +491,7 @@ const mqttCases: readonly Case[] = [
 const cases: readonly Case[] = [
   ...clusterCases,
   ...linkCases,
+  ...diskCases,
   ...brokerCases,
   ...groupCases,
   ...queueCases,

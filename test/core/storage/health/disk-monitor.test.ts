@@ -67,17 +67,14 @@ test("a disk is healthy ten seconds after its last sign, and later after each re
 
 test("after ENOSPC in a log, the folder can be reopened only with room for a start, and the disk is not broken", async () => {
   const { files, monitor, pass } = await setUp();
-  const leave = (bytes: number): void => {
-    files.image.capacityBytes += bytes - files.image.freeBytes;
-  };
-  leave(0);
+  files.free = 0;
   monitor.essential.onFailed(new Error("IO error: 000003.log: No space left on device"));
   await pass(40_000);
   assert.deepEqual([monitor.health, monitor.canReopen, monitor.isBroken], ["full", false, false]);
-  leave(MIB);
+  files.free = MIB;
   await pass(1_000);
   assert.equal(monitor.canReopen, false);
-  leave(6 * MIB);
+  files.free = 6 * MIB;
   await pass(1_000);
   assert.equal(monitor.canReopen, true);
 });
