@@ -92,6 +92,17 @@ groups:
           effect: Another failure may stop these partitions.
           first_step: Run `quire cluster status`, which names the brokers and replicas. Restart no other broker before `quire cluster status --wait` returns.
 
+      - alert: QuireRebuildBlocked
+        expr: max by (cluster, broker) (quire_rebuild_phase{phase="blocked"}) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: The replicas of broker {{ $labels.broker }} cannot be rebuilt
+          cause: Several machines are down, no machine or disk is spare, or partitions have no quorum.
+          effect: Its partitions lack a replica until somebody acts.
+          first_step: Run `quire cluster status`, which names the obstacle and the remedy.
+
       # The second part finds replicas that failed before Prometheus first saw the broker. A time series that only a failed scrape has interrupted is not new.
       - alert: QuireReplicaFailed
         expr: |

@@ -32,6 +32,10 @@ auth:
 audit:
   file: /var/log/quire/audit.log
 
+# The replicas of a broker that is down for this long are rebuilt on a spare machine: the same on all brokers.
+# balance:
+#   rebuildAfterMs: 30min
+
 # The broker refuses to start if a later change turns TLS or logins off.
 security:
   required: true

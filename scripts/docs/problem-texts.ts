@@ -91,6 +91,16 @@ export const PROBLEM_TEXTS: Readonly<Record<ProblemKind, ProblemText>> = {
       "Limit the size of the topic named, enlarge the disk, or [add a " +
       "broker](docs/operate/scaling.md#disks-that-fill-up).",
   },
+  REBUILD_BLOCKED: {
+    meaning: "A broker is down, and its replicas [cannot be rebuilt](docs/reference/scaling.md#rebuilds) elsewhere.",
+    firstStep: "Start the broker, or remove the obstacle that the problem names.",
+  },
+  BROKER_ABSENT: {
+    meaning:
+      "A broker is down. The problem says when [its replicas are rebuilt](docs/operate/scaling.md#rebuild-a-lost-broker-automatically), " +
+      "or how far that has got.",
+    firstStep: "Start the broker. Drain it if it is down for maintenance, and remove it if it will not return.",
+  },
   REPLICAS_INCOMPLETE: {
     meaning: "A broker is catching up after an outage, or has been missing records for 15 seconds.",
     firstStep: "Do not restart another broker until `quire cluster status --wait` returns.",

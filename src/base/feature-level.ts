@@ -300,3 +300,6 @@ export const TOPIC_TRAFFIC_LEVEL = 10;
 
 /** A get asks the leader of an AMQP queue for several messages at once. */
 export const BATCHED_GETS_LEVEL = 10;
+
+/** The notes on absent brokers, the moves of their rebuild, and the request for a broker's last contacts. */
+export const REBUILD_LEVEL = 11;

@@ -466,3 +466,6 @@ export const lineLimits = {
   /** A pipe between two brokers is closed after this many heartbeats without a byte. */
   silentHeartbeats: 4,
 } as const;
+
+/** The range of `balance.rebuildAfterMs`. */
+export const REBUILD_AFTER_MS = { min: 1_000, max: 30 * 86_400_000 } as const;

@@ -30,6 +30,7 @@ import type { BrokerContext } from "./broker-context.js";
 import { callTimingOf } from "./call-timing.js";
 import { createAutoBalancer } from "./create-auto-balancer.js";
 import type { ControlPlane } from "./create-control-plane.js";
+import { createRebuildJob } from "./create-rebuild-job.js";
 import type { BrokerStatistics } from "./create-statistics.js";
 import { registerElsewhere } from "./other-brokers.js";
 import { recordCodec } from "./record-codec.js";
@@ -63,6 +64,7 @@ export class BackgroundJobs {
     ];
     this.#jobs.push(...parts.protocols.all.flatMap((protocol) => protocol.startJob?.() ?? []));
     this.#jobs.push(parts.controlPlane.startMoveJob(parts.statistics.cluster));
+    this.#jobs.push(createRebuildJob(context, parts, () => parts.controlPlane.measure(parts.statistics.cluster)));
     this.#jobs.push(createGrowthJob(context, parts));
     this.#jobs.push(...createBrokerStateJobs(context, parts), createFounderCalls(context, parts));
     const balancer = createAutoBalancer(context, parts.view, parts.controlPlane.controller, parts.statistics.cluster);

@@ -39,7 +39,7 @@ import { endAll } from "./end-all.js";
 import { followBrokers } from "./follow-brokers.js";
 import { handOverAll } from "./hand-over.js";
 import { Listeners } from "./listeners.js";
-import { addMoveGauges } from "./move-gauges.js";
+import { addMoveGauges, addRebuildGauges } from "./move-gauges.js";
 import { addPartitionGauges } from "./partition-gauges.js";
 import { raiseDataFormat } from "./raise-data-format.js";
 import { recordCodec } from "./record-codec.js";
@@ -154,6 +154,7 @@ function createParts(
     routing,
     tiers,
     network,
+    absences: controlPlane.absences,
     protocols: () => protocols.all,
     clientServer: () => clientServer,
   });
@@ -175,6 +176,7 @@ function createParts(
   });
   addPartitionGauges(metrics, { view, replicas });
   addMoveGauges(metrics, view, controlPlane.controller);
+  addRebuildGauges(metrics, view, controlPlane.absences);
   addStatisticsGauges(metrics, { view, traffic: dataPlane.traffic, statistics, clock });
   new LoadSeries({ scheduler: context.scheduler, clock, lane: context.scheduler.background("statistics") }).exportTo(
     metrics,

@@ -4,8 +4,11 @@ import type { LocalView } from "../core/cluster/local-view.js";
 import type { MetadataMachine } from "../core/cluster/metadata/metadata-machine.js";
 import { MoveJob } from "../core/cluster/moves/move-job.js";
 import { MoveReporter } from "../core/cluster/moves/move-report.js";
+import type { Sizes } from "../core/cluster/moves/plan-evacuation.js";
 import type { OwnLeaderships } from "../core/cluster/own-leaderships.js";
 import { ProducerUses } from "../core/cluster/producer-uses.js";
+import type { Absence } from "../core/cluster/rebuild/absence.js";
+import { shownAbsences } from "../core/cluster/rebuild/describe-absence.js";
 import { Reconciler } from "../core/cluster/reconciler.js";
 import { askForMoveReports } from "../core/links/ask-for-move-reports.js";
 import { ControllerGroups } from "../core/links/controller-groups.js";
@@ -41,6 +44,10 @@ export interface ControlPlane {
   readonly moveReporter: MoveReporter;
   /** Starts the job that leads moves through their phases while this broker is the controller. */
   startMoveJob(statistics: Statistics): MoveJob;
+  /** Returns the sizes of the partitions, and the room of the brokers that have reported it. */
+  measure(statistics: Statistics): Promise<Sizes>;
+  /** Returns the brokers that are down, with the state of their rebuild. */
+  readonly absences: () => readonly Absence[];
 }
 
 export function createControlPlane(
@@ -83,6 +90,15 @@ export function createControlPlane(
     localRetentionMs: config.topics.localRetentionMs,
     random,
   });
+  const measure = async (statistics: Statistics): Promise<Sizes> => {
+    const { brokers, partitions, silent } = await measureCluster({
+      view,
+      statistics,
+      diskLimits: diskLimitsOf(config),
+      lane: context.scheduler.background("balancing"),
+    });
+    return { brokers: brokers.filter(({ nodeId }) => !silent.includes(nodeId)), partitions };
+  };
   return {
     reconciler,
     controller,
@@ -97,19 +113,8 @@ export function createControlPlane(
       scheduler: context.scheduler,
     }),
     moveReporter,
-    startMoveJob: (statistics) =>
-      new MoveJob({
-        ...options,
-        admin: controller,
-        async measure() {
-          const { brokers, partitions, silent } = await measureCluster({
-            view,
-            statistics,
-            diskLimits: diskLimitsOf(config),
-            lane: context.scheduler.background("balancing"),
-          });
-          return { brokers: brokers.filter(({ nodeId }) => !silent.includes(nodeId)), partitions };
-        },
-      }),
+    startMoveJob: (statistics) => new MoveJob({ ...options, admin: controller, measure: () => measure(statistics) }),
+    measure,
+    absences: () => shownAbsences(view, metadata.state.sections.rebuilds.absences, config.balance.rebuildAfterMs),
   };
 }

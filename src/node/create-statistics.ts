@@ -7,6 +7,7 @@ import type { LocalDataPlane } from "../core/broker/data-plane.js";
 import { reportOf } from "../core/broker/queues/queue-report.js";
 import type { LocalTiers } from "../core/broker/tiers/local-tiers.js";
 import type { LocalView } from "../core/cluster/local-view.js";
+import type { Absence } from "../core/cluster/rebuild/absence.js";
 import type { BrokerReport } from "../core/links/broker-report.js";
 import type { OwnStatistics } from "../core/links/peer-handlers.js";
 import type { PeerNetwork } from "../core/links/peer-network.js";
@@ -22,6 +23,7 @@ import { GroupLags } from "../server/statistics/group-lags.js";
 import { HistoryRecorder } from "../server/statistics/history/history-recorder.js";
 import { hurryOf } from "../server/statistics/hurry.js";
 import { IncompleteReplicas } from "../server/statistics/incomplete-replicas.js";
+import { rebuildProblems } from "../server/statistics/problems/rebuild-problems.js";
 import { QueueMeter } from "../server/statistics/queue-meter.js";
 import { ResourceMeter } from "../server/statistics/resource-meter.js";
 import { RowFeed } from "../server/statistics/row-feed.js";
@@ -40,6 +42,7 @@ interface StatisticsParts {
   readonly routing: Routing;
   readonly tiers: LocalTiers | undefined;
   readonly network: Pick<PeerNetwork, "oneWayPeers">;
+  readonly absences: () => readonly Absence[];
   /** Functions, because these parts depend on the statistics and are created after them. */
   readonly protocols: () => readonly RunningProtocol[];
   readonly clientServer: () => PublicServer;
@@ -63,7 +66,7 @@ const REPORT_MS_MAX = 1_000;
 
 export function createStatistics(
   context: BrokerContext,
-  { view, replicas, dataPlane, routing, tiers, network, protocols, clientServer }: StatisticsParts,
+  { view, replicas, dataPlane, routing, tiers, network, absences, protocols, clientServer }: StatisticsParts,
 ): BrokerStatistics {
   const { config, disk, ports, peerClient, httpAddress, durations } = context;
   const { clock, processUsage } = ports;
@@ -132,7 +135,7 @@ export function createStatistics(
     view,
     groups: view,
     queues: () => dataPlane.queues.view,
-    protocolProblems: () => protocols().flatMap(({ problems }) => problems ?? []),
+    protocolProblems: () => [rebuildProblems(absences), ...protocols().flatMap(({ problems }) => problems ?? [])],
     protocolNames: () => protocols().flatMap(({ names }) => names ?? []),
     examineBacklog: ({ name, kafka }) =>
       examineBacklog(routing, (after, call) => {

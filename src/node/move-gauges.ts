@@ -1,5 +1,6 @@
 import type { Metrics } from "../base/ports.js";
 import type { MoveProgress, MovesAdmin } from "../core/cluster/move-info.js";
+import type { Absence } from "../core/cluster/rebuild/absence.js";
 import type { ClusterView } from "../core/cluster/view.js";
 
 /**
@@ -41,5 +42,21 @@ export function addMoveGauges(metrics: Metrics, view: ClusterView, admin: Pick<M
   metrics.gauge("quire_brokers_inactive", (report) => {
     for (const state of ["drained", "leaving"])
       report(view.brokers().filter((broker) => broker.state === state).length, { state });
+  });
+}
+
+/** Registers the metrics of absent brokers. Only the controller exports them. */
+export function addRebuildGauges(metrics: Metrics, view: ClusterView, absences: () => readonly Absence[]): void {
+  const own = (): readonly Absence[] => (view.controller === view.self ? absences() : []);
+  metrics.gauge("quire_rebuild_phase", (report) => {
+    for (const { nodeId, phase } of own()) report(1, { broker: String(nodeId), phase });
+  });
+  metrics.gauge("quire_rebuild_wait_seconds", (report) => {
+    for (const { nodeId, countedMs, delayMs } of own())
+      report((delayMs - countedMs) / 1_000, { broker: String(nodeId) });
+  });
+  metrics.gauge("quire_rebuild_obstacle", (report) => {
+    for (const { nodeId, obstacles } of own())
+      for (const { reason } of obstacles) report(1, { broker: String(nodeId), reason });
   });
 }

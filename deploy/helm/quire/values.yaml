@@ -34,6 +34,7 @@ administrator: admin
 
 # Further settings of the brokers, as in quire.yaml: { topics: { retentionMs: 30d } }. A change restarts them one at a time.
 # A listener, such as { kafka: { listen: "0.0.0.0:9092" } }, adds its port to the brokers and the services.
+# With more `replicas` than any topic has, { balance: { rebuildAfterMs: 30min } } rebuilds the replicas of a pod that stays down on the others.
 settings: {}
 # Further environment variables, in the form of Kubernetes.
 env: []

@@ -222,6 +222,24 @@ export const coreMetrics = {
     labels: [],
     help: "Bytes that the moves of the cluster have not copied yet. Only the controller exports it.",
   },
+  quire_rebuild_phase: {
+    type: "gauge",
+    labels: ["broker", "phase"],
+    help:
+      "1 for the phase of an absent broker's rebuild: waiting, held, blocked, rebuilding or rebuilt. " +
+      "Only the controller exports it.",
+  },
+  quire_rebuild_wait_seconds: {
+    type: "gauge",
+    unit: "seconds",
+    labels: ["broker"],
+    help: "What remains of `balance.rebuildAfterMs` for an absent broker. Only the controller exports it.",
+  },
+  quire_rebuild_obstacle: {
+    type: "gauge",
+    labels: ["broker", "reason"],
+    help: "1 for each reason that holds an absent broker's rebuild back. Only the controller exports it.",
+  },
   quire_controller: {
     type: "gauge",
     labels: [],

@@ -1,3 +1,4 @@
+import { REBUILD_AFTER_MS } from "../../base/limits.js";
 import { checkPortBase, PORT_BASE } from "../../tools/local-cluster/port-base.js";
 import { folderOption } from "../certs/certificate-options.js";
 import { writtenTable } from "../certs/print-written.js";
@@ -5,6 +6,7 @@ import { command } from "../command-line/command.js";
 import { planCluster } from "../init/cluster-plan.js";
 import { nextSteps } from "../init/next-steps.js";
 import { writeCluster } from "../init/write-cluster.js";
+import { durationWithin } from "../options/job-options.js";
 import { chosenListeners, listenerOptions } from "../options/listener-options.js";
 import { jsonOption } from "../options/shared-options.js";
 import { print, printJson } from "../output/print.js";
@@ -26,6 +28,11 @@ export const initCommand = command({
         "Port for clients, on localhost the first of three; " +
         "the ports for brokers are 100 higher, and those for HTTP 100 lower",
     },
+    "rebuild-after": {
+      type: "string",
+      requiresArg: true,
+      describe: "Rebuild the replicas of a broker that is down for this long, such as 30min, on a spare machine",
+    },
     ...listenerOptions({
       usual: (port) => `on port ${port}; on localhost, that is the first of three`,
       other: "Another port",
@@ -34,6 +41,7 @@ export const initCommand = command({
   },
   examples: [
     ["$0 init broker-1.example broker-2.example broker-3.example", "for three machines with systemd"],
+    ["$0 init b1.example b2.example b3.example --rebuild-after 30min", "to repair a lost broker without a person"],
     ["$0 init localhost localhost localhost", "to try TLS and logins on this machine"],
   ],
   async run(args) {
@@ -43,6 +51,7 @@ export const initCommand = command({
       root,
       portBase: checkPortBase(args["port-base"]),
       listeners: chosenListeners(args),
+      rebuildAfterMs: durationWithin("rebuild-after", args["rebuild-after"], REBUILD_AFTER_MS),
     });
     const { files, profile } = await writeCluster(plan, { root, administrator });
     if (args.json) printJson({ files, profile });

@@ -40,6 +40,8 @@ export interface ClusterPlan {
    */
   readonly isLocal: boolean;
   readonly brokers: readonly BrokerPlan[];
+  /** The value of `balance.rebuildAfterMs`; undefined if rebuilds stay off. */
+  readonly rebuildAfterMs: number | undefined;
 }
 
 interface Wishes {
@@ -47,10 +49,11 @@ interface Wishes {
   readonly root: string;
   readonly portBase: number;
   readonly listeners: readonly ChosenListener[];
+  readonly rebuildAfterMs?: number | undefined;
 }
 
 /** @throws QuireError INVALID_FIELD unless `hosts` are three different machines, or all this machine */
-export function planCluster({ hosts: given, root, portBase, listeners: chosen }: Wishes): ClusterPlan {
+export function planCluster({ hosts: given, root, portBase, listeners: chosen, rebuildAfterMs }: Wishes): ClusterPlan {
   if (given.length !== BROKERS) {
     throw new QuireError(
       "INVALID_FIELD",
@@ -99,7 +102,7 @@ export function planCluster({ hosts: given, root, portBase, listeners: chosen }:
       auditFile: `${LOG_FOLDER}/audit.log`,
     };
   });
-  return { isLocal, brokers };
+  return { isLocal, brokers, rebuildAfterMs };
 }
 
 export const settingsFileOf = ({ folder }: Pick<BrokerPlan, "folder">): string => join(folder, "quire.yaml");

@@ -9,7 +9,17 @@ import type { BrokerPlan, ClusterPlan } from "./cluster-plan.js";
 /** Quotes a value where YAML would misread it, such as an IPv6 address or a user named `true`. */
 const scalar = (value: string): string => stringify(value, { lineWidth: 0, blockQuote: false }).trimEnd();
 
-export function settingsText(broker: BrokerPlan, { brokers }: ClusterPlan, administrator: string): string {
+/** Without a time, the setting is a comment that shows how to turn it on. */
+const rebuildSection = (afterMs: number | undefined): string =>
+  afterMs === undefined
+    ? "# balance:\n#   rebuildAfterMs: 30min"
+    : `balance:\n  rebuildAfterMs: ${afterMs % 60_000 === 0 ? `${afterMs / 60_000}min` : `${afterMs}ms`}`;
+
+export function settingsText(
+  broker: BrokerPlan,
+  { brokers, rebuildAfterMs }: ClusterPlan,
+  administrator: string,
+): string {
   const { nodeId, host, listenHost, ports, listeners, settingsFolder, dataFolder, auditFile } = broker;
   const file = (name: string): string => scalar(`${settingsFolder}/${name}`);
   const section = (protocol: string): string => {
@@ -50,6 +60,9 @@ auth:
 
 audit:
   file: ${scalar(auditFile)}
+
+# The replicas of a broker that is down for this long are rebuilt on a spare machine: the same on all brokers.
+${rebuildSection(rebuildAfterMs)}
 
 # The broker refuses to start if a later change turns TLS or logins off.
 security:

@@ -32,6 +32,7 @@ export function nextSteps(
         "and give the administrator a password:",
       [`quire user create ${administrator}`],
     ],
+    rebuildStep(plan, root),
     [
       `Keep ${authorityFiles(root).folder} secret: its key can make any broker or user. ` +
         `The certificates last ${CERTIFICATE_DAYS} days; before they expire:`,
@@ -39,6 +40,15 @@ export function nextSteps(
     ],
   ];
   return numbered(steps);
+}
+
+function rebuildStep({ isLocal, rebuildAfterMs }: ClusterPlan, root: string): Step {
+  const text =
+    rebuildAfterMs === undefined
+      ? "To have a lost broker's replicas rebuilt automatically, set balance.rebuildAfterMs in each quire.yaml, " +
+        "and add a spare machine:"
+      : "A lost broker's replicas can only be rebuilt on a machine that has none of them, so add a fourth:";
+  return [text, [`quire broker add ${isLocal ? "localhost" : "HOST"} --folder ${quoted(root)}`]];
 }
 
 export function joinSteps(plan: JoinPlan, profile: string | undefined): string {

@@ -4,7 +4,7 @@ import type { NodeId } from "../../base/ids.js";
 import type { Configuration } from "../replica/replica-ports.js";
 import type { ControllerOptions } from "./controller/controller.js";
 import { MetadataLeader } from "./controller/metadata-leader.js";
-import { planVoters } from "./metadata-voters.js";
+import { planVoters, type VoterCandidate } from "./metadata-voters.js";
 import { WorkQueue } from "./work-queue.js";
 
 type Options = Pick<ControllerOptions, "view" | "machine" | "host" | "clock" | "logger">;
@@ -58,15 +58,9 @@ export class BrokerChanges {
   }
 
   async #chooseVoters(): Promise<void> {
-    const { view, machine, logger } = this.#options;
-    const { configuration } = this.#leader.check();
+    const { machine, logger } = this.#options;
     const before = machine.state.sections.brokers.voters;
-    const candidates = view.brokers().map((broker) => ({
-      ...broker,
-      isAlive: view.isAlive(broker.nodeId),
-      isChosen: before.includes(broker.nodeId),
-      isVoting: votes(configuration, broker.nodeId),
-    }));
+    const candidates = voterCandidates(this.#options, this.#leader.check().configuration);
     const voters = planVoters(candidates, machine.state.founding.founders.length);
     if (voters === undefined) return;
     await this.#leader.propose({ kind: "set-metadata-voters", voters });
@@ -90,6 +84,18 @@ export class BrokerChanges {
     logger.info({ nodeId }, "broker removed");
   }
 }
+
+/** Returns all brokers, with their parts in the metadata's `configuration`. */
+export const voterCandidates = (
+  { view, machine }: Pick<Options, "view" | "machine">,
+  configuration: Configuration,
+): VoterCandidate[] =>
+  view.brokers().map((broker) => ({
+    ...broker,
+    isAlive: view.isAlive(broker.nodeId),
+    isChosen: machine.state.sections.brokers.voters.includes(broker.nodeId),
+    isVoting: votes(configuration, broker.nodeId),
+  }));
 
 const votes = ({ voters, incoming }: Configuration, nodeId: NodeId): boolean =>
   [...voters, ...(incoming?.voters ?? [])].some((voter) => voter.nodeId === nodeId);

@@ -56,6 +56,8 @@ export class LocalView implements ClusterView, GroupsView {
   readonly #leaders = new LeaderTable();
   readonly #links = new Map<NodeId, Link>();
   readonly #disks = new Map<NodeId, { readonly health: DiskHealth; readonly reportedMs: number }>();
+  /** When the last link to each broker went down, on the monotonic clock. */
+  readonly #unlinkedMs = new Map<NodeId, number>();
   readonly #misplaced = new Set<ReplicaSetId>();
   readonly #watchers: ViewWatchers;
   readonly #metadataWatchers = new Set<(change: MetadataChange) => void>();
@@ -173,6 +175,12 @@ export class LocalView implements ClusterView, GroupsView {
     if (nodeId === this.self) return Number.POSITIVE_INFINITY;
     const link = this.#links.get(nodeId);
     return link && this.#clock.monotonicMs() - link.sinceMs;
+  }
+
+  /** Returns the time since the link to a broker went down; undefined while it is up, or if it has never been up. */
+  downForMs(nodeId: NodeId): number | undefined {
+    const sinceMs = this.isAlive(nodeId) ? undefined : this.#unlinkedMs.get(nodeId);
+    return sinceMs === undefined ? undefined : this.#clock.monotonicMs() - sinceMs;
   }
 
   topics(): readonly StoredTopic[] {
@@ -326,7 +334,9 @@ export class LocalView implements ClusterView, GroupsView {
   }
 
   onPeerDown(nodeId: NodeId): void {
-    if (this.#links.delete(nodeId)) this.#linkChanged(nodeId);
+    if (!this.#links.delete(nodeId)) return;
+    this.#unlinkedMs.set(nodeId, this.#clock.monotonicMs());
+    this.#linkChanged(nodeId);
   }
 
   /** Sets the health of the disk of this broker or of another one. */

@@ -122,6 +122,8 @@ export interface PartitionMove {
   readonly joining: readonly ReplicaAssignment[];
   /** Former replicas that may still vote or lead. They are not in `PartitionInfo.replicas` any more. */
   readonly leaving: readonly ReplicaAssignment[];
+  /** Set if the move replaces an absent broker, until it switches or gets another target. */
+  readonly isRebuild?: true;
 }
 
 export interface TopicInfo extends TopicSpec {

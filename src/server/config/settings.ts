@@ -4,7 +4,7 @@
  * is `--produce-batch-bytes-max`.
  */
 
-import { KIB, limits, MIB, timing } from "../../base/limits.js";
+import { KIB, limits, MIB, REBUILD_AFTER_MS, timing } from "../../base/limits.js";
 import {
   address,
   addresses,
@@ -307,6 +307,14 @@ const settingsAfterProtocols = {
     min: 10,
     max: 100,
     doc: "Disk usage in percent above which a disk is nearly full. Plans stay 5 points below it.",
+  }),
+  "balance.rebuildAfterMs": duration({
+    default: 0,
+    zero: true,
+    ...REBUILD_AFTER_MS,
+    doc:
+      "Time after which the replicas of a broker that is down are rebuilt on other machines. " +
+      "It should be longer than a reboot, such as 30min. 0: never.",
   }),
   "streams.perBrokerMax": integer({
     default: limits.streamsPerBroker,

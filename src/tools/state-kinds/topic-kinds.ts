@@ -136,7 +136,7 @@ export const cluster: StateKind = {
     fields: [
       ...["version", "clusterId", "featureLevel", "nextReplicaId", "nextReplicaSetId"],
       ...["brokers", "retired", "voters", "removed", "formerFounders"],
-      ...["moveBytesPerSecond", "balance", "store"],
+      ...["moveBytesPerSecond", "balance", "rebuilds", "store"],
     ],
   },
   backup: OF_THIS_CLUSTER,

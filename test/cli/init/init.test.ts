@@ -15,6 +15,22 @@ const configIn = (path: string): Config => resolve({ file: readSettingsFile(path
 const configOf = (space: Workspace, nodeId: number): Config =>
   configIn(join(space.root, `broker-${nodeId}`, "quire.yaml"));
 
+test("--rebuild-after turns rebuilds on for all brokers, also for one that is added later", async () => {
+  using space = new Workspace();
+  assert.match(await space.succeed("init", "a", "b", "c", "--rebuild-after", "0.5h"), /so add a fourth/);
+  await space.succeed("broker", "add", "d");
+  for (const nodeId of [1, 2, 3, 4]) assert.equal(configOf(space, nodeId).balance.rebuildAfterMs, 1_800_000);
+});
+
+test("without --rebuild-after, rebuilds are off, and the settings show how to turn them on", async () => {
+  using space = new Workspace();
+  assert.match(await space.succeed("init", "a", "b", "c"), /set balance\.rebuildAfterMs/);
+  assert.equal(configOf(space, 1).balance.rebuildAfterMs, 0);
+  const content = parse(space.read("broker-1/quire.yaml").replace(/^# (balance:| {2}rebuild)/gm, "$1"));
+  const { config } = resolve({ file: { name: "quire.yaml", origin: "test", content } });
+  assert.equal(config.balance.rebuildAfterMs, 1_800_000);
+});
+
 test("each machine gets a folder with its own key alone, and settings that require TLS and logins", async () => {
   using space = new Workspace();
   const output = await space.succeed("init", "one.example", "10.0.0.2", "fd00::3", "--admin", "true");

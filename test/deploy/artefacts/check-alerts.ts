@@ -16,6 +16,7 @@ import {
 } from "../time-series.js";
 import { diskCases } from "./disk-cases.js";
 import { linkCases } from "./link-cases.js";
+import { rebuildCases } from "./rebuild-cases.js";
 import { storeCases } from "./store-cases.js";
 import "./false-alarms.js";
 
@@ -497,6 +498,7 @@ const cases: readonly Case[] = [
   ...queueCases,
   ...transactionCases,
   ...mqttCases,
+  ...rebuildCases,
   ...storeCases,
   ...securityCases,
 ];

@@ -44,6 +44,8 @@ type BrokerChoices = Partial<
   >
 > & {
   readonly seed?: number;
+  /** How many lines of the trace are kept, which include the brokers' logs. Default: none. */
+  readonly linesMax?: number;
 };
 
 /** Three simulated brokers, to which nothing happens but what a test does. */
@@ -58,8 +60,8 @@ export class Scenario {
   readonly #isolations = new Map<SimProcess, Isolation>();
   #clients = 0;
 
-  private constructor({ seed = 1, ...choices }: BrokerChoices) {
-    this.world = new World({ seed });
+  private constructor({ seed = 1, linesMax = 0, ...choices }: BrokerChoices) {
+    this.world = new World({ seed, trace: { linesMax } });
     this.network = new SimNetwork(this.world, this.world.random("network"));
     this.#choices = choices;
     this.brokers = [1, 2, 3].map((nodeId) => this.#newBroker({ nodeId }));
@@ -127,8 +129,8 @@ export class Scenario {
   }
 
   /** Starts a further broker. */
-  join(nodeId: number, { through }: { readonly through: number }): SimBroker {
-    const broker = this.#newBroker({ nodeId, joinsThrough: through });
+  join(nodeId: number, { through, flags }: { readonly through: number } & Pick<BrokerChoices, "flags">): SimBroker {
+    const broker = this.#newBroker({ nodeId, joinsThrough: through }, flags);
     broker.join();
     return broker;
   }
@@ -150,7 +152,10 @@ export class Scenario {
     former?.start();
   }
 
-  #newBroker(identity: Pick<SimBrokerOptions, "nodeId" | "joinsThrough">): SimBroker {
+  #newBroker(
+    identity: Pick<SimBrokerOptions, "nodeId" | "joinsThrough">,
+    ownFlags: BrokerChoices["flags"] = {},
+  ): SimBroker {
     return new SimBroker({
       ...identity,
       ...{
@@ -163,6 +168,7 @@ export class Scenario {
         inflightBytesMax: 4 * MIB,
       },
       ...this.#choices,
+      flags: { ...this.#choices.flags, ...ownFlags },
       observer: { observe: (_process, _disk, created) => ({ decorate: (options) => options, created }) },
       onDeath: () => {},
       onEnd: ({ nodeId }, reason) => {

@@ -20,6 +20,8 @@ const HEADLINES: Readonly<Record<string, string>> = {
   STORE_BEHIND: "The uploads of # topics are behind",
   BROKER_SLOW: "# brokers are slow",
   DISK_FULL_SOON: "# disks will be full within a day",
+  REBUILD_BLOCKED: "The replicas of # brokers cannot be rebuilt",
+  BROKER_ABSENT: "# brokers are absent, and their replicas may be rebuilt",
   REPLICAS_INCOMPLETE: "# brokers lack records",
   REPLICAS_SHARE_MACHINE: "Replicas share a machine",
   CERTIFICATE_EXPIRING: "Certificates expire soon",

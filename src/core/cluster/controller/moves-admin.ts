@@ -9,6 +9,7 @@ import type { MoveRequest, MovesAdmin } from "../move-info.js";
 import { describeMove } from "../moves/describe-move.js";
 import { collectReports } from "../moves/move-report.js";
 import { evacuationObstacle } from "../moves/plan-evacuation.js";
+import { pausedRebuilds } from "../rebuild/paused-rebuilds.js";
 import type { TopicPartition } from "../view.js";
 import type { ControllerOptions } from "./controller.js";
 import type { MetadataLeader } from "./metadata-leader.js";
@@ -68,15 +69,16 @@ async function list(leader: MetadataLeader, options: Options): ReturnType<MovesA
   await leader.check().readIndex();
   const reports = await collectReports({ view, reportMoves }, machine.state.sections.topics.moving);
   const { topics, moves: section } = machine.state.sections;
+  const surroundings = { view, hasRoom, isPaused: pausedRebuilds(view) };
   const moves = [...topics.moving].flatMap((id) => {
     const found = topics.partitionOf(id);
-    return found === undefined ? [] : describeMove(found, reports.get(id), { view, hasRoom });
+    return found === undefined ? [] : describeMove(found, reports.get(id), surroundings);
   });
   moves.sort((a, b) => (a.topic === b.topic ? a.partition - b.partition : a.topic < b.topic ? -1 : 1));
   return { moves, bytesPerSecond: section.bytesPerSecond };
 }
 
-function* inCommands<Item>(items: readonly Item[]): Iterable<readonly Item[]> {
+export function* inCommands<Item>(items: readonly Item[]): Iterable<readonly Item[]> {
   for (let at = 0; at < items.length; at += MOVES_PER_COMMAND) yield items.slice(at, at + MOVES_PER_COMMAND);
 }
 

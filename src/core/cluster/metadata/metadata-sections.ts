@@ -8,6 +8,7 @@ import { Moves } from "./moves.js";
 import { Producers } from "./producers.js";
 import { type ProtocolSection, ProtocolSections } from "./protocol-sections.js";
 import { Queues } from "./queues.js";
+import { Rebuilds } from "./rebuilds.js";
 import { ReplicaIds } from "./replica-ids.js";
 import type { CommandOf, ResultOf, SectionKey } from "./section-key.js";
 import { StoreSection } from "./store-section.js";
@@ -28,6 +29,7 @@ export const createSections = (founding: FoundingRecord, protocols: readonly Sec
   access: new Access(),
   moves: new Moves(),
   balance: new Balance(),
+  rebuilds: new Rebuilds(),
   protocols: new ProtocolSections(protocols),
   store: new StoreSection(),
 });

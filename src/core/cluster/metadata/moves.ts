@@ -64,6 +64,7 @@ export class Moves implements MetadataSection {
       const changed = replicaSetIds.flatMap((id) => {
         const partition = sections.topics.partitionOf(id)?.partition;
         if (partition === undefined || !mayCancel(partition, sections)) return [];
+        sections.rebuilds.moveCancelled(partition);
         const present = partition.replicas.map(({ nodeId }) => nodeId);
         return retargeted(partition, present, index);
       });
@@ -89,7 +90,7 @@ export class Moves implements MetadataSection {
   }
 }
 
-function checkTarget(
+export function checkTarget(
   { replicas }: StoredPartition,
   target: readonly NodeId[],
   count: number,
@@ -108,7 +109,7 @@ function checkTarget(
 const isLeaving = (nodeId: NodeId, { brokers }: MetadataSections): boolean =>
   brokers.all.get(nodeId)?.state === "leaving";
 
-function mayCancel(partition: StoredPartition, sections: MetadataSections): boolean {
+export function mayCancel(partition: StoredPartition, sections: MetadataSections): boolean {
   const { move, replicas } = partition;
   if (move === undefined || phaseOf(partition) === "switching" || move.target.length !== replicas.length) return false;
   return !replicas.some(({ nodeId }) => isLeaving(nodeId, sections));

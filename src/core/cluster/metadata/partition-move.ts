@@ -45,6 +45,15 @@ export function emptyBrokers(partition: PartitionInfo): NodeId[] {
   return finalBrokers(partition).filter((nodeId) => !present.some((replica) => replica.nodeId === nodeId));
 }
 
+/** Returns the brokers that have a replica, and will have none when the move is complete. */
+export const replacedBrokers = (partition: PartitionInfo): NodeId[] =>
+  partition.replicas.flatMap(({ nodeId }) => (finalBrokers(partition).includes(nodeId) ? [] : nodeId));
+
+export const isRebuilding = ({ move }: PartitionInfo): boolean => move?.isRebuild === true;
+
+export const asRebuild = (partition: StoredPartition): StoredPartition =>
+  partition.move === undefined ? partition : { ...partition, move: { ...partition.move, isRebuild: true } };
+
 export function phaseOf(partition: PartitionInfo): MoveProgress["phase"] {
   if (isAtTarget(partition)) return "switching";
   return emptyBrokers(partition).length > 0 ? "waiting" : "copying";
@@ -66,8 +75,9 @@ export const quorumsOf = (
 
 /** Gives a partition a new target. Joining replicas that the target needs keep what they have copied. */
 export function retargeted(partition: StoredPartition, target: readonly NodeId[], index: number): StoredPartition {
-  const { replicas, move } = partition;
-  const joining = move?.joining.filter(({ nodeId }) => target.includes(nodeId)) ?? [];
+  const { replicas } = partition;
+  const { isRebuild: _, ...move }: Partial<StoredMove> = partition.move ?? {};
+  const joining = move.joining?.filter(({ nodeId }) => target.includes(nodeId)) ?? [];
   const reordered = target.flatMap((nodeId) => replicas.filter((replica) => replica.nodeId === nodeId));
   // Another order of the same replicas changes only the preferred leader, so it takes effect immediately.
   const hasSameMembers = reordered.length === target.length && reordered.length === replicas.length;

@@ -16,6 +16,8 @@ interface Counts {
   mentions: number;
   /** Like `replicas`, but with the internal topics. */
   targets: number;
+  /** The replicas that a move takes from the broker. */
+  leaving: number;
 }
 
 export const NO_LOAD: BrokerLoad = { replicas: 0, preferredLeaders: 0 };
@@ -39,6 +41,11 @@ export class ReplicaCounts {
     return (this.#counts.get(nodeId)?.targets ?? 0) > 0;
   }
 
+  /** Returns the number of replicas that moves are taking from a broker. */
+  leavingOf(nodeId: NodeId): number {
+    return this.#counts.get(nodeId)?.leaving ?? 0;
+  }
+
   /** Notes that a topic was created, changed or deleted. */
   replace(before: TopicInfo | undefined, after: TopicInfo | undefined): void {
     this.#countUnshared(before, after, -1);
@@ -53,7 +60,11 @@ export class ReplicaCounts {
   }
 
   #count(partition: PartitionInfo, isLoad: boolean, sign: 1 | -1): void {
-    for (const { nodeId } of everyReplica(partition)) this.#of(nodeId).mentions += sign;
+    for (const { nodeId } of everyReplica(partition)) {
+      const counts = this.#of(nodeId);
+      counts.mentions += sign;
+      if (partition.move?.target.includes(nodeId) === false) counts.leaving += sign;
+    }
     for (const [place, nodeId] of finalBrokers(partition).entries()) {
       const counts = this.#of(nodeId);
       counts.mentions += sign;
@@ -64,7 +75,13 @@ export class ReplicaCounts {
   }
 
   #of(nodeId: NodeId): Counts {
-    const counts = this.#counts.get(nodeId) ?? { replicas: 0, preferredLeaders: 0, mentions: 0, targets: 0 };
+    const counts = this.#counts.get(nodeId) ?? {
+      replicas: 0,
+      preferredLeaders: 0,
+      mentions: 0,
+      targets: 0,
+      leaving: 0,
+    };
     this.#counts.set(nodeId, counts);
     return counts;
   }

@@ -8,6 +8,8 @@ import { hasQuorums } from "./plan-steps.js";
 interface Surroundings {
   readonly view: Pick<ClusterView, "isAlive" | "leader">;
   readonly hasRoom: (broker: NodeId) => boolean;
+  /** See `MoveEvidence.isPaused`. */
+  readonly isPaused?: (partition: PartitionInfo) => boolean;
 }
 
 /** Describes the move of a partition for operators. */
@@ -36,7 +38,11 @@ function bytesOf(partition: PartitionInfo, { bytes, members }: MoveReport): Move
   return { total: (empty + joining.length) * bytes, missing };
 }
 
-function obstacleOf(topic: TopicInfo, partition: PartitionInfo, { view, hasRoom }: Surroundings): string | undefined {
+function obstacleOf(
+  topic: TopicInfo,
+  partition: PartitionInfo,
+  { view, hasRoom, isPaused }: Surroundings,
+): string | undefined {
   if (view.leader(partition.replicaSetId) === undefined) return "the partition has no leader";
   const target = finalBrokers(partition);
   const added =
@@ -47,6 +53,7 @@ function obstacleOf(topic: TopicInfo, partition: PartitionInfo, { view, hasRoom 
   const needed = added.length > 0 && hasQuorums(target, topic, isAlive) ? added : [...added, ...target];
   const down = needed.find((nodeId) => !isAlive(nodeId));
   if (down !== undefined) return `broker ${down} is not connected`;
+  if (isPaused?.(partition) === true) return "a rebuild pauses while several machines are down";
   const full = added.find((nodeId) => !hasRoom(nodeId));
   return full === undefined ? undefined : `the disk of broker ${full} is full`;
 }

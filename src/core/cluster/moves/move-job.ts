@@ -1,12 +1,13 @@
 import { toQuireError } from "../../../base/errors.js";
 import { OPERATIONS_LEVEL } from "../../../base/feature-level.js";
-import type { ReplicaSetId } from "../../../base/ids.js";
+import type { NodeId, ReplicaSetId } from "../../../base/ids.js";
 import type { Timer } from "../../../base/ports.js";
 import { COORDINATOR_REPLICAS, INTERNAL_TOPICS } from "../../../base/topics/coordinator-topic.js";
 import type { Controller, ControllerOptions } from "../controller/controller.js";
 import { MetadataLeader } from "../controller/metadata-leader.js";
 import { MOVES_PER_COMMAND } from "../controller/moves-admin.js";
 import { countMachines } from "../failure-domains.js";
+import { pausedRebuilds } from "../rebuild/paused-rebuilds.js";
 import { currentEvacuation } from "./current-plan.js";
 import { collectReports } from "./move-report.js";
 import type { Sizes } from "./plan-evacuation.js";
@@ -120,10 +121,9 @@ export class MoveJob {
     const asked = moving.filter(needsReport).map(({ partition }) => partition.replicaSetId);
     const reports = await collectReports({ view, reportMoves }, asked);
     const hasLeader = (id: ReplicaSetId): boolean => view.leader(id) !== undefined;
-    const steps = planSteps(moving, { reports, hasLeader, isAlive: (nodeId) => view.isAlive(nodeId), hasRoom }).slice(
-      0,
-      MOVES_PER_COMMAND,
-    );
+    const isAlive = (nodeId: NodeId): boolean => view.isAlive(nodeId);
+    const evidence = { reports, hasLeader, isAlive, hasRoom, isPaused: pausedRebuilds(view) };
+    const steps = planSteps(moving, evidence).slice(0, MOVES_PER_COMMAND);
     if (steps.length === 0 || this.#isStopped) return;
     await this.#leader.propose({ kind: "advance-moves", steps });
     if (machine.state.sections.topics.moving.size === 0) logger.info({}, "all moves are complete");

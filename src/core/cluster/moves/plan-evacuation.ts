@@ -193,7 +193,8 @@ function* planEach(
   return moves;
 }
 
-function withBrokers(view: ChooserView, brokers: readonly BrokerInfo[]): ChooserView {
+/** Returns a view that assumes other states of the brokers. */
+export function withBrokers(view: ChooserView, brokers: readonly BrokerInfo[]): ChooserView {
   const byId = new Map(brokers.map((broker) => [broker.nodeId, broker]));
   return {
     brokers: () => brokers,

@@ -24,6 +24,8 @@ export interface MoveEvidence {
   readonly hasLeader: (id: ReplicaSetId) => boolean;
   readonly isAlive: (broker: NodeId) => boolean;
   readonly hasRoom: (broker: NodeId) => boolean;
+  /** Whether a waiting move may not begin to copy. Default: none is paused. */
+  readonly isPaused?: (partition: StoredPartition) => boolean;
 }
 
 /** Whether the next step of a move depends on the report of the partition's leader. */
@@ -63,7 +65,7 @@ export function planSteps(moving: readonly MovingPartition[], evidence: MoveEvid
       steps.push({ replicaSetId, step: "finish", changedAt: move.changedAt });
     } else if (phase === "copying" && report !== undefined && maySwitch(one, report, evidence)) {
       steps.push({ replicaSetId, step: "switch", changedAt: move.changedAt });
-    } else if (phase === "waiting" && hasTurn(one) && canProceed(one)) {
+    } else if (phase === "waiting" && hasTurn(one) && canProceed(one) && evidence.isPaused?.(partition) !== true) {
       for (const nodeId of emptyBrokers(partition)) count(nodeId);
       steps.push({ replicaSetId, step: "copy", changedAt: move.changedAt });
     }

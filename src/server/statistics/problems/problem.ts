@@ -18,6 +18,8 @@ export const severities = {
   STORE_BEHIND: "warning",
   BROKER_SLOW: "warning",
   DISK_FULL_SOON: "warning",
+  REBUILD_BLOCKED: "warning",
+  BROKER_ABSENT: "warning",
   REPLICAS_INCOMPLETE: "warning",
   REPLICAS_SHARE_MACHINE: "warning",
   CERTIFICATE_EXPIRING: "warning",

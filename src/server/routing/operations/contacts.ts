@@ -1,0 +1,29 @@
+import { REBUILD_LEVEL } from "../../../base/feature-level.js";
+import type { NodeId } from "../../../base/ids.js";
+import type { LocalView } from "../../../core/cluster/local-view.js";
+import type { Contact } from "../../../core/cluster/rebuild/count-absence.js";
+import { brokersOnly } from "../needs.js";
+import type { AskBroker } from "../peers/peer-call.js";
+import type { Peers } from "../peers/peers.js";
+
+interface ContactsRequest {
+  readonly about: readonly NodeId[];
+}
+
+/** Defines the request with which the controller asks a broker when it last had a link to other brokers. */
+export const defineContacts = (
+  peers: Peers,
+  view: Pick<LocalView, "isAlive" | "downForMs">,
+): AskBroker<ContactsRequest, readonly Contact[]> =>
+  peers.defineForBrokers<ContactsRequest, readonly Contact[]>({
+    kind: "contacts",
+    featureLevel: REBUILD_LEVEL,
+    writes: false,
+    needs: brokersOnly,
+    answer: ({ about }) =>
+      about.flatMap((nodeId) => {
+        const isLinked = view.isAlive(nodeId);
+        const agoMs = isLinked ? 0 : view.downForMs(nodeId);
+        return agoMs === undefined ? [] : { nodeId, isLinked, agoMs };
+      }),
+  });
