@@ -6,6 +6,7 @@ import { checkHistory } from "../checkers/check-history.js";
 import type { AnomalyName } from "../checkers/client-history.js";
 import { unexpectedError, Violation } from "../checkers/violation.js";
 import { World } from "../kernel/world.js";
+import { BrokenLink } from "./broken-link.js";
 import { ClusterObserver } from "./cluster-observer.js";
 import { describeReplicas, mayHaveHalted, whyClusterUnsettled } from "./cluster-state.js";
 import { CompactionClients } from "./compaction/compaction-clients.js";
@@ -211,6 +212,12 @@ export class ClusterSimulation {
     return this.brokers.map(({ address }) => address);
   }
 
+  /** Whether the run has only producers, readers and consumer groups, and no object store. */
+  get #isPlain(): boolean {
+    const other = this.queues ?? this.transactions ?? this.compaction ?? this.protocol ?? this.jobs ?? this.plan.tiers;
+    return other === undefined;
+  }
+
   /** The clients that go on after the faults, until they have processed all records. */
   get #finishers(): SimClient[] {
     const finishers = [this.queues, this.transactions, this.compaction].flatMap(
@@ -226,9 +233,13 @@ export class ClusterSimulation {
     if (!(await this.#until(() => this.operator.isReady && (this.protocol ?? this.jobs)?.isReady !== false)))
       throw this.#timeout("the cluster starts and the topics are created");
     this.#faults.start();
+    const brokenLink = new BrokenLink(this);
+    // The runs of the other workloads are so short that the check of the status would be a large part of them.
+    if (this.#isPlain) brokenLink.start();
     this.#changes?.client.start();
     await this.world.run(this.world.nowMs + this.plan.faultsMs);
     this.#faults.end();
+    await brokenLink.checkAndMend();
     const finalReads = new FinalReads(this);
     await this.#settle(finalReads);
     finalReads.record();
@@ -278,11 +289,7 @@ export class ClusterSimulation {
     if (!isRead) throw this.#timeout("every partition has a leader and can be read");
     // This wait would be a third of a run with queue groups or transactions, and the other runs check what happens in
     // it.
-    if (
-      (this.queues ?? this.transactions ?? this.compaction ?? this.protocol ?? this.jobs ?? this.plan.tiers) ===
-      undefined
-    )
-      await this.world.run(this.world.nowMs + LAST_TIME_ENTRY_MS * this.plan.pace);
+    if (this.#isPlain) await this.world.run(this.world.nowMs + LAST_TIME_ENTRY_MS * this.plan.pace);
     await this.#reachGoals([["sick brokers return by themselves", () => this.#faults.sickDisks.stillSick()]], true);
     while (!(await this.#compareReplicas()));
   }

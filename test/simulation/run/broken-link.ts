@@ -1,0 +1,159 @@
+import { METADATA_REPLICA_SET, type ReplicaSetId } from "../../../src/base/ids.js";
+import type { ClusterStatus } from "../../../src/client/index.js";
+import { allTopics } from "../../../src/core/cluster/all-topics.js";
+import { Violation } from "../checkers/violation.js";
+import type { ClusterSimulation } from "./cluster-simulation.js";
+import type { SimBroker } from "./sim-broker.js";
+import { SimClient, timingOptions } from "./sim-client.js";
+
+/** The time without other faults in which brokers start, connect and elect leaders, at the default pace. */
+const QUIET_MS = 10_000;
+const STEP_MS = 1_000;
+const ANSWER_MS_MAX = 60_000;
+
+/** What works at one moment, as the brokers themselves know it. */
+interface Working {
+  /** The process of each broker that answers clients. */
+  readonly processes: ReadonlyMap<SimBroker, unknown>;
+  /** The term of each replica set with a leader that serves. */
+  readonly terms: ReadonlyMap<ReplicaSetId, number>;
+  readonly partitions: ReadonlySet<ReplicaSetId>;
+}
+
+/**
+ * In a third of the runs, breaks the link between two brokers, in one or both directions, and keeps it broken beyond
+ * the end of the other faults. The status of the cluster must then tell the truth to a client that reaches all brokers,
+ * and to one that reaches only one end of the link.
+ */
+export class BrokenLink {
+  readonly #simulation: ClusterSimulation;
+  #broken: { readonly ends: readonly [SimBroker, SimBroker]; readonly mend: () => void } | undefined;
+
+  constructor(simulation: ClusterSimulation) {
+    this.#simulation = simulation;
+  }
+
+  start(): void {
+    const { world, network, brokers, plan, tally } = this.#simulation;
+    const random = world.random("broken link");
+    const founders = brokers.filter(({ isOff }) => !isOff);
+    const from = random.pick(founders);
+    const to = random.pick(founders.filter((broker) => broker !== from));
+    const isOneWay = random.oneIn(3);
+    if (!random.oneIn(3) || from === undefined || to === undefined) return;
+    world.after(random.fraction() * plan.faultsMs * 0.9, "broken link", () => {
+      const mend = network.faults.breakLink(from.machine.name, to.machine.name, { isOneWay });
+      this.#broken = { ends: [from, to], mend };
+      tally.faults["broken link"] = 1;
+    });
+  }
+
+  /** Call this after the other faults have ended. Checks the status, and then mends the link. */
+  async checkAndMend(): Promise<void> {
+    if (this.#broken === undefined) return;
+    const { ends, mend } = this.#broken;
+    const { world, plan, addresses, brokers, network } = this.#simulation;
+    await world.run(world.nowMs + QUIET_MS * plan.pace);
+    await this.#check("status-everywhere", addresses, ends);
+    const [entry] = ends;
+    const unreachable = brokers.filter((broker) => broker !== entry).map(({ machine }) => machine.name);
+    for (const host of unreachable) network.link("status-one-address", host).block("all");
+    if (entry.routing?.view.ready === true) await this.#check("status-one-address", [entry.address], ends);
+    mend();
+  }
+
+  async #check(name: string, brokers: readonly string[], ends: readonly SimBroker[]): Promise<void> {
+    const { world, plan, tally } = this.#simulation;
+    const before = this.#working();
+    // The other brokers need a moment to learn of a leader that was just elected.
+    await world.run(world.nowMs + STEP_MS * plan.pace);
+    const status = await this.#ask(name, brokers);
+    const after = this.#working();
+    const steady = [...after.processes].flatMap(([broker, process]) =>
+      before.processes.get(broker) === process ? broker : [],
+    );
+    // Without a third broker, nobody can know that both ends run.
+    const isWitnessed = steady.some(
+      (broker) => !ends.includes(broker) && broker.routing?.view.controller !== undefined,
+    );
+    if (!isWitnessed || !ends.every((end) => steady.includes(end))) return;
+    const served = [...after.terms].filter(([id, term]) => before.terms.get(id) === term).map(([id]) => id);
+    const unserved = new Set([...before.partitions, ...after.partitions]);
+    for (const id of served) unserved.delete(id);
+    const untruth =
+      status === undefined
+        ? "there is no status"
+        : untruthIn(status, {
+            running: steady.map(({ nodeId }) => nodeId),
+            leaderlessMax: unserved.size,
+            hasController: served.includes(METADATA_REPLICA_SET),
+            link: ends.map(({ nodeId }) => nodeId),
+          });
+    tally.faults["status during a broken link"] = (tally.faults["status during a broken link"] ?? 0) + 1;
+    if (untruth === undefined) return;
+    throw new Violation({
+      invariant: "the status calls no running broker and no serving partition down",
+      subject: name,
+      expected: `only the link between ${ends.map(({ machine }) => machine.name).join(" and ")} is broken`,
+      actual: untruth,
+      evidence: [JSON.stringify(status) ?? ""],
+    });
+  }
+
+  async #ask(name: string, brokers: readonly string[]): Promise<ClusterStatus | undefined> {
+    const { world, network, plan } = this.#simulation;
+    let status: ClusterStatus | undefined;
+    const client: SimClient = new SimClient({
+      world,
+      network,
+      name,
+      brokers,
+      connect: timingOptions(plan.pace, ANSWER_MS_MAX),
+      async work({ quire }) {
+        status = await quire.status().catch(() => undefined);
+        client.end();
+      },
+    });
+    client.start();
+    const endMs = world.nowMs + ANSWER_MS_MAX * plan.pace;
+    while (!client.isDone && world.nowMs < endMs) await world.run(world.nowMs + STEP_MS);
+    client.crash();
+    return status;
+  }
+
+  #working(): Working {
+    const processes = new Map<SimBroker, unknown>();
+    const terms = new Map<ReplicaSetId, number>();
+    const partitions = new Set<ReplicaSetId>();
+    for (const broker of this.#simulation.brokers) {
+      const { process, routing, replicas } = broker;
+      if (process === undefined || routing?.view.ready !== true) continue;
+      processes.set(broker, process);
+      for (const { serving, replicaSetId, term } of replicas?.all() ?? []) if (serving) terms.set(replicaSetId, term);
+      for (const { assignments } of allTopics(routing.view))
+        for (const { replicaSetId } of assignments) partitions.add(replicaSetId);
+    }
+    return { processes, terms, partitions };
+  }
+}
+
+interface Truth {
+  readonly running: readonly number[];
+  readonly leaderlessMax: number;
+  readonly hasController: boolean;
+  readonly link: readonly number[];
+}
+
+function untruthIn(status: ClusterStatus, { running, leaderlessMax, hasController, link }: Truth): string | undefined {
+  const { brokers, leaderlessPartitions, controllerNodeId, brokenLinks, problems } = status;
+  const down = brokers.find(({ nodeId, alive }) => !alive && running.includes(nodeId));
+  if (down !== undefined) return `broker ${down.nodeId} is called down`;
+  if (leaderlessPartitions > leaderlessMax)
+    return `${leaderlessPartitions} partitions are called leaderless, but at most ${leaderlessMax} are`;
+  if (hasController && controllerNodeId === 0) return "the controller is called missing";
+  const areMembers = link.every((end) => brokers.some(({ nodeId }) => nodeId === end));
+  const isNamed =
+    brokenLinks.some(({ nodeIds }) => nodeIds.every((nodeId) => link.includes(nodeId))) &&
+    problems.some(({ kind }) => kind === "LINK_BROKEN");
+  return areMembers && !isNamed ? "the link is not named" : undefined;
+}
