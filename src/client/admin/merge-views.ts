@@ -36,10 +36,14 @@ const reached = ({ cluster }: BrokerView): number[] =>
 const hasNewestMetadata = (view: BrokerView): boolean =>
   view.cluster.controllerNodeId !== 0 && reached(view).length > 1;
 
+/** During an upgrade, a broker of the newer release reports more. */
+const ownLevel = (view: BrokerView): number => brokerIn(view, view.nodeId)?.featureLevel ?? 0;
+
 const widestFirst = (a: BrokerView, b: BrokerView): number =>
   Number(hasNewestMetadata(b)) - Number(hasNewestMetadata(a)) ||
   reached(b).length - reached(a).length ||
-  b.cluster.controllerNodeId - a.cluster.controllerNodeId ||
+  Number(b.cluster.controllerNodeId !== 0) - Number(a.cluster.controllerNodeId !== 0) ||
+  ownLevel(b) - ownLevel(a) ||
   a.nodeId - b.nodeId;
 
 /**

@@ -88,16 +88,20 @@ export function judgePeer(peer: ProbedPeer, situation: PeerSituation): Finding {
       meaning,
       remedy: "Correct the name in DNS, or in peers or join.",
     });
-  if (probe.kind === "connection" && situation.running.has(peer.nodeId ?? 0))
-    return problem("network", `${peerName(peer)} runs, but the link to it is broken: ${probe.why}`, {
+  const tlsFailure = situation.tlsFailureAt(address);
+  if (tlsFailure === undefined && situation.running.has(peer.nodeId ?? 0)) {
+    const why = probe.kind === "connection" ? probe.why : "it accepts connections, but does not answer";
+    return problem("network", `${peerName(peer)} runs, but the link to it is broken: ${why}`, {
       meaning,
-      remedy: "Check the network and the firewall between this machine and that address.",
+      remedy:
+        "Check the network and the firewall between this machine and that address, " +
+        "and that both brokers have the same tls.mode.",
     });
+  }
   if (probe.kind === "connection") {
     const remedy = "Start that broker, or open the firewall for its port. If it runs, use quire doctor on its machine.";
     return problem("network", `${peerName(peer)}: ${probe.why}`, { meaning, remedy });
   }
-  const tlsFailure = situation.tlsFailureAt(address);
   return problem(
     "network",
     `${peerName(peer)} accepts connections, ` +

@@ -14,6 +14,11 @@ export const clusterMutants: readonly Mutant[] = [
     'if (missing.length > 0)\n        return { kind: "wait", why: `no answer',
     'if (missing.length > peers.length)\n        return { kind: "wait", why: `no answer',
   ]),
+  mutant("the status believes the first broker that answers", [
+    "client/admin/cluster-status.js",
+    "let views = await askEverybody(parts, limits);",
+    "let views = [];",
+  ]),
   mutant("a broker uses its own clock as cluster time", [
     "core/cluster/cluster-time.js",
     "majority: () => lowerMedian(known)",

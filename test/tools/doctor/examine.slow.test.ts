@@ -282,3 +282,26 @@ test("the doctor does not propose a stopped broker of its own machine as lost, u
   fs.rmSync(join(folder, "broker-1001"), { recursive: true });
   assert.match(await proposal(), /recover --lost 2,1001$/);
 });
+
+test("a broker that this machine does not reach is behind a broken link if others reach it, and needs no recovery", async () => {
+  const folder = copyOfFolder();
+  const config = configOf(folder);
+  const [port] = await freePorts(1);
+  const adviceIf = async (alive: boolean): Promise<string> => {
+    const brokers = [{ nodeId: 2, incarnation: "other", peerAddress: `127.0.0.1:${port}`, alive }];
+    const { findings } = await examine({
+      config,
+      machine: machineBrokers(config),
+      isDeep: false,
+      doctorCommand: (words) => `quire doctor ${words}`,
+      askCluster: async () => ({ findings: [], brokers, leaderless: [{ spare: 0 }] }),
+    });
+    return textOf(findings.filter(({ check, severity }) => severity === "problem" && check !== "disk"));
+  };
+  await withBroker(folder, async () => {
+    assert.match(await adviceIf(false), /quire doctor recover --lost 2/);
+    const advice = await adviceIf(true);
+    assert.match(advice, /broker 2 at \S+ runs, but the link to it is broken/);
+    assert.doesNotMatch(advice, /recover/);
+  });
+});
