@@ -21,9 +21,9 @@ groups:
   - name: quire-cluster
     interval: 1s
     rules:
-      # The other brokers tell a dead broker from one whose metrics cannot be reached. If one of them reaches all, none is down.
+      # The other brokers tell a dead broker from one whose metrics cannot be reached.
       - alert: QuireBrokerDown
-        expr: up{job="quire"} == 0 unless on (cluster) min by (cluster) (quire_brokers - quire_brokers_connected) == 0
+        expr: up{job="quire"} == 0 unless on (cluster) max by (cluster) (quire_brokers - quire_brokers_connected) == 0
         labels:
           severity: critical
         annotations:
@@ -33,7 +33,7 @@ groups:
           first_step: Start the broker again. If it does not start, the end of its log says why.
 
       - alert: QuireMetricsMissing
-        expr: up{job="quire"} == 0 and on (cluster) min by (cluster) (quire_brokers - quire_brokers_connected) == 0
+        expr: up{job="quire"} == 0 and on (cluster) max by (cluster) (quire_brokers - quire_brokers_connected) == 0
         for: 30s
         labels:
           severity: warning
