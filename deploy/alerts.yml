@@ -159,6 +159,37 @@ groups:
       - record: instance:quire_journal_sync_duration_seconds:mean1m
         expr: rate(quire_journal_sync_duration_seconds_sum[1m]) / (rate(quire_journal_sync_duration_seconds_count[1m]) > 0)
 
+      - alert: QuireDataDamaged
+        expr: quire_verification_damaged_files > 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: Broker {{ $labels.instance }} has damaged files that it cannot repair
+          cause: The disk has damaged stored data, and no reachable replica has an intact copy, or the repair cannot be written.
+          effect: The broker cannot serve the damaged records. They are lost if no other replica has them.
+          first_step: Run `quire verify status`, which names the files, their offsets and the obstacle.
+
+      - alert: QuireDataRepaired
+        expr: increase(quire_verification_repaired_files_total[1h]) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: Broker {{ $labels.instance }} has repaired damaged files
+          cause: The disk has damaged stored data, or another program has changed the data folder.
+          effect: None so far, but the disk may be failing.
+          first_step: Look for disk errors with `sudo dmesg --level=err,warn`. Replace the disk if the damage recurs.
+
+      - alert: QuireVerificationOverdue
+        expr: quire_verification_overdue == 1
+        labels:
+          severity: warning
+        annotations:
+          summary: Broker {{ $labels.instance }} has not verified its stored data for too long
+          cause: A cycle takes more than twice `verify.periodMs`, or the broker was down for long.
+          effect: Damage may stay unnoticed until the other replicas are damaged too.
+          first_step: Run `quire verify status`, and raise `verify.bytesPerSecond` if the cycle is too slow.
+
       - alert: QuireDiskFull
         expr: quire_disk_refuses_records == 1 or max without (reason) (quire_disk_sick{reason="full"}) == 1
         labels:

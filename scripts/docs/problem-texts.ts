@@ -57,6 +57,12 @@ export const PROBLEM_TEXTS: Readonly<Record<ProblemKind, ProblemText>> = {
       "the other leads, so one more failure can stop these partitions.",
     firstStep: "Check the network and the firewall between the addresses shown. Stop no broker meanwhile.",
   },
+  DATA_DAMAGED: {
+    meaning:
+      "The [verification](docs/operate/verification.md) has found a damaged file that the broker could not repair " +
+      "yet. The problem names the file, its offsets and the obstacle.",
+    firstStep: "Start the brokers with the other replicas, and check the disk. The broker keeps trying.",
+  },
   STORE_DAMAGED: {
     meaning:
       "An object of a [tiered topic](docs/operate/tiered-storage.md) is missing or damaged. The problem names the " +
@@ -112,6 +118,10 @@ export const PROBLEM_TEXTS: Readonly<Record<ProblemKind, ProblemText>> = {
   CERTIFICATE_EXPIRING: {
     meaning: "A broker certificate or a trusted authority expires within 30 days.",
     firstStep: "[Renew it](docs/operate/install.md#certificates), and copy the files to the brokers.",
+  },
+  VERIFICATION_OVERDUE: {
+    meaning: "A broker has not finished reading its stored data for twice `verify.periodMs` and an hour.",
+    firstStep: "Run `quire verify status`. Raise `verify.bytesPerSecond` if the cycle is too slow.",
   },
   GROWTH_STUCK: {
     meaning: "Partitions were added with `--keep-order` 10 seconds ago, and some of them do not accept records yet.",

@@ -11,6 +11,7 @@ import type { LocalLoad } from "../server/routing/load.js";
 import type { Routing } from "../server/routing/routing.js";
 import type { Audit } from "../server/security/audit.js";
 import type { Statistics } from "../server/statistics/statistics.js";
+import type { RequestVerification } from "../server/verification/request-verification.js";
 import type { PartitionLeaderMessage, StatusMessage } from "../wire/messages/messages.js";
 import { toStatus } from "../wire/status.js";
 import type { BrokerCalls } from "./broker-calls.js";
@@ -34,6 +35,7 @@ export interface Edge extends Routing {
   readonly diskLimits: DiskLimits;
   readonly connections: LocalConnections;
   readonly load: LocalLoad;
+  readonly requestVerification: RequestVerification;
   readonly kafkaGroups?: KafkaGroupAdmin | undefined;
   readonly logger: Logger;
   /** For changes that the row of a method cannot recognise from the request alone. */

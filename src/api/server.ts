@@ -38,6 +38,7 @@ export interface PublicServerOptions
     | "brokerCalls"
     | "oneWayPeers"
     | "load"
+    | "requestVerification"
     | "diskLimits"
     | "kafkaGroups"
     | "logger"
@@ -88,6 +89,7 @@ export class PublicServer {
       completeness,
       statistics,
       load,
+      requestVerification,
       diskLimits,
       kafkaGroups,
       connections,
@@ -105,6 +107,7 @@ export class PublicServer {
       completeness,
       statistics,
       load,
+      requestVerification,
       diskLimits,
       kafkaGroups,
       connections,

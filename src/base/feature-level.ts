@@ -303,3 +303,6 @@ export const BATCHED_GETS_LEVEL = 10;
 
 /** The notes on absent brokers, the moves of their rebuild, and the request for a broker's last contacts. */
 export const REBUILD_LEVEL = 11;
+
+/** A broker can be asked to verify its stored data, and for copies of the entries that another replica has lost. */
+export const VERIFICATION_LEVEL = 11;

@@ -6,6 +6,11 @@ export type { BrokerStateName } from "../base/cluster/broker-state.js";
 export type { DiskHealth } from "../base/cluster/disk-health.js";
 export type { ReplicaCondition } from "../base/cluster/replica-condition.js";
 export type {
+  RequestedVerification,
+  VerificationCycle,
+  VerificationStatus,
+} from "../base/cluster/verification-status.js";
+export type {
   ConnectionDescription,
   ConnectionOrder,
   ConnectionRates,
@@ -51,6 +56,7 @@ export type {
   PlannedMove,
 } from "./admin/move-description.js";
 export type {
+  BrokerVerification,
   MoveSelection,
   Operations,
   PlanOptions,

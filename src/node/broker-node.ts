@@ -35,6 +35,7 @@ import { createReplicaManager, type ReplicaManagerObserver } from "./create-repl
 import { createRequestRouting } from "./create-request-routing.js";
 import { createStatistics } from "./create-statistics.js";
 import { createTiers } from "./create-tiers.js";
+import { createVerification } from "./create-verification.js";
 import { endAll } from "./end-all.js";
 import { followBrokers } from "./follow-brokers.js";
 import { handOverAll } from "./hand-over.js";
@@ -56,6 +57,9 @@ const METADATA_LOG: LogSettings = {
   flushIntervalMs: 1_000,
 };
 const STREAM_GRACE_MS = 2_000;
+
+const createTunnelStreams = ({ transport, ports, metrics }: BrokerContext, view: LocalView): PeerStreams =>
+  new PeerStreams({ dial: transport.dial, clock: ports.clock, metrics, view, windowBytes: limits.tunnelWindowBytes });
 
 /** Creates the parts of a broker, in the order of their dependencies. */
 function createParts(
@@ -122,21 +126,9 @@ function createParts(
   const peerStreams = new PeerStreams({ dial: context.transport.dial, clock, metrics, view });
   // Separate connections, so that the streams of one client cannot block or break those that this broker shares among
   // all its clients.
-  const tunnelStreams = new PeerStreams({
-    dial: context.transport.dial,
-    clock,
-    metrics,
-    view,
-    windowBytes: limits.tunnelWindowBytes,
-  });
+  const tunnelStreams = createTunnelStreams(context, view);
   // The pipes of AMQP and MQTT fill both directions too.
-  const relayStreams = new PeerStreams({
-    dial: context.transport.dial,
-    clock,
-    metrics,
-    view,
-    windowBytes: limits.tunnelWindowBytes,
-  });
+  const relayStreams = createTunnelStreams(context, view);
   const routing = createRequestRouting(context, {
     view,
     tiers,
@@ -147,7 +139,9 @@ function createParts(
     relayStreams,
     protocols: () => protocols.all,
   });
+  const verification = createVerification(context, { replicas, routing });
   const statistics = createStatistics(context, {
+    verification,
     view,
     replicas,
     dataPlane,
@@ -165,6 +159,7 @@ function createParts(
     statistics,
   });
   observer?.routed?.(routing, protocols.all);
+  observer?.verifying?.(verification.job);
   const guards = createClientGuards(context, routing);
   const clientServer: PublicServer = createClientServer(context, {
     routing,
@@ -172,6 +167,7 @@ function createParts(
     controlPlane,
     protocols,
     statistics,
+    verification,
     ...guards,
   });
   addPartitionGauges(metrics, { view, replicas });
@@ -196,6 +192,7 @@ function createParts(
     relayStreams,
     routing,
     statistics,
+    verification,
     protocols,
     guards,
     clientServer,
@@ -254,6 +251,7 @@ export class BrokerNode {
     await this.#listeners.start(this.#context, this.parts);
     this.#backgroundJobs = new BackgroundJobs(this.#context, this.parts);
     this.parts.tiers?.start();
+    this.parts.verification.job.start();
     const addresses = {
       address: self.address,
       peerAddress: self.peerAddress,
@@ -268,6 +266,7 @@ export class BrokerNode {
       this.parts;
     this.#backgroundJobs?.stop();
     this.parts.tiers?.stop();
+    this.parts.verification.job.stop();
     await endAll([
       () => coordinator.close(),
       () => handOverAll(this.#context, { view, replicas }),

@@ -18,6 +18,7 @@ import type { BrokerContext } from "./broker-context.js";
 import { diskLimitsOf } from "./create-auto-balancer.js";
 import type { ControlPlane } from "./create-control-plane.js";
 import type { BrokerStatistics } from "./create-statistics.js";
+import type { Verification } from "./create-verification.js";
 import type { RunningProtocols } from "./running-protocols.js";
 
 interface ClientServerParts extends ClientGuards {
@@ -26,6 +27,7 @@ interface ClientServerParts extends ClientGuards {
   readonly controlPlane: ControlPlane;
   readonly protocols: RunningProtocols;
   readonly statistics: BrokerStatistics;
+  readonly verification: Verification;
 }
 
 export function createClientServer(context: BrokerContext, parts: ClientServerParts): PublicServer {
@@ -63,6 +65,7 @@ export function createClientServer(context: BrokerContext, parts: ClientServerPa
     statistics: statistics.cluster,
     brokerCalls,
     oneWayPeers: statistics.oneWayPeers,
+    requestVerification: parts.verification.request,
     diskLimits: diskLimitsOf(config),
     kafkaGroups: parts.protocols.only("kafkaGroups"),
     logger: logger.child({ part: "rpc" }),

@@ -13,6 +13,7 @@ import type { Replica } from "../core/replica/replica-ports.js";
 import { UnsyncedBytes } from "../core/replica/unsynced-bytes.js";
 import type { RunningProtocol } from "../protocols/protocol.js";
 import type { Routing } from "../server/routing/routing.js";
+import type { VerificationJob } from "../server/verification/verification-job.js";
 import type { BrokerContext } from "./broker-context.js";
 import { coreTimingOf } from "./core-timing.js";
 import { stateMachines } from "./state-machines.js";
@@ -24,6 +25,7 @@ export interface ReplicaManagerObserver {
   created(replicas: LocalReplicaManager): void;
   /** Lets a scenario make requests without a listener. */
   routed?(routing: Routing, protocols: readonly RunningProtocol[]): void;
+  verifying?(job: VerificationJob): void;
 }
 
 interface ReplicaManagerParts {

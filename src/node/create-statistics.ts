@@ -33,6 +33,7 @@ import { Statistics } from "../server/statistics/statistics.js";
 import type { MeasuredStore } from "../server/statistics/tier-meter.js";
 import { TrafficRates } from "../server/statistics/traffic-rates.js";
 import type { BrokerContext } from "./broker-context.js";
+import type { Verification } from "./create-verification.js";
 import { release } from "./release.js";
 
 interface StatisticsParts {
@@ -43,6 +44,7 @@ interface StatisticsParts {
   readonly tiers: LocalTiers | undefined;
   readonly network: Pick<PeerNetwork, "oneWayPeers">;
   readonly absences: () => readonly Absence[];
+  readonly verification: Verification;
   /** Functions, because these parts depend on the statistics and are created after them. */
   readonly protocols: () => readonly RunningProtocol[];
   readonly clientServer: () => PublicServer;
@@ -66,7 +68,7 @@ const REPORT_MS_MAX = 1_000;
 
 export function createStatistics(
   context: BrokerContext,
-  { view, replicas, dataPlane, routing, tiers, network, absences, protocols, clientServer }: StatisticsParts,
+  { view, replicas, dataPlane, routing, tiers, network, absences, verification, protocols, clientServer }: StatisticsParts,
 ): BrokerStatistics {
   const { config, disk, ports, peerClient, httpAddress, durations } = context;
   const { clock, processUsage } = ports;
@@ -93,6 +95,7 @@ export function createStatistics(
     heldSchedules: () => dataPlane.queues.heldSchedules,
     suspendedRoutes: () => routing.authorRights.suspended,
     holdUps: () => dataPlane.transactions.holdUps(),
+    verification: verification.report,
     protocolReports: () => protocols().flatMap((protocol) => protocol.report?.() ?? []),
     store: tiers && measureStore(context, tiers),
     incomplete: new IncompleteReplicas(view, clock),

@@ -110,6 +110,7 @@ export async function startEdge(
     random: broker.random,
   });
   const server = new PublicServer({
+    requestVerification: async () => [],
     methods,
     routing,
     connections,

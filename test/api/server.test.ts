@@ -79,6 +79,7 @@ test("an address in use is refused with the name of the setting", async (context
     methods: createMethodTable(),
     ...shared,
     load: { report: async () => [] },
+    requestVerification: async () => [],
     diskLimits: { percentMax: 85, reserveBytes: 0 },
     listen: server.address,
     createServer,

@@ -155,6 +155,7 @@ const adminExamples: Example[] = [
   ["OperationsService.ListMoves", { topic }, ["describe topic shop"]],
   ["OperationsService.CancelMoves", { all: true }, ["alter cluster"]],
   ["OperationsService.ThrottleMoves", {}, ["alter cluster"]],
+  ["OperationsService.StartVerification", { nodeIds: [99] }, ["alter cluster"]],
   ["OperationsService.DescribeStore", {}, ["alter cluster"]],
   ["OperationsService.TakeOverStore", {}, ["alter cluster"]],
   ["OperationsService.AttachTopic", { topicId: "id" }, ["alter cluster"]],

@@ -162,4 +162,11 @@ export const operationsMethods: readonly MethodRow[] = onlyFor("clients", [
     change: whole,
     handle: store.attachTopic,
   }),
+  unary(operationsService.StartVerification, {
+    deadlineMs: ADMIN_MS,
+    writes: true,
+    needs: altersCluster,
+    change: whole,
+    handle: async (edge, { nodeIds }, context) => ({ brokers: await edge.requestVerification(nodeIds, context) }),
+  }),
 ]);

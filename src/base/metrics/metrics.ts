@@ -338,6 +338,33 @@ export const coreMetrics = {
       "1 while this broker's disk is `full`, `hung` or `failing`, otherwise 0. " +
       "The broker then hands over its leaderships.",
   },
+  quire_verification_ended_timestamp_seconds: {
+    type: "gauge",
+    unit: "seconds",
+    labels: [],
+    help: "When this broker last finished reading all its stored data, in Unix time. Missing before the first time.",
+  },
+  quire_verification_overdue: {
+    type: "gauge",
+    labels: [],
+    help: "1 if this broker has not finished doing so for twice `verify.periodMs` and an hour, otherwise 0.",
+  },
+  quire_verification_read_bytes_total: {
+    type: "counter",
+    unit: "bytes",
+    labels: [],
+    help: "Stored data that this broker has read to verify it.",
+  },
+  quire_verification_repaired_files_total: {
+    type: "counter",
+    labels: [],
+    help: "Damaged files and databases that the verification has repaired.",
+  },
+  quire_verification_damaged_files: {
+    type: "gauge",
+    labels: [],
+    help: "Damaged files that this broker could not repair yet.",
+  },
   quire_insecure: {
     type: "gauge",
     labels: ["missing"],

@@ -12,6 +12,7 @@ export const BACKGROUND_KINDS = [
   "connections",
   "balancing",
   "queues",
+  "verification",
   "statistics",
   "housekeeping",
 ] as const;

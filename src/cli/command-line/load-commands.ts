@@ -105,6 +105,11 @@ const moveCommands: Commands = {
   throttle: async () => (await import("../commands/move-throttle.js")).moveThrottleCommand,
 };
 
+const verifyCommands: Commands = {
+  start: async () => (await import("../commands/verify-start.js")).verifyStartCommand,
+  status: async () => (await import("../commands/verify-status.js")).verifyStatusCommand,
+};
+
 const certsCommands: Commands = {
   init: async () => (await import("../commands/certs-init.js")).certsInitCommand,
   issue: async () => (await import("../commands/certs-issue.js")).certsIssueCommand,
@@ -186,6 +191,7 @@ const commands: Commands = {
   broker: lazyGroup("broker", "Add, drain, remove and replace brokers", brokerCommands),
   partition: lazyGroup("partition", "Move a partition to other brokers", partitionCommands),
   move: lazyGroup("move", "Show, cancel and throttle the moves of partitions", moveCommands),
+  verify: lazyGroup("verify", "Check all stored data for damage, and repair it", verifyCommands),
   export: async () => (await import("../commands/export.js")).exportCommand,
   apply: async () => (await import("../commands/apply.js")).applyCommand,
   mirror: async () => (await import("../commands/mirror.js")).mirrorCommand,

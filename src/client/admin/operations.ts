@@ -1,4 +1,5 @@
 import { type BrokerStateName, brokerStateNumber } from "../../base/cluster/broker-state.js";
+import type { RequestedVerification, VerificationStatus } from "../../base/cluster/verification-status.js";
 import { QuireError, toQuireError } from "../../base/errors.js";
 import { OPERATIONS_LEVEL } from "../../base/feature-level.js";
 import { limits as bounds } from "../../base/limits.js";
@@ -9,7 +10,7 @@ import { pause } from "../../base/waiting.js";
 import type { PartitionTargetMessage, PlanMovesRequest } from "../../wire/generated/messages.js";
 import type { Init } from "../../wire/messages/messages.js";
 import type { UnaryMethod } from "../../wire/method.js";
-import { operationsService } from "../../wire/services.js";
+import { operationsService, statisticsService } from "../../wire/services.js";
 import { type CallLimits, LIMIT_NAMES } from "../connection/calls.js";
 import type { Metadata } from "../connection/metadata.js";
 import { checkNames, refuse } from "../options/option-checks.js";
@@ -25,6 +26,7 @@ import {
   moveTotals,
   type PartitionTarget,
 } from "./move-description.js";
+import { clusterStatistics } from "./statistics-description.js";
 
 /** Without `topic`, all moves are selected. */
 export interface MoveSelection {
@@ -59,6 +61,12 @@ export interface WaitOptions<Progress> extends CallLimits {
   readonly onProgress?: (progress: Progress) => void;
   /** Called when a request has failed, for example during the election of a controller. The wait continues. */
   readonly onError?: (error: QuireError) => void;
+}
+
+export interface BrokerVerification {
+  readonly nodeId: number;
+  /** Undefined while the broker does not report, for example because it is down. */
+  readonly verification: VerificationStatus | undefined;
 }
 
 const SELECTION_NAMES = ["topic", "partition", ...LIMIT_NAMES];
@@ -245,6 +253,44 @@ export class Operations {
       { bytesPerSecond: whole("bytesPerSecond", bytesPerSecond, 0, Number.MAX_SAFE_INTEGER) },
       limits,
     );
+  }
+
+  /**
+   * Lets the given brokers, or all, read their stored data now and repair damage. A cycle that is running ends first.
+   * A broker that does not answer has an `error` in the result. `Statistics.cluster` shows the progress.
+   *
+   * @throws QuireError BROKER_NOT_FOUND; FEATURE_LEVEL_UNSUPPORTED below feature level 11
+   */
+  async startVerification(
+    options: CallLimits & { readonly brokers?: readonly number[] } = {},
+  ): Promise<readonly RequestedVerification[]> {
+    checkNames("startVerification", options, ["brokers", ...LIMIT_NAMES]);
+    const nodeIds = (options.brokers ?? []).map((nodeId) => whole("brokers", nodeId, 1));
+    return (await this.#call(operationsService.StartVerification, { nodeIds }, options)).brokers;
+  }
+
+  /**
+   * Waits until the cycles that `startVerification` has started have ended, and returns the state of their brokers.
+   * Check `damagedFiles` there. `onProgress` gets the brokers that have not finished.
+   */
+  async waitForVerification(
+    requested: readonly RequestedVerification[],
+    options: WaitOptions<readonly BrokerVerification[]> = {},
+  ): Promise<readonly BrokerVerification[]> {
+    checkNames("waitForVerification", options, WAIT_NAMES);
+    const cycles = new Map(requested.filter(({ cycle }) => cycle > 0).map(({ nodeId, cycle }) => [nodeId, cycle]));
+    let brokers: readonly BrokerVerification[] = [];
+    const askUnfinished = async (): Promise<readonly BrokerVerification[]> => {
+      const all = clusterStatistics(await this.#call(statisticsService.GetClusterStatistics, {}, options)).brokers;
+      brokers = all
+        .filter(({ nodeId }) => cycles.has(nodeId))
+        .map(({ nodeId, verification }) => ({ nodeId, verification }));
+      return brokers.filter(
+        ({ nodeId, verification }) => (verification?.last?.number ?? 0) < (cycles.get(nodeId) ?? 0),
+      );
+    };
+    await this.#poll(askUnfinished, (unfinished) => unfinished.length === 0, options);
+    return brokers;
   }
 
   async #setState(nodeId: number, state: BrokerStateName, removal: RemovalOptions, limits: CallLimits): Promise<void> {

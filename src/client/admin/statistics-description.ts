@@ -1,6 +1,7 @@
 import { type BrokerStateName, brokerStateOfNumber } from "../../base/cluster/broker-state.js";
 import { type DiskHealth, diskHealthOfNumber } from "../../base/cluster/disk-health.js";
 import { hasListeners } from "../../base/cluster/listener-addresses.js";
+import type { VerificationStatus } from "../../base/cluster/verification-status.js";
 import type { DisplayName } from "../../base/topics/display-name.js";
 import type {
   BrokerStatisticsMessage,
@@ -13,6 +14,7 @@ import type {
   StalledPartitionMessage,
   TopicStatisticsMessage,
   TrafficMessage,
+  VerificationStatusMessage,
 } from "../../wire/generated/messages.js";
 import { ProblemSeverityCode } from "../../wire/messages/statistics-messages.js";
 import type { CallLimits } from "../connection/calls.js";
@@ -88,6 +90,8 @@ export interface BrokerStatistics {
   readonly streams: number | undefined;
   /** Missing if the broker has no object store. */
   readonly store?: StoreStatistics;
+  /** The reading of all stored data. Missing also if the broker runs a release before 0.5.0. */
+  readonly verification?: VerificationStatus;
 }
 
 /** Something that needs the attention of an operator. */
@@ -377,8 +381,15 @@ function brokerStatistics(message: BrokerStatisticsMessage): BrokerStatistics {
     syncMs: known?.syncMs,
     streams: known?.streams,
     ...(message.store && { store: message.store }),
+    ...(message.verification && { verification: verificationOf(message.verification) }),
   };
 }
+
+const verificationOf = ({ running, last, ...rest }: VerificationStatusMessage): VerificationStatus => ({
+  ...(running && { running }),
+  ...(last && { last }),
+  ...rest,
+});
 
 const problemOf = ({ severity, nodeId, topic, group, kafka, display, ...rest }: ProblemMessage): Problem => ({
   ...rest,

@@ -4,6 +4,7 @@
  */
 
 import type { Links } from "../../base/cluster/broken-links.js";
+import type { DamagedFile, VerificationStatus } from "../../base/cluster/verification-status.js";
 import type { StoreCounts, TierSizes } from "../../base/topics/tier-sums.js";
 import type { HeldSchedule } from "../broker/queues/queues-port.js";
 import type { TierReport } from "../broker/tiers/tiers-port.js";
@@ -96,6 +97,10 @@ export interface BrokerReport extends ResourceReport, SecurityReport {
   readonly holdUps?: readonly HoldUp[];
   /** Null if the broker has no object store. */
   readonly store?: StoreReport | null;
+  /** Null in releases that do not verify their data. After decoding, its missing cycles are null too. */
+  readonly verification?: VerificationStatus | null;
+  /** Some of the files that the verification could not repair. */
+  readonly damagedFiles?: readonly DamagedFile[];
   /** All other brokers, as the replication to them shows. */
   readonly followers: readonly FollowerReport[];
   /** Null from an older release. */

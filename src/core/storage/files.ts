@@ -36,6 +36,11 @@ export interface OpenFile {
     done: (error: Error | null, bytesRead: number) => void,
     isReadOnce?: boolean,
   ): void;
+  /**
+   * Lets all later reads come from the disk instead of the page cache, where the system allows that. Absent if the file
+   * has no page cache.
+   */
+  bypassCache?(): Promise<void>;
   /** Shortens the file to `bytes`. Resolves when the new length is on disk. */
   truncate(bytes: number): Promise<void>;
   close(): Promise<void>;

@@ -9,6 +9,7 @@ import { KIB } from "../../base/limits.js";
 import type { Moment } from "../../base/ports.js";
 import type { Frame } from "../../base/records/frame.js";
 import type { Doubt, LogPosition, TermRun } from "../consensus/types.js";
+import type { LogVerifier } from "./log-verifier.js";
 
 export type { Frame } from "../../base/records/frame.js";
 
@@ -70,6 +71,15 @@ export interface Log {
    * @throws QuireError LOG_CORRUPT, OFFSET_OUT_OF_RANGE, SHUTTING_DOWN
    */
   read(from: LogIndex, through: LogIndex, bytesMax: number, detail?: ReadDetail, memory?: Buffer): Promise<Frame[]>;
+
+  /**
+   * Like `read`, but damage is not reported to `onDamaged`. For a replica that repairs its own log: its request must
+   * not stop this replica too. Absent, like `verifier`, if the log has no files.
+   */
+  readForRepair?(from: LogIndex, through: LogIndex, bytesMax: number): Promise<Frame[]>;
+
+  /** Returns the verifier of the log's files. Returns undefined for a small log, which its database verifies. */
+  verifier?(): LogVerifier | undefined;
 
   /**
    * Allows the log to remove the frames through this log index from memory as soon as they are in its segments. Called

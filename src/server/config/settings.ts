@@ -286,6 +286,18 @@ const settingsAfterProtocols = {
       "Partitions up to this size share the broker's database, and have no files of their own. " +
       "0: each partition has its own files.",
   }),
+  "verify.periodMs": duration({
+    default: 7 * 24 * 3600 * SECOND_MS,
+    min: 0,
+    max: 365 * 24 * 3600 * SECOND_MS,
+    doc: "How often the broker reads all its stored data, and repairs damage. 0: only after `quire verify start`.",
+  }),
+  "verify.bytesPerSecond": bytes({
+    default: 8 * MIB,
+    min: 64 * KIB,
+    max: 16 * GIB,
+    doc: "The most that the broker reads per second for this purpose. The default covers about 4 TiB in a week.",
+  }),
   "balance.newBrokers": yesOrNo({
     default: true,
     doc: "Whether new brokers automatically receive their share of the existing partitions.",

@@ -25,6 +25,7 @@ export interface BrokerReporterOptions extends TopicMeterOptions {
   readonly heldSchedules?: () => readonly HeldSchedule[];
   readonly suspendedRoutes?: () => readonly string[];
   readonly holdUps?: () => readonly HoldUp[];
+  readonly verification?: () => Pick<BrokerReport, "verification" | "damagedFiles">;
   /** Returns the fields that protocols add to the report. */
   readonly protocolReports?: () => readonly (object | Promise<object>)[];
   readonly store?: MeasuredStore | undefined;
@@ -175,6 +176,7 @@ export class BrokerReporter {
     const report: BrokerReport = {
       ...(await resources.report()),
       ...this.#options.security(),
+      ...this.#options.verification?.(),
       httpAddress,
       release,
       startedMs: this.#startedMs,

@@ -18,6 +18,7 @@ import { diskCases } from "./disk-cases.js";
 import { linkCases } from "./link-cases.js";
 import { rebuildCases } from "./rebuild-cases.js";
 import { storeCases } from "./store-cases.js";
+import { verificationCases } from "./verification-cases.js";
 import "./false-alarms.js";
 
 interface Case {
@@ -500,6 +501,7 @@ const cases: readonly Case[] = [
   ...mqttCases,
   ...rebuildCases,
   ...storeCases,
+  ...verificationCases,
   ...securityCases,
 ];
 for (const { claim, series, after, notAfter, alerts } of cases) {

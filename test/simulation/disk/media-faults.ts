@@ -37,14 +37,20 @@ export class MediaFaults {
     const path = this.#pick(where, ({ length }) => length > 0);
     const inode = path === undefined ? undefined : this.#image().file(path);
     if (path === undefined || inode === undefined) return undefined;
-    const at = this.#random.below(inode.length);
+    this.rotAt(path, this.#random.below(inode.length));
+    return path;
+  }
+
+  /** Flips a bit of one byte. */
+  rotAt(path: string, at: number): void {
+    const inode = this.#image().file(path);
+    if (inode === undefined) throw new Error(`there is no file ${path}`);
     const sector = Math.floor(at / inode.sectorBytes);
     const rotten = inode.sector(sector);
     rotten[at % inode.sectorBytes] = rotten.readUInt8(at % inode.sectorBytes) ^ (1 << this.#random.below(8));
     inode.stray(sector, rotten);
     inode.forgetClean();
     this.#onFault("bit-rot", `${path} at ${at}`);
-    return path;
   }
 
   /** Loses a file. Returns its path. */

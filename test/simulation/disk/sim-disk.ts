@@ -93,6 +93,11 @@ export class SimDisk {
     return this.#image.paths();
   }
 
+  /** The contents of a file, as a process would read them. Empty if there is no such file. */
+  content(path: string): Buffer {
+    return this.#image.file(path)?.content() ?? Buffer.alloc(0);
+  }
+
   /** These bytes of the file, or undefined if a power loss could lose any of them. */
   durableBytes(path: string, from: number, to: number): Buffer | undefined {
     const inode = this.#image.file(path);

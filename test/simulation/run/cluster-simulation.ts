@@ -38,6 +38,7 @@ import { tierOperator } from "./tiers/tier-operator.js";
 import { TransactionClients } from "./transactions/transaction-clients.js";
 import { TransactionObserver } from "./transactions/transaction-observer.js";
 import { TrimObserver } from "./trim-observer.js";
+import { UnreadRot } from "./unread-rot.js";
 
 export interface ClusterSimulationOptions extends PlanOptions {
   readonly seed: number;
@@ -218,6 +219,11 @@ export class ClusterSimulation {
     return other === undefined;
   }
 
+  /** The brokers whose disks a fault has damaged. */
+  get damagedBrokers(): ReadonlySet<SimBroker> {
+    return this.#faults.keeper.damaged;
+  }
+
   /** The clients that go on after the faults, until they have processed all records. */
   get #finishers(): SimClient[] {
     const finishers = [this.queues, this.transactions, this.compaction].flatMap(
@@ -292,6 +298,14 @@ export class ClusterSimulation {
     if (this.#isPlain) await this.world.run(this.world.nowMs + LAST_TIME_ENTRY_MS * this.plan.pace);
     await this.#reachGoals([["sick brokers return by themselves", () => this.#faults.sickDisks.stillSick()]], true);
     while (!(await this.#compareReplicas()));
+    await this.#verifyAfterRot(new UnreadRot(this, { isQuiet: this.#isPlain }));
+  }
+
+  async #verifyAfterRot(rot: UnreadRot): Promise<void> {
+    await this.#during(rot.start());
+    const isOver = await this.#until(() => rot.isOver && whyClusterUnsettled(this.#managers()) === undefined);
+    rot.check();
+    if (!isOver) throw this.#timeout("every broker verifies and repairs its stored data");
   }
 
   /** Waits, while the clients still work, until all moves and removals are complete. */

@@ -1,6 +1,7 @@
 import type { BrokerKeeper } from "./broker-keeper.js";
 import type { ClusterSimulation } from "./cluster-simulation.js";
 import { SimBroker } from "./sim-broker.js";
+import { verificationFlags } from "./unread-rot.js";
 
 /** Creates the founders of a run, and the machines that can join. */
 export function createBrokers(
@@ -10,6 +11,7 @@ export function createBrokers(
   const store = observer.options.tiers?.store;
   const { racks, pace, journalBytesMax, inflightBytesMax } = plan;
   const brokers = plan.brokers + (plan.operations?.spareBrokers ?? 0);
+  const verification = verificationFlags(world.random("verification"), pace);
   return Array.from(
     { length: brokers },
     (_, at) =>
@@ -28,7 +30,7 @@ export function createBrokers(
         keepsGroups: plan.transactions !== undefined || plan.compaction !== undefined,
         compactionMemoryBytes: plan.compaction?.memoryBytes,
         listeners: plan.protocol?.name === undefined ? [] : [plan.protocol.name],
-        flags: { ...plan.protocol?.flags, ...plan.tiers?.flags },
+        flags: { ...verification, ...plan.protocol?.flags, ...plan.tiers?.flags },
         openTierStore: store && ((process) => store.open(process)),
         observer,
         onDeath: (broker) => keeper().startSoon(broker),

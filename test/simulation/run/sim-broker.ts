@@ -12,6 +12,7 @@ import "../../support/installed/sim-broker.js";
 import type { LocalReplicaManager } from "../../../src/core/replica/replica-manager.js";
 import type { RunningProtocol } from "../../../src/protocols/protocol.js";
 import type { Routing } from "../../../src/server/routing/routing.js";
+import type { VerificationJob } from "../../../src/server/verification/verification-job.js";
 import { listenerFlags } from "../../../src/testing/broker-configs.js";
 import { Machine } from "../../../src/testing/kernel/machine.js";
 import type { SimProcess } from "../../../src/testing/kernel/sim-process.js";
@@ -87,6 +88,7 @@ export class SimBroker {
   isOff: boolean;
   replicas: LocalReplicaManager | undefined;
   routing: InstalledRouting | undefined;
+  verification: VerificationJob | undefined;
   readonly #options: SimBrokerOptions;
   #config: Config;
   #running: RunningBroker | undefined;
@@ -165,6 +167,9 @@ export class SimBroker {
         ...(this.#options.hasMetrics === true && { metrics: this.metrics }),
         observer: Object.assign(observed, {
           routed,
+          verifying: (job: VerificationJob) => {
+            if (this.process === process) this.verification = job;
+          },
           decorate: (options: ReplicaManagerOptions) => decorate(sleepingEarly(options)),
         }),
       });
@@ -195,6 +200,7 @@ export class SimBroker {
     this.process = undefined;
     this.replicas = undefined;
     this.routing = undefined;
+    this.verification = undefined;
     this.#running = undefined;
     this.#options.onDeath(this);
   }

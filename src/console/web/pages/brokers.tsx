@@ -15,6 +15,7 @@ import { route } from "../shell/route.js";
 import { resumeBroker } from "./broker-changes.js";
 import { Moves } from "./moves.js";
 import { Problems } from "./problems.js";
+import { Verification } from "./verification.js";
 
 const FREE_DISK: Quantity = {
   title: "Free disk",
@@ -31,7 +32,7 @@ const CHARTS_MAX = 12;
 export const Brokers = () => (
   <Page title="Brokers">
     <Loaded polled={cluster.value}>
-      {({ brokers, problems, movingPartitions }) => (
+      {({ brokers, problems, movingPartitions, measuredMs }) => (
         <>
           <Problems problems={problems.filter(({ nodeId }) => nodeId !== undefined)} isLinked={false} />
           {brokers
@@ -49,6 +50,7 @@ export const Brokers = () => (
           <BrokerTable brokers={brokers} />
           {movingPartitions > 0 && <Moves />}
           <Charts brokers={brokers} />
+          <Verification brokers={brokers} measuredMs={measuredMs} />
         </>
       )}
     </Loaded>

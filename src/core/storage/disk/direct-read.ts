@@ -28,6 +28,11 @@ export class DirectReader {
     this.#descriptor = new SecondDescriptor(file, { flags: fs.constants.O_RDONLY | fs.constants.O_DIRECT });
   }
 
+  /** Resolves when direct reads are possible, or known to be impossible. Until then, reads use the page cache. */
+  open(): Promise<void> {
+    return this.#descriptor.opened();
+  }
+
   /** Whether a direct read of this many bytes is possible, and faster than a read through the page cache. */
   isFor(bytes: number): boolean {
     return bytes >= DIRECT_READ_BYTES_MIN && this.#descriptor.get() !== undefined;

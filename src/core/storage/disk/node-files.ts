@@ -33,6 +33,7 @@ class NodeFile implements OpenFile {
   readonly #writer: DirectWriter;
   readonly #reader: DirectReader;
   readonly #syncer: FileSyncer;
+  #bypassesCache = false;
   #isClosed = false;
 
   constructor(descriptor: number) {
@@ -67,8 +68,14 @@ class NodeFile implements OpenFile {
   ): void {
     const throughCache = (): void =>
       fs.read(this.#descriptor, into, 0, into.length, position, (error, read) => done(error, read));
-    if (isReadOnce === true && this.#reader.isFor(into.length)) this.#reader.read(into, position, done, throughCache);
+    const isDirect = this.#bypassesCache || (isReadOnce === true && this.#reader.isFor(into.length));
+    if (isDirect) this.#reader.read(into, position, done, throughCache);
     else throughCache();
+  }
+
+  bypassCache(): Promise<void> {
+    this.#bypassesCache = true;
+    return this.#reader.open();
   }
 
   async truncate(bytes: number): Promise<void> {

@@ -117,6 +117,10 @@ class RetryingFile implements OpenFile {
     attempt(0);
   }
 
+  async bypassCache(): Promise<void> {
+    await this.#file.bypassCache?.();
+  }
+
   write(chunks: readonly Buffer[], position: number, done: (error: Error | null, bytesWritten: number) => void): void {
     this.#file.write(chunks, position, done);
   }

@@ -8,6 +8,7 @@ export class SecondDescriptor {
   #descriptor: number | "unopened" | "opening" | "none" = process.platform === "linux" ? "unopened" : "none";
   #isClosed = false;
   #isRefused = false;
+  #onOpened: (() => void) | undefined;
 
   /** @param file the first descriptor of the file */
   constructor(file: number, { flags }: { readonly flags: number }) {
@@ -22,6 +23,15 @@ export class SecondDescriptor {
   get(): number | undefined {
     if (this.#descriptor === "unopened") this.#open();
     return typeof this.#descriptor === "number" && !this.#isRefused ? this.#descriptor : undefined;
+  }
+
+  /** Opens the descriptor. Resolves when `get` has its final result. Must not be called twice at a time. */
+  opened(): Promise<void> {
+    this.get();
+    if (this.#descriptor !== "opening") return Promise.resolve();
+    return new Promise((resolve) => {
+      this.#onOpened = resolve;
+    });
   }
 
   /**
@@ -45,6 +55,7 @@ export class SecondDescriptor {
     fs.open(`/proc/self/fd/${this.#file}`, this.#flags, (error, descriptor) => {
       this.#descriptor = error === null ? descriptor : "none";
       if (this.#isClosed) this.close();
+      this.#onOpened?.();
     });
   }
 }

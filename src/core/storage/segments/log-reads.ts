@@ -66,12 +66,15 @@ export class LogReads {
   ): Promise<Frame[]> {
     const cached = this.readCached(from, through, bytesMax, detail);
     if (cached !== undefined) return cached;
-    const { state, reader } = this.#options;
-    return this.#repeated(async () => {
-      this.#assertKept(from);
-      const last = logIndex(Math.min(through, state.lastIndex));
-      return from > last ? [] : reader.read(from, last, bytesMax, detail, memory);
-    });
+    return this.#repeated(() => this.#readFiles(from, through, bytesMax, detail, memory));
+  }
+
+  /** See `Log.readForRepair`. */
+  async readForRepair(from: LogIndex, through: LogIndex, bytesMax: number): Promise<Frame[]> {
+    return (
+      this.readCached(from, through, bytesMax, "whole") ??
+      this.#repeated(() => this.#readFiles(from, through, bytesMax, "whole"), { reportsDamage: false })
+    );
   }
 
   /** See `Log.indexOfOffset`. */
@@ -129,14 +132,27 @@ export class LogReads {
     });
   }
 
-  async #repeated<T>(read: () => Promise<T>): Promise<T> {
+  async #readFiles(
+    from: LogIndex,
+    through: LogIndex,
+    bytesMax: number,
+    detail: ReadDetail,
+    memory?: Buffer,
+  ): Promise<Frame[]> {
+    const { state, reader } = this.#options;
+    this.#assertKept(from);
+    const last = logIndex(Math.min(through, state.lastIndex));
+    return from > last ? [] : reader.read(from, last, bytesMax, detail, memory);
+  }
+
+  async #repeated<T>(read: () => Promise<T>, { reportsDamage = true } = {}): Promise<T> {
     for (;;) {
       const epoch = this.#epoch;
       try {
         const found = await read();
         if (epoch === this.#epoch) return found;
       } catch (error) {
-        if (epoch === this.#epoch) throw this.#reported(error);
+        if (epoch === this.#epoch) throw reportsDamage ? this.#reported(error) : error;
       }
       if (this.#isClosed) throw new QuireError("SHUTTING_DOWN", "the log is being closed");
     }

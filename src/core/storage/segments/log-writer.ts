@@ -87,6 +87,8 @@ export class LogWriter {
   /** Called when no write, sync or other step is under way any more. */
   #quietWaiters: (() => void)[] = [];
   #idleWaiters: { through: number; resolve: () => void; reject: (error: Error) => void }[] = [];
+  /** The call of `exclusively` that waits for its turn. */
+  #exclusive: { run: () => Promise<void>; reject: (error: Error) => void } | undefined;
   /** The number of syncs of segments since the log was opened. */
   syncs = 0;
 
@@ -188,10 +190,29 @@ export class LogWriter {
     });
   }
 
+  /**
+   * Runs a change of the log's files between two steps, when all written entries are synced and no truncation is
+   * pending. The file of `segment` is opened again afterwards, because the change may create it. One call at a time.
+   */
+  exclusively(segment: Segment | undefined, change: () => Promise<void>): Promise<void> {
+    if (this.#failure !== undefined) return Promise.reject(this.#failure);
+    assert(this.#exclusive === undefined, "one exclusive change waits at a time");
+    return new Promise((resolve, reject) => {
+      const run = async (): Promise<void> => {
+        this.#exclusive = undefined;
+        const closed = segment !== undefined && segment === this.#file.segment ? this.#file.close() : Promise.resolve();
+        await closed.then(change).then(resolve, reject);
+      };
+      this.#exclusive = { run, reject };
+      this.#continue();
+    });
+  }
+
   /** Stops all further writes and syncs, waits for the step that is under way, then closes the file. */
   async close(): Promise<void> {
     this.#flushTimer?.cancel();
     this.#failure ??= new Error("the log is closed");
+    this.#exclusive?.reject(this.#failure);
     this.inJournal?.end();
     if (this.#isBusy) await new Promise<void>((resolve) => this.#quietWaiters.push(resolve));
     // Errors are ignored, because all reported entries are synced or the log has failed.
@@ -208,6 +229,7 @@ export class LogWriter {
     this.#flushTimer?.cancel();
     this.inJournal?.end();
     for (const waiter of this.#idleWaiters.splice(0)) waiter.reject(error);
+    this.#exclusive?.reject(error);
     this.#options.onFailed(error);
   }
 
@@ -229,13 +251,15 @@ export class LogWriter {
     const hasJournaled = submitted < journaled;
     const hasNew = Math.max(submitted, journaled) < state.lastIndex;
     const isDeferralOver = this.#isDeferred && settings().flush === "batch";
+    const isChangeDue = this.#cut !== undefined || this.#exclusive !== undefined;
     if (
       this.#isDirty &&
-      (this.#isFlushDue || isDeferralOver || this.#cut !== undefined || (isIdleAwaited && !hasNew && !hasJournaled))
+      (this.#isFlushDue || isDeferralOver || isChangeDue || (isIdleAwaited && !hasNew && !hasJournaled))
     )
       this.#sync(undefined);
     else if (this.#cut !== undefined && !hasJournaled) this.#run(this.#cutFiles(this.#cut));
     else if (this.#cut !== undefined) this.#writeNext();
+    else if (this.#exclusive !== undefined) this.#run(this.#exclusive.run());
     else if (hasNew && this.#isDataFormatDue) this.#run(this.#raiseDataFormat());
     else if (hasNew && settings().flush === "interval" && !this.#isDeferred) this.#run(this.#markDeferred(true));
     else if (isDeferralOver) this.#run(this.#markDeferred(false));

@@ -61,6 +61,13 @@ export class OffsetIndex {
     return this.#last((entry) => this.#at(entry, 0) <= index);
   }
 
+  /** Returns the first known place after an entry, if there is one. */
+  afterIndex(index: number): Place | undefined {
+    for (let entry = 0; entry < this.#numbers.length / WIDTH; entry++)
+      if (this.#at(entry, 0) > index) return this.atOrBeforeIndex(this.#at(entry, 0));
+    return undefined;
+  }
+
   atOrBeforePosition(position: number): Place {
     return this.#last((entry) => this.#at(entry, 2) <= position);
   }

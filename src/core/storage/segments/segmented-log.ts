@@ -12,6 +12,7 @@ import type { Journal } from "../journal/journal.js";
 import { LogInJournal } from "../journal/log-in-journal.js";
 import type { Replay } from "../journal/replay.js";
 import type { Log, LogCallbacks, LogSettings, ReadDetail, SegmentInfo } from "../log.js";
+import type { LogVerifier } from "../log-verifier.js";
 import type { ReplicaRecord } from "../replica-store.js";
 import type { SharedFolder } from "../shared-folder.js";
 import type { SmallFolder } from "../small/small-folder.js";
@@ -26,6 +27,7 @@ import type { OpenSegments } from "./open-segments.js";
 import { removeSegment } from "./pending-cut.js";
 import type { RecoveredLog } from "./recover-log.js";
 import { mergeDoubts } from "./recovery-rules.js";
+import { SegmentedVerifier } from "./segmented-verifier.js";
 
 export interface SegmentedLogOptions {
   /**
@@ -37,7 +39,7 @@ export interface SegmentedLogOptions {
   /** The parent of `folder`, if other logs use it too. */
   readonly logsFolder?: Pick<SharedFolder, "change">;
   /** The folder, if it is in the database when the log is opened. `files` must then show it. */
-  readonly small?: Pick<SmallFolder, "holds" | "moveOut"> | undefined;
+  readonly small?: Pick<SmallFolder, "holds" | "moveOut" | "isSmall"> | undefined;
   readonly clock: Clock;
   readonly time: ClusterTime;
   readonly settings: LogSettings;
@@ -240,6 +242,24 @@ export class SegmentedLog implements Log {
     memory?: Buffer,
   ): Promise<Frame[]> {
     return this.#reads.read(from, through, bytesMax, detail, memory);
+  }
+
+  readForRepair(from: LogIndex, through: LogIndex, bytesMax: number): Promise<Frame[]> {
+    return this.#reads.readForRepair(from, through, bytesMax);
+  }
+
+  verifier(): LogVerifier | undefined {
+    const { files, folder, openSegments, small } = this.#options;
+    if (small?.isSmall === true) return undefined;
+    return new SegmentedVerifier({
+      files,
+      folder,
+      openSegments,
+      state: this.#state,
+      writer: this.#writer,
+      writeCheckpoint: () => this.#orFail(this.#checkpoint.write()),
+      assertUsable: () => this.#assertUsable(),
+    });
   }
 
   release(through: LogIndex): void {

@@ -16,6 +16,7 @@ import { sharedMachines } from "./shared-machines.js";
 import { slowBrokers } from "./slow-brokers.js";
 import { storeProblems } from "./store-problems.js";
 import { transactionProblems } from "./transaction-problems.js";
+import { verificationProblems } from "./verification-problems.js";
 
 const RANKS = new Map(Object.keys(severities).map((kind, rank) => [kind, rank]));
 const FINDERS: readonly FindProblems[] = [
@@ -24,6 +25,7 @@ const FINDERS: readonly FindProblems[] = [
   coordinatorsLeaderless,
   sharedMachines,
   storeProblems,
+  verificationProblems,
   growthProblems,
   transactionProblems,
   groupProblems,

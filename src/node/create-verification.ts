@@ -1,0 +1,64 @@
+import type { DamagedFile } from "../base/cluster/verification-status.js";
+import type { ClusterView } from "../core/cluster/view.js";
+import type { BrokerReport } from "../core/links/broker-report.js";
+import type { LocalReplicaManager } from "../core/replica/replica-manager.js";
+import type { Routing } from "../server/routing/routing.js";
+import { EntryCopies } from "../server/verification/entry-copies.js";
+import { defineVerificationRequest, type RequestVerification } from "../server/verification/request-verification.js";
+import { VerificationJob } from "../server/verification/verification-job.js";
+import type { DamagedPart } from "../server/verification/verification-state.js";
+import type { BrokerContext } from "./broker-context.js";
+
+/** The log names all damaged files. */
+const REPORTED_FILES_MAX = 100;
+
+export interface Verification {
+  readonly job: VerificationJob;
+  readonly request: RequestVerification;
+  readonly report: () => Pick<BrokerReport, "verification" | "damagedFiles">;
+}
+
+/** Creates the job that reads all stored data in a slow cycle, with its requests between brokers and its metrics. */
+export function createVerification(
+  { config, disk, ports, scheduler, metrics, logger }: BrokerContext,
+  { replicas, routing }: { readonly replicas: LocalReplicaManager; readonly routing: Routing },
+): Verification {
+  const job = new VerificationJob({
+    replicas,
+    store: disk.folder.store,
+    copies: new EntryCopies(routing, replicas),
+    hasRoom: () => disk.space.room === "enough",
+    periodMs: config.verify.periodMs,
+    bytesPerSecond: config.verify.bytesPerSecond,
+    clock: ports.clock,
+    lane: scheduler.background("verification"),
+    metrics,
+    logger: logger.child({ part: "verification" }),
+  });
+  metrics.gauge("quire_verification_ended_timestamp_seconds", (report) => {
+    const last = job.status?.last;
+    if (last !== undefined) report(last.endedMs / 1_000, {});
+  });
+  metrics.gauge("quire_verification_overdue", (report) => report(job.status?.overdue === true ? 1 : 0, {}));
+  metrics.gauge("quire_verification_damaged_files", (report) => report(job.damaged.length, {}));
+  return {
+    job,
+    request: defineVerificationRequest(routing, () => job.request()),
+    report: () => ({
+      verification: job.status ?? null,
+      damagedFiles: job.damaged.slice(0, REPORTED_FILES_MAX).map((part) => damagedFile(routing.view, part)),
+    }),
+  };
+}
+
+function damagedFile(view: ClusterView, { log, file, startOffset, endOffset, obstacle }: DamagedPart): DamagedFile {
+  const at = log === undefined ? undefined : view.partitionOf(log);
+  return {
+    topic: at?.topic.name ?? "",
+    partition: at?.partition.partition ?? 0,
+    path: file,
+    startOffset,
+    endOffset,
+    obstacle,
+  };
+}

@@ -1,0 +1,109 @@
+/** The request by which a replica gets copies of its damaged entries from the other replicas. */
+import { countdown, ownCall } from "../../base/call-context.js";
+import { toQuireError } from "../../base/errors.js";
+import { VERIFICATION_LEVEL } from "../../base/feature-level.js";
+import type { NodeId, ReplicaSetId } from "../../base/ids.js";
+import { KIB, MIB } from "../../base/limits.js";
+import type { Frame } from "../../base/records/frame.js";
+import { decodeFrames, frameBytes, writeFrame } from "../../base/records/frame-codec.js";
+import type { Replica } from "../../core/replica/replica-ports.js";
+import type { Log } from "../../core/storage/log.js";
+import type { NoCopy, WantedEntries } from "../../core/storage/log-verifier.js";
+import { onCluster } from "../routing/needs.js";
+import type { AskBroker } from "../routing/peers/peer-call.js";
+import type { Routing } from "../routing/routing.js";
+
+const CALL_MS_MAX = 10_000;
+/** The size of the entries in one answer, unless the first entry is larger. */
+const COPY_BYTES_MAX = 256 * KIB;
+/** A larger entry travels in slices of this size, which fit into a request between brokers as base64. */
+const SLICE_BYTES = MIB;
+
+export interface VerifiedReplica extends Pick<Replica, "replicaSetId" | "replicaId" | "configuration" | "failure"> {
+  readonly logStartOffset: Replica["logStartOffset"];
+  readonly log: Pick<Log, "logStart" | "lastIndex" | "bytes" | "termAt" | "readForRepair" | "verifier">;
+}
+
+export interface VerifiedReplicas {
+  get(id: ReplicaSetId): VerifiedReplica | undefined;
+  all(): Iterable<VerifiedReplica>;
+}
+
+interface CopyRequest extends WantedEntries {
+  readonly replicaSetId: ReplicaSetId;
+  /** The bytes of a large entry that earlier answers have brought. */
+  readonly skipBytes: number;
+}
+
+/** `slice` is a part of the encoded frames, as base64. A replica without the entry names the start of its log. */
+type CopyAnswer = { readonly slice: string; readonly totalBytes: number } | { readonly droppedThrough: number };
+
+/** Both sides read only the log, so a request wakes no replica and needs no leader. */
+export class EntryCopies {
+  readonly #routing: Pick<Routing, "clock" | "view">;
+  readonly #ask: AskBroker<CopyRequest, CopyAnswer>;
+
+  constructor(routing: Pick<Routing, "peers" | "clock" | "view">, replicas: VerifiedReplicas) {
+    this.#routing = routing;
+    this.#ask = routing.peers.defineForBrokers<CopyRequest, CopyAnswer>({
+      kind: "copy-entries",
+      featureLevel: VERIFICATION_LEVEL,
+      writes: false,
+      needs: () => [onCluster("alter")],
+      answer: (request) => answer(replicas.get(request.replicaSetId), request),
+    });
+  }
+
+  /** Asks the other members of a replica's set in turn, until one has the first entry. */
+  async fetch(replica: VerifiedReplica, wanted: WantedEntries): Promise<readonly Frame[] | NoCopy> {
+    const { view } = this.#routing;
+    const { voters, learners, incoming } = replica.configuration;
+    const others = new Set([...voters, ...(incoming?.voters ?? []), ...learners].map(({ nodeId }) => nodeId));
+    others.delete(view.self);
+    if (others.size === 0) return { obstacle: "there is no other replica", droppedThrough: 0 };
+    if (view.featureLevel < VERIFICATION_LEVEL)
+      return { obstacle: `repairs need feature level ${VERIFICATION_LEVEL}`, droppedThrough: 0 };
+    const failures: NoCopy[] = [];
+    for (const nodeId of others) {
+      const outcome = await this.#fetchFrom(nodeId, { ...wanted, replicaSetId: replica.replicaSetId, skipBytes: 0 });
+      if (!("obstacle" in outcome)) return outcome;
+      failures.push(outcome);
+    }
+    return {
+      obstacle: failures.map(({ obstacle }) => obstacle).join(", and "),
+      droppedThrough: Math.min(...failures.map(({ droppedThrough }) => droppedThrough)),
+    };
+  }
+
+  async #fetchFrom(nodeId: NodeId, request: CopyRequest): Promise<readonly Frame[] | NoCopy> {
+    const slices: Buffer[] = [];
+    try {
+      for (let skipBytes = 0; ; ) {
+        const call = ownCall(countdown(this.#routing.clock, CALL_MS_MAX));
+        const answered = await this.#ask(nodeId, { ...request, skipBytes }, call);
+        if ("droppedThrough" in answered) return { ...answered, obstacle: `broker ${nodeId} lacks these entries` };
+        const slice = Buffer.from(answered.slice, "base64");
+        slices.push(slice);
+        skipBytes += slice.length;
+        if (skipBytes >= answered.totalBytes) return decodeFrames(Buffer.concat(slices));
+      }
+    } catch (thrown) {
+      const isDamaged = toQuireError(thrown).reason === "LOG_CORRUPT";
+      const obstacle = isDamaged ? `the copy on broker ${nodeId} is damaged too` : `broker ${nodeId} does not answer`;
+      return { obstacle, droppedThrough: 0 };
+    }
+  }
+}
+
+async function answer(replica: VerifiedReplica | undefined, request: CopyRequest): Promise<CopyAnswer> {
+  const { from, term, through, skipBytes } = request;
+  if (replica === undefined) return { droppedThrough: 0 };
+  const { log } = replica;
+  const hasEntry = from > log.logStart.index && log.termAt(from) === term;
+  const frames = (hasEntry && (await log.readForRepair?.(from, through, COPY_BYTES_MAX))) || [];
+  if (frames.length === 0) return { droppedThrough: from > log.logStart.index ? 0 : log.logStart.index };
+  const bytes = Buffer.allocUnsafe(frames.reduce((sum, frame) => sum + frameBytes(frame), 0));
+  let at = 0;
+  for (const frame of frames) at = writeFrame(bytes, at, frame);
+  return { slice: bytes.toString("base64", skipBytes, skipBytes + SLICE_BYTES), totalBytes: bytes.length };
+}

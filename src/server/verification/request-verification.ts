@@ -1,0 +1,52 @@
+/** The request by which any broker asks the others for a verification cycle. */
+import type { CallContext } from "../../base/call-context.js";
+import type { RequestedVerification } from "../../base/cluster/verification-status.js";
+import { QuireError, toQuireError } from "../../base/errors.js";
+import { VERIFICATION_LEVEL } from "../../base/feature-level.js";
+import { onCluster } from "../routing/needs.js";
+import type { Routing } from "../routing/routing.js";
+import { checkReady } from "../routing/topics.js";
+
+/**
+ * Asks the given brokers, or all if the list is empty. A broker that does not answer is part of the result.
+ *
+ * @throws QuireError BROKER_NOT_FOUND, FEATURE_LEVEL_UNSUPPORTED, NOT_READY
+ */
+export type RequestVerification = (
+  nodeIds: readonly number[],
+  call: CallContext,
+) => Promise<readonly RequestedVerification[]>;
+
+/** A broker only has to save the request. One that hangs must not use up the caller's time. */
+const ANSWER_MS_MAX = 5_000;
+
+export function defineVerificationRequest(
+  { peers, view }: Pick<Routing, "peers" | "view">,
+  request: () => Promise<number>,
+): RequestVerification {
+  const ask = peers.defineForBrokers<object, number>({
+    kind: "start-verification",
+    featureLevel: VERIFICATION_LEVEL,
+    // A repetition at worst causes one more cycle.
+    writes: false,
+    needs: () => [onCluster("alter")],
+    answer: request,
+  });
+  return async (nodeIds, call) => {
+    checkReady(view);
+    const all = view.brokers().map(({ nodeId }) => nodeId);
+    const unknown = nodeIds.find((nodeId) => !all.some((known) => known === nodeId));
+    if (unknown !== undefined)
+      throw new QuireError("BROKER_NOT_FOUND", `there is no broker ${unknown}; the brokers are ${all.join(", ")}`);
+    const soon = { ...call, remainingMs: () => Math.min(ANSWER_MS_MAX, call.remainingMs() * 0.75) };
+    const asked = all.filter((nodeId) => nodeIds.length === 0 || nodeIds.includes(nodeId));
+    return Promise.all(
+      asked.map(async (nodeId) => {
+        const outcome = await ask(nodeId, {}, soon).catch(toQuireError);
+        if (typeof outcome === "number") return { nodeId, cycle: outcome, error: "" };
+        if (outcome.reason === "FEATURE_LEVEL_UNSUPPORTED") throw outcome;
+        return { nodeId, cycle: 0, error: outcome.message };
+      }),
+    );
+  };
+}

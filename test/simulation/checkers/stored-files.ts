@@ -1,0 +1,45 @@
+/** Reads the files of a log from the simulated disk, without the broker's help. */
+import {
+  contentAt,
+  type FrameHeader,
+  isContentIntact,
+  readFrameHeader,
+} from "../../../src/base/records/frame-codec.js";
+import { decodeCheckedJson } from "../../../src/core/storage/checked-json.js";
+import { logKeyOf, type ReplicaRecord } from "../../../src/core/storage/replica-store.js";
+import { decodeSegmentHeader, SEGMENT_HEADER_BYTES } from "../../../src/core/storage/segments/segment.js";
+import type { SimDisk } from "../disk/sim-disk.js";
+
+export interface StoredEntry {
+  readonly path: string;
+  readonly position: number;
+  readonly header: FrameHeader;
+}
+
+/** Returns the paths of a log's checkpoint, segments and offset indexes. A small log has none. */
+export const filesOf = (disk: SimDisk, replica: ReplicaRecord): string[] =>
+  disk.paths().filter((path) => new RegExp(`/logs/${logKeyOf(replica)}/(checkpoint|\\d+\\.(log|index))$`).test(path));
+
+/** Returns the entries in the segments. In each segment, they end before the first damaged one. */
+export const storedEntriesOf = (disk: SimDisk, replica: ReplicaRecord): StoredEntry[] =>
+  filesOf(disk, replica).flatMap((path) => (path.endsWith(".log") ? entriesIn(path, disk.content(path)) : []));
+
+export const damagedFilesOf = (disk: SimDisk, replica: ReplicaRecord): string[] =>
+  filesOf(disk, replica).filter((path) => !isIntact(path, disk.content(path)));
+
+function isIntact(path: string, bytes: Buffer): boolean {
+  if (!path.endsWith(".log")) return decodeCheckedJson(bytes) !== undefined;
+  const last = entriesIn(path, bytes).at(-1);
+  const end = last === undefined ? SEGMENT_HEADER_BYTES : last.position + last.header.bytes;
+  return decodeSegmentHeader(bytes) !== undefined && end === bytes.length;
+}
+
+function entriesIn(path: string, bytes: Buffer): StoredEntry[] {
+  const entries: StoredEntry[] = [];
+  for (let position = SEGMENT_HEADER_BYTES; ; ) {
+    const header = readFrameHeader(bytes, position);
+    if (typeof header === "string" || !isContentIntact(header, contentAt(bytes, position, header))) return entries;
+    entries.push({ path, position, header });
+    position += header.bytes;
+  }
+}

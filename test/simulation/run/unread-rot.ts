@@ -1,0 +1,122 @@
+/** Rot in data that nobody reads, at the end of a run, and the verification cycle that must repair it. */
+import type { LocalReplica } from "../../../src/core/replica/replica.js";
+import type { RandomStream } from "../../../src/testing/kernel/random-stream.js";
+import { damagedFilesOf, filesOf, storedEntriesOf } from "../checkers/stored-files.js";
+import { Violation } from "../checkers/violation.js";
+import type { ClusterSimulation } from "./cluster-simulation.js";
+import type { SimBroker } from "./sim-broker.js";
+
+interface Copy {
+  readonly broker: SimBroker;
+  readonly replica: LocalReplica;
+  /** The log index after which all replicas of the set have the entries. */
+  readonly sharedAfter: number;
+}
+
+/** Returns the flags of a run's brokers. In half of all runs, cycles follow each other during the faults. */
+export function verificationFlags(random: RandomStream, pace: number): Record<string, string> {
+  return { "verify-period-ms": random.oneIn(2) ? "0" : `${Math.round(random.between(2_000, 20_000) * pace)}` };
+}
+
+/**
+ * Flips bits in a cluster that has settled. A quiet cluster has no readers, so all its replicas rot, each in other
+ * entries. Otherwise a reader may find the damage and replace a log, so only one broker's replicas rot.
+ */
+export class UnreadRot {
+  readonly #simulation: ClusterSimulation;
+  readonly #isQuiet: boolean;
+  readonly #copies: readonly Copy[];
+  /** The cycle of each broker that begins after the damage. */
+  readonly #cycles = new Map<SimBroker, number>();
+
+  constructor(simulation: ClusterSimulation, { isQuiet }: { readonly isQuiet: boolean }) {
+    this.#simulation = simulation;
+    this.#isQuiet = isQuiet;
+    this.#copies = copiesOf(simulation.brokers);
+  }
+
+  /** Damages the disks, and asks each broker for a cycle. */
+  async start(): Promise<void> {
+    const { world, brokers, observer, tally } = this.#simulation;
+    const random = world.random("unread rot");
+    const running = brokers.filter(({ isRunning }) => isRunning);
+    const only = random.pick(running);
+    // Earlier damage that no read has found could be in the same entry as the new one.
+    const isDamaged = ({ broker, replica }: Copy): boolean => damagedFilesOf(broker.disk, replica).length > 0;
+    const taken = new Set<string>();
+    const spared = new Set(this.#copies.filter(isDamaged).map(({ replica }) => replica.replicaSetId));
+    for (const { broker, replica, sharedAfter } of this.#copies) {
+      const { disk } = broker;
+      if ((!this.#isQuiet && broker !== only) || spared.has(replica.replicaSetId)) continue;
+      if (replica.configuration.voters.length < 2) continue;
+      const keyOf = (index: number): string => `${replica.replicaSetId} ${index}`;
+      const entry = random.pick(storedEntriesOf(disk, replica).filter(({ header }) => header.index > sharedAfter));
+      const other = random.pick(filesOf(disk, replica).filter((path) => !path.endsWith(".log")));
+      observer.diskDamaged(broker.machine);
+      if (other !== undefined && random.oneIn(2)) disk.media.rot((path) => path === other);
+      if (entry === undefined || taken.has(keyOf(entry.header.index))) continue;
+      taken.add(keyOf(entry.header.index));
+      disk.media.rotAt(entry.path, entry.position + random.below(entry.header.bytes));
+      tally.faults["unread rot"] = (tally.faults["unread rot"] ?? 0) + 1;
+    }
+    await Promise.all(running.map((broker) => this.#request(broker)));
+  }
+
+  /** Whether all cycles have ended, and no broker knows of damage that a later attempt could repair. */
+  get isOver(): boolean {
+    return [...this.#cycles].every(([{ verification, disk }, cycle]) => {
+      const hasEnded = (verification?.status?.last?.number ?? 0) >= cycle;
+      return hasEnded && (verification?.damaged.length === 0 || disk.counts["unreadable-file"] !== undefined);
+    });
+  }
+
+  /** @throws Violation */
+  check(): void {
+    const stopped = this.#copies.find(({ broker, replica }) => broker.replicas?.get(replica.replicaSetId) !== replica);
+    if (this.#isQuiet && stopped !== undefined)
+      throw violation("a verification stops no replica", stopped, "the replica was replaced");
+    for (const copy of copiesOf(this.#simulation.brokers)) {
+      const { broker, replica, sharedAfter } = copy;
+      // Entries that the others have dropped cannot be repaired, and neither can a file that stays unreadable.
+      const isBeyondRepair = (path: string): boolean =>
+        (path.endsWith(".log") && Number(path.slice(-24, -4)) <= sharedAfter && this.#wasDamagedBefore(broker)) ||
+        broker.disk.counts["unreadable-file"] !== undefined;
+      const damaged = damagedFilesOf(broker.disk, replica).filter((path) => !isBeyondRepair(path));
+      if (damaged.length > 0)
+        throw violation("after a verification, every copy is intact", copy, `damaged: ${damaged.join(", ")}`);
+    }
+  }
+
+  #wasDamagedBefore(broker: SimBroker): boolean {
+    return this.#simulation.damagedBrokers.has(broker);
+  }
+
+  #request(broker: SimBroker): Promise<void> {
+    return new Promise((resolve, reject) =>
+      broker.process?.deliver(() =>
+        broker.verification?.request().then((cycle) => {
+          this.#cycles.set(broker, cycle);
+          resolve();
+        }, reject),
+      ),
+    );
+  }
+}
+
+function copiesOf(brokers: readonly SimBroker[]): Copy[] {
+  return brokers.flatMap((broker) =>
+    Array.from(broker.replicas?.all() ?? [], (replica) => {
+      const starts = brokers.map(({ replicas }) => replicas?.get(replica.replicaSetId)?.log.logStart.index ?? 0);
+      return { broker, replica, sharedAfter: Math.max(...starts) };
+    }),
+  );
+}
+
+const violation = (invariant: string, { broker, replica }: Copy, actual: string): Violation =>
+  new Violation({
+    invariant,
+    subject: `replica set ${replica.replicaSetId} on broker ${broker.nodeId}`,
+    expected: "the same replica, with intact files",
+    actual,
+    evidence: [],
+  });
