@@ -84,6 +84,7 @@ export async function openDisk(options: DiskOptions): Promise<Disk> {
   });
   const logs = new SegmentedLogs({
     files: watchFiles(ports.files, monitor.essential),
+    verifierFiles: files,
     clock,
     time,
     metrics,

@@ -16,6 +16,8 @@ import { SmallLogs } from "./small/small-logs.js";
 
 interface SegmentedLogsOptions {
   readonly files: Files;
+  /** The same files, for verification and repair, whose failed writes stop nothing. Default: `files`. */
+  readonly verifierFiles?: Files;
   readonly clock: Clock;
   /** The cluster time, from which segments get their dates. */
   readonly time: ClusterTime;
@@ -60,6 +62,7 @@ const IN_DATABASE: Pick<SharedFolder, "change"> = { change: (changeNames) => cha
 export class SegmentedLogs {
   readonly #options: SegmentedLogsOptions;
   readonly #files: Files;
+  readonly #verifierFiles: Files;
   readonly #logsFolder: SharedFolder;
   readonly #smallLogs: SmallLogs;
   readonly #failureMarks: FailureMarks;
@@ -82,6 +85,7 @@ export class SegmentedLogs {
     this.#smallLogs = new SmallLogs({ files, folder, logsFolder, store, logBytesMax: small?.logBytesMax ?? 0 });
     this.#failureMarks = new FailureMarks(files, folder);
     this.#files = new RetryingFiles(this.#smallLogs, clock);
+    this.#verifierFiles = new RetryingFiles(options.verifierFiles ?? files, clock);
     this.#openSegments = new OpenSegments(this.#files, OPEN_SEGMENTS_MAX);
     this.#syncSeconds = options.metrics.histogram("quire_log_sync_duration_seconds", {});
   }
@@ -119,6 +123,7 @@ export class SegmentedLogs {
     // No spread, because it would give the options of each log a hidden class of their own.
     const options = {
       files,
+      verifierFiles: this.#verifierFiles,
       clock,
       time,
       tailCache,

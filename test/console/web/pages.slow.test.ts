@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Page } from "playwright-core";
 import { withoutBrowser } from "../../support/browser.js";
-import { openConsole, PHONE } from "./open-console.js";
+import { NOW_MS, openConsole, PHONE } from "./open-console.js";
 
 const options = { skip: withoutBrowser };
 
@@ -93,6 +93,17 @@ test("a value that stands out names the broker with which it is compared", optio
     brokers: [{ syncMs: 150 }, { syncMs: 400 }, { syncMs: 10 }],
   });
   assert.deepEqual(await page.locator(".stands-out small").allTextContents(), ["15 × broker 3", "40 × broker 3"]);
+});
+
+test("the page of the brokers shows when their data was verified, and what was found", options, async (t) => {
+  const cycle = { number: 3, beganMs: 0, expectedBytes: 100, readBytes: 40, repairedFiles: 2, skippedReplicas: 0 };
+  const last = { ...cycle, endedMs: NOW_MS - 2 * 86_400_000 };
+  const verification = { last, running: { ...cycle, endedMs: 0 }, nextMs: 0, overdue: false, damagedFiles: 1 };
+  const never = { nextMs: NOW_MS + 3_600_000, overdue: true, damagedFiles: 0 };
+  const { page } = await openConsole(t, "/brokers", { brokers: [{ verification }, { verification: never }] });
+  const table = page.getByRole("table", { name: "Verification", exact: true });
+  await table.getByText("never (overdue)").waitFor();
+  assert.match((await table.getByRole("row").nth(1).textContent()) ?? "", /Broker 1.*2 d ago.*running, 40 %.*2.*1/);
 });
 
 test("the retention of a topic is changed after its effect is shown", options, async (t) => {

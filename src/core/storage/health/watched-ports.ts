@@ -105,6 +105,10 @@ class WatchedFile implements OpenFile {
     this.#file.read(into, position, ended, isReadOnce);
   }
 
+  async bypassCache(): Promise<void> {
+    await this.#file.bypassCache?.();
+  }
+
   truncate(bytes: number): Promise<void> {
     return watched(this.#watcher, () => this.#file.truncate(bytes));
   }

@@ -34,6 +34,8 @@ export interface SegmentedLogOptions {
    * Must be a `RetryingFiles`, which repeats a read after a temporary error and reports a persistent error as damage.
    */
   readonly files: Files;
+  /** Replaces `files` in the log's verifier. */
+  readonly verifierFiles?: Files;
   /** The folder for the files of this log only. Created if it does not exist. */
   readonly folder: string;
   /** The parent of `folder`, if other logs use it too. */
@@ -249,10 +251,10 @@ export class SegmentedLog implements Log {
   }
 
   verifier(): LogVerifier | undefined {
-    const { files, folder, openSegments, small } = this.#options;
+    const { files, verifierFiles = files, folder, openSegments, small } = this.#options;
     if (small?.isSmall === true) return undefined;
     return new SegmentedVerifier({
-      files,
+      files: verifierFiles,
       folder,
       openSegments,
       state: this.#state,
