@@ -68,7 +68,18 @@ const REPORT_MS_MAX = 1_000;
 
 export function createStatistics(
   context: BrokerContext,
-  { view, replicas, dataPlane, routing, tiers, network, absences, verification, protocols, clientServer }: StatisticsParts,
+  {
+    view,
+    replicas,
+    dataPlane,
+    routing,
+    tiers,
+    network,
+    absences,
+    verification,
+    protocols,
+    clientServer,
+  }: StatisticsParts,
 ): BrokerStatistics {
   const { config, disk, ports, peerClient, httpAddress, durations } = context;
   const { clock, processUsage } = ports;

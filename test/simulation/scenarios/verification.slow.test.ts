@@ -141,24 +141,23 @@ test("a sole replica with damage keeps serving, and the remedy of its problem en
     { replicas: 1 },
   ));
 
+const SLOW = { flags: { "verify-bytes-per-second": "128KiB" } };
+const SEGMENTS = { settings: { segmentBytes: MIB } };
+
 test("a sector that refuses its repair is a problem, and does not make the broker reopen its data folder", () =>
   Scenario.run(async (scenario, client) => {
     const [broker] = scenario.brokers as [SimBroker];
-    await fill(client);
-    await scenario.sleep(MINUTE_MS);
+    await fill(client, { records: 3, bytes: 500 * KIB });
+    await scenario.sleep(5 * SECOND_MS);
     const replica = partitionOn(broker) as LocalReplica;
-    rot(broker, 2);
+    rot(broker, 0);
     const [path] = damageOf(scenario);
-    broker.disk.fault = (operation, at) =>
-      operation === "write" && at === path ? { code: "EIO", writtenBytes: 0 } : undefined;
+    broker.disk.fault = (operation, at) => (operation === "write" && at === path ? { code: "EIO" } : undefined);
     await verify(client.quire, 1);
     await scenario.sleep(MINUTE_MS);
     assert.match((await problemsOf(client.quire, "DATA_DAMAGED"))[0]?.summary ?? "", /a write has failed/);
     assert.ok(partitionOn(broker) === replica && replica.failure === undefined);
-  }));
-
-const SLOW = { flags: { "verify-bytes-per-second": "128KiB" } };
-const SEGMENTS = { settings: { segmentBytes: MIB } };
+  }, SEGMENTS));
 
 test("a cycle keeps its rate, continues after a restart, and a request meanwhile adds one more", () =>
   Scenario.run(
