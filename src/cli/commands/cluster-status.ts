@@ -9,7 +9,7 @@ import { jsonOption } from "../options/shared-options.js";
 import { durationOf } from "../options/unit-options.js";
 import { isForPerson, paragraph, plural, print, printJson, printMessage, table } from "../output/print.js";
 import { changesUnderWay } from "../status/changes-under-way.js";
-import { criticalLines, criticalProblems, isHealthy } from "../status/critical-problems.js";
+import { criticalLines, criticalProblems, furtherCriticalLines, isHealthy } from "../status/critical-problems.js";
 import { isComplete, isUnreported, metadataNote, missingInCluster } from "../status/incomplete-replicas.js";
 import { internalPartitionsNote } from "../status/internal-partitions.js";
 import { listenerAdvice, servedProtocols } from "../status/listener-status.js";
@@ -107,7 +107,7 @@ function shown(status: ClusterStatus): Status {
 
 /** Warnings go to standard error, because scripts take any line on standard output for a failure. */
 function printProblems(status: Status): void {
-  for (const line of [...missingInCluster(status), ...criticalLines(status)]) print(line);
+  for (const line of [...missingInCluster(status), ...furtherCriticalLines(status)]) print(line);
   for (const line of warningsFor(status, process.stderr)) printMessage(line);
 }
 

@@ -31,6 +31,19 @@ export const restartObstacles = (status: ClusterStatus): string[] =>
 /** Returns a line for each reason why `isHealthy` is false, other than missing leaders. */
 export const criticalLines = (status: ClusterStatus): string[] => linesOf(status, criticalProblems(status));
 
+/**
+ * Like `criticalLines`, without the brokers that are down and have replicas. `--check` prints exactly one line for such
+ * a broker, which scripts read.
+ */
+export function furtherCriticalLines(status: ClusterStatus): string[] {
+  const isNamed = (nodeId: number | undefined): boolean =>
+    status.brokers.some((broker) => broker.nodeId === nodeId && !broker.alive && broker.conditions.includes("down"));
+  return linesOf(
+    { ...status, brokers: status.brokers.filter(({ nodeId }) => !isNamed(nodeId)) },
+    criticalProblems(status).filter(({ kind, nodeId }) => kind !== "BROKER_DOWN" || !isNamed(nodeId)),
+  );
+}
+
 function linesOf({ brokers, problemsUnknown }: ClusterStatus, problems: readonly Problem[]): string[] {
   return [
     ...brokers.flatMap((broker) => unreportedFault(broker, problems) ?? []).map((fault) => `Critical: ${fault}.`),

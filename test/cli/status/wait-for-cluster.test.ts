@@ -2,7 +2,12 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { QuireError } from "../../../src/base/errors.js";
 import { holdProcess } from "../../../src/base/system-ports.js";
-import { allowsRestart, criticalLines, isHealthy } from "../../../src/cli/status/critical-problems.js";
+import {
+  allowsRestart,
+  criticalLines,
+  furtherCriticalLines,
+  isHealthy,
+} from "../../../src/cli/status/critical-problems.js";
 import { waitForCluster } from "../../../src/cli/status/wait-for-cluster.js";
 import type { ClusterStatus, Problem, Quire } from "../../../src/client/index.js";
 import { viewOf } from "../../support/broker-views.js";
@@ -41,6 +46,15 @@ test("a sick disk is named once, whether or not the problems have it yet", () =>
   const brokers = HEALTHY.brokers.map((one) => (one.nodeId === 2 ? { ...one, diskHealth: "hung" as const } : one));
   assert.deepEqual(criticalLines({ ...HEALTHY, brokers }), ["Critical: The disk of broker 2 hangs."]);
   assert.deepEqual(criticalLines({ ...having("DISK_HUNG"), brokers }), ["Critical: S. R."]);
+});
+
+test("--check adds no line for a broker whose replicas are already listed as down", () => {
+  const { brokers } = viewOf(1, [3]).cluster;
+  for (const status of [HEALTHY, having("BROKER_DOWN")]) {
+    assert.equal(criticalLines({ ...status, brokers }).length, 1);
+    assert.deepEqual(furtherCriticalLines({ ...status, brokers }), []);
+  }
+  assert.deepEqual(furtherCriticalLines({ ...having("STORE_DAMAGED"), brokers }), ["Critical: S. R."]);
 });
 
 test("the wait outlasts brokers that have not started and a hung disk, and ends despite an expired certificate", async (t) => {
