@@ -1,7 +1,7 @@
 import type { BrokerView } from "../../src/client/admin/merge-views.js";
 import type { BrokerDescription, ClusterDescription } from "../../src/client/index.js";
 
-/** Returns the view of a broker that reaches the brokers `reached` of a cluster of `size`. The others lack 2 replicas. */
+/** Returns the view of a broker that reaches the brokers `reached`. Each other one has two incomplete replicas. */
 export function viewOf(
   nodeId: number,
   reached: readonly number[],

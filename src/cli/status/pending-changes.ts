@@ -55,7 +55,11 @@ export async function pendingChanges(
   }
 }
 
-/** Like `pendingChanges`, for topics whose partitions, replicas or quorums were changed. @param before their former states */
+/**
+ * Like `pendingChanges`, for topics whose partitions, replicas or quorums were changed.
+ *
+ * @param before their former states
+ */
 export async function pendingInTopics(quire: Quire, before: readonly TopicDescription[]): Promise<string[]> {
   const pending: string[][] = before.map(() => []);
   await forEachLimited([...before.entries()], TOPICS_AT_A_TIME, async ([at, topic]) => {
@@ -65,7 +69,9 @@ export async function pendingInTopics(quire: Quire, before: readonly TopicDescri
   return pending.flat();
 }
 
-/** The quorums of a partition are unknown if its brokers are down or run an older release. Only a leader changes them. */
+/**
+ * The quorums of a partition are unknown if its brokers are down or run an older release. Only a leader changes them.
+ */
 function unconfirmedQuorums(topic: TopicDescription, firstNew: number): string | undefined {
   const leaderless = pendingPartitions({ ...topic, partitionStates: topic.partitionStates.slice(0, firstNew) });
   return leaderless && `The quorums of a partition change only while it has a leader. ${leaderless}`;
