@@ -27,7 +27,8 @@ export function createPeerNetwork(
 ): PeerNetwork {
   const { self, membership, config, disk, transport, ports, logger, fatal } = context;
   const confirmOwnHealth = async (): Promise<void> => {
-    if (await disk.monitor.probe()) network.announceDiskHealth(disk.monitor.health);
+    const { monitor } = disk;
+    if ((await monitor.probe()) && monitor.failure === undefined) network.announceDiskHealth(monitor.health);
   };
   const network: PeerNetwork = new PeerNetwork({
     self: { ...self, clusterId: membership.founding.clusterId, featureLevel: NEWEST_FEATURE_LEVEL },

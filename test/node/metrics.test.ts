@@ -118,17 +118,21 @@ test("a stopped broker no longer measures the event loop", async (t) => {
   assert.equal(watches, 0);
 });
 
-test("a broker whose disk hangs still answers for the cluster", async (t) => {
+test("a broker whose disk hangs still reports its state, with the last free space", async (t) => {
   let hangs = false;
+  let hasHung = false;
   const files = {
     ...systemPorts.files,
-    space: (path: string) => (hangs ? new Promise<never>(() => undefined) : systemPorts.files.space(path)),
+    space(path: string) {
+      hasHung = hangs;
+      return hangs ? new Promise<never>(() => undefined) : systemPorts.files.space(path);
+    },
   };
   const { stubs } = await start(t, { ...systemPorts, files });
   await stubs.ask("AdminService.CreateTopic", { topic: { name: "orders" } });
   hangs = true;
   await until(async () => {
     const { brokers } = await stubs.ask("StatisticsService.GetClusterStatistics", {});
-    return brokers[0].reported === false;
-  }, "the broker does not report its own state");
+    return hasHung && brokers[0].reported === true && brokers[0].diskFreeBytes > 0;
+  }, "the broker reports its own state");
 });

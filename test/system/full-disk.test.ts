@@ -118,12 +118,10 @@ test("a broker with a full disk hands over its leadership while the others conti
   const { cluster, disk, topic, sender } = await start(t);
   await using _ = cluster;
   for (const nodeId of [1, 3]) disk(nodeId).resize(LARGE_BYTES);
-  await until("another broker leads partition 1", async () => {
+  // The sends that reach the reserve wait for the next leader, and succeed.
+  while (disk(2).freeBytes > RESERVE_BYTES - MIB)
     assert.equal(typeof (await sender.send(1)), "number", String(sender.last[1]));
-    return (
-      disk(2).freeBytes < RESERVE_BYTES && ![undefined, 2].includes((await topic.partitions())[1]?.leader ?? undefined)
-    );
-  });
+  assert.notEqual((await topic.partitions())[1]?.leader, 2);
   const untilRefused = (hasNoRoom: () => boolean): Promise<void> =>
     until("broker 2 refuses records", async () => {
       await Promise.all([sender.send(0), sender.send(2)]);

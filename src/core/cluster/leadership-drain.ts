@@ -131,8 +131,14 @@ export class LeadershipDrain {
     const { view, disk } = this.#options;
     const sickForMs = disk?.sickForMs;
     if (disk === undefined || sickForMs === undefined || this.#isDrained) return this.#isDrained;
-    const hasAnswered = view.diskReportAgeMs(broker) < sickForMs || sickForMs >= disk.answerMsMax;
+    const hasAnswered = this.#hasConfirmed(broker) || sickForMs >= disk.answerMsMax;
     return hasAnswered && view.diskHealthOf(broker) === "healthy";
+  }
+
+  /** Whether a broker has confirmed that its disk writes, since this broker became sick. */
+  #hasConfirmed(broker: NodeId): boolean {
+    const { view, disk } = this.#options;
+    return broker !== view.self && view.diskConfirmedAgoMs(broker) < (disk?.sickForMs ?? 0);
   }
 
   /**
@@ -145,7 +151,7 @@ export class LeadershipDrain {
     const load = (nodeId: NodeId): number => (nodeId === preferred ? -1 : (loads.get(nodeId) ?? 0));
     const isUnfit = (nodeId: NodeId): number =>
       Number(view.broker(nodeId)?.state !== undefined || view.diskHealthOf(nodeId) !== "healthy");
-    const fromSick = this.#cause === "sick" ? takersFromSick(view, configuration) : [];
+    const fromSick = this.#cause === "sick" ? takersFromSick(view, configuration, (id) => this.#hasConfirmed(id)) : [];
     const takers = fromSick.length === 0 && this.#isDrained ? takersFromDrained(view, configuration) : fromSick;
     return takers.sort((a, b) => isUnfit(a) - isUnfit(b) || load(a) - load(b));
   }

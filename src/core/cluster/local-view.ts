@@ -55,7 +55,7 @@ export class LocalView implements ClusterView, GroupsView {
   readonly #lane: Pick<Lane, "each"> | undefined;
   readonly #leaders = new LeaderTable();
   readonly #links = new Map<NodeId, Link>();
-  readonly #disks = new Map<NodeId, { readonly health: DiskHealth; readonly reportedMs: number }>();
+  readonly #disks = new Map<NodeId, { readonly health: DiskHealth; readonly confirmedMs: number }>();
   /** When the last link to each broker went down, on the monotonic clock. */
   readonly #unlinkedMs = new Map<NodeId, number>();
   readonly #misplaced = new Set<ReplicaSetId>();
@@ -157,9 +157,12 @@ export class LocalView implements ClusterView, GroupsView {
     return disk !== undefined && this.isAlive(nodeId) ? disk.health : "healthy";
   }
 
-  /** Returns the time since a broker last reported the health of its disk; Infinity if it never has. */
-  diskReportAgeMs(nodeId: NodeId): number {
-    return this.#clock.monotonicMs() - (this.#disks.get(nodeId)?.reportedMs ?? Number.NEGATIVE_INFINITY);
+  /**
+   * Returns the time since a broker confirmed that its disk writes; Infinity if it has not. A broker confirms by
+   * repeating its health after a good probe, even while it still counts as sick.
+   */
+  diskConfirmedAgoMs(nodeId: NodeId): number {
+    return this.#clock.monotonicMs() - (this.#disks.get(nodeId)?.confirmedMs ?? Number.NEGATIVE_INFINITY);
   }
 
   /** Returns the incarnation of another broker; undefined while that broker is not connected. */
@@ -342,7 +345,11 @@ export class LocalView implements ClusterView, GroupsView {
   /** Sets the health of the disk of this broker or of another one. */
   onDiskHealth(nodeId: NodeId, health: DiskHealth): void {
     const isChanged = health !== (this.#disks.get(nodeId)?.health ?? "healthy");
-    this.#disks.set(nodeId, { health, reportedMs: this.#clock.monotonicMs() });
+    const isConfirmed = !isChanged || health === "healthy";
+    this.#disks.set(nodeId, {
+      health,
+      confirmedMs: isConfirmed ? this.#clock.monotonicMs() : Number.NEGATIVE_INFINITY,
+    });
     // A sick broker waits for the others to confirm their health.
     if (!isChanged && this.diskHealthOf(this.self) === "healthy") return;
     this.#watchers.notifySoon().concernsCluster = true;

@@ -25,9 +25,16 @@ export const takersFromDrained = (view: View, configuration: Configuration): Nod
 /**
  * Returns the voters with healthy disks, including drained ones. Returns none if too few voters can write to elect a
  * leader and commit its first entry. The present leader still serves reads, and a transfer would end that.
+ *
+ * @param hasConfirmed whether a broker has just written, although it may not have recovered from a fault yet
  */
-export function takersFromSick(view: View, configuration: Configuration): NodeId[] {
-  const canWrite = (nodeId: NodeId): boolean => view.isAlive(nodeId) && isWritable(view.diskHealthOf(nodeId));
+export function takersFromSick(
+  view: View,
+  configuration: Configuration,
+  hasConfirmed: (nodeId: NodeId) => boolean,
+): NodeId[] {
+  const canWrite = (nodeId: NodeId): boolean =>
+    view.isAlive(nodeId) && (isWritable(view.diskHealthOf(nodeId)) || hasConfirmed(nodeId));
   const hasQuorum = ({ voters, w, r }: QuorumSet): boolean =>
     voters.filter(({ nodeId }) => canWrite(nodeId)).length >= Math.max(w, r);
   if (!hasQuorum(configuration) || !hasQuorum(configuration.incoming ?? configuration)) return [];

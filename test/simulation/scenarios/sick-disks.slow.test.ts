@@ -155,6 +155,20 @@ test("a hung leader does not hand over to idle brokers on the same hung storage"
     { replicas: 1 },
   ));
 
+test("a hung leader hands over although the vote of a broker is needed that is still recovering", () =>
+  Scenario.run(async (scenario, { topic }) => {
+    await topic.send(0);
+    const leader = scenario.leader ?? assert.fail("there is a leader");
+    const [recovering, healthy] = scenario.brokers.filter((broker) => broker !== leader) as [SimBroker, SimBroker];
+    recovering.disk.hang(3 * SECOND_MS);
+    await topic.send(1);
+    await scenario.sleep(4 * SECOND_MS);
+    leader.disk.hang(30 * SECOND_MS);
+    await topic.send(2);
+    await scenario.until(() => scenario.leader === healthy, 3 * SECOND_MS);
+    assert.equal(recovering.diskHealth, "hung");
+  }));
+
 test("a hung leader stops acknowledging at its limit of unsynced bytes, until another broker leads", () =>
   Scenario.run(
     async (scenario, { quire }) => {
