@@ -112,7 +112,7 @@ export class DiskMonitor {
     return sinceMs !== undefined && clock.monotonicMs() - sinceMs >= TIMES.broken * hungAfterMs;
   }
 
-  /** Calls `changed` when `health` or `canReopen` changes, and when a sign appears or ends. Never during a disk call. */
+  /** Calls `changed` when `health` or `canReopen` changes, and when a sign appears or ends. */
   watch(changed: () => void): () => void {
     this.#watchers.add(changed);
     return () => this.#watchers.delete(changed);

@@ -15,7 +15,7 @@ export interface Cohort {
 }
 
 const TICKS_UNTIL_HUNG = 8;
-/** A snapshot can have many megabytes, and later writes wait behind it. Each such amount extends the limit by a tick. */
+/** Writes wait behind a large snapshot. Each such amount of it extends the limit by a tick. */
 const BYTES_PER_TICK = 4 * MIB;
 const EXTRA_TICKS_MAX = 2 * TICKS_UNTIL_HUNG;
 
