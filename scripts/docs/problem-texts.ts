@@ -63,6 +63,13 @@ export const PROBLEM_TEXTS: Readonly<Record<ProblemKind, ProblemText>> = {
       "yet. The problem names the file, its offsets and the obstacle.",
     firstStep: "Start the brokers with the other replicas, and check the disk. The broker keeps trying.",
   },
+  RECORDS_LOST: {
+    meaning:
+      "A data folder [went back in time](docs/operate/disasters.md#records-are-lost), and no other replica had its " +
+      "records at that moment. The problem names the partitions and offsets.",
+    firstStep:
+      "Save the records with `quire doctor lost-records`, send them again, and delete the folder that it names.",
+  },
   STORE_DAMAGED: {
     meaning:
       "An object of a [tiered topic](docs/operate/tiered-storage.md) is missing or damaged. The problem names the " +

@@ -15,6 +15,7 @@
  * @property {number} changes maximum number of configuration entries in a log
  * @property {number} wipes number of disks that are replaced by empty ones
  * @property {number} damages number of damaged logs
+ * @property {number} rollbacks number of disks that go back in time
  * @property {number} torn number of restarts with a torn end of the log, which may have been synced before
  * @property {boolean} earlyVotes whether each vote is a step of its own
  * @property {readonly string[]} dropped rules that are left out
@@ -31,6 +32,7 @@ const none = {
   changes: 0,
   wipes: 0,
   damages: 0,
+  rollbacks: 0,
   torn: 0,
   earlyVotes: false,
   dropped: [],
@@ -146,6 +148,8 @@ const rules = [
   without("10 damage is not absence", { damages: 1 }),
   without("10 doubt ends where the leader's log does", { damages: 1 }),
   without("10 answers come from a newer term", { damages: 1 }),
+  without("13 a forgetful replica asks for terms", { rollbacks: 1, terms: 2 }),
+  without("13 all voters answer", { rollbacks: 1, terms: 2 }),
 ];
 
 const changes = [
@@ -206,8 +210,15 @@ const votes = [
 ];
 
 const faults = [
+  changing([set(abc, 2, 2), set("ad", 2, 2)], {
+    holds: false,
+    name: "one rollback, without 13 the voters of the newest log answer",
+    rollbacks: 1,
+    dropped: ["13 the voters of the newest log answer"],
+  }),
   fixed(3, 2, 2, { name: "one wiped disk", wipes: 1 }),
   fixed(3, 2, 2, { name: "one damaged disk", damages: 1, terms: 2 }),
+  fixed(3, 2, 2, { name: "one rollback", rollbacks: 1, terms: 2 }),
   changing([set(abc, 2, 2), set(abc, 1, 3)], { name: "joint only, one torn log", entries: 2, changes: 1, torn: 1 }),
   changing([set(abc, 1, 3), set(abc, 2, 2)], { name: "joint only, one torn log", entries: 2, changes: 1, torn: 1 }),
 ];
@@ -226,6 +237,13 @@ export const largeRuns = [
   ...valid(4, { terms: 2 }),
   fixed(5, 3, 3, { terms: 2, earlyVotes: true, name: "votes one by one" }),
   fixed(3, 2, 2, { name: "one damaged disk, 3 terms", damages: 1 }),
+  fixed(3, 2, 2, { name: "one rollback, votes one by one", rollbacks: 1, terms: 2, entries: 1, earlyVotes: true }),
+  changing([set(abc, 2, 2), set("ad", 2, 2)], {
+    name: "one rollback, joint only",
+    rollbacks: 1,
+    entries: 2,
+    changes: 1,
+  }),
   fixed(3, 2, 2, { name: "one torn log", torn: 1, terms: 2 }),
   changing([set(abc, 2, 2), set(abc, 1, 3)], { name: "one torn log, 2 entries", entries: 2, torn: 1 }),
   changing([set(abc, 1, 3), set(abc, 2, 2)], { name: "one torn log, 2 entries", entries: 2, torn: 1 }),

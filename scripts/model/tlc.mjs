@@ -133,6 +133,7 @@ function settingsOf({
   changes,
   wipes,
   damages,
+  rollbacks,
   torn,
   earlyVotes,
   dropped,
@@ -144,7 +145,7 @@ function settingsOf({
       : [
           `Nobody = Nobody Sets <- TheSets First = "${first}" Targets = ${quoted(targets)}`,
           `MaxLog = ${entries} MaxChanges = ${changes} MaxWipes = ${wipes} MaxDamages = ` +
-            `${damages} MaxTorn = ${torn} EarlyVotes = ${earlyVotes ? "TRUE" : "FALSE"}`,
+            `${damages} MaxRollbacks = ${rollbacks} MaxTorn = ${torn} EarlyVotes = ${earlyVotes ? "TRUE" : "FALSE"}`,
           "VIEW View",
         ];
   return [

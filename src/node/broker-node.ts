@@ -44,6 +44,7 @@ import { addMoveGauges, addRebuildGauges } from "./move-gauges.js";
 import { addPartitionGauges } from "./partition-gauges.js";
 import { raiseDataFormat } from "./raise-data-format.js";
 import { recordCodec } from "./record-codec.js";
+import { RollbackGuard } from "./rollback-guard.js";
 import { type RunningProtocols, startProtocols } from "./running-protocols.js";
 import { createMetadata } from "./state-machines.js";
 import { addStatisticsGauges } from "./statistics-gauges.js";
@@ -75,8 +76,15 @@ function createParts(
   const metadata = createMetadata(membership.founding, context.scheduler);
   const lane = context.scheduler.replication;
   const view = new LocalView({ self: self.nodeId, incarnation: self.incarnation, machine: metadata, clock, lane });
+  const rollback: RollbackGuard = new RollbackGuard(context, {
+    metadata,
+    network: () => network,
+    replicas: () => replicas,
+    reconciler: () => controlPlane.reconciler,
+  });
   const network = createPeerNetwork(context, {
     view,
+    rollback,
     metadata,
     replicas: () => replicas,
     onNote: (from, note) => linkCalls.received(from, note),
@@ -96,6 +104,7 @@ function createParts(
     ownLeaderships,
     tiers,
     reconciler: () => controlPlane.reconciler,
+    rollback,
     observer,
   });
   const controlPlane = createControlPlane(context, { view, metadata, replicas, ownLeaderships, hasRoomAt });
@@ -142,6 +151,7 @@ function createParts(
   const verification = createVerification(context, { replicas, routing });
   const statistics = createStatistics(context, {
     verification,
+    lostRecords: rollback.lostRecords,
     view,
     replicas,
     dataPlane,
@@ -196,6 +206,7 @@ function createParts(
     protocols,
     guards,
     clientServer,
+    rollback,
     hasRoomAt,
   };
 }
@@ -227,7 +238,8 @@ export class BrokerNode {
   /** Opens all replicas on this broker's disk, and then serves clients. */
   async start(): Promise<void> {
     const { config, membership, self, listeners, disk, logger } = this.#context;
-    const { metadata, view, network, replicas, controlPlane, clientServer } = this.parts;
+    const { metadata, view, network, replicas, controlPlane, clientServer, rollback } = this.parts;
+    await rollback.start();
     announceDisk(this.#context, view, network);
     raiseDataFormat(disk.folder, metadata, logger);
     const addLoggedBrokers = followBrokers(this.#context, this.parts);
@@ -245,7 +257,7 @@ export class BrokerNode {
     // Cluster time is computed from the clocks of the brokers. Before the replica of the cluster metadata has started,
     // the network knows only the founders.
     disk.time.start(network);
-    await replicas.whileOpening(() => controlPlane.reconciler.start());
+    await rollback.afterWitnesses(() => replicas.whileOpening(() => controlPlane.reconciler.start()));
     this.#context.heldPorts.release(this.#context.listen);
     await clientServer.start();
     await this.#listeners.start(this.#context, this.parts);
@@ -270,6 +282,8 @@ export class BrokerNode {
     await endAll([
       () => coordinator.close(),
       () => handOverAll(this.#context, { view, replicas }),
+      // The witnesses learn of the last stamp while the other parts stop.
+      () => void this.#context.disk.stamps.flush(),
       () => dataPlane.close(),
       async () => void (await Promise.all([clientServer.stop(STREAM_GRACE_MS), this.#listeners.stop(STREAM_GRACE_MS)])),
       ...this.parts.protocols.all.map((protocol) => () => protocol.stop?.()),
@@ -280,6 +294,7 @@ export class BrokerNode {
       () => this.parts.relayStreams.close(),
       () => controlPlane.reconciler.stop(),
       () => network.stop(),
+      () => this.parts.rollback.stop(),
       () => replicas.stop(),
     ]);
   }

@@ -138,6 +138,7 @@ async function startRun(config: Config, options: StartOptions & RunOptions): Pro
     undo.push(() => peerServer.stop(PEER_GRACE_MS));
     const membership = await formation.form(signal);
     await disk.folder.joinCluster(membership.founding.clusterId);
+    await disk.stamps.start(membership.founding.clusterId);
     const place = await notePlace({ config, ports, folder: disk.folder, founding: membership.founding, self });
     const shared = {
       disk,

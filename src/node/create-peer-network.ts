@@ -7,6 +7,7 @@ import { PeerNetwork } from "../core/links/peer-network.js";
 import { peerTimingOf } from "../core/links/peer-timing.js";
 import type { LocalReplicaManager } from "../core/replica/replica-manager.js";
 import type { BrokerContext } from "./broker-context.js";
+import type { RollbackGuard } from "./rollback-guard.js";
 import { stopIfLeftBehind } from "./stop-if-left-behind.js";
 
 interface PeerNetworkParts {
@@ -14,6 +15,7 @@ interface PeerNetworkParts {
   readonly metadata: MetadataMachine;
   /** A function, because the replica manager depends on the network and is created after it. */
   readonly replicas: () => LocalReplicaManager;
+  readonly rollback: RollbackGuard;
   readonly onNote: PeerNetworkEvents["onNote"];
 }
 
@@ -23,9 +25,10 @@ interface PeerNetworkParts {
  */
 export function createPeerNetwork(
   context: BrokerContext,
-  { view, metadata, replicas, onNote }: PeerNetworkParts,
+  { view, metadata, replicas, rollback, onNote }: PeerNetworkParts,
 ): PeerNetwork {
   const { self, membership, config, disk, transport, ports, logger, fatal } = context;
+  const { gate, witnesses } = rollback;
   const confirmOwnHealth = async (): Promise<void> => {
     const { monitor } = disk;
     if ((await monitor.probe()) && monitor.failure === undefined) network.announceDiskHealth(monitor.health);
@@ -33,7 +36,11 @@ export function createPeerNetwork(
   const network: PeerNetwork = new PeerNetwork({
     self: { ...self, clusterId: membership.founding.clusterId, featureLevel: NEWEST_FEATURE_LEVEL },
     events: {
-      onMessage: (from, envelope, position) => replicas().receive(from, envelope, position),
+      onMessage: (from, envelope, position) => {
+        if (gate.isOpen) replicas().receive(from, envelope, position);
+        else gate.hold(() => replicas().receive(from, envelope, position));
+      },
+      onUnreachable: (id) => gate.heard(id),
       onPeerUp: (id, incarnation, featureLevel) => {
         view.onPeerUp(id, incarnation, featureLevel);
         replicas().peerUp(id);
@@ -60,6 +67,11 @@ export function createPeerNetwork(
       isRemoved: (incarnation) => metadata.state.sections.brokers.isRemoved(incarnation),
       admitsUnknown: (incarnation) =>
         (!view.ready || view.controller === undefined) && !metadata.state.sections.brokers.isRetired(incarnation),
+    },
+    greetings: {
+      greetingFor: (peer) => witnesses.greetingFor(peer),
+      announcement: () => witnesses.announcement(),
+      examine: (from, greeting) => rollback.examine(from, greeting),
     },
     dial: transport.dial,
     clock: ports.clock,

@@ -16,6 +16,7 @@ import type { Routing } from "../server/routing/routing.js";
 import type { VerificationJob } from "../server/verification/verification-job.js";
 import type { BrokerContext } from "./broker-context.js";
 import { coreTimingOf } from "./core-timing.js";
+import type { RollbackGuard } from "./rollback-guard.js";
 import { stateMachines } from "./state-machines.js";
 
 /** Gives the simulation access to the replica manager of a broker before any replica is opened. */
@@ -36,6 +37,7 @@ interface ReplicaManagerParts {
   readonly ownLeaderships: OwnLeaderships;
   /** A function, because the reconciler depends on the replica manager and is created after it. */
   readonly reconciler: () => Reconciler;
+  readonly rollback: RollbackGuard;
   readonly observer: ReplicaManagerObserver | undefined;
 }
 
@@ -68,6 +70,11 @@ export function createReplicaManager(context: BrokerContext, parts: ReplicaManag
       context.scheduler.background("catch-up"),
       () => metadata.state.sections.moves.bytesPerSecond,
     ),
+    memory: {
+      isForgetful: (record) => parts.rollback.repair.isForgetful(record),
+      opened: (record, inTerm) => disk.stamps.marks.opened(record, inTerm),
+      removed: (record) => disk.stamps.marks.removed(record),
+    },
     time: disk.time,
     tickMs,
     core: {

@@ -13,6 +13,7 @@ import type { OwnStatistics } from "../core/links/peer-handlers.js";
 import type { PeerNetwork } from "../core/links/peer-network.js";
 import { peerService } from "../core/links/peer-service.js";
 import type { LocalReplicaManager } from "../core/replica/replica-manager.js";
+import type { LostRecords } from "../core/rollback/lost-records.js";
 import type { RunningProtocol } from "../protocols/protocol.js";
 import { exposureOf } from "../server/config/exposure.js";
 import { describeGroup } from "../server/routing/describe-group.js";
@@ -41,6 +42,7 @@ interface StatisticsParts {
   readonly replicas: LocalReplicaManager;
   readonly dataPlane: LocalDataPlane;
   readonly routing: Routing;
+  readonly lostRecords: LostRecords;
   readonly tiers: LocalTiers | undefined;
   readonly network: Pick<PeerNetwork, "oneWayPeers">;
   readonly absences: () => readonly Absence[];
@@ -76,6 +78,7 @@ export function createStatistics(
     tiers,
     network,
     absences,
+    lostRecords,
     verification,
     protocols,
     clientServer,
@@ -105,6 +108,7 @@ export function createStatistics(
     queues: new QueueMeter({ queues: () => dataPlane.queues.all, count: reportOf, rows, clock, lane }),
     heldSchedules: () => dataPlane.queues.heldSchedules,
     suspendedRoutes: () => routing.authorRights.suspended,
+    losses: () => lostRecords.reports,
     holdUps: () => dataPlane.transactions.holdUps(),
     verification: verification.report,
     protocolReports: () => protocols().flatMap((protocol) => protocol.report?.() ?? []),

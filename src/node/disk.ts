@@ -4,6 +4,8 @@ import type { Logger, Metrics } from "../base/ports.js";
 import { Scheduler } from "../base/scheduler/scheduler.js";
 import { ClusterClock } from "../core/cluster/cluster-clock.js";
 import type { ClusterMembershipStore } from "../core/cluster/formation/cluster-membership.js";
+import { openStamps, type StampedFolder } from "../core/rollback/open-stamps.js";
+import type { Stamps } from "../core/rollback/stamps.js";
 import { type DataFolder, openDataFolder } from "../core/storage/data-folder.js";
 import { DiskSpace } from "../core/storage/disk-space.js";
 import { DiskMonitor } from "../core/storage/health/disk-monitor.js";
@@ -33,6 +35,7 @@ export interface Disk {
   readonly folder: DataFolder;
   readonly logs: SegmentedLogs;
   readonly membership: ClusterMembershipStore;
+  readonly stamps: Stamps;
   readonly space: DiskSpace;
   readonly monitor: DiskMonitor;
   /** The cluster time. It continues from the time that is stored on the disk. */
@@ -67,13 +70,16 @@ export async function openDisk(options: DiskOptions): Promise<Disk> {
     throw explainUnusable(config.dataFolder, thrown);
   });
   const { store } = folder;
+  let stamped: StampedFolder;
   try {
     await checkMembership(folder, config.dataFolder);
+    stamped = await openStamps({ files, clock, random, folder, path: config.dataFolder, logger });
   } catch (error) {
     await folder.close();
     throw error;
   }
   await space.look().catch(async (error: unknown) => {
+    await stamped.close();
     await folder.close();
     throw error;
   });
@@ -94,6 +100,7 @@ export async function openDisk(options: DiskOptions): Promise<Disk> {
       logBytesMax: config.disk.smallLogBytesMax,
       isAllowed: () => folder.identity.formatVersion >= SMALL_LOGS_FORMAT,
     },
+    marks: stamped.stamps.marks,
     scheduler,
     store,
     cacheBytes: config.cache.bytesMax,
@@ -103,6 +110,7 @@ export async function openDisk(options: DiskOptions): Promise<Disk> {
     folder,
     logs,
     membership: { load: () => store.get(MEMBERSHIP_KEY), save: (membership) => store.put(MEMBERSHIP_KEY, membership) },
+    stamps: stamped.stamps,
     space,
     monitor,
     time,
@@ -112,6 +120,7 @@ export async function openDisk(options: DiskOptions): Promise<Disk> {
         () => space.close(),
         () => time.close(),
         () => logs.close(),
+        () => stamped.close(),
         () => folder.close(),
       ]),
   };

@@ -21,6 +21,7 @@ CONSTANTS
   MaxWipes,     \* the number of disks that are replaced by empty ones
   MaxDamages,   \* the number of disks that lose synced entries
   MaxTorn,      \* the number of restarts with a torn end of the log, which may have been synced
+  MaxRollbacks, \* the number of disks that go back in time, with their terms and votes
   EarlyVotes,   \* whether each vote is a step of its own; otherwise an election is one step (see README.md)
   Dropped       \* the rules that this run leaves out
 
@@ -38,7 +39,7 @@ VARIABLES
   committed,    \* for the invariants: the longest committed log, and the term that committed each entry
   wiped,        \* the replicas whose disk was replaced; their ids are never used again
   acknowledged, \* in runs that count old acknowledgements: the highest log index that each replica has acknowledged in any term
-  doubt,        \* rule 10, by replica in doubt: [kind, boot, answers, goal]
+  doubt,        \* rule 10, by replica in doubt: [kind, boot, answers, goal]; rule 13: a forgetful replica has the boot term Unknown
   faults        \* the number of faults of each limited kind
 
 vars == <<term, vote, saved, votes, leaders, log, disk, match, commit, sent, elected, committed, wiped, acknowledged, doubt, faults>>
@@ -103,6 +104,10 @@ InDoubt(i) == i \in DOMAIN doubt
 
 Kind(i) == IF InDoubt(i) THEN doubt[i].kind ELSE "whole"
 
+Unknown == MaxTerm + 1
+
+Forgetful(i) == InDoubt(i) /\ doubt[i].boot = Unknown
+
 NoAnswer == [kind |-> "none"]
 
 Doubt(kind, boot) == [kind |-> kind, boot |-> boot, answers |-> [i \in Replica |-> NoAnswer], goal |-> [term |-> 0, index |-> 0]]
@@ -144,7 +149,7 @@ HasFloor(i) ==
       damaged == {v \in answered : answer[v].kind = "damaged"} \cup (IF doubt[i].kind = "damaged" THEN {i} ELSE {})
       alike == \A v \in answered : answer[v].config = Config(log[i])
       named == SetsOf(Config(log[i])) \cup UNION {SetsOf(answer[v].config) : v \in answered}
-  IN  /\ answered # {}
+  IN  /\ answered # {} /\ ~Forgetful(i)
       /\ i \in Voters(Config(log[i]))
       /\ \A v \in answered : answer[v].term <= term[i]
       /\ alike \/ \A s, t \in named : Sets[s].voters = Sets[t].voters
@@ -239,7 +244,7 @@ Propose(l) == l \in leaders /\ Add(l, <<>>)
 
 (* Replica i receives entry k of term t's leader. If the entries before it match, it replaces a conflicting entry and all after it. *)
 Accept(i, t, k) ==
-  /\ i \notin wiped /\ i \notin elected[t]
+  /\ i \notin wiped /\ ~Forgetful(i) /\ i \notin elected[t]
   /\ IF Keeps("4 entries follow a matching entry") THEN Matches(i, t, k - 1) ELSE k - 1 <= Len(log[i])
   /\ IF Keeps("4 truncate at a conflict only") THEN ~Matches(i, t, k) ELSE Matches(i, t, k) => k < Len(log[i])
   /\ log' = [log EXCEPT ![i] = Append(Front(@, k - 1), sent[t][k])]
@@ -261,7 +266,7 @@ Longer(l, k) ==
 Acknowledge(i, l, k) ==
   LET t == term[l]
       m == [match[l] EXCEPT ![i] = k]
-  IN  /\ i # l /\ i \notin wiped /\ l \in leaders /\ t >= term[i]
+  IN  /\ i # l /\ i \notin wiped /\ ~Forgetful(i) /\ l \in leaders /\ t >= term[i]
       /\ Matches(i, t, k)
       /\ term' = [term EXCEPT ![i] = t]
       /\ vote' = [vote EXCEPT ![i] = IF t > term[i] THEN Nobody ELSE @]
@@ -333,7 +338,7 @@ Survivors(i) == {disk[i]} \cup {Front(log[i], k) : k \in Common(log[i], disk[i])
 Crash(i) ==
   /\ i \notin wiped
   /\ \E l \in IF Keeps("2 term and vote on disk before sent") THEN Survivors(i) \ {log[i]} ELSE Survivors(i) : Restart(i, l)
-  /\ doubt' = IF InDoubt(i) THEN With(doubt, i, Doubt(doubt[i].kind, term'[i])) ELSE doubt
+  /\ doubt' = IF InDoubt(i) THEN With(doubt, i, Doubt(doubt[i].kind, IF Forgetful(i) THEN Unknown ELSE term'[i])) ELSE doubt
   /\ UNCHANGED <<wiped, faults>>
 
 (* The end of the log is unreadable after a crash. No synced entry is lost, but the replica cannot know that. *)
@@ -348,9 +353,23 @@ Tear(i) ==
 Damage(i) ==
   /\ i \notin wiped /\ faults.damages < MaxDamages /\ disk[i] # <<>>
   /\ \E k \in 0..(Len(disk[i]) - 1) : Restart(i, Front(disk[i], k))
-  /\ doubt' = IF Keeps("10 damage is not absence") THEN With(doubt, i, Doubt("damaged", term'[i])) ELSE doubt
+  /\ doubt' = IF Keeps("10 damage is not absence") THEN With(doubt, i, Doubt("damaged", IF Forgetful(i) THEN Unknown ELSE term'[i])) ELSE doubt
   /\ faults' = [faults EXCEPT !.damages = @ + 1]
   /\ UNCHANGED wiped
+
+(*
+ * A disk goes back in time, and its broker notices that. The log and the hard state may come from different times: any log that
+ * a leader has sent in a term that the replica has entered, and any earlier term without a vote.
+ *)
+Rollback(i) ==
+  /\ i \notin wiped /\ faults.rollbacks < MaxRollbacks
+  /\ \E t \in 0..term[i] : \E l \in {<<>>} \cup UNION {{Front(sent[u], k) : k \in 1..Len(sent[u])} : u \in 1..t} :
+       /\ Enter(i, t, Nobody)
+       /\ log' = [log EXCEPT ![i] = l]
+       /\ disk' = [disk EXCEPT ![i] = l]
+       /\ doubt' = With(doubt, i, Doubt("damaged", IF Keeps("13 a forgetful replica asks for terms") THEN Unknown ELSE t))
+  /\ faults' = [faults EXCEPT !.rollbacks = @ + 1]
+  /\ UNCHANGED <<saved, sent, elected, committed, wiped, acknowledged>>
 
 (* A disk is replaced by an empty one. The replica on it gets a new id, which is another member of Replica. *)
 Wipe(i) ==
@@ -368,14 +387,14 @@ Wipe(i) ==
 
 (* Replica d learns where the log of leader l ends. If it was in doubt at the election of l, it may have learned that then (see Lead). *)
 AskLeader(d, l) ==
-  /\ d # l /\ d \notin wiped /\ InDoubt(d) /\ l \in leaders /\ doubt[d].goal.term < term[l]
+  /\ d # l /\ d \notin wiped /\ InDoubt(d) /\ ~Forgetful(d) /\ l \in leaders /\ doubt[d].goal.term < term[l]
   /\ LET index == IF Keeps("10 doubt ends where the leader's log does") THEN Len(log[l]) ELSE Common(log[l], disk[l])
      IN  doubt' = [doubt EXCEPT ![d].goal = [term |-> term[l], index |-> index]]
   /\ UNCHANGED <<term, vote, saved, votes, leaders, log, disk, match, commit, sent, elected, committed, wiped, acknowledged, faults>>
 
 (* Voter v answers where its log ends. Its term is above all terms in which d may have acknowledged the lost entries. *)
 AskVoter(d, v) ==
-  /\ d # v /\ d \notin wiped /\ v \notin wiped /\ InDoubt(d) /\ v \in Voters(Config(log[d]))
+  /\ d # v /\ d \notin wiped /\ v \notin wiped /\ InDoubt(d) /\ ~Forgetful(d) /\ v \in Voters(Config(log[d]))
   /\ LET t == IF Keeps("10 answers come from a newer term") THEN Max(term[v], Max(term[d], doubt[d].boot + 1)) ELSE term[v]
      IN  /\ t <= MaxTerm
          /\ IF t > term[v] THEN v \notin leaders /\ Follow(v, t) ELSE UNCHANGED <<term, vote, votes, leaders, commit, match>>
@@ -393,11 +412,39 @@ RepairedByLeader(d) ==
   IN  goal.term = term[d] /\ term[d] > 0 /\ Matches(d, goal.term, goal.index)
 
 EndDoubt(d) ==
-  /\ d \notin wiped /\ InDoubt(d)
+  /\ d \notin wiped /\ InDoubt(d) /\ ~Forgetful(d)
   /\ \/ RepairedByLeader(d) /\ disk' = [disk EXCEPT ![d] = Synced(d, doubt[d].goal.index)]
      \/ HasFloor(d) /\ AtLeast(LastOf(log[d]), Floor(d)) /\ disk' = [disk EXCEPT ![d] = log[d]]
   /\ doubt' = Without(doubt, {d})
   /\ UNCHANGED <<term, vote, saved, votes, leaders, log, match, commit, sent, elected, committed, wiped, acknowledged, faults>>
+
+-----------------------------------------------------------------------------
+(* Rule 13: a forgetful replica learns the terms that it may have forgotten *)
+
+(* Any replica v tells d its term, the end of its log, and its configuration. *)
+AskTerm(d, v) ==
+  /\ d # v /\ v \notin wiped /\ Forgetful(d)
+  /\ doubt' = [doubt EXCEPT ![d].answers[v] = [kind |-> Kind(v), term |-> term[v], last |-> LastOf(log[v]), config |-> Config(log[v])]]
+  /\ UNCHANGED <<term, vote, saved, votes, leaders, log, disk, match, commit, sent, elected, committed, wiped, acknowledged, faults>>
+
+LearnTerms(d) ==
+  /\ Forgetful(d)
+  /\ LET answer == doubt[d].answers
+         answered == {v \in Replica : answer[v].kind # "none"}
+         damaged == {d} \cup {v \in answered : answer[v].kind = "damaged"}
+         tails == {[last |-> answer[v].last, config |-> answer[v].config] : v \in answered}
+                  \cup {[last |-> LastOf(log[d]), config |-> Config(log[d])]}
+         newest == CHOOSE p \in tails : \A q \in tails : AtLeast(p.last, q.last)
+         config == IF Keeps("13 the voters of the newest log answer") THEN newest.config ELSE Config(log[d])
+         terms == {term[d]} \cup {answer[v].term : v \in answered}
+         highest == CHOOSE t \in terms : \A u \in terms : u <= t
+     IN  /\ answered # {}
+         /\ \A s \in SetsOf(config) :
+              /\ Keeps("13 all voters answer") => Sets[s].voters \subseteq answered \cup {d}
+              /\ Cardinality(damaged \cap Sets[s].voters) < Sets[s].r
+         /\ Enter(d, highest, d)
+         /\ doubt' = With(doubt, d, Doubt("damaged", highest))
+  /\ UNCHANGED <<saved, log, disk, sent, elected, committed, wiped, acknowledged, faults>>
 
 -----------------------------------------------------------------------------
 
@@ -417,7 +464,7 @@ Init ==
   /\ wiped = {}
   /\ acknowledged = IF Keeps("4 acknowledgements of this term only") THEN None ELSE NoMatch
   /\ doubt = None
-  /\ faults = [wipes |-> 0, damages |-> 0, torn |-> 0]
+  /\ faults = [wipes |-> 0, damages |-> 0, torn |-> 0, rollbacks |-> 0]
 
 Next ==
   \/ IF EarlyVotes
@@ -428,8 +475,8 @@ Next ==
        \/ Propose(i)
        \/ \E t \in Max(term[i], 1)..MaxTerm : \E k \in 1..Len(sent[t]) : Accept(i, t, k)
        \/ \E l \in leaders : \E k \in (match[l][i] + 1)..Len(log[i]) : Acknowledge(i, l, k)
-       \/ Crash(i) \/ Tear(i) \/ Damage(i) \/ Wipe(i) \/ EndDoubt(i)
-       \/ \E j \in Replica : AskLeader(i, j) \/ AskVoter(i, j) \/ ReceiveAnswer(i, j)
+       \/ Crash(i) \/ Tear(i) \/ Damage(i) \/ Wipe(i) \/ Rollback(i) \/ EndDoubt(i) \/ LearnTerms(i)
+       \/ \E j \in Replica : AskLeader(i, j) \/ AskVoter(i, j) \/ ReceiveAnswer(i, j) \/ AskTerm(i, j)
   \/ \E l \in leaders :
        \/ \E k \in (commit[l] + 1)..Len(log[l]) : Commit(l, k)
        \/ \E s \in Targets : Change(l, s)
@@ -467,7 +514,7 @@ ReadsAreCurrent ==
 OnEnoughDisks ==
   (MaxChanges = 0) =>
     LET holders == {i \in Replica : \A k \in DOMAIN committed : k <= Len(disk[i]) /\ disk[i][k] = committed[k].entry}
-    IN  Cardinality(holders \cap Sets[First].voters) + faults.damages + faults.wipes >= Sets[First].w
+    IN  Cardinality(holders \cap Sets[First].voters) + faults.damages + faults.wipes + faults.rollbacks >= Sets[First].w
 
 -----------------------------------------------------------------------------
 (* States with the same view are one state for TLC. The view leaves out values that no later step reads. *)
@@ -475,8 +522,9 @@ OnEnoughDisks ==
 Alive == Replica \ wiped
 
 View ==
-  LET past(t) == \A i \in Alive : term[i] > t \/ i \in elected[t]
-      settled(t) == \A i \in Alive : term[i] >= t /\ ~(i \in DOMAIN votes /\ term[i] = t)
+  LET isFinal == faults.rollbacks = MaxRollbacks /\ \A i \in Replica : ~Forgetful(i)  \* no term can fall any more
+      past(t) == isFinal /\ \A i \in Alive : term[i] > t \/ i \in elected[t]
+      settled(t) == isFinal /\ \A i \in Alive : term[i] >= t /\ ~(i \in DOMAIN votes /\ term[i] = t)
   IN  << term,
          [i \in Replica |-> IF settled(term[i]) THEN Nobody ELSE vote[i]],
          saved, votes, leaders, log, disk, match, commit,

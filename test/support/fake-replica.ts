@@ -239,6 +239,7 @@ export class FakeReplica implements Replica {
       get syncedIndex() {
         return replica.log.lastIndex;
       },
+      termAt: (index) => replica.frames[index - 1]?.term,
       segments: () => [],
       isHeadOld: () => false,
       date: () => undefined,

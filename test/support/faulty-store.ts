@@ -29,6 +29,12 @@ export class FaultyStore implements ReplicaStore {
     for (const write of this.#queue.slice(0, below(this.#queue.length + 1))) await write();
   }
 
+  lastWrite(): number {
+    return 0;
+  }
+
+  watchWrites(): void {}
+
   replicas(): Promise<readonly ReplicaRecord[]> {
     return this.#read(() => this.disk.replicas());
   }

@@ -67,5 +67,11 @@ export class MemoryStore implements ReplicaStore {
 
   async *verify(): AsyncIterable<never> {}
 
+  lastWrite(): number {
+    return 0;
+  }
+
+  watchWrites(): void {}
+
   async close(): Promise<void> {}
 }

@@ -148,6 +148,7 @@ const quotaCommands: Commands = {
 const recoveryCommands: Commands = {
   survey: async () => (await import("../commands/doctor-survey.js")).doctorSurveyCommand,
   recover: async () => (await import("../commands/doctor-recover.js")).doctorRecoverCommand,
+  "lost-records": async () => (await import("../commands/doctor-lost-records.js")).doctorLostRecordsCommand,
 };
 
 /** `quire doctor` is a command itself, and a group only if a word follows it. */
@@ -155,7 +156,7 @@ async function doctorCommands(args: readonly string[]): Promise<CommandModule> {
   if (args[0] === undefined || args[0].startsWith("-")) return (await import("../commands/doctor.js")).doctorCommand;
   return commandGroup(
     "doctor",
-    "Recover a cluster that has lost a quorum",
+    "Recover a cluster that has lost a quorum or records",
     await load("doctor", recoveryCommands, args),
   );
 }

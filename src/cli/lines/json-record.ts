@@ -20,7 +20,10 @@ export function formatJsonRecord({
   keyBytes,
   valueBytes,
   headers,
-}: ReceivedRecord<unknown>): string {
+}: Pick<
+  ReceivedRecord<unknown>,
+  "partition" | "offset" | "timestampMs" | "keyBytes" | "valueBytes" | "headers"
+>): string {
   const record = {
     partition,
     offset,

@@ -109,11 +109,13 @@ export function* reportCompleteness(
 
 function ownReplica(replica: Replica): OwnReplica {
   const { replicaSetId, replicaId, term, serving, commitIndex, configuration, failure, log } = replica;
+  const progress = replica.progressOf(replicaId);
+  const isInDoubt = log.doubt !== undefined || progress?.isInDoubt === true;
   return {
     replicaSetId,
     replicaId,
     term,
-    match: replica.progressOf(replicaId)?.match ?? logIndex(0),
+    match: progress?.match ?? logIndex(0),
     leading: serving
       ? {
           committed: commitIndex,
@@ -121,7 +123,7 @@ function ownReplica(replica: Replica): OwnReplica {
           readQuorum: configuration.r,
         }
       : undefined,
-    condition: failure !== undefined ? "failed" : log.doubt !== undefined ? "doubt" : "complete",
+    condition: failure !== undefined ? "failed" : isInDoubt ? "doubt" : "complete",
   };
 }
 

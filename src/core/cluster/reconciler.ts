@@ -79,6 +79,8 @@ export class Reconciler {
   readonly #replicas: WorkQueue<ReplicaSetId>;
   readonly #configurations: WorkQueue<ReplicaSetId>;
   readonly #removals: ReplicaRemovals;
+  /** See `recreate`. */
+  readonly #discarded = new Set<ReplicaSetId>();
   /** The number of changes whose replica sets are not all queued yet. */
   #scans = 0;
   readonly #catchUp = new LearnerCatchUp();
@@ -154,6 +156,14 @@ export class Reconciler {
   leadershipChanged(replica: Pick<Replica, "replicaSetId" | "role" | "serving" | "current">): void {
     if (replica.replicaSetId === METADATA_REPLICA_SET) this.#noteFreshness(replica);
     if (replica.role === "leader" && replica.serving) this.#configurations.add(replica.replicaSetId);
+  }
+
+  /** Leaves a replica alone while another part removes it, and creates it again afterwards if it is assigned. */
+  async recreate(id: ReplicaSetId, removal: Promise<void>): Promise<void> {
+    this.#discarded.add(id);
+    await removal;
+    this.#discarded.delete(id);
+    this.#removed(id);
   }
 
   async stop(): Promise<void> {
@@ -232,7 +242,7 @@ export class Reconciler {
 
   async #reconcileReplica(id: ReplicaSetId): Promise<"done" | "again"> {
     if (id === METADATA_REPLICA_SET) return this.#isFresh() ? "done" : "again";
-    if (this.#removals.has(id)) return "done";
+    if (this.#removals.has(id) || this.#discarded.has(id)) return "done";
     const { host, onRemoved } = this.#options;
     const assigned = this.#assignedReplica(id);
     const running = host.get(id) !== undefined;

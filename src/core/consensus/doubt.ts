@@ -4,7 +4,7 @@
  *
  * **What D may still do.** D acknowledges entries that a leader has proved to match in this term and that are on D's
  * disk. Such an acknowledgement describes the present contents of the disk, so it counts towards W like any other. D
- * also reports its term, because term and vote are stored apart from the log and were not lost. But D does not start
+ * also reports its term, because term and vote were not lost (otherwise see `forgotten-terms.ts`). But D does not start
  * elections. To get D's vote, a candidate needs more than a log that is as up to date as D's. Otherwise, D would act as
  * if it had never had newer entries. D confirms no reads either. So neither elections nor reads assume that a log in
  * doubt is whole.
@@ -46,6 +46,7 @@ import { logIndex, type ReplicaId, term } from "../../base/ids.js";
 import { adoptTerm } from "./become-follower.js";
 import { hasSameQuorums, hasSameVoters, isVoterOf } from "./configuration.js";
 import { shieldsLeader } from "./election-timer.js";
+import { onTermReply, queryTerms, type Tail } from "./forgotten-terms.js";
 import { compareLogs } from "./log-view.js";
 import { countVoters, everySet } from "./quorum.js";
 import { type DoubtState, isSaved, type State, send, sendToVoters, type TailReply, termOf } from "./state.js";
@@ -86,6 +87,7 @@ export function queryLeaderSoon<P>({ doubt }: State<P>): void {
 function queryTails<P>(state: State<P>, doubt: DoubtState): void {
   doubt.nonce ??= state.options.random(NONCE_BOUND);
   doubt.waitTicks = 2 * state.options.heartbeatTicks;
+  if (doubt.isForgetful) return queryTerms(state, doubt, doubt.nonce);
   const { leader, following } = state;
   if (leader !== null && !following.isSuspect) {
     if (doubt.goal?.term !== termOf(state))
@@ -127,8 +129,9 @@ export function onTailQuery<P>(state: State<P>, from: Member, query: TailQuery):
 }
 
 export function onTailReply<P>(state: State<P>, from: Member, reply: TailReply): void {
-  adoptTerm(state, reply.term, from.replicaId);
   const { doubt } = state;
+  if (doubt?.isForgetful) return onTermReply(state, doubt, from, reply);
+  adoptTerm(state, reply.term, from.replicaId);
   if (doubt === undefined || reply.nonce !== doubt.nonce) return;
   if (reply.term > doubt.bootTerm) {
     doubt.answers.set(from.replicaId, reply);
@@ -150,7 +153,7 @@ export function onTailReply<P>(state: State<P>, from: Member, reply: TailReply):
 /** Ends the doubt if the synced part of this log equals the leader's log through `goal`, or reaches the floor. */
 export function tryToEndDoubt<P>(state: State<P>): void {
   const { doubt, log, following } = state;
-  if (doubt === undefined || following.installing !== undefined) return;
+  if (doubt === undefined || doubt.isForgetful || following.installing !== undefined) return;
   doubt.floor ??= ownFloor(state, doubt);
   const { goal, floor } = doubt;
   const isRepaired =
@@ -165,9 +168,6 @@ export function tryToEndDoubt<P>(state: State<P>): void {
 
 const ownFloor = <P>({ self, membership }: State<P>, { kind, answers }: DoubtState): LogPosition | undefined =>
   floorOf({ self, configuration: membership.current, log: kind }, answers);
-
-/** The end of a voter's log, the configuration in that log, and whether the log is whole. */
-export type Tail = Pick<TailReply, "last" | "configuration" | "log">;
 
 /**
  * Returns the floor: the most up-to-date log end among the replies. Undefined if the replies do not suffice, or if this

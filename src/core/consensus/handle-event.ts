@@ -79,6 +79,10 @@ export function handleEvent<P>(state: State<P>, event: Event<P>): void {
 }
 
 function handleMessage<P>(state: State<P>, from: Member, message: Message<P>): void {
+  if (state.doubt?.isForgetful && message.kind !== "tail-query" && message.kind !== "tail-reply") {
+    state.doubt.caller = from;
+    return;
+  }
   switch (message.kind) {
     case "pre-vote":
       onPreVote(state, from, message);

@@ -138,6 +138,10 @@ export interface DoubtState extends Doubt {
    * an earlier one.
    */
   readonly bootTerm: Term;
+  /** This replica has forgotten terms too, so `bootTerm` is not known yet (`forgotten-terms.ts`). */
+  readonly isForgetful: boolean;
+  /** The sender of the last message that this replica has ignored because it is forgetful. */
+  caller: Member | undefined;
   /**
    * A random number that identifies this doubt, so that late replies to an earlier doubt are ignored. Undefined before
    * the first query.
@@ -185,7 +189,7 @@ export function createState<P>(initial: InitialState, options: CoreOptions): Sta
   assert(options.inflightMessagesMax >= 1 && options.inflightBytesMax >= 1, "a window holds at least one message");
   const log = new LogView({ start: initial.logStart, lastIndex: initial.lastIndex, runs: initial.termRuns });
   assert(
-    initial.doubt !== undefined || initial.commitIndex <= log.lastIndex,
+    initial.doubt !== undefined || initial.isForgetful === true || initial.commitIndex <= log.lastIndex,
     "a whole log holds every entry that is known to be committed",
   );
   const membership = new ConfigurationHistory(initial.configurations);
@@ -194,6 +198,7 @@ export function createState<P>(initial: InitialState, options: CoreOptions): Sta
   // After a crash, the log may contain an entry of a term that was not saved. This replica has not voted in that term,
   // because it sends a vote only after the term is on disk.
   const isTermBehind = initial.hardState.term < log.lastTerm;
+  const bootTerm = isTermBehind ? log.lastTerm : initial.hardState.term;
   return {
     self: initial.replicaId,
     options,
@@ -231,15 +236,23 @@ export function createState<P>(initial: InitialState, options: CoreOptions): Sta
     },
     voteDue: undefined,
     leadership: undefined,
-    doubt: initial.doubt && createDoubt(initial.doubt, isTermBehind ? log.lastTerm : initial.hardState.term),
+    doubt: initialDoubt(initial, bootTerm),
     effects: [],
   };
 }
 
-const createDoubt = ({ kind, from }: Doubt, bootTerm: Term): DoubtState => ({
+function initialDoubt({ doubt, isForgetful, lastIndex }: InitialState, bootTerm: Term): DoubtState | undefined {
+  if (isForgetful !== true) return doubt && createDoubt(doubt, bootTerm);
+  const from = doubt?.from ?? indexPlus(lastIndex, 1);
+  return { ...createDoubt({ kind: "damaged", from }, bootTerm), isForgetful };
+}
+
+export const createDoubt = ({ kind, from }: Doubt, bootTerm: Term): DoubtState => ({
   kind,
   from,
   bootTerm,
+  isForgetful: false,
+  caller: undefined,
   nonce: undefined,
   answers: new Map(),
   floor: undefined,

@@ -136,6 +136,11 @@ export interface InitialState {
   readonly configurations: readonly { readonly index: LogIndex; readonly configuration: Configuration }[];
   readonly doubt?: Doubt;
   /**
+   * The disk went back in time, so `hardState` and the log may be older than what this replica has told others (safety
+   * rule 13). This implies a doubt of kind `damaged`, and must be repeated at each start until `doubt-lifted`.
+   */
+  readonly isForgetful?: boolean;
+  /**
    * The replica that should become the first leader of a new replica set. It campaigns on its first tick. While its
    * broker is up, the other replicas wait several election timeouts longer. Without this preference, the leaders of
    * many new partitions would be spread unevenly over the brokers, and thousands of leadership transfers would follow.

@@ -25,6 +25,20 @@ export interface Traffic {
 
 export type DamagedObject = TopicPartition & TierReport["damaged"][number];
 
+/** Records that a rollback has taken from the cluster. */
+export interface LossReport {
+  /** Empty for the cluster metadata, and for a partition of an unknown topic. */
+  readonly topic: string;
+  readonly partition: number;
+  readonly fromOffset: number;
+  /** Equals `fromOffset` if no records were set aside. */
+  readonly endOffset: number;
+  /** False if the partition may still have some of these records, or may have lost none. */
+  readonly isCertain: boolean;
+  readonly folder: string;
+  readonly noticedMs: number;
+}
+
 /** A broker's work on the object store. */
 export interface StoreReport {
   readonly counts: StoreCounts;
@@ -94,6 +108,8 @@ export interface BrokerReport extends ResourceReport, SecurityReport {
   readonly heldSchedules?: readonly HeldSchedule[];
   /** One sentence for each route whose authors lack a permission. */
   readonly suspendedRoutes?: readonly string[];
+  /** Some of the losses whose records the broker keeps after a rollback. */
+  readonly losses?: readonly LossReport[];
   readonly holdUps?: readonly HoldUp[];
   /** Null if the broker has no object store. */
   readonly store?: StoreReport | null;

@@ -20,7 +20,10 @@ const PENDING_ANSWERS_MAX = 32;
 export type IncomingCall = grpc.ServerDuplexStream<Buffer, Uint8Array>;
 
 /** The status that a peer reports about itself. A field is undefined if the message does not contain it. */
-export type PeerStatus = Pick<IncomingMessage, "leaderships" | "diskRoom" | "diskHealth" | "wallMs" | "notes">;
+export type PeerStatus = Pick<
+  IncomingMessage,
+  "leaderships" | "diskRoom" | "diskHealth" | "wallMs" | "greeting" | "notes"
+>;
 
 export interface IncomingStreamOwner {
   /**

@@ -8,6 +8,8 @@ import { OutgoingStream, type OutgoingStreamEvents, type OutgoingStreamOptions }
 const GRACE_FACTORS = [0, 3, 15, 63];
 
 export interface PeerDialerOptions extends Omit<OutgoingStreamOptions, "address" | "graceMsMax"> {
+  /** Returns the greeting for the Hello of a new stream. */
+  readonly greeting?: (() => string) | undefined;
   /** Returns at least one address, the most likely first. */
   readonly addresses: () => readonly string[];
 }
@@ -60,11 +62,13 @@ export class PeerDialer {
     this.#pause?.cancel();
     this.#pause = undefined;
     this.#openedMs = undefined;
+    const { hello, greeting } = this.#options;
     const addresses = this.#options.addresses();
     this.#address = addresses[this.#unanswered % addresses.length] ?? "";
     this.#stream = new OutgoingStream(
       {
         ...this.#options,
+        hello: greeting === undefined ? hello : { ...hello, greeting: greeting() },
         address: this.#address,
         graceMsMax: (GRACE_FACTORS[this.#timeoutsInRow] ?? 0) * this.#options.timing.cutMs,
       },

@@ -46,6 +46,8 @@ export interface PeerNetworkEvents extends PeerEvents {
    * broker.
    */
   onMismatch?(address: string): void;
+  /** Called each time a dial gets no answer, or a stream breaks. */
+  onUnreachable?(peer: NodeId): void;
 }
 
 export interface PeerLinkOptions {
@@ -53,6 +55,8 @@ export interface PeerLinkOptions {
   /** The possible addresses of the peer, the most likely first. */
   readonly addresses: readonly string[];
   readonly hello: Hello;
+  /** Returns the greeting for the Hello of a new stream. */
+  readonly greeting?: (() => string) | undefined;
   readonly events: PeerNetworkEvents;
   /** Returns the replica sets that this broker leads. */
   readonly leaderships: () => readonly Leadership[];
@@ -179,6 +183,20 @@ export class PeerLink {
   announceDisk(): void {
     this.#dialers.control.open?.sendQueue.pushStatus(this.#options.disk());
     this.#flushSoon();
+  }
+
+  announceStamp(greeting: string): void {
+    this.#dialers.control.open?.sendQueue.pushStatus({ greeting });
+    this.#flushSoon();
+  }
+
+  /**
+   * Logs why the peer's greeting was refused. The first time, paused dialers dial immediately, because the peer waits
+   * only briefly for this broker's greeting.
+   */
+  reportConflict(error: QuireError): void {
+    if (!this.#loggedProblems.has(error.message)) this.start();
+    this.report(error, error.message);
   }
 
   /** Sends the time of this broker's clock. The lowest value is 1, because protobuf omits 0. */
@@ -352,28 +370,33 @@ export class PeerLink {
   }
 
   #dialer(kind: StreamKind): PeerDialer {
-    const { hello, dial, clock, timing, random } = this.#options;
-    return new PeerDialer({ kind, addresses: () => this.#addresses.all, hello, dial, clock, timing }, random, {
-      onOpen: () => {
-        this.#noteReceived();
-        if (kind === "control") {
-          this.#announceAll();
-          this.announceDisk();
-          this.announceClock();
-        }
-        this.#review();
+    const { hello, greeting, dial, clock, timing, random } = this.#options;
+    return new PeerDialer(
+      { kind, addresses: () => this.#addresses.all, hello, greeting, dial, clock, timing },
+      random,
+      {
+        onOpen: () => {
+          this.#noteReceived();
+          if (kind === "control") {
+            this.#announceAll();
+            this.announceDisk();
+            this.announceClock();
+          }
+          this.#review();
+        },
+        onReceived: () => this.#noteReceived(),
+        onClosed: (error) => {
+          // `#review` must come first: it logs "peer down", and `report` then does not also log that the peer is
+          // unreachable.
+          this.#review();
+          if (error.reason === "CLUSTER_MISMATCH" && kind === "control")
+            this.#options.events.onMismatch?.(this.#dialers.control.address);
+          if (error.reason === "BROKER_UNREACHABLE") this.#options.events.onUnreachable?.(this.nodeId);
+          if (error.reason === "BROKER_REMOVED") this.#options.events.onRemoved();
+          else this.report(error);
+        },
       },
-      onReceived: () => this.#noteReceived(),
-      onClosed: (error) => {
-        // `#review` must come first: it logs "peer down", and `report` then does not also log that the peer is
-        // unreachable.
-        this.#review();
-        if (error.reason === "CLUSTER_MISMATCH" && kind === "control")
-          this.#options.events.onMismatch?.(this.#dialers.control.address);
-        if (error.reason === "BROKER_REMOVED") this.#options.events.onRemoved();
-        else this.report(error);
-      },
-    });
+    );
   }
 
   #announceAll(): void {

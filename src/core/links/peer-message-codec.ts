@@ -28,6 +28,8 @@ export interface Hello {
   readonly peerAddress: string;
   /** The newest feature level that the sender supports. */
   readonly featureLevel: number;
+  /** See `rollback/greeting.ts`. Absent in answers, and from releases before 0.5.0. */
+  readonly greeting?: string;
 }
 
 export interface LeadershipsMessage {
@@ -61,6 +63,7 @@ export interface OutgoingMessage {
   readonly diskHealth?: DiskHealth;
   /** The time of this broker's clock, in milliseconds since 1970. */
   readonly wallMs?: number;
+  readonly greeting?: string;
   readonly notes?: readonly string[] | undefined;
 }
 export interface IncomingMessage {
@@ -74,6 +77,8 @@ export interface IncomingMessage {
   readonly diskHealth: DiskHealth | undefined;
   /** The time of the sender's clock, in milliseconds since 1970. */
   readonly wallMs: number | undefined;
+  /** Announces a stamp of the sender's disk. */
+  readonly greeting?: string;
   /** The requests and answers of `LinkCalls`. */
   readonly notes: readonly string[] | undefined;
 }
@@ -113,6 +118,7 @@ const Message = {
   notes: bytesField(6),
   piece: bytesField(7),
   diskHealth: varintField(8),
+  greeting: bytesField(9),
 } as const;
 const PieceField = { messageBytes: varintField(1), offset: varintField(2), data: bytesField(3) } as const;
 /** The values of `DiskRoom` in peer.proto, by number. 0 means unchanged. */
@@ -125,6 +131,7 @@ const HelloField = {
   toNodeId: varintField(5),
   peerAddress: bytesField(6),
   featureLevel: varintField(7),
+  greeting: bytesField(8),
 } as const;
 const LeadershipsField = { full: varintField(1), leaderships: bytesField(2) } as const;
 const LeadershipField = { replicaSetId: varintField(1), term: varintField(2), leads: varintField(3) } as const;
@@ -148,6 +155,7 @@ function writeMessage(sink: Sink, message: OutgoingMessage): void {
     sink.integer(HelloField.toNodeId, message.hello.toNodeId);
     sink.string(HelloField.peerAddress, message.hello.peerAddress);
     sink.integer(HelloField.featureLevel, message.hello.featureLevel);
+    if (message.hello.greeting !== undefined) sink.string(HelloField.greeting, message.hello.greeting);
     sink.end();
   }
   for (const item of message.envelopes ?? []) {
@@ -160,6 +168,7 @@ function writeMessage(sink: Sink, message: OutgoingMessage): void {
   if (message.diskRoom !== undefined) sink.integer(Message.diskRoom, DISK_ROOMS.indexOf(message.diskRoom));
   if (message.diskHealth !== undefined) sink.integer(Message.diskHealth, diskHealthNumber(message.diskHealth));
   if (message.wallMs !== undefined) sink.integer(Message.wallMs, message.wallMs);
+  if (message.greeting !== undefined) sink.string(Message.greeting, message.greeting);
   if (message.notes !== undefined) for (const note of message.notes) sink.string(Message.notes, note);
 }
 
@@ -194,6 +203,7 @@ export function decodePeerMessage(bytes: Buffer): IncomingMessage {
   let wallMs: number | undefined;
   let notes: string[] | undefined;
   let piece: Piece | undefined;
+  let greeting: string | undefined;
   const envelopes: (ReplicaEnvelope | SnapshotPart)[] = [];
   for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
     if (tag === Message.envelopes) envelopes.push(readEnvelope(reader.item(BytesMin.envelope)));
@@ -202,6 +212,7 @@ export function decodePeerMessage(bytes: Buffer): IncomingMessage {
     else if (tag === Message.diskRoom) diskRoom = DISK_ROOMS[reader.int32()];
     else if (tag === Message.diskHealth) diskHealth = diskHealthOfNumber(reader.int32());
     else if (tag === Message.wallMs) wallMs = reader.integer();
+    else if (tag === Message.greeting) greeting = reader.string();
     else if (tag === Message.piece) piece = readPiece(reader.message());
     else if (tag === Message.notes) {
       notes ??= [];
@@ -209,6 +220,7 @@ export function decodePeerMessage(bytes: Buffer): IncomingMessage {
     } else reader.skip(tag);
   }
   const message = { hello, envelopes, leaderships, diskRoom, diskHealth, wallMs, notes };
+  if (greeting !== undefined) return { ...message, greeting };
   return piece === undefined ? message : { ...message, piece };
 }
 
@@ -224,7 +236,7 @@ function readPiece(reader: ProtoReader): Piece {
 }
 
 function readHello(reader: ProtoReader): Hello {
-  const hello = {
+  const hello: { -readonly [Field in keyof Hello]: Hello[Field] } = {
     protocolVersion: 0,
     clusterId: "",
     nodeId: 0,
@@ -241,6 +253,7 @@ function readHello(reader: ProtoReader): Hello {
     else if (tag === HelloField.toNodeId) hello.toNodeId = reader.int32();
     else if (tag === HelloField.peerAddress) hello.peerAddress = reader.string();
     else if (tag === HelloField.featureLevel) hello.featureLevel = reader.int32();
+    else if (tag === HelloField.greeting) hello.greeting = reader.string();
     else reader.skip(tag);
   }
   return hello;

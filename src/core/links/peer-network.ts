@@ -24,6 +24,7 @@ export interface PeerNetworkOptions {
   };
   readonly events: PeerNetworkEvents;
   readonly admission: Admission;
+  readonly greetings?: Greetings;
   readonly dial: Dial;
   readonly clock: Clock;
   readonly random: Random;
@@ -37,6 +38,14 @@ export interface Admission {
   isRemoved(incarnation: string): boolean;
   /** Whether an unknown broker gets a provisional link, because this broker's metadata may be too old to contain it. */
   admitsUnknown(incarnation: string): boolean;
+}
+
+/** The exchange of stamps, which reveals a disk that went back in time (`core/rollback`). */
+export interface Greetings {
+  greetingFor(peer: NodeId): string;
+  announcement(): string;
+  /** Returns why the link must wait, or undefined. The greeting of an older release is empty. */
+  examine(from: { readonly nodeId: NodeId; readonly incarnation: string }, greeting: string): QuireError | undefined;
 }
 
 export interface Peer {
@@ -182,6 +191,12 @@ export class PeerNetwork implements Peers, IncomingStreamOwner {
     for (const link of this.#links.values()) link.announceDisk();
   }
 
+  /** Sends the newest stamp of this broker's disk to all peers. */
+  announceStamp(): void {
+    const greeting = this.#options.greetings?.announcement();
+    if (greeting !== undefined) for (const link of this.#links.values()) link.announceStamp(greeting);
+  }
+
   /** Sends the time of this broker's clock to all peers. A peer also receives the time when it connects. */
   announceClock(): void {
     for (const link of this.#links.values()) link.announceClock();
@@ -234,13 +249,26 @@ export class PeerNetwork implements Peers, IncomingStreamOwner {
         this.#reportRefusal(hello, thrown);
       throw thrown;
     }
+    const conflict = this.#examine(link, hello, hello.greeting ?? "");
+    if (conflict !== undefined) throw conflict;
     this.#linkOf.set(stream, link);
     link.attach(stream);
     return answer;
   }
 
   onMessage(stream: IncomingStream, envelopes: readonly ReplicaEnvelope[], status: PeerStatus): void {
-    this.#linkOf.get(stream)?.received(envelopes, status);
+    const link = this.#linkOf.get(stream);
+    if (link === undefined) return;
+    const { hello } = stream;
+    const conflict = hello && status.greeting !== undefined ? this.#examine(link, hello, status.greeting) : undefined;
+    if (conflict === undefined) link.received(envelopes, status);
+    else stream.refuse(conflict);
+  }
+
+  #examine(link: PeerLink, { incarnation }: Hello, greeting: string): QuireError | undefined {
+    const conflict = this.#options.greetings?.examine({ nodeId: link.nodeId, incarnation }, greeting);
+    if (conflict !== undefined) link.reportConflict(conflict);
+    return conflict;
   }
 
   onMalformed(stream: IncomingStream, thrown: unknown): void {
@@ -282,11 +310,12 @@ export class PeerNetwork implements Peers, IncomingStreamOwner {
   }
 
   #link(node: NodeId, addresses: readonly string[]): PeerLink {
-    const { self, events, dial, clock, random, logger } = this.#options;
+    const { self, greetings, events, dial, clock, random, logger } = this.#options;
     return new PeerLink({
       nodeId: node,
       addresses,
       hello: { protocolVersion: PROTOCOL_VERSION, ...self, toNodeId: node },
+      greeting: greetings && (() => greetings.greetingFor(node)),
       events,
       leaderships: () => [...this.#ownLeaderships].map(([replicaSetId, term]) => ({ replicaSetId, term, leads: true })),
       disk: () => ({ diskRoom: this.#diskRoom, diskHealth: this.#diskHealth }),

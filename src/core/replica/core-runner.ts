@@ -233,6 +233,7 @@ export class CoreRunner implements AppliedStateListener {
         return;
       case "doubt-lifted":
         log.clearDoubt().catch((error: Error) => this.fail(error));
+        this.#listener.onChange();
         return;
       default:
         unreachable(effect);

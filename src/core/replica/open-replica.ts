@@ -52,6 +52,8 @@ export interface OpenOptions {
   readonly known: ReplicaRecord | undefined;
   /** The replica that should become the first leader of a new replica set. */
   readonly preferredLeader: ReplicaId | undefined;
+  /** See `InitialState.isForgetful`. */
+  readonly isForgetful?: boolean;
   readonly store: ReplicaStore;
   readonly logs: LogFactory;
   readonly peers: Peers;
@@ -157,7 +159,7 @@ function onDamaged(replica: LocalReplica, error: QuireError, logger: Logger): vo
 }
 
 async function createReplica(log: Log, options: OpenOptions): Promise<LocalReplica> {
-  const { spec, store, machine, preferredLeader, logger } = options;
+  const { spec, store, machine, preferredLeader, isForgetful, logger } = options;
   const { replicaSetId, replicaId } = spec;
   await finishInstallation(options, log);
   const snapshots = await startingSnapshots(options, log);
@@ -174,6 +176,7 @@ async function createReplica(log: Log, options: OpenOptions): Promise<LocalRepli
       commitIndex: index,
       configurations: [{ index, configuration }, ...(await configurationsAfter(log, index))],
       ...(log.doubt && { doubt: log.doubt }),
+      ...(isForgetful && { isForgetful }),
       ...(preferredLeader && { preferredLeader }),
     },
     options.core,
@@ -212,15 +215,15 @@ async function createReplica(log: Log, options: OpenOptions): Promise<LocalRepli
  *
  * @throws QuireError LOG_CORRUPT if no snapshot matches the log, although the log is not known to be damaged
  */
-async function startingSnapshots(
-  { spec, store, machine, logger }: OpenOptions,
-  log: Log,
-): Promise<readonly [Snapshot, ...Snapshot[]]> {
+async function startingSnapshots(options: OpenOptions, log: Log): Promise<readonly [Snapshot, ...Snapshot[]]> {
+  const { spec, store, machine, logger } = options;
   const { replicaSetId, replicaId } = spec;
   const saved = await store.snapshots(replicaSetId, (snapshot) => usableSnapshots([snapshot], log).length > 0);
   const [newest, ...older] = usableSnapshots(saved, log);
   if (newest !== undefined) return [newest, ...older];
-  if (log.doubt?.kind !== "damaged") {
+  // The snapshots of a database that went back in time may be older than the start of the log.
+  const isLost = log.doubt?.kind === "damaged" || (options.isForgetful === true && (await mayHaveOtherVoters(options)));
+  if (!isLost) {
     throw new QuireError(
       "LOG_CORRUPT",
       `replica ${replicaId} of set ${replicaSetId} has no snapshot between log indexes ` +

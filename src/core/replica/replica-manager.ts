@@ -1,7 +1,7 @@
 import { assert } from "../../base/assert.js";
 import type { DiskHealth } from "../../base/cluster/disk-health.js";
 import { QuireError } from "../../base/errors.js";
-import { METADATA_REPLICA_SET, type NodeId, type ReplicaId, type ReplicaSetId } from "../../base/ids.js";
+import { METADATA_REPLICA_SET, type NodeId, type ReplicaId, type ReplicaSetId, type Term } from "../../base/ids.js";
 import type { Clock, Counter, Logger, Metrics, Random } from "../../base/ports.js";
 import type { Lane } from "../../base/scheduler/scheduler.js";
 import { membersOf } from "../consensus/configuration.js";
@@ -58,6 +58,12 @@ export interface ReplicaManagerOptions extends FrameOptions {
   readonly onRecords?: (from: NodeId, bytes: number) => void;
   /** Paces the reads that fill the learners of partitions. */
   readonly fillPace?: FillPace;
+  /** What the broker remembers about its replicas, against a rollback of its disk. */
+  readonly memory?: {
+    isForgetful(record: ReplicaRecord): Promise<boolean>;
+    opened(record: ReplicaRecord, inTerm: Term): void;
+    removed(record: ReplicaRecord): void;
+  };
   readonly tickMs: number;
   /** Defaults to `PACE_LIMITS`. */
   readonly paceLimits?: PaceLimits;
@@ -93,6 +99,7 @@ export class LocalReplicaManager implements ReplicaManager, WatchedReplicas {
   readonly #logSettings = new Map<ReplicaSetId, LogSettings>();
   /** The replicas that wait for `remove`. Their logs are still open. */
   readonly #halted = new Map<ReplicaSetId, LocalReplica>();
+  readonly #specs = new WeakMap<Replica, ReplicaSpec>();
   readonly #watchers: ReplicasWatcher[] = [];
   readonly #inbox: Inbox;
   readonly #links: LinkEvents;
@@ -191,6 +198,16 @@ export class LocalReplicaManager implements ReplicaManager, WatchedReplicas {
   remove(id: ReplicaSetId): Promise<void> {
     this.#logSettings.delete(id);
     return this.#enqueue(id, () => this.#remove(id));
+  }
+
+  /** Like `remove`, but `keep` may move the closed log away first. */
+  discard(id: ReplicaSetId, keep: () => Promise<void>): Promise<void> {
+    return this.#enqueue(id, () => this.#remove(id, keep));
+  }
+
+  /** Closes a replica, runs `whileClosed`, and opens the replica again. Does nothing if it is not open. */
+  reopen(id: ReplicaSetId, whileClosed?: () => Promise<void>): Promise<void> {
+    return this.#enqueue(id, () => this.#reopen(this.#replicas.get(id), whileClosed));
   }
 
   /**
@@ -305,8 +322,8 @@ export class LocalReplicaManager implements ReplicaManager, WatchedReplicas {
     return done;
   }
 
-  async #remove(id: ReplicaSetId): Promise<void> {
-    const { logger, logs, store } = this.#options;
+  async #remove(id: ReplicaSetId, keep?: () => Promise<void>): Promise<void> {
+    const { logger, logs, store, memory } = this.#options;
     this.halt(id);
     const replica = this.#halted.get(id);
     this.#halted.delete(id);
@@ -318,8 +335,10 @@ export class LocalReplicaManager implements ReplicaManager, WatchedReplicas {
       );
     const record = await this.#known.get(id);
     if (record === undefined) return;
+    await keep?.();
     await logs.delete(record);
     await store.removeReplica(id);
+    memory?.removed(record);
     this.#known.delete(id);
   }
 
@@ -345,12 +364,13 @@ export class LocalReplicaManager implements ReplicaManager, WatchedReplicas {
     const known = await this.#known.get(replicaSetId);
     refuseOlder(spec, known);
     if (former !== undefined) await this.#remove(replicaSetId);
-    const { peers, store, logs, logger, machineFor, unsynced } = this.#options;
+    const { peers, store, logs, logger, machineFor, unsynced, memory } = this.#options;
     const preferredLeader = known?.replicaId === replicaId ? undefined : this.#preferredLeaderOf(spec);
     const replica: LocalReplica = await openReplica({
       spec,
       known: await this.#known.get(replicaSetId),
       preferredLeader,
+      isForgetful: (await memory?.isForgetful(spec)) ?? false,
       store,
       logs,
       peers,
@@ -377,6 +397,8 @@ export class LocalReplicaManager implements ReplicaManager, WatchedReplicas {
       throw error;
     });
     this.#known.add(spec);
+    this.#specs.set(replica, spec);
+    memory?.opened(spec, replica.term);
     replica.log.configure(this.#logSettings.get(replicaSetId) ?? spec.logSettings);
     assert(!this.#replicas.has(replicaSetId), "a replica set has one replica per broker");
     this.#replicas.set(replicaSetId, replica);
@@ -429,19 +451,23 @@ export class LocalReplicaManager implements ReplicaManager, WatchedReplicas {
     this.#setTicking(replica, false);
     this.#options.leadershipChanged(replica);
     if (!isLogDamaged || !hasOtherVoters(replica)) return;
-    this.#enqueue(spec.replicaSetId, () => this.#replaceLog(replica, spec)).catch((error: unknown) =>
-      this.#options.logger.error(
-        { replicaSetId: spec.replicaSetId, replicaId: spec.replicaId, error },
-        "a replica with a damaged log could not be opened again",
-      ),
+    // The other replicas have the entries of the damaged log.
+    this.#enqueue(spec.replicaSetId, () => this.#reopen(replica, () => setAside(this.#options, spec))).catch(
+      (error: unknown) =>
+        this.#options.logger.error(
+          { replicaSetId: spec.replicaSetId, replicaId: spec.replicaId, error },
+          "a replica with a damaged log could not be opened again",
+        ),
     );
   }
 
-  /** Opens a failed replica again without its damaged log. The other replicas have the entries. */
-  async #replaceLog(failed: Replica, spec: ReplicaSpec): Promise<void> {
-    if (this.#replicas.get(spec.replicaSetId) !== failed) return;
-    await this.#forget(spec.replicaSetId)?.stop();
-    await setAside(this.#options, spec);
+  async #reopen(replica: Replica | undefined, whileClosed: (() => Promise<void>) | undefined): Promise<void> {
+    const spec = replica && this.#specs.get(replica);
+    if (replica === undefined || spec === undefined || this.#replicas.get(spec.replicaSetId) !== replica) return;
+    const stopped = this.#forget(spec.replicaSetId)?.stop();
+    if (replica.failure === undefined) this.#options.leadershipChanged(replica);
+    await stopped;
+    await whileClosed?.();
     await this.#open(spec);
   }
 

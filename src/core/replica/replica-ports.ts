@@ -149,6 +149,7 @@ export interface Replica {
     | "isHeadOld"
     | "date"
     | "doubt"
+    | "termAt"
     | "readCached"
     | "read"
     | "indexOfOffset"

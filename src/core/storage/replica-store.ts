@@ -75,6 +75,10 @@ export interface ReplicaStore {
    * @throws QuireError LOG_CORRUPT if both copies are damaged; or the error of a failed write
    */
   verify(): AsyncIterable<VerifiedStep>;
+  /** Returns the number of the last synced write. It rises with each one, over the whole life of the database. */
+  lastWrite(): number;
+  /** Calls `written` after each synced write. Replaces the former function. */
+  watchWrites(written: () => void): void;
   close(): Promise<void>;
 }
 

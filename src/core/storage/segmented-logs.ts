@@ -9,6 +9,7 @@ import { logKeyOf, type ReplicaRecord, type ReplicaStore } from "./replica-store
 import { type EndNote, LogEnds } from "./segments/log-ends.js";
 import { openSegmentedLog } from "./segments/open-segmented-log.js";
 import { OpenSegments } from "./segments/open-segments.js";
+import type { SegmentedLog } from "./segments/segmented-log.js";
 import { SharedFolder } from "./shared-folder.js";
 import { FailureMarks } from "./small/failure-marks.js";
 import type { SmallFolder } from "./small/small-folder.js";
@@ -26,6 +27,11 @@ interface SegmentedLogsOptions {
   readonly folder: string;
   /** `hardState` distinguishes a new replica from one that has lost its log. */
   readonly store: Pick<ReplicaStore, "hardState" | "get" | "put" | "replicas" | "logPages" | "saveLogPages">;
+  /** The entries that the database knows to be in the logs. They reveal files that were put back to an older state. */
+  readonly marks?: {
+    isAheadOf(record: ReplicaRecord, log: Log): boolean;
+    unmark(record: ReplicaRecord): Promise<void>;
+  };
   /** Default: a scheduler without other work. */
   readonly scheduler?: Scheduler;
   /**
@@ -143,7 +149,21 @@ export class SegmentedLogs {
     this.#failureMarks.remove(key);
     const opening = openSegmentedLog(options);
     void opening.catch(markFailure);
-    return opening;
+    return this.#checkMark(record, await opening);
+  }
+
+  async #checkMark(record: ReplicaRecord, log: SegmentedLog): Promise<Log> {
+    const { marks } = this.#options;
+    if (marks?.isAheadOf(record, log) !== true) return log;
+    try {
+      // A doubt explains the loss. With `flush: interval`, it must stay that of a power failure.
+      if (log.doubt === undefined) await log.raiseDoubt();
+      await marks.unmark(record);
+      return log;
+    } catch (error) {
+      await log.close().catch(() => undefined);
+      throw error;
+    }
   }
 
   /** Closes the files that the logs share. All logs must be closed first. */
@@ -159,13 +179,17 @@ export class SegmentedLogs {
    * has moved there. Discards the log's entries in the journal.
    */
   async setAside(record: ReplicaRecord): Promise<string> {
-    const { files } = this.#options;
     const aside = this.#asideOf(record);
-    await this.moveToFiles(record);
-    await files.removeFolder(aside);
-    await this.#logsFolder.change(() => files.rename(this.#folderOf(record), aside));
-    await this.#forget(record);
+    await this.#options.files.removeFolder(aside);
+    await this.moveTo(record, aside);
     return aside;
+  }
+
+  /** Moves the files of a closed log to a folder that does not exist yet. Discards its entries in the journal. */
+  async moveTo(record: ReplicaRecord, folder: string): Promise<void> {
+    await this.moveToFiles(record);
+    await this.#logsFolder.change(() => this.#options.files.rename(this.#folderOf(record), folder));
+    await this.#forget(record);
   }
 
   /** Gives a closed log its own files, if it is small. */

@@ -6,6 +6,7 @@ import { earliestOffset } from "../../core/broker/readable-range.js";
 import type { HoldUp } from "../../core/broker/transactions/participant/hold-ups.js";
 import type {
   BrokerReport,
+  LossReport,
   PartitionReport,
   PartitionsQuery,
   RowsCursor,
@@ -24,6 +25,7 @@ export interface BrokerReporterOptions extends TopicMeterOptions {
   readonly queues: QueueMeter;
   readonly heldSchedules?: () => readonly HeldSchedule[];
   readonly suspendedRoutes?: () => readonly string[];
+  readonly losses?: () => readonly LossReport[];
   readonly holdUps?: () => readonly HoldUp[];
   readonly verification?: () => Pick<BrokerReport, "verification" | "damagedFiles">;
   /** Returns the fields that protocols add to the report. */
@@ -188,6 +190,7 @@ export class BrokerReporter {
       queues: queues.map((queue) => queue.report),
       heldSchedules: this.#options.heldSchedules?.().slice(0, HELD_SCHEDULES_MAX) ?? [],
       suspendedRoutes: this.#options.suspendedRoutes?.() ?? [],
+      losses: this.#options.losses?.() ?? [],
       holdUps: this.#options.holdUps?.() ?? [],
       store: tiers.report(),
       followers,

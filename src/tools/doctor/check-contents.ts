@@ -79,7 +79,13 @@ function lostFolder(message: string, { dataFolder }: Config): Finding {
   });
 }
 
-function checkDatabases({ databaseDamage: [damage] }: DiskCopy): Finding {
+function checkDatabases({ disk, databaseDamage: [damage] }: DiskCopy): Finding {
+  if ([...disk.stamps.marks.forgetful()].length > 0) {
+    return warning("database", "both copies went back in time, and may lack votes and acknowledged records", {
+      meaning: "The replicas of this broker count again when all their other voters have answered and repaired them.",
+      remedy: "Start this broker and all others. Let no job delete *.log files in a data folder.",
+    });
+  }
   if (damage === undefined) return ok("database", "both copies are intact");
   return warning("database", damage.split("; ")[0] ?? damage, {
     meaning: "The other copy is intact, so nothing is lost. The broker restores the damaged one when it starts.",

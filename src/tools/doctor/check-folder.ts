@@ -10,6 +10,7 @@ import { toQuireError } from "../../base/errors.js";
 import { nodeId } from "../../base/ids.js";
 import { formatBytes, plural } from "../../base/text/format.js";
 import { shellWord } from "../../base/text/shell-word.js";
+import { LOST_RECORDS_FOLDER } from "../../core/rollback/lost-records.js";
 import { nodeFiles } from "../../core/storage/disk/node-files.js";
 import { type Identity, readIdentity } from "../../core/storage/identity.js";
 import { FAILED_NAME, UNSURE_NAME } from "../../core/storage/segments/checkpoint.js";
@@ -221,6 +222,16 @@ function checkRemains(folder: string, entries: readonly Entry[], isRunning: bool
         meaning,
         remedy,
         command,
+      }),
+    );
+  }
+  const losses = entries.map(({ path }) => path).filter((path) => dirname(path) === join(folder, LOST_RECORDS_FOLDER));
+  if (losses[0] !== undefined) {
+    findings.push(
+      problem("logs", `the cluster may have lost records of ${plural(losses.length, "log")}, ${sizeOf(losses)}`, {
+        meaning: "A data folder went back in time while no other replica of these records was running.",
+        remedy: `Save the records of each folder in ${dirname(losses[0])}, send them again, and delete the folder.`,
+        command: `quire doctor lost-records ${shellWord(losses[0])}`,
       }),
     );
   }

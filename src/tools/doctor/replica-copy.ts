@@ -7,6 +7,7 @@ import { endOffsetOf, type Frame } from "../../base/records/frame.js";
 import { findState } from "../../core/broker/partition/partition-state.js";
 import { localStartOf } from "../../core/broker/tiers/state/needs.js";
 import { TierState } from "../../core/broker/tiers/state/tier-state.js";
+import { membersOf } from "../../core/consensus/configuration.js";
 import type { Configuration, Doubt, LogPosition, TermRun } from "../../core/consensus/types.js";
 import { decodeConfiguration } from "../../core/replica/configuration-codec.js";
 import { finishInstallation } from "../../core/replica/open-replica.js";
@@ -49,7 +50,7 @@ export interface LogExtent {
 }
 
 /** With these settings, an appended entry continues the newest segment. */
-const LOG_SETTINGS: LogSettings = {
+export const LOG_SETTINGS: LogSettings = {
   segmentBytes: Number.MAX_SAFE_INTEGER,
   segmentAgeMs: 0,
   flush: "batch",
@@ -106,9 +107,14 @@ export async function readReplicaCopy(
       const { damage: cutDamage, ...extent } = await replay(log, snapshot, machine);
       const found = isDeep ? await findDamage(log) : undefined;
       const damage = cutDamage ?? found?.damage;
+      const isForgetful = disk.stamps.marks.isForgetful(record) && membersOf(extent.configuration).length > 1;
       return {
         ...known,
-        log: { ...extent, ...(found && { damagedBefore: found.before }) },
+        log: {
+          ...extent,
+          ...(isForgetful && { doubt: "damaged" as const }),
+          ...(found && { damagedBefore: found.before }),
+        },
         ...(damage !== undefined && { damage }),
       };
     });

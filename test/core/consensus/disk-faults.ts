@@ -17,17 +17,21 @@ export function loseUnsynced(random: SeededRandom, node: ModelNode): void {
   disk.entries = node.entries.slice(0, common + random.below(node.entries.length - common + 1));
 }
 
+/** Whether fewer than W logs are damaged if this node's is. */
+export function mayLose(cluster: ModelCluster, node: ModelNode): boolean {
+  const quorums = cluster.nodes.flatMap(({ core }) =>
+    core ? [core.configuration, ...(core.configuration.incoming ? [core.configuration.incoming] : [])] : [],
+  );
+  const covered = Math.min(...quorums.map(({ w }) => w), 5) - 1;
+  return cluster.damaged.has(node.id) || cluster.damaged.size < covered;
+}
+
 /**
  * Tears the unacknowledged end of the log, or removes acknowledged entries if fewer than W logs are damaged already.
  */
 export function damage(random: SeededRandom, cluster: ModelCluster, node: ModelNode): void {
   const { disk } = node;
-  const quorums = cluster.nodes.flatMap(({ core }) =>
-    core ? [core.configuration, ...(core.configuration.incoming ? [core.configuration.incoming] : [])] : [],
-  );
-  const covered = Math.min(...quorums.map(({ w }) => w), 5) - 1;
-  const mayLose = cluster.damaged.has(node.id) || cluster.damaged.size < covered;
-  if (mayLose && disk.entries.length > 0 && random.oneIn(2)) {
+  if (mayLose(cluster, node) && disk.entries.length > 0 && random.oneIn(2)) {
     const kept = random.below(disk.entries.length);
     cluster.damaged.set(node.id, [...(cluster.damaged.get(node.id) ?? []), ...disk.entries.slice(kept)]);
     disk.entries = disk.entries.slice(0, kept);

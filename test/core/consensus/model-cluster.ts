@@ -5,7 +5,7 @@
 import { assert } from "../../../src/base/assert.js";
 import { type LogIndex, logIndex, type ReplicaId, type Term } from "../../../src/base/ids.js";
 import type { Configuration, CoreOptions, LogPosition, QuorumSet } from "../../../src/core/consensus/types.js";
-import { type ModelEffect, type ModelEntry, type ModelMessage, ModelNode, member } from "./model-node.js";
+import { type Disk, type ModelEffect, type ModelEntry, type ModelMessage, ModelNode, member } from "./model-node.js";
 
 export interface Envelope {
   readonly from: ReplicaId;
@@ -292,6 +292,14 @@ export class ModelCluster {
 
   crash(id: number): void {
     this.node(id).crash();
+  }
+
+  /** Puts the disk of a node that is down back to an older state. Its broker notices that. */
+  rollBack(id: number, copy: Disk): void {
+    const { disk } = this.node(id);
+    this.damaged.set(id, [...(this.damaged.get(id) ?? []), ...disk.entries]);
+    Object.assign(disk, copy, { isForgetful: true });
+    this.#hardStates.delete(id);
   }
 
   restart(id: number): void {

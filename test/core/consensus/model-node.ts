@@ -41,13 +41,14 @@ interface Start extends SnapshotMeta {
   readonly configuration: Configuration;
 }
 
-interface Disk {
+export interface Disk {
   hardState: HardState;
   start: Start;
   entries: readonly ModelEntry[];
   /** The log index of the saved state. A restart begins there. */
   checkpoint: LogIndex;
   doubt: Doubt | undefined;
+  isForgetful?: boolean;
 }
 
 /** Events of a node for the checks of the whole cluster. */
@@ -155,6 +156,7 @@ export class ModelNode {
         commitIndex,
         configurations,
         ...(disk.doubt && { doubt: disk.doubt }),
+        isForgetful: disk.isForgetful === true,
       },
       options.core,
     );
@@ -223,6 +225,10 @@ export class ModelNode {
         return;
       case "doubt-lifted":
         this.disk.doubt = undefined;
+        // The broker saves the end of the forgetfulness after the term.
+        this.disk.hardState = this.disk.isForgetful ? (this.saves.at(-1) ?? this.disk.hardState) : this.disk.hardState;
+        if (this.disk.isForgetful) this.saves.splice(0, this.saves.length - 1);
+        this.disk.isForgetful = false;
         return;
       default:
     }

@@ -52,7 +52,8 @@ async function broken({ file, find, replace }: Mutation, at: number): Promise<Si
 function firstFinding({ Simulation }: Simulations, { name, under }: Mutation): number | undefined {
   for (const seed of new Set([LIKELY_SEEDS[name] ?? 1, ...Array.from({ length: SEEDS }, (_, at) => at + 1)])) {
     try {
-      new Simulation({ seed, steps: 4_000, damage: under === "damage", reconfigure: under === "changes" }).run();
+      const faults = { damage: under === "damage", reconfigure: under === "changes", rollBack: under === "rollbacks" };
+      new Simulation({ seed, steps: 4_000, ...faults }).run();
     } catch {
       return seed;
     }

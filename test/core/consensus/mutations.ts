@@ -9,7 +9,7 @@ export interface Mutation {
   readonly find: string;
   readonly replace: string;
   /** Which of the simulation's options finds it. */
-  readonly under: "faults" | "changes" | "damage";
+  readonly under: "faults" | "changes" | "damage" | "rollbacks";
 }
 
 const mutation = (under: Mutation["under"], name: string, file: string, find: string, replace: string): Mutation => ({
@@ -21,6 +21,20 @@ const mutation = (under: Mutation["under"], name: string, file: string, find: st
 });
 
 export const MUTATIONS: readonly Mutation[] = [
+  mutation(
+    "rollbacks",
+    "rule 13: a disk that went back is only in doubt",
+    "state.js",
+    "bootTerm), isForgetful }",
+    "bootTerm) }",
+  ),
+  mutation(
+    "rollbacks",
+    "rule 13: the term of one other voter suffices",
+    "forgotten-terms.js",
+    "set.voters.every(",
+    "set.voters.some(",
+  ),
   mutation(
     "faults",
     "rule 1: R - 1 votes elect a leader",

@@ -14,7 +14,7 @@ import { logIndex, replicaId, term } from "../../../src/base/ids.js";
 import { majority } from "../../../src/base/topics/quorum-settings.js";
 import type { CoreOptions } from "../../../src/core/consensus/types.js";
 import { configurationOf, type Envelope, ModelCluster } from "./model-cluster.js";
-import { type ModelNode, member } from "./model-node.js";
+import { type Disk, type ModelNode, member } from "./model-node.js";
 import { traceEffect, traceMessage } from "./trace.js";
 
 /** Election timeouts take their largest value. Nonces come from a large range and must differ. */
@@ -80,6 +80,7 @@ class Scenario {
   #expecting = false;
   readonly #heldDisks = new Set<number>();
   #holding = false;
+  readonly #copies = new Map<number, Disk>();
   readonly #kept: Envelope[] = [];
   readonly #proposals = new Map<number, { node: number; payload: string }>();
   #entriesPerMessage = 100;
@@ -262,10 +263,18 @@ class Scenario {
     crash: (words) => {
       for (const { id } of this.#named(words)) this.#running.crash(id);
     },
-    /** `restart 2 [torn=5 | damaged=5]`: the entries from log index 5 on are lost. */
+    copy: (words) => {
+      for (const { id, disk } of this.#named(words)) this.#copies.set(id, { ...disk });
+    },
+    /**
+     * `restart 2 [torn=5 | damaged=5]`: the entries from log index 5 on are lost. With `from=copy`, the disk goes back
+     * to its last `copy`.
+     */
     restart: (words) => {
       for (const node of this.#named(words)) {
         this.#damage(node, words);
+        const copy = this.#copies.get(node.id);
+        if (words.option("from") === "copy" && copy !== undefined) this.#running.rollBack(node.id, copy);
         this.#running.restart(node.id);
       }
     },

@@ -44,3 +44,8 @@ test("torn logs, and fewer than W damaged ones, break no invariant", () => {
   const total = runAll({ steps: 4_000, damage: true, reconfigure: false });
   if (RUNS >= 60) assert.ok(total.doubts > 30 && total.committed > 1_000, JSON.stringify(total));
 });
+
+test("a disk that goes back in time breaks no invariant", () => {
+  const total = runAll({ steps: 4_000, damage: false, reconfigure: false, rollBack: true });
+  if (RUNS >= 60) assert.ok(total.doubts > 30 && total.committed > 1_000, JSON.stringify(total));
+});

@@ -3,9 +3,9 @@ import { assert } from "../../../src/base/assert.js";
 import { logIndex, replicaId } from "../../../src/base/ids.js";
 import { quorumProblem } from "../../../src/base/topics/quorum-settings.js";
 import type { Configuration, CoreOptions } from "../../../src/core/consensus/types.js";
-import { damage, loseUnsynced } from "./disk-faults.js";
+import { damage, loseUnsynced, mayLose } from "./disk-faults.js";
 import { configurationOf, type Envelope, ModelCluster } from "./model-cluster.js";
-import { type ModelNode, member } from "./model-node.js";
+import { type Disk, type ModelNode, member } from "./model-node.js";
 import { SeededRandom } from "./seeded-random.js";
 
 export interface SimulationOptions {
@@ -14,6 +14,8 @@ export interface SimulationOptions {
   /** Disks may lose synced entries, on fewer than W nodes at a time. */
   readonly damage: boolean;
   readonly reconfigure: boolean;
+  /** One disk at a time may go back to an older state. */
+  readonly rollBack?: boolean;
 }
 
 /** Counts of what happened in a run. They show that the run tested something. */
@@ -29,6 +31,7 @@ export interface SimulationResult {
 
 export class Simulation {
   readonly random: SeededRandom;
+  readonly #copies = new Map<number, Disk>();
   readonly #universe: number;
   readonly cluster: ModelCluster;
   readonly #options: SimulationOptions;
@@ -133,6 +136,7 @@ export class Simulation {
       [5, () => this.#hint()],
       [10, () => this.#repeatOld()],
       [this.#options.reconfigure ? 8 : 0, () => this.#change()],
+      ...(this.#options.rollBack ? [[12, () => this.#copyOrRollBack(this.#anyNode())] as const] : []),
     ];
     return table.flatMap(([often, action]) => {
       const count = Math.ceil((often * (1 + random.below(8))) / 4);
@@ -143,6 +147,19 @@ export class Simulation {
   #restartOne(): void {
     const node = this.#anyNode();
     if (!node.isUp) this.#restart(node);
+  }
+
+  #copyOrRollBack(node: ModelNode): void {
+    const { cluster } = this;
+    const copy = this.#copies.get(node.id);
+    if (copy === undefined || this.random.oneIn(3)) return void this.#copies.set(node.id, { ...node.disk });
+    if (!node.isUp || cluster.damaged.size > 0 || !mayLose(cluster, node)) return;
+    cluster.crash(node.id);
+    cluster.rollBack(node.id, copy);
+    this.#restart(node);
+    // A forgotten vote does most harm when its candidate is away.
+    if (this.random.oneIn(2)) this.#isolateLeader();
+    this.#burst();
   }
 
   #compactOne(): void {

@@ -56,6 +56,10 @@ function restarted(
   replica.snapshots = found.snapshots ?? former.snapshots;
   const isComplete = replica.hasOnDisk(former.synced);
   replica.heldBeforeDamage = isComplete ? former.heldBeforeDamage : former.synced.index;
+  if (record.wentBack.delete(id)) {
+    replica.hardState = found.hardState;
+    return;
+  }
   if (!found.isInDoubt && !isComplete)
     record.violated(
       "a log that lost synced entries is in doubt",

@@ -81,6 +81,12 @@ export class ReplicaSetChecker {
     this.#record.forgetDropped();
   }
 
+  /** The disk of a replica was put back to an older state. Its next start may find an older log, term and vote. */
+  wentBack(id: ReplicaId): void {
+    this.#record.note(id, "goes back in time");
+    this.#record.wentBack.add(id);
+  }
+
   appended(id: ReplicaId, entries: readonly EntryFacts[]): void {
     appended(this.#record, id, entries);
   }

@@ -44,6 +44,8 @@ export class ReplicaSetRecord {
    * learn of the loss.
    */
   readonly lost = new Map<ReplicaId, LogPosition>();
+  /** Replicas whose disks went back in time, until their next start. */
+  readonly wentBack = new Set<ReplicaId>();
   readonly removed = new Set<ReplicaId>();
   /** Replicas that were deleted although their replica set goes on. */
   readonly movedAway = new Set<ReplicaId>();

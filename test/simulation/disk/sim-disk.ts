@@ -36,6 +36,8 @@ export interface PlannedFault extends Fault {
 export interface DiskCopy {
   readonly image: DiskImage;
   readonly databases: ReadonlyMap<string, DatabaseImage>;
+  /** The number of disks that the machine had before this one. */
+  readonly wipes?: number;
 }
 
 const WRITES: ReadonlySet<Operation> = new Set<Operation>(["write", "sync", "sync-folder", "write-database"]);
@@ -194,9 +196,26 @@ export class SimDisk {
 
   copy(): DiskCopy {
     return {
+      wipes: this.counts["wipe"] ?? 0,
       image: this.#image.clone(),
       databases: new Map([...this.#databases].map(([path, database]) => [path, database.clone()])),
     };
+  }
+
+  wasWipedSince({ wipes }: DiskCopy): boolean {
+    return wipes !== (this.counts["wipe"] ?? 0);
+  }
+
+  read(path: string): Buffer {
+    const inode = this.#image.existingFile(path);
+    const bytes = Buffer.alloc(inode.length);
+    inode.read(bytes, 0);
+    return bytes;
+  }
+
+  /** Removes a folder, as an operator does. */
+  removeFolder(path: string): void {
+    this.#image.removeFolder(path);
   }
 
   /** Restores the contents from a copy. No process may run on the machine. */

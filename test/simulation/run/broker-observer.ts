@@ -261,6 +261,8 @@ export class BrokerObserver implements ReplicaManagerObserver {
       get: (key) => store.get(key),
       put: (key, value) => store.put(key, value),
       verify: () => store.verify(),
+      lastWrite: () => store.lastWrite(),
+      watchWrites: (written) => store.watchWrites(written),
       close: () => store.close(),
     };
   }

@@ -138,6 +138,12 @@ export class ClusterObserver {
     return error instanceof QuireError && error.reason === "LOG_CORRUPT" && this.#damaged.size > 0;
   }
 
+  /** A disk was put back to an older state, with its terms and votes. */
+  diskWentBack(machine: Machine): void {
+    for (const { replicaSetId, replicaId } of this.#replicasOnDisk.get(machine)?.values() ?? [])
+      this.#checkers.get(replicaSetId)?.wentBack(replicaId);
+  }
+
   /** A disk was wiped or replaced. */
   diskLost(machine: Machine): void {
     for (const { replicaSetId, replicaId } of this.#replicasOnDisk.get(machine)?.values() ?? [])

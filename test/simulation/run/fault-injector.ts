@@ -4,6 +4,7 @@ import type { ClusterSimulation } from "./cluster-simulation.js";
 import { createFaultActions } from "./fault-actions.js";
 import { FAULT_KINDS, type FaultKind, isDeceptive } from "./fault-kinds.js";
 import { SickDisks } from "./sick-disks.js";
+import { Rollbacks } from "./rollbacks.js";
 import { AimedFaults } from "./transactions/aimed-faults.js";
 
 const DAY_MS = 86_400_000;
@@ -18,6 +19,7 @@ export class FaultInjector {
   readonly #random: RandomStream;
   readonly #actions: Readonly<Record<FaultKind, () => unknown>>;
   readonly #aimed: AimedFaults | undefined;
+  readonly #rollbacks: Rollbacks;
   #isOver = false;
 
   constructor(simulation: ClusterSimulation) {
@@ -26,6 +28,7 @@ export class FaultInjector {
     this.#random = simulation.world.random("nemesis");
     this.keeper = new BrokerKeeper(simulation, this.#random);
     this.sickDisks = new SickDisks(simulation);
+    this.#rollbacks = new Rollbacks(simulation, this.keeper);
     this.#actions = createFaultActions({ simulation, random: this.#random, keeper: this.keeper });
     this.#aimed = simulation.plan.transactions && new AimedFaults(simulation, simulation.plan.transactions.aimedMs);
     if (simulation.transactions !== undefined)
@@ -43,6 +46,7 @@ export class FaultInjector {
     this.sickDisks.start();
     this.#disturbClock();
     this.#aimed?.start();
+    this.#rollbacks.start();
     this.#simulation.observer.options.tiers?.store.startFaults();
     this.keeper.restartFailed();
   }
@@ -52,6 +56,7 @@ export class FaultInjector {
     this.#isOver = true;
     this.sickDisks.end();
     this.#aimed?.end();
+    this.#rollbacks.end();
     this.#simulation.observer.options.tiers?.store.endFaults();
     const { network, brokers, clients, world } = this.#simulation;
     world.note("faults", "all faults end");

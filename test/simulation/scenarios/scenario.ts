@@ -41,11 +41,14 @@ type BrokerChoices = Partial<
     | "flags"
     | "openTierStore"
     | "journalBytesMax"
+    | "smallLogBytesMax"
   >
 > & {
   readonly seed?: number;
   /** How many lines of the trace are kept, which include the brokers' logs. Default: none. */
   readonly linesMax?: number;
+  /** Whether a broker may end because it cannot use its damaged folder. */
+  readonly mayRefuseFolder?: boolean;
 };
 
 /** Three simulated brokers, to which nothing happens but what a test does. */
@@ -172,8 +175,10 @@ export class Scenario {
       observer: { observe: (_process, _disk, created) => ({ decorate: (options) => options, created }) },
       onDeath: () => {},
       onEnd: ({ nodeId }, reason) => {
-        if (reason instanceof QuireError && reason.reason === "BROKER_REMOVED") this.removed.push(nodeId);
-        else this.world.fail(reason);
+        const why = reason instanceof QuireError ? reason.reason : undefined;
+        const isRefusal = why === "LOG_CORRUPT" || why === "DATA_FOLDER_MISMATCH";
+        if (why === "BROKER_REMOVED") this.removed.push(nodeId);
+        else if (!isRefusal || this.#choices.mayRefuseFolder !== true) this.world.fail(reason);
       },
     });
   }

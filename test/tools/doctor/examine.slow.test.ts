@@ -77,6 +77,14 @@ const CASES: readonly (readonly [string, (folder: string) => void, RegExp])[] = 
     /^problem database: .* its copy is damaged .* \$ mv \S+ \S+\.broken$/,
   ],
   [
+    "two databases without their logs",
+    (folder) => {
+      for (const file of fs.readdirSync(folder, { recursive: true, encoding: "utf8" }))
+        if (/^db.*\.log$/.test(file)) fs.rmSync(join(folder, file));
+    },
+    /^warning database: both copies went back in time/,
+  ],
+  [
     "a short log without other replicas",
     (folder) => fs.truncateSync(segmentOf(folder, LOGS.orders), 500),
     /^problem logs: orders\/0 is damaged, and has no other replica.* \$ quire doctor recover --lost none$/,

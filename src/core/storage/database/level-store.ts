@@ -47,6 +47,7 @@ export class LevelStore implements ReplicaStore {
   #next: Promise<void> | undefined;
   #running: Promise<void> = Promise.resolve();
   #failure: Error | undefined;
+  #written: (() => void) | undefined;
   /** The number of synced writes since the store was opened. */
   syncs = 0;
 
@@ -127,6 +128,14 @@ export class LevelStore implements ReplicaStore {
     return this.#database.verify();
   }
 
+  lastWrite(): number {
+    return this.#database.sequence;
+  }
+
+  watchWrites(written: () => void): void {
+    this.#written = written;
+  }
+
   async close(): Promise<void> {
     await (this.#next ?? this.#running).catch(() => undefined);
     await this.#database.close();
@@ -168,6 +177,7 @@ export class LevelStore implements ReplicaStore {
     try {
       await this.#database.batch(changes);
       this.syncs += 1;
+      this.#written?.();
     } catch (error) {
       this.#failure = error as Error;
       throw error;

@@ -122,6 +122,11 @@ export class MirroredDatabase {
     return this.#content.keysBelow(prefix);
   }
 
+  /** The number of the last write. */
+  get sequence(): number {
+    return this.#note.sequence;
+  }
+
   batch(changes: readonly ChangeInParts[]): Promise<void> {
     return this.#writeInTurn(() => this.#write(changes));
   }

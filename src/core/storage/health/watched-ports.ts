@@ -141,6 +141,8 @@ export function watchStore(store: ReplicaStore, watcher: DiskWatcher): ReplicaSt
     logPages: () => store.logPages(),
     get: (key) => store.get(key),
     verify: () => store.verify(),
+    lastWrite: () => store.lastWrite(),
+    watchWrites: (written) => store.watchWrites(written),
     close: () => store.close(),
   };
 }

@@ -7,6 +7,7 @@ import { groupProblems } from "./group-problems.js";
 import { growthProblems } from "./growth-problems.js";
 import { replicasIncomplete } from "./incomplete-replicas.js";
 import { brokenLinks } from "./link-problems.js";
+import { lostRecords } from "./lost-records.js";
 import { type Problem, severities } from "./problem.js";
 import { queueProblems } from "./queue-problems.js";
 import { routeProblems } from "./route-problems.js";
@@ -23,6 +24,7 @@ const FINDERS: readonly FindProblems[] = [
   controllerMissing,
   partitionsLeaderless,
   coordinatorsLeaderless,
+  lostRecords,
   sharedMachines,
   storeProblems,
   verificationProblems,

@@ -7,6 +7,7 @@ export const severities = {
   PARTITIONS_LEADERLESS: "critical",
   DISK_FAILING: "critical",
   DISK_HUNG: "critical",
+  RECORDS_LOST: "critical",
   DISK_FULL: "critical",
   CERTIFICATE_EXPIRED: "critical",
   BROKER_DOWN: "critical",

@@ -24,6 +24,12 @@ export async function applySteps(disk: Disk, files: Files, steps: BrokerSteps): 
   for (const replica of steps.forced) await force(disk, replica, steps.featureLevel);
   for (const record of steps.unused) await moveAway(disk, files, record);
   await restartMetadata(disk, steps);
+  const { marks } = disk.stamps;
+  for (const record of [...steps.forced, metadataRecordOf(steps.membership)]) {
+    marks.setForgetful(record, false);
+    await marks.unmark(record);
+  }
+  await disk.stamps.save();
   await disk.membership.save(encodeClusterMembership(steps.membership));
   await folder.changeCluster(steps.membership.founding.clusterId);
   await savePendingRecovery(folder.store, undefined);
@@ -61,6 +67,11 @@ async function force(disk: Disk, replica: ForcedReplica, featureLevel: number): 
   });
 }
 
+const metadataRecordOf = ({ metadataReplicaId }: BrokerSteps["membership"]): ReplicaRecord => ({
+  replicaSetId: METADATA_REPLICA_SET,
+  replicaId: metadataReplicaId,
+});
+
 /** Keeps the files, because they may be needed if the chosen log turns out to be damaged. */
 async function moveAway(disk: Disk, files: Files, record: ReplicaRecord): Promise<void> {
   const { logs, store } = disk.folder;
@@ -86,7 +97,7 @@ async function moveAway(disk: Disk, files: Files, record: ReplicaRecord): Promis
  */
 async function restartMetadata(disk: Disk, { membership, metadata }: BrokerSteps): Promise<void> {
   const { store } = disk.folder;
-  const record = { replicaSetId: METADATA_REPLICA_SET, replicaId: membership.metadataReplicaId };
+  const record = metadataRecordOf(membership);
   const { index, term } = metadata;
   await store.put(installingKey(METADATA_REPLICA_SET), Buffer.alloc(0));
   await disk.logs.delete(record);

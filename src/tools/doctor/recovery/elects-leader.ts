@@ -4,7 +4,8 @@
  */
 import type { ReplicaId } from "../../../base/ids.js";
 import { isVoterOf } from "../../../core/consensus/configuration.js";
-import { floorOf, type Tail } from "../../../core/consensus/doubt.js";
+import { floorOf } from "../../../core/consensus/doubt.js";
+import type { Tail } from "../../../core/consensus/forgotten-terms.js";
 import { compareLogs } from "../../../core/consensus/log-view.js";
 import { hasQuorum } from "../../../core/consensus/quorum.js";
 import type { LogPosition } from "../../../core/consensus/types.js";

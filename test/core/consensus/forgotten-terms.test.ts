@@ -1,0 +1,53 @@
+import { test } from "node:test";
+import { scenario } from "./scenario.js";
+
+test("a replica that has forgotten its vote does not help the former leader to commit", () =>
+  scenario(`
+    nodes 3
+    elect 1
+    copy 2
+    cut 1
+    down 2 1
+    down 3 1
+    elect 3                     # with the vote of n2
+    propose 3 "a"
+    > n3 acknowledge "a"
+    crash 2 3
+    heal
+    restart 2 from=copy
+    propose 1 "b"
+    tick 5 2
+    tick 5 1
+    ! n1 acknowledge "b"
+    restart 3
+    tick 60
+    > n2 is whole again
+    ! n1 acknowledge "b"`));
+
+test("a leader repairs a forgetful replica without an election", () =>
+  scenario(`
+    nodes 3
+    copy 2
+    elect 1
+    propose 1 "a"
+    > n1 acknowledge "a"
+    crash 2
+    restart 2 from=copy
+    tick 20
+    > n2 is whole again
+    = n1 leader 2/1 term 1
+    = n2 follower 2/1 commit 2 whole`));
+
+test("a forgetful replica learns voters that it has never known from their leader", () =>
+  scenario(`
+    nodes 5 voters=1,2,3
+    elect 1
+    copy 2
+    reconfigure 1 voters=2,4,5 w=2 r=2
+    tick 60
+    crash 1 2 3
+    down 4 2
+    down 5 2
+    restart 2 from=copy
+    tick 120
+    > n2 is whole again`));

@@ -1,0 +1,95 @@
+import type { Timeline } from "../../../src/core/rollback/timeline.js";
+import { decodeValue } from "../../../src/core/storage/database/database-content.js";
+import type { RandomStream } from "../../../src/testing/kernel/random-stream.js";
+import type { DiskCopy, SimDisk } from "../disk/sim-disk.js";
+import type { BrokerKeeper } from "./broker-keeper.js";
+import type { ClusterSimulation } from "./cluster-simulation.js";
+import type { SimBroker } from "./sim-broker.js";
+
+const STEP_MS_MAX = 6_000;
+
+interface Snapshot {
+  readonly broker: SimBroker;
+  readonly copy: DiskCopy;
+  /** The count of the newest stamp in the copy. */
+  readonly count: number;
+}
+
+/**
+ * In half of the runs that may lose a disk, puts a whole data folder or only its databases back to a snapshot. It waits
+ * until all other brokers have seen a later stamp, so nothing may be lost and all checks stay on.
+ */
+export class Rollbacks {
+  readonly #simulation: ClusterSimulation;
+  readonly #keeper: BrokerKeeper;
+  readonly #random: RandomStream;
+  #snapshot: Snapshot | undefined;
+  #isOver = false;
+
+  constructor(simulation: ClusterSimulation, keeper: BrokerKeeper) {
+    this.#simulation = simulation;
+    this.#keeper = keeper;
+    this.#random = simulation.world.random("rollbacks");
+  }
+
+  start(): void {
+    const { damagedDisksMax, operations } = this.#simulation.plan;
+    // A broker that joins later is no witness.
+    if (damagedDisksMax > 0 && operations === undefined && this.#random.oneIn(2)) this.#stepLater();
+  }
+
+  end(): void {
+    this.#isOver = true;
+  }
+
+  #stepLater(): void {
+    const { world, plan } = this.#simulation;
+    world.after(this.#random.between(1, STEP_MS_MAX) * plan.pace, "rollback", () => {
+      if (this.#isOver) return;
+      if (this.#snapshot === undefined) this.#takeSnapshot();
+      else this.#restore(this.#snapshot);
+      this.#stepLater();
+    });
+  }
+
+  #takeSnapshot(): void {
+    const { brokers, plan } = this.#simulation;
+    const { damaged } = this.#keeper;
+    const broker = this.#random.pick(damaged.size < plan.damagedDisksMax ? brokers : [...damaged]);
+    const stamps = broker && stampsOn(broker.disk);
+    if (broker === undefined || stamps === undefined || stamps.length === 0) return;
+    this.#snapshot = { broker, copy: broker.disk.copy(), count: Math.max(...stamps.map(({ own }) => own.count)) };
+  }
+
+  #restore({ broker, copy, count }: Snapshot): void {
+    const { brokers, plan, observer, tally } = this.#simulation;
+    const { damaged } = this.#keeper;
+    const isWitness = ({ disk }: SimBroker): boolean =>
+      stampsOn(disk).filter(({ seen }) => (seen[broker.nodeId]?.count ?? 0) > count).length === 2;
+    const mayBeDamaged = damaged.has(broker) || damaged.size < plan.damagedDisksMax;
+    if (!mayBeDamaged || broker.disk.wasWipedSince(copy)) this.#snapshot = undefined;
+    if (this.#snapshot === undefined || !brokers.every((other) => other === broker || isWitness(other))) return;
+    this.#snapshot = undefined;
+    damaged.add(broker);
+    observer.diskDamaged(broker.machine);
+    broker.process?.die();
+    observer.diskWentBack(broker.machine);
+    const isWhole = this.#random.oneIn(2);
+    broker.disk.restore(isWhole ? copy : { ...broker.disk.copy(), databases: copy.databases });
+    const kind = isWhole ? "folder goes back" : "databases go back";
+    tally.faults[kind] = (tally.faults[kind] ?? 0) + 1;
+  }
+}
+
+interface SavedStamp {
+  readonly own: Timeline;
+  readonly seen: Readonly<Record<number, Timeline>>;
+}
+
+/** The stamps in the intact copies of a disk's database. */
+function stampsOn(disk: SimDisk): SavedStamp[] {
+  return ["/data/db", "/data/db-copy"]
+    .flatMap((folder) => disk.databaseValues(folder, "value/stamp"))
+    .flatMap((value) => decodeValue(value) ?? [])
+    .map((bytes) => JSON.parse(bytes.toString()) as SavedStamp);
+}
