@@ -1,7 +1,7 @@
 import type { PublicServer } from "../api/server.js";
 import { describeDisk } from "../base/cluster/disk-health.js";
 import { addressFields } from "../base/cluster/listener-addresses.js";
-import { METADATA_REPLICA_SET, type NodeId } from "../base/ids.js";
+import { METADATA_REPLICA_SET, type NodeId, type ReplicaSetId } from "../base/ids.js";
 import { limits } from "../base/limits.js";
 import { GroupCoordinator } from "../core/broker/groups/group-coordinator.js";
 import type { QueueCluster } from "../core/broker/queues/queues-port.js";
@@ -107,7 +107,8 @@ function createParts(
     rollback,
     observer,
   });
-  const controlPlane = createControlPlane(context, { view, metadata, replicas, ownLeaderships, hasRoomAt });
+  const isHeld = (id: ReplicaSetId): boolean => rollback.giveWay.holds(id);
+  const controlPlane = createControlPlane(context, { view, metadata, replicas, ownLeaderships, hasRoomAt, isHeld });
   const toCluster = {
     queueCluster: (): QueueCluster => queueCluster(routing, recordCodec, protocols.only("servedQueues")),
     askLeaders: ownAskLeaders((): Routing => routing, linkCalls),

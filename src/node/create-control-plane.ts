@@ -1,4 +1,4 @@
-import type { NodeId } from "../base/ids.js";
+import type { NodeId, ReplicaSetId } from "../base/ids.js";
 import { type Controller, createController } from "../core/cluster/controller/controller.js";
 import type { LocalView } from "../core/cluster/local-view.js";
 import type { MetadataMachine } from "../core/cluster/metadata/metadata-machine.js";
@@ -21,6 +21,8 @@ import { diskLimitsOf } from "./create-auto-balancer.js";
 import { logSettingsOf, topicDefaultsOf } from "./topic-defaults.js";
 
 interface ControlPlaneParts {
+  /** See `ReconcilerOptions.isHeld`. */
+  readonly isHeld: (id: ReplicaSetId) => boolean;
   readonly view: LocalView;
   readonly metadata: MetadataMachine;
   readonly replicas: LocalReplicaManager;
@@ -52,7 +54,7 @@ export interface ControlPlane {
 
 export function createControlPlane(
   context: BrokerContext,
-  { view, metadata, replicas, ownLeaderships, hasRoomAt }: ControlPlaneParts,
+  { view, metadata, replicas, ownLeaderships, hasRoomAt, isHeld }: ControlPlaneParts,
 ): ControlPlane {
   const { self, config, disk, peerClient, logger, fatal } = context;
   const { clock, random } = context.ports;
@@ -63,6 +65,7 @@ export function createControlPlane(
     machine: metadata,
     host: replicas,
     stored: () => disk.folder.store.replicas(),
+    isHeld,
     takeAwaited: () => replicas.takeAwaited(),
     logSettings: logSettingsOf(topicDefaults),
     clock,

@@ -69,9 +69,10 @@ export function createPeerNetwork(
         (!view.ready || view.controller === undefined) && !metadata.state.sections.brokers.isRetired(incarnation),
     },
     greetings: {
-      greetingFor: (peer) => witnesses.greetingFor(peer),
+      greeting: () => witnesses.greeting(),
       announcement: () => witnesses.announcement(),
       examine: (from, greeting) => rollback.examine(from, greeting),
+      examineStranger: (from, greeting) => rollback.examineStranger(from, greeting),
     },
     dial: transport.dial,
     clock: ports.clock,

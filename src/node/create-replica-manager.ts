@@ -71,8 +71,8 @@ export function createReplicaManager(context: BrokerContext, parts: ReplicaManag
       () => metadata.state.sections.moves.bytesPerSecond,
     ),
     memory: {
-      isForgetful: (record) => parts.rollback.repair.isForgetful(record),
-      opened: (record, inTerm) => disk.stamps.marks.opened(record, inTerm),
+      isForgetful: (record) => parts.rollback.own.isForgetful(record),
+      opened: (replica, wasForgetful) => disk.stamps.marks.opened(replica, wasForgetful),
       removed: (record) => disk.stamps.marks.removed(record),
     },
     time: disk.time,

@@ -1,15 +1,21 @@
-import type { QuireError } from "../base/errors.js";
-import type { NodeId } from "../base/ids.js";
+import { QuireError } from "../base/errors.js";
+import { indexPlus, METADATA_REPLICA_SET } from "../base/ids.js";
+import { MIB } from "../base/limits.js";
+import type { Logger } from "../base/ports.js";
 import type { MetadataMachine } from "../core/cluster/metadata/metadata-machine.js";
+import type { MetadataState } from "../core/cluster/metadata/metadata-state.js";
 import type { Reconciler } from "../core/cluster/reconciler.js";
 import type { PeerNetwork } from "../core/links/peer-network.js";
 import { peerTimingOf } from "../core/links/peer-timing.js";
 import type { LocalReplicaManager } from "../core/replica/replica-manager.js";
+import type { Replica } from "../core/replica/replica-ports.js";
+import { GiveWay } from "../core/rollback/give-way.js";
 import { LostRecords } from "../core/rollback/lost-records.js";
 import { MessageGate } from "../core/rollback/message-gate.js";
-import { RollbackRepair } from "../core/rollback/rollback-repair.js";
+import { OwnRollback } from "../core/rollback/own-rollback.js";
 import { type Greeter, Witnesses } from "../core/rollback/witnesses.js";
 import type { BrokerContext } from "./broker-context.js";
+import { createMetadata } from "./state-machines.js";
 
 /** Functions, because these parts depend on the guard and are created after it. */
 interface GuardedParts {
@@ -23,40 +29,50 @@ interface GuardedParts {
 export class RollbackGuard {
   readonly gate = new MessageGate();
   readonly witnesses: Witnesses;
-  readonly repair: RollbackRepair;
+  readonly own: OwnRollback;
+  readonly giveWay: GiveWay;
   readonly lostRecords: LostRecords;
   readonly #context: BrokerContext;
   readonly #parts: GuardedParts;
+  readonly #logger: Logger;
   #areReplicasOpen = false;
+  /** The last replica of the metadata that has caught up. */
+  #currentMetadata: Replica | undefined;
+  #afterMetadata: Promise<void> = Promise.resolve();
 
   constructor(context: BrokerContext, parts: GuardedParts) {
     const { self, disk, config, ports } = context;
     const { stamps, logs } = disk;
+    const { store } = disk.folder;
     const { clock, files } = ports;
     const { metadata, replicas, reconciler } = parts;
     const logger = context.logger.child({ part: "rollback" });
+    const replicaOf: LocalReplicaManager["get"] = (id) => replicas().get(id);
+    const lostRecords = new LostRecords({ files, dataFolder: config.dataFolder, replicaOf, clock, logger });
+    const isMetadataCurrent = (): boolean =>
+      this.#currentMetadata !== undefined && this.#currentMetadata === replicaOf(METADATA_REPLICA_SET);
     this.#context = context;
     this.#parts = parts;
-    const replicaOf: LocalReplicaManager["get"] = (id) => replicas().get(id);
-    this.lostRecords = new LostRecords({ files, dataFolder: config.dataFolder, replicaOf, clock, logger });
-    this.repair = new RollbackRepair({
+    this.#logger = logger;
+    this.lostRecords = lostRecords;
+    this.own = new OwnRollback({ stamps, store, replicas, metadata, isMetadataCurrent, lostRecords, clock, logger });
+    this.giveWay = new GiveWay({
       stamps,
-      store: disk.folder.store,
+      store,
       logs,
       replicas,
-      metadata,
+      loggedMetadata: () => this.#loggedMetadata(),
       recreate: (id, removal) => reconciler().recreate(id, removal),
-      lostRecords: this.lostRecords,
+      lostRecords,
       clock,
-      logger,
     });
     this.witnesses = new Witnesses({
       self,
       stamps,
       logger,
-      admitRollback: (fork, seenCount) => this.gate.closedDuring(() => this.repair.admitRollback(fork, seenCount)),
+      admitRollback: (fork) => this.gate.closedDuring(() => this.own.admit(fork)),
       mayGiveWay: () => this.#areReplicasOpen,
-      giveWay: (fork, verdict) => this.repair.giveWay(fork, verdict),
+      giveWay: (verdict) => this.giveWay.giveUp(verdict),
     });
   }
 
@@ -67,36 +83,85 @@ export class RollbackGuard {
     return refusal;
   }
 
-  /** Must be called before a replica is opened. */
-  async start(): Promise<void> {
-    const { disk } = this.#context;
-    const { replicas, network } = this.#parts;
-    replicas().watchAll({
-      changed: (replica) => this.repair.changed(replica),
-      removed: (replica) => disk.stamps.marks.closed(replica),
-    });
-    disk.stamps.watch(() => network().announceStamp());
-    await this.lostRecords.start();
+  /**
+   * Ends this broker if one that its current metadata lacks has seen a later state of its disk. The folder is then from
+   * a time in which this broker needed no other for a quorum, and it serves a cluster of its own.
+   */
+  examineStranger(from: Greeter, greeting: string): void {
+    if (!this.witnesses.revealsRollback(greeting)) return;
+    const { config, fatal } = this.#context;
+    const message =
+      `the data folder ${config.dataFolder} went back to a time before broker ${from.nodeId} joined the cluster; ` +
+      "move the folder away, and start this broker with an empty one and the setting join";
+    fatal(new QuireError("DATA_FOLDER_MISMATCH", message, { details: { folder: config.dataFolder } }));
   }
 
-  /**
-   * Waits for the brokers that have seen this disk before, and then runs `openReplicas`. Until then, the replica of
-   * the metadata gets no messages.
-   */
+  /** Must finish before a replica is opened. */
+  async start(): Promise<void> {
+    const { stamps } = this.#context.disk;
+    const { replicas, network } = this.#parts;
+    replicas().watchAll({
+      changed: (replica) => {
+        if (stamps.marks.changed(replica, stamps.nextCount)) stamps.changed();
+        const hasCaughtUp = replica.replicaSetId === METADATA_REPLICA_SET && replica !== this.#currentMetadata;
+        if (hasCaughtUp && replica.current) this.#onMetadataCurrent(replica);
+      },
+      removed: (replica) => stamps.marks.closed(replica),
+    });
+    stamps.watch(() => network().announceStamp());
+    await this.lostRecords.start();
+    await this.giveWay.start();
+  }
+
+  /** Waits for the greetings of the other brokers, and then runs `openReplicas`. */
   async afterWitnesses(openReplicas: () => Promise<void>): Promise<void> {
-    const { disk, config, ports } = this.#context;
-    const isWitness = (peer: NodeId): boolean => disk.stamps.sightings.has(peer);
-    const witnesses = [...this.#parts.network().peers].filter(isWitness);
+    const { config, ports } = this.#context;
+    const { network, replicas } = this.#parts;
+    const isNew = replicas().get(METADATA_REPLICA_SET)?.term === 0;
+    const witnesses = isNew ? [] : [...network().peers];
     await this.gate.awaitWitnesses(witnesses, ports.clock, peerTimingOf(config.timing).handshakeMs);
     await this.witnesses.settled();
-    await this.repair.releaseSoleMetadata();
+    await this.own.releaseSoleMetadata();
     await openReplicas();
     this.#areReplicasOpen = true;
+    if (this.#currentMetadata !== undefined) this.#finishRepair();
   }
 
   /** Call it when the links are closed. */
   async stop(): Promise<void> {
     await this.witnesses.settled();
+    await this.#afterMetadata;
     await this.lostRecords.stop();
+  }
+
+  #onMetadataCurrent(replica: Replica): void {
+    this.#currentMetadata = replica;
+    this.#context.disk.stamps.marks.limitUnknown(this.#parts.metadata.state.sections.replicaIds.save().nextReplicaId);
+    if (this.#areReplicasOpen) this.#finishRepair();
+  }
+
+  /** Runs the steps that need current metadata and open replicas. */
+  #finishRepair(): void {
+    this.#afterMetadata = this.#afterMetadata
+      .then(() => this.giveWay.confirm(this.#parts.metadata.state))
+      .then(() => this.own.releaseSolePartitions())
+      .catch((error: unknown) =>
+        this.#logger.error({ error }, "could not finish the repair after a rollback; restart this broker"),
+      );
+  }
+
+  async #loggedMetadata(): Promise<MetadataState> {
+    const { metadata, replicas } = this.#parts;
+    const replica = replicas().get(METADATA_REPLICA_SET);
+    if (replica === undefined) return metadata.state;
+    const { log, appliedIndex } = replica;
+    const copy = createMetadata(this.#context.membership.founding);
+    copy.restore(metadata.snapshot());
+    for (let next = indexPlus(appliedIndex, 1); next <= log.lastIndex; ) {
+      const frames = await log.read(next, log.lastIndex, MIB);
+      for (const frame of frames) copy.apply(frame);
+      next = indexPlus(next, frames.length);
+    }
+    return copy.state;
   }
 }

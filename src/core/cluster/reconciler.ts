@@ -29,6 +29,8 @@ export interface ReconcilerOptions {
   readonly host: ReplicaManager;
   /** Returns all replicas on this broker's disk. */
   readonly stored: () => Promise<readonly ReplicaRecord[]>;
+  /** Whether a replica must be neither started nor removed yet. */
+  readonly isHeld?: (id: ReplicaSetId) => boolean;
   /** Returns a replica set for which other brokers wait, and each only once. `start` opens these first. */
   readonly takeAwaited?: () => ReplicaSetId | undefined;
   /**
@@ -243,7 +245,8 @@ export class Reconciler {
   async #reconcileReplica(id: ReplicaSetId): Promise<"done" | "again"> {
     if (id === METADATA_REPLICA_SET) return this.#isFresh() ? "done" : "again";
     if (this.#removals.has(id) || this.#discarded.has(id)) return "done";
-    const { host, onRemoved } = this.#options;
+    const { host, onRemoved, isHeld } = this.#options;
+    if (isHeld?.(id) === true) return "again";
     const assigned = this.#assignedReplica(id);
     const running = host.get(id) !== undefined;
     const action = planReplica({

@@ -42,10 +42,12 @@ export interface Admission {
 
 /** The exchange of stamps, which reveals a disk that went back in time (`core/rollback`). */
 export interface Greetings {
-  greetingFor(peer: NodeId): string;
+  greeting(): string;
   announcement(): string;
   /** Returns why the link must wait, or undefined. The greeting of an older release is empty. */
   examine(from: { readonly nodeId: NodeId; readonly incarnation: string }, greeting: string): QuireError | undefined;
+  /** Called instead of `examine` for a broker of this cluster that gets no link, because it is unknown. */
+  examineStranger(from: { readonly nodeId: NodeId; readonly incarnation: string }, greeting: string): void;
 }
 
 export interface Peer {
@@ -220,7 +222,7 @@ export class PeerNetwork implements Peers, IncomingStreamOwner {
 
   onHello(stream: IncomingStream, hello: Hello): Hello {
     this.#handshakes.delete(stream);
-    const { self, admission } = this.#options;
+    const { self, admission, greetings } = this.#options;
     let link = this.#links.get(nodeId(hello.nodeId));
     const answer = { protocolVersion: PROTOCOL_VERSION, ...self, toNodeId: hello.nodeId };
     try {
@@ -239,11 +241,13 @@ export class PeerNetwork implements Peers, IncomingStreamOwner {
         );
       }
       link ??= this.#provisionalLink(hello);
-      if (link === undefined)
+      if (link === undefined) {
+        greetings?.examineStranger({ nodeId: nodeId(hello.nodeId), incarnation: hello.incarnation }, hello.greeting ?? "");
         throw new QuireError(
           "NOT_READY",
           `broker ${self.nodeId} does not know yet that broker ${hello.nodeId} belongs to this cluster`,
         );
+      }
     } catch (thrown) {
       if (thrown instanceof QuireError && thrown.reason !== "NOT_READY" && thrown.reason !== "BROKER_REMOVED")
         this.#reportRefusal(hello, thrown);
@@ -315,7 +319,7 @@ export class PeerNetwork implements Peers, IncomingStreamOwner {
       nodeId: node,
       addresses,
       hello: { protocolVersion: PROTOCOL_VERSION, ...self, toNodeId: node },
-      greeting: greetings && (() => greetings.greetingFor(node)),
+      greeting: greetings && (() => greetings.greeting()),
       events,
       leaderships: () => [...this.#ownLeaderships].map(([replicaSetId, term]) => ({ replicaSetId, term, leads: true })),
       disk: () => ({ diskRoom: this.#diskRoom, diskHealth: this.#diskHealth }),

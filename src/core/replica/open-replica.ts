@@ -6,7 +6,7 @@ import { KIB } from "../../base/limits.js";
 import type { Counter, Logger } from "../../base/ports.js";
 import { createCore } from "../consensus/core.js";
 import { type Configuration, type CoreOptions, EntryKind, type LogPosition } from "../consensus/types.js";
-import type { Log, LogCallbacks, LogSettings } from "../storage/log.js";
+import { isDamage, type Log, type LogCallbacks, type LogSettings } from "../storage/log.js";
 import type { ReplicaRecord, ReplicaStore, Snapshot } from "../storage/replica-store.js";
 import { decodeConfiguration } from "./configuration-codec.js";
 import type { FrameOptions } from "./frames.js";
@@ -142,6 +142,8 @@ async function openLog(options: OpenOptions, foundDamage: (error: QuireError) =>
     // The caller may open the log again, which is possible only after it is closed. An error of `close` is ignored,
     // because the first error says more.
     await log.close().catch(() => undefined);
+    // The snapshots of a database that went back in time may be older than the start of the log.
+    if (options.isForgetful === true && isDamage(error)) foundDamage(error);
     throw error;
   }
   if (earlyFailure !== undefined) replica.fail(earlyFailure);
@@ -221,8 +223,7 @@ async function startingSnapshots(options: OpenOptions, log: Log): Promise<readon
   const saved = await store.snapshots(replicaSetId, (snapshot) => usableSnapshots([snapshot], log).length > 0);
   const [newest, ...older] = usableSnapshots(saved, log);
   if (newest !== undefined) return [newest, ...older];
-  // The snapshots of a database that went back in time may be older than the start of the log.
-  const isLost = log.doubt?.kind === "damaged" || (options.isForgetful === true && (await mayHaveOtherVoters(options)));
+  const isLost = log.doubt?.kind === "damaged" || (options.isForgetful === true && log.lastIndex === 0);
   if (!isLost) {
     throw new QuireError(
       "LOG_CORRUPT",

@@ -1,7 +1,7 @@
 import { assert } from "../../base/assert.js";
 import type { DiskHealth } from "../../base/cluster/disk-health.js";
 import { QuireError } from "../../base/errors.js";
-import { METADATA_REPLICA_SET, type NodeId, type ReplicaId, type ReplicaSetId, type Term } from "../../base/ids.js";
+import { METADATA_REPLICA_SET, type NodeId, type ReplicaId, type ReplicaSetId } from "../../base/ids.js";
 import type { Clock, Counter, Logger, Metrics, Random } from "../../base/ports.js";
 import type { Lane } from "../../base/scheduler/scheduler.js";
 import { membersOf } from "../consensus/configuration.js";
@@ -61,7 +61,7 @@ export interface ReplicaManagerOptions extends FrameOptions {
   /** What the broker remembers about its replicas, against a rollback of its disk. */
   readonly memory?: {
     isForgetful(record: ReplicaRecord): Promise<boolean>;
-    opened(record: ReplicaRecord, inTerm: Term): void;
+    opened(replica: Replica, wasForgetful: boolean): void;
     removed(record: ReplicaRecord): void;
   };
   readonly tickMs: number;
@@ -99,7 +99,8 @@ export class LocalReplicaManager implements ReplicaManager, WatchedReplicas {
   readonly #logSettings = new Map<ReplicaSetId, LogSettings>();
   /** The replicas that wait for `remove`. Their logs are still open. */
   readonly #halted = new Map<ReplicaSetId, LocalReplica>();
-  readonly #specs = new WeakMap<Replica, ReplicaSpec>();
+  /** The specs of the replicas that are open, or that `reopen` has failed to open. */
+  readonly #specs = new Map<ReplicaSetId, ReplicaSpec>();
   readonly #watchers: ReplicasWatcher[] = [];
   readonly #inbox: Inbox;
   readonly #links: LinkEvents;
@@ -189,6 +190,7 @@ export class LocalReplicaManager implements ReplicaManager, WatchedReplicas {
   }
 
   halt(id: ReplicaSetId): void {
+    this.#specs.delete(id);
     const replica = this.#forget(id);
     if (replica === undefined) return;
     this.#halted.set(id, replica);
@@ -205,9 +207,9 @@ export class LocalReplicaManager implements ReplicaManager, WatchedReplicas {
     return this.#enqueue(id, () => this.#remove(id, keep));
   }
 
-  /** Closes a replica, runs `whileClosed`, and opens the replica again. Does nothing if it is not open. */
+  /** Closes a replica, runs `whileClosed`, and opens the replica again. Does nothing if it was never opened. */
   reopen(id: ReplicaSetId, whileClosed?: () => Promise<void>): Promise<void> {
-    return this.#enqueue(id, () => this.#reopen(this.#replicas.get(id), whileClosed));
+    return this.#enqueue(id, () => this.#reopen(id, whileClosed));
   }
 
   /**
@@ -366,11 +368,12 @@ export class LocalReplicaManager implements ReplicaManager, WatchedReplicas {
     if (former !== undefined) await this.#remove(replicaSetId);
     const { peers, store, logs, logger, machineFor, unsynced, memory } = this.#options;
     const preferredLeader = known?.replicaId === replicaId ? undefined : this.#preferredLeaderOf(spec);
+    const isForgetful = (await memory?.isForgetful(spec)) ?? false;
     const replica: LocalReplica = await openReplica({
       spec,
       known: await this.#known.get(replicaSetId),
       preferredLeader,
-      isForgetful: (await memory?.isForgetful(spec)) ?? false,
+      isForgetful,
       store,
       logs,
       peers,
@@ -397,8 +400,8 @@ export class LocalReplicaManager implements ReplicaManager, WatchedReplicas {
       throw error;
     });
     this.#known.add(spec);
-    this.#specs.set(replica, spec);
-    memory?.opened(spec, replica.term);
+    this.#specs.set(replicaSetId, spec);
+    memory?.opened(replica, isForgetful);
     replica.log.configure(this.#logSettings.get(replicaSetId) ?? spec.logSettings);
     assert(!this.#replicas.has(replicaSetId), "a replica set has one replica per broker");
     this.#replicas.set(replicaSetId, replica);
@@ -451,8 +454,12 @@ export class LocalReplicaManager implements ReplicaManager, WatchedReplicas {
     this.#setTicking(replica, false);
     this.#options.leadershipChanged(replica);
     if (!isLogDamaged || !hasOtherVoters(replica)) return;
+    const id = spec.replicaSetId;
     // The other replicas have the entries of the damaged log.
-    this.#enqueue(spec.replicaSetId, () => this.#reopen(replica, () => setAside(this.#options, spec))).catch(
+    const replaceLog = async (): Promise<void> => {
+      if (this.#replicas.get(id) === replica) await this.#reopen(id, () => setAside(this.#options, spec));
+    };
+    this.#enqueue(id, replaceLog).catch(
       (error: unknown) =>
         this.#options.logger.error(
           { replicaSetId: spec.replicaSetId, replicaId: spec.replicaId, error },
@@ -461,11 +468,12 @@ export class LocalReplicaManager implements ReplicaManager, WatchedReplicas {
     );
   }
 
-  async #reopen(replica: Replica | undefined, whileClosed: (() => Promise<void>) | undefined): Promise<void> {
-    const spec = replica && this.#specs.get(replica);
-    if (replica === undefined || spec === undefined || this.#replicas.get(spec.replicaSetId) !== replica) return;
-    const stopped = this.#forget(spec.replicaSetId)?.stop();
-    if (replica.failure === undefined) this.#options.leadershipChanged(replica);
+  async #reopen(id: ReplicaSetId, whileClosed: (() => Promise<void>) | undefined): Promise<void> {
+    const spec = this.#specs.get(id);
+    if (spec === undefined) return;
+    const replica = this.#forget(id);
+    const stopped = replica?.stop();
+    if (replica !== undefined && replica.failure === undefined) this.#options.leadershipChanged(replica);
     await stopped;
     await whileClosed?.();
     await this.#open(spec);

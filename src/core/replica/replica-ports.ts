@@ -116,6 +116,8 @@ export interface Replica {
   readonly replicaId: ReplicaId;
   readonly role: Role;
   readonly term: Term;
+  /** This replica has voted in `term`. */
+  readonly hasVoted?: boolean;
   readonly leader: LeaderHint | null;
   readonly configuration: Configuration;
   readonly isConfigurationCommitted: boolean;

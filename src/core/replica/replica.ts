@@ -100,6 +100,9 @@ export class LocalReplica implements Replica, CoreRunnerListener {
   get term(): Term {
     return this.#core.term;
   }
+  get hasVoted(): boolean {
+    return this.#core.hardState.votedFor !== null;
+  }
   get leader(): LeaderHint | null {
     return this.#runner.leader;
   }

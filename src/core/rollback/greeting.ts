@@ -16,7 +16,7 @@ export interface Verdict {
 export interface Greeting {
   readonly own: Timeline;
   readonly verdicts: readonly Verdict[];
-  /** By node id. All but the receiver's have only their newest run. */
+  /** By node id. */
   readonly seen: Readonly<Record<string, Sighting>>;
 }
 
@@ -38,7 +38,7 @@ export function decodeGreeting(text: string): Greeting | undefined {
 const isListOf = <T>(list: readonly T[] | undefined, isItem: (item: T) => boolean): list is readonly T[] =>
   Array.isArray(list) && list.every(isItem);
 
-const isRun = (run: Run | null): boolean => [run?.id, run?.from, run?.nextSetId].every(Number.isSafeInteger);
+const isRun = (run: Run | null): boolean => [run?.id, run?.from].every(Number.isSafeInteger);
 
 const isTimeline = (timeline: Timeline | undefined): timeline is Timeline =>
   Number.isSafeInteger(timeline?.count) && isListOf(timeline?.runs, isRun);

@@ -1,23 +1,23 @@
 /** Finds where two logs of one replica set part, although a rollback may have let both use the same terms. */
 import { assert } from "../../base/assert.js";
 import { indexPlus, type LogIndex, type Term } from "../../base/ids.js";
-import type { Log } from "../storage/log.js";
+import type { Frame, Log } from "../storage/log.js";
 
-/** The first entry of a term. Two leaders of the same term have accepted theirs at different times. */
-interface TermStart {
-  readonly index: LogIndex;
+/** The entries of one term. Their fingerprints differ from those of another leader of the same term. */
+interface TermOutline {
   readonly term: Term;
-  /** Absent if the log no longer has the entry that began the term. */
-  readonly acceptedMs?: number;
+  readonly first: LogIndex;
+  readonly last: LogIndex;
+  readonly firstPrint: string;
+  readonly lastPrint: string;
 }
 
 /** What remains in memory of a log that was set aside. */
 export interface LogOutline {
   readonly startOffset: number;
   readonly endOffset: number;
-  readonly lastIndex: LogIndex;
   /** The newest terms, oldest first. */
-  readonly terms: readonly TermStart[];
+  readonly terms: readonly TermOutline[];
 }
 
 type ReadableLog = Pick<Log, "logStart" | "lastIndex" | "startOffset" | "endOffset" | "termAt" | "read">;
@@ -25,34 +25,35 @@ type ReadableLog = Pick<Log, "logStart" | "lastIndex" | "startOffset" | "endOffs
 const TERMS_MAX = 256;
 
 export async function outlineOf(log: ReadableLog & Pick<Log, "termRuns">): Promise<LogOutline> {
-  const terms: TermStart[] = [];
-  for (const { first: index, term } of log.termRuns.slice(-TERMS_MAX)) {
-    const isStart = log.termAt(indexPlus(index, -1)) !== term;
-    terms.push(isStart ? { index, term, acceptedMs: (await frameAt(log, index)).acceptedTimeMs } : { index, term });
+  const terms: TermOutline[] = [];
+  const runs = log.termRuns.slice(-TERMS_MAX);
+  for (const [at, { first, term }] of runs.entries()) {
+    const next = runs[at + 1];
+    const last = next === undefined ? log.lastIndex : indexPlus(next.first, -1);
+    terms.push({ term, first, last, firstPrint: await printAt(log, first), lastPrint: await printAt(log, last) });
   }
-  return { startOffset: log.startOffset, endOffset: log.endOffset, lastIndex: log.lastIndex, terms };
+  return { startOffset: log.startOffset, endOffset: log.endOffset, terms };
 }
 
 /**
  * Returns the first offset of the outlined log that `log` lacks, or its end offset if there is none. Returns undefined
- * if `log` has dropped the entries that would show it.
+ * if one of the logs has dropped the entries that would show it.
  */
-export async function firstLostOffset(outline: LogOutline, log: ReadableLog): Promise<number | undefined> {
-  const first = indexPlus(log.logStart.index, 1);
-  let hasCommonEntry = log.logStart.index === 0;
-  for (const [at, { index: start, term, acceptedMs }] of outline.terms.entries()) {
-    const last = indexPlus(outline.terms[at + 1]?.index ?? indexPlus(outline.lastIndex, 1), -1);
-    if (last < first) continue;
-    const index = start < first ? first : start;
-    const isSameTerm = index <= log.lastIndex && log.termAt(index) === term;
-    const isKnown = index === start && acceptedMs !== undefined;
-    const isSameLeader = isSameTerm && (!isKnown || (await frameAt(log, index)).acceptedTimeMs === acceptedMs);
-    if (!isSameLeader) return hasCommonEntry ? offsetAt(log, index) : undefined;
-    hasCommonEntry = true;
-    const end = endOfTerm(log, index, last);
-    if (end <= last) return offsetAt(log, end);
+export async function firstLostOffset({ terms, endOffset }: LogOutline, log: ReadableLog): Promise<number | undefined> {
+  let hasCommonEntry = terms[0]?.first === 1 && log.logStart.index === 0;
+  for (const { term, first, last, firstPrint, lastPrint } of terms) {
+    if (last <= log.logStart.index) continue;
+    const has = async (index: LogIndex, print: string): Promise<boolean> =>
+      index > log.logStart.index && log.termAt(index) === term && (await printAt(log, index)) === print;
+    if (await has(last, lastPrint)) {
+      hasCommonEntry = true;
+      continue;
+    }
+    if (!(await has(first, firstPrint))) return hasCommonEntry ? offsetAt(log, first) : undefined;
+    const end = endOfTerm(log, first, last);
+    return end <= last ? offsetAt(log, end) : undefined;
   }
-  return hasCommonEntry ? outline.endOffset : undefined;
+  return hasCommonEntry ? endOffset : undefined;
 }
 
 /** Returns the first entry after `from` that has another term or is missing, but at most the one after `last`. */
@@ -70,7 +71,12 @@ function endOfTerm(log: ReadableLog, from: LogIndex, last: LogIndex): LogIndex {
 const offsetAt = async (log: ReadableLog, index: LogIndex): Promise<number> =>
   index > log.lastIndex ? log.endOffset : (await frameAt(log, index)).baseOffset;
 
-async function frameAt(log: ReadableLog, index: LogIndex): Promise<{ baseOffset: number; acceptedTimeMs: number }> {
+async function printAt(log: ReadableLog, index: LogIndex): Promise<string> {
+  const { acceptedTimeMs, batch } = await frameAt(log, index);
+  return `${acceptedTimeMs}:${batch.crc32}`;
+}
+
+async function frameAt(log: ReadableLog, index: LogIndex): Promise<Frame> {
   const [frame] = await log.read(index, index, 1, "outline");
   assert(frame !== undefined, "reading an entry of the log returns it");
   return frame;

@@ -1,5 +1,6 @@
 import { METADATA_REPLICA_SET, type ReplicaSetId } from "../../base/ids.js";
 import type { Clock, Logger, Timer } from "../../base/ports.js";
+import type { MetadataState } from "../cluster/metadata/metadata-state.js";
 import type { LossReport } from "../links/broker-report.js";
 import type { Replica } from "../replica/replica-ports.js";
 import { decodeCheckedJson, encodeCheckedJson } from "../storage/checked-json.js";
@@ -14,12 +15,19 @@ export const ABOUT_LOSS = "about";
 export interface Loss extends ReplicaRecord {
   /** Empty for the cluster metadata, and if the topic is unknown. */
   readonly topic: string;
+  readonly topicId: string;
   readonly partition: number;
   readonly noticedMs: number;
   /** Absent if no log was set aside, because the only replica of the partition went back in time. */
   readonly outline?: LogOutline;
   /** The first lost offset. Absent until the partition's present log was compared with the outline. */
   readonly fromOffset?: number;
+}
+
+export function lossOf({ replicaSetId, replicaId }: ReplicaRecord, metadata: MetadataState, noticedMs: number): Loss {
+  const found = metadata.sections.topics.partitionOf(replicaSetId);
+  const { name: topic = "", topicId = "" } = found?.topic ?? {};
+  return { replicaSetId, replicaId, topic, topicId, partition: found?.partition.partition ?? 0, noticedMs };
 }
 
 export interface LostRecordsOptions {

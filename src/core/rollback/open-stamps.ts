@@ -34,7 +34,7 @@ export async function openStamps(options: OpenStampsOptions): Promise<StampedFol
     );
     for (const record of await store.replicas()) stamps.marks.setForgetful(record, true);
     stamps.marks.forgetUnknown();
-    stamps.addVerdict({ runId: stamps.beginRun().id, movedOn: [] }, 0);
+    stamps.addVerdict({ runId: stamps.beginRun().id, movedOn: [] });
     await stamps.save();
   }
   const note = await noteWrites(noteOptions);

@@ -9,7 +9,7 @@ interface Mark {
   /** An entry that is committed and synced. No truncation removes it, so the mark stays true when it is outdated. */
   index: LogIndex;
   term: Term;
-  /** The first stamp after the replica last followed a leader, led or changed its term. */
+  /** The first stamp after the replica last followed a leader, led or voted. */
   activeAt: number;
   isForgetful: boolean;
   /** The replica's term when it was opened. Not saved; undefined if it is closed, or has become forgetful since. */
@@ -113,8 +113,10 @@ export class ReplicaMarks {
     if (this.#forgetsBelow === ALL_IDS) this.#forgetsBelow = nextReplicaId;
   }
 
-  opened(record: ReplicaRecord, inTerm: Term): void {
-    (this.#find(record) ?? this.#change(record)).openedIn = inTerm;
+  opened(replica: Replica, wasForgetful: boolean): void {
+    const mark = this.#find(replica) ?? this.#change(replica);
+    // A replica that has become forgetful during its opening is opened again, and must not end that state before.
+    if (wasForgetful || !mark.isForgetful) mark.openedIn = replica.term;
   }
 
   /**
@@ -127,7 +129,7 @@ export class ReplicaMarks {
     if (replica.leader === null && replica.term === mark.openedIn && !mark.isForgetful) return false;
     this.#advanced.add(replica);
     if (mark.isForgetful && replica.progressOf(replica.replicaId)?.isInDoubt === false) mark.isForgetful = false;
-    mark.activeAt = nextCount;
+    if (replica.leader !== null || (replica.term !== mark.openedIn && replica.hasVoted)) mark.activeAt = nextCount;
     return true;
   }
 

@@ -1,4 +1,4 @@
-import { METADATA_REPLICA_SET, type NodeId, nodeId } from "../../base/ids.js";
+import { type NodeId, nodeId } from "../../base/ids.js";
 import type { Clock, Random, Timer } from "../../base/ports.js";
 import type { ReplicaStore } from "../storage/replica-store.js";
 import type { Greeting, Verdict } from "./greeting.js";
@@ -14,7 +14,6 @@ interface StampsOptions {
 interface Saved extends Greeting {
   /** A recovery gives the cluster another id, and ends all rollbacks before it. */
   readonly clusterId: string;
-  readonly nextSetId: number;
 }
 
 const KEY = "stamp";
@@ -23,15 +22,12 @@ const NEVER_STAMPED: Saved = {
   verdicts: [],
   seen: {},
   clusterId: "",
-  nextSetId: METADATA_REPLICA_SET + 1,
 };
 /** The shortest time between two stamps. A rollback by less than this can go unnoticed. */
 const STAMP_INTERVAL_MS = 1_000;
 /** The first stamp after a pause waits this long, so that it includes a burst and delays none of its writes. */
 const STAMP_DELAY_MS = 50;
 const RUN_ID_BOUND = 2 ** 31;
-/** More stamps than a disk makes in its life. */
-const COUNT_LEAP = 10 ** 9;
 
 /**
  * Saves the count of this disk, the marks of its replicas, and what it has seen of other disks. An idle broker writes
@@ -39,8 +35,6 @@ const COUNT_LEAP = 10 ** 9;
  */
 export class Stamps {
   readonly marks: ReplicaMarks;
-  /** The id of the next replica set, as far as this broker knows. */
-  nextSetId: number;
   readonly #options: StampsOptions;
   readonly #sightings: Map<NodeId, Sighting>;
   #own: Timeline;
@@ -61,7 +55,6 @@ export class Stamps {
     this.#own = saved.own;
     this.#verdicts = saved.verdicts;
     this.#clusterId = saved.clusterId;
-    this.nextSetId = saved.nextSetId;
     this.#sightings = new Map(Object.entries(saved.seen).map(([id, seen]) => [nodeId(Number(id)), seen]));
   }
 
@@ -101,18 +94,16 @@ export class Stamps {
   }
 
   /** The next `save` makes the first stamp of the returned run. */
-  beginRun(from = this.#own.count): Run {
-    const run = { id: this.#options.random.below(RUN_ID_BOUND), from, nextSetId: this.nextSetId };
+  beginRun(): Run {
+    const run = { id: this.#options.random.below(RUN_ID_BOUND), from: this.#own.count };
     this.#own = withRun(this.#own, run);
     return run;
   }
 
-  /**
-   * If no replica set has moved on, the witnesses of the lost stamps have nothing to give up. The count then leaps past
-   * those stamps, so that these witnesses and the brokers that see the new ones are no rivals.
-   */
-  addVerdict(verdict: Verdict, seenCount: number): void {
-    if (verdict.movedOn.length === 0) this.beginRun(Math.max(seenCount, this.#own.count) + COUNT_LEAP);
+  addVerdict(verdict: Verdict): void {
+    const { runs, count } = this.#own;
+    const isHarmless = ({ id }: Run): boolean => id === verdict.runId && verdict.movedOn.length === 0;
+    this.#own = { runs: runs.map((run) => (isHarmless(run) ? { ...run, isHarmless: true } : run)), count };
     const isKept = ({ runId }: Verdict): boolean => this.#own.runs.some(({ id }) => id === runId);
     this.#verdicts = [...this.#verdicts.filter(isKept), verdict];
   }
@@ -172,7 +163,6 @@ export class Stamps {
       verdicts: this.#verdicts,
       seen: Object.fromEntries(this.#sightings),
       clusterId: this.#clusterId,
-      nextSetId: this.nextSetId,
     };
     await Promise.all([this.marks.save(), this.#options.store.put(KEY, Buffer.from(JSON.stringify(saved)))]);
     this.#saved = saved;

@@ -6,8 +6,8 @@ export interface Run {
   readonly id: number;
   /** The count before the run's first stamp. */
   readonly from: number;
-  /** The broker then knew of no replica set with this id or a higher one. */
-  readonly nextSetId: number;
+  /** The run began after a rollback that was noticed before any replica set had moved on. */
+  readonly isHarmless?: true;
 }
 
 export interface Timeline {
@@ -24,6 +24,9 @@ export interface Sighting extends Timeline {
 
 const RUNS_MAX = 16;
 
+const lastCommonRun = (seen: Timeline, own: Timeline): number =>
+  own.runs.findLastIndex(({ id }) => seen.runs.some((run) => run.id === id));
+
 export const withRun = ({ runs }: Timeline, run: Run): Timeline => ({
   runs: [...runs, run].slice(-RUNS_MAX),
   count: run.from,
@@ -31,7 +34,7 @@ export const withRun = ({ runs }: Timeline, run: Run): Timeline => ({
 
 /** Returns the run that began on an older state of the disk than `seen`, or undefined if `own` continues `seen`. */
 export function findFork(seen: Timeline, own: Timeline): Run | undefined {
-  const common = own.runs.findLastIndex(({ id }) => seen.runs.some((run) => run.id === id));
+  const common = lastCommonRun(seen, own);
   // After many starts, the common runs are forgotten. A rollback is usually noticed in the first run after it.
   if (common === -1) return own.runs.findLast(({ from }) => from < seen.count);
   const next = own.runs[common + 1];
@@ -47,10 +50,20 @@ export function isAhead(seen: Timeline, own: Timeline): boolean {
   return seen.count > own.count && seen.runs.some(({ id }) => id === newest?.id);
 }
 
-/** Whether two brokers have seen different runs of a third one with the same counts. One of them predates a rollback. */
+/** Whether two brokers have seen a third one on different sides of a rollback after which replica sets have moved on. */
 export function areRivals(a: Sighting, b: Sighting): boolean {
-  const runOfA = a.runs.at(-1);
-  const runOfB = b.runs.at(-1);
-  if (a.incarnation !== b.incarnation || runOfA === undefined || runOfB === undefined) return false;
-  return runOfA.id !== runOfB.id && runOfA.from < b.count && runOfB.from < a.count;
+  if (a.incarnation !== b.incarnation) return false;
+  if (lastCommonRun(a, b) !== -1) {
+    const forks = [findFork(a, b), findFork(b, a)].filter((fork) => fork !== undefined);
+    return forks.length > 0 && !forks.some(({ isHarmless }) => isHarmless);
+  }
+  const shareCounts = (a.runs[0]?.from ?? 0) < b.count && (b.runs[0]?.from ?? 0) < a.count;
+  return shareCounts && ![...a.runs, ...b.runs].some(({ isHarmless }) => isHarmless);
+}
+
+/** Whether `later` is the same disk as `earlier`, with more stamps and without a rollback. */
+export function continues(later: Sighting, earlier: Sighting): boolean {
+  const hasItsRun = later.runs.some(({ id }) => id === earlier.runs.at(-1)?.id);
+  const isSameDisk = later.incarnation === earlier.incarnation;
+  return isSameDisk && hasItsRun && later.count > earlier.count && findFork(earlier, later) === undefined;
 }

@@ -3,18 +3,18 @@ import { type NodeId, nodeId } from "../../base/ids.js";
 import type { Logger } from "../../base/ports.js";
 import { decodeGreeting, encodeGreeting, type Greeting, type Verdict } from "./greeting.js";
 import type { Stamps } from "./stamps.js";
-import { areRivals, findFork, isAhead, type Run, type Sighting } from "./timeline.js";
+import { areRivals, continues, findFork, isAhead, type Run, type Sighting } from "./timeline.js";
 
 export interface WitnessesOptions {
   readonly self: { readonly nodeId: NodeId; readonly incarnation: string };
   readonly stamps: Stamps;
   readonly logger: Logger;
   /** Makes this broker's replicas forgetful, and saves the verdict about the run that began after its rollback. */
-  readonly admitRollback: (fork: Run, seenCount: number) => Promise<void>;
+  readonly admitRollback: (fork: Run) => Promise<void>;
   /** False while the broker opens its replicas. */
   readonly mayGiveWay: () => boolean;
   /** Gives up this broker's replicas in the sets that have moved on since another broker's rollback. */
-  readonly giveWay: (fork: Run, verdict: Verdict) => Promise<void>;
+  readonly giveWay: (verdict: Verdict) => Promise<void>;
 }
 
 /** The sender of a greeting. */
@@ -43,12 +43,9 @@ export class Witnesses {
   }
 
   /** Returns the greeting for the Hello of a link. */
-  greetingFor(receiver: NodeId): string {
+  greeting(): string {
     const { saved, sightings } = this.#options.stamps;
-    const seen: Record<string, Sighting> = {};
-    for (const [broker, sighting] of sightings)
-      seen[broker] = broker === receiver ? sighting : { ...sighting, runs: sighting.runs.slice(-1) };
-    return encodeGreeting({ own: saved.own, verdicts: saved.verdicts, seen });
+    return encodeGreeting({ own: saved.own, verdicts: saved.verdicts, seen: Object.fromEntries(sightings) });
   }
 
   /** Returns the greeting that announces a stamp on an open link. */
@@ -66,24 +63,39 @@ export class Witnesses {
     if (greeting === undefined) return undefined;
     const why =
       this.#examineOwnDisk(from, greeting) ?? this.#examineSender(from, greeting) ?? this.#findRival(greeting);
-    return why === undefined ? undefined : new QuireError("CONFLICT", why);
+    if (why !== undefined) return new QuireError("CONFLICT", why);
+    this.#adoptSightings(greeting);
+    return undefined;
   }
 
-  #examineOwnDisk(from: Greeter, { seen: sightings }: Greeting): string | undefined {
-    const { self, stamps, logger, admitRollback } = this.#options;
+  /** Whether the sender of a greeting has seen stamps of this disk that it has lost, and no verdict explains it. */
+  revealsRollback(text: string): boolean {
+    const greeting = decodeGreeting(text);
+    return greeting !== undefined && this.#lostStamps(greeting) !== undefined;
+  }
+
+  #lostStamps({ seen: sightings }: Greeting): { seen: Sighting; fork: Run | undefined } | undefined {
+    const { self, stamps } = this.#options;
     const seen = sightings[self.nodeId];
     if (seen?.incarnation !== self.incarnation) return undefined;
     const { own, verdicts } = stamps.saved;
     const fork = findFork(seen, own);
-    if (fork === undefined && !isAhead(seen, own)) return undefined;
-    if (this.#work === undefined && verdicts.some(({ runId }) => runId === fork?.id)) return undefined;
+    const isNew = fork === undefined ? isAhead(seen, own) : !verdicts.some(({ runId }) => runId === fork.id);
+    return isNew ? { seen, fork } : undefined;
+  }
+
+  #examineOwnDisk(from: Greeter, greeting: Greeting): string | undefined {
+    const { self, stamps, logger, admitRollback } = this.#options;
+    const lost = this.#lostStamps(greeting);
+    if (lost === undefined) return undefined;
+    const { seen, fork } = lost;
     this.#handle(() => {
       logger.error(
-        { witness: from.nodeId, seenStamp: seen.count, ownStamp: fork?.from ?? own.count },
+        { witness: from.nodeId, seenStamp: seen.count, ownStamp: fork?.from ?? stamps.saved.own.count },
         "this data folder went back in time: another broker has seen a later state of it; " +
           "its replicas do not count until the other brokers have repaired them",
       );
-      return admitRollback(fork ?? stamps.beginRun(), seen.count);
+      return admitRollback(fork ?? stamps.beginRun());
     });
     return `the data folder of broker ${self.nodeId} went back in time; the link waits until its replicas are in doubt`;
   }
@@ -107,7 +119,7 @@ export class Witnesses {
         "another broker's data folder went back in time while this broker was away, and the cluster has continued " +
           "without some of this broker's entries; they are set aside",
       );
-      await giveWay(fork, verdict);
+      await giveWay(verdict);
       stamps.see(from.nodeId, sighting);
       await stamps.save();
     });
@@ -120,10 +132,20 @@ export class Witnesses {
       if (ours === undefined || !areRivals(ours, theirs)) continue;
       return (
         `the data folder of broker ${broker} went back in time, and only one of these two brokers knows its later ` +
-        `state; start broker ${broker}, and the link opens when both have reached it`
+        `state; start broker ${broker}, or, if it is gone for good, move away the data folder of the broker that was ` +
+        "away during the rollback"
       );
     }
     return undefined;
+  }
+
+  /** A broker that catches up from a witness gets the later entries, and so must become a witness too. */
+  #adoptSightings({ seen }: Greeting): void {
+    const { stamps } = this.#options;
+    for (const [broker, ours] of stamps.sightings) {
+      const theirs = seen[broker];
+      if (theirs !== undefined && continues(theirs, ours)) stamps.see(broker, theirs);
+    }
   }
 
   #handle(work: () => Promise<void>): void {

@@ -6,7 +6,7 @@ import { areRivals, findFork, isAhead } from "../../../src/core/rollback/timelin
 /** Each run is given as its id and the count at its start. */
 const timeline = (count: number, ...runs: [id: number, from: number][]) => ({
   count,
-  runs: runs.map(([id, from]) => ({ id, from, nextSetId: 1 })),
+  runs: runs.map(([id, from]) => ({ id, from })),
   incarnation: "disk",
 });
 
@@ -30,9 +30,15 @@ test("a stamp that its own run has yet to make is ahead", () => {
   assert.ok(!isAhead(timeline(60, [1, 0]), timeline(51, [1, 0], [2, 50])));
 });
 
-test("two sightings are rivals only if different runs of one disk share counts", () => {
-  assert.ok(areRivals(timeline(100, [1, 0]), timeline(60, [2, 50])));
-  assert.ok(!areRivals(timeline(50, [1, 0]), timeline(60, [2, 50])));
+test("two sightings are rivals only on different sides of a harmful rollback", () => {
+  const restored = timeline(60, [1, 0], [2, 50]);
+  assert.ok(areRivals(timeline(100, [1, 0]), restored));
+  assert.ok(areRivals(restored, timeline(1_100, [1, 0], [3, 1_000])), "after a restart in the lost time");
+  assert.ok(areRivals(timeline(100, [1, 0]), timeline(900, [1, 0], [2, 50], [4, 800])), "after a later restart");
+  assert.ok(!areRivals(timeline(50, [1, 0]), restored));
+  assert.ok(!areRivals(timeline(50, [1, 0]), timeline(900, [20, 800])));
+  const harmless = { ...restored, runs: restored.runs.map((run) => ({ ...run, isHarmless: true as const })) };
+  assert.ok(!areRivals(timeline(100, [1, 0]), harmless));
   assert.ok(!areRivals(timeline(100, [1, 0]), timeline(60, [1, 0])));
   assert.ok(!areRivals(timeline(100, [1, 0]), { ...timeline(60, [2, 0]), incarnation: "new disk" }));
 });

@@ -1,4 +1,4 @@
-import type { Timeline } from "../../../src/core/rollback/timeline.js";
+import { findFork, type Timeline, withRun } from "../../../src/core/rollback/timeline.js";
 import { decodeValue } from "../../../src/core/storage/database/database-content.js";
 import type { RandomStream } from "../../../src/testing/kernel/random-stream.js";
 import type { DiskCopy, SimDisk } from "../disk/sim-disk.js";
@@ -7,12 +7,13 @@ import type { ClusterSimulation } from "./cluster-simulation.js";
 import type { SimBroker } from "./sim-broker.js";
 
 const STEP_MS_MAX = 6_000;
+const NEW_RUN = -1;
 
 interface Snapshot {
   readonly broker: SimBroker;
   readonly copy: DiskCopy;
-  /** The count of the newest stamp in the copy. */
-  readonly count: number;
+  /** The timeline with which the broker would start from the copy. */
+  readonly restored: Timeline;
 }
 
 /**
@@ -58,14 +59,16 @@ export class Rollbacks {
     const broker = this.#random.pick(damaged.size < plan.damagedDisksMax ? brokers : [...damaged]);
     const stamps = broker && stampsOn(broker.disk);
     if (broker === undefined || stamps === undefined || stamps.length === 0) return;
-    this.#snapshot = { broker, copy: broker.disk.copy(), count: Math.max(...stamps.map(({ own }) => own.count)) };
+    const { own } = stamps.reduce((a, b) => (a.own.count > b.own.count ? a : b));
+    this.#snapshot = { broker, copy: broker.disk.copy(), restored: withRun(own, { id: NEW_RUN, from: own.count }) };
   }
 
-  #restore({ broker, copy, count }: Snapshot): void {
+  #restore({ broker, copy, restored }: Snapshot): void {
     const { brokers, plan, observer, tally } = this.#simulation;
     const { damaged } = this.#keeper;
-    const isWitness = ({ disk }: SimBroker): boolean =>
-      stampsOn(disk).filter(({ seen }) => (seen[broker.nodeId]?.count ?? 0) > count).length === 2;
+    const showsLoss = ({ seen: { [broker.nodeId]: seen } }: SavedStamp): boolean =>
+      seen !== undefined && findFork(seen, restored)?.id === NEW_RUN;
+    const isWitness = ({ disk }: SimBroker): boolean => stampsOn(disk).filter(showsLoss).length === 2;
     const mayBeDamaged = damaged.has(broker) || damaged.size < plan.damagedDisksMax;
     if (!mayBeDamaged || broker.disk.wasWipedSince(copy)) this.#snapshot = undefined;
     if (this.#snapshot === undefined || !brokers.every((other) => other === broker || isWitness(other))) return;

@@ -188,3 +188,35 @@ test("snapshots of all stopped brokers are no rollback", () =>
     await stage.assertOnAllReplicas(numbers(5));
     assert.deepEqual(await stage.losses(), []);
   }));
+
+test("a killed witness names topics that only its log knows, and keeps those that the cluster still has", () =>
+  RollbackStage.run(async (stage) => {
+    const { victim, witness, quire } = stage;
+    await quire.topic("single").create({ partitions: 3, replicas: 1 });
+    const partition = (await quire.topic("single").partitions()).findIndex(({ leader }) => leader === witness.nodeId);
+    await quire.topic("single").send({ id: 5 }, { partition });
+    const snapshot = await writeAfterSnapshot(stage);
+    witness.process?.die();
+    await stage.stop(victim);
+    await continueWithoutWitness(stage, snapshot);
+    witness.start();
+    await assertLossIsNamed(stage);
+    assert.deepEqual(await stage.ids("single"), [5]);
+  }));
+
+test("a broker that has caught up from the witness is a witness too", () =>
+  RollbackStage.run(async (stage) => {
+    const { victim, witness, absent, scenario } = stage;
+    const snapshot = await writeAfterSnapshot(stage);
+    await stage.stop(victim);
+    absent.start();
+    await stage.send(1);
+    await stage.stop(witness);
+    victim.disk.restore(snapshot);
+    victim.start();
+    await scenario.sleep(15 * SECOND_MS);
+    witness.start();
+    await stage.untilComplete();
+    await stage.assertOnAllReplicas(numbers(21));
+    assert.deepEqual(await stage.losses(), []);
+  }));

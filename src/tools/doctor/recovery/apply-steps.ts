@@ -29,6 +29,8 @@ export async function applySteps(disk: Disk, files: Files, steps: BrokerSteps): 
     marks.setForgetful(record, false);
     await marks.unmark(record);
   }
+  // The replicas that the recovery creates are really new.
+  marks.limitUnknown(0);
   await disk.stamps.save();
   await disk.membership.save(encodeClusterMembership(steps.membership));
   await folder.changeCluster(steps.membership.founding.clusterId);
