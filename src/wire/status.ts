@@ -7,6 +7,7 @@ import * as grpc from "@grpc/grpc-js";
 import { GrpcStatus, isReason, QuireError, type Reason, toQuireError } from "../base/errors.js";
 import { limits } from "../base/limits.js";
 import { readStatus, writeStatusFields } from "./codecs/batch-codec.js";
+import { describeFailure } from "./describe-failure.js";
 import type { AnyMessage, Init, StatusMessage } from "./messages/messages.js";
 import { ProtoReader } from "./protobuf/proto-reader.js";
 import { encode, type Sink } from "./protobuf/proto-writer.js";
@@ -272,12 +273,11 @@ export function fromGrpcError(thrown: unknown): QuireError {
   const reset = /RST_STREAM|GOAWAY|ECONNRESET|socket hang up|^Call cancelled$/.test(thrown.details);
   const reason =
     reset && thrown.code !== GrpcStatus.DEADLINE_EXCEEDED ? "BROKER_UNREACHABLE" : reasonOfCode(thrown.code);
-  // grpc-js ends some error messages with the heading "Resolution note:", usually without a note. An empty heading is
-  // removed.
-  const message = (thrown.details || thrown.message)
-    .replace(/\.? Resolution note: *$/, "")
-    .replace(",Waiting for LB pick", ", before a connection was ready");
-  return new QuireError(reason, message, { cause: thrown, details: { grpcStatus: thrown.code } });
+  const options = { details: { grpcStatus: thrown.code } };
+  const message = describeFailure(thrown.details, reason);
+  // Logs and uncaught errors print the cause, so an error that is explained has none.
+  if (message !== undefined) return new QuireError(reason, message, options);
+  return new QuireError(reason, thrown.details || thrown.message, { ...options, cause: thrown });
 }
 
 /**

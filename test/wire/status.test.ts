@@ -118,16 +118,41 @@ test("an error without details becomes a QuireError with a reason", () => {
     "BROKER_UNREACHABLE",
   );
   assert.equal(reasonOf(grpcError(4, "Deadline exceeded after 0.1s")), "DEADLINE");
-  assert.equal(
-    fromGrpcError(grpcError(4, "Deadline exceeded after 0.1s,Waiting for LB pick")).message,
-    "Deadline exceeded after 0.1s, before a connection was ready",
-  );
   assert.equal(reasonOf(grpcError(1, "Cancelled on client")), "CANCELLED");
   assert.equal(reasonOf(grpcError(12, "The server does not implement the method /x/Y")), "UNSUPPORTED");
   assert.equal(reasonOf(new TypeError("x is not a function")), "INTERNAL");
   assert.equal(reasonOf("a string"), "INTERNAL");
   const original = new QuireError("DISK_FULL", "full");
   assert.equal(fromGrpcError(original), original);
+});
+
+test("no error repeats the text of gRPC, and other explanations are kept", () => {
+  const noConnection = "no connection to the broker could be made";
+  const lost = "the connection to the broker was lost";
+  const cases: readonly (readonly [code: number, text: string, message: string])[] = [
+    [
+      14,
+      "No connection established. Last error: Error: connect ECONNREFUSED 127.0.0.1:1. Resolution note: ",
+      `${noConnection}: nothing listens at its address (127.0.0.1:1)`,
+    ],
+    [14, "No connection established. Last error: null. Resolution note: ", noConnection],
+    [14, "Name resolution failed for target dns:b1:9701", `${noConnection}: its host name is not known (b1:9701)`],
+    [4, "Deadline exceeded after 1.002s,remote_addr=10.0.0.1:9701", "the broker did not answer within 1002 ms"],
+    [4, "Deadline exceeded after 0.1s,Waiting for LB pick", "the broker did not accept a connection within 100 ms"],
+    [4, "Deadline exceeded", "the broker did not answer in time"],
+    [13, "Received RST_STREAM with code 2 (Internal server error)", lost],
+    [1, "Call cancelled", lost],
+    [14, "Connection dropped", lost],
+    [14, "read ECONNRESET", lost],
+    [1, "Cancelled on client", "the call was cancelled"],
+    [8, "Received message larger than max (9 vs 5)", "a message has 9 bytes; the limit is 5"],
+  ];
+  for (const [code, details, message] of cases) {
+    const error = fromGrpcError(Object.assign(new Error(`${code} CODE: ${details}`), { code, details }));
+    assert.deepEqual([error.message, error.cause, error.details], [message, undefined, { grpcStatus: code }]);
+  }
+  const details = "no healthy upstream";
+  assert.equal(fromGrpcError(Object.assign(new Error(details), { code: 14, details })).message, details);
 });
 
 test("an error with unreadable details keeps its status", () => {

@@ -3,6 +3,7 @@ import { QuireError, toQuireError } from "../../base/errors.js";
 import { PEER_FORWARDING_LEVEL } from "../../base/feature-level.js";
 import { NoAnswerError } from "../../base/no-answer-error.js";
 import type { Metrics } from "../../base/ports.js";
+import { wasNeverSent } from "../../wire/describe-failure.js";
 import { forwardingHeaders } from "../../wire/forwarding.js";
 import type { Init } from "../../wire/messages/messages.js";
 import type { UnaryMethod } from "../../wire/method.js";
@@ -64,10 +65,3 @@ export class ForwardedCalls {
  */
 const isUnanswered = (error: QuireError): boolean =>
   ["BROKER_UNREACHABLE", "DEADLINE", "CANCELLED"].includes(error.reason) || isGrpcLimit(error);
-
-/**
- * Whether the call ended before its channel was connected. grpc-js shows this only in the text of the error. A test
- * checks that the text has not changed.
- */
-const wasNeverSent = (error: QuireError): boolean =>
-  error.reason === "BROKER_UNREACHABLE" && /^No connection established/.test(error.message);
