@@ -47,6 +47,7 @@ export function createPeerNetwork(
       },
       onPeerDown: (id) => {
         view.onPeerDown(id);
+        context.peerClient.peerDown(id);
         replicas().peerDown(id);
       },
       onLeaderships: (from, _incarnation, leaderships, full) => {

@@ -1,6 +1,8 @@
 import type { Metadata } from "@grpc/grpc-js";
-import { toQuireError } from "../../base/errors.js";
+import { CallSignal } from "../../base/call-signal.js";
+import { QuireError, toQuireError } from "../../base/errors.js";
 import { limits } from "../../base/limits.js";
+import { onAbort } from "../../base/on-abort.js";
 import type { Clock, Timer } from "../../base/ports.js";
 import { callUnary } from "../../wire/call.js";
 import { EXPECTED_NODE, ON_TLS_HANDSHAKE, peerChannelOptions } from "../../wire/channel-options.js";
@@ -21,10 +23,17 @@ export interface PeerCallOptions {
   readonly signal?: AbortSignal;
 }
 
+interface Call {
+  readonly nodeId: number | undefined;
+  readonly ended: CallSignal;
+}
+
 interface Connection {
   /** The key in `#connections`. */
   readonly key: string;
   readonly channel: Channel;
+  /** The broker that the last call has expected. */
+  nodeId: number | undefined;
   /** The number of calls in progress. */
   calls: number;
   /** When the last call ended. */
@@ -43,6 +52,8 @@ const IDLE_MS_MAX = 60_000;
  * this time. The time before the call does not count. A network failure can break a connection without an error.
  */
 const SILENT_MS_MAX = 1_000;
+/** The time for answers that are on their way when a link goes down, for example from a broker that stops. */
+const LAST_ANSWERS_MS = 200;
 /** A call that fails with one of these error reasons counts as unanswered. */
 const UNANSWERED: ReadonlySet<string> = new Set(["BROKER_UNREACHABLE", "DEADLINE", "CANCELLED"]);
 const LARGE_RESPONSES: ReadonlySet<string> = new Set(
@@ -66,6 +77,7 @@ export class PeerClient {
   readonly #clock: Clock;
   readonly #verifiesNodes: boolean;
   readonly #connections = new Map<string, Connection>();
+  readonly #calls = new Set<Call>();
   #idleTimer: Timer | undefined;
 
   /**
@@ -83,7 +95,7 @@ export class PeerClient {
     address: string,
     method: UnaryMethod<Request, Response>,
     request: Init<Request>,
-    { timeoutMs, nodeId, ...options }: PeerCallOptions,
+    { timeoutMs, nodeId, signal, ...options }: PeerCallOptions,
   ): Promise<Response> {
     const connection = this.#connection(
       address,
@@ -92,19 +104,47 @@ export class PeerClient {
     );
     const startedMs = this.#clock.monotonicMs();
     connection.calls += 1;
+    connection.nodeId = nodeId ?? connection.nodeId;
+    const call: Call = { nodeId, ended: new CallSignal() };
+    this.#calls.add(call);
+    const cancel = (): void => call.ended.abort(signal?.reason);
+    if (signal?.aborted === true) cancel();
+    const stopListening = signal && onAbort(signal, cancel);
     let failure: string | undefined;
     try {
       return await callUnary(connection.channel, method, request, {
         ...options,
+        signal: call.ended,
         deadline: this.#clock.wallMs() + timeoutMs,
       });
     } catch (thrown) {
-      const error = toQuireError(thrown);
+      const error = this.#calls.has(call) ? toQuireError(thrown) : toQuireError(call.ended.reason);
       failure = error.reason;
       throw error;
     } finally {
+      stopListening?.();
+      this.#calls.delete(call);
       this.#callEnded(connection, { startedMs, failure });
     }
+  }
+
+  /**
+   * Ends the calls to a broker whose link has gone down with BROKER_UNREACHABLE. Later calls use new connections,
+   * because TCP may pause for minutes on a connection that has lost packets.
+   */
+  peerDown(nodeId: number): void {
+    for (const connection of this.#connections.values()) {
+      if (connection.nodeId !== nodeId) continue;
+      this.#connections.delete(connection.key);
+      if (connection.calls === 0) connection.channel.close();
+    }
+    const calls = [...this.#calls].filter((call) => call.nodeId === nodeId);
+    if (calls.length === 0) return;
+    this.#clock.after(LAST_ANSWERS_MS, () => {
+      const message = `the link to broker ${nodeId} went down before it answered`;
+      const error = new QuireError("BROKER_UNREACHABLE", message, { details: { nodeId } });
+      for (const call of calls) if (this.#calls.delete(call)) call.ended.abort(error);
+    });
   }
 
   /** Closes all connections. Calls that were already sent continue. Calls that wait for a connection fail. */
@@ -130,6 +170,7 @@ export class PeerClient {
         [EXPECTED_NODE]: nodeId,
         [ON_TLS_HANDSHAKE]: awaitHandshake,
       }),
+      nodeId,
       calls: 0,
       endedMs: 0,
       answeredMs: 0,

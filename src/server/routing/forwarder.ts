@@ -9,6 +9,7 @@ import type { BrokerInfo, ClusterView, TopicPartition } from "../../core/cluster
 import { awaitView } from "./await-view.js";
 import { mapSome } from "./map-some.js";
 import { type ConnectBroker, otherBroker, type RemoteBroker } from "./remote-broker.js";
+import { RemoteCalls } from "./remote-calls.js";
 import { isMissing, type TopicLookup } from "./topic-lookup.js";
 
 export interface ForwarderOptions {
@@ -64,6 +65,8 @@ const LOCAL_ITEMS_AT_A_TIME = 64;
 /** The pause between two attempts doubles from the minimum to the maximum. */
 const PAUSE_MS_MIN = 10;
 const PAUSE_MS_MAX = 320;
+/** The time that a request waits for a leader on a broker that is cut off. Its client should ask another broker. */
+const CUT_OFF_WAIT_MS = 500;
 
 /**
  * The error reasons of a broker that is not in charge of a request or not ready. The request has had no effect, and
@@ -79,13 +82,15 @@ const REMOTE_NOT_IN_CHARGE: ReadonlySet<Reason> = new Set([...NOT_IN_CHARGE, "SH
 /**
  * Answers requests on this broker or through the broker in charge. Briefly waits while the broker in charge is unknown
  * or not ready. Repeats a request only if the previous attempt had no effect, or if the request changes nothing. All
- * other retries are left to the client.
+ * other retries are left to the client. A call to another broker ends when that broker is no longer in charge.
  */
 export class Forwarder {
   readonly #options: ForwarderOptions;
+  readonly #remoteCalls: RemoteCalls;
 
   constructor(options: ForwarderOptions) {
     this.#options = options;
+    this.#remoteCalls = new RemoteCalls(options.clock);
   }
 
   async run<Answer>(context: CallContext, request: ForwardableRequest<Answer>): Promise<Answer> {
@@ -163,7 +168,8 @@ export class Forwarder {
     if (broker === undefined) return { refusal };
     const topicId = to === "controller" ? undefined : this.#topicIdOf(to);
     try {
-      return { answer: await request.remote(this.#options.connect(broker, context), broker.nodeId) };
+      const ask = (remote: RemoteBroker): Promise<Answer> => request.remote(remote, broker.nodeId);
+      return { answer: await this.#askInCharge(broker, [to], context, ask) };
     } catch (thrown) {
       const { error, isOpen } = judgeFailure(thrown, request);
       if (isOpen) return { refusal: error };
@@ -215,9 +221,10 @@ export class Forwarder {
       this.#calls(request, others, stillOpen).map(async ({ broker, positions }) => {
         const asked = positions.map((position) => items[position] as Item);
         const topicIds = asked.map((item) => this.#topicIdOf(item));
-        const answers = await request
-          .remote(this.#options.connect(broker, context), asked, broker.nodeId)
-          .catch((thrown: unknown) => judgeFailure(thrown, request));
+        const ask = (remote: RemoteBroker) => request.remote(remote, asked, broker.nodeId);
+        const answers = await this.#askInCharge(broker, asked, context, ask).catch((thrown: unknown) =>
+          judgeFailure(thrown, request),
+        );
         const judged = positions.map(async (position, i) => {
           const isAnswered = !("isOpen" in answers);
           const answer = isAnswered ? answers[i] : answers.error;
@@ -279,12 +286,41 @@ export class Forwarder {
     return calls;
   }
 
-  #brokerInCharge(to: Destination): BrokerInfo | undefined {
-    const { view } = this.#options;
-    if (to === "controller") return otherBroker(view, view.controller);
-    const partition = view.partition(to);
-    return partition && otherBroker(view, view.leader(partition.replicaSetId)?.nodeId);
+  /**
+   * Calls the broker in charge of `destinations`, until other brokers are in charge of all of them.
+   *
+   * @throws NoAnswerError in that case; otherwise the error of `ask`
+   */
+  #askInCharge<Answer>(
+    broker: BrokerInfo,
+    destinations: readonly Destination[],
+    context: CallContext,
+    ask: (remote: RemoteBroker) => Promise<Answer>,
+  ): Promise<Answer> {
+    const { nodeId } = broker;
+    const isReplaced = (): boolean => destinations.every((to) => (this.#inCharge(to) ?? nodeId) !== nodeId);
+    return this.#remoteCalls.run({ nodeId, isReplaced }, context.signal, (signal) =>
+      ask(this.#options.connect(broker, { ...context, signal })),
+    );
   }
+
+  #brokerInCharge(to: Destination): BrokerInfo | undefined {
+    return otherBroker(this.#options.view, this.#inCharge(to));
+  }
+
+  #inCharge(to: Destination): NodeId | undefined {
+    const { view } = this.#options;
+    if (to === "controller") return view.controller;
+    const partition = view.partition(to);
+    return partition && view.leader(partition.replicaSetId)?.nodeId;
+  }
+}
+
+/** Whether this broker has lost the controller and its links to most brokers. */
+function isCutOff(view: ClusterView): boolean {
+  if (!view.ready || view.controller !== undefined) return false;
+  const brokers = view.brokers();
+  return 2 * brokers.filter(({ nodeId }) => view.isAlive(nodeId)).length <= brokers.length;
 }
 
 /** Controls the pauses of one request that waits for a leader. */
@@ -292,7 +328,8 @@ class LeaderSearch {
   readonly #options: ForwarderOptions;
   readonly #signal: AbortSignal;
   readonly #deadlineMs: number;
-  #endMs: number;
+  /** The time from which the wait counts. */
+  #beganMs: number;
   #pauseMs = PAUSE_MS_MIN;
 
   constructor(options: ForwarderOptions, context: CallContext) {
@@ -301,11 +338,11 @@ class LeaderSearch {
     const nowMs = options.clock.monotonicMs();
     // The last tenth of the remaining time is reserved for the answer that there is no leader.
     this.#deadlineMs = nowMs + context.remainingMs() * 0.9;
-    this.#endMs = nowMs + options.leaderWaitMsMax;
+    this.#beganMs = nowMs;
   }
 
   extend(ms: number): void {
-    this.#endMs += ms;
+    this.#beganMs += ms;
   }
 
   /**
@@ -313,7 +350,9 @@ class LeaderSearch {
    * if the caller has cancelled the request.
    */
   async pause(): Promise<boolean> {
-    const leftMs = Math.min(this.#endMs, this.#deadlineMs) - this.#options.clock.monotonicMs();
+    const { view, clock, leaderWaitMsMax } = this.#options;
+    const waitMsMax = isCutOff(view) ? Math.min(CUT_OFF_WAIT_MS, leaderWaitMsMax) : leaderWaitMsMax;
+    const leftMs = Math.min(this.#beganMs + waitMsMax, this.#deadlineMs) - clock.monotonicMs();
     if (this.#signal.aborted || leftMs <= 0) return false;
     // The pause also ends without a change, because the cluster view does not show when a new leader becomes ready.
     await awaitView(this.#options, Math.min(this.#pauseMs, leftMs), this.#signal, () => true);

@@ -120,6 +120,24 @@ test("a request without an answer fails at its deadline, and other requests on t
   assert.equal(await patient, "late");
 });
 
+test("calls end soon after the link to their broker goes down, unless their answer is on its way", async (context) => {
+  const waiting: Answer[] = [];
+  const address = await startServer(context, { probe: (done) => waiting.push(done) });
+  const { clock, client } = createClient(context);
+  const probe = (nodeId: number) => client.call(address, peerService.Probe, {}, { nodeId, timeoutMs: WAIT_MS_MAX });
+  const [answered, unanswered, other] = [probe(2), probe(2), probe(3)];
+  await until(() => waiting.length === 3);
+
+  client.peerDown(2);
+  waiting[0]?.(null, { founders: "last" });
+  assert.equal((await answered).founders, "last");
+  clock.advance(200);
+
+  await assert.rejects(unanswered, { reason: "BROKER_UNREACHABLE", message: /the link to broker 2 went down/ });
+  waiting[2]?.(null, { founders: "other" });
+  assert.equal((await other).founders, "other");
+});
+
 test("a TLS handshake outlasts the deadlines of calls, up to its own limit", async (context) => {
   const address = await startServer(context, { probe: () => {} });
   const clock = new TurnClock();

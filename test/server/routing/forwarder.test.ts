@@ -15,7 +15,7 @@ import { FakeView } from "../../support/fake-view.js";
  * Broker 1 gets a request for eight partitions. It leads partitions 0 and 1, broker 2 leads 2 to 5, and broker 3 leads
  * 6 and 7.
  */
-function asked({ forwarded = false, itemsPerCall = 3, writes = true, signal = new AbortController().signal } = {}) {
+function asked({ forwarded = false, itemsPerCall = 3, writes = true, signal = new AbortController().signal, leaderWaitMsMax = 1_000 } = {}) {
   const view = new FakeView(1);
   const clock = new FakeClock();
   view.addTopic("orders", 8);
@@ -27,7 +27,7 @@ function asked({ forwarded = false, itemsPerCall = 3, writes = true, signal = ne
     clock,
     connect,
     topicLookup: new TopicLookup({ view, clock, connect }),
-    leaderWaitMsMax: 1_000,
+    leaderWaitMsMax,
   });
   const calls: number[][] = [];
   const run = (there: (asked: readonly TopicPartition[]) => Promise<readonly (string | QuireError)[]>) =>
@@ -108,6 +108,27 @@ test("a write whose answer is lost has an unknown outcome, and is not sent again
   for (const at of [6, 7]) assert.equal((outcomes[at] as QuireError).reason, "WRITE_OUTCOME_UNKNOWN");
   assert.equal(calls.length, 3);
 });
+
+for (const writes of [false, true]) {
+  test(`a ${writes ? "write ends as unknown" : "read is repeated"} when its leader is replaced and does not answer`, async () => {
+    const { view, clock, run, calls } = asked({ itemsPerCall: 10, writes, leaderWaitMsMax: 8_000 });
+    const outcomes = run((some) => (calls.length === 2 ? new Promise(() => {}) : answerAll(some)));
+    await settle();
+    clock.advance(5_000);
+    await settle();
+    assert.equal(calls.length, 2, "time alone does not end the call");
+
+    for (const partition of [6, 7]) view.setLeader({ topic: "orders", partition }, 2, 2);
+    for (let step = 0; step < 10; step++) {
+      clock.advance(100);
+      await settle();
+    }
+
+    const last = (await outcomes)[7];
+    assert.equal(last instanceof QuireError ? last.reason : last, writes ? "WRITE_OUTCOME_UNKNOWN" : "there 7");
+    assert.equal(calls.length, writes ? 2 : 3);
+  });
+}
 
 test("an item that a broker leaves out of its answer fails", async () => {
   const outcomes = await asked().run(async (some) => (await answerAll(some)).slice(0, 1));
