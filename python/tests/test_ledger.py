@@ -11,9 +11,10 @@ from collections import Counter, defaultdict
 from collections.abc import Callable, Iterable
 from functools import partial
 from pathlib import Path
+from unittest import mock
 
 import pytest
-from cluster import PATIENCE_SECONDS, Cluster, until
+from cluster import PATIENCE_SECONDS, Cluster, free_addresses, until
 
 import quiremq
 from quiremq import Job, QuireError, Record
@@ -167,3 +168,28 @@ async def check(ledger: Ledger) -> None:
 def test_nothing_is_lost_doubled_or_reordered(tmp_path: Path) -> None:
     with Cluster(tmp_path, 3) as cluster:
         asyncio.run(run(cluster))
+
+
+def test_a_frozen_broker_is_left_long_before_its_pings_time_out(tmp_path: Path) -> None:
+    async def freeze_under_a_reader(cluster: Cluster) -> None:
+        await create_topic(cluster)
+        async with quiremq.aio.connect(cluster.addresses[0], timeout=PATIENCE_SECONDS, silence_timeout=3_600) as quire:
+            topic: quiremq.aio.Topic[int] = quire.topic("ledger")
+            await topic.send(1, partition=0)
+            records = aiter(topic.read())
+            assert (await anext(records)).value == 1
+            cluster.freeze(quire._connection._address or "")
+            # Pings and attempts take an hour here, so only the lookout can end these waits.
+            await topic.send(2, partition=0)
+            assert (await anext(records)).value == 2
+
+    with (
+        Cluster(tmp_path, 3) as cluster,
+        mock.patch.multiple("quiremq._connection", ATTEMPT_SECONDS=3_600, HEARTBEAT_SECONDS_MAX=3_600),
+    ):
+        asyncio.run(freeze_under_a_reader(cluster))
+
+
+def test_an_error_does_not_repeat_the_text_of_grpc() -> None:
+    with pytest.raises(QuireError, match=r":\d+: no connection to the broker could be made: nothing listens at its"):
+        quiremq.connect(free_addresses(1), timeout=1)

@@ -12,7 +12,7 @@ import re
 import time
 from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Coroutine, Iterable
 from contextlib import suppress
-from functools import cache
+from functools import cache, partial
 from pathlib import Path
 from typing import Any, TypeVar
 
@@ -20,7 +20,8 @@ import grpc
 from google.protobuf.message import Message
 
 from . import _proto as pb
-from ._errors import QuireError, client_closed, from_grpc, transient
+from ._errors import QuireError, client_closed, connection_lost, from_grpc, transient
+from ._lookout import CHECK_SECONDS, Lookout
 from ._options import Duration, Secret, Tls, refuse, seconds
 
 M = TypeVar("M", bound=Message)
@@ -31,9 +32,16 @@ ATTEMPT_SECONDS = 15.0
 # Brokers send a heartbeat at least every 10 s. Pings notice silence much sooner, but a proxy may answer them itself.
 HEARTBEAT_SECONDS_MAX = 25.0
 PROBE_STAGGER_SECONDS = 0.1
+# A broker without a controller is chosen only if no other one answers within this time.
+UNREADY_DELAY_SECONDS = 0.5
 STABLE_SECONDS = 5.0
+# The number of brokers that are asked about one that has failed a health check.
+WITNESSES = 3
 MESSAGE_BYTES_MAX = 24 << 20
 _ADDRESS = re.compile(r"(?:([a-z]+)://)?(\[[\w:.%]+\]|[\w.-]+)(?::(\d{1,5}))?/?")
+_HEALTH_CHECK = "/grpc.health.v1.Health/Check"
+# grpc.health.v1.HealthCheckResponse with the status SERVING.
+_SERVING = b"\x08\x01"
 _TLS_SCHEMES = ("quires", "grpcs", "tls", "https")
 _SCHEMES = (None, "quire", "grpc", "tcp", "http", *_TLS_SCHEMES)
 # After these errors, another broker may do better.
@@ -144,6 +152,8 @@ class Connection:
         self._silence = max(0.3, seconds("silence_timeout", silence_timeout))
         self._discovered: list[str] = []
         self._channels: dict[str, grpc.aio.Channel] = {}
+        self._lookouts: dict[str, Lookout] = {}
+        self._node_ids: dict[str, int] = {}
         self._address: str | None = None
         self._failed_address: str | None = None
         self._search: asyncio.Task[str] | None = None
@@ -165,6 +175,8 @@ class Connection:
         self.is_closed = True
         if self._search is not None:
             self._search.cancel()
+        for lookout in self._lookouts.values():
+            lookout.close()
         await self._close_channels()
 
     @property
@@ -188,7 +200,8 @@ class Connection:
     async def attempt(self, method: str, request: Message, response: type[M], timeout: float) -> M:
         address, login = await self._choose(timeout), self._login
         try:
-            return await self._call_at(address, method, request, response, timeout)
+            with self._lookout(address).during_call():
+                return await self._call_at(address, method, request, response, timeout)
         except QuireError as error:
             await self._note_failure(error, address, login)
             raise
@@ -200,8 +213,9 @@ class Connection:
         call = start(metadata=tuple(self._headers.items()))
         writing = start_task(_write_all(call, requests))
         try:
-            while isinstance(message := await self._await(call.read(), address, HEARTBEAT_SECONDS_MAX), response):
-                yield message
+            with self._lookout(address).during_call():
+                while isinstance(message := await self._await(call.read(), address, HEARTBEAT_SECONDS_MAX), response):
+                    yield message
         except QuireError as error:
             await self._note_failure(error, address, login)
             raise
@@ -222,7 +236,7 @@ class Connection:
             if not task.done():
                 raise transient("BROKER_UNREACHABLE", f"{address} has sent nothing for {timeout} s")
             if task.cancelled():
-                error = client_closed() if self.is_closed else transient("BROKER_UNREACHABLE", f"{address} is gone")
+                error = client_closed() if self.is_closed else connection_lost(address)
                 error._may_be_carried_out = True
                 raise error
             return task.result()
@@ -306,14 +320,60 @@ class Connection:
     async def _probe(self, position: int, address: str) -> str | QuireError:
         await asyncio.sleep(position * PROBE_STAGGER_SECONDS)
         try:
-            request, method = pb.GetMetadataRequest(page_size=1), "ClusterService/GetMetadata"
-            answer = await self._call_at(address, method, request, pb.GetMetadataResponse, self._silence)
+            metadata = await self._ask_metadata(address, self._silence)
         except QuireError as error:
             if error.reason == "TLS_FAILED":
                 await self._renew_certificates()
             return error
-        self._discovered = [broker.address for broker in answer.metadata.brokers if broker.address]
+        self._discovered = [broker.address for broker in metadata.brokers if broker.address]
+        if not metadata.controller_node_id:
+            await asyncio.sleep(UNREADY_DELAY_SECONDS)
         return address
+
+    async def _ask_metadata(self, address: str, timeout: float) -> pb.Metadata:
+        request, method = pb.GetMetadataRequest(page_size=1), "ClusterService/GetMetadata"
+        metadata = (await self._call_at(address, method, request, pb.GetMetadataResponse, timeout)).metadata
+        self._node_ids[address] = metadata.answered_by_node_id
+        return metadata
+
+    def _lookout(self, address: str) -> Lookout:
+        if address not in self._lookouts:
+            self._lookouts[address] = Lookout(partial(self._is_serving, address), partial(self._leave_if_lost, address))
+        return self._lookouts[address]
+
+    async def _is_serving(self, address: str) -> bool:
+        try:
+            check: grpc.aio.UnaryUnaryMultiCallable[bytes, bytes] = self._channel(address).unary_unary(_HEALTH_CHECK)
+            return await self._await(check(b"", timeout=CHECK_SECONDS), address) == _SERVING
+        except QuireError as error:
+            # Any other error is an answer, for example from a proxy that does not pass health checks on.
+            return error.reason not in ("DEADLINE", "BROKER_UNREACHABLE")
+
+    async def _leave_if_lost(self, address: str) -> bool:
+        """Ends the calls at a broker if another one has a controller, and reports the first as down."""
+        others = [other for other in self._discovered if other != address]
+        chosen = random.sample(others, min(WITNESSES, len(others)))
+        questions = [start_task(self._reports_down(other, self._node_ids.get(address, 0))) for other in chosen]
+        try:
+            for question in asyncio.as_completed(questions):
+                if (witness := await question) is not None:
+                    if self._address in (None, address):
+                        self._address, self._failed_address = witness, address
+                    if channel := self._channels.pop(address, None):
+                        await channel.close(None)
+                    return True
+        finally:
+            for each in questions:
+                each.cancel()
+        return False
+
+    async def _reports_down(self, witness: str, node_id: int) -> str | None:
+        try:
+            metadata = await self._ask_metadata(witness, CHECK_SECONDS)
+        except QuireError:
+            return None  # The next round asks again.
+        is_down = any(broker.node_id == node_id and not broker.alive for broker in metadata.brokers)
+        return witness if is_down and metadata.controller_node_id else None
 
     def _channel(self, address: str) -> grpc.aio.Channel:
         if self.is_closed:

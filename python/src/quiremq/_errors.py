@@ -31,6 +31,18 @@ _REASONS_WITHOUT_DETAILS = {
 }
 # gRPC reports a refused certificate only in its message. A connection that breaks during the handshake does not match.
 _TLS_FAILURE = re.compile(r"SSL_ERROR_SSL|CERTIFICATE_VERIFY_FAILED|is not in peer certificate|Hostname Verification")
+_TLS_PROBLEMS = [
+    ("is not in peer certificate|Hostname Verification", "the broker's certificate is for another name"),
+    ("certificate has expired", "the broker's certificate has expired"),
+    ("CERTIFICATE_VERIFY_FAILED", "the broker's certificate is not trusted"),
+    ("WRONG_VERSION_NUMBER", "the broker does not use TLS on this port"),
+]
+_FAILURES = [
+    ("Connection refused", "no connection to the broker could be made: nothing listens at its address"),
+    ("DNS resolution failed|errors resolving", "no connection to the broker could be made: its host name is not known"),
+    ("failed to connect", "no connection to the broker could be made"),
+    ("(?i)ping timeout|keepalive watchdog", "the broker has stopped answering (silence_timeout)"),
+]
 # The fields of the protocol whose options have other names, apart from the path of their message.
 _OPTIONS = {
     "deduplicate_ms": "deduplicate",
@@ -77,6 +89,10 @@ def client_closed() -> QuireError:
     return QuireError("CANCELLED", "the client is closed; connect again")
 
 
+def connection_lost(address: str) -> QuireError:
+    return transient("BROKER_UNREACHABLE", f"{address}: the connection to the broker was lost")
+
+
 def _with_option_names(message: str) -> str:
     """Renames the one or two fields at the start of a refusal. The rest may quote the user's text."""
     if (match := _FIELD.match(message)) is None:
@@ -104,6 +120,25 @@ def from_status(status: pb.Status) -> QuireError:
     return error
 
 
+def _describe(code: grpc.StatusCode, text: str) -> str:
+    """Puts a failure that gRPC itself reports into words for users. Keeps the explanation of a broker or a proxy."""
+    if text.startswith("wrong port: "):
+        return text
+    if code == _Code.DEADLINE_EXCEEDED:
+        return "the broker did not answer in time"
+    if code == _Code.UNIMPLEMENTED:
+        return "the broker does not implement the request"
+    if sizes := re.search(r"larger than max \((\d+) vs\.? (\d+)\)", text):
+        return f"a message has {sizes[1]} bytes; the limit is {sizes[2]}"
+    if status := re.search(r"http2 header with status: (\d+)", text):
+        return f"the answer has the HTTP status {status[1]}; check the address and any proxy"
+    if code in _REASONS_WITHOUT_DETAILS:
+        return text
+    return next(
+        (said for pattern, said in _FAILURES if re.search(pattern, text)), "the connection to the broker was lost"
+    )
+
+
 def from_grpc(failure: grpc.aio.AioRpcError, address: str) -> QuireError:
     details = (failure.trailing_metadata() or grpc.aio.Metadata()).get("grpc-status-details-bin")
     if isinstance(details, bytes):
@@ -111,9 +146,14 @@ def from_grpc(failure: grpc.aio.AioRpcError, address: str) -> QuireError:
             return from_status(pb.Status.FromString(details))
         except DecodeError:
             pass  # The status code below still describes the failure.
-    message = f"{address}: {failure.details()}"
-    if _TLS_FAILURE.search(message):
-        return QuireError("TLS_FAILED", f"{message}; check the `tls` option", {"address": address})
+    text = failure.details() or ""
+    if _TLS_FAILURE.search(text):
+        problem = next(
+            (said for pattern, said in _TLS_PROBLEMS if re.search(pattern, text)), "the handshake has failed"
+        )
+        message = f"{address}: TLS cannot be established: {problem}; check the `tls` option"
+        return QuireError("TLS_FAILED", message, {"address": address})
+    message = f"{address}: {_describe(failure.code(), text)}"
     if failure.code() == _Code.UNIMPLEMENTED:
         message += "; upgrade all brokers, then run: quire cluster upgrade"
     # A reset stream can have any of the codes UNAVAILABLE, CANCELLED, INTERNAL and UNKNOWN.

@@ -102,6 +102,8 @@ class _Lane:
     epoch: int = 0
     sequence: int = 0
     records_max: int = BATCH_RECORDS
+    # Why the last attempt has failed. The records that expire behind its batch report it.
+    failure: QuireError | None = None
 
 
 class Writer:
@@ -234,6 +236,7 @@ class Writer:
                     raise from_status(answer.parts[0].error)
                 break
             except QuireError as error:
+                lane.failure = error
                 # Only the fence's refusal also speaks for the earlier attempts.
                 is_in_doubt = error.reason != "PARTITIONS_ADDED" and (is_in_doubt or error._may_be_carried_out)
                 if not is_in_doubt and self._regroups(lane, len(batch), error):
@@ -243,6 +246,7 @@ class Writer:
                 is_missing = error.reason == "PARTITION_NOT_FOUND" and partition < self._layout.partitions
                 error.is_retryable |= is_missing or error.reason == "PARTITIONS_ADDED"
                 await self._pause(retries, error, is_in_doubt)
+        lane.failure = None
         lane.sequence += len(batch)
         lane.records_max = min(BATCH_RECORDS, lane.records_max * 2)
         _confirm(batch, answer.parts[0])
@@ -278,7 +282,8 @@ def _take_batch(lane: _Lane) -> list[_Entry]:
         entry = lane.waiting.popleft()
         # After a failure, the later records of the same call would follow a gap.
         if write.error is not None or write.future.cancelled() or now >= write.deadline:
-            write.settle(position, transient("DEADLINE", "the record is not written: its timeout has passed"))
+            why = "" if lane.failure is None else f"; the last error was: {lane.failure}"
+            write.settle(position, transient("DEADLINE", f"the record is not written: its timeout has passed{why}"))
         else:
             batch.append(entry)
             size += record.size
