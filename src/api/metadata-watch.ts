@@ -12,6 +12,11 @@ import { visibleTopics } from "./security/visible-topics.js";
 const WRITE_BYTES_MAX = MIB;
 /** The approximate size of all brokers in a snapshot, for a cluster of about 20 brokers. */
 const BROKERS_BYTES = 1_000;
+/**
+ * This stream has more heartbeats than others, by default one per second. A client learns of new leaders only here, so
+ * it must notice soon that this broker hangs. A heartbeat costs far less than the health check that it saves.
+ */
+const HEARTBEATS_PER_INTERVAL = 5;
 
 /**
  * A WatchMetadata stream, which sends a snapshot and then the changes. For a slow client, the names of changed topics
@@ -45,7 +50,7 @@ export class MetadataWatch implements StreamHandler {
     this.#unwatch = feed.watch((change) => this.#changed(change));
     context.permissions?.watch(() => this.#restart());
     stream.serve(this, WRITE_BYTES_MAX);
-    stream.onSilence(edge.limits.streamHeartbeatMs / 2, () =>
+    stream.onSilence(edge.limits.streamHeartbeatMs / HEARTBEATS_PER_INTERVAL, () =>
       this.#write({ message: { change: "heartbeat", heartbeat: {} }, bytes: 0 }),
     );
     this.#catchUp();

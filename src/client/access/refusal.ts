@@ -19,6 +19,9 @@ export class PassingError extends QuireError {
 export const isRefusal = (error: QuireError): boolean =>
   error.retry === "never" && (error.status === "UNAUTHENTICATED" || error.status === "PERMISSION_DENIED");
 
+export const isTlsFailure = (thrown: unknown): boolean =>
+  thrown instanceof QuireError && thrown.reason === "TLS_FAILED";
+
 /** Whether no connection to a broker was made, or it was lost. Another broker can be tried without a pause. */
 export const isUnreachable = ({ reason }: QuireError): boolean =>
   reason === "BROKER_UNREACHABLE" || reason === "TLS_FAILED";

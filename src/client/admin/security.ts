@@ -155,7 +155,7 @@ export class Security {
   /**
    * Creates an API token, which has the rights of its user. Users may create their own tokens.
    *
-   * @throws QuireError USER_NOT_FOUND, ENCRYPTION_REQUIRED
+   * @throws QuireError USER_NOT_FOUND, ENCRYPTION_REQUIRED, WRITE_OUTCOME_UNKNOWN
    */
   async createToken(options: CreateTokenOptions = {}): Promise<CreatedToken> {
     checkNames("createToken", options, ["user", "description", "lifetimeMs", "accessKey", ...LIMIT_NAMES]);
@@ -169,6 +169,12 @@ export class Security {
       securityService.CreateToken,
       { user, description, lifetimeMs, accessKey },
       this.#limits(options),
+      () => {
+        throw new QuireError(
+          "WRITE_OUTCOME_UNKNOWN",
+          "the answer was lost, and the token may have been created; list the user's tokens before you create another",
+        );
+      },
     );
     if (accessKey && !present(token).accessKey) {
       // An older broker has ignored the field, and created an API token.

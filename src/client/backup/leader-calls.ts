@@ -54,8 +54,10 @@ export class LeaderCalls {
         `${at.topic}/${at.partition} has no leader; try again when more brokers are up`,
       );
     try {
-      const channel = await abortable(connections.ready(address, "read", options.requestTimeoutMs), closing);
-      return await callUnary(channel, method, request, { deadline: ports.clock.wallMs() + timeoutMs, signal: closing });
+      return await connections.waits.attempt({ address, needsReadyBroker: true }, closing, async (signal) => {
+        const channel = await abortable(connections.ready(address, "read", options.requestTimeoutMs), signal);
+        return await callUnary(channel, method, request, { deadline: ports.clock.wallMs() + timeoutMs, signal });
+      });
     } catch (thrown) {
       const { reason, details } = toQuireError(thrown);
       if (reason === "NOT_LEADER") {
@@ -66,7 +68,7 @@ export class LeaderCalls {
           topicId: "",
         };
         metadata.hint(String(details["topic"]), Number(details["partition"]), leader);
-      } else if (reason === "BROKER_UNREACHABLE" || reason === "DEADLINE") metadata.checkBroker(address);
+      } else if (reason === "BROKER_UNREACHABLE") metadata.searchLeader();
       throw thrown;
     }
   }

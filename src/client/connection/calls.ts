@@ -8,6 +8,7 @@ import { isGrpcLimit } from "../../wire/status.js";
 import { isUnreachable } from "../access/refusal.js";
 import type { ClientOptions } from "../options/connect-options.js";
 import type { ClientPorts } from "../shared/client-ports.js";
+import { BrokerLeftError, othersInTurn } from "./broker-waits.js";
 import { type Connections, closedError, type Purpose } from "./connections.js";
 
 export interface CallLimits {
@@ -26,6 +27,12 @@ export interface CallLimits {
 /** The names of the options in `CallLimits`. @internal */
 export const LIMIT_NAMES = ["timeoutMs", "signal"];
 
+/**
+ * The factor by which a call's patience grows after it has left a broker. On a slow link, a health check waits behind
+ * the call's own response, so every broker seems to hang.
+ */
+const PATIENCE_GROWTH = 8;
+
 interface Attempts {
   readonly onOutcomeUnknown?: (() => void) | undefined;
   /** Collects the addresses of brokers that do not know the method. Without it, the first such broker ends the call. */
@@ -33,6 +40,8 @@ interface Attempts {
   /** The address for the first attempt. */
   readonly first?: string | undefined;
   readonly purpose?: Purpose | undefined;
+  /** Whether an attempt takes long even at a healthy broker. */
+  readonly isLong?: boolean;
 }
 
 /**
@@ -71,8 +80,9 @@ export class Calls {
    * help.
    *
    * @param onOutcomeUnknown only for requests that change something; called before a retry if the failed attempt may
-   *   have been carried out
-   * @throws QuireError the error of the last attempt, or CANCELLED if the client is closed. Two errors are replaced:
+   *   have been carried out. It throws if the request must not be repeated
+   * @throws QuireError the error of the last attempt, or CANCELLED if the client is closed. Three errors are replaced:
+   * - A failure to connect is replaced by an earlier refusal of another broker, which names the cause.
    * - Without `onOutcomeUnknown`, DEADLINE is replaced by the error of the previous attempt, if there was one, because
    *   that error names the cause.
    * - With `onOutcomeUnknown`, an error of gRPC about a limit, such as the size of the response, is replaced by
@@ -101,8 +111,8 @@ export class Calls {
   }
 
   /**
-   * Like `call`, for a request with much data that may be repeated. The first attempt goes to the broker at `address`,
-   * which saves the forwarding.
+   * Like `call`, for a long poll or a request with much data that may be repeated. The first attempt goes to the broker
+   * at `address`, which saves the forwarding.
    */
   callAt<Request, Response>(
     address: string | undefined,
@@ -111,7 +121,7 @@ export class Calls {
     limits: CallLimits,
     purpose?: Purpose,
   ): Promise<Response> {
-    return this.#call(method, request, limits, { first: address, purpose });
+    return this.#call(method, request, limits, { first: address, purpose, isLong: true });
   }
 
   #call<Request, Response>(
@@ -131,24 +141,33 @@ export class Calls {
     method: UnaryMethod<Request, Response>,
     request: Init<Request>,
     limits: CallLimits,
-    { onOutcomeUnknown, older, first, purpose = "control", signal }: Attempts & { readonly signal: AbortSignal },
+    attempts: Attempts & { readonly signal: AbortSignal },
   ): Promise<Response> {
+    const { onOutcomeUnknown, older, first, purpose = "control", isLong = false, signal } = attempts;
+    const { waits } = this.#connections;
     const { clock, random } = this.#ports;
     const deadlineMs = clock.monotonicMs() + (limits.timeoutMs ?? this.#options.requestTimeoutMs);
     let previousError: QuireError | undefined;
+    let failedAddress: string | undefined;
+    let patience = 1;
     for (let attempt = 1; ; attempt++) {
       limits.signal?.throwIfAborted();
       if (this.#closing.aborted) throw closedError();
       const addresses = without(this.#addresses(), older);
-      const address = this.#choose(addresses, attempt, first);
+      const address = (attempt === 1 ? first : undefined) ?? this.#choose(addresses, failedAddress);
+      const terms = {
+        address,
+        isOverdue: isLong ? undefined : (waitedMs: number) => waits.isSlow(waitedMs / patience),
+        // A broker that still answers knows the outcome of a change. Only waiting for it keeps that outcome known.
+        needsReadyBroker: onOutcomeUnknown === undefined,
+      };
+      const remainingMs = (): number => Math.max(1, deadlineMs - clock.monotonicMs());
       let isSent = false;
       try {
-        const remainingMs = Math.max(1, deadlineMs - clock.monotonicMs());
-        const client = await abortable(this.#connections.ready(address, purpose, remainingMs), signal);
-        isSent = true;
-        const response = await callUnary(client, method, request, {
-          deadline: clock.wallMs() + Math.max(1, deadlineMs - clock.monotonicMs()),
-          signal,
+        const response = await waits.attempt(terms, signal, async (ended) => {
+          const client = await abortable(this.#connections.ready(address, purpose, remainingMs()), ended);
+          isSent = true;
+          return await callUnary(client, method, request, { deadline: clock.wallMs() + remainingMs(), signal: ended });
         });
         this.#preferred = hasUnavailableParts(response)
           ? addresses[(addresses.indexOf(address) + 1) % addresses.length]
@@ -158,6 +177,8 @@ export class Calls {
         limits.signal?.throwIfAborted();
         if (this.#closing.aborted) throw closedError();
         const error = toQuireError(thrown);
+        failedAddress = address;
+        if (error instanceof BrokerLeftError && isSent) patience *= PATIENCE_GROWTH;
         if (this.#preferred === address) this.#preferred = undefined;
         if (error.reason === "UNSUPPORTED" && older !== undefined && addresses.length > 1) {
           older.add(address);
@@ -167,8 +188,7 @@ export class Calls {
         // After as many attempts as there are brokers, every retry follows a pause.
         const delayMs =
           isUnreachable(error) && attempt < addresses.length ? 0 : retryDelayMs(attempt, this.#options, random, error);
-        const clearest =
-          onOutcomeUnknown === undefined && error.reason === "DEADLINE" ? (previousError ?? error) : error;
+        const clearest = clearerError(previousError, error, { isSent, isChange: onOutcomeUnknown !== undefined });
         if (!mayRetryRead(error) || clock.monotonicMs() + delayMs >= deadlineMs) {
           throw onOutcomeUnknown !== undefined && isSent && isGrpcLimit(error) ? outcomeUnknown(error) : clearest;
         }
@@ -180,11 +200,21 @@ export class Calls {
     }
   }
 
-  #choose(addresses: readonly string[], attempt: number, first: string | undefined): string {
-    if (attempt === 1 && first !== undefined) return first;
-    if (this.#preferred !== undefined && addresses.includes(this.#preferred)) return this.#preferred;
-    return addresses[(attempt - 1) % addresses.length] as string;
+  #choose(addresses: readonly string[], failedAddress: string | undefined): string {
+    const preferred = addresses.filter((address) => address === this.#preferred);
+    return this.#connections.waits.choose([...preferred, ...othersInTurn(addresses, failedAddress)], failedAddress);
   }
+}
+
+/** Returns the error of the previous attempt if it says more about the cause than the last one. */
+function clearerError(
+  previous: QuireError | undefined,
+  last: QuireError,
+  { isSent, isChange }: { readonly isSent: boolean; readonly isChange: boolean },
+): QuireError {
+  if (previous === undefined) return last;
+  if (last.reason === "DEADLINE") return isChange ? last : previous;
+  return last.reason === "BROKER_UNREACHABLE" && !isSent && !isUnreachable(previous) ? previous : last;
 }
 
 /**

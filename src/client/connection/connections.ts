@@ -8,11 +8,14 @@ import { securityService } from "../../wire/services.js";
 import type { Channel, RpcClient } from "../../wire/transport.js";
 import { Credentials } from "../access/credentials.js";
 import { identifiedChannel } from "../access/identified-channel.js";
-import { PassingError } from "../access/refusal.js";
+import { isTlsFailure, PassingError } from "../access/refusal.js";
 import type { ClientOptions } from "../options/connect-options.js";
 import type { ClientPorts } from "../shared/client-ports.js";
+import { BrokerChecks } from "./broker-checks.js";
+import { BrokerWaits } from "./broker-waits.js";
 import { IndirectChannel } from "./indirect-channel.js";
 import { PingTimeout } from "./ping-timeout.js";
+import { RediallingChannel } from "./redialling-channel.js";
 
 export type Purpose = "control" | "write" | "read";
 
@@ -25,7 +28,7 @@ const CONNECT_MS_MAX: Readonly<Record<Purpose, number>> = { control: 2_000, writ
 /** The time in which a closed channel can send its last bytes. */
 const LAST_BYTES_MS = 1_000;
 
-export type ConnectionOptions = Pick<ClientOptions, "keepaliveTimeMs" | "keepaliveTimeoutMs"> &
+export type ConnectionOptions = Pick<ClientOptions, "keepaliveTimeMs" | "keepaliveTimeoutMs" | "stallMs"> &
   Partial<Pick<ClientOptions, "brokers" | "direct" | "tls" | "login" | "clientId" | "logger">>;
 
 interface Connection {
@@ -45,6 +48,8 @@ interface Connection {
 export class Connections {
   readonly credentials: Credentials;
   readonly clientId: string;
+  readonly checks: BrokerChecks;
+  readonly waits: BrokerWaits;
   readonly #options: ConnectionOptions;
   readonly #ports: Pick<ClientPorts, "clock" | "dial">;
   /** The keys are the purpose and the address, separated by a space. */
@@ -60,6 +65,11 @@ export class Connections {
     this.clientId = options.clientId ?? "";
     this.#addresses = new Set(options.brokers);
     this.credentials = new Credentials(options.login, ports.clock, options.logger ?? silentLogger);
+    const { clock } = ports;
+    const { stallMs } = options;
+    const channelTo = (address: string): Channel => this.#connection(address, "control").channel;
+    this.checks = new BrokerChecks({ clock, stallMs, channelTo, onContact: (address) => this.#logIn(address) });
+    this.waits = new BrokerWaits({ clock, stallMs, checks: this.checks, addresses: () => this.#addresses });
   }
 
   /**
@@ -97,6 +107,7 @@ export class Connections {
   /** Closes the channels to all addresses that are not in `addresses`. */
   retain(addresses: ReadonlySet<string>): void {
     this.#addresses = addresses;
+    this.checks.retain(addresses);
     for (const [key, { channel }] of this.#connections) {
       if (addresses.has(key.slice(key.indexOf(" ") + 1))) continue;
       channel.close();
@@ -107,6 +118,7 @@ export class Connections {
   close(): void {
     this.#isClosed = true;
     this.credentials.close();
+    this.waits.close();
     for (const { channel } of this.#connections.values()) channel.close();
     this.#connections.clear();
   }
@@ -148,6 +160,18 @@ export class Connections {
     if (failure instanceof QuireError && failure.status === "UNAUTHENTICATED") throw failure;
   }
 
+  /**
+   * Shows the credential on a connection that may have carried only health checks. Brokers keep few connections without
+   * a login, so many clients would otherwise push each other's out, and connect again for each check.
+   */
+  #logIn(address: string): void {
+    const hasIdentity = this.#options.login !== undefined || this.#options.tls !== undefined;
+    const connection = this.#connections.get(keyOf(address, "control"));
+    if (!hasIdentity || connection === undefined || this.credentials.current.state !== "accepted") return;
+    // Failures are ignored: the next real call reports them.
+    this.#checkCredential(connection, this.#ports.clock.wallMs() + CONNECT_MS_MAX.control).catch(() => {});
+  }
+
   /** Whether TLS fails with every known broker. Resolves as soon as one of them has another outcome. */
   async #failsEverywhere(purpose: Purpose, deadline: number): Promise<boolean> {
     const outcomes = [...this.#addresses].map(async (address) => {
@@ -184,7 +208,7 @@ export class Connections {
   #dial(address: string, channelOptions: ChannelOptions): Channel {
     const { direct = true, brokers = [], tls } = this.#options;
     const { clock, dial } = this.#ports;
-    if (direct) return dial(address, channelOptions, tls?.());
+    if (direct) return new RediallingChannel(() => dial(address, channelOptions, tls?.()), clock);
     // The attempts of one channel try the given addresses in turn, beginning with the broker's own.
     let turn = brokers.includes(address) ? brokers.indexOf(address) : this.#connections.size;
     return new IndirectChannel({
@@ -218,7 +242,5 @@ export class Connections {
 }
 
 const keyOf = (address: string, purpose: Purpose): string => `${purpose} ${address}`;
-
-const isTlsFailure = (thrown: unknown): boolean => thrown instanceof QuireError && thrown.reason === "TLS_FAILED";
 
 export const closedError = (): QuireError => new QuireError("CANCELLED", "the client was closed; connect again");

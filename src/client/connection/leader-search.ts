@@ -1,37 +1,47 @@
-/** The factor by which the search slows down after all brokers were tried. */
-const SLOW_SEARCH_FACTOR = 10;
-/** Longer than the ticks on which producers, readers and workers report a missing leader. */
-const REPORT_GAP_MS_MIN = 1_500;
+import type { Clock } from "../../base/ports.js";
+import { type BrokerChecks, RANKS } from "./broker-checks.js";
+
+/** Each switch costs a snapshot. A client with more partitions than this switches less often, in proportion. */
+const PARTITIONS_PER_STALL = 1_000;
+const SLOWDOWN_MAX = 10;
+/** The number of brokers that are checked for one switch. */
+const CANDIDATES = 3;
+
+export interface LeaderSearchParts {
+  readonly clock: Clock;
+  readonly stallMs: number;
+  readonly checks: Pick<BrokerChecks, "check">;
+  /** Returns the number of partitions in a snapshot for this client. */
+  readonly countPartitions: () => number;
+}
 
 /**
- * Paces the switches to other brokers while a partition has no leader that answers. Each outage begins with one quick
- * round of all brokers, however soon it follows the last one.
+ * Chooses the next broker to watch while a partition has no leader that answers. A broker that serves may still lack
+ * the link to the new leader, so each broker gets its turn. The pace does not depend on the length of the outage.
  */
 export class LeaderSearch {
-  readonly #stallMs: number;
-  #switches = 0;
-  #switchedAtMs = Number.NEGATIVE_INFINITY;
-  #reportedAtMs = Number.NEGATIVE_INFINITY;
+  readonly #parts: LeaderSearchParts;
+  #dueMs = Number.NEGATIVE_INFINITY;
 
-  constructor(stallMs: number) {
-    this.#stallMs = stallMs;
+  constructor(parts: LeaderSearchParts) {
+    this.#parts = parts;
+  }
+
+  get isDue(): boolean {
+    return this.#parts.clock.monotonicMs() >= this.#dueMs;
   }
 
   /**
-   * Notes that a leader is still missing. The reports of an outage begin after `stallMs`, so a gap in them separates
-   * two outages.
+   * Returns the first of `others` that answers, and is in no worse condition than the watched broker. Begins the pause
+   * until the next switch is due.
    */
-  report(nowMs: number): void {
-    if (nowMs - this.#reportedAtMs >= Math.max(this.#stallMs, REPORT_GAP_MS_MIN)) this.#switches = 0;
-    this.#reportedAtMs = nowMs;
-  }
-
-  /** Returns whether a switch is due, and counts it. */
-  takeSwitch(nowMs: number, brokers: number): boolean {
-    const intervalMs = this.#switches < brokers ? this.#stallMs : SLOW_SEARCH_FACTOR * this.#stallMs;
-    if (nowMs - this.#switchedAtMs < intervalMs) return false;
-    this.#switches += 1;
-    this.#switchedAtMs = nowMs;
-    return true;
+  async next(watched: string, others: readonly string[]): Promise<string | undefined> {
+    const { clock, stallMs, checks, countPartitions } = this.#parts;
+    const slowdown = Math.min(SLOWDOWN_MAX, Math.max(1, countPartitions() / PARTITIONS_PER_STALL));
+    this.#dueMs = clock.monotonicMs() + slowdown * stallMs;
+    const candidates = others.slice(0, CANDIDATES).map((address) => ({ address, condition: checks.check(address) }));
+    const rankMin = Math.max(RANKS.unready, RANKS[await checks.check(watched)]);
+    for (const { address, condition } of candidates) if (RANKS[await condition] >= rankMin) return address;
+    return undefined;
   }
 }

@@ -49,6 +49,8 @@ const UNCONFIRMED_MS_MAX = 60_000;
 export class MetadataCache {
   clusterId = "";
   controllerNodeId = 0;
+  /** Whether the watched broker knows a controller now. `controllerNodeId` may be that of an earlier message. */
+  hasController = false;
   limits: ClientLimitsMessage | undefined;
   /** The highest feature level that a broker has reported. 0 if none has, because older releases do not. */
   featureLevel = 0;
@@ -78,6 +80,7 @@ export class MetadataCache {
   applySnapshot(snapshot: MetadataMessage): void {
     this.clusterId = snapshot.clusterId;
     this.controllerNodeId = snapshot.controllerNodeId;
+    this.hasController = snapshot.controllerNodeId !== 0;
     this.featureLevel = Math.max(this.featureLevel, snapshot.featureLevel);
     if (snapshot.limits !== null) this.limits = snapshot.limits;
     this.#replaceBrokers(snapshot.brokers);
@@ -102,6 +105,7 @@ export class MetadataCache {
 
   applyDelta(delta: WatchMetadataResponseDelta): void {
     if (delta.controllerNodeId !== 0) this.controllerNodeId = delta.controllerNodeId;
+    this.hasController = delta.controllerNodeId !== 0;
     this.featureLevel = Math.max(this.featureLevel, delta.featureLevel);
     if (delta.brokers.length > 0) this.#replaceBrokers(delta.brokers);
     for (const name of delta.deletedTopics) this.forgetTopic(name);
@@ -152,6 +156,17 @@ export class MetadataCache {
 
   topic(name: string): TopicRoute | undefined {
     return this.#topics.get(name);
+  }
+
+  countPartitions(): number {
+    let count = 0;
+    for (const { partitions } of this.#topics.values()) count += partitions.length;
+    return count;
+  }
+
+  /** Returns the addresses of the brokers to which the watched broker has no link. */
+  downAddresses(): string[] {
+    return [...this.#brokers.values()].flatMap(({ address, alive }) => (alive ? [] : address));
   }
 
   /** Returns the leader of a partition, or undefined if the leader or its address is unknown. */

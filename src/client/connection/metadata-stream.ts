@@ -1,10 +1,9 @@
 import type * as grpc from "@grpc/grpc-js";
 import { QuireError } from "../../base/errors.js";
 import type { Clock, Timer } from "../../base/ports.js";
-import { callUnary, openServerStream } from "../../wire/call.js";
+import { openServerStream } from "../../wire/call.js";
 import type { WatchMetadataRequest, WatchMetadataResponse } from "../../wire/generated/messages.js";
 import { clusterService } from "../../wire/services.js";
-import { healthService } from "../../wire/standard-services.js";
 import { fromGrpcError } from "../../wire/status.js";
 import type { RpcClient } from "../../wire/transport.js";
 
@@ -28,12 +27,10 @@ export class MetadataStream {
   readonly address: string;
   readonly #parts: MetadataStreamParts;
   readonly #silenceTimer: Timer;
-  readonly #ended = new AbortController();
   #lastResponseMs: number;
   #call: grpc.ClientReadableStream<WatchMetadataResponse> | undefined;
   #isAnswered = false;
   #isRequestOutdated = false;
-  #pingTimer: Timer | undefined;
 
   constructor(parts: MetadataStreamParts) {
     const { address, clock, silenceMs } = parts;
@@ -42,7 +39,7 @@ export class MetadataStream {
     this.#lastResponseMs = clock.monotonicMs();
     this.#open();
     this.#silenceTimer = clock.every(silenceMs / 5, () => {
-      if (clock.monotonicMs() - this.#lastResponseMs > silenceMs) {
+      if (this.silentMs > silenceMs) {
         this.stop(
           new QuireError("BROKER_UNREACHABLE", `broker at ${address} sent nothing for ${silenceMs} ms (silenceMs)`),
         );
@@ -60,18 +57,9 @@ export class MetadataStream {
     else this.#isRequestOutdated = true;
   }
 
-  /** Ends the stream unless the broker answers a small call within `timeoutMs`. An error counts as an answer. */
-  ping(timeoutMs: number): void {
-    if (this.#pingTimer !== undefined) return;
-    const { client, clock } = this.#parts;
-    this.#pingTimer = clock.after(timeoutMs, () =>
-      this.stop(new QuireError("BROKER_UNREACHABLE", `broker at ${this.address} did not answer for ${timeoutMs} ms`)),
-    );
-    const answered = (): void => {
-      this.#pingTimer?.cancel();
-      this.#pingTimer = undefined;
-    };
-    callUnary(client, healthService.Check, { service: "" }, { signal: this.#ended.signal }).then(answered, answered);
+  /** The time since the broker's last message, or since the start of the stream. */
+  get silentMs(): number {
+    return this.#parts.clock.monotonicMs() - this.#lastResponseMs;
   }
 
   stop(error: QuireError): void {
@@ -103,7 +91,6 @@ export class MetadataStream {
     if (this.#call !== call) return;
     this.#call = undefined;
     this.#silenceTimer.cancel();
-    this.#ended.abort();
     this.#parts.onEnd(error);
     call.cancel();
   }

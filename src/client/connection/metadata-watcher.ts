@@ -1,11 +1,13 @@
 import { QuireError, toQuireError } from "../../base/errors.js";
 import type { Timer } from "../../base/ports.js";
 import { retryDelayMs } from "../../base/retry.js";
-import { pause } from "../../base/waiting.js";
+import { abortable, pause } from "../../base/waiting.js";
 import type { WatchMetadataRequest, WatchMetadataResponse } from "../../wire/generated/messages.js";
+import type { RpcClient } from "../../wire/transport.js";
 import { isRefusal } from "../access/refusal.js";
 import type { ClientOptions } from "../options/connect-options.js";
 import type { ClientPorts } from "../shared/client-ports.js";
+import { type BrokerLeftError, othersInTurn } from "./broker-waits.js";
 import { type Connections, closedError } from "./connections.js";
 import { LeaderSearch } from "./leader-search.js";
 import type { MetadataCache } from "./metadata-cache.js";
@@ -26,6 +28,9 @@ const TOPICS_PER_DELAY_MS = 10;
  * failures, also those of other programs.
  */
 const REFUSED_PAUSE_MS = 5_000;
+/** Brokers send a heartbeat every second. The watched one is checked after this multiple of `stallMs` without any. */
+const SILENT_STALLS = 1.25;
+const PATIENCE_MAX = 16;
 
 export interface MetadataWatcherParts {
   readonly options: ClientOptions;
@@ -39,8 +44,8 @@ export interface MetadataWatcherParts {
 }
 
 /**
- * Keeps the metadata cache up to date through a stream from one broker. Switches to another broker if the stream ends
- * or if the broker may have outdated metadata.
+ * Keeps the metadata cache up to date through a stream from one broker. Switches to another broker if the stream ends,
+ * or if the broker may have outdated metadata: it hangs, knows no controller, or names no leader that answers.
  */
 export class MetadataWatcher {
   readonly #parts: MetadataWatcherParts;
@@ -51,13 +56,23 @@ export class MetadataWatcher {
   #isRefused = false;
   /** The monotonic time at which the last stream with a snapshot has ended. Infinite while such a stream is open. */
   #answeredUntilMs = Number.NEGATIVE_INFINITY;
-  #nextBroker: number;
+  /** The address to watch next, if a health check has chosen one. */
+  #nextAddress: string | undefined;
+  /**
+   * Multiplies the time after which a silent broker is checked. It doubles whenever one is left, until the next
+   * heartbeat. On a slow link, a check waits behind a large snapshot, which would otherwise never arrive.
+   */
+  #patience = 1;
   readonly #leaderSearch: LeaderSearch;
 
   constructor(parts: MetadataWatcherParts) {
     this.#parts = parts;
-    this.#leaderSearch = new LeaderSearch(parts.options.stallMs);
-    this.#nextBroker = parts.ports.random.below(parts.options.brokers.length);
+    this.#leaderSearch = new LeaderSearch({
+      clock: parts.ports.clock,
+      stallMs: parts.options.stallMs,
+      checks: parts.connections.checks,
+      countPartitions: () => parts.cache.countPartitions(),
+    });
     parts.closing.addEventListener("abort", () => this.#requestTimer?.cancel(), { once: true });
   }
 
@@ -81,10 +96,9 @@ export class MetadataWatcher {
    * @param onFailure called when the stream from a broker has ended or could not be opened
    */
   async run(onSnapshot: () => void, onFailure: (error: QuireError, address: string) => void): Promise<void> {
-    const { options, ports, closing, addresses } = this.#parts;
+    const { options, ports, connections, closing, addresses } = this.#parts;
+    let address = options.brokers[ports.random.below(options.brokers.length)] as string;
     for (let failures = 0; !closing.aborted; ) {
-      const brokers = addresses();
-      const address = brokers[this.#nextBroker % brokers.length] as string;
       try {
         await this.#watch(address, () => {
           failures = 0;
@@ -104,10 +118,10 @@ export class MetadataWatcher {
           await pause(ports.clock, REFUSED_PAUSE_MS, closing);
         }
       }
-      this.#nextBroker += 1;
       failures += 1;
-      if (failures >= brokers.length)
-        await pause(ports.clock, retryDelayMs(failures - brokers.length + 1, options, ports.random), closing);
+      const pauses = failures - addresses().length + 1;
+      if (pauses > 0) await pause(ports.clock, retryDelayMs(pauses, options, ports.random), closing);
+      address = this.#takeNextAddress() ?? connections.waits.choose(othersInTurn(addresses(), address), address);
     }
   }
 
@@ -138,15 +152,6 @@ export class MetadataWatcher {
   }
 
   /**
-   * Switches to another broker if the watched one has this address and hangs. It could not report its own successor as
-   * the leader of a partition.
-   */
-  checkBroker(address: string): void {
-    const { options, addresses } = this.#parts;
-    if (this.#stream?.address === address && addresses().length > 1) this.#stream.ping(options.stallMs);
-  }
-
-  /**
    * Switches to another broker if `addresses` does not contain the address of the watched broker, for example because
    * the broker has restarted with a new address. The channel to the old address is closed, so a new request on that
    * channel would throw.
@@ -159,25 +164,57 @@ export class MetadataWatcher {
 
   /**
    * Switches to another broker, at most once per `stallMs`. Called while a partition has no leader that answers. The
-   * watched broker may be cut off together with the former leader. It then seems healthy, but never learns of the next
-   * leader.
+   * watched broker may lack the link to the new leader. It then seems healthy, but never learns of that leader.
    */
   searchLeader(): void {
-    const { ports, addresses } = this.#parts;
-    const nowMs = ports.clock.monotonicMs();
-    const brokers = addresses().length;
-    this.#leaderSearch.report(nowMs);
-    if (this.#stream === undefined || brokers < 2 || !this.#leaderSearch.takeSwitch(nowMs, brokers)) return;
-    this.#stream.stop(
-      new QuireError("LEADER_UNKNOWN", `broker at ${this.#stream.address} knows no leader that answers`),
-    );
+    const stream = this.#stream;
+    const addresses = this.#parts.addresses();
+    if (stream === undefined || addresses.length < 2 || !this.#leaderSearch.isDue) return;
+    void this.#leaderSearch.next(stream.address, othersInTurn(addresses, stream.address)).then((next) => {
+      if (next === undefined || this.#stream !== stream) return;
+      this.#nextAddress = next;
+      stream.stop(new QuireError("LEADER_UNKNOWN", `broker at ${stream.address} knows no leader that answers`));
+    });
   }
 
-  /** Watches one broker. Rejects when the stream ends. */
+  #takeNextAddress(): string | undefined {
+    const next = this.#nextAddress;
+    this.#nextAddress = undefined;
+    return this.#parts.addresses().find((address) => address === next);
+  }
+
+  /** Watches one broker. Rejects when the stream ends, or when another broker is in a better condition. */
   async #watch(address: string, onSnapshot: () => void): Promise<never> {
-    const { options, ports, connections, closing } = this.#parts;
-    const client = await connections.ready(address, "control");
-    return await new Promise<never>((_, reject) => {
+    const { options, connections, cache } = this.#parts;
+    const left = new AbortController();
+    let hasSnapshot = false;
+    const isOverdue = (waitedMs: number): boolean => {
+      if (this.#stream === undefined || !hasSnapshot) return connections.waits.isSlow(waitedMs / this.#patience);
+      return !cache.hasController || this.#stream.silentMs >= SILENT_STALLS * options.stallMs * this.#patience;
+    };
+    const leave = (error: BrokerLeftError, better: string): void => {
+      const isSilent = this.#stream !== undefined && this.#stream.silentMs >= options.stallMs;
+      if (isSilent) this.#patience = Math.min(PATIENCE_MAX, 2 * this.#patience);
+      this.#nextAddress = better;
+      left.abort(error);
+      this.#stream?.stop(error);
+    };
+    const stopWaiting = connections.waits.add({ address, isOverdue, needsReadyBroker: true }, leave);
+    try {
+      const client = await abortable(connections.ready(address, "control"), left.signal);
+      return await this.#follow(address, client, () => {
+        hasSnapshot = true;
+        onSnapshot();
+      });
+    } finally {
+      stopWaiting();
+    }
+  }
+
+  /** Applies the stream of one broker to the cache. Rejects when the stream ends. */
+  #follow(address: string, client: RpcClient, onSnapshot: () => void): Promise<never> {
+    const { options, ports, closing } = this.#parts;
+    return new Promise<never>((_, reject) => {
       const close = (): void => stream.stop(closedError());
       const stream = new MetadataStream({
         address,
@@ -189,6 +226,7 @@ export class MetadataWatcher {
           const error = this.#apply(response, address);
           if (error !== undefined) stream.stop(error);
           else if (response.change === "snapshot") onSnapshot();
+          else if (response.change === "heartbeat") this.#patience = 1;
         },
         onEnd: (error) => {
           closing.removeEventListener("abort", close);

@@ -166,14 +166,6 @@ export class Metadata {
   }
 
   /**
-   * Watches the metadata at another broker if the current one has this address and hangs. Called when the records from
-   * that broker stop.
-   */
-  checkBroker(address: string): void {
-    this.#watcher.checkBroker(address);
-  }
-
-  /**
    * Watches the metadata at another broker, which may know newer leaders. Called repeatedly while no leader serves a
    * partition.
    */
@@ -313,6 +305,7 @@ export class Metadata {
   #changed(): void {
     const addresses = new Set(this.addresses());
     this.#connections.retain(addresses);
+    this.#connections.waits.setDown(this.cache.downAddresses());
     for (const listener of this.#listeners) listener();
     this.#watcher.leaveRemovedBroker(addresses);
   }

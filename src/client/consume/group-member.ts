@@ -1,5 +1,6 @@
 import type * as grpc from "@grpc/grpc-js";
 import { QuireError, toQuireError } from "../../base/errors.js";
+import { onAbort } from "../../base/on-abort.js";
 import type { Clock, Random, Timer } from "../../base/ports.js";
 import { filterIgnored } from "../../base/refusals.js";
 import { retryDelayMs } from "../../base/retry.js";
@@ -10,6 +11,7 @@ import type { Init } from "../../wire/messages/messages.js";
 import { groupService } from "../../wire/services.js";
 import { fromGrpcError } from "../../wire/status.js";
 import { isUnreachable } from "../access/refusal.js";
+import { othersInTurn } from "../connection/broker-waits.js";
 import type { Connections } from "../connection/connections.js";
 import { HangDetector } from "./handler-activity.js";
 import { type MemberEvent, type MemberOptions, type MemberPlan, toErrorMessage } from "./member-messages.js";
@@ -78,11 +80,9 @@ export class GroupMember {
   #isLeaving = false;
   /** The address of the coordinator to try next, if a broker has named it. */
   #coordinator: string | undefined;
-  #nextBroker: number;
   #failuresInRow = 0;
   #redirectsInRow = 0;
   #hasReportedEnd = false;
-  #endStream: (error: QuireError) => void = () => {};
 
   constructor(
     plan: MemberPlan,
@@ -95,7 +95,6 @@ export class GroupMember {
     this.#owned = owned;
     this.#parts = parts;
     this.#onEvent = onEvent;
-    this.#nextBroker = parts.random.below(1_000);
     const { clock } = parts;
     const intervalMs = Math.max(10, Math.min(1_000, plan.progressTimeoutMs / HANG_CHECKS_PER_TIMEOUT));
     const detector = new HangDetector(activity, intervalMs, clock.monotonicMs());
@@ -110,14 +109,15 @@ export class GroupMember {
    * member from joining again.
    */
   async run(): Promise<void> {
+    let address: string | undefined;
     while (!this.#ended.signal.aborted) {
-      const address = this.#chooseBroker();
-      let error: QuireError;
-      try {
-        error = await this.#attend(address);
-      } catch (thrown) {
-        error = toQuireError(thrown);
-      }
+      address = this.#chooseBroker(address);
+      const { waits } = this.#parts.connections;
+      // Between joining and leaving, heartbeats are too rare to show a hang. The metadata reports it.
+      const isOverdue = (waitedMs: number): boolean => (!this.#isJoined || this.#isLeaving) && waits.isSlow(waitedMs);
+      const terms = { address, isOverdue, needsReadyBroker: false };
+      const attend = (signal: AbortSignal): Promise<QuireError> => this.#attend(terms.address, signal);
+      const error = await waits.attempt(terms, this.#ended.signal, attend).catch(toQuireError);
       if (this.#ended.signal.aborted) return;
       await this.#recover(error, address);
     }
@@ -147,21 +147,22 @@ export class GroupMember {
   /** Ends the member without leaving the group and without further events. */
   close(): void {
     this.#hangTimer.cancel();
-    this.#ended.abort();
-    this.#endStream(new QuireError("CANCELLED", "the group member was closed"));
+    this.#ended.abort(new QuireError("CANCELLED", "the group member was closed"));
   }
 
-  #chooseBroker(): string {
+  #chooseBroker(last: string | undefined): string {
     const addresses = this.#parts.addresses();
     const coordinator = this.#coordinator;
     this.#coordinator = undefined;
-    return coordinator ?? (addresses[this.#nextBroker++ % addresses.length] as string);
+    if (coordinator !== undefined) return coordinator;
+    const before = last ?? addresses[this.#parts.random.below(addresses.length)];
+    return this.#parts.connections.waits.choose(othersInTurn(addresses, before), last);
   }
 
   /** Joins the group through one broker. Resolves with the error that ended the stream. */
-  async #attend(address: string): Promise<QuireError> {
+  async #attend(address: string, signal: AbortSignal): Promise<QuireError> {
     const { connections, clock, options } = this.#parts;
-    const client = await abortable(connections.ready(address, "control"), this.#ended.signal);
+    const client = await abortable(connections.ready(address, "control"), signal);
     const call: Call = openBidi(client, groupService.Join);
     this.#stream += 1;
     this.#call = call;
@@ -173,7 +174,7 @@ export class GroupMember {
     );
     try {
       return await new Promise<QuireError>((resolve) => {
-        this.#endStream = resolve;
+        onAbort(signal, () => resolve(toQuireError(signal.reason)));
         call.on("error", (error: grpc.ServiceError) => resolve(fromGrpcError(error)));
         call.on("end", () =>
           resolve(new QuireError("SHUTTING_DOWN", `the coordinator at ${address} ended the stream`)),
@@ -211,7 +212,6 @@ export class GroupMember {
       for (const timer of timers) timer.cancel();
       this.#call = undefined;
       this.#isJoined = false;
-      this.#endStream = () => {};
       call.cancel();
     }
   }
@@ -276,6 +276,7 @@ export class GroupMember {
       return this.#end(error);
     } else {
       this.#failuresInRow += 1;
+      this.#redirectsInRow = 0;
       this.#onEvent({ type: "disconnected", address, error: toErrorMessage(error) });
     }
     // If a broker is unreachable, the next broker is tried without a pause, until all brokers were tried.

@@ -53,6 +53,8 @@ export class LocalMemberHost implements MemberHost {
       case "addresses":
         this.#addresses = message.addresses;
         this.#shared?.connections.retain(new Set(message.addresses));
+        this.#shared?.connections.waits.setDown(message.down);
+        for (const address of message.silent) this.#shared?.connections.checks.assumeSilent(address);
         break;
       case "join":
         this.#join(message);

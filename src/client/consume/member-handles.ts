@@ -112,6 +112,7 @@ export class MemberHandles {
       retryDelayMsMin,
       retryDelayMsMax,
       silenceMs,
+      stallMs,
       tls,
       login,
     } = this.#options;
@@ -125,6 +126,7 @@ export class MemberHandles {
         retryDelayMsMin,
         retryDelayMsMax,
         silenceMs,
+        stallMs,
         ...(!direct && { direct, brokers }),
       },
       security,
@@ -161,10 +163,12 @@ export class MemberHandles {
 
   #sendAddresses(): void {
     const addresses = this.#metadata.addresses();
-    const text = addresses.join(" ");
+    const down = this.#metadata.cache.downAddresses();
+    const text = [...addresses, ...down].join(" ");
     if (text === this.#sentAddresses) return;
     this.#sentAddresses = text;
-    this.#host?.post({ type: "addresses", addresses });
+    const silent = down.filter((address) => this.#connections.checks.lastResult(address)?.condition === "silent");
+    this.#host?.post({ type: "addresses", addresses, down, silent });
   }
 
   async #sendCredential(refused: string | undefined): Promise<void> {

@@ -11,7 +11,7 @@ import type { ClientOptions } from "../options/connect-options.js";
 
 export type MemberOptions = Pick<
   ClientOptions,
-  "keepaliveTimeMs" | "keepaliveTimeoutMs" | "retryDelayMsMin" | "retryDelayMsMax" | "silenceMs"
+  "keepaliveTimeMs" | "keepaliveTimeoutMs" | "retryDelayMsMin" | "retryDelayMsMax" | "silenceMs" | "stallMs"
 > &
   Partial<Pick<ClientOptions, "direct" | "brokers">>;
 
@@ -54,9 +54,15 @@ export type MemberHostMessage =
   | { readonly type: "credential-failed"; readonly message: string }
   /**
    * The addresses of the known brokers. A member without a known coordinator tries them in this order, beginning with a
-   * random one.
+   * random one. `down` has those that the metadata reports as down, and `silent` those of them that have also failed a
+   * health check.
    */
-  | { readonly type: "addresses"; readonly addresses: readonly string[] }
+  | {
+      readonly type: "addresses";
+      readonly addresses: readonly string[];
+      readonly down: readonly string[];
+      readonly silent: readonly string[];
+    }
   /**
    * Starts a member. `owned` has the partitions of a member that moves from another host. `activity` is the memory of a
    * `HandlerActivity`.

@@ -169,10 +169,13 @@ export class OffsetCommitter {
       commits: request.map((commits) => ({ ...commits.owned, offset: commits.processed })),
     };
     if (address === ANY_BROKER) return await metadata.calls.call(groupService.CommitOffsets, message, { signal });
-    const client = await abortable(connections.ready(address, "control", options.requestTimeoutMs), signal);
-    return await callUnary(client, groupService.CommitOffsets, message, {
-      deadline: ports.clock.wallMs() + options.requestTimeoutMs,
-      signal,
+    const terms = { address, isOverdue: connections.waits.isSlow, needsReadyBroker: true };
+    return await connections.waits.attempt(terms, signal, async (ended) => {
+      const client = await abortable(connections.ready(address, "control", options.requestTimeoutMs), ended);
+      return await callUnary(client, groupService.CommitOffsets, message, {
+        deadline: ports.clock.wallMs() + options.requestTimeoutMs,
+        signal: ended,
+      });
     });
   }
 

@@ -82,7 +82,7 @@ const NUMBERS = {
   retryDelayMsMax: { value: 1_000, min: 1, max: 60_000 },
   /**
    * Time in milliseconds without an answer from a leader after which the client asks other brokers for the current
-   * leader. Default 1,000; 50 to 60,000.
+   * leader. A broker that does not answer a health check in this time counts as hung. Default 1,000; 50 to 60,000.
    */
   stallMs: { value: 1_000, min: 50, max: 60_000 },
   /**

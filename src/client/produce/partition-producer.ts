@@ -14,7 +14,7 @@ import type { PartitionProducerParts } from "./partition-producer-parts.js";
 import { PartitionQueue } from "./partition-queue.js";
 import type { ProduceConnection } from "./produce-connection.js";
 import { SequenceCounter, withSequence } from "./sequence-counter.js";
-import { deadlineError, outcomeUnknownError, overtakenError } from "./write-errors.js";
+import { deadlineError, namesReason, outcomeUnknownError, overtakenError } from "./write-errors.js";
 import { verdictOnWrite } from "./write-verdict.js";
 
 export interface Attempt {
@@ -59,6 +59,8 @@ export class PartitionProducer {
    * passes a fence that has refused an earlier one.
    */
   routedBy: number | undefined;
+  /** See `DeadlineFacts.refusal`. */
+  refusal: QuireError | undefined;
   readonly #placeAgain: PlaceAgain | undefined;
 
   /** @param placeAgain if undefined, the batches are rejected with PARTITIONS_ADDED once the metadata has the fence */
@@ -196,6 +198,7 @@ export class PartitionProducer {
     if (result.error !== null) this.#refused(batch, fromStatus(result.error), nodeId);
     else {
       this.#leader.endSilence();
+      this.refusal = undefined;
       const overtaken = this.#queue.acknowledged(batch, provesOutcome);
       this.#parts.onAccepted?.(result.participant);
       batch.acknowledge(result.baseOffset, result.duplicates, result.appendTimeMs || undefined);
@@ -322,6 +325,7 @@ export class PartitionProducer {
   #refused(batch: OutgoingBatch, error: QuireError, nodeId: number): void {
     const { options, metadata, identity, onFenced } = this.#parts;
     batch.lastError = error;
+    if (namesReason(error)) this.refusal = error;
     if (error.status === "RESOURCE_EXHAUSTED") this.#leader.endSilence();
     if (error.retry === "idempotent") batch.outcomeUnknown = true;
     const { sequence, outcomeUnknown } = batch;
@@ -423,6 +427,7 @@ export class PartitionProducer {
     const { buffer, onIdle } = this.#parts;
     if (this.#queue.isEmpty) {
       this.routedBy = undefined;
+      this.refusal = undefined;
       onIdle(this);
       this.#leader.endSilence();
     }
@@ -440,6 +445,7 @@ export class PartitionProducer {
           isInFlight,
           deliveryTimeoutMs: options.deliveryTimeoutMs,
           connectionError,
+          refusal: this.refusal,
           openingError: this.#openingError(),
         }),
       );

@@ -230,6 +230,7 @@ export class ProduceConnection<Token extends object> {
         if (token === undefined) continue;
         this.#unanswered.delete(result.correlationId);
         this.#failuresInRow = 0;
+        this.#lastError = undefined;
         this.#events.onResult(token, result);
       }
     });

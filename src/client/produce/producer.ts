@@ -225,12 +225,19 @@ export class Producer {
   #tick(): void {
     const nowMs = this.#ports.clock.monotonicMs();
     const { deliveryTimeoutMs } = this.#options;
-    this.buffer.expire(nowMs - deliveryTimeoutMs, () => bufferFullError(deliveryTimeoutMs, this.buffer.bytes));
+    this.buffer.expire(nowMs - deliveryTimeoutMs, () =>
+      bufferFullError(deliveryTimeoutMs, this.buffer.bytes, this.#findRefusal()),
+    );
     for (const partition of this.#busy) {
       partition.onTick(nowMs);
       this.#schedule(partition);
     }
     for (const broker of this.#brokers.values()) if (broker.isStalled(nowMs)) this.#metadata.suspect(broker.nodeId);
+  }
+
+  #findRefusal(): QuireError | undefined {
+    for (const { refusal } of this.#busy) if (refusal !== undefined) return refusal;
+    return undefined;
   }
 
   #connect(nodeId: number, address: string): ProduceConnection<Attempt> {

@@ -12,6 +12,10 @@ interface BatchHistory {
   readonly lastError: QuireError | undefined;
 }
 
+/** Whether an error says why a partition refuses records, and not only that another broker or batch comes first. */
+export const namesReason = ({ retry, reason }: QuireError): boolean =>
+  (retry === "wait" && reason !== "DEADLINE") || reason === "REPLICA_FAILED";
+
 export function outcomeUnknownError(
   { topic, partition }: PartitionId,
   why: string,
@@ -38,11 +42,12 @@ export function overtakenError(id: PartitionId, { outcomeUnknown, lastError }: B
   return new QuireError("OUT_OF_ORDER_SEQUENCE", message, { details: { topic, partition }, cause: lastError });
 }
 
-export function bufferFullError(deliveryTimeoutMs: number, bytes: number): QuireError {
+/** @param refusal the reason why a partition does not accept its records, if one is known */
+export function bufferFullError(deliveryTimeoutMs: number, bytes: number, refusal: QuireError | undefined): QuireError {
   const message =
     `the send buffer had no room within ${deliveryTimeoutMs} ms (deliveryTimeoutMs); ` +
-    `${bytes} bytes are not acknowledged yet`;
-  return new QuireError("BUFFER_FULL", message);
+    `${bytes} bytes are not acknowledged yet${refusal === undefined ? "" : `: ${refusal.message}`}`;
+  return new QuireError("BUFFER_FULL", message, { cause: refusal });
 }
 
 export interface DeadlineFacts {
@@ -52,6 +57,8 @@ export interface DeadlineFacts {
    * The last error of the connection to the leader or of the request for a producer id. Undefined if there was none.
    */
   readonly connectionError: QuireError | undefined;
+  /** The last refusal of any batch of the partition, unless a batch was accepted since. */
+  readonly refusal?: QuireError | undefined;
   /** The error that keeps the stream to the leader from being opened. */
   readonly openingError?: QuireError | undefined;
 }
@@ -66,9 +73,16 @@ export function deadlineError(
   facts: DeadlineFacts,
 ): QuireError {
   const limit = `within ${facts.deliveryTimeoutMs} ms (deliveryTimeoutMs)`;
-  const { connectionError, openingError } = facts;
-  const last = lastError ?? connectionError ?? (openingError?.status === "UNAUTHENTICATED" ? openingError : undefined);
-  if (facts.isInFlight || outcomeUnknown) return outcomeUnknownError(id, `no acknowledgement ${limit}`, last);
+  const { connectionError, openingError, refusal } = facts;
+  // A batch behind a refused one has not failed itself, or only because of that batch.
+  const isVague = lastError === undefined || ["EARLIER_BATCH_REFUSED", "DEADLINE"].includes(lastError.reason);
+  const own = isVague ? (refusal ?? lastError) : lastError;
+  const last = own ?? connectionError ?? (openingError?.status === "UNAUTHENTICATED" ? openingError : undefined);
+  if (facts.isInFlight || outcomeUnknown) {
+    const before = last === undefined || last.reason === "WRITE_OUTCOME_UNKNOWN" ? refusal : last;
+    const why = before === undefined ? "" : `, and an earlier attempt has failed (${before.message})`;
+    return outcomeUnknownError(id, `no acknowledgement ${limit}${why}`, last);
+  }
   const { topic, partition } = id;
   if (last === undefined) {
     const why = openingError === undefined ? "" : `: ${openingError.message}`;

@@ -50,7 +50,8 @@ export interface ReadSessionParts {
 }
 
 /** Returns the interval in milliseconds at which a session checks for silent streams and missing leaders. */
-const tickMs = (silenceMs: number): number => Math.max(20, Math.min(1_000, silenceMs / 5));
+const tickMs = ({ silenceMs, stallMs }: ClientOptions): number =>
+  Math.max(20, Math.min(1_000, silenceMs / 5, stallMs / 2));
 
 /**
  * Reads several partitions of one topic, and keeps their batches until the program takes them. The memory is limited:
@@ -116,7 +117,7 @@ export class ReadSession {
     for (const [partition, position] of plan.startPositions) this.#add(partition, position);
     metadata.follow(plan.topic);
     this.#stopWatching = metadata.onChange(() => this.#schedule());
-    this.#tickTimer = ports.clock.every(tickMs(options.silenceMs), () => this.#tick());
+    this.#tickTimer = ports.clock.every(tickMs(options), () => this.#tick());
     this.#schedule();
   }
 
@@ -267,7 +268,6 @@ export class ReadSession {
           subscription.onEnd(end, address);
           if (this.#batches.size > 0) this.#onChange();
         },
-        onStall: () => this.#parts.metadata.checkBroker(address),
         onClosed: (error, subscriptions) => {
           for (const subscription of subscriptions) subscription.onConnectionClosed();
           options.logger.debug({ address, error }, "the subscribe stream ended");

@@ -46,11 +46,6 @@ export interface SubscribeConnectionEvents<Subscriber> {
   /** Called when the broker has ended a subscription. */
   onEnd(subscriber: Subscriber, end: SubscribeEnd): void;
   /**
-   * Called when no message has followed the last batches for half of `stallMs`. Either there are no more records, or
-   * the broker hangs.
-   */
-  onStall(): void;
-  /**
    * Called when the stream could not be opened or has ended, which also ends its subscriptions. `open` can then be
    * called again.
    */
@@ -79,8 +74,6 @@ export class SubscribeConnection<Subscriber> {
    * `silenceMs` in every attempt.
    */
   #silenceFactor = 1;
-  /** Whether batches have arrived since the last `onStall`. */
-  #isFlowing = false;
   #failuresInRow = 0;
   #resumeMs = 0;
   /** The number of the current call. Credit from batches of earlier calls is ignored. */
@@ -155,10 +148,6 @@ export class SubscribeConnection<Subscriber> {
   checkSilence(nowMs: number): void {
     const call = this.#call;
     const silentMs = nowMs - this.#lastResponseMs;
-    if (this.#isFlowing && silentMs >= this.#parts.options.stallMs / 2) {
-      this.#isFlowing = false;
-      this.#events.onStall();
-    }
     if (call === undefined || silentMs <= this.#silenceFactor * this.#parts.options.silenceMs) return;
     this.#silenceFactor = Math.min(2 * this.#silenceFactor, SILENCE_FACTOR_MAX);
     this.#lost(
@@ -211,7 +200,6 @@ export class SubscribeConnection<Subscriber> {
   #receive(response: SubscribeResponse): void {
     switch (response.step) {
       case "batches": {
-        this.#isFlowing = true;
         this.#failuresInRow = 0;
         const subscriber = this.#subscribers.get(response.batches.subscriptionId);
         if (subscriber !== undefined) this.#events.onBatches(subscriber, response.batches);

@@ -35,11 +35,24 @@ export class EndStreams {
   }
 
   /**
-   * Sends a request once. A stream that does not answer in time is closed, because its connection may be broken.
+   * Sends a request once. Stops waiting for a broker that hangs or is not ready. A stream that does not answer in time
+   * is closed, because its connection may be broken.
    *
    * @throws QuireError
    */
-  async end(address: string, request: EndTransactionRequest, timeoutMs: number): Promise<EndTransactionResponse> {
+  end(address: string, request: EndTransactionRequest, timeoutMs: number): Promise<EndTransactionResponse> {
+    const { waits } = this.#connections;
+    return new Promise((resolve, reject) => {
+      const stopWaiting = waits.add({ address, isOverdue: waits.isSlow, needsReadyBroker: true }, reject);
+      this.#send(address, request, timeoutMs).then(resolve, reject).finally(stopWaiting);
+    });
+  }
+
+  close(): void {
+    for (const [address, stream] of this.#streams) this.#end(address, stream, closedError());
+  }
+
+  async #send(address: string, request: EndTransactionRequest, timeoutMs: number): Promise<EndTransactionResponse> {
     const stream = this.#streams.get(address) ?? (await this.#open(address, timeoutMs));
     const correlationId = this.#nextId++;
     return await new Promise((resolve, reject) => {
@@ -58,10 +71,6 @@ export class EndStreams {
       });
       stream.call.write({ correlationId, request, abortAfterStream: true });
     });
-  }
-
-  close(): void {
-    for (const [address, stream] of this.#streams) this.#end(address, stream, closedError());
   }
 
   async #open(address: string, timeoutMs: number): Promise<Stream> {

@@ -4,6 +4,8 @@ import { retryDelayMs } from "../../base/retry.js";
 import { pause } from "../../base/waiting.js";
 import { transactionService } from "../../wire/services.js";
 import { isRefusal } from "../access/refusal.js";
+import { othersInTurn } from "../connection/broker-waits.js";
+import type { Connections } from "../connection/connections.js";
 import type { Metadata } from "../connection/metadata.js";
 import type { ClientOptions } from "../options/connect-options.js";
 import type { ProducerEpochs } from "../produce/sequence-counter.js";
@@ -28,6 +30,7 @@ export interface RegisteredProducersParts {
   readonly options: ClientOptions;
   readonly ports: ClientPorts;
   readonly metadata: Metadata;
+  readonly connections: Connections;
   readonly streams: EndStreams;
   readonly closing: AbortSignal;
   /** Returns the present instance of the client's name; undefined if the client has none. */
@@ -119,7 +122,7 @@ export class RegisteredProducers {
     participants: readonly number[],
     timeoutMs: number,
   ): Promise<QuireError | undefined> {
-    const { metadata, streams, ports } = this.#parts;
+    const { metadata, connections, streams, ports } = this.#parts;
     const { producerId, epoch } = producer;
     // Every broker forwards the request.
     const address = producer.coordinator || (metadata.addresses()[0] as string);
@@ -127,8 +130,7 @@ export class RegisteredProducers {
       const answer = await streams.end(address, { producerId, epoch, commit, participants }, timeoutMs);
       producer.coordinator = answer.coordinator?.address ?? "";
     } catch (thrown) {
-      const addresses = metadata.addresses();
-      producer.coordinator = addresses[(addresses.indexOf(address) + 1) % addresses.length] as string;
+      producer.coordinator = connections.waits.choose(othersInTurn(metadata.addresses(), address), address);
       return toQuireError(thrown);
     }
     producer.epoch += 1;

@@ -17,7 +17,7 @@ function dial(): Channel {
 
 test("a call that waits for a broker whose address has changed can be retried, and ends only with the client", async () => {
   const connections = new Connections(
-    { keepaliveTimeMs: 1_000, keepaliveTimeoutMs: 1_000 },
+    { keepaliveTimeMs: 1_000, keepaliveTimeoutMs: 1_000, stallMs: 1_000 },
     { clock: systemClock, dial },
   );
   const former = assert.rejects(connections.ready("former:1", "control"), { reason: "BROKER_UNREACHABLE" });

@@ -20,7 +20,7 @@ function watching(context: TestContext) {
   const watcher = new MetadataWatcher({
     options: { brokers: ["b:1"], silenceMs: 60_000 },
     ports: { clock, random: { below: () => 0 } },
-    connections: { ready: async () => ({ makeServerStreamRequest }) },
+    connections: { ready: async () => ({ makeServerStreamRequest }), waits: { add: () => () => {} } },
     closing: closing.signal,
     cache,
     addresses: () => ["b:1"],

@@ -8,11 +8,12 @@ import { unexpectedError, Violation } from "../checkers/violation.js";
 import { World } from "../kernel/world.js";
 import { BrokenLink } from "./broken-link.js";
 import { ClusterObserver } from "./cluster-observer.js";
-import { describeReplicas, mayHaveHalted, whyClusterUnsettled } from "./cluster-state.js";
+import { describeReplicas, hasRecovered, mayHaveHalted, whyClusterUnsettled } from "./cluster-state.js";
 import { CompactionClients } from "./compaction/compaction-clients.js";
 import { CompactionObserver } from "./compaction/compaction-observer.js";
 import { createBrokers } from "./create-brokers.js";
 import { createWorkload } from "./create-workload.js";
+import { PARTITION_MS_MAX } from "./fault-actions.js";
 import { FaultInjector } from "./fault-injector.js";
 import { FinalReads } from "./final-reads.js";
 import { GroupClients } from "./group-clients.js";
@@ -20,6 +21,7 @@ import { GroupObserver } from "./group-observer.js";
 import { HistoryRecorder } from "./history-recorder.js";
 import { JobsClients } from "./jobs/jobs-clients.js";
 import { JobsObserver } from "./jobs/jobs-observer.js";
+import { LongOutage } from "./long-outage.js";
 import { ClusterChanges, drawOperations } from "./operations/cluster-changes.js";
 import { whyOperationsUnfinished } from "./operations/unfinished-operations.js";
 import { Operator } from "./operator.js";
@@ -246,6 +248,7 @@ export class ClusterSimulation {
     await this.world.run(this.world.nowMs + this.plan.faultsMs);
     this.#faults.end();
     await brokenLink.checkAndMend();
+    await this.#addLongOutage();
     const finalReads = new FinalReads(this);
     await this.#settle(finalReads);
     finalReads.record();
@@ -255,6 +258,19 @@ export class ClusterSimulation {
     const first = verdict.violations.find(({ invariant }) => !this.observer.isDeceived || NEVER_ALLOWED.has(invariant));
     if (first !== undefined) throw first;
     if (!this.observer.isDeceived) this.transactions?.observer.check();
+  }
+
+  /** A quarter of the runs with only producers, readers and consumer groups end their faults with a long outage. */
+  async #addLongOutage(): Promise<void> {
+    const { mode, tiers, operations } = this.plan;
+    const workload = this.queues ?? this.transactions ?? this.compaction ?? this.protocol ?? this.jobs;
+    const random = this.world.random("long outage");
+    if (mode !== "within" || (workload ?? tiers ?? operations) !== undefined || !random.oneIn(4)) return;
+    // The timers that end earlier partitions would end this one too.
+    await this.world.run(this.world.nowMs + PARTITION_MS_MAX * this.plan.pace);
+    // A cluster that does not recover from the other faults is reported afterwards.
+    if (await this.#until(() => this.brokers.every(({ routing }) => routing?.view.ready) && hasRecovered(this.#managers())))
+      await new LongOutage(this, random).run();
   }
 
   /**

@@ -26,6 +26,16 @@ export function whyClusterUnsettled(managers: readonly LocalReplicaManager[]): s
   return undefined;
 }
 
+/** Whether each replica set has a serving leader, and all its voters are sound and have committed entries of its term. */
+export function hasRecovered(managers: readonly LocalReplicaManager[]): boolean {
+  return [...replicasBySet(managers).values()].every((replicas) => {
+    const leader = replicas.find(({ serving }) => serving);
+    const isSound = ({ replicaId, failure, log, commitIndex }: LocalReplica, voter: ReplicaId): boolean =>
+      replicaId === voter && failure === undefined && log.doubt === undefined && log.termAt(commitIndex) === leader?.term;
+    return leader?.configuration.voters.every(({ replicaId }) => replicas.some((each) => isSound(each, replicaId)));
+  });
+}
+
 /**
  * Whether all unsettled replica sets may have halted for good, which is safe. After power losses or failed syncs, logs
  * may be in doubt (safety rule 10). If too few other voters can answer what is missing, no election can succeed.

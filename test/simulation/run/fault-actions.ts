@@ -12,6 +12,8 @@ export interface FaultContext {
   readonly keeper: BrokerKeeper;
 }
 
+export const PARTITION_MS_MAX = 20_000;
+
 /** Injects a fault. Returns false if it was not possible. */
 type Action = () => unknown;
 
@@ -113,7 +115,7 @@ function networkFaults({ simulation, random }: FaultContext, targets: Targets) {
     for (const name of names) (random.oneIn(2) ? a : b).push(name);
     return [a, b];
   };
-  const healLater = (): void => void world.after(targets.durationMs(200, 20_000), "heal", () => faults.heal());
+  const healLater = (): void => void world.after(targets.durationMs(200, PARTITION_MS_MAX), "heal", () => faults.heal());
   const pair = (): [string, string] => [random.pick(allHosts) ?? "", random.pick(brokerHosts) ?? ""];
   return {
     partition: () => {

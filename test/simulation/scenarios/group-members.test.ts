@@ -44,5 +44,7 @@ test("a consumer joins again after an expired session, although one of its topic
     await scenario.sleep(4 * SECOND_MS);
     paused.process.resume();
     await topic.send(1);
-    await Promise.race([consumer.done, scenario.until(() => handled.length === 1)]);
+    // The expired session may handle the record too, but only the new one can commit it.
+    await Promise.race([consumer.done, scenario.until(() => consumer.assignment()[0]?.committed === 1)]);
+    assert.deepEqual(new Set(handled), new Set([1]));
   }));
