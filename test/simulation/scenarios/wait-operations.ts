@@ -27,6 +27,15 @@ export interface Stage extends ScenarioClient {
   readonly healthy: SimBroker;
 }
 
+/** The result of an operation that has also waited for the first election of a new partition. That time is excused. */
+export class Election {
+  readonly durationMs: number;
+
+  constructor(durationMs: number) {
+    this.durationMs = durationMs;
+  }
+}
+
 /** Prepares an operation while the cluster is well. Returns the function that carries it out. */
 type Operation = (stage: Stage) => Promise<() => Promise<unknown>>;
 
@@ -163,9 +172,23 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
       }
     };
   },
-  async "new topic"({ quire, own }) {
+  async "new topic"({ scenario, healthy, quire, own }) {
     await own.describe();
-    return () => quire.topic("new").create({ partitions: 1, replicas: 3, ...patiently });
+    const view = healthy.routing?.view;
+    const partition = () => view?.partition({ topic: "new", partition: 0 });
+    const hasLeader = (): boolean => {
+      const id = partition()?.replicaSetId;
+      return id !== undefined && view?.isServed(id) === true;
+    };
+    return async () => {
+      const created = quire.topic("new").create({ partitions: 1, replicas: 3, ...patiently });
+      await scenario.until(partition, PATIENCE_MS);
+      const placedMs = scenario.nowMs;
+      await scenario.until(hasLeader);
+      const election = new Election(scenario.nowMs - placedMs);
+      await created;
+      return election;
+    };
   },
   async "change of a topic"({ own }) {
     return () => own.update({ settings: { retentionMs: 86_400_000 }, ...patiently });

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import type { SimBroker } from "../run/sim-broker.js";
 import { cutOff } from "./cut-off.js";
 import { Scenario, type ScenarioClient, SECOND_MS } from "./scenario.js";
-import { OPERATIONS, PARTITIONS, PATIENCE_MS, sendToAll } from "./wait-operations.js";
+import { Election, OPERATIONS, PARTITIONS, PATIENCE_MS, sendToAll } from "./wait-operations.js";
 
 const MOVES_ON_MS = 2 * SECOND_MS;
 const OUTAGE_MS = 10 * SECOND_MS;
@@ -26,6 +26,7 @@ const FAULTS: Readonly<Record<string, Fault>> = {
   "has a silent network": ({ network, brokers }, { machine }, clients) =>
     network.faults.isolate(machine.name, [...hostsOf(brokers), ...clients]),
   "is cut off from the other brokers": (scenario, victim) => cutOff(scenario, victim),
+  "has a disk that hangs": (_, { disk }) => disk.hang(PATIENCE_MS),
   "stays paused after a long outage": (scenario, victim) => {
     victim.process?.pause();
     return separateOthers(scenario, victim);
@@ -75,8 +76,8 @@ async function measure(scenario: Scenario, admin: ScenarioClient, fault: Fault, 
 
   const faultEnded = fault(scenario, victim, [feeder.process.machine.name, ...prepared.map(({ host }) => host)]);
   const endings = prepared.map(async ({ name, run }) => {
-    await run();
-    return { name, endedMs: scenario.nowMs };
+    const result = await run();
+    return { name, endedMs: scenario.nowMs - (result instanceof Election ? result.durationMs : 0) };
   });
   await faultEnded;
   await scenario.until(() => servesWithout(scenario, victim));
