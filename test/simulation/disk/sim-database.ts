@@ -169,7 +169,10 @@ export class SimDatabase implements Database {
       operation: "write-database",
       path: this.#path,
       bytes: changes.reduce((sum, change) => sum + (change.type === "put" ? change.value.length : 0), 0),
-      effect: () => this.#image.apply(changes),
+      effect: () => {
+        if (!this.#image.isReadable) throw databaseDamaged("a compaction has ended LevelDB");
+        this.#image.apply(changes);
+      },
       // The next process may find a batch that has failed.
       underFault: ({ code }) => {
         if (this.#random.oneIn(2)) this.#image.apply(changes);

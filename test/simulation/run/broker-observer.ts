@@ -1,3 +1,5 @@
+import { isDamage } from "../../../src/core/storage/database/database.js";
+import { Violation } from "../checkers/violation.js";
 import { QuireError } from "../../../src/base/errors.js";
 import type { ReplicaId, ReplicaSetId } from "../../../src/base/ids.js";
 import { EntryKind } from "../../../src/base/records/entry-kind.js";
@@ -38,6 +40,7 @@ export class BrokerObserver implements ReplicaManagerObserver {
   readonly #observed = new Set<LocalReplica>();
   #replicas: LocalReplicaManager | undefined;
   #metadata: MetadataMachine | undefined;
+  #violation: Violation | undefined;
 
   constructor(options: BrokerObserverOptions) {
     this.#options = options;
@@ -96,6 +99,7 @@ export class BrokerObserver implements ReplicaManagerObserver {
 
   /** Checks all replicas of the process. @throws Violation */
   afterEvent(): void {
+    if (this.#violation !== undefined) throw this.#violation;
     for (const replica of this.#replicas?.all() ?? []) {
       const checker = this.#options.cluster.findChecker(replica.replicaSetId);
       if (checker === undefined) continue;
@@ -237,6 +241,20 @@ export class BrokerObserver implements ReplicaManagerObserver {
     });
   }
 
+  /** The disk damages only one copy of a database at a time, so a write may fail, but not because of damage. */
+  readonly #writeFailed = (error: unknown): never => {
+    if (isDamage(error)) {
+      this.#violation ??= new Violation({
+        invariant: "damage to one copy of the database fails no write",
+        subject: this.#options.process.machine.name,
+        expected: "the write succeeds in the other copy",
+        actual: error.message,
+        evidence: [],
+      });
+    }
+    throw error;
+  };
+
   #observedStore(store: ReplicaStore): ReplicaStore {
     const report = (id: ReplicaSetId, saved: (checker: ReplicaSetChecker, replica: ReplicaId) => void): void => {
       const [checker, replica] = [this.#options.cluster.findChecker(id), this.#replicaIds.get(id)];
@@ -248,16 +266,16 @@ export class BrokerObserver implements ReplicaManagerObserver {
       removeReplica: (id) => store.removeReplica(id),
       hardState: (id) => store.hardState(id),
       saveHardState: async (id, hardState) => {
-        await store.saveHardState(id, hardState);
+        await store.saveHardState(id, hardState).catch(this.#writeFailed);
         report(id, (checker, replica) => checker.hardStateSaved(replica, hardState));
       },
       snapshots: (id, isWanted) => store.snapshots(id, isWanted),
       saveSnapshot: async (id, snapshot, keep) => {
-        await store.saveSnapshot(id, snapshot, keep);
+        await store.saveSnapshot(id, snapshot, keep).catch(this.#writeFailed);
         report(id, (checker, replica) => checker.snapshotsSaved(replica, [snapshot.index, ...keep]));
       },
       logPages: () => store.logPages(),
-      saveLogPages: (logKey, changes) => store.saveLogPages(logKey, changes),
+      saveLogPages: (logKey, changes) => store.saveLogPages(logKey, changes).catch(this.#writeFailed),
       get: (key) => store.get(key),
       put: (key, value) => store.put(key, value),
       verify: () => store.verify(),

@@ -72,6 +72,24 @@ const CASES: readonly (readonly [string, (folder: string) => void, RegExp])[] = 
     /^warning database: the database in \S+copy-\d+\/db is missing/,
   ],
   [
+    "tables of one database that would end LevelDB",
+    (folder) => {
+      const tables = fs.readdirSync(join(folder, "db")).filter((name) => name.endsWith(".ldb"));
+      // The first key is now shorter than LevelDB asserts.
+      for (const path of tables.map((name) => join(folder, "db", name)))
+        fs.writeFileSync(path, fs.readFileSync(path).fill(5, 1, 2));
+    },
+    /^warning database: the database in \S+copy-\d+\/db is missing, incomplete or damaged/,
+  ],
+  [
+    "an unreadable file of one database",
+    (folder) => {
+      fs.rmSync(join(folder, "db", "CURRENT"));
+      fs.mkdirSync(join(folder, "db", "CURRENT"));
+    },
+    /^warning database: the database in \S+copy-\d+\/db is missing, incomplete or damaged/,
+  ],
+  [
     "two lost databases",
     (folder) => ["db", "db-copy"].forEach((name) => fs.rmSync(join(folder, name, "CURRENT"))),
     /^problem database: .* its copy is damaged .* \$ mv \S+ \S+\.broken$/,
