@@ -1,4 +1,4 @@
-/** Damages the segments of a stopped broker. */
+/** Damages the files of a broker. */
 import { closeSync, openSync, readdirSync, readSync, statSync, truncateSync, writeSync } from "node:fs";
 import { basename, join } from "node:path";
 import { nodeFiles } from "../../src/core/storage/disk/node-files.js";
@@ -24,17 +24,25 @@ export function logFilesOf(dataFolder: string): string[] {
 }
 
 export function flipBits(file: string, random: SeededRandom): void {
-  const { size } = statSync(file);
+  for (let flip = 0; flip < FLIPS; flip++) flipBit(file, random.below(statSync(file).size), random);
+}
+
+/** Changes the file in place, so that a process that has it open sees the change. */
+export function flipBit(file: string, at: number, random: SeededRandom): void {
   const handle = openSync(file, "r+");
   const byte = Buffer.alloc(1);
-  for (let flip = 0; flip < FLIPS; flip++) {
-    const at = random.below(size);
-    readSync(handle, byte, 0, 1, at);
-    byte[0] = (byte[0] ?? 0) ^ (1 << random.below(8));
-    writeSync(handle, byte, 0, 1, at);
-  }
+  readSync(handle, byte, 0, 1, at);
+  byte[0] = (byte[0] ?? 0) ^ (1 << random.below(8));
+  writeSync(handle, byte, 0, 1, at);
   closeSync(handle);
 }
+
+/** Returns the paths of the files in and below a folder whose names have this ending. */
+export const filesIn = (folder: string, ending: string): string[] =>
+  readdirSync(folder, { recursive: true, encoding: "utf8" })
+    .filter((path) => path.endsWith(ending))
+    .map((path) => join(folder, path))
+    .sort();
 
 /** Cuts a segment short in the middle of a frame. */
 export async function truncateSegment(file: string, random: SeededRandom): Promise<void> {

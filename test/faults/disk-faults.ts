@@ -1,34 +1,45 @@
 import { flipBits, logFilesOf, truncateSegment } from "./damage-segments.js";
 import { failSyncs } from "./fail-syncs.js";
-import type { Fault, FaultContext } from "./fault.js";
+import type { Fault, FaultContext, Heal } from "./fault.js";
 import { RESERVE_BYTES } from "./fault-cluster.js";
 
 const SERVED_MS = 4_000;
 const BACK_MS = 5_000;
+/** A broker gives up its leaderships within ten seconds, and counts as healthy only after a while without a sign. */
+const SICK_DISK = { isSickness: true, lastsMs: 8_000, servedMs: 10_000, backMs: 40_000 } as const;
 
-/** Faults of disks: full ones, failing syncs, and lost or changed data. */
+/** Faults of disks: full ones, hanging and failing syncs, and lost or changed data. */
 export const diskFaults: readonly Fault[] = [
   {
-    name: "disk nearly full: producing is refused",
-    lastsMs: 2_000,
-    backMs: 3_000,
+    name: "disk nearly full",
+    ...SICK_DISK,
     async start({ cluster, victim }) {
       await cluster.disk(victim).fillUpTo(RESERVE_BYTES / 2);
-      return () => cluster.disk(victim).freeUp();
+      return withoutRestart({ cluster, victim }, () => cluster.disk(victim).freeUp());
     },
   },
   {
-    // A leader on this broker refuses records until there is space. If a write fails first, another replica becomes the
-    // leader. Both are correct, so there is no `servedMs`.
     name: "disk full to the last byte",
-    lastsMs: 3_000,
-    backMs: BACK_MS,
+    ...SICK_DISK,
     async start({ cluster, victim }) {
       await cluster.disk(victim).fillUpTo(0);
-      return async () => {
-        await cluster.disk(victim).freeUp();
-        await restart({ cluster, victim });
-      };
+      return withoutRestart({ cluster, victim }, () => cluster.disk(victim).freeUp());
+    },
+  },
+  {
+    name: "disk hangs",
+    needs: "strace",
+    ...SICK_DISK,
+    async start({ cluster, victim }) {
+      return withoutRestart({ cluster, victim }, await failSyncs(cluster.pids(victim), "all hang"));
+    },
+  },
+  {
+    name: "syncs fail for a while",
+    needs: "strace",
+    ...SICK_DISK,
+    async start({ cluster, victim }) {
+      return withoutRestart({ cluster, victim }, await failSyncs(cluster.pids(victim), "all fail"));
     },
   },
   {
@@ -38,7 +49,7 @@ export const diskFaults: readonly Fault[] = [
     servedMs: SERVED_MS,
     backMs: BACK_MS,
     async start({ cluster, victim }) {
-      const stopFailing = await failSyncs(cluster.broker(victim).pid, "all");
+      const stopFailing = await failSyncs(cluster.pids(victim), "all fail");
       return async () => {
         await stopFailing();
         await restart({ cluster, victim });
@@ -52,7 +63,7 @@ export const diskFaults: readonly Fault[] = [
     servedMs: SERVED_MS,
     backMs: BACK_MS,
     async start({ cluster, victim }) {
-      const stopFailing = await failSyncs(cluster.broker(victim).pid, "one of each thread");
+      const stopFailing = await failSyncs(cluster.pids(victim), "the next of each thread fails");
       return async () => {
         await stopFailing();
         if (cluster.canCutPower) {
@@ -105,4 +116,12 @@ export const diskFaults: readonly Fault[] = [
 async function restart({ cluster, victim }: Pick<FaultContext, "cluster" | "victim">): Promise<void> {
   await cluster.kill([victim]);
   await cluster.start([victim]);
+}
+
+/** Ends a fault, and waits until the same process of the broker is ready again. */
+function withoutRestart({ cluster, victim }: Pick<FaultContext, "cluster" | "victim">, end: Heal): Heal {
+  return async () => {
+    await end();
+    await cluster.untilReady(victim);
+  };
 }

@@ -9,9 +9,11 @@ const APART_MS_MAX = 2_000;
 /** Chooses a random fault or, one time in three, two overlapping ones. */
 export function pickFault(faults: readonly Fault[], random: SeededRandom): Fault | undefined {
   const one = random.pick(faults);
-  if (one === undefined || !random.oneIn(ONE_IN)) return one;
+  if (one === undefined || one.isAlone || !random.oneIn(ONE_IN)) return one;
   // The second fault must leave a quorum when it is alone, and two faults must not both damage a disk.
-  const second = random.pick(faults.filter((fault) => fault.servedMs !== undefined && !(fault.damages && one.damages)));
+  const second = random.pick(
+    faults.filter(({ servedMs, isAlone, damages }) => servedMs !== undefined && !isAlone && !(damages && one.damages)),
+  );
   return second === undefined || one.servedMs === undefined ? one : doubleFault(one, second);
 }
 

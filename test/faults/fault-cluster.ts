@@ -1,6 +1,7 @@
-import { appendFileSync } from "node:fs";
+import { appendFileSync, readFileSync } from "node:fs";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { BrokerProcess } from "../../src/tools/local-cluster/broker-process.js";
 import { cutPower, LoopDisk } from "./loop-disk.js";
@@ -8,6 +9,11 @@ import { type Host, NamespaceNetwork } from "./namespace-network.js";
 
 const PORT = 9701;
 const PEER_PORT = 9801;
+const HTTP_PORT = 9601;
+const PROTOCOL_PORTS = { kafka: 9092, amqp: 5672, mqtt: 1883, rocketmq: 8081 } as const;
+const POLL_MS = 100;
+/** After this time, a broker counts as lost for good. */
+const READY_MS_MAX = 90_000;
 export const RESERVE_BYTES = 32 * 1024 * 1024;
 const CLOCK_SHIFT = fileURLToPath(new URL("clock-shift.js", import.meta.url));
 
@@ -17,6 +23,8 @@ export interface FaultClusterOptions {
   readonly brokers: number;
   /** The number of further brokers, which join when a test starts them. Default: none. */
   readonly spares?: number;
+  /** Whether the brokers also listen for the clients of other protocols. */
+  readonly hasProtocols?: boolean;
   /** The program that can cut the power of a disk, if there is one. */
   readonly powerCutter: string | undefined;
   /** Called with each line of a broker's log, which then has the level `debug`. */
@@ -65,6 +73,11 @@ export class FaultCluster {
     return this.nodeIds.map((nodeId) => this.broker(nodeId).address);
   }
 
+  addressesOf(protocol: "grpc" | keyof typeof PROTOCOL_PORTS): string[] {
+    const port = protocol === "grpc" ? PORT : PROTOCOL_PORTS[protocol];
+    return this.nodeIds.map((nodeId) => `${this.network.address(nodeId)}:${port}`);
+  }
+
   get canCutPower(): boolean {
     return this.#options.powerCutter !== undefined;
   }
@@ -79,6 +92,32 @@ export class FaultCluster {
 
   dataFolder(nodeId: Host): string {
     return join(this.disk(nodeId).folder, "data");
+  }
+
+  /** The ids of a running broker's process and of the processes of its databases. */
+  pids(nodeId: Host): number[] {
+    const { pid } = this.broker(nodeId);
+    const children = readFileSync(`/proc/${pid}/task/${pid}/children`, "utf8").split(" ").filter(Boolean);
+    return [pid, ...children.map(Number)];
+  }
+
+  /** Returns a function that returns what the broker has logged since this call. */
+  watchLog(nodeId: Host): () => string {
+    const read = (): string => readFileSync(this.#logFile(nodeId), "utf8");
+    const { length } = read();
+    return () => read().slice(length);
+  }
+
+  /** Waits until `/readyz` of a broker succeeds. @throws Error with its last answer if it does not */
+  async untilReady(nodeId: Host): Promise<void> {
+    const url = `http://${this.network.address(nodeId)}:${HTTP_PORT}/readyz`;
+    let answer = "";
+    for (const endMs = performance.now() + READY_MS_MAX; performance.now() < endMs; await sleep(POLL_MS)) {
+      const response = await fetch(url, { signal: AbortSignal.timeout(READY_MS_MAX) }).catch(String);
+      answer = typeof response === "string" ? response : await response.text();
+      if (typeof response !== "string" && response.ok) return;
+    }
+    throw new Error(`broker ${nodeId} is not ready after ${READY_MS_MAX / 1_000} s: ${answer}`);
   }
 
   others(...nodeIds: readonly Host[]): Host[] {
@@ -127,6 +166,10 @@ export class FaultCluster {
     this.broker(nodeId).signal("SIGUSR2");
   }
 
+  #logFile(nodeId: Host): string {
+    return join(this.#options.folder, `broker-${nodeId}.log`);
+  }
+
   #clockFile(nodeId: Host): string {
     return join(this.#options.folder, `clock-${nodeId}`);
   }
@@ -143,7 +186,7 @@ export class FaultCluster {
       address: at(PORT),
       logFile: join(this.#options.folder, `last-start-${nodeId}.log`),
       onLine: (line) => {
-        appendFileSync(join(this.#options.folder, `broker-${nodeId}.log`), `${line}\n`);
+        appendFileSync(this.#logFile(nodeId), `${line}\n`);
         this.#options.onDebugLine?.(nodeId, line);
       },
       launcher: [...this.network.launcher(nodeId), "env", `FAULTS_CLOCK_FILE=${this.#clockFile(nodeId)}`],
@@ -166,8 +209,12 @@ export class FaultCluster {
           "--disk-reserve-bytes",
           String(RESERVE_BYTES),
           "--http-listen",
-          "off",
+          at(HTTP_PORT),
         ],
+        ...Object.entries(this.#options.hasProtocols ? PROTOCOL_PORTS : {}).flatMap(([protocol, port]) => [
+          `--${protocol}-listen`,
+          at(port),
+        ]),
         ...(this.#options.onDebugLine === undefined ? [] : ["--log-level", "debug"]),
       ],
       onDeath: (how) => this.deaths.push({ nodeId, how }),

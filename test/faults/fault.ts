@@ -11,7 +11,7 @@ export interface FaultContext {
   readonly random: SeededRandom;
 }
 
-/** Ends a fault. */
+/** Ends a fault. @throws Error if the broker has not dealt with the fault as it must */
 export type Heal = () => Promise<void>;
 
 export interface Fault {
@@ -21,6 +21,10 @@ export interface Fault {
   readonly brokersMin?: number;
   /** The fault destroys data on a disk. Only one disk may be damaged at a time. */
   readonly damages?: boolean;
+  /** The fault needs the other brokers, or stops some of them, so it is never combined with a second one. */
+  readonly isAlone?: boolean;
+  /** The fault is also part of the run through all protocols (`sick-run.ts`). */
+  readonly isSickness?: boolean;
   readonly lastsMs: number;
   /**
    * Within this time from the start of the fault, all partitions acknowledge again. Undefined if the fault takes away a

@@ -79,13 +79,20 @@ export class NamespaceNetwork {
     await Promise.all(one.flatMap((a) => other.flatMap((b) => [this.block(a, b), this.block(b, a)])));
   }
 
+  /** Ends the blocks among these hosts. */
+  async connect(hosts: readonly Host[]): Promise<void> {
+    const blocked = [...this.#blocked].filter(([, ends]) => ends.every((end) => hosts.includes(end)));
+    for (const [key] of blocked) this.#blocked.delete(key);
+    await Promise.all(
+      blocked.map(([, [from, to]]) =>
+        this.#at(from, ["ip", "neighbour", "del", this.address(to), "dev", deviceOf(from)]),
+      ),
+    );
+  }
+
   /** Ends all blocks and plugs in all brokers. */
   async heal(): Promise<void> {
-    const blocked = [...this.#blocked.values()];
-    this.#blocked.clear();
-    await Promise.all(
-      blocked.map(([from, to]) => this.#at(from, ["ip", "neighbour", "del", this.address(to), "dev", deviceOf(from)])),
-    );
+    await this.connect([CLIENTS, ...this.#nodeIds]);
     await Promise.all(this.#nodeIds.map((nodeId) => this.plug(nodeId)));
   }
 

@@ -1,9 +1,11 @@
+import { setTimeout as sleep } from "node:timers/promises";
 import type { Fault, FaultContext } from "./fault.js";
 import { CLIENTS } from "./namespace-network.js";
 
 const LASTS_MS = 4_000;
 const SERVED_MS = 4_000;
 const BACK_MS = 5_000;
+const OUTAGE_MS = 20_000;
 
 /** Faults of the network: unplugged cables, and packets that are lost in one or both directions. */
 export const networkFaults: readonly Fault[] = [
@@ -78,12 +80,29 @@ export const networkFaults: readonly Fault[] = [
   },
   {
     name: "one link of the leader is down",
+    isSickness: true,
     lastsMs: LASTS_MS,
     servedMs: SERVED_MS,
     backMs: BACK_MS,
     async start({ cluster, victim, random }) {
       await cluster.network.separate([victim], [random.pick(cluster.others(victim)) ?? victim]);
       return () => cluster.network.heal();
+    },
+  },
+  {
+    // The time until service counts from the end of the outage. Clients that have waited long must find the new leaders.
+    name: "long outage, and one broker stays cut off",
+    isSickness: true,
+    isAlone: true,
+    lastsMs: LASTS_MS,
+    servedMs: 6_000,
+    backMs: 10_000,
+    async start({ cluster, victim }) {
+      const { network, nodeIds } = cluster;
+      await Promise.all(nodeIds.map((one) => network.separate([one], nodeIds.slice(0, nodeIds.indexOf(one)))));
+      await sleep(OUTAGE_MS);
+      await network.connect(cluster.others(victim));
+      return () => network.heal();
     },
   },
 ];

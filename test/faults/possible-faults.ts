@@ -3,16 +3,31 @@ import type { Fault, Need } from "./fault.js";
 import { networkFaults } from "./network-faults.js";
 import { powerFaults } from "./power-faults.js";
 import { processFaults } from "./process-faults.js";
+import { rollbackFaults } from "./rollback-faults.js";
+import { rotFaults } from "./rot-faults.js";
 import type { RunOptions } from "./run-options.js";
 import { runTool } from "./run-tool.js";
 
-export const ALL_FAULTS: readonly Fault[] = [...processFaults, ...networkFaults, ...powerFaults, ...diskFaults];
+export const ALL_FAULTS: readonly Fault[] = [
+  ...processFaults,
+  ...networkFaults,
+  ...powerFaults,
+  ...diskFaults,
+  ...rotFaults,
+  ...rollbackFaults,
+];
+
+/** `only` is a part of a name, or several parts with `|` between them. */
+export const isSelected = (name: string, only: string): boolean => only.split("|").some((part) => name.includes(part));
 
 /**
  * Returns the selected faults that this machine can inject, and prints the others. `powerCutter` is undefined if it
  * cannot cut the power of a disk.
  */
-export async function possibleFaults({ only, brokers }: RunOptions, powerCutter: string | undefined): Promise<Fault[]> {
+export async function possibleFaults(
+  { only, brokers }: Pick<RunOptions, "only" | "brokers">,
+  powerCutter: string | undefined,
+): Promise<Fault[]> {
   const hasStrace = await runTool("strace", ["-o", "/dev/null", "-e", "inject=fdatasync:error=EIO", "true"]).then(
     () => true,
     () => false,
@@ -24,7 +39,7 @@ export async function possibleFaults({ only, brokers }: RunOptions, powerCutter:
     ...(!hasStrace && { strace: "strace cannot make system calls fail here" }),
   };
   return ALL_FAULTS.filter(({ name, needs, brokersMin = 1 }) => {
-    if (!name.includes(only)) return false;
+    if (!isSelected(name, only)) return false;
     const tooFewBrokers = brokersMin > brokers ? `needs ${brokersMin} brokers` : undefined;
     const obstacle = (needs && missing[needs]) ?? tooFewBrokers;
     if (obstacle !== undefined) console.error(`skipped: ${name} (${obstacle})`);

@@ -7,8 +7,8 @@ import type { Readable, Writable } from "node:stream";
 import { fileURLToPath } from "node:url";
 import yargs from "yargs";
 import { hideBin } from "yargs/helpers";
-import { ALL_FAULTS } from "./possible-faults.js";
-import { KILL_LOOPS, REPLACEMENT, type RunOptions } from "./run-options.js";
+import { ALL_FAULTS, isSelected } from "./possible-faults.js";
+import { KILL_LOOPS, REPLACEMENT, type RunOptions, SICK_BROKER } from "./run-options.js";
 
 const PREFIX = "quire-faults-";
 const NAMESPACES = ["--mount", "--net", "--pid", "--fork", "--kill-child", "--mount-proc"];
@@ -19,7 +19,7 @@ const TOOLS = ["unshare", "nsenter", "ip", "mount", "umount", "mkfs.ext4", "fsck
 const args = await yargs(hideBin(process.argv))
   .locale("en")
   .usage(
-    "npm run test:faults -- [options]\n\nStarts real brokers and injects faults. Without --minutes, injects each fault once, in about six minutes.",
+    "npm run test:faults -- [options]\n\nStarts real brokers and injects faults. Without --minutes, injects each fault once, in about fifteen minutes.",
   )
   .options({
     minutes: {
@@ -33,7 +33,8 @@ const args = await yargs(hideBin(process.argv))
       type: "string",
       requiresArg: true,
       defaultDescription: 'all; with --starved, "paused"',
-      describe: 'Only faults and kill loops with this in their name, such as "power" or "kill loop"',
+      describe:
+        'Only faults and kill loops with this in their name, such as "power" or "kill loop". "sick broker" runs all five protocols',
     },
     "kill-loops": {
       type: "boolean",
@@ -90,12 +91,15 @@ async function runAll(): Promise<number> {
   const loops =
     killLoops && !starved && (minutes === undefined || only !== "") && KILL_LOOPS.some((name) => name.includes(only));
   const replaces = !starved && minutes === undefined && REPLACEMENT.includes(only);
-  const injects = (!replaces && !loops) || ALL_FAULTS.some(({ name }) => name.includes(only));
-  const obstacle = injects || replaces ? findObstacle() : undefined;
+  const sickens = only === "" ? !starved && minutes === undefined : only.startsWith(SICK_BROKER);
+  const injects =
+    only === "" || (!sickens && ((!replaces && !loops) || ALL_FAULTS.some(({ name }) => isSelected(name, only))));
+  const obstacle = injects || replaces || sickens ? findObstacle() : undefined;
   if (obstacle !== undefined) console.log(`skipped: all faults but the kill loops (${obstacle})`);
   const inNamespaces = ["unshare", ...NAMESPACES];
   let code = 0;
   if (injects && obstacle === undefined) code = await run("namespaced-run.js", inNamespaces);
+  if (sickens && obstacle === undefined && code === 0) code = await run("sick-run.js", inNamespaces);
   if (replaces && obstacle === undefined && code === 0) code = await run("replacement-run.js", inNamespaces);
   if (!loops || code !== 0) return code;
   if (process.platform !== "win32") return await run("kill-loops/kill-loop-run.js", []);
@@ -147,7 +151,7 @@ async function copy(from: Readable | null, to: Writable, folder: string): Promis
 /** Copies the report and the brokers' logs to a new folder, which no later run removes. Returns that folder. */
 function keepReport(folder: string): string {
   const kept = mkdtempSync(join(tmpdir(), "quire-fault-report-"));
-  for (const name of readdirSync(folder).filter((each) => each === REPORT || /^broker-\d+\.log$/.test(each)))
+  for (const name of readdirSync(folder).filter((each) => each === REPORT || /^(broker-\d+|clients)\.log$/.test(each)))
     copyFileSync(join(folder, name), join(kept, name));
   return kept;
 }

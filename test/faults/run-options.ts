@@ -17,6 +17,9 @@ export interface RunOptions {
 /** The name by which `only` selects the run of `replacement-run.ts`. */
 export const REPLACEMENT = "replacement of all brokers";
 
+/** `only` selects the run of `sick-run.ts` if it begins with this. A colon and a selection of faults may follow. */
+export const SICK_BROKER = "sick broker";
+
 /** The names by which `only` selects the loops of `kill-loops`. */
 export const KILL_LOOPS = [
   "kill loop of consumers",

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Client, Flow, Route, Sender } from "./flows/flow.js";
-import { MessageLedger } from "./message-ledger.js";
+import { MessageLedger, WINDOW } from "./message-ledger.js";
 import { timing } from "./timing.js";
 
 const RETRY_MS = 300;
@@ -24,6 +24,11 @@ export interface ConversationOptions {
   readonly pauseMs: number;
   /** Whether to send another message after this many were acknowledged. */
   readonly continues: (acknowledged: number) => boolean;
+  /**
+   * Adds a second group that gets all messages only after the last one. The first receiver cannot notice that a message
+   * is lost after its delivery. `isOrdered` says whether that group must get the messages of a key in order.
+   */
+  readonly lateGroup?: { readonly isOrdered: boolean };
   readonly tally: Tally;
   readonly onError: (error: string) => void;
   readonly onProblem: (problem: string) => void;
@@ -36,36 +41,47 @@ export class Conversation {
 
   constructor(options: ConversationOptions) {
     this.#options = options;
-    const { flow, route, bodyBytes, onProblem } = options;
-    this.#ledger = new MessageLedger({ name: route.group, isOrdered: flow.isOrdered, bodyBytes, onProblem });
+    const { flow, route, bodyBytes, lateGroup, onProblem } = options;
+    const window = lateGroup ? Number.POSITIVE_INFINITY : WINDOW;
+    this.#ledger = new MessageLedger({ name: route.group, isOrdered: flow.isOrdered, bodyBytes, window, onProblem });
   }
 
   /** Creates the route, passes the messages, and removes the route. Reports a stall as a problem, and never rejects. */
   async run(): Promise<void> {
-    const { flow, route, onProblem } = this.#options;
+    const { flow, route, lateGroup, onProblem } = this.#options;
+    const late: Route = { ...route, group: `${route.group}-late`, copyOf: route.group };
     try {
       await this.#repeat("create", () => flow.create(route));
-      await this.#talk();
+      if (lateGroup) {
+        await this.#repeat("create", () => flow.create(late));
+        await (await this.#openReceiver(late, this.#ledger)).close();
+      }
+      await this.#receive(route, this.#ledger, () => this.#send());
+      if (lateGroup) {
+        const ledger = this.#ledger.again({ ...lateGroup, onProblem: (text) => onProblem(`${text} (read again)`) });
+        await this.#receive(late, ledger, async () => {});
+      }
       await this.#repeat("remove", () => flow.remove(route));
     } catch (thrown) {
       onProblem(`${route.group}: ${thrown}`);
     }
   }
 
-  async #talk(): Promise<void> {
-    let receiver = await this.#openReceiver();
+  /** Opens a receiver, runs `send`, and resolves when each acknowledged message has arrived or is reported as lost. */
+  async #receive(route: Route, ledger: MessageLedger, send: () => Promise<void>): Promise<void> {
+    let receiver = await this.#openReceiver(route, ledger);
     let isSending = true;
-    const sending = this.#send().finally(() => (isSending = false));
+    const sending = send().finally(() => (isSending = false));
     const receive = async (): Promise<void> => {
-      let missing = { number: this.#ledger.oldestMissing, sinceMs: performance.now() };
-      for (; isSending || this.#ledger.oldestMissing !== undefined; await sleep(POLL_MS)) {
+      let missing = { number: ledger.oldestMissing, sinceMs: performance.now() };
+      for (; isSending || ledger.oldestMissing !== undefined; await sleep(POLL_MS)) {
         if (receiver.hasEnded) {
           await receiver.close();
-          receiver = await this.#openReceiver();
+          receiver = await this.#openReceiver(route, ledger);
         }
-        const number = this.#ledger.oldestMissing;
+        const number = ledger.oldestMissing;
         if (number !== missing.number) missing = { number, sinceMs: performance.now() };
-        else if (performance.now() - missing.sinceMs > timing.stallMs) this.#ledger.reportMissing();
+        else if (performance.now() - missing.sinceMs > timing.stallMs) ledger.reportMissing();
       }
       await receiver.close();
     };
@@ -96,10 +112,9 @@ export class Conversation {
     if (sender !== undefined) await this.#close(sender);
   }
 
-  async #openReceiver(): Promise<Client & { readonly hasEnded: boolean }> {
-    const { flow, route, tally } = this.#options;
-    const open = () =>
-      flow.openReceiver(route, (delivery) => (tally.repeated += Number(this.#ledger.receive(delivery))));
+  async #openReceiver(route: Route, ledger: MessageLedger): Promise<Client & { readonly hasEnded: boolean }> {
+    const { flow, tally } = this.#options;
+    const open = () => flow.openReceiver(route, (delivery) => (tally.repeated += Number(ledger.receive(delivery))));
     const receiver = await this.#persist("open a receiver", () => this.#open(open()));
     let isClosed = false;
     const close = (): Promise<void> => {

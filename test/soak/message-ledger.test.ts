@@ -68,3 +68,14 @@ test("a message that leaves the window is reported if it is missing, or if it ar
   ledger.receive({ body: first });
   assert.deepEqual(problems, ["a: message 1 is lost", "a: message 0 arrived more than 10000 messages late"]);
 });
+
+test("a second receiver must get every acknowledged message again, in order", () => {
+  const { ledger, problems, send } = setUp({ isOrdered: false });
+  const bodies = Array.from({ length: 5 }, send);
+  ledger.add();
+  for (const body of bodies) ledger.receive({ body });
+  const again = ledger.again({ isOrdered: true, onProblem: (text) => problems.push(text) });
+  for (const at of [3, 0, 1, 2]) again.receive({ body: bodies[at] ?? "" });
+  again.reportMissing();
+  assert.deepEqual(problems, ["a: message 0 arrived after message 3", "a: message 4 is lost"]);
+});

@@ -15,6 +15,8 @@ export interface LedgerOptions {
   /** Whether the acknowledged messages of a key must first arrive in the order of sending. */
   readonly isOrdered: boolean;
   readonly bodyBytes: number;
+  /** The number of messages that the ledger remembers. Default: `WINDOW`. */
+  readonly window?: number;
   readonly onProblem: (problem: string) => void;
 }
 
@@ -52,8 +54,9 @@ export class MessageLedger {
   add(): { readonly number: number; readonly key: string; readonly body: string } {
     const number = this.#next++;
     this.#entries.set(number, { isAcknowledged: false, first: undefined });
-    this.#entries.delete(number - WINDOW);
-    if (this.#missing.delete(number - WINDOW)) this.#report(number - WINDOW, "is lost");
+    const forgotten = number - (this.#options.window ?? WINDOW);
+    this.#entries.delete(forgotten);
+    if (this.#missing.delete(forgotten)) this.#report(forgotten, "is lost");
     return { number, key: `key-${number % KEYS}`, body: this.#bodyOf(number) };
   }
 
@@ -86,6 +89,17 @@ export class MessageLedger {
     if (number > newest) this.#newest[number % KEYS] = number;
     else if (this.#options.isOrdered && entry.isAcknowledged) this.#report(number, `arrived after message ${newest}`);
     return false;
+  }
+
+  /** Returns a ledger with the same messages, of which none has arrived. It checks a second receiver. */
+  again(options: Pick<LedgerOptions, "isOrdered" | "onProblem">): MessageLedger {
+    const ledger = new MessageLedger({ ...this.#options, ...options });
+    ledger.#next = this.#next;
+    for (const [number, { isAcknowledged }] of this.#entries) {
+      ledger.#entries.set(number, { isAcknowledged, first: undefined });
+      if (isAcknowledged) ledger.#missing.add(number);
+    }
+    return ledger;
   }
 
   /** Reports the acknowledged messages that have not arrived as lost, each once. */

@@ -8,7 +8,7 @@ import { mqttFlow } from "./flows/mqtt-flow.js";
 import { rocketmqFlow } from "./flows/rocketmq-flow.js";
 import { timing } from "./timing.js";
 
-const FLOWS = [recordFlow, jobFlow, kafkaFlow, amqpFlow, mqttFlow, rocketmqFlow];
+export const FLOWS = [recordFlow, jobFlow, kafkaFlow, amqpFlow, mqttFlow, rocketmqFlow];
 /** Large enough to fill the brokers' caches during the warm-up. */
 const STEADY_BODY_BYTES = 20_000;
 const VISIT = { bodyBytes: 100, pauseMs: 0, continues: (acknowledged: number) => acknowledged < 6 };

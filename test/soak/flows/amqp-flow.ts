@@ -18,13 +18,13 @@ export function amqpFlow({ addresses }: FlowContext): Flow {
   return {
     name: "amqp",
     isOrdered: false,
-    create: ({ kind, topic, group }) =>
+    create: ({ kind, topic, group, copyOf = group }) =>
       withChannel(async (channel) => {
         await channel.assertExchange(topic, "topic");
         await channel.assertQueue(group, {
           arguments: { "x-queue-type": "quorum", ...(kind === "guest" && { "x-expires": timing.expiryMs }) },
         });
-        return await channel.bindQueue(group, topic, `${group}.*`);
+        return await channel.bindQueue(group, topic, `${copyOf}.*`);
       }),
     openSender: ({ topic, group }) =>
       open(async (channel) => ({

@@ -12,6 +12,8 @@ export interface Route {
   readonly kind: "steady" | "owner" | "guest";
   readonly topic: string;
   readonly group: string;
+  /** Another group whose sender's messages this group gets too. It must be created before the first of them. */
+  readonly copyOf?: string;
 }
 
 export interface Client {

@@ -1,8 +1,10 @@
 import { connect, type IClientOptions } from "mqtt";
+import { splitAddress } from "../../../src/base/address.js";
 import { timing } from "../timing.js";
 import { type Flow, type FlowContext, openOrClose } from "./flow.js";
 
 const EXPIRY_SECONDS = timing.expiryMs / 1_000;
+const NEVER_SECONDS = 2 ** 32 - 1;
 
 /**
  * Persistent sessions with QoS 2, so no message may arrive twice. That needs the state in a client, which therefore
@@ -12,7 +14,7 @@ export function mqttFlow({ addresses }: FlowContext): Flow {
   let senders = 0;
   function open(options: IClientOptions) {
     const client = connect({
-      servers: addresses("mqtt").map((address) => ({ host: "127.0.0.1", port: Number(address.split(":")[1]) })),
+      servers: addresses("mqtt").map(splitAddress),
       protocol: "mqtt",
       protocolVersion: 5,
       clean: false,
@@ -51,10 +53,13 @@ export function mqttFlow({ addresses }: FlowContext): Flow {
         ready().then(() => client.publishAsync(`${topic}/${group}/${key}`, body, { qos: 2 }));
       return { send, close };
     },
-    async openReceiver({ topic, group }, receive) {
-      const { client, ready, close } = open({ clientId: group });
+    async openReceiver({ topic, group, copyOf }, receive) {
+      const properties = { sessionExpiryInterval: copyOf === undefined ? EXPIRY_SECONDS : NEVER_SECONDS };
+      const { client, ready, close } = open({ clientId: group, properties });
       client.on("message", (_, payload) => receive({ body: String(payload) }));
-      await openOrClose(close, () => ready().then(() => client.subscribeAsync(`${topic}/${group}/+`, { qos: 2 })));
+      await openOrClose(close, () =>
+        ready().then(() => client.subscribeAsync(`${topic}/${copyOf ?? group}/+`, { qos: 2 })),
+      );
       return { ended: new Promise(() => {}), close };
     },
     async remove({ kind, group }) {
