@@ -90,7 +90,7 @@ export const networkFaults: readonly Fault[] = [
     },
   },
   {
-    // The time until service counts from the end of the outage. Clients that have waited long must find the new leaders.
+    // The time until service counts from the end of the outage. The waiting clients must find the new leaders.
     name: "long outage, and one broker stays cut off",
     isSickness: true,
     isAlone: true,

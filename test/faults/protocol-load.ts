@@ -28,7 +28,7 @@ interface Sender {
   readonly tally: Tally;
 }
 
-/** The clients of the soak's flows. Each flow has as many conversations as there are brokers, each with its own topic. */
+/** The clients of the soak's flows. Each flow has one conversation for each broker, with its own topic. */
 export class ProtocolLoad {
   readonly #senders: Sender[] = [];
   readonly #running: Promise<void>[] = [];

@@ -133,7 +133,7 @@ async function tryFault({ fault, cluster, victim, random, admin, load }: TrialOp
   return { fault: fault.name, victim, led, pausesMs: load.takePauses(), servedAfterMs, backAfterMs };
 }
 
-/** Returns the number of partitions that a broker leads, as soon as it leads any. Otherwise a fault would prove little. */
+/** Returns the number of partitions that a broker leads, once it leads any. Otherwise a fault proves little. */
 async function untilLeading(admin: Quire, nodeId: number): Promise<number> {
   for (const endMs = performance.now() + GIVE_UP_MS; performance.now() < endMs; await sleep(POLL_MS)) {
     const partitions = await Promise.all((await admin.topics()).map(({ name }) => admin.topic(name).partitions()));

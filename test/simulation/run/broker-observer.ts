@@ -1,5 +1,3 @@
-import { isDamage } from "../../../src/core/storage/database/database.js";
-import { Violation } from "../checkers/violation.js";
 import { QuireError } from "../../../src/base/errors.js";
 import type { ReplicaId, ReplicaSetId } from "../../../src/base/ids.js";
 import { EntryKind } from "../../../src/base/records/entry-kind.js";
@@ -9,6 +7,7 @@ import type { PaceLimits } from "../../../src/core/replica/pace-limits.js";
 import type { LocalReplica } from "../../../src/core/replica/replica.js";
 import type { LocalReplicaManager, ReplicaManagerOptions } from "../../../src/core/replica/replica-manager.js";
 import type { Committed, Proposal, StateMachine } from "../../../src/core/replica/replica-ports.js";
+import { isDamage } from "../../../src/core/storage/database/database.js";
 import type { Log } from "../../../src/core/storage/log.js";
 import type { ReplicaRecord, ReplicaStore } from "../../../src/core/storage/replica-store.js";
 import type { ReplicaManagerObserver } from "../../../src/node/create-replica-manager.js";
@@ -17,6 +16,7 @@ import { DurableEntries } from "../checkers/durable-entries.js";
 import { DurableJournal } from "../checkers/durable-journal.js";
 import { type DurableDatabases, withSmallLogs } from "../checkers/durable-small-logs.js";
 import type { ReplicaSetChecker } from "../checkers/replica-set-checker.js";
+import { Violation } from "../checkers/violation.js";
 import { watchLog } from "../checkers/watch-log.js";
 import type { ClusterObserver } from "./cluster-observer.js";
 

@@ -162,9 +162,10 @@ class LevelDatabase implements Database {
     // The process may have another database open by now.
     if (this.#closed !== undefined) throw new Error(`the database in ${this.#folder} is closed`);
     let isAnswered = false;
-    const stall = systemClock.after(STALL_MS, async () => {
+    const killIfStuck = async (): Promise<void> => {
       if ((await this.#findDamage()) !== undefined && !isAnswered) this.#level.kill();
-    });
+    };
+    const stall = systemClock.after(STALL_MS, () => void killIfStuck());
     try {
       return await call(this.#level);
     } catch (error) {
