@@ -168,7 +168,7 @@ export class SegmentedVerifier implements LogVerifier {
       .catch((error: unknown) => (isDamage(error) ? undefined : Promise.reject(error)));
   }
 
-  /** Returns the readable bytes of a small file. It stays open meanwhile, so a replacement does not look like damage. */
+  /** Returns the readable bytes of a small file. It is opened once, so a replacement does not look like damage. */
   #readAll(name: string, host: VerifierHost): Promise<Buffer> {
     const file = this.#open(name, Number.POSITIVE_INFINITY, host);
     return file.readAll().finally(() => file.close());
