@@ -30,6 +30,7 @@ test("the help of the program and of each group of commands lists all their comm
     "broker",
     "partition",
     "move",
+    "verify",
     "export",
     "apply",
     "mirror",
