@@ -26,7 +26,7 @@ export function whyClusterUnsettled(managers: readonly LocalReplicaManager[]): s
   return undefined;
 }
 
-/** Whether each replica set has a serving leader, and all its voters are sound and have committed entries of its term. */
+/** Whether each replica set has a serving leader, and sound voters that have committed entries of its term. */
 export function hasRecovered(managers: readonly LocalReplicaManager[]): boolean {
   return [...replicasBySet(managers).values()].every((replicas) => {
     const leader = replicas.find(({ serving }) => serving);
