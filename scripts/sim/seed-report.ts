@@ -28,7 +28,9 @@ export function summaryOf({ seeds, violations, tally, realMs }: Total): string {
   const transactions =
     `${figure(tally.transactions)} transactions (${figure(tally.committedRecords)} records committed, ` +
     `${figure(tally.abortedRecords)} aborted), `;
-  const moves = `${figure(tally.movedReplicas)} replicas moved away, ${figure(tally.removedBrokers)} brokers removed, `;
+  const moves =
+    `${figure(tally.movedReplicas)} replicas moved away, ${figure(tally.removedBrokers)} brokers removed, ` +
+    `${figure(tally.rebuiltBrokers)} rebuilt, `;
   const compaction =
     `${figure(tally.keyedRecords)} records with keys (${figure(tally.compactedRecords)} removed by compaction, ` +
     `${figure(tally.views)} views compared), `;

@@ -23,6 +23,7 @@ import { JobsClients } from "./jobs/jobs-clients.js";
 import { JobsObserver } from "./jobs/jobs-observer.js";
 import { LongOutage } from "./long-outage.js";
 import { ClusterChanges, drawOperations } from "./operations/cluster-changes.js";
+import { bringBack, loseBroker } from "./operations/lose-broker.js";
 import { whyOperationsUnfinished } from "./operations/unfinished-operations.js";
 import { Operator } from "./operator.js";
 import { PartitionNames } from "./partition-names.js";
@@ -279,7 +280,7 @@ export class ClusterSimulation {
   async #settle(finalReads: FinalReads): Promise<void> {
     const clients = [this.operator.client, ...this.clients.filter((client) => !this.#finishers.includes(client))];
     const mustServe = this.plan.mode === "within";
-    if (this.#changes !== undefined) await this.#settleOperations(this.#changes, mustServe);
+    const lost = this.#changes && (await this.#settleOperations(this.#changes, mustServe));
     this.groups.faultsEnded();
     this.queues?.faultsEnded();
     this.transactions?.faultsEnded();
@@ -309,6 +310,8 @@ export class ClusterSimulation {
       return;
     }
     if (!isRead) throw this.#timeout("every partition has a leader and can be read");
+    // The comparison of the replicas needs all members, so an empty machine takes the lost broker's node id.
+    if (lost !== undefined) bringBack(lost);
     // This wait would be a third of a run with queue groups or transactions, and the other runs check what happens in
     // it.
     if (this.#isPlain) await this.world.run(this.world.nowMs + LAST_TIME_ENTRY_MS * this.plan.pace);
@@ -324,8 +327,8 @@ export class ClusterSimulation {
     if (!isOver) throw this.#timeout("every broker verifies and repairs its stored data");
   }
 
-  /** Waits, while the clients still work, until all moves and removals are complete. */
-  async #settleOperations(changes: ClusterChanges, mustServe: boolean): Promise<void> {
+  /** Waits, while the clients still work, until all moves and removals are complete. Returns a lost broker. */
+  async #settleOperations(changes: ClusterChanges, mustServe: boolean): Promise<SimBroker | undefined> {
     changes.faultsEnded();
     const why = (): string | undefined =>
       changes.client.isDone ? whyOperationsUnfinished(this.brokers) : "the last operation has not ended";
@@ -333,6 +336,7 @@ export class ClusterSimulation {
     if (!isSettled && mustServe && !mayHaveHalted(this.#managers()))
       throw this.#timeout(`changes to the cluster end (${why()})`);
     changes.client.crash();
+    return isSettled && mustServe ? await loseBroker(this, this.#ending(mustServe)) : undefined;
   }
 
   /** Waits until all consumer groups have processed all records, then until their members have left. */

@@ -30,7 +30,12 @@ export function createBrokers(
         keepsGroups: plan.transactions !== undefined || plan.compaction !== undefined,
         compactionMemoryBytes: plan.compaction?.memoryBytes,
         listeners: plan.protocol?.name === undefined ? [] : [plan.protocol.name],
-        flags: { ...verification, ...plan.protocol?.flags, ...plan.tiers?.flags },
+        flags: {
+          ...verification,
+          "balance-rebuild-after-ms": `${(plan.operations?.rebuildAfterMs ?? 0) * pace}`,
+          ...plan.protocol?.flags,
+          ...plan.tiers?.flags,
+        },
         openTierStore: store && ((process) => store.open(process)),
         observer,
         onDeath: (broker) => keeper().startSoon(broker),

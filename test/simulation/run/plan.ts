@@ -61,6 +61,8 @@ export interface OperationsPlan {
   readonly spareBrokers: number;
   /** The mean time between two operations. */
   readonly pauseMs: number;
+  /** The value of `balance.rebuildAfterMs` at pace 1. 0 in a third of the runs. */
+  readonly rebuildAfterMs: number;
 }
 
 export interface Plan {

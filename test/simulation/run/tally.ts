@@ -27,6 +27,8 @@ export interface Tally {
    */
   movedReplicas: number;
   removedBrokers: number;
+  /** The brokers that were lost for good, and whose replicas and vote were all rebuilt. */
+  rebuiltBrokers: number;
   /**
    * Of a compacted topic: all records, those that compaction has removed, and the comparisons of tables and readers
    * with the last writes.
@@ -64,6 +66,7 @@ export const emptyTally = (): Tally => ({
   abortedRecords: 0,
   movedReplicas: 0,
   removedBrokers: 0,
+  rebuiltBrokers: 0,
   keyedRecords: 0,
   compactedRecords: 0,
   views: 0,

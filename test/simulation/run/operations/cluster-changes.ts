@@ -14,6 +14,7 @@ const ANY_RACKS = { allowFewerDomains: true };
 export const drawOperations = (random: RandomStream): OperationsPlan => ({
   spareBrokers: 1 + random.below(3),
   pauseMs: random.pick([100, 300, 1_000]) ?? 1_000,
+  rebuildAfterMs: random.pick([0, 2_000, 5_000]) ?? 0,
 });
 
 type Operations = Quire["admin"];
