@@ -92,7 +92,7 @@ export class Rebuilds implements MetadataSection {
     return this.#declined.has(nodeId);
   }
 
-  /** Notes that an operator cancels a partition's move. If it is that of a rebuild, the rebuild starts no more moves. */
+  /** Notes that an operator cancels a move. If it belongs to a rebuild, that starts no more moves. */
   moveCancelled(partition: StoredPartition): void {
     if (isRebuilding(partition)) for (const nodeId of replacedBrokers(partition)) this.#declined.add(nodeId);
   }
