@@ -6,6 +6,11 @@ const PARTITIONS_PER_STALL = 1_000;
 const SLOWDOWN_MAX = 10;
 /** The number of brokers that are checked for one switch. */
 const CANDIDATES = 3;
+/**
+ * After this many switches in a row from a broker that serves, one that is not ready gets its turn too. A partition can
+ * have its quorum among brokers that are cut off from the controller.
+ */
+const SERVING_SWITCHES_MAX = 2;
 
 export interface LeaderSearchParts {
   readonly clock: Clock;
@@ -15,6 +20,12 @@ export interface LeaderSearchParts {
   readonly countPartitions: () => number;
 }
 
+export interface SearchedBroker {
+  readonly address: string;
+  /** The brokers that serve know no leader, so this one is worth watching even without a controller. */
+  readonly isLastResort: boolean;
+}
+
 /**
  * Chooses the next broker to watch while a partition has no leader that answers. A broker that serves may still lack
  * the link to the new leader, so each broker gets its turn. The pace does not depend on the length of the outage.
@@ -22,6 +33,7 @@ export interface LeaderSearchParts {
 export class LeaderSearch {
   readonly #parts: LeaderSearchParts;
   #dueMs = Number.NEGATIVE_INFINITY;
+  #servingSwitches = 0;
 
   constructor(parts: LeaderSearchParts) {
     this.#parts = parts;
@@ -32,16 +44,21 @@ export class LeaderSearch {
   }
 
   /**
-   * Returns the first of `others` that answers, and is in no worse condition than the watched broker. Begins the pause
-   * until the next switch is due.
+   * Returns the first of `others` that answers, at first only one in no worse condition than the watched broker. Begins
+   * the pause until the next switch is due.
    */
-  async next(watched: string, others: readonly string[]): Promise<string | undefined> {
+  async next(watched: string, others: readonly string[]): Promise<SearchedBroker | undefined> {
     const { clock, stallMs, checks, countPartitions } = this.#parts;
     const slowdown = Math.min(SLOWDOWN_MAX, Math.max(1, countPartitions() / PARTITIONS_PER_STALL));
+    const isNewOutage = clock.monotonicMs() > this.#dueMs + 2 * stallMs;
     this.#dueMs = clock.monotonicMs() + slowdown * stallMs;
     const candidates = others.slice(0, CANDIDATES).map((address) => ({ address, condition: checks.check(address) }));
-    const rankMin = Math.max(RANKS.unready, RANKS[await checks.check(watched)]);
-    for (const { address, condition } of candidates) if (RANKS[await condition] >= rankMin) return address;
+    const isServing = (await checks.check(watched)) === "serving";
+    this.#servingSwitches = isServing ? (isNewOutage ? 0 : this.#servingSwitches) + 1 : 0;
+    const isLastResort = this.#servingSwitches > SERVING_SWITCHES_MAX;
+    const rankMin = isServing && !isLastResort ? RANKS.serving : RANKS.unready;
+    for (const { address, condition } of candidates)
+      if (RANKS[await condition] >= rankMin) return { address, isLastResort };
     return undefined;
   }
 }

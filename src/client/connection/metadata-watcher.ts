@@ -58,6 +58,8 @@ export class MetadataWatcher {
   #answeredUntilMs = Number.NEGATIVE_INFINITY;
   /** The address to watch next, if a health check has chosen one. */
   #nextAddress: string | undefined;
+  /** The address that the leader search has chosen as its last resort, until it is watched. */
+  #lastResort: string | undefined;
   /**
    * Multiplies the time after which a silent broker is checked. It doubles whenever one is left, until the next
    * heartbeat. On a slow link, a check waits behind a large snapshot, which would otherwise never arrive.
@@ -121,7 +123,11 @@ export class MetadataWatcher {
       failures += 1;
       const pauses = failures - addresses().length + 1;
       if (pauses > 0) await pause(ports.clock, retryDelayMs(pauses, options, ports.random), closing);
-      address = this.#takeNextAddress() ?? connections.waits.choose(othersInTurn(addresses(), address), address);
+      const others = othersInTurn(addresses(), address);
+      // After a round of failures, every broker gets its turn: those that the outdated cache calls down may be the only
+      // ones left.
+      const inTurn = pauses > 0 ? others[0] : undefined;
+      address = this.#takeNextAddress() ?? inTurn ?? connections.waits.choose(others, address);
     }
   }
 
@@ -172,7 +178,8 @@ export class MetadataWatcher {
     if (stream === undefined || addresses.length < 2 || !this.#leaderSearch.isDue) return;
     void this.#leaderSearch.next(stream.address, othersInTurn(addresses, stream.address)).then((next) => {
       if (next === undefined || this.#stream !== stream) return;
-      this.#nextAddress = next;
+      this.#nextAddress = next.address;
+      this.#lastResort = next.isLastResort ? next.address : undefined;
       stream.stop(new QuireError("LEADER_UNKNOWN", `broker at ${stream.address} knows no leader that answers`));
     });
   }
@@ -187,10 +194,15 @@ export class MetadataWatcher {
   async #watch(address: string, onSnapshot: () => void): Promise<never> {
     const { options, connections, cache } = this.#parts;
     const left = new AbortController();
+    const needsController = address !== this.#lastResort;
+    this.#lastResort = undefined;
     let hasSnapshot = false;
     const isOverdue = (waitedMs: number): boolean => {
       if (this.#stream === undefined || !hasSnapshot) return connections.waits.isSlow(waitedMs / this.#patience);
-      return !cache.hasController || this.#stream.silentMs >= SILENT_STALLS * options.stallMs * this.#patience;
+      return (
+        (needsController && !cache.hasController) ||
+        this.#stream.silentMs >= SILENT_STALLS * options.stallMs * this.#patience
+      );
     };
     const leave = (error: BrokerLeftError, better: string): void => {
       const isSilent = this.#stream !== undefined && this.#stream.silentMs >= options.stallMs;

@@ -84,3 +84,33 @@ test("a topic that is deleted between its lookup and its first snapshot leaves t
   heartbeatAfter(40_000);
   assert.deepEqual(cached(), ["late", "again"]);
 });
+
+test("after a round of failures, the watcher also tries a broker that it has ranked last", async (context) => {
+  const clock = new FakeClock();
+  const closing = new AbortController();
+  context.after(() => closing.abort());
+  const tried = new Set<string>();
+  const ready = async (address: string): Promise<never> => {
+    tried.add(address);
+    throw new Error("refused");
+  };
+  const choose = (addresses: readonly string[]) => addresses.find((address) => address !== "new:1");
+  const watcher = new MetadataWatcher({
+    options: { brokers: ["old:1"], retryDelayMsMin: 10, retryDelayMsMax: 100, logger: { debug: () => {} } },
+    ports: { clock, random: { below: () => 0 } },
+    connections: { ready, waits: { add: () => () => {}, choose } },
+    closing: closing.signal,
+    cache: new MetadataCache(clock),
+    addresses: () => ["new:1", "old:1", "old:2"],
+    onChange: () => {},
+  } as unknown as MetadataWatcherParts);
+  void watcher.run(
+    () => {},
+    () => {},
+  );
+  for (let round = 0; round < 6; round++) {
+    await settle();
+    clock.advance(1_000);
+  }
+  assert.deepEqual([...tried].sort(), ["new:1", "old:1", "old:2"]);
+});
