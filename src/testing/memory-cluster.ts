@@ -5,6 +5,7 @@ import type { ConnectOptions } from "../client/options/connect-options.js";
 import { refuse } from "../client/options/option-checks.js";
 import type { Quire } from "../client/quire.js";
 import type { Config } from "../server/config/settings.js";
+import { healthService } from "../wire/standard-services.js";
 import { advanceCalendar } from "./advance-calendar.js";
 import { hostOf } from "./broker-configs.js";
 import { durationMs } from "./duration-ms.js";
@@ -38,12 +39,16 @@ export interface MemoryClusterOptions {
   readonly configs: readonly Config[];
 }
 
-/** A network that reports the calls of clients. */
+/**
+ * A network that reports the calls of clients. Health checks do not count. A client repeats them while a call waits for
+ * real work, such as the hash of a password, so the hurry would last until that call's time limit.
+ */
 class WatchedNetwork extends SimNetwork {
   onClientCall: () => void = () => undefined;
 
   override callStarted(call: ServerCall): void {
-    if (call.endpoint.other?.process.name.startsWith(CLIENT_HOST) === true) this.onClientCall();
+    const isOfClient = call.endpoint.other?.process.name.startsWith(CLIENT_HOST) === true;
+    if (isOfClient && call.path !== healthService.Check.path) this.onClientCall();
   }
 }
 

@@ -30,10 +30,16 @@ test("a reader of uncommitted records that begins at a time gets the aborted rec
   };
   await assert.rejects(quire.transaction(write), { reason: "INVALID_FIELD" });
   await cluster.clock.advance("2 seconds");
-  const values: string[] = [];
-  for await (const { value } of topic.read({ from: new Date(0), to: "latest", isolation: "uncommitted" }))
-    values.push(value);
-  assert.deepEqual(values, ["aborted", "aborted", "aborted"]);
+  const partitionsRead = async (from: "earliest" | Date): Promise<number[]> => {
+    const partitions: number[] = [];
+    for await (const { partition } of topic.read({ from, to: "latest", isolation: "uncommitted" }))
+      partitions.push(partition);
+    return partitions.sort();
+  };
+  // The abort may overtake some of the records.
+  const written = await partitionsRead("earliest");
+  assert.notDeepEqual(written, []);
+  assert.deepEqual(await partitionsRead(new Date(0)), written);
 });
 
 test("the ends that are found during a growth have no record of a child without those before its fence", async (context) => {
