@@ -12,21 +12,22 @@ import { EarlyMessages } from "./early-messages.js";
 import type { FillPace } from "./fill-pace.js";
 import type { FrameOptions } from "./frames.js";
 import { Inbox } from "./inbox.js";
+import { newRecordBytes, showsWrite } from "./incoming-entries.js";
 import { KnownReplicas } from "./known-replicas.js";
 import type { LeadershipClaim } from "./leadership-claims.js";
 import { LinkEvents } from "./link-events.js";
 import { hasOtherVoters, type LogFactory, openReplica, setAside } from "./open-replica.js";
 import { PACE_LIMITS, type PaceLimits } from "./pace-limits.js";
 import type { LocalReplica } from "./replica.js";
-import type { ReplicasWatcher, WatchedReplicas } from "./replica-ports.js";
-import {
-  EntryKind,
-  type Peers,
-  type Replica,
-  type ReplicaEnvelope,
-  type ReplicaManager,
-  type ReplicaSpec,
-  type StateMachine,
+import type {
+  Peers,
+  Replica,
+  ReplicaEnvelope,
+  ReplicaManager,
+  ReplicaSpec,
+  ReplicasWatcher,
+  StateMachine,
+  WatchedReplicas,
 } from "./replica-ports.js";
 import { ReplicaTicker } from "./replica-ticker.js";
 import { ReplicationBudget } from "./replication-budget.js";
@@ -146,6 +147,12 @@ export class LocalReplicaManager implements ReplicaManager, WatchedReplicas {
 
   all(): Iterable<LocalReplica> {
     return this.#replicas.values();
+  }
+
+  /** Whether the disk has a replica of this set that is neither open nor being opened or removed. */
+  async isClosed(id: ReplicaSetId): Promise<boolean> {
+    const isKnown = (await this.#known.get(id)) !== undefined;
+    return isKnown && !this.#replicas.has(id) && !this.#halted.has(id) && !this.#tasks.has(id);
   }
 
   watchAll(watcher: ReplicasWatcher): void {
@@ -459,12 +466,11 @@ export class LocalReplicaManager implements ReplicaManager, WatchedReplicas {
     const replaceLog = async (): Promise<void> => {
       if (this.#replicas.get(id) === replica) await this.#reopen(id, () => setAside(this.#options, spec));
     };
-    this.#enqueue(id, replaceLog).catch(
-      (error: unknown) =>
-        this.#options.logger.error(
-          { replicaSetId: spec.replicaSetId, replicaId: spec.replicaId, error },
-          "a replica with a damaged log could not be opened again",
-        ),
+    this.#enqueue(id, replaceLog).catch((error: unknown) =>
+      this.#options.logger.error(
+        { replicaSetId: spec.replicaSetId, replicaId: spec.replicaId, error },
+        "a replica with a damaged log could not be opened again",
+      ),
     );
   }
 
@@ -486,23 +492,6 @@ export class LocalReplicaManager implements ReplicaManager, WatchedReplicas {
     this.#ticker.setTicking(replica, isNeeded);
     if (isNeeded) this.#links.reportReturns(replica);
   }
-}
-
-/** Whether a message brings or acknowledges new entries, other than the no-op with which a term begins. */
-function showsWrite({ serving, commitIndex }: LocalReplica, { message }: ReplicaEnvelope): boolean {
-  if (message.kind === "append-reply") return serving && message.match > commitIndex;
-  return message.kind === "append" && (message.entries.at(-1)?.kind ?? EntryKind.noOp) !== EntryKind.noOp;
-}
-
-/** Returns the size, in bytes, of the record batches in an append message that are new to the replica's log. */
-function newRecordBytes({ log }: LocalReplica, { message }: ReplicaEnvelope): number {
-  if (message.kind !== "append") return 0;
-  let bytes = 0;
-  for (const { kind, index, payload } of message.entries) {
-    if (kind === EntryKind.records && index > log.lastIndex && payload !== null && "body" in payload)
-      bytes += payload.body.length;
-  }
-  return bytes;
 }
 
 /**

@@ -27,6 +27,8 @@ export interface VerifiedReplica extends Pick<Replica, "replicaSetId" | "replica
 export interface VerifiedReplicas {
   get(id: ReplicaSetId): VerifiedReplica | undefined;
   all(): Iterable<VerifiedReplica>;
+  /** Whether the disk has a replica of this set that is neither open nor being removed. */
+  isClosed(id: ReplicaSetId): Promise<boolean>;
 }
 
 interface CopyRequest extends WantedEntries {
@@ -64,7 +66,9 @@ export class EntryCopies {
     if (view.featureLevel < VERIFICATION_LEVEL)
       return { obstacle: `repairs need feature level ${VERIFICATION_LEVEL}`, droppedThrough: 0 };
     const failures: NoCopy[] = [];
-    for (const nodeId of others) {
+    // A broker with a hung disk would use up the time limit of every request.
+    const sickness = (nodeId: NodeId): number => Number(view.diskHealthOf(nodeId) !== "healthy");
+    for (const nodeId of [...others].sort((a, b) => sickness(a) - sickness(b))) {
       const outcome = await this.#fetchFrom(nodeId, { ...wanted, replicaSetId: replica.replicaSetId, skipBytes: 0 });
       if (!("obstacle" in outcome)) return outcome;
       failures.push(outcome);

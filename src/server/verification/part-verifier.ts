@@ -55,7 +55,7 @@ export class PartVerifier {
     await pace({ bytes: 0, entries: 0 });
     if (part.log === undefined) return this.#verifyDatabase(pace);
     const replica = replicas.get(part.log);
-    if (replica === undefined) return NOTHING_LEFT;
+    if (replica === undefined) return (await replicas.isClosed(part.log)) ? "skipped" : NOTHING_LEFT;
     if (replica.failure !== undefined) return "skipped";
     try {
       return await this.#verifyLog(replica, part.from, pace);

@@ -19,7 +19,7 @@ import {
 } from "./verification-state.js";
 
 export interface VerificationJobOptions extends PartVerifierOptions {
-  readonly store: Pick<ReplicaStore, "verify" | "get" | "put">;
+  readonly store: Pick<ReplicaStore, "verify" | "replicas" | "get" | "put">;
   readonly periodMs: number;
   readonly bytesPerSecond: number;
   readonly clock: Clock;
@@ -31,7 +31,7 @@ const STATE_KEY = "verification";
 const SAVE_MS = 10_000;
 /** The pauses between attempts to repair known damage. */
 const RETRY_MS = { min: 5_000, max: 600_000 } as const;
-/** These attempts take at most a tenth of the time, so that the cycle advances. */
+/** These attempts take at most a tenth of the time, up to the longest pause, so that the cycle advances. */
 const RETRY_SHARE_MAX = 0.1;
 /** Further damaged files are logged, and wait for the next cycle. */
 const DAMAGED_MAX = 1_000;
@@ -154,9 +154,7 @@ export class VerificationJob {
     const { replicas, clock } = this.#options;
     const state = this.#state;
     const { log } = state.next;
-    this.#remaining ??= Array.from(replicas.all(), ({ replicaSetId }) => replicaSetId)
-      .filter((id) => log === undefined || id > log)
-      .sort((a, b) => b - a);
+    this.#remaining ??= (await this.#storedLogs()).filter((id) => log === undefined || id > log).sort((a, b) => b - a);
     this.#through ??= log === undefined ? 0 : (replicas.get(log)?.log.lastIndex ?? 0);
     const next = await this.#verify(state.next, (bytes) => this.#count("readBytes", bytes));
     if (next === "skipped") this.#count("skippedReplicas", 1);
@@ -168,6 +166,13 @@ export class VerificationJob {
       state.next = { log: following, from: 0 };
     }
     if (clock.monotonicMs() - this.#savedMs >= SAVE_MS) await this.#save();
+  }
+
+  /** Includes the logs that could not be opened, so that the cycle reports them as skipped. */
+  async #storedLogs(): Promise<ReplicaSetId[]> {
+    const { store, replicas } = this.#options;
+    const records = await store.replicas().catch(() => [...replicas.all()]);
+    return records.map(({ replicaSetId }) => replicaSetId);
   }
 
   #count(field: "readBytes" | "skippedReplicas", amount: number): void {
@@ -195,7 +200,8 @@ export class VerificationJob {
     for (const part of before) await this.#verify(part, () => undefined);
     const nowMs = clock.monotonicMs();
     const pauseMs = Math.min(2 * this.#retry.pauseMs, RETRY_MS.max);
-    this.#retry = { atMs: nowMs + Math.max(pauseMs, (nowMs - beganMs) / RETRY_SHARE_MAX), pauseMs };
+    const ofShareMs = Math.min((nowMs - beganMs) / RETRY_SHARE_MAX, RETRY_MS.max);
+    this.#retry = { atMs: nowMs + Math.max(pauseMs, ofShareMs), pauseMs };
     if (this.#state.damaged.length !== before.length) await this.#save();
   }
 

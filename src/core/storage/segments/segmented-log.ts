@@ -331,7 +331,7 @@ export class SegmentedLog implements Log {
     await this.#writer.idle();
   }
 
-  /** Records that synced entries are missing at the end, although the files look whole. Resolves when that is on disk. */
+  /** Records that synced entries are missing, although the files look whole. Resolves when that is on disk. */
   async raiseDoubt(): Promise<void> {
     this.#assertUsable();
     this.#doubt = mergeDoubts(this.#doubt, { kind: "damaged", from: logIndex(this.lastIndex + 1) });

@@ -76,7 +76,10 @@ export class SegmentedVerifier implements LogVerifier {
       isCurrent() && segment !== state.head && segment.index === undefined && segment.bytes === end.position;
     if (isWhole && (await this.#repairIndex(segment, verification.index, { host, hasIndexFile })))
       repaired.push(indexName(first));
-    return { first, next: logIndex(Math.max(end.index, segment.last + 1)), repaired, hasObsoleteDamage, damage };
+    // Entries that were appended during the pass may have gone to a deleted file, which the repair has replaced.
+    const isRepeated = isRepaired && damage === undefined && segment.bytes > end.position;
+    const next = isRepeated ? first : logIndex(Math.max(end.index, segment.last + 1));
+    return { first, next, repaired, hasObsoleteDamage, damage };
   }
 
   /** Returns a function that tells whether the files still have this segment through entry `last`. */

@@ -235,6 +235,20 @@ test("a copy that arrives after a truncation is not written", async () => {
   await assertSurvivesPowerLoss(log.files, [...ENTRIES.slice(0, 1), ...later]);
 });
 
+test("entries that go to a deleted segment during its repair are repaired too", async () => {
+  const all = entries(1, 5);
+  const log = await written(all.slice(0, 4), 100_000);
+  log.files.lose(FIRST);
+  const copies: VerifierHost["copies"] = async ({ from, through }) => {
+    if (log.log.lastIndex === 4) log.log.append(all.slice(4));
+    await log.settled();
+    return all.slice(from - 1, through);
+  };
+  assert.deepEqual((await verify(log, { copies })).damage, []);
+  assert.deepEqual(await verify(log), INTACT);
+  await assertSurvivesPowerLoss(log.files, all);
+});
+
 test("a missing offset index is saved again, and does not count as damage", async () => {
   const log = await written();
   const path = `${FOLDER}/${indexName(logIndex(1))}`;
