@@ -301,6 +301,9 @@ export const TOPIC_TRAFFIC_LEVEL = 10;
 /** A get asks the leader of an AMQP queue for several messages at once. */
 export const BATCHED_GETS_LEVEL = 10;
 
+/** A drained broker hands no leadership to a sick one. An older one would hand back those that it gets from it. */
+export const DISK_HEALTH_LEVEL = 11;
+
 /** The notes on absent brokers, the moves of their rebuild, and the request for a broker's last contacts. */
 export const REBUILD_LEVEL = 11;
 

@@ -99,7 +99,7 @@ async function startRun(config: Config, options: StartOptions & RunOptions): Pro
     const addresses = former?.addresses ?? (await resolveAddresses(config, ports.freeAddress, heldPorts));
     const { audit, close: closeAudit } = await openAudit(config, clock, logger);
     undo.push(closeAudit);
-    const disk = await openDisk({ config, ports, logger, metrics, scheduler, formerHealth: former?.monitor.health });
+    const disk = await openDisk({ config, ports, logger, metrics, scheduler, formerMonitor: former?.monitor });
     undo.push(() => disk.close());
     await refusePendingRecovery(disk.folder.store, config.dataFolder);
     const self = brokerInfoOf(config, disk.folder.identity.incarnation, addresses);

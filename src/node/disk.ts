@@ -1,4 +1,3 @@
-import type { DiskHealth } from "../base/cluster/disk-health.js";
 import { nodeId } from "../base/ids.js";
 import type { Logger, Metrics } from "../base/ports.js";
 import { Scheduler } from "../base/scheduler/scheduler.js";
@@ -8,7 +7,7 @@ import { openStamps, type StampedFolder } from "../core/rollback/open-stamps.js"
 import type { Stamps } from "../core/rollback/stamps.js";
 import { type DataFolder, openDataFolder } from "../core/storage/data-folder.js";
 import { DiskSpace } from "../core/storage/disk-space.js";
-import { DiskMonitor } from "../core/storage/health/disk-monitor.js";
+import { DiskMonitor, type FormerMonitor } from "../core/storage/health/disk-monitor.js";
 import { watchFiles, watchStore } from "../core/storage/health/watched-ports.js";
 import { mismatch, SMALL_LOGS_FORMAT } from "../core/storage/identity.js";
 import type { OpenStore } from "../core/storage/replica-store.js";
@@ -26,8 +25,8 @@ interface DiskOptions {
   readonly metrics: Metrics;
   /** Absent in tools, which have no other work. */
   readonly scheduler?: Scheduler;
-  /** The health of the disk before the data folder was reopened. */
-  readonly formerHealth?: DiskHealth | undefined;
+  /** The monitor of the disk before the data folder was reopened. */
+  readonly formerMonitor?: FormerMonitor | undefined;
 }
 
 /** The parts of a broker that use its disk. */
@@ -55,7 +54,7 @@ export async function openDisk(options: DiskOptions): Promise<Disk> {
   const { reserveBytes, hungAfterMs } = config.disk;
   const ofDisk = { files: ports.files, folder: config.dataFolder, clock, reserveBytes };
   const space = new DiskSpace({ ...ofDisk, brokers: config.processes });
-  const monitor = new DiskMonitor({ ...ofDisk, space, hungAfterMs, former: options.formerHealth });
+  const monitor = new DiskMonitor({ ...ofDisk, space, hungAfterMs, former: options.formerMonitor });
   const files = watchFiles(ports.files, monitor.optional);
   const openStore: OpenStore = async (...given) => watchStore(await ports.openStore(...given), monitor.essential);
   const folder = await openDataFolder({
@@ -90,7 +89,8 @@ export async function openDisk(options: DiskOptions): Promise<Disk> {
   });
   const logs = new SegmentedLogs({
     files: watchFiles(ports.files, monitor.essential),
-    verifierFiles: files,
+    // A bad sector must not make the disk sick at every retry of its repair. The verification reports it.
+    verifierFiles: ports.files,
     clock,
     time,
     metrics,

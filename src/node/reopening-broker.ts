@@ -1,3 +1,4 @@
+import { InvariantError } from "../base/assert.js";
 import { describeDisk, diskHealths } from "../base/cluster/disk-health.js";
 import { QuireError } from "../base/errors.js";
 import type { Clock, Logger, Metrics } from "../base/ports.js";
@@ -11,7 +12,7 @@ import type { RunningBroker } from "./running-broker.js";
 /** All parts of a broker, from one opening of its data folder until they stop. */
 export interface BrokerRun extends Omit<RunningBroker, "notLive"> {
   readonly addresses: Addresses;
-  readonly monitor: Pick<DiskMonitor, "health" | "failure" | "canReopen" | "isBroken" | "watch">;
+  readonly monitor: Pick<DiskMonitor, "health" | "recoveryMs" | "failure" | "canReopen" | "isBroken" | "watch">;
 }
 
 export interface RunOptions {
@@ -40,6 +41,8 @@ const TIMES = {
 
 /** The reasons with which a start reports a full or failing disk. */
 const DISK_REASONS: ReadonlySet<string> = new Set(["DISK_FULL", "REPLICA_FAILED"]);
+/** A disk that fails again during a reopening can make intact files look damaged, so other errors are retried too. */
+const OTHER_ERRORS_MAX = 5;
 
 /**
  * A broker that reopens its data folder after a failed write, as soon as the disk writes again. It stops all its parts
@@ -126,7 +129,7 @@ export class ReopeningBroker implements RunningBroker {
     check();
   }
 
-  /** @throws Error that would also end a start, unless the cause is a full or failing disk */
+  /** @throws Error that would also end a start, if it repeats and its cause is not a full or failing disk */
   async #reopen(former: BrokerRun): Promise<void> {
     const { startRun, logger } = this.#options;
     const { signal } = this.#stopRequest;
@@ -136,6 +139,7 @@ export class ReopeningBroker implements RunningBroker {
     logger.warn({ why: former.monitor.failure?.message }, "the disk writes again: this broker reopens its data folder");
     this.#isReopening = true;
     await this.#stopFormer(former);
+    let otherErrors = 0;
     while (!signal.aborted) {
       try {
         this.#metrics.endRun();
@@ -144,10 +148,14 @@ export class ReopeningBroker implements RunningBroker {
         this.#obstacle = undefined;
         return this.#follow(this.#run);
       } catch (error) {
-        this.#obstacle = `the data folder cannot be reopened: ${(error as Error).message}`;
+        // The remedy of the message, such as removing the folder, is premature.
+        const [why] = (error as Error).message.split("; ");
+        this.#obstacle = `the data folder cannot be reopened: ${why}`;
         if (signal.aborted) return;
-        if (!(error instanceof QuireError && DISK_REASONS.has(error.reason))) throw error;
-        logger.error({ error }, "this broker could not reopen its data folder, and tries again");
+        if (error instanceof InvariantError) throw error;
+        const isOfDisk = error instanceof QuireError && DISK_REASONS.has(error.reason);
+        if (!isOfDisk && ++otherErrors === OTHER_ERRORS_MAX) throw error;
+        logger.error({ why }, "this broker could not reopen its data folder, and tries again");
       }
       await this.#pause();
     }

@@ -81,14 +81,14 @@ test("a broker is not live while its files do not close or its folder does not o
   assert.deepEqual([broker.notLive, broker.notReady], [undefined, undefined]);
 });
 
-test("a reopening that finds damage ends the broker like a start", async () => {
+test("a reopening that keeps finding damage ends the broker like a start", async () => {
   const { broker, disk, counts, pass } = await setUp();
   disk.startError = new QuireError("LOG_CORRUPT", "both copies are damaged");
   disk.failAndHeal();
-  await pass(0);
+  for (let pauses = 0; pauses < 5; pauses++) await pass(32_000);
   assert.equal(await broker.failed, disk.startError);
   await broker.stop();
-  assert.deepEqual(counts, { starts: 2, stops: 1 });
+  assert.deepEqual(counts, { starts: 6, stops: 1 });
 });
 
 test("a stop during a reopening starts no further run", async () => {

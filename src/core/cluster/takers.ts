@@ -1,10 +1,11 @@
 /** Decides which brokers may take a leadership from a broker that is drained or has a sick disk. */
 import { isWritable } from "../../base/cluster/disk-health.js";
+import { DISK_HEALTH_LEVEL } from "../../base/feature-level.js";
 import type { NodeId } from "../../base/ids.js";
 import type { Configuration, QuorumSet } from "../replica/replica-ports.js";
 import type { ClusterView } from "./view.js";
 
-type View = Pick<ClusterView, "self" | "broker" | "isAlive" | "diskHealthOf">;
+type View = Pick<ClusterView, "self" | "broker" | "isAlive" | "diskHealthOf" | "featureLevelOf">;
 
 const votersOf = (configuration: Configuration): NodeId[] =>
   (configuration.incoming ?? configuration).voters.map(({ nodeId }) => nodeId);
@@ -38,5 +39,8 @@ export function takersFromSick(
   const hasQuorum = ({ voters, w, r }: QuorumSet): boolean =>
     voters.filter(({ nodeId }) => canWrite(nodeId)).length >= Math.max(w, r);
   if (!hasQuorum(configuration) || !hasQuorum(configuration.incoming ?? configuration)) return [];
-  return votersOf(configuration).filter((nodeId) => view.isAlive(nodeId) && view.diskHealthOf(nodeId) === "healthy");
+  const isHealthy = (nodeId: NodeId): boolean => view.isAlive(nodeId) && view.diskHealthOf(nodeId) === "healthy";
+  const keepsIt = (nodeId: NodeId): boolean =>
+    view.broker(nodeId)?.state === undefined || (view.featureLevelOf(nodeId) ?? 0) >= DISK_HEALTH_LEVEL;
+  return votersOf(configuration).filter((nodeId) => isHealthy(nodeId) && keepsIt(nodeId));
 }

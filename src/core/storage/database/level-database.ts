@@ -163,7 +163,10 @@ class LevelDatabase implements Database {
     if (this.#closed !== undefined) throw new Error(`the database in ${this.#folder} is closed`);
     let isAnswered = false;
     const killIfStuck = async (): Promise<void> => {
-      if ((await this.#findDamage()) !== undefined && !isAnswered) this.#level.kill();
+      const isDamaged = (await this.#findDamage()) !== undefined;
+      if (isAnswered) return;
+      if (isDamaged) this.#level.kill();
+      else this.#level.resume();
     };
     const stall = systemClock.after(STALL_MS, () => void killIfStuck());
     try {

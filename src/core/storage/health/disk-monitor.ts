@@ -14,9 +14,11 @@ export interface DiskMonitorOptions {
   readonly reserveBytes: number;
   readonly hungAfterMs: number;
   readonly clock: Clock;
-  /** The health before the data folder was reopened. It lasts until the recovery time has passed. */
-  readonly former?: DiskHealth | undefined;
+  readonly former?: FormerMonitor | undefined;
 }
+
+/** The monitor before the data folder was reopened. Its health lasts until its recovery time has passed. */
+export type FormerMonitor = Pick<DiskMonitor, "health" | "recoveryMs">;
 
 /** Durations as multiples of `hungAfterMs`, which is 2 s by default. */
 const TIMES = {
@@ -70,12 +72,12 @@ export class DiskMonitor {
   #isRunning = false;
 
   constructor(options: DiskMonitorOptions) {
-    const { clock, hungAfterMs, files, former = "healthy" } = options;
+    const { clock, hungAfterMs, files, former } = options;
     this.#options = options;
-    this.#health = former;
+    this.#health = former?.health ?? "healthy";
     this.#sickSinceMs = clock.monotonicMs();
     this.#lastSignMs = this.#sickSinceMs;
-    this.#recoveryMs = TIMES.recoveryMin * hungAfterMs;
+    this.#recoveryMs = former?.recoveryMs ?? TIMES.recoveryMin * hungAfterMs;
     const calls = new PendingCalls({ clock, hungAfterMs, onHung: () => this.#onHung() });
     this.#calls = calls;
     this.essential = { calls, onFailed: (error) => this.#onFailed(error, { isEssential: true }) };
@@ -90,6 +92,11 @@ export class DiskMonitor {
   /** The time since the disk became sick. Undefined while it is healthy, and while it recovers without a sign. */
   get sickForMs(): number | undefined {
     return this.#hasSign ? this.#options.clock.monotonicMs() - this.#sickSinceMs : undefined;
+  }
+
+  /** The time without a sign after which the disk is healthy again. */
+  get recoveryMs(): number {
+    return this.#recoveryMs;
   }
 
   get answerMsMax(): number {
@@ -121,6 +128,7 @@ export class DiskMonitor {
   /** Begins to judge. Earlier signs count too. Tools that only read a data folder do not call it. */
   start(): void {
     this.#isRunning = true;
+    this.#lastSignMs = this.#options.clock.monotonicMs();
     this.#options.space.watch(() => this.#judgeSoon());
     this.#judge();
   }
@@ -168,7 +176,9 @@ export class DiskMonitor {
       await writeFile(this.#files, path, Buffer.alloc(PROBE_BYTES), { sync: true });
       await this.#files.remove(path);
     } catch (error) {
-      this.#failingSinceMs = isOutOfSpace(error) ? undefined : (this.#failingSinceMs ?? beganMs);
+      // An error such as EMFILE leaves the disk healthy, and no later probe would then clear the time.
+      const isFailing = this.#failure !== undefined && !isOutOfSpace(error);
+      this.#failingSinceMs = isFailing ? (this.#failingSinceMs ?? beganMs) : undefined;
       return false;
     } finally {
       await looking;

@@ -16,8 +16,8 @@ export interface Cohort {
 
 const TICKS_UNTIL_HUNG = 8;
 /** Writes wait behind a large snapshot. Each such amount of it extends the limit by a tick. */
-const BYTES_PER_TICK = 4 * MIB;
-const EXTRA_TICKS_MAX = 2 * TICKS_UNTIL_HUNG;
+const BYTES_PER_TICK = MIB;
+const EXTRA_TICKS_MAX = 3 * TICKS_UNTIL_HUNG;
 
 /**
  * Notices a call to the disk that does not end. It needs only a timer, because a hung disk can block every thread of

@@ -39,11 +39,19 @@ test("a call that does not end makes the disk hung, but a pause of the process d
   assert.equal(monitor.health, "hung", "good probes do not end it");
 });
 
+test("a probe that runs out of file descriptors does not make a healthy disk broken", async () => {
+  const { files, monitor, pass } = await setUp();
+  files.open = () => Promise.reject(Object.assign(new Error("EMFILE"), { code: "EMFILE" }));
+  assert.equal(await monitor.probe(), false);
+  await pass(40_000);
+  assert.deepEqual([monitor.health, monitor.isBroken], ["healthy", false]);
+});
+
 test("a large snapshot may take longer", async () => {
   const { monitor, pass, calls } = await setUp();
   calls.snapshotBytes = 1_000 * MIB;
   calls.begin();
-  await pass(6_000);
+  await pass(8_000);
   assert.equal(monitor.health, "healthy");
   await pass(250);
   assert.equal(monitor.health, "hung");

@@ -125,6 +125,11 @@ export class LevelProcess {
     this.#child.kill("SIGKILL");
   }
 
+  /** Continues the process if it was stopped together with the broker, and only the broker was continued. */
+  resume(): void {
+    if (process.platform !== "win32") this.#child.kill("SIGCONT");
+  }
+
   #answerTo<Result>(id: number): Promise<Result> {
     if (this.#pending.size === 0) this.#keepAlive("ref");
     return new Promise((resolve, reject) => this.#pending.set(id, { resolve, reject }));
