@@ -28,6 +28,7 @@ const COMMANDS = [
   "topic trim",
   "topic update",
   "transaction list",
+  "verify status",
 ] as const;
 
 export type CoreCommand = (typeof COMMANDS)[number];

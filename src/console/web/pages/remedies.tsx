@@ -129,6 +129,7 @@ const OFFERS: Readonly<Record<CoreCommand, OfferOf>> = {
     open: () => trimTopic(operand, flags),
   }),
   "topic update": updateTopic,
+  "verify status": () => ({ text: "Show the verification", href: "/brokers" }),
   "transaction list": () => ({ text: "Show the transactions", href: "/transactions" }),
 };
 

@@ -17,10 +17,13 @@ test("the console offers every command that a problem advises, except those that
     (source) => source.match(/(?<=^ +")[a-z -]+(?=": \()/gm) ?? [],
   );
   const unknown = new Set(remedies.filter((remedy) => adviceOf({ remedy }, ofProtocols).length === 0));
-  const commands = [...unknown].map((command) => command.replace(/\$\{topic\}/, "TOPIC"));
+  const commands = [...unknown].map((command) =>
+    command.replace(/\$\{topic\}/, "TOPIC").replace(/\$\{first\.folder\}/, "FOLDER"),
+  );
   assert.deepEqual(commands.sort(), [
     "`quire certs renew --authority`",
     "`quire certs renew`",
+    "`quire doctor lost-records FOLDER`",
     "`quire doctor`",
     "`quire restore --attach --take-over`",
     "`quire topic promote TOPIC`",
