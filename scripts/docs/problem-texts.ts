@@ -68,7 +68,7 @@ export const PROBLEM_TEXTS: Readonly<Record<ProblemKind, ProblemText>> = {
       "A data folder [went back in time](docs/operate/disasters.md#records-are-lost), and no other replica had its " +
       "records at that moment. The problem names the partitions and offsets.",
     firstStep:
-      "Save the records with `quire doctor lost-records`, send them again, and delete the folder that it names.",
+      "Save the records with `quire doctor lost-records FOLDER`, send them again, and delete the folder that it names.",
   },
   STORE_DAMAGED: {
     meaning:
