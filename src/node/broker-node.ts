@@ -181,14 +181,6 @@ function createParts(
     verification,
     ...guards,
   });
-  addPartitionGauges(metrics, { view, replicas });
-  addMoveGauges(metrics, view, controlPlane.controller);
-  addRebuildGauges(metrics, view, controlPlane.absences);
-  addStatisticsGauges(metrics, { view, traffic: dataPlane.traffic, statistics, clock });
-  new LoadSeries({ scheduler: context.scheduler, clock, lane: context.scheduler.background("statistics") }).exportTo(
-    metrics,
-  );
-  addBrokerGauges(context, { view, replicas, network, dataPlane, clientServer });
   return {
     metadata,
     view,
@@ -212,6 +204,18 @@ function createParts(
   };
 }
 
+function addGauges(context: BrokerContext, parts: ReturnType<typeof createParts>): void {
+  const { metrics, scheduler } = context;
+  const { clock } = context.ports;
+  const { view, replicas, controlPlane, dataPlane, statistics } = parts;
+  addPartitionGauges(metrics, { view, replicas });
+  addMoveGauges(metrics, view, controlPlane.controller);
+  addRebuildGauges(metrics, view, controlPlane.absences);
+  addStatisticsGauges(metrics, { view, traffic: dataPlane.traffic, statistics, clock });
+  new LoadSeries({ scheduler, clock, lane: scheduler.background("statistics") }).exportTo(metrics);
+  addBrokerGauges(context, parts);
+}
+
 /** A broker that belongs to a cluster. `start` and `stop` define the order in which its parts start and stop. */
 export class BrokerNode {
   readonly parts: ReturnType<typeof createParts>;
@@ -222,6 +226,7 @@ export class BrokerNode {
   constructor(context: BrokerContext, protocols: readonly Protocol[], observer?: ReplicaManagerObserver) {
     this.#context = context;
     this.parts = createParts(context, protocols, observer);
+    addGauges(context, this.parts);
   }
 
   /** Says why this broker should get no requests. Undefined while `grpc.health.v1` reports SERVING. */

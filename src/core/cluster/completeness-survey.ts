@@ -133,7 +133,7 @@ export class CompletenessSurvey {
       const used = quorumsInEffect(reports.own(id));
       if (used !== undefined) quorums.set(id, used);
     };
-    await runSliced(lane, scan(about, noteQuorums));
+    if (about.length > 0) await runSliced(lane, scan(about, noteQuorums));
     return await runSliced(lane, judge(sets, { reports, goals, isAlive: (id) => view.isAlive(id) }));
   }
 }

@@ -212,7 +212,7 @@ export function decodePeerMessage(bytes: Buffer): IncomingMessage {
     else if (tag === Message.diskRoom) diskRoom = DISK_ROOMS[reader.int32()];
     else if (tag === Message.diskHealth) diskHealth = diskHealthOfNumber(reader.int32());
     else if (tag === Message.wallMs) wallMs = reader.integer();
-    else if (tag === Message.greeting) greeting = reader.string();
+    else if (tag === Message.greeting) greeting = reader.string() || undefined;
     else if (tag === Message.piece) piece = readPiece(reader.message());
     else if (tag === Message.notes) {
       notes ??= [];
@@ -256,6 +256,8 @@ function readHello(reader: ProtoReader): Hello {
     else if (tag === HelloField.greeting) hello.greeting = reader.string();
     else reader.skip(tag);
   }
+  // Generated code may write the empty default.
+  if (hello.greeting === "") delete hello.greeting;
   return hello;
 }
 

@@ -242,7 +242,10 @@ export class PeerNetwork implements Peers, IncomingStreamOwner {
       }
       link ??= this.#provisionalLink(hello);
       if (link === undefined) {
-        greetings?.examineStranger({ nodeId: nodeId(hello.nodeId), incarnation: hello.incarnation }, hello.greeting ?? "");
+        greetings?.examineStranger(
+          { nodeId: nodeId(hello.nodeId), incarnation: hello.incarnation },
+          hello.greeting ?? "",
+        );
         throw new QuireError(
           "NOT_READY",
           `broker ${self.nodeId} does not know yet that broker ${hello.nodeId} belongs to this cluster`,

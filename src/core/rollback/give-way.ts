@@ -115,7 +115,8 @@ export class GiveWay {
     const outline = await this.#outlineOf(loss);
     // The metadata has no records, but the operator must learn that its latest changes may be lost.
     const isWorthKeeping = outline === undefined || isMetadata(loss) || outline.startOffset < outline.endOffset;
-    if (isWorthKeeping) await lostRecords.add(runId, outline ? { ...loss, outline } : loss, (to) => logs.moveTo(loss, to));
+    if (isWorthKeeping)
+      await lostRecords.add(runId, outline ? { ...loss, outline } : loss, (to) => logs.moveTo(loss, to));
     await logs.delete(loss);
   }
 

@@ -50,7 +50,7 @@ export function isAhead(seen: Timeline, own: Timeline): boolean {
   return seen.count > own.count && seen.runs.some(({ id }) => id === newest?.id);
 }
 
-/** Whether two brokers have seen a third one on different sides of a rollback after which replica sets have moved on. */
+/** Whether two brokers have seen a third one on different sides of a rollback that was not harmless. */
 export function areRivals(a: Sighting, b: Sighting): boolean {
   if (a.incarnation !== b.incarnation) return false;
   if (lastCommonRun(a, b) !== -1) {

@@ -37,4 +37,5 @@ const CASES: readonly (readonly [string, OutlinedLog, OutlinedLog, number | unde
 ];
 
 for (const [what, lost, present, expected] of CASES)
-  test(`the loss is ${what}`, async () => assert.equal(await firstLostOffset(await outlineOf(lost), present), expected));
+  test(`the loss is ${what}`, async () =>
+    assert.equal(await firstLostOffset(await outlineOf(lost), present), expected));

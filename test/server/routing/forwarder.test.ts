@@ -15,7 +15,13 @@ import { FakeView } from "../../support/fake-view.js";
  * Broker 1 gets a request for eight partitions. It leads partitions 0 and 1, broker 2 leads 2 to 5, and broker 3 leads
  * 6 and 7.
  */
-function asked({ forwarded = false, itemsPerCall = 3, writes = true, signal = new AbortController().signal, leaderWaitMsMax = 1_000 } = {}) {
+function asked({
+  forwarded = false,
+  itemsPerCall = 3,
+  writes = true,
+  signal = new AbortController().signal,
+  leaderWaitMsMax = 1_000,
+} = {}) {
   const view = new FakeView(1);
   const clock = new FakeClock();
   view.addTopic("orders", 8);

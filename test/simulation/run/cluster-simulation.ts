@@ -270,7 +270,11 @@ export class ClusterSimulation {
     // The timers that end earlier partitions would end this one too.
     await this.world.run(this.world.nowMs + PARTITION_MS_MAX * this.plan.pace);
     // A cluster that does not recover from the other faults is reported afterwards.
-    if (await this.#until(() => this.brokers.every(({ routing }) => routing?.view.ready) && hasRecovered(this.#managers())))
+    if (
+      await this.#until(
+        () => this.brokers.every(({ routing }) => routing?.view.ready) && hasRecovered(this.#managers()),
+      )
+    )
       await new LongOutage(this, random).run();
   }
 

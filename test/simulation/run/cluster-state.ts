@@ -31,7 +31,10 @@ export function hasRecovered(managers: readonly LocalReplicaManager[]): boolean 
   return [...replicasBySet(managers).values()].every((replicas) => {
     const leader = replicas.find(({ serving }) => serving);
     const isSound = ({ replicaId, failure, log, commitIndex }: LocalReplica, voter: ReplicaId): boolean =>
-      replicaId === voter && failure === undefined && log.doubt === undefined && log.termAt(commitIndex) === leader?.term;
+      replicaId === voter &&
+      failure === undefined &&
+      log.doubt === undefined &&
+      log.termAt(commitIndex) === leader?.term;
     return leader?.configuration.voters.every(({ replicaId }) => replicas.some((each) => isSound(each, replicaId)));
   });
 }

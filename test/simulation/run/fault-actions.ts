@@ -115,7 +115,8 @@ function networkFaults({ simulation, random }: FaultContext, targets: Targets) {
     for (const name of names) (random.oneIn(2) ? a : b).push(name);
     return [a, b];
   };
-  const healLater = (): void => void world.after(targets.durationMs(200, PARTITION_MS_MAX), "heal", () => faults.heal());
+  const healLater = (): void =>
+    void world.after(targets.durationMs(200, PARTITION_MS_MAX), "heal", () => faults.heal());
   const pair = (): [string, string] => [random.pick(allHosts) ?? "", random.pick(brokerHosts) ?? ""];
   return {
     partition: () => {

@@ -3,8 +3,8 @@ import { BrokerKeeper } from "./broker-keeper.js";
 import type { ClusterSimulation } from "./cluster-simulation.js";
 import { createFaultActions } from "./fault-actions.js";
 import { FAULT_KINDS, type FaultKind, isDeceptive } from "./fault-kinds.js";
-import { SickDisks } from "./sick-disks.js";
 import { Rollbacks } from "./rollbacks.js";
+import { SickDisks } from "./sick-disks.js";
 import { AimedFaults } from "./transactions/aimed-faults.js";
 
 const DAY_MS = 86_400_000;

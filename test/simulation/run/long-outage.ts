@@ -116,7 +116,11 @@ export class LongOutage {
 
   async #require(claim: string, holds: () => boolean, withinMs: number): Promise<void> {
     const { world, plan } = this.#simulation;
-    for (const endMs = world.nowMs + withinMs * plan.pace; !holds(); await world.run(world.nowMs + STEP_MS * plan.pace)) {
+    for (
+      const endMs = world.nowMs + withinMs * plan.pace;
+      !holds();
+      await world.run(world.nowMs + STEP_MS * plan.pace)
+    ) {
       if (world.nowMs < endMs) continue;
       throw new Violation({
         invariant: "no wait outlasts a long outage",

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { QuireError } from "../../../src/base/errors.js";
-import { healthService } from "../../../src/wire/standard-services.js";
 import { clusterService } from "../../../src/wire/services.js";
+import { healthService } from "../../../src/wire/standard-services.js";
 import { cutOff } from "./cut-off.js";
 import { assertBetween, numbers, Scenario, SECOND_MS } from "./scenario.js";
 
@@ -54,7 +54,12 @@ test("all sends that time out name the full disks, also those that were never at
 
     const failures: Promise<QuireError>[] = [];
     for (const value of numbers(5)) {
-      failures.push(topic.send(value).then(() => assert.fail("the disks are full"), (error: QuireError) => error));
+      failures.push(
+        topic.send(value).then(
+          () => assert.fail("the disks are full"),
+          (error: QuireError) => error,
+        ),
+      );
       await scenario.sleep(30);
     }
 

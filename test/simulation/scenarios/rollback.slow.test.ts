@@ -4,7 +4,7 @@ import type { DiskCopy } from "../disk/sim-disk.js";
 import { RollbackStage, TOPICS } from "./rollback-stage.js";
 import { numbers, SECOND_MS } from "./scenario.js";
 
-/** Takes a snapshot of the victim while a broker is away. Records 10 to 19 are then only on the victim and the witness. */
+/** Takes a snapshot of the victim while a broker is away. Only the victim and the witness get records 10 to 19. */
 async function writeAfterSnapshot(stage: RollbackStage): Promise<DiskCopy> {
   await stage.send(10);
   await stage.stop(stage.absent);

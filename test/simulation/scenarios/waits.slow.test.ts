@@ -99,7 +99,10 @@ for (const [turn, [name, fault]] of Object.entries(FAULTS).entries()) {
 
         const delays = await measure(scenario, admin, fault, victim);
 
-        assert.deepEqual(delays.filter(({ lateMs }) => lateMs > MOVES_ON_MS), []);
+        assert.deepEqual(
+          delays.filter(({ lateMs }) => lateMs > MOVES_ON_MS),
+          [],
+        );
       }));
   }
 }

@@ -22,7 +22,9 @@ export function* lostRecords({ now, names }: Findings): Iterable<Problem> {
           ? "Check the topics, groups, users and rules, and repeat the changes that are missing"
           : "Send the missing records again, if their source still has them";
       const what =
-        topic === "" ? `its latest changes to the cluster metadata${isKept ? ", and records of an unknown topic" : ""}` : describe(listedTopic(topic, { names }), losses);
+        topic === ""
+          ? `its latest changes to the cluster metadata${isKept ? ", and records of an unknown topic" : ""}`
+          : describe(listedTopic(topic, { names }), losses);
       const verb = losses.every(({ isCertain }) => isCertain) ? "has lost" : "may have lost";
       yield {
         kind: "RECORDS_LOST",

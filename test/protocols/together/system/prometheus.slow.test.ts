@@ -22,6 +22,8 @@ import { RawClient } from "../../rocketmq/support/raw-client.js";
 const FORECAST = "quire_disk_full_seconds";
 /** Exists only with TLS. */
 const EXPIRY = "quire_certificate_expiry_timestamp_seconds";
+/** This metric exists only while a broker is absent. The scenarios of rebuilds check it. */
+const REBUILD = "quire_rebuild_phase";
 
 /**
  * Sends records, some in transactions, and consumes them until it is stopped. One request is refused, because refusals
@@ -67,7 +69,7 @@ async function load(cluster: InProcessCluster): Promise<() => Promise<void>> {
 /** Returns the queries without data, and the labels of legends that are missing in the data. */
 async function withoutData(prometheus: PrometheusServer, queries: typeof dashboardQueries): Promise<string[]> {
   const missing = queries
-    .filter(({ expression }) => !expression.includes(FORECAST) && !expression.includes(EXPIRY))
+    .filter(({ expression }) => ![FORECAST, EXPIRY, REBUILD].some((metric) => expression.includes(metric)))
     .map(async ({ title, expression, labels }) => {
       const [series] = await prometheus.series(expression);
       return series === undefined

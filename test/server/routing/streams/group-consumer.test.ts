@@ -21,6 +21,7 @@ function assignedTooEarly() {
       ready: true,
       watch: () => () => {},
       isAlive: () => true,
+      diskHealthOf: () => "healthy",
       leader: () => undefined,
       partition: () => (state.hasTopic ? { replicaSetId: 1 } : undefined),
     },
