@@ -43,6 +43,7 @@ const modules = [
   ...(await loadCommands([])),
   ...(await loadCommands(["doctor", "recover"])),
   ...(await loadCommands(["doctor", "survey"])),
+  ...(await loadCommands(["doctor", "lost-records"])),
 ];
 
 export const commands: readonly Command[] = modules.flatMap((module) => commandsOf(module, ""));
