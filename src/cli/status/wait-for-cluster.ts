@@ -1,7 +1,7 @@
 /** `quire cluster status --wait`, which scripts run before they stop the next broker. */
 
 import { QuireError, type Reason, toQuireError } from "../../base/errors.js";
-import { systemClock } from "../../base/system-ports.js";
+import { holdProcess, systemClock } from "../../base/system-ports.js";
 import { formatBytes, formatDuration } from "../../base/text/format.js";
 import { delay } from "../../base/waiting.js";
 import type { ClusterStatus, Quire } from "../../client/index.js";
@@ -49,6 +49,8 @@ export async function waitForCluster({ withClient, timeoutMs, signal }: ClusterW
         return reasons.join("\n");
       },
     });
+  // Between two clients, nothing else keeps the process alive.
+  const release = holdProcess();
   try {
     for (let connectMs: number | undefined; ; ) {
       const outcome = await withClient(wait, connectMs).catch(toQuireError);
@@ -61,6 +63,7 @@ export async function waitForCluster({ withClient, timeoutMs, signal }: ClusterW
       if (leftMs < TIMEOUT_MS_MAX) connectMs = leftMs - RECONNECT_MS;
     }
   } finally {
+    release();
     progress.stop();
   }
 }

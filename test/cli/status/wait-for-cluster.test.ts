@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { QuireError } from "../../../src/base/errors.js";
-import { holdProcess } from "../../../src/base/system-ports.js";
 import {
   allowsRestart,
   criticalLines,
@@ -57,8 +56,7 @@ test("--check adds no line for a broker whose replicas are already listed as dow
   assert.deepEqual(furtherCriticalLines({ ...having("STORE_DAMAGED"), brokers }), ["Critical: S. R."]);
 });
 
-test("the wait outlasts brokers that have not started and a hung disk, and ends despite an expired certificate", async (t) => {
-  t.after(holdProcess());
+test("the wait outlasts brokers that have not started and a hung disk, and ends despite an expired certificate", async () => {
   const expired = having("CERTIFICATE_EXPIRED");
   const refusals = [new QuireError("BROKER_UNREACHABLE", "refused"), new QuireError("NOT_READY", "starting")];
   assert.equal(await waitThrough([...refusals, having("DISK_HUNG"), expired, HEALTHY]), expired);
