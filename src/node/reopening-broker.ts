@@ -46,8 +46,8 @@ const OTHER_ERRORS_MAX = 5;
 
 /**
  * A broker that reopens its data folder after a failed write, as soon as the disk writes again. It stops all its parts
- * and starts them anew in the same process. The logs, the journal and the databases thus get exactly the recovery of a
- * start, and no state in memory outlives the data that it described. Clients reconnect as after a restart.
+ * and starts them again in the same process. The logs, the journal and the databases are recovered as at any start,
+ * and no state in memory outlives the data that it described. Clients reconnect as after a restart.
  */
 export class ReopeningBroker implements RunningBroker {
   readonly nodeId: number;

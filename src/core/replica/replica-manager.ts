@@ -301,7 +301,7 @@ export class LocalReplicaManager implements ReplicaManager, WatchedReplicas {
 
   /**
    * Whether a message would add to the entries that wait for a hung disk. Each leader limits what it sends without an
-   * acknowledgement, but begins anew after an election or a broken link.
+   * acknowledgement, but its count starts at zero after an election or a broken link, so the total has no limit.
    */
   #wouldPileUp({ replicaSetId, message }: ReplicaEnvelope): boolean {
     const { self, unsynced, diskHealthOf } = this.#options;
