@@ -279,3 +279,10 @@ export const readOnlyTopic = (topic: string): QuireError =>
     `topic ${topic} is attached read-only; ` +
       "write to the cluster that owns the store, or, if it is lost, run quire restore --attach --take-over",
   );
+
+/** See `ClusterView.isStranded`. The request has had no effect. */
+export const stranded = (nodeId: number): QuireError =>
+  new QuireError("LEADER_UNKNOWN", `broker ${nodeId} is cut off from other brokers; connect to another broker`, {
+    details: { nodeId },
+    retryAfterMs: 500,
+  });

@@ -82,7 +82,7 @@ function createParts(
     replicas: () => replicas,
     reconciler: () => controlPlane.reconciler,
   });
-  const network = createPeerNetwork(context, {
+  const { network, linkMonitor } = createPeerNetwork(context, {
     view,
     rollback,
     metadata,
@@ -185,6 +185,7 @@ function createParts(
     metadata,
     view,
     network,
+    linkMonitor,
     replicas,
     controlPlane,
     dataPlane,
@@ -235,7 +236,8 @@ export class BrokerNode {
     if (clientServer.isServing) return undefined;
     const { health, failure } = this.#context.disk.monitor;
     const hasStopped = failure !== undefined && health !== "healthy";
-    if (hasStopped || isAvoided(view, view.self)) return describeDisk(view.self, health);
+    if (hasStopped || isAvoided(view, view.self))
+      return health === "healthy" ? "the links to several other brokers are broken" : describeDisk(view.self, health);
     return view.ready
       ? "the broker knows no controller: it is cut off from the others, or most of them are down"
       : "the broker is catching up with the cluster metadata";
@@ -247,6 +249,7 @@ export class BrokerNode {
     const { metadata, view, network, replicas, controlPlane, clientServer, rollback } = this.parts;
     await rollback.start();
     announceDisk(this.#context, view, network);
+    this.parts.linkMonitor.start();
     raiseDataFormat(disk.folder, metadata, logger);
     const addLoggedBrokers = followBrokers(this.#context, this.parts);
     const spec = {
@@ -299,6 +302,7 @@ export class BrokerNode {
       () => tunnelStreams.close(),
       () => this.parts.relayStreams.close(),
       () => controlPlane.reconciler.stop(),
+      () => this.parts.linkMonitor.stop(),
       () => network.stop(),
       () => this.parts.rollback.stop(),
       () => replicas.stop(),

@@ -1,5 +1,6 @@
 import { NEWEST_FEATURE_LEVEL } from "../base/feature-level.js";
 import { brokerRemoved } from "../base/refusals.js";
+import { LinkMonitor } from "../core/cluster/link-monitor.js";
 import type { LocalView } from "../core/cluster/local-view.js";
 import type { MetadataMachine } from "../core/cluster/metadata/metadata-machine.js";
 import type { PeerNetworkEvents } from "../core/links/peer-link.js";
@@ -20,19 +21,26 @@ interface PeerNetworkParts {
 }
 
 /**
- * Creates the `PeerNetwork` of a broker, and passes the events of the network to the cluster view, the replica manager
- * and the cluster clock.
+ * Creates the `PeerNetwork` of a broker, and passes the events of the network to the cluster view, the replica manager,
+ * the cluster clock and the monitor of the links.
  */
 export function createPeerNetwork(
   context: BrokerContext,
   { view, metadata, replicas, rollback, onNote }: PeerNetworkParts,
-): PeerNetwork {
+): { readonly network: PeerNetwork; readonly linkMonitor: LinkMonitor } {
   const { self, membership, config, disk, transport, ports, logger, fatal } = context;
   const { gate, witnesses } = rollback;
   const confirmOwnHealth = async (): Promise<void> => {
     const { monitor } = disk;
     if ((await monitor.probe()) && monitor.failure === undefined) network.announceDiskHealth(monitor.health);
   };
+  const linkMonitor = new LinkMonitor({
+    view,
+    announce: (report) => network.announceLinks(report),
+    clock: ports.clock,
+    logger: logger.child({ part: "peers" }),
+    electionTimeoutMs: config.timing.electionTimeoutMs,
+  });
   const network: PeerNetwork = new PeerNetwork({
     self: { ...self, clusterId: membership.founding.clusterId, featureLevel: NEWEST_FEATURE_LEVEL },
     events: {
@@ -45,8 +53,8 @@ export function createPeerNetwork(
         view.onPeerUp(id, incarnation, featureLevel);
         replicas().peerUp(id);
       },
-      onPeerDown: (id) => {
-        view.onPeerDown(id);
+      onPeerDown: (id, why) => {
+        view.onPeerDown(id, why);
         context.peerClient.peerDown(id);
         replicas().peerDown(id);
       },
@@ -60,6 +68,7 @@ export function createPeerNetwork(
         if (health !== "healthy" && health !== view.diskHealthOf(from)) void confirmOwnHealth();
         view.onDiskHealth(from, health);
       },
+      onLinks: (from, report) => linkMonitor.onReport(from, report),
       onNote,
       onMismatch: (address) => void stopIfLeftBehind(context, address),
       onRemoved: () => fatal(brokerRemoved(self.nodeId)),
@@ -81,5 +90,5 @@ export function createPeerNetwork(
     logger: logger.child({ part: "peers" }),
     timing: peerTimingOf(config.timing),
   });
-  return network;
+  return { network, linkMonitor };
 }

@@ -2,6 +2,7 @@ import { isWritable } from "../base/cluster/disk-health.js";
 import type { NodeId, ReplicaSetId } from "../base/ids.js";
 import type { Clock } from "../base/ports.js";
 import { machineOf } from "../core/cluster/failure-domains.js";
+import { isFit } from "../core/cluster/is-avoided.js";
 import { leadersByUrgency } from "../core/cluster/leadership-drain.js";
 import type { ClusterView } from "../core/cluster/view.js";
 import type { LocalReplicaManager } from "../core/replica/replica-manager.js";
@@ -89,7 +90,6 @@ export function successorOf(leader: Replica, self: NodeId, view: ClusterView): M
   const candidates = elsewhere.length > 0 ? elsewhere : connected;
   const matchOf = ({ replicaId }: Member): number => leader.matchOf(replicaId) ?? 0;
   candidates.sort((a, b) => matchOf(b) - matchOf(a));
-  const wouldKeep = ({ nodeId }: Member): boolean =>
-    view.broker(nodeId)?.state === undefined && view.diskHealthOf(nodeId) === "healthy";
+  const wouldKeep = ({ nodeId }: Member): boolean => view.broker(nodeId)?.state === undefined && isFit(view, nodeId);
   return candidates.find((voter) => wouldKeep(voter) && matchOf(voter) >= leader.commitIndex) ?? candidates[0];
 }

@@ -1,6 +1,7 @@
 /** Starts and stops the listeners of the protocols. */
 import type { PublicServer } from "../api/server.js";
 import { assert } from "../base/assert.js";
+import type { LocalView } from "../core/cluster/local-view.js";
 import { listenersOf } from "../server/config/listeners.js";
 import type { ClientGuards } from "../server/listener/client-guards.js";
 import { ClientSession } from "../server/listener/client-session.js";
@@ -9,8 +10,10 @@ import { SocketServer } from "../server/listener/socket-server.js";
 import type { Routing } from "../server/routing/routing.js";
 import type { BrokerContext } from "./broker-context.js";
 import type { RunningProtocols } from "./running-protocols.js";
+import { sendClientsAway } from "./send-clients-away.js";
 
 interface BrokerParts {
+  readonly view: LocalView;
   readonly routing: Routing;
   readonly protocols: RunningProtocols;
   readonly guards: ClientGuards;
@@ -20,15 +23,16 @@ interface BrokerParts {
 /** The listeners of one broker that are on. */
 export class Listeners {
   readonly #started: Listener[] = [];
+  #stopSendingAway: (() => void) | undefined;
 
   /**
    * After a failure, `stop` stops the listeners that have started.
    *
    * @throws QuireError INVALID_SETTING if an address is not available
    */
-  async start(context: BrokerContext, { routing, protocols, guards, clientServer }: BrokerParts): Promise<void> {
+  async start(context: BrokerContext, { view, routing, protocols, guards, clientServer }: BrokerParts): Promise<void> {
     const { ports, transport, logger, metrics } = context;
-    const { clock, view } = routing;
+    const { clock } = routing;
     const openSession: OpenSession = (options) => new ClientSession(guards, clock, options);
     const { clientTls: tls, protocolGate, proxyGate } = transport;
     const sockets = new SocketServer({
@@ -67,9 +71,12 @@ export class Listeners {
       const listener = await protocol.listenForManagement?.({ ...shared, ports: context.listeners });
       if (listener !== undefined) await this.#start(listener);
     }
+    const disk = context.disk.monitor;
+    if (byProtocol.size > 0) this.#stopSendingAway = sendClientsAway({ view, disk, sockets, clock, logger });
   }
 
   async stop(graceMs: number): Promise<void> {
+    this.#stopSendingAway?.();
     await Promise.all(this.#started.map((listener) => listener.stop(graceMs)));
   }
 

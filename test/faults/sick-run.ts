@@ -126,7 +126,10 @@ async function tryFault({ fault, cluster, victim, random, admin, load }: TrialOp
     while (performance.now() < begunMs + fault.lastsMs)
       servedAfterMs = Math.max(servedAfterMs, await load.untilServed());
   const healMs = performance.now();
-  const [servedAfterEndMs] = await Promise.all([load.untilServed(), heal().then(() => untilWell(cluster, admin))]);
+  const healed = heal();
+  // Without a quorum, nothing can be served until the missing broker has started.
+  const served = fault.servedMs === undefined ? healed.then(() => load.untilServed()) : load.untilServed();
+  const [servedAfterEndMs] = await Promise.all([served, healed.then(() => untilWell(cluster, admin))]);
   const backAfterMs = performance.now() - healMs;
   await load.untilServed();
   servedAfterMs = Math.max(servedAfterMs, servedAfterEndMs);

@@ -26,6 +26,7 @@ export const brokerAt = (id: number, address: string): BrokerInfo => ({
 
 /** A cluster view whose content a test sets. Watchers are called at once. */
 export class FakeView implements ClusterView {
+  isStranded = false;
   readonly clusterId = "a-cluster";
   readonly self: NodeId;
   controller: NodeId | undefined;
@@ -168,6 +169,10 @@ export class FakeView implements ClusterView {
   isAlive(id: NodeId): boolean {
     return !this.#dead.has(id);
   }
+  linkHealthOf(): "intact" {
+    return "intact";
+  }
+
   diskHealthOf(id: NodeId): DiskHealth {
     return this.sickDisks.get(id) ?? "healthy";
   }

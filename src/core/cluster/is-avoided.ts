@@ -1,14 +1,20 @@
 import type { NodeId } from "../../base/ids.js";
 import type { ClusterView } from "./view.js";
 
+export type HealthView = Pick<ClusterView, "brokers" | "isAlive" | "diskHealthOf" | "linkHealthOf">;
+
 /**
- * Whether clients and consumer groups should avoid a broker: its disk is sick, and at least half of the connected
- * brokers are healthy. With more sick brokers, the few others would get all the load, or a load balancer would have no
- * broker left through which an operator could read and delete records.
+ * Whether clients and consumer groups should avoid a broker: its disk is sick or it is isolated, and at least half of
+ * the connected brokers are well. With more sick brokers, the few others would get all the load, or a load balancer
+ * would have no broker left through which an operator could read and delete records.
  */
-export function isAvoided(view: Pick<ClusterView, "brokers" | "isAlive" | "diskHealthOf">, nodeId: NodeId): boolean {
-  if (view.diskHealthOf(nodeId) === "healthy") return false;
+export function isAvoided(view: HealthView, nodeId: NodeId): boolean {
+  const isWell = (id: NodeId): boolean => view.diskHealthOf(id) === "healthy" && view.linkHealthOf(id) !== "isolated";
+  if (isWell(nodeId)) return false;
   const connected = view.brokers().filter((broker) => view.isAlive(broker.nodeId));
-  const healthy = connected.filter((broker) => view.diskHealthOf(broker.nodeId) === "healthy");
-  return 2 * healthy.length >= connected.length;
+  return 2 * connected.filter((broker) => isWell(broker.nodeId)).length >= connected.length;
 }
+
+/** Whether a broker is connected, has a healthy disk, and reaches the other brokers. */
+export const isFit = (view: Omit<HealthView, "brokers">, nodeId: NodeId): boolean =>
+  view.isAlive(nodeId) && view.diskHealthOf(nodeId) === "healthy" && view.linkHealthOf(nodeId) === "intact";

@@ -1,6 +1,7 @@
 import { toQuireError } from "../../base/errors.js";
 import type { NodeId, ReplicaSetId } from "../../base/ids.js";
 import type { Clock, Logger, Timer } from "../../base/ports.js";
+import { isFit } from "./is-avoided.js";
 import type { LocalView } from "./local-view.js";
 import type { TopicPartition } from "./view.js";
 
@@ -43,7 +44,7 @@ export interface Misplaced {
   readonly preferredAliveForMs: number | undefined;
   /**
    * The rest of the pause after a failed transfer, or for a short log; 0 or less if the pause is over. Infinity while
-   * the preferred broker's disk is sick, or that broker is starting.
+   * the preferred broker has a sick disk or a broken link, or is starting.
    */
   readonly holdMs: number;
 }
@@ -197,7 +198,7 @@ export class LeaderBalancer {
         this.#failures.get(replicaSetId)?.untilMs ?? nowMs,
         this.#shortUntilMs(replicaSetId, found.topic.name, { leader, preferred }),
       );
-      const mayLead = view.diskHealthOf(preferred) === "healthy" && !starting.has(preferred);
+      const mayLead = isFit(view, preferred) && !starting.has(preferred);
       yield {
         at: { topic: found.topic.name, partition: found.partition.partition },
         replicaSetId,

@@ -3,8 +3,9 @@ import { METADATA_REPLICA_SET, type NodeId } from "../../base/ids.js";
 import type { Clock, Logger } from "../../base/ports.js";
 import type { Replica } from "../replica/replica-ports.js";
 import { handOver } from "./controller/transfer-leader.js";
+import { isFit } from "./is-avoided.js";
 import type { LocalView } from "./local-view.js";
-import { takersFromDrained, takersFromSick } from "./takers.js";
+import { takersFromDrained, takersFromPartlyLinked, takersFromSick } from "./takers.js";
 import { WorkQueue } from "./work-queue.js";
 
 /** The disk of this broker. */
@@ -28,18 +29,20 @@ export interface LeadershipDrainOptions {
 
 /**
  * The maximum number of concurrent transfers. More of them would wait for the same disks, and each partition would
- * pause for longer. The partitions of a sick broker may be paused already.
+ * pause for longer. The partitions of a sick or partly linked broker may be paused already.
  */
-const CONCURRENCY = { drained: 16, sick: 64 } as const;
+const CONCURRENCY = { drained: 16, sick: 64, partlyLinked: 64 } as const;
+const STATES = { drained: "is drained", sick: "has a sick disk", partlyLinked: "has a broken link" } as const;
 const RETRY_MS_MIN = 100;
 const RETRY_MS_MAX = 2_000;
 
+type Cause = keyof typeof STATES;
 type Outcome = "moved" | "failed" | "kept";
 
 /**
- * Hands over all leaderships of this broker while it is drained or leaving, or while its disk is sick. This includes
- * the leadership of the metadata, and those that it wins later. Keeps a leadership if no other broker may take it. Sets
- * a timer only after a failed transfer. A transfer needs nothing from this broker's disk.
+ * Hands over all leaderships of this broker while it is drained or leaving, its disk is sick, or it has a broken link.
+ * This includes the leadership of the metadata, and those that it wins later. Keeps a leadership if no other broker may
+ * take it. Sets a timer only after a failed transfer. A transfer needs nothing from this broker's disk.
  */
 export class LeadershipDrain {
   readonly #options: LeadershipDrainOptions;
@@ -70,10 +73,12 @@ export class LeadershipDrain {
     void this.#work.stop();
   }
 
-  get #cause(): "sick" | "drained" | undefined {
+  get #cause(): Cause | undefined {
+    const { view, disk } = this.#options;
     if (this.#stopped) return undefined;
-    if (this.#options.disk?.sickForMs !== undefined) return "sick";
-    return this.#isDrained ? "drained" : undefined;
+    if (disk?.sickForMs !== undefined) return "sick";
+    if (this.#isDrained) return "drained";
+    return view.linkHealthOf(view.self) === "intact" ? undefined : "partlyLinked";
   }
 
   /** Old metadata may show a state that was cancelled, or that of a former broker with the same node id. */
@@ -98,8 +103,7 @@ export class LeadershipDrain {
         if (replica.role === "leader") counts[await this.#handOver(replica, loads)] += 1;
     };
     await Promise.all(Array.from({ length: CONCURRENCY[cause] }, work));
-    const state = cause === "sick" ? "has a sick disk" : "is drained";
-    if (counts.moved > 0) logger.info(counts, `this broker ${state}, and has handed over leaderships`);
+    if (counts.moved > 0) logger.info(counts, `this broker ${STATES[cause]}, and has handed over leaderships`);
     return counts.failed > 0 ? "again" : "done";
   }
 
@@ -129,6 +133,7 @@ export class LeadershipDrain {
    */
   #mayTake(broker: NodeId): boolean {
     const { view, disk } = this.#options;
+    if (this.#cause === "partlyLinked") return isFit(view, broker);
     const sickForMs = disk?.sickForMs;
     if (disk === undefined || sickForMs === undefined || this.#isDrained) return this.#isDrained;
     const hasAnswered = this.#hasConfirmed(broker) || sickForMs >= disk.answerMsMax;
@@ -150,10 +155,15 @@ export class LeadershipDrain {
     const preferred = view.partitionOf(replicaSetId)?.partition.replicas[0]?.nodeId;
     const load = (nodeId: NodeId): number => (nodeId === preferred ? -1 : (loads.get(nodeId) ?? 0));
     const isUnfit = (nodeId: NodeId): number =>
-      Number(view.broker(nodeId)?.state !== undefined || view.diskHealthOf(nodeId) !== "healthy");
+      Number(view.broker(nodeId)?.state !== undefined || !isFit(view, nodeId));
+    return this.#candidates(configuration).sort((a, b) => isUnfit(a) - isUnfit(b) || load(a) - load(b));
+  }
+
+  #candidates(configuration: Replica["configuration"]): NodeId[] {
+    const { view } = this.#options;
+    if (this.#cause === "partlyLinked") return takersFromPartlyLinked(view, configuration);
     const fromSick = this.#cause === "sick" ? takersFromSick(view, configuration, (id) => this.#hasConfirmed(id)) : [];
-    const takers = fromSick.length === 0 && this.#isDrained ? takersFromDrained(view, configuration) : fromSick;
-    return takers.sort((a, b) => isUnfit(a) - isUnfit(b) || load(a) - load(b));
+    return fromSick.length === 0 && this.#isDrained ? takersFromDrained(view, configuration) : fromSick;
   }
 }
 

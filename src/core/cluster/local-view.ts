@@ -1,5 +1,6 @@
 import { SortedByName } from "../../base/algorithms/sorted-by-name.js";
 import type { DiskHealth } from "../../base/cluster/disk-health.js";
+import type { LinkHealth } from "../../base/cluster/link-health.js";
 import { NEWEST_FEATURE_LEVEL } from "../../base/feature-level.js";
 import { METADATA_REPLICA_SET, type NodeId, type ReplicaSetId } from "../../base/ids.js";
 import type { Clock } from "../../base/ports.js";
@@ -32,6 +33,9 @@ export interface LocalViewOptions {
 /** The number of replica sets that are examined together with a snapshot or a changed link. The others follow. */
 const SETS_AT_ONCE = 1_000;
 
+/** A shorter silence of the other brokers does not end the waits of clients, because it may be a pause of all of them. */
+const STRANDED_AFTER_MS = 10_000;
+
 type MetadataReplica = Pick<Replica, "current"> & Partial<Pick<Replica, "failure">>;
 
 interface Link {
@@ -56,8 +60,9 @@ export class LocalView implements ClusterView, GroupsView {
   readonly #leaders = new LeaderTable();
   readonly #links = new Map<NodeId, Link>();
   readonly #disks = new Map<NodeId, { readonly health: DiskHealth; readonly confirmedMs: number }>();
-  /** When the last link to each broker went down, on the monotonic clock. */
-  readonly #unlinkedMs = new Map<NodeId, number>();
+  readonly #linkHealths = new Map<NodeId, LinkHealth>();
+  /** When the last link to each broker went down, on the monotonic clock, and whether it went down by silence. */
+  readonly #unlinked = new Map<NodeId, { readonly sinceMs: number; readonly isSilent: boolean }>();
   readonly #misplaced = new Set<ReplicaSetId>();
   readonly #watchers: ViewWatchers;
   readonly #metadataWatchers = new Set<(change: MetadataChange) => void>();
@@ -119,6 +124,15 @@ export class LocalView implements ClusterView, GroupsView {
     return this.#ready;
   }
 
+  /** A broker whose link was closed has ended, so it cannot be part of a quorum elsewhere. */
+  get isStranded(): boolean {
+    if (this.linkHealthOf(this.self) === "isolated") return true;
+    if (this.controller !== undefined) return false;
+    const isLongSilent = ({ nodeId }: BrokerInfo): boolean =>
+      this.#unlinked.get(nodeId)?.isSilent === true && (this.downForMs(nodeId) ?? 0) >= STRANDED_AFTER_MS;
+    return 2 * this.brokers().filter(isLongSilent).length > this.brokers().length;
+  }
+
   brokers(): readonly BrokerInfo[] {
     this.#sortedBrokers ??= [...this.#metadata().brokers.all.values()].sort((a, b) => a.nodeId - b.nodeId);
     return this.#sortedBrokers;
@@ -165,6 +179,10 @@ export class LocalView implements ClusterView, GroupsView {
     return this.#clock.monotonicMs() - (this.#disks.get(nodeId)?.confirmedMs ?? Number.NEGATIVE_INFINITY);
   }
 
+  linkHealthOf(nodeId: NodeId): LinkHealth {
+    return this.isAlive(nodeId) ? (this.#linkHealths.get(nodeId) ?? "intact") : "intact";
+  }
+
   /** Returns the incarnation of another broker; undefined while that broker is not connected. */
   linkedIncarnation(nodeId: NodeId): string | undefined {
     return this.#links.get(nodeId)?.incarnation;
@@ -182,7 +200,7 @@ export class LocalView implements ClusterView, GroupsView {
 
   /** Returns the time since the link to a broker went down; undefined while it is up, or if it has never been up. */
   downForMs(nodeId: NodeId): number | undefined {
-    const sinceMs = this.isAlive(nodeId) ? undefined : this.#unlinkedMs.get(nodeId);
+    const sinceMs = this.isAlive(nodeId) ? undefined : this.#unlinked.get(nodeId)?.sinceMs;
     return sinceMs === undefined ? undefined : this.#clock.monotonicMs() - sinceMs;
   }
 
@@ -336,9 +354,9 @@ export class LocalView implements ClusterView, GroupsView {
     this.#linkChanged(nodeId);
   }
 
-  onPeerDown(nodeId: NodeId): void {
+  onPeerDown(nodeId: NodeId, why: "closed" | "silent" = "closed"): void {
     if (!this.#links.delete(nodeId)) return;
-    this.#unlinkedMs.set(nodeId, this.#clock.monotonicMs());
+    this.#unlinked.set(nodeId, { sinceMs: this.#clock.monotonicMs(), isSilent: why === "silent" });
     this.#linkChanged(nodeId);
   }
 
@@ -352,6 +370,14 @@ export class LocalView implements ClusterView, GroupsView {
     });
     // A sick broker waits for the others to confirm their health.
     if (!isChanged && this.diskHealthOf(this.self) === "healthy") return;
+    this.#watchers.notifySoon().concernsCluster = true;
+    this.#version += 1;
+  }
+
+  /** Sets the health of the links of this broker or of another one. */
+  onLinkHealth(nodeId: NodeId, health: LinkHealth): void {
+    if (health === (this.#linkHealths.get(nodeId) ?? "intact")) return;
+    this.#linkHealths.set(nodeId, health);
     this.#watchers.notifySoon().concernsCluster = true;
     this.#version += 1;
   }

@@ -1,11 +1,12 @@
-/** Decides which brokers may take a leadership from a broker that is drained or has a sick disk. */
+/** Decides which brokers may take a leadership from a broker that is drained, or has a sick disk or a broken link. */
 import { isWritable } from "../../base/cluster/disk-health.js";
 import { DISK_HEALTH_LEVEL } from "../../base/feature-level.js";
 import type { NodeId } from "../../base/ids.js";
 import type { Configuration, QuorumSet } from "../replica/replica-ports.js";
+import { isFit } from "./is-avoided.js";
 import type { ClusterView } from "./view.js";
 
-type View = Pick<ClusterView, "self" | "broker" | "isAlive" | "diskHealthOf" | "featureLevelOf">;
+type View = Pick<ClusterView, "self" | "broker" | "isAlive" | "diskHealthOf" | "linkHealthOf" | "featureLevelOf">;
 
 const votersOf = (configuration: Configuration): NodeId[] =>
   (configuration.incoming ?? configuration).voters.map(({ nodeId }) => nodeId);
@@ -22,6 +23,16 @@ export function takesFromDrained(view: View, { from, to }: { readonly from: Node
 
 export const takersFromDrained = (view: View, configuration: Configuration): NodeId[] =>
   votersOf(configuration).filter((to) => takesFromDrained(view, { from: view.self, to }));
+
+/**
+ * Returns the voters that every broker reaches, and that have no reason to hand the leadership back. Releases before
+ * 0.5.0 do not announce their links.
+ */
+export const takersFromPartlyLinked = (view: View, configuration: Configuration): NodeId[] =>
+  votersOf(configuration).filter(
+    (to) =>
+      isFit(view, to) && view.broker(to)?.state === undefined && (view.featureLevelOf(to) ?? 0) >= DISK_HEALTH_LEVEL,
+  );
 
 /**
  * Returns the voters with healthy disks, including drained ones. Returns none if too few voters can write to elect a

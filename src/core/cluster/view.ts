@@ -5,6 +5,7 @@
  */
 
 import type { DiskHealth } from "../../base/cluster/disk-health.js";
+import type { LinkHealth } from "../../base/cluster/link-health.js";
 import type { AddressByProtocol } from "../../base/cluster/listener-addresses.js";
 import type { NodeId, ReplicaId, ReplicaSetId, Term } from "../../base/ids.js";
 import type { Cleanup } from "../../base/topics/cleanup.js";
@@ -189,6 +190,11 @@ export interface ClusterView {
    * may exist.
    */
   readonly ready: boolean;
+  /**
+   * Whether the other brokers probably serve without this one: it is `isolated`, or most brokers have been silent for
+   * ten seconds. Requests then wait only briefly, so that their clients can try another broker.
+   */
+  readonly isStranded: boolean;
   /** The cluster's feature level, which every broker supports. It never decreases. */
   readonly featureLevel: number;
   /** The users, rules and quotas. They may be out of date while the view is not ready. */
@@ -210,6 +216,8 @@ export interface ClusterView {
   isAlive(nodeId: NodeId): boolean;
   /** The health of a broker's disk, as that broker has announced it. `healthy` while the broker is not connected. */
   diskHealthOf(nodeId: NodeId): DiskHealth;
+  /** The health of a broker's links, as that broker has announced it. `intact` while the broker is not connected. */
+  linkHealthOf(nodeId: NodeId): LinkHealth;
   /** Returns all topics of users, sorted by name. The other methods also know the internal topics. */
   topics(): readonly TopicInfo[];
   topic(name: string): TopicInfo | undefined;

@@ -22,7 +22,7 @@ export type IncomingCall = grpc.ServerDuplexStream<Buffer, Uint8Array>;
 /** The status that a peer reports about itself. A field is undefined if the message does not contain it. */
 export type PeerStatus = Pick<
   IncomingMessage,
-  "leaderships" | "diskRoom" | "diskHealth" | "wallMs" | "greeting" | "notes"
+  "leaderships" | "diskRoom" | "diskHealth" | "links" | "wallMs" | "greeting" | "notes"
 >;
 
 export interface IncomingStreamOwner {

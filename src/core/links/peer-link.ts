@@ -10,6 +10,7 @@
 import { addressProblem } from "../../base/address.js";
 import type { DiskHealth } from "../../base/cluster/disk-health.js";
 import type { DiskRoom } from "../../base/cluster/disk-room.js";
+import type { LinkReport } from "../../base/cluster/link-health.js";
 import { QuireError } from "../../base/errors.js";
 import { OLDEST_FEATURE_LEVEL } from "../../base/feature-level.js";
 import type { NodeId, ReplicaSetId, Term } from "../../base/ids.js";
@@ -37,6 +38,8 @@ export interface PeerNetworkEvents extends PeerEvents {
   onClock(from: NodeId, wallMs: number): void;
   /** Called when a peer reports the health of its disk, and with `healthy` when its control stream closes. */
   onDiskHealth?(from: NodeId, health: DiskHealth): void;
+  /** Called when a peer reports its links, and with undefined when its control stream closes. */
+  onLinks?(from: NodeId, report: LinkReport | undefined): void;
   /** Called with a request or an answer of `LinkCalls`. */
   onNote(from: NodeId, note: string): void;
   /** Called each time a peer refuses a stream because this broker was removed from the cluster. */
@@ -62,6 +65,8 @@ export interface PeerLinkOptions {
   readonly leaderships: () => readonly Leadership[];
   /** Returns the state of this broker's disk. */
   readonly disk: () => { readonly diskRoom: DiskRoom; readonly diskHealth: DiskHealth };
+  /** Returns the report on this broker's links; undefined before the first one. */
+  readonly links: () => LinkReport | undefined;
   readonly dial: Dial;
   readonly clock: Clock;
   readonly random: Random;
@@ -185,6 +190,13 @@ export class PeerLink {
     this.#flushSoon();
   }
 
+  announceLinks(): void {
+    const links = this.#options.links();
+    if (links === undefined) return;
+    this.#dialers.control.open?.sendQueue.pushStatus({ links });
+    this.#flushSoon();
+  }
+
   announceStamp(greeting: string): void {
     this.#dialers.control.open?.sendQueue.pushStatus({ greeting });
     this.#flushSoon();
@@ -247,12 +259,13 @@ export class PeerLink {
       this.#peerLeaderships.clear();
       this.#peerDiskRoom = "enough";
       this.#options.events.onDiskHealth?.(this.nodeId, "healthy");
+      this.#options.events.onLinks?.(this.nodeId, undefined);
     }
     this.#goDown("closed");
   }
 
   received(envelopes: readonly ReplicaEnvelope[], status: PeerStatus): void {
-    const { leaderships, diskRoom, diskHealth = "healthy", wallMs, notes } = status;
+    const { leaderships, diskRoom, diskHealth = "healthy", links, wallMs, notes } = status;
     this.#noteReceived();
     this.#incomingMs = this.#receivedMs;
     if (diskRoom !== undefined) {
@@ -261,6 +274,7 @@ export class PeerLink {
       const isJustFull = diskHealth === "healthy" && diskRoom !== "enough";
       this.#options.events.onDiskHealth?.(this.nodeId, isJustFull ? "full" : diskHealth);
     }
+    if (links !== undefined) this.#options.events.onLinks?.(this.nodeId, links);
     if (wallMs !== undefined) this.#options.events.onClock(this.nodeId, wallMs);
     if (leaderships !== undefined) this.#receivedLeaderships(leaderships);
     let position = 0;
@@ -380,6 +394,7 @@ export class PeerLink {
           if (kind === "control") {
             this.#announceAll();
             this.announceDisk();
+            this.announceLinks();
             this.announceClock();
           }
           this.#review();

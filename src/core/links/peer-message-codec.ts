@@ -5,6 +5,7 @@
 
 import { type DiskHealth, diskHealthNumber, diskHealthOfNumber } from "../../base/cluster/disk-health.js";
 import type { DiskRoom } from "../../base/cluster/disk-room.js";
+import { type LinkReport, linkHealths } from "../../base/cluster/link-health.js";
 import { OLDEST_FEATURE_LEVEL } from "../../base/feature-level.js";
 import { replicaSetId, term } from "../../base/ids.js";
 import { limits, MIB } from "../../base/limits.js";
@@ -61,6 +62,7 @@ export interface OutgoingMessage {
   readonly leaderships?: LeadershipsMessage;
   readonly diskRoom?: DiskRoom;
   readonly diskHealth?: DiskHealth;
+  readonly links?: LinkReport;
   /** The time of this broker's clock, in milliseconds since 1970. */
   readonly wallMs?: number;
   readonly greeting?: string;
@@ -75,6 +77,8 @@ export interface IncomingMessage {
   readonly diskRoom: DiskRoom | undefined;
   /** Undefined if unchanged, and from releases before 0.5.0. */
   readonly diskHealth: DiskHealth | undefined;
+  /** Absent if unchanged, and from releases before 0.5.0. */
+  readonly links?: LinkReport;
   /** The time of the sender's clock, in milliseconds since 1970. */
   readonly wallMs: number | undefined;
   /** Announces a stamp of the sender's disk. */
@@ -119,7 +123,9 @@ const Message = {
   piece: bytesField(7),
   diskHealth: varintField(8),
   greeting: bytesField(9),
+  links: bytesField(10),
 } as const;
+const LinksField = { connectedNodeIds: varintField(1), health: varintField(2) } as const;
 const PieceField = { messageBytes: varintField(1), offset: varintField(2), data: bytesField(3) } as const;
 /** The values of `DiskRoom` in peer.proto, by number. 0 means unchanged. */
 const DISK_ROOMS: readonly (DiskRoom | undefined)[] = [undefined, "enough", "low", "none"];
@@ -167,6 +173,7 @@ function writeMessage(sink: Sink, message: OutgoingMessage): void {
   if (message.leaderships !== undefined) writeLeaderships(sink, message.leaderships);
   if (message.diskRoom !== undefined) sink.integer(Message.diskRoom, DISK_ROOMS.indexOf(message.diskRoom));
   if (message.diskHealth !== undefined) sink.integer(Message.diskHealth, diskHealthNumber(message.diskHealth));
+  if (message.links !== undefined) writeLinks(sink, message.links);
   if (message.wallMs !== undefined) sink.integer(Message.wallMs, message.wallMs);
   if (message.greeting !== undefined) sink.string(Message.greeting, message.greeting);
   if (message.notes !== undefined) for (const note of message.notes) sink.string(Message.notes, note);
@@ -177,6 +184,13 @@ function writePiece(sink: Sink, { messageBytes, offset, data }: Piece): void {
   sink.integer(PieceField.messageBytes, messageBytes);
   sink.integer(PieceField.offset, offset);
   sink.bytes(PieceField.data, data);
+  sink.end();
+}
+
+function writeLinks(sink: Sink, { connectedNodeIds, health }: LinkReport): void {
+  sink.begin(Message.links);
+  for (const nodeId of connectedNodeIds) sink.integer(LinksField.connectedNodeIds, nodeId);
+  sink.integer(LinksField.health, linkHealths.indexOf(health) + 1);
   sink.end();
 }
 
@@ -204,6 +218,7 @@ export function decodePeerMessage(bytes: Buffer): IncomingMessage {
   let notes: string[] | undefined;
   let piece: Piece | undefined;
   let greeting: string | undefined;
+  let links: LinkReport | undefined;
   const envelopes: (ReplicaEnvelope | SnapshotPart)[] = [];
   for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
     if (tag === Message.envelopes) envelopes.push(readEnvelope(reader.item(BytesMin.envelope)));
@@ -211,6 +226,7 @@ export function decodePeerMessage(bytes: Buffer): IncomingMessage {
     else if (tag === Message.leaderships) leaderships = readLeaderships(reader.message());
     else if (tag === Message.diskRoom) diskRoom = DISK_ROOMS[reader.int32()];
     else if (tag === Message.diskHealth) diskHealth = diskHealthOfNumber(reader.int32());
+    else if (tag === Message.links) links = readLinks(reader.message());
     else if (tag === Message.wallMs) wallMs = reader.integer();
     else if (tag === Message.greeting) greeting = reader.string() || undefined;
     else if (tag === Message.piece) piece = readPiece(reader.message());
@@ -219,9 +235,24 @@ export function decodePeerMessage(bytes: Buffer): IncomingMessage {
       notes.push(reader.string());
     } else reader.skip(tag);
   }
-  const message = { hello, envelopes, leaderships, diskRoom, diskHealth, wallMs, notes };
+  const message = { hello, envelopes, leaderships, diskRoom, diskHealth, wallMs, notes, ...(links && { links }) };
   if (greeting !== undefined) return { ...message, greeting };
   return piece === undefined ? message : { ...message, piece };
+}
+
+function readLinks(reader: ProtoReader): LinkReport {
+  const connectedNodeIds: number[] = [];
+  let health = 0;
+  for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
+    if (tag === LinksField.connectedNodeIds) connectedNodeIds.push(reader.int32());
+    else if (tag === LinksField.health) health = reader.int32();
+    else reader.skip(tag);
+  }
+  if (connectedNodeIds.length > limits.brokersPerCluster)
+    throw new MalformedError(
+      `a broker reports ${connectedNodeIds.length} links; the limit is ${limits.brokersPerCluster}`,
+    );
+  return { connectedNodeIds, health: linkHealths[health - 1] ?? "intact" };
 }
 
 function readPiece(reader: ProtoReader): Piece {

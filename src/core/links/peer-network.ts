@@ -1,6 +1,7 @@
 import { addressProblem } from "../../base/address.js";
 import type { DiskHealth } from "../../base/cluster/disk-health.js";
 import type { DiskRoom } from "../../base/cluster/disk-room.js";
+import type { LinkReport } from "../../base/cluster/link-health.js";
 import { QuireError } from "../../base/errors.js";
 import { OPERATIONS_LEVEL } from "../../base/feature-level.js";
 import { type NodeId, nodeId, type ReplicaSetId, type Term } from "../../base/ids.js";
@@ -80,6 +81,7 @@ export class PeerNetwork implements Peers, IncomingStreamOwner {
   readonly #ownLeaderships = new Map<ReplicaSetId, Term>();
   #diskRoom: DiskRoom = "enough";
   #diskHealth: DiskHealth = "healthy";
+  #linkReport: LinkReport | undefined;
   readonly #loggedRefusals = new Set<string>();
   readonly #ticker: Timer;
   #tickedMs: number;
@@ -191,6 +193,12 @@ export class PeerNetwork implements Peers, IncomingStreamOwner {
   announceDiskHealth(health: DiskHealth): void {
     this.#diskHealth = health;
     for (const link of this.#links.values()) link.announceDisk();
+  }
+
+  /** Like `announceDiskRoom`, for this broker's links. */
+  announceLinks(report: LinkReport): void {
+    this.#linkReport = report;
+    for (const link of this.#links.values()) link.announceLinks();
   }
 
   /** Sends the newest stamp of this broker's disk to all peers. */
@@ -326,6 +334,7 @@ export class PeerNetwork implements Peers, IncomingStreamOwner {
       events,
       leaderships: () => [...this.#ownLeaderships].map(([replicaSetId, term]) => ({ replicaSetId, term, leads: true })),
       disk: () => ({ diskRoom: this.#diskRoom, diskHealth: this.#diskHealth }),
+      links: () => this.#linkReport,
       dial,
       clock,
       random,

@@ -24,7 +24,7 @@ const IN_FLIGHT_BYTES_MAX = 2 * MIB;
  */
 export type WriteMessage = (parts: readonly Uint8Array[], taken: () => void) => void;
 
-type Status = Pick<OutgoingMessage, "diskRoom" | "diskHealth" | "wallMs" | "greeting">;
+type Status = Pick<OutgoingMessage, "diskRoom" | "diskHealth" | "links" | "wallMs" | "greeting">;
 
 /** The bounded send queue of one outgoing stream. It puts envelopes of many replica sets into one message. */
 export class PeerSendQueue {

@@ -10,7 +10,7 @@ import type { ProtocolGate } from "../../wire/wrong-port/protocol-gate.js";
 import type { ClientSession } from "./client-session.js";
 import { closeReports, type ReportClose, withArticle } from "./close-reports.js";
 import { clusterRefusal } from "./cluster-refusal.js";
-import type { ConnectionRefusal } from "./connection-refusal.js";
+import { ConnectionRefusal } from "./connection-refusal.js";
 import type {
   ListenerPort,
   OpenSession,
@@ -49,7 +49,7 @@ export class SocketServer implements Sockets {
   readonly #options: SocketServerOptions;
   readonly #open: OpenConnections;
   readonly #fleet: OpenConnections;
-  readonly #listeners = new Map<string, SocketListener>();
+  readonly #listeners = new Map<string, PortListener>();
 
   constructor(options: SocketServerOptions) {
     const limits = { ...listenerLimits, ...options.limits };
@@ -79,6 +79,11 @@ export class SocketServer implements Sockets {
     this.#listeners.set(port.name, listener);
     return listener;
   }
+
+  /** Closes all connections with this reason, and refuses new ones until it is called without a reason. */
+  turnAway(why: QuireError | undefined): void {
+    for (const listener of this.#listeners.values()) listener.turnAway(why);
+  }
 }
 
 class PortListener implements SocketListener {
@@ -90,6 +95,7 @@ class PortListener implements SocketListener {
   readonly #sessions = new Map<ProtocolConnection, ClientSession>();
   #listening: ListeningPort | undefined;
   #onEmpty: (() => void) | undefined;
+  #turnedAway: QuireError | undefined;
 
   constructor(port: ListenerPort, protocol: SocketProtocol, options: SocketServerOptions, open: OpenConnections) {
     this.#port = port;
@@ -166,6 +172,14 @@ class PortListener implements SocketListener {
     }
   }
 
+  turnAway(why: QuireError | undefined): void {
+    this.#turnedAway = why;
+    if (why === undefined) return;
+    void this.#options.lane.each([...this.#sessions], ([connection, session]) => {
+      if (this.#sessions.has(connection)) this.#dismiss(connection, session, why);
+    });
+  }
+
   #accept(socket: ByteSocket, { host, address, security }: Peer): void {
     // An error closes the socket.
     socket.on("error", ignore);
@@ -198,7 +212,7 @@ class PortListener implements SocketListener {
   }
 
   /**
-   * Closes a connection for an administrator. Draining lets the protocol send the reason, but a client that does not
+   * Closes a connection for an administrator, or to send its client away. Draining lets the protocol send the reason, but a client that does not
    * read could prolong it.
    */
   #dismiss(connection: ProtocolConnection, session: ClientSession, why: QuireError): void {
@@ -209,6 +223,7 @@ class PortListener implements SocketListener {
   }
 
   #refusal(): ConnectionRefusal | undefined {
+    if (this.#turnedAway !== undefined) return new ConnectionRefusal("not_ready", this.#turnedAway.message);
     return clusterRefusal(this.#options.view, this.#port) ?? this.#open.refusal();
   }
 

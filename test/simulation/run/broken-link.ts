@@ -1,4 +1,4 @@
-import { METADATA_REPLICA_SET, type ReplicaSetId } from "../../../src/base/ids.js";
+import { METADATA_REPLICA_SET, type NodeId, type ReplicaSetId } from "../../../src/base/ids.js";
 import type { ClusterStatus } from "../../../src/client/index.js";
 import { allTopics } from "../../../src/core/cluster/all-topics.js";
 import { Violation } from "../checkers/violation.js";
@@ -23,7 +23,7 @@ interface Working {
 /**
  * In a third of the runs, breaks the link between two brokers, in one or both directions, and keeps it broken beyond
  * the end of the other faults. The status of the cluster must then tell the truth to a client that reaches all brokers,
- * and to one that reaches only one end of the link.
+ * and to one that reaches only one end of the link. The leaderships must leave both ends.
  */
 export class BrokenLink {
   readonly #simulation: ClusterSimulation;
@@ -54,12 +54,50 @@ export class BrokenLink {
     const { ends, mend } = this.#broken;
     const { world, plan, addresses, brokers, network } = this.#simulation;
     await world.run(world.nowMs + QUIET_MS * plan.pace);
+    await this.#checkLeaders(ends);
     await this.#check("status-everywhere", addresses, ends);
     const [entry] = ends;
     const unreachable = brokers.filter((broker) => broker !== entry).map(({ machine }) => machine.name);
     for (const host of unreachable) network.link("status-one-address", host).block("all");
     if (entry.routing?.view.ready === true) await this.#check("status-one-address", [entry.address], ends);
     mend();
+  }
+
+  /** A leadership counts only if it is still at an end of the link after a further quiet time. */
+  async #checkLeaders(ends: readonly SimBroker[]): Promise<void> {
+    const { world, plan, tally } = this.#simulation;
+    const kept = this.#movableFrom(ends);
+    tally.faults["leaders during a broken link"] = 1;
+    if (kept.length === 0) return;
+    await world.run(world.nowMs + QUIET_MS * plan.pace);
+    const still = this.#movableFrom(ends).find((leadership) => kept.includes(leadership));
+    if (still === undefined) return;
+    throw new Violation({
+      invariant: "the ends of a broken link give up their leaderships",
+      subject: still,
+      expected: "a leader that all brokers reach",
+      actual: "it leads beside a complete replica on a broker that reaches both ends",
+      evidence: world.trace.lines().slice(-30),
+    });
+  }
+
+  /** Describes the leaderships at the ends for which a healthy third broker has a complete replica. */
+  #movableFrom(ends: readonly SimBroker[]): string[] {
+    const isHub = (nodeId: NodeId): boolean => {
+      const { routing, diskHealth } = this.#simulation.brokers[nodeId - 1] ?? {};
+      const view = routing?.view;
+      if (view === undefined || diskHealth !== "healthy" || view.broker(nodeId)?.state !== undefined) return false;
+      return ends.every((end) => end.nodeId !== nodeId && view.isAlive(end.nodeId as NodeId));
+    };
+    return ends.flatMap(({ machine, replicas }) =>
+      [...(replicas?.all() ?? [])].flatMap((replica) => {
+        const { serving, configuration, commitIndex, replicaSetId, term } = replica;
+        const hasTaker = configuration.voters.some(
+          ({ nodeId, replicaId }) => serving && isHub(nodeId) && (replica.matchOf(replicaId) ?? 0) >= commitIndex,
+        );
+        return hasTaker ? `replica set ${replicaSetId} at ${machine.name} in term ${term}` : [];
+      }),
+    );
   }
 
   async #check(name: string, brokers: readonly string[], ends: readonly SimBroker[]): Promise<void> {

@@ -69,7 +69,11 @@ for (const direct of [true, false]) {
 }
 
 test("the statistics and the description of a topic are true at the end of a broken link, whose own view is not", () =>
-  run(async (scenario) => {
+  run(async (scenario, first) => {
+    // A drained broker takes no leaderships, so the ends of the link keep theirs.
+    const third = scenario.brokers.findLast((broker) => broker !== scenario.controller) ?? assert.fail();
+    await first.quire.admin.drainBroker(third.nodeId);
+    await scenario.sleep(3 * SECOND_MS);
     const { other } = await breakLink(scenario);
     const { quire, topic } = await connectOnlyTo(scenario, other, false);
     await scenario.until(async () => kindsOf(await quire.statistics().cluster()).length > 0);
@@ -78,9 +82,9 @@ test("the statistics and the description of a topic are true at the end of a bro
     const statistics = await quire.statistics().cluster();
     assert.deepEqual([downIn(statistics), kindsOf(statistics)], [[], ["LINK_BROKEN"]]);
     const [listed] = (await quire.statistics().topics()).items;
-    assert.deepEqual([listed?.leaderlessPartitions, listed?.underReplicatedPartitions], [0, 2]);
+    assert.deepEqual([listed?.leaderlessPartitions, listed?.underReplicatedPartitions], [0, 3]);
     const partitions = await quire.statistics().partitions(topic.name);
-    assert.equal(partitions.filter(({ incompleteNodeIds }) => incompleteNodeIds.length > 0).length, 2);
+    assert.equal(partitions.filter(({ incompleteNodeIds }) => incompleteNodeIds.length > 0).length, 3);
     const { partitionStates } = await topic.describe({ replicaStates: true });
     assert.ok(partitionStates.every(({ leader }) => leader !== undefined));
   }));

@@ -1,12 +1,17 @@
 import { murmur2 } from "../../../base/algorithms/murmur2.js";
 import type { NodeId } from "../../../base/ids.js";
 import type { GroupInfo } from "../../cluster/group-info.js";
-import { isAvoided } from "../../cluster/is-avoided.js";
+import { type HealthView, isAvoided, isFit } from "../../cluster/is-avoided.js";
 import type { ClusterView } from "../../cluster/view.js";
 
-/** A broker with a hung or failing disk stops following the metadata, so its groups move like those of a dead one. */
-export const mayCoordinate = (view: Pick<ClusterView, "brokers" | "isAlive" | "diskHealthOf">, id: NodeId): boolean =>
-  view.isAlive(id) && !isAvoided(view, id);
+/**
+ * A broker with a hung or failing disk stops following the metadata, so its groups move like those of a dead one. So do
+ * the groups at the end of a broken link, because the other end could not relay its members there.
+ */
+export function mayCoordinate(view: HealthView, id: NodeId): boolean {
+  if (!view.isAlive(id) || isAvoided(view, id)) return false;
+  return view.linkHealthOf(id) === "intact" || !view.brokers().some(({ nodeId }) => isFit(view, nodeId));
+}
 
 /**
  * Chooses a group's coordinator: the current one if it may still coordinate, otherwise the first live broker by

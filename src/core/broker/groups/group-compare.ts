@@ -27,7 +27,7 @@ export function isNewer(
 export const isOthers = (
   { coordinator }: GroupInfo,
   before: GroupInfo | undefined,
-  view: Pick<ClusterView, "self" | "brokers" | "isAlive" | "diskHealthOf">,
+  view: Pick<ClusterView, "self" | "brokers" | "isAlive" | "diskHealthOf" | "linkHealthOf">,
 ): boolean =>
   coordinator !== view.self &&
   (mayCoordinate(view, coordinator) || (before !== undefined && before.coordinator !== coordinator));

@@ -3,6 +3,7 @@ import { QuireError } from "../../../base/errors.js";
 import { indexPlus, type NodeId } from "../../../base/ids.js";
 import { partitionNotFound } from "../../../base/refusals.js";
 import type { Replica } from "../../replica/replica-ports.js";
+import { isFit } from "../is-avoided.js";
 import type { StoredPartition } from "../metadata/partitions.js";
 import type { TopicPartition } from "../view.js";
 import type { ControllerOptions } from "./controller.js";
@@ -60,6 +61,11 @@ export async function transferLeader(
   const health = view.diskHealthOf(to);
   if (health !== "healthy" && (!isWritable(health) || view.diskHealthOf(view.self) === "healthy"))
     throw new QuireError("NOT_READY", `broker ${to} cannot lead ${name} now: ${describeDisk(to, health)}`, {
+      details: { nodeId: to },
+      retryAfterMs: 1_000,
+    });
+  if (view.linkHealthOf(to) !== "intact" && isFit(view, view.self))
+    throw new QuireError("NOT_READY", `broker ${to} cannot lead ${name} now: its link to another broker is broken`, {
       details: { nodeId: to },
       retryAfterMs: 1_000,
     });

@@ -70,6 +70,8 @@ export interface Published {
   readonly message: AmqpMessage;
   /** 0 unless the message has passed a delaying exchange. */
   readonly delayMs: number;
+  /** Whether the publisher gets a confirm or a nack. */
+  readonly isConfirmed?: boolean;
   /** The record of the message, if several queues share its conversion. */
   readonly record?: ReturnType<typeof recordOfMessage> | undefined;
 }

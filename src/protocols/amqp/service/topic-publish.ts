@@ -50,6 +50,7 @@ export async function publishToTopic(
     messages.some((each) => topicRefusal(routing, queue, each) !== undefined);
   const bytesMax = isOneByOne ? 0 : Math.min(WRITE_BYTES, topic?.settings.batchBytesMax ?? WRITE_BYTES);
   const refusals = new Map<number, QuireError>();
+  const endsIfStranded = messages.every(({ isConfirmed }) => isConfirmed === true);
   const wasCurrent = routing.amqp.topology.isCurrent;
   await Promise.all(
     splitRecords(records, bytesMax).map(async ({ first, part }) => {
@@ -57,6 +58,7 @@ export async function publishToTopic(
         for (const { positions, outcome } of await write(routing, queue.topic, part, writing, {
           topicId: topic?.topicId,
           mayOverflow: true,
+          endsIfStranded,
           isCountedByCaller: true,
         })) {
           if (outcome instanceof QuireError) for (const position of positions) refusals.set(first + position, outcome);

@@ -7,6 +7,7 @@ import {
   type PlacementRequest,
   place,
 } from "../../../core/cluster/controller/placement.js";
+import { isFit } from "../../../core/cluster/is-avoided.js";
 import type { SectionsAdmin } from "../../../core/cluster/section-info.js";
 import type { ClusterView, TopicSettings } from "../../../core/cluster/view.js";
 import { amqpNotEnabled } from "../model/amqp-refusals.js";
@@ -35,11 +36,7 @@ export function amqpAdmin(options: Options): AmqpAdmin {
         if (command.kind !== "declare-amqp-queue") return command;
         const { topic, leader, ...declaration } = command;
         if (!("mayNameTopic" in topic)) return { ...declaration, topic };
-        const mayLead =
-          leader !== undefined &&
-          view.isAlive(leader) &&
-          view.broker(leader)?.state === undefined &&
-          view.diskHealthOf(leader) === "healthy";
+        const mayLead = leader !== undefined && isFit(view, leader) && view.broker(leader)?.state === undefined;
         const turn = mayLead ? { first: leader, rotation: turns.followers++ } : { rotation: turns.leaders++ };
         return { ...declaration, topic: { ...topic, ...newTopic(options, topicDefaults, turn) } };
       }),

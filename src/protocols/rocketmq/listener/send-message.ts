@@ -54,14 +54,14 @@ function store(
   call: SessionCall,
 ): Promise<readonly StoredPart[]> {
   if (!routing.remotingTopics.has(topic) || !records.some(isDelayed))
-    return write(routing, topic, records, call, { sharesRounds: records.length === 1 });
+    return write(routing, topic, records, call, { sharesRounds: records.length === 1, endsIfStranded: true });
   const storeSome = async (areDelayed: boolean): Promise<StoredPart[]> => {
     const positions = records.flatMap((record, position) => (isDelayed(record) === areDelayed ? position : []));
     const some = records.filter((record) => isDelayed(record) === areDelayed);
     if (some.length === 0) return [];
     try {
       if (areDelayed) return [{ partition: "held", positions, outcome: await hold(routing, topic, some, call) }];
-      const parts = await write(routing, topic, some, call);
+      const parts = await write(routing, topic, some, call, { endsIfStranded: true });
       return parts.map((part) => ({ ...part, positions: part.positions.map((at) => positions[at] as number) }));
     } catch (thrown) {
       return [{ partition: "held", positions, outcome: toQuireError(thrown) }];

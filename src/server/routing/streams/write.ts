@@ -39,6 +39,11 @@ export interface WriteOptions {
    * partition, and thus an entry.
    */
   readonly sharesRounds?: boolean | undefined;
+  /**
+   * Whether the wait for a leader ends early on a broker that is stranded. Only for clients that learn of the failure,
+   * and can send the records to another broker.
+   */
+  readonly endsIfStranded?: boolean | undefined;
   /** Whether the caller counts the stored records in the log of its client. By default, this function does. */
   readonly isCountedByCaller?: boolean | undefined;
 }
@@ -68,6 +73,7 @@ interface Write {
   readonly link: ChainLink | undefined;
   readonly mayOverflow: boolean | undefined;
   readonly sharesRounds: boolean | undefined;
+  readonly endsIfStranded: boolean | undefined;
   readonly resolve: (parts: readonly WrittenPart[]) => void;
 }
 
@@ -87,7 +93,7 @@ export function write(
   topic: string,
   records: readonly PlainRecord[],
   call: SessionCall,
-  { topicId, partition, chain, mayOverflow, sharesRounds, isCountedByCaller }: WriteOptions = {},
+  { topicId, partition, chain, mayOverflow, sharesRounds, endsIfStranded, isCountedByCaller }: WriteOptions = {},
 ): Promise<readonly WrittenPart[]> {
   return new Promise((answer, reject) => {
     const log = isCountedByCaller ? undefined : call.subscriptions;
@@ -104,7 +110,22 @@ export function write(
     routing.writer.lines.run(
       call.signal,
       () =>
-        runSteps({ routing, topic, topicId, records, call, partition, link, mayOverflow, sharesRounds, resolve }, 0),
+        runSteps(
+          {
+            routing,
+            topic,
+            topicId,
+            records,
+            call,
+            partition,
+            link,
+            mayOverflow,
+            sharesRounds,
+            endsIfStranded,
+            resolve,
+          },
+          0,
+        ),
       refuse,
     );
   });
@@ -181,7 +202,7 @@ function awaitTopic({
  * thus delays only its own writers.
  */
 function enqueue(write: Write): Promise<void> | undefined {
-  const { routing, call, link, sharesRounds, mayOverflow, resolve } = write;
+  const { routing, call, link, sharesRounds, endsIfStranded, mayOverflow, resolve } = write;
   const { view, writer, time } = routing;
   if (link?.isRefused() === true) throw earlierWriteFailed(write.topic);
   const topic = view.topic(write.topic);
@@ -200,6 +221,7 @@ function enqueue(write: Write): Promise<void> | undefined {
     link,
     timeoutMs: Math.min(writer.timeoutMs, call.remainingMs()),
     sharesRounds,
+    endsIfStranded,
     mayOverflow,
     resolve,
   });

@@ -22,6 +22,7 @@ function assignedTooEarly() {
       watch: () => () => {},
       isAlive: () => true,
       diskHealthOf: () => "healthy",
+      linkHealthOf: () => "intact",
       leader: () => undefined,
       partition: () => (state.hasTopic ? { replicaSetId: 1 } : undefined),
     },

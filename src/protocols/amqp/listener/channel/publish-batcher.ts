@@ -88,7 +88,7 @@ export class PublishBatcher {
     const isShared = queues.length > 1 && queues.some(({ kind }) => kind !== "temporary");
     const record = isShared ? recordOfMessage(message) : undefined;
     const wasBehind = routed.wasBehind === true || !this.#port.routing.amqp.topology.isCurrent;
-    const common: Copy = { message, delayMs: 0, record, pending, sequence, wasBehind };
+    const common: Copy = { message, delayMs: 0, isConfirmed: tag > 0, record, pending, sequence, wasBehind };
     for (const queue of queues) {
       const copy = delayed.has(queue) ? { ...common, ...copyFor(routed, queue), record: undefined } : common;
       const batch = this.#parked.get(queue)?.copies ?? this.#batches.get(queue);

@@ -85,13 +85,14 @@ export class MetadataLease {
    * for the full time.
    */
   catchUpToConfirm(context: CallContext): Promise<void> | undefined {
-    const { clock } = this.#routing;
+    const { view, clock } = this.#routing;
     const nowMs = clock.monotonicMs();
     if (this.#use(nowMs)) return undefined;
     if (this.#refusal !== undefined && nowMs < this.#refusal.untilMs) return Promise.reject(this.#refusal.error);
     return this.#await(nowMs, context).catch((thrown: unknown) => {
       const endMs = clock.monotonicMs();
-      if (endMs - nowMs >= WAIT_MS_MAX) this.#refusal = { error: toRefusal(thrown), untilMs: endMs + RENEWAL_MS_MAX };
+      if (endMs - nowMs >= WAIT_MS_MAX || view.isStranded)
+        this.#refusal = { error: toRefusal(thrown), untilMs: endMs + RENEWAL_MS_MAX };
       throw thrown;
     });
   }
@@ -121,7 +122,7 @@ export class MetadataLease {
     const { view, clock } = this.#routing;
     const leftMs = countdown(clock, Math.min(WAIT_MS_MAX, remainingMs()));
     for (await this.#renew(); !this.#covers(atMs); await this.#renew()) {
-      if (signal.aborted || leftMs() === 0) {
+      if (signal.aborted || leftMs() === 0 || view.isStranded) {
         throw new QuireError(
           "NOT_READY",
           `broker ${view.self} cannot reach the controller, so its exchanges and queues may be out of date; try again`,

@@ -87,7 +87,7 @@ export class KafkaListener implements Listener {
   #addressOf(nodeId: NodeId): KafkaAddress | undefined {
     const { view } = this.#options.routing;
     const address = nodeId === view.self ? this.#options.port.advertise : view.broker(nodeId)?.listeners?.["kafka"];
-    return address !== undefined && (view.isAlive(nodeId) || view.controller === undefined)
+    return address !== undefined && (view.isAlive(nodeId) || view.controller === undefined || view.isStranded)
       ? splitAddress(address)
       : undefined;
   }

@@ -40,11 +40,11 @@ async function metadata(edge: KafkaEdge, request: MetadataRequest, call: KafkaCa
     if (typeof found !== "number") for (const { replicaSetId } of found.assignments) view.seekLeader(replicaSetId);
   // A leader that joins this list later counts as not available, so the response names only listed brokers.
   const brokers = brokersOf(edge);
-  const listed = new Set(brokers.map(({ nodeId }) => nodeId));
+  const reach = { listed: new Set(brokers.map(({ nodeId }) => nodeId)), isStranded: view.isStranded };
   const describe = (topic: TopicInfo): TopicMetadata => ({
     name: topic.name,
     topicId: topic.topicId,
-    partitions: topic.assignments.map((partition) => describePartition(edge, partition, listed)),
+    partitions: topic.assignments.map((partition) => describePartition(edge, partition, reach)),
     ...(request.includeTopicAuthorizedOperations && {
       topicAuthorizedOperations: authorizedOperations(call, "topic", topic.name),
     }),
@@ -79,15 +79,19 @@ async function metadata(edge: KafkaEdge, request: MetadataRequest, call: KafkaCa
 function describePartition(
   { routing: { view } }: KafkaEdge,
   { partition, replicaSetId, replicas }: PartitionInfo,
-  listed: ReadonlySet<NodeId>,
+  { listed, isStranded }: { readonly listed: ReadonlySet<NodeId>; readonly isStranded: boolean },
 ) {
   const leader = view.leader(replicaSetId);
   const replicaNodes = replicas.map(({ nodeId }) => nodeId);
-  const isReachable = leader !== undefined && listed.has(leader.nodeId);
+  // KafkaJS discards an answer with a missing leader, and would never learn of a broker that knows better. A replica
+  // that does not lead refuses the client, which then asks again.
+  const guess = isStranded ? replicaNodes.find((nodeId) => !view.isAlive(nodeId)) : undefined;
+  const leaderId = leader?.nodeId ?? guess;
+  const isReachable = leaderId !== undefined && listed.has(leaderId);
   return {
     errorCode: isReachable ? ErrorCode.NONE : ErrorCode.LEADER_NOT_AVAILABLE,
     partitionIndex: partition,
-    leaderId: isReachable ? leader.nodeId : -1,
+    leaderId: isReachable ? leaderId : -1,
     leaderEpoch: leader?.term ?? -1,
     replicaNodes,
     isrNodes: replicaNodes.filter((nodeId) => view.isAlive(nodeId)),

@@ -1,10 +1,12 @@
 import { InFlightMap } from "../../../../base/algorithms/in-flight-map.js";
 import { unreachable } from "../../../../base/assert.js";
+import { countdown } from "../../../../base/call-context.js";
 import { QuireError } from "../../../../base/errors.js";
 import type { ReplicaSetId } from "../../../../base/ids.js";
 import { lineLimits } from "../../../../base/limits.js";
 import { onAbort } from "../../../../base/on-abort.js";
 import type { Timer } from "../../../../base/ports.js";
+import { stranded } from "../../../../base/refusals.js";
 import { fromOutcome } from "../../../../server/routing/peer-outcome.js";
 import type { Line } from "../../../../server/routing/peers/pipe.js";
 import { mqttLimits } from "../../model/mqtt-limits.js";
@@ -27,6 +29,8 @@ interface Pending {
   readonly done: (answer: unknown) => void;
   wasSent: boolean;
 }
+
+const ARRIVAL_CHECK_MS = 500;
 
 type Arrival = HostRequest & { readonly kind: "connect" | "join" };
 
@@ -86,7 +90,12 @@ export class CoordinatorLine {
         unlisten();
       };
       signal.throwIfAborted();
-      const timer = this.#routing.clock.after(mqttLimits.requestMs, () => giveUp(noAnswer()));
+      const { view, clock } = this.#routing;
+      const leftMs = countdown(clock, mqttLimits.requestMs);
+      const timer = clock.every(ARRIVAL_CHECK_MS, () => {
+        if (leftMs() === 0) giveUp(noAnswer());
+        else if (!this.#isWelcomed && view.isStranded) giveUp(stranded(view.self));
+      });
       const unlisten = onAbort(signal, () => giveUp(signal.reason));
       this.ask(connectionId, request, (answer) => {
         finish();

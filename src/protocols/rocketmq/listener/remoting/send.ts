@@ -125,6 +125,7 @@ async function append(
   const parts = await write(edge.routing, topic, records, call, {
     partition: chosen,
     sharesRounds: records.length === 1,
+    endsIfStranded: true,
   });
   const { partition, outcome } = parts[0] as WrittenPart;
   if (outcome instanceof QuireError) throw outcome;

@@ -11,8 +11,9 @@ export interface PartTerms {
   readonly lane: ClientLane;
   readonly link: ChainLink | undefined;
   readonly timeoutMs: number;
-  /** See `WriteOptions`. */
+  /** For these two, see `WriteOptions`. */
   readonly sharesRounds?: boolean | undefined;
+  readonly endsIfStranded?: boolean | undefined;
   /**
    * If present, the records that exceed the length of an AMQP queue leave the part, and the others are written. Gets
    * their positions in the part as it is then.

@@ -15,7 +15,7 @@ interface QueuedPart extends Omit<PartitionRecords, "records"> {
   readonly queue: WriteQueue;
 }
 
-interface WriteTerms extends Pick<PartTerms, "lane" | "link" | "timeoutMs" | "sharesRounds"> {
+interface WriteTerms extends Pick<PartTerms, "lane" | "link" | "timeoutMs" | "sharesRounds" | "endsIfStranded"> {
   /** See `WriteOptions`. */
   readonly mayOverflow: boolean | undefined;
   readonly resolve: (parts: readonly WrittenPart[]) => void;
@@ -64,7 +64,7 @@ export class PendingWrite {
 
   /** @param at the place of the part's outcome */
   #add({ partition, positions: given, routedBy, encoded, queue }: QueuedPart, at: number, timeoutMs: number): void {
-    const { lane, link, sharesRounds, mayOverflow, resolve } = this.#terms;
+    const { lane, link, sharesRounds, endsIfStranded, mayOverflow, resolve } = this.#terms;
     let positions = given;
     const done = (outcome: Outcome): void => {
       this.#written[at] = { partition, positions, outcome };
@@ -92,6 +92,7 @@ export class PendingWrite {
       link,
       timeoutMs,
       sharesRounds,
+      endsIfStranded,
       routedBy,
       onOverflow: mayOverflow ? onOverflow : undefined,
       placeAgain: routedBy === undefined ? undefined : placeAgain,

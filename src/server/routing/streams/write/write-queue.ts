@@ -4,6 +4,7 @@ import type { ReplicaSetId } from "../../../../base/ids.js";
 import { KIB, limits, writeLimits } from "../../../../base/limits.js";
 import type { Timer } from "../../../../base/ports.js";
 import { overflowOf } from "../../../../base/queues/overflow.js";
+import { stranded } from "../../../../base/refusals.js";
 import { AppendPlace } from "../../../../base/scheduler/append-place.js";
 import { isFencedOff } from "../../../../base/topics/key-routing.js";
 import { filledBatchBytesOf, isLarge } from "../../../../base/topics/size-limits.js";
@@ -112,7 +113,7 @@ export class WriteQueue {
 
   /** Calls `done` once, and later. */
   add({ batch, jobs, bytes }: EncodedPart, terms: PartTerms, done: Part["done"]): Part {
-    const { lane, link, timeoutMs, onOverflow, routedBy, placeAgain } = terms;
+    const { lane, link, timeoutMs, onOverflow, routedBy, placeAgain, endsIfStranded } = terms;
     const expire = (): void => this.#settle(part, part.isSent ? this.#unknown() : this.#notWritten(timeoutMs));
     const part: Part = {
       batch,
@@ -122,6 +123,7 @@ export class WriteQueue {
       link,
       onOverflow,
       placeAgain,
+      endsIfStranded,
       done,
       slot: undefined,
       isSent: false,
@@ -192,8 +194,7 @@ export class WriteQueue {
       return this.#crossFence();
     const leader = view.seekLeader(this.#replicaSetId);
     const remote = otherBroker(view, leader?.nodeId);
-    if (leader === undefined || (remote === undefined && leader.nodeId !== view.self))
-      return this.#pauseAfter(this.#lastError);
+    if (leader === undefined || (remote === undefined && leader.nodeId !== view.self)) return this.#awaitLeader();
     // A large part is always a batch of its own.
     const next = this.#batch?.parts[0] ?? this.#parts.values().next().value;
     const full = remote === undefined ? fullAdmissionFor(dataPlane, next?.batch.body.length ?? 0) : undefined;
@@ -202,6 +203,16 @@ export class WriteQueue {
     this.#batch ??= this.#nextBatch();
     if (this.#batch !== undefined) this.#begin(this.#batch, leader, remote);
     else if (!this.isEmpty) this.#pauseAfter(this.#services.producer.failure);
+  }
+
+  /** Before the pauses have grown to their maximum, the leadership may only be changing hands. */
+  #awaitLeader(): void {
+    const { view } = this.#services;
+    const isHopeless = this.#pauseMs === PAUSE_MS_MAX && view.isStranded;
+    this.#pauseAfter(this.#lastError);
+    if (!isHopeless) return;
+    for (const part of [...this.#parts])
+      if (part.endsIfStranded === true) this.#settle(part, part.isSent ? this.#unknown() : stranded(view.self));
   }
 
   /** Places the parts with keys again. All parts keep their order in each partition. */

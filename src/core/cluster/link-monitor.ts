@@ -1,0 +1,104 @@
+import { judgeLinks, type LinkHealth, type LinkReport } from "../../base/cluster/link-health.js";
+import type { NodeId } from "../../base/ids.js";
+import type { Clock, Logger, Timer } from "../../base/ports.js";
+import type { LocalView } from "./local-view.js";
+
+export interface LinkMonitorOptions {
+  readonly view: Pick<LocalView, "self" | "brokers" | "isAlive" | "linkHealthOf" | "onLinkHealth" | "watch">;
+  /** Sends this broker's report to all others, including those that connect later. */
+  readonly announce: (report: LinkReport) => void;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly electionTimeoutMs: number;
+}
+
+/**
+ * A link counts as broken after this many election timeouts. The brokers notice the end or the start of another broker
+ * up to one timeout apart, and its links look broken in between.
+ */
+const BREAK_TIMEOUTS = 1.5;
+/** Leaderships return only after this many election timeouts, so that a link that fails often does not move them. */
+const MEND_TIMEOUTS = 5;
+
+/** Compares this broker's links with those of the brokers that it reaches, and announces its `LinkHealth`. */
+export class LinkMonitor {
+  readonly #options: LinkMonitorOptions;
+  readonly #reported = new Map<NodeId, readonly number[]>();
+  #connected: readonly NodeId[] = [];
+  /** The latest judgement. It becomes the health if it lasts. */
+  #judged: LinkHealth = "intact";
+  #settling: Timer | undefined;
+  #unwatch: (() => void) | undefined;
+
+  constructor(options: LinkMonitorOptions) {
+    this.#options = options;
+  }
+
+  start(): void {
+    this.#unwatch = this.#options.view.watch(() => this.#viewChanged());
+    this.#viewChanged();
+  }
+
+  stop(): void {
+    this.#unwatch?.();
+    this.#unwatch = undefined;
+    this.#settling?.cancel();
+  }
+
+  /** Takes the report of another broker. Undefined when its stream has closed. */
+  onReport(from: NodeId, report: LinkReport | undefined): void {
+    if (report === undefined) this.#reported.delete(from);
+    else this.#reported.set(from, report.connectedNodeIds);
+    this.#options.view.onLinkHealth(from, report?.health ?? "intact");
+    if (this.#unwatch !== undefined) this.#judge();
+  }
+
+  #viewChanged(): void {
+    const { view } = this.#options;
+    const connected = view
+      .brokers()
+      .flatMap(({ nodeId }) => (nodeId !== view.self && view.isAlive(nodeId) ? nodeId : []));
+    if (connected.join() === this.#connected.join()) return;
+    this.#connected = connected;
+    this.#announce();
+    this.#judge();
+  }
+
+  #judge(): void {
+    const { view, clock, electionTimeoutMs } = this.#options;
+    const judged = this.#judgeNow();
+    if (judged === this.#judged) return;
+    this.#judged = judged;
+    this.#settling?.cancel();
+    if (judged === view.linkHealthOf(view.self)) return;
+    const timeouts = judged === "intact" ? MEND_TIMEOUTS : BREAK_TIMEOUTS;
+    this.#settling = clock.after(timeouts * electionTimeoutMs, () => this.#become(judged));
+  }
+
+  #judgeNow(): LinkHealth {
+    const { view } = this.#options;
+    if (view.brokers().every(({ nodeId }) => view.isAlive(nodeId))) return "intact";
+    const connected = new Map<number, readonly number[]>([[view.self, this.#connected]]);
+    for (const [nodeId, nodeIds] of this.#reported)
+      if (this.#connected.includes(nodeId)) connected.set(nodeId, nodeIds);
+    return judgeLinks(view.self, connected);
+  }
+
+  #become(health: LinkHealth): void {
+    const { view, logger } = this.#options;
+    view.onLinkHealth(view.self, health);
+    this.#announce();
+    const unreached = view.brokers().flatMap(({ nodeId }) => (view.isAlive(nodeId) ? [] : nodeId));
+    if (health === "intact") logger.info({}, "the links of this broker are intact again, and it may lead");
+    else
+      logger.warn(
+        { health, unreached },
+        "a link to a running broker is broken: this broker hands its leaderships to brokers that reach all others",
+      );
+  }
+
+  #announce(): void {
+    const { view, announce } = this.#options;
+    announce({ connectedNodeIds: this.#connected, health: view.linkHealthOf(view.self) });
+  }
+}

@@ -1,0 +1,56 @@
+import { describeDisk, isWritable } from "../base/cluster/disk-health.js";
+import { QuireError } from "../base/errors.js";
+import type { Clock, Logger, Timer } from "../base/ports.js";
+import { isAvoided } from "../core/cluster/is-avoided.js";
+import type { LocalView } from "../core/cluster/local-view.js";
+import type { DiskMonitor } from "../core/storage/health/disk-monitor.js";
+import type { SocketServer } from "../server/listener/socket-server.js";
+
+/** A disk that hangs for a shorter time costs no client its connection. */
+const HUNG_MS_MAX = 10_000;
+
+interface SendClientsAwayParts {
+  readonly view: LocalView;
+  readonly disk: Pick<DiskMonitor, "sickForMs" | "watch">;
+  readonly sockets: Pick<SocketServer, "turnAway">;
+  readonly clock: Clock;
+  readonly logger: Logger;
+}
+
+/**
+ * Closes and refuses the connections of protocols while this broker's disk keeps it from following the metadata, and
+ * other brokers are well. These clients leave a broker only when their connection ends. Returns the function that
+ * stops this.
+ */
+export function sendClientsAway({ view, disk, sockets, clock, logger }: SendClientsAwayParts): () => void {
+  let hung: Timer | undefined;
+  let hasHungTooLong = false;
+  let isTurningAway = false;
+  const review = (): void => {
+    const health = view.diskHealthOf(view.self);
+    const isStuck = disk.sickForMs !== undefined && !isWritable(health) && isAvoided(view, view.self);
+    if (isStuck) {
+      hung ??= clock.after(HUNG_MS_MAX, () => {
+        hasHungTooLong = true;
+        review();
+      });
+    } else {
+      hung?.cancel();
+      hung = undefined;
+      hasHungTooLong = false;
+    }
+    // A partition that no other broker can lead is still read here.
+    const mustTurnAway = isStuck && (!view.ready || (hasHungTooLong && view.ledBy(view.self).size === 0));
+    if (mustTurnAway === isTurningAway) return;
+    isTurningAway = mustTurnAway;
+    const why = `${describeDisk(view.self, health)}; connect to another broker`;
+    if (mustTurnAway) logger.warn({ health }, "closing the connections of protocols, so that their clients move on");
+    sockets.turnAway(mustTurnAway ? new QuireError("SHUTTING_DOWN", why) : undefined);
+  };
+  const watches = [view.watch(review), disk.watch(review)];
+  review();
+  return () => {
+    for (const unwatch of watches) unwatch();
+    hung?.cancel();
+  };
+}
