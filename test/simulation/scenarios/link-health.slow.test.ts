@@ -91,7 +91,8 @@ test("a broker that has long been cut off refers Kafka clients to other brokers"
       const { connectSocket } = scenario.network.portsOf(process);
       cutOff(scenario, broker);
       await scenario.sleep(12 * SECOND_MS);
-      const cluster = new KafkaCluster({ brokers: [address], clock: process.clock, connectSocket });
+      const access = { brokers: [address], tls: undefined, login: undefined, clientId: "test", timeoutMs: SECOND_MS };
+      const cluster = new KafkaCluster({ ...access, clock: process.clock, connectSocket });
       await cluster.refresh();
       assert.notEqual(cluster.leaderOf({ topic: topic.name, partition: 0 }), address);
       cluster.close();
