@@ -114,7 +114,7 @@ export class WriteQueue {
   /** Calls `done` once, and later. */
   add({ batch, jobs, bytes }: EncodedPart, terms: PartTerms, done: Part["done"]): Part {
     const { lane, link, timeoutMs, onOverflow, routedBy, placeAgain, endsIfStranded } = terms;
-    const expire = (): void => this.#settle(part, part.isSent ? this.#unknown() : this.#notWritten(timeoutMs));
+    const expire = (): void => this.#endWait(part, this.#notWritten(timeoutMs));
     const part: Part = {
       batch,
       jobs,
@@ -211,8 +211,11 @@ export class WriteQueue {
     const isHopeless = this.#pauseMs === PAUSE_MS_MAX && view.isStranded;
     this.#pauseAfter(this.#lastError);
     if (!isHopeless) return;
-    for (const part of [...this.#parts])
-      if (part.endsIfStranded === true) this.#settle(part, part.isSent ? this.#unknown() : stranded(view.self));
+    for (const part of [...this.#parts]) if (part.endsIfStranded === true) this.#endWait(part, stranded(view.self));
+  }
+
+  #endWait(part: Part, notWritten: QuireError): void {
+    this.#settle(part, part.isSent ? this.#unknown() : notWritten);
   }
 
   /** Places the parts with keys again. All parts keep their order in each partition. */
