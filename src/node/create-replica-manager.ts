@@ -62,6 +62,7 @@ export function createReplicaManager(context: BrokerContext, parts: ReplicaManag
     metrics,
     takesRecords: (bytes) => disk.space.takes(bytes),
     diskHealthOf: (broker) => parts.view.diskHealthOf(broker),
+    awaitsWitnesses: () => !parts.rollback.gate.isOpen,
     unsynced: new UnsyncedBytes(UNSYNCED_PER_INFLIGHT * config.produce.inflightBytesMax),
     onRecords: (from, bytes) => replicated.add(bytes, config.rack, parts.view.broker(from)?.rack),
     featureLevel: () => metadata.state.sections.featureLevel.level,

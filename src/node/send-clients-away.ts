@@ -28,8 +28,8 @@ export function sendClientsAway({ view, disk, sockets, clock, logger }: SendClie
   let isTurningAway = false;
   const review = (): void => {
     const health = view.diskHealthOf(view.self);
-    const isStuck = disk.sickForMs !== undefined && !isWritable(health) && isAvoided(view, view.self);
-    if (isStuck) {
+    const isSick = disk.sickForMs !== undefined && isAvoided(view, view.self);
+    if (isSick && !isWritable(health)) {
       hung ??= clock.after(HUNG_MS_MAX, () => {
         hasHungTooLong = true;
         review();
@@ -40,7 +40,7 @@ export function sendClientsAway({ view, disk, sockets, clock, logger }: SendClie
       hasHungTooLong = false;
     }
     // A partition that no other broker can lead is still read here.
-    const mustTurnAway = isStuck && (!view.ready || (hasHungTooLong && view.ledBy(view.self).size === 0));
+    const mustTurnAway = isSick && (!view.ready || (hasHungTooLong && view.ledBy(view.self).size === 0));
     if (mustTurnAway === isTurningAway) return;
     isTurningAway = mustTurnAway;
     const why = `${describeDisk(view.self, health)}; connect to another broker`;

@@ -17,8 +17,12 @@ export interface LinkMonitorOptions {
  * up to one timeout apart, and its links look broken in between.
  */
 const BREAK_TIMEOUTS = 1.5;
-/** Leaderships return only after this many election timeouts, so that a link that fails often does not move them. */
-const MEND_TIMEOUTS = 5;
+/**
+ * A link counts as mended after this many election timeouts. The number grows with each relapse, so that a link that
+ * fails again and again does not move leaderships back and forth.
+ */
+const MEND_TIMEOUTS = { min: 5, factor: 4, max: 120 } as const;
+const RELAPSE_TIMEOUTS = 60;
 
 /** Compares this broker's links with those of the brokers that it reaches, and announces its `LinkHealth`. */
 export class LinkMonitor {
@@ -27,6 +31,10 @@ export class LinkMonitor {
   #connected: readonly NodeId[] = [];
   /** The latest judgement. It becomes the health if it lasts. */
   #judged: LinkHealth = "intact";
+  /** The brokers that were out of reach when the links last stopped being intact. */
+  #unreached: readonly NodeId[] = [];
+  #mendTimeouts: number = MEND_TIMEOUTS.min;
+  #mendedMs = Number.NEGATIVE_INFINITY;
   #settling: Timer | undefined;
   #unwatch: (() => void) | undefined;
 
@@ -71,7 +79,9 @@ export class LinkMonitor {
     this.#judged = judged;
     this.#settling?.cancel();
     if (judged === view.linkHealthOf(view.self)) return;
-    const timeouts = judged === "intact" ? MEND_TIMEOUTS : BREAK_TIMEOUTS;
+    // If no link has returned, the other end has died, or was dead before a busy broker noticed that.
+    const hasReturned = this.#unreached.some((nodeId) => view.isAlive(nodeId));
+    const timeouts = judged !== "intact" ? BREAK_TIMEOUTS : hasReturned ? this.#mendTimeouts : 0;
     this.#settling = clock.after(timeouts * electionTimeoutMs, () => this.#become(judged));
   }
 
@@ -85,10 +95,17 @@ export class LinkMonitor {
   }
 
   #become(health: LinkHealth): void {
-    const { view, logger } = this.#options;
+    const { view, clock, logger, electionTimeoutMs } = this.#options;
+    const nowMs = clock.monotonicMs();
+    const isRelapse = nowMs - this.#mendedMs < RELAPSE_TIMEOUTS * electionTimeoutMs;
+    const { min, factor, max } = MEND_TIMEOUTS;
+    if (health === "intact") this.#mendedMs = nowMs;
+    else if (view.linkHealthOf(view.self) === "intact")
+      this.#mendTimeouts = isRelapse ? Math.min(factor * this.#mendTimeouts, max) : min;
     view.onLinkHealth(view.self, health);
     this.#announce();
     const unreached = view.brokers().flatMap(({ nodeId }) => (view.isAlive(nodeId) ? [] : nodeId));
+    this.#unreached = unreached;
     if (health === "intact") logger.info({}, "the links of this broker are intact again, and it may lead");
     else
       logger.warn(

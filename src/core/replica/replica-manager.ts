@@ -53,6 +53,8 @@ export interface ReplicaManagerOptions extends FrameOptions {
   readonly takesRecords: (bytes: number) => boolean;
   /** Default: all disks are healthy. */
   readonly diskHealthOf?: (nodeId: NodeId) => DiskHealth;
+  /** Whether another broker may yet report that this disk went back in time. A sole voter then does not campaign. */
+  readonly awaitsWitnesses?: () => boolean;
   /** Default: no limit. */
   readonly unsynced?: UnsyncedBytes;
   /** Called with the size of the new records in a leader's message. */

@@ -22,6 +22,8 @@ export interface ReplicaTickerOptions {
   readonly core: Pick<CoreOptions, "heartbeatTicks" | "electionTicks">;
   readonly isDown: (nodeId: NodeId) => boolean;
   readonly diskHealthOf?: (nodeId: NodeId) => DiskHealth;
+  /** See `ReplicaManagerOptions`. */
+  readonly awaitsWitnesses?: () => boolean;
 }
 
 /**
@@ -107,12 +109,19 @@ export class ReplicaTicker {
   }
 
   #beginRound(): void {
-    if (this.#metadata !== undefined && !this.#sickCampaigns.skipsTick(this.#metadata)) this.#metadata.tick();
+    this.#tickMetadata();
     if (this.#isInRound) return;
     this.#rounds += 1;
     this.#isInRound = this.#awake.size > this.#options.limits.directMax;
     if (this.#isInRound) void this.#options.lane.each(this.#round(), (replica) => this.#tick(replica));
     else for (const replica of this.#awake) this.#tick(replica);
+  }
+
+  /** The partitions open after the witnesses have answered, and other voters of the metadata need messages to win. */
+  #tickMetadata(): void {
+    const replica = this.#metadata;
+    if (replica === undefined || this.#sickCampaigns.skipsTick(replica)) return;
+    if (replica.configuration.voters.length > 1 || this.#options.awaitsWitnesses?.() !== true) replica.tick();
   }
 
   *#round(): Iterable<LocalReplica> {

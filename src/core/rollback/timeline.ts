@@ -35,10 +35,18 @@ export const withRun = ({ runs }: Timeline, run: Run): Timeline => ({
 /** Returns the run that began on an older state of the disk than `seen`, or undefined if `own` continues `seen`. */
 export function findFork(seen: Timeline, own: Timeline): Run | undefined {
   const common = lastCommonRun(seen, own);
-  // After many starts, the common runs are forgotten. A rollback is usually noticed in the first run after it.
-  if (common === -1) return own.runs.findLast(({ from }) => from < seen.count);
+  if (common === -1) return guessFork(seen, own);
   const next = own.runs[common + 1];
   return next !== undefined && next.from < seen.count ? next : undefined;
+}
+
+/**
+ * No run is common after many starts, or if the restored folder is older than the first stamp. A run that began among
+ * the stamps of `seen` follows the rollback. Otherwise the rollback is probably noticed in the first run after it.
+ */
+function guessFork(seen: Timeline, own: Timeline): Run | undefined {
+  const earlier = own.runs.filter(({ from }) => from < seen.count);
+  return earlier.find(({ from }) => from >= (seen.runs[0]?.from ?? 0)) ?? earlier.at(-1);
 }
 
 /**

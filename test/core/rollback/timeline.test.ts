@@ -24,6 +24,10 @@ test("a rollback is found after so many starts in the lost time that no run is c
   assert.equal(findFork(timeline(900, [20, 800], [21, 850]), timeline(51, [1, 0], [2, 50]))?.id, 2);
 });
 
+test("a rollback to a folder without stamps is found in its first run, although the broker has restarted since", () => {
+  assert.equal(findFork(timeline(100, [1, 0]), timeline(9, [2, 0], [3, 5]))?.id, 2);
+});
+
 test("a stamp that its own run has yet to make is ahead", () => {
   assert.ok(isAhead(timeline(60, [1, 0]), timeline(50, [1, 0])));
   assert.ok(!isAhead(timeline(50, [1, 0]), timeline(50, [1, 0])));

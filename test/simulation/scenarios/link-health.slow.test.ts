@@ -32,6 +32,36 @@ for (const isOneWay of [false, true]) {
     ));
 }
 
+test("a link that fails again and again moves the leaderships only at first", () =>
+  Scenario.run(
+    async (scenario) => {
+      const [one, other] = scenario.brokers as [SimBroker, SimBroker];
+      const flap = async (times: number): Promise<void> => {
+        for (const _ of numbers(times)) {
+          const mend = cutOff(scenario, one, [other]);
+          await scenario.sleep(4 * SECOND_MS);
+          mend();
+          await scenario.sleep(16 * SECOND_MS);
+        }
+      };
+      await flap(2);
+      const terms = termsOf(scenario);
+      await flap(4);
+      assert.deepEqual(termsOf(scenario), terms);
+      await scenario.until(() => leads(one) > 0 && leads(other) > 0);
+    },
+    { partitions: 3 },
+  ));
+
+test("the end of a broken link may lead at once when the other end dies", () =>
+  Scenario.run(async (scenario) => {
+    const [one, other] = scenario.brokers as [SimBroker, SimBroker];
+    cutOff(scenario, one, [other]);
+    await scenario.until(() => healthOf(one) === "partial");
+    other.process?.die();
+    await scenario.until(() => healthOf(one) === "intact", SECOND_MS);
+  }));
+
 test("a consumer group leaves a coordinator that another broker does not reach", () =>
   Scenario.run(async (scenario, { topic }) => {
     let handled = 0;

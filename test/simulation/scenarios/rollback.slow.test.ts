@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { DiskCopy } from "../disk/sim-disk.js";
 import { RollbackStage, TOPICS } from "./rollback-stage.js";
-import { numbers, SECOND_MS } from "./scenario.js";
+import { numbers, Scenario, SECOND_MS } from "./scenario.js";
 
 /** Takes a snapshot of the victim while a broker is away. Only the victim and the witness get records 10 to 19. */
 async function writeAfterSnapshot(stage: RollbackStage): Promise<DiskCopy> {
@@ -220,3 +220,26 @@ test("a broker that has caught up from the witness is a witness too", () =>
     await stage.assertOnAllReplicas(numbers(21));
     assert.deepEqual(await stage.losses(), []);
   }));
+
+test("a restored sole voter of the metadata waits for its witness, which keeps the newer topics", () =>
+  Scenario.run(
+    async (scenario, { quire }) => {
+      const victim = scenario.brokers[0] ?? assert.fail();
+      const witness = scenario.join(4, { through: 1 });
+      await scenario.until(() => witness.routing?.view.ready);
+      await scenario.sleep(3 * SECOND_MS);
+      const snapshot = victim.disk.copy();
+      await quire.topic("newer").create({ partitions: 1, replicas: 2 });
+      await quire.topic("newer").send(1);
+      await scenario.sleep(3 * SECOND_MS);
+      victim.process?.die();
+      victim.disk.restore(snapshot);
+      scenario.network.faults.delay("b4", "b1", 150);
+      victim.start();
+      await scenario.sleep(20 * SECOND_MS);
+      assert.ok(!witness.disk.paths().some((path) => path.includes("lost-records")));
+      assert.ok(witness.routing?.view.topic("newer") !== undefined);
+    },
+    { replicas: 1 },
+    { founders: 1 },
+  ));

@@ -32,6 +32,7 @@ export interface ScenarioClient {
 type BrokerChoices = Partial<
   Pick<
     SimBrokerOptions,
+    | "founders"
     | "measures"
     | "racks"
     | "hasMetrics"
@@ -55,7 +56,7 @@ type BrokerChoices = Partial<
 export class Scenario {
   readonly world: World;
   readonly network: SimNetwork;
-  /** The founders. */
+  /** The founders, unless the choices name fewer. The others are off then. */
   readonly brokers: readonly SimBroker[];
   /** The node ids of the brokers that have ended because they were removed. */
   readonly removed: number[] = [];

@@ -1,15 +1,22 @@
 import { murmur2 } from "../../../base/algorithms/murmur2.js";
+import { DISK_HEALTH_LEVEL } from "../../../base/feature-level.js";
 import type { NodeId } from "../../../base/ids.js";
 import type { GroupInfo } from "../../cluster/group-info.js";
 import { type HealthView, isAvoided, isFit } from "../../cluster/is-avoided.js";
-import type { ClusterView } from "../../cluster/view.js";
+import type { BrokerInfo, ClusterView } from "../../cluster/view.js";
+
+export type CoordinatorView = HealthView & Pick<ClusterView, "featureLevelOf">;
 
 /**
  * A broker with a hung or failing disk stops following the metadata, so its groups move like those of a dead one. So do
- * the groups at the end of a broken link, because the other end could not relay its members there.
+ * the groups at the end of a broken link, because the other end could not relay its members there. A broker of a
+ * release before 0.5.0 knows neither reason, and would send the members back.
  */
-export function mayCoordinate(view: HealthView, id: NodeId): boolean {
-  if (!view.isAlive(id) || isAvoided(view, id)) return false;
+export function mayCoordinate(view: CoordinatorView, id: NodeId): boolean {
+  if (!view.isAlive(id)) return false;
+  const isOlder = ({ nodeId }: BrokerInfo): boolean => (view.featureLevelOf(nodeId) ?? Infinity) < DISK_HEALTH_LEVEL;
+  if (isFit(view, id) || view.brokers().some(isOlder)) return true;
+  if (isAvoided(view, id)) return false;
   return view.linkHealthOf(id) === "intact" || !view.brokers().some(({ nodeId }) => isFit(view, nodeId));
 }
 

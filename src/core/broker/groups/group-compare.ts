@@ -1,6 +1,6 @@
 import type { GroupInfo, GroupMemberInfo } from "../../cluster/group-info.js";
 import type { ClusterView } from "../../cluster/view.js";
-import { mayCoordinate } from "./choose-coordinator.js";
+import { type CoordinatorView, mayCoordinate } from "./choose-coordinator.js";
 
 /**
  * Whether the view has a newer state of a group than `known`. If the group is missing from the view, either it was
@@ -27,7 +27,7 @@ export function isNewer(
 export const isOthers = (
   { coordinator }: GroupInfo,
   before: GroupInfo | undefined,
-  view: Pick<ClusterView, "self" | "brokers" | "isAlive" | "diskHealthOf" | "linkHealthOf">,
+  view: CoordinatorView & Pick<ClusterView, "self">,
 ): boolean =>
   coordinator !== view.self &&
   (mayCoordinate(view, coordinator) || (before !== undefined && before.coordinator !== coordinator));

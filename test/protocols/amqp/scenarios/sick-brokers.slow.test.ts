@@ -82,14 +82,27 @@ test("a message without a confirm outlasts twenty seconds in which its broker is
     assert.deepEqual(valuesOf(await queue.getAll()), [0, 7]);
   }));
 
-test("a broker whose metadata has stopped on a failing disk closes its connections", () =>
-  run(async ({ scenario, broker, client }) => {
-    broker.disk.failWrites("EIO", 60 * SECOND_MS);
-    const { quire } = await scenario.connect();
-    await quire.topic("other").create({ partitions: 1, replicas: 1 });
-    await scenario.until(() => client.hasEnded, 5 * SECOND_MS);
-    assert.match(JSON.stringify(client.received.at(-1)), /"replyCode":320.*connect to another broker/);
+test("a message that a cut-off broker has nacked is not sent again after those that its publisher sends elsewhere", () =>
+  run(async ({ scenario, queue, broker, publish }) => {
+    const heal = cutOff(scenario, broker);
+    assert.equal((await publish())[0], "basic.nack");
+    await queue.publish([1, 2], { through: queue.leader ?? assert.fail() });
+    // The first attempt could still arrive from a socket's buffer.
+    for (const { machine } of scenario.brokers) scenario.network.faults.reset(broker.machine.name, machine.name);
+    heal();
+    await scenario.sleep(10 * SECOND_MS);
+    assert.deepEqual(valuesOf(await queue.getAll()), [0, 1, 2]);
   }));
+
+for (const code of ["EIO", "ENOSPC"] as const)
+  test(`a broker whose metadata has stopped with ${code} closes its connections`, () =>
+    run(async ({ scenario, broker, client }) => {
+      broker.disk.failWrites(code, 60 * SECOND_MS);
+      const { quire } = await scenario.connect();
+      await quire.topic("other").create({ partitions: 1, replicas: 1 });
+      await scenario.until(() => client.hasEnded, 5 * SECOND_MS);
+      assert.match(JSON.stringify(client.received.at(-1)), /"replyCode":320.*connect to another broker/);
+    }));
 
 test("a disk that hangs briefly costs no connection, and one that keeps hanging sends the clients away", () =>
   run(async ({ scenario, broker, client, publish }) => {

@@ -21,6 +21,8 @@ type TopicMetadata = NonNullable<MetadataResponse["topics"]>[number];
 /** The `endpointType` of DescribeCluster that asks for brokers, and not for Kafka's separate controllers. */
 const BROKER_ENDPOINTS = 1;
 const FIRST_VERSION_WITH_NULL_NAMES = 12;
+/** A stranded broker guesses another leader after this time, because the last one may be dead. */
+const GUESS_MS = 1_000;
 
 export const metadataApis = (edge: KafkaEdge): ServedApi[] => [
   serve(Metadata, (request, call) => metadata(edge, request, call)),
@@ -77,15 +79,18 @@ async function metadata(edge: KafkaEdge, request: MetadataRequest, call: KafkaCa
 
 /** Only a leader knows which replicas are complete, so each connected replica counts as in sync. */
 function describePartition(
-  { routing: { view } }: KafkaEdge,
+  { routing: { view, clock } }: KafkaEdge,
   { partition, replicaSetId, replicas }: PartitionInfo,
   { listed, isStranded }: { readonly listed: ReadonlySet<NodeId>; readonly isStranded: boolean },
 ) {
   const leader = view.leader(replicaSetId);
   const replicaNodes = replicas.map(({ nodeId }) => nodeId);
+  const offlineReplicas = replicaNodes.filter((nodeId) => !view.isAlive(nodeId));
   // KafkaJS discards an answer with a missing leader, and would never learn of a broker that knows better. A replica
   // that does not lead refuses the client, which then asks again.
-  const guess = isStranded ? replicaNodes.find((nodeId) => !view.isAlive(nodeId)) : undefined;
+  const guess = isStranded
+    ? offlineReplicas[Math.floor(clock.monotonicMs() / GUESS_MS) % offlineReplicas.length]
+    : undefined;
   const leaderId = leader?.nodeId ?? guess;
   const isReachable = leaderId !== undefined && listed.has(leaderId);
   return {
@@ -95,7 +100,7 @@ function describePartition(
     leaderEpoch: leader?.term ?? -1,
     replicaNodes,
     isrNodes: replicaNodes.filter((nodeId) => view.isAlive(nodeId)),
-    offlineReplicas: replicaNodes.filter((nodeId) => !view.isAlive(nodeId)),
+    offlineReplicas,
   };
 }
 

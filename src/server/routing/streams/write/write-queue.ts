@@ -212,6 +212,8 @@ export class WriteQueue {
     this.#pauseAfter(this.#lastError);
     if (!isHopeless) return;
     for (const part of [...this.#parts]) if (part.endsIfStranded === true) this.#endWait(part, stranded(view.self));
+    // A later attempt would store the batch after the records that its clients send through other brokers.
+    if (this.#batch?.parts.every((part) => !this.#parts.has(part)) === true) this.#giveUp();
   }
 
   #endWait(part: Part, notWritten: QuireError): void {
