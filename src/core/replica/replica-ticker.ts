@@ -147,6 +147,7 @@ export class ReplicaTicker {
 
   #tick(replica: LocalReplica): void {
     if (!this.#awake.has(replica) || this.#sickCampaigns.skipsTick(replica)) return;
+    this.#sickCampaigns.passOverSickLeader(replica);
     // The proposals of a former leader need ticks to fail in time.
     if (replica.consensus.isCampaignDue && !replica.hasWaitingProposals && !this.#elections.enter(replica)) {
       this.#awake.delete(replica);

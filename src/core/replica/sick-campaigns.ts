@@ -37,6 +37,18 @@ export class SickCampaigns {
     return waitedTicks < TIMEOUTS_WAITED * electionTicks;
   }
 
+  /**
+   * Ends the wait of a new replica for a preferred leader whose disk has become sick since the replica was opened.
+   * Before the first term, `peer-down` has no other effect.
+   */
+  passOverSickLeader(replica: LocalReplica): void {
+    const { self, diskHealthOf } = this.#options;
+    if (replica.term > 0 || diskHealthOf(self) !== "healthy") return;
+    const [preferred] = replica.configuration.voters;
+    if (preferred !== undefined && diskHealthOf(preferred.nodeId) !== "healthy")
+      replica.step({ kind: "peer-down", nodeId: preferred.nodeId });
+  }
+
   /** A replica with a newer log than a candidate's may be the only one that can win. */
   #hasHealthyRival({ configuration, consensus }: LocalReplica): boolean {
     const { self, diskHealthOf, isDown } = this.#options;

@@ -98,6 +98,7 @@ export class ServedPartitions {
     if (this.#closed !== undefined || view.featureLevel < FOLLOWER_READS_LEVEL) return undefined;
     // Without a controller, this broker would not learn that a permission was withdrawn or the topic deleted.
     if (!view.ready || view.controller === undefined || view.broker(view.self)?.rack !== rack) return undefined;
+    if (view.diskHealthOf(view.self) === "hung") return undefined;
     const topic = view.topic(at.topic);
     const partition = topic?.assignments[at.partition];
     const replica = partition && this.#replicaOf(partition.replicaSetId);

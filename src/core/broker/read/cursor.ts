@@ -10,6 +10,7 @@ import type { ChunkCache } from "../compaction/chunk-cache.js";
 import { ChunkDirectory } from "../compaction/chunk-directory.js";
 import { CopyState } from "../copies/state/copy-state.js";
 import type { ReadTarget } from "../data-plane-port.js";
+import type { Deadlines } from "../partition/deadlines.js";
 import { findState } from "../partition/partition-state.js";
 import type { TrafficCounters } from "../partition/partition-traffic.js";
 import type { ServedPartitions } from "../partition/served-partitions.js";
@@ -24,6 +25,7 @@ import type { ReadMetrics } from "./read-metrics.js";
 import type { ReadPace } from "./read-pace.js";
 import type { RecordSelector } from "./record-selector.js";
 import { STORE_PENDING, type StoreWait } from "./store-wait.js";
+import { whileServed } from "./while-served.js";
 
 /**
  * If a read returns at least this many entries but none of the wanted records, the cursor looks up the log index of the
@@ -40,6 +42,7 @@ const SCAN_BYTES_MAX = MIB;
 
 export interface CursorOptions {
   readonly partitions: ServedPartitions;
+  readonly deadlines: Deadlines;
   readonly pace: ReadPace;
   readonly reads: ReadMetrics;
   readonly traffic: TrafficCounters;
@@ -57,6 +60,7 @@ export class Cursor {
   /** If set, a read returns nothing while its entries come from the object store. */
   storeWait: StoreWait | undefined;
   readonly #partitions: ServedPartitions;
+  readonly #deadlines: Deadlines;
   readonly #at: ReadTarget;
   readonly #pace: ReadPace;
   readonly #reads: ReadMetrics;
@@ -87,11 +91,12 @@ export class Cursor {
   #selectedShare = 1;
 
   constructor(
-    { partitions, pace, reads, traffic, chunks, conversions, selector }: CursorOptions,
+    { partitions, deadlines, pace, reads, traffic, chunks, conversions, selector }: CursorOptions,
     at: ReadTarget,
     position: Offset,
   ) {
     this.#partitions = partitions;
+    this.#deadlines = deadlines;
     this.#pace = pace;
     this.#reads = reads;
     this.#traffic = traffic;
@@ -380,7 +385,8 @@ export class Cursor {
   }
 
   #load<Result>(isStored: boolean, read: () => Promise<Result>): Promise<Result> {
-    return isStored && this.storeWait !== undefined ? this.storeWait.unlessSlow(read) : read();
+    const reading = isStored && this.storeWait !== undefined ? this.storeWait.unlessSlow(read) : read();
+    return whileServed(this.#deadlines, () => this.check(), reading);
   }
 
   /** Returns no batches if the read is no longer wanted. The wait may take seconds. */

@@ -38,6 +38,7 @@ export function nearFollower(
   if (view.featureLevel < FOLLOWER_READS_LEVEL) return undefined;
   if (isNear(leader === undefined ? view.leader(replicaSetId)?.nodeId : view.self)) return undefined;
   const near = replicas.filter(({ nodeId, replicaId }) => {
+    if (view.diskHealthOf(nodeId) === "hung") return false;
     if (leader === undefined) return isNear(nodeId);
     const progress = leader.progressOf(replicaId);
     const isFit = progress?.match !== undefined && progress.votes && !progress.isInDoubt && !progress.isLagging;

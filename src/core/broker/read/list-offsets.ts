@@ -23,6 +23,7 @@ import { historyOf } from "../tiers/state/history-of.js";
 import { localStartOf, storedParts } from "../tiers/state/needs.js";
 import { findUnderstatedBatch, type TimeSearch, throwIfCancelled } from "./find-understated-batch.js";
 import { followedAt } from "./follower-reads.js";
+import { whileServed } from "./while-served.js";
 
 export interface ListOptions extends ConfirmOptions {
   readonly times: RecordTimes;
@@ -65,9 +66,12 @@ export async function listOffset(
     case "offset":
       checkInRange(at, replica, position.offset);
       return { offset: position.offset, timestampMs: undefined, term: replica.term };
-    case "timestamp":
+    case "timestamp": {
       await confirm(options, at, replica);
-      return { ...(await atTimestamp(options.times, at, replica, position, signal)), term: replica.term };
+      const search = atTimestamp(options.times, at, replica, position, signal);
+      const found = await whileServed(options.deadlines, () => options.partitions.serving(at), search);
+      return { ...found, term: replica.term };
+    }
     default:
       return unreachable(position);
   }
