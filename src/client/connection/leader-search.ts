@@ -1,7 +1,10 @@
 import type { Clock } from "../../base/ports.js";
 import { type BrokerChecks, RANKS } from "./broker-checks.js";
 
-/** Each switch costs a snapshot. A client with more partitions than this switches less often, in proportion. */
+/**
+ * Each switch costs a snapshot. A client with more partitions than this switches less often, in proportion, unless the
+ * watched broker lacks a link to a broker that runs.
+ */
 const PARTITIONS_PER_STALL = 1_000;
 const SLOWDOWN_MAX = 10;
 /** The number of brokers that are checked for one switch. */
@@ -15,9 +18,11 @@ const SERVING_SWITCHES_MAX = 2;
 export interface LeaderSearchParts {
   readonly clock: Clock;
   readonly stallMs: number;
-  readonly checks: Pick<BrokerChecks, "check">;
+  readonly checks: Pick<BrokerChecks, "check" | "findBroker">;
   /** Returns the number of partitions in a snapshot for this client. */
   readonly countPartitions: () => number;
+  /** Returns the addresses of the brokers to which the watched broker has no link. Empty until its snapshot arrives. */
+  readonly unlinkedAddresses: () => readonly string[];
 }
 
 export interface SearchedBroker {
@@ -33,6 +38,8 @@ export interface SearchedBroker {
 export class LeaderSearch {
   readonly #parts: LeaderSearchParts;
   #dueMs = Number.NEGATIVE_INFINITY;
+  /** Until this time, only a missing link justifies a switch. */
+  #slowedUntilMs = Number.NEGATIVE_INFINITY;
   #servingSwitches = 0;
 
   constructor(parts: LeaderSearchParts) {
@@ -48,13 +55,18 @@ export class LeaderSearch {
    * the pause until the next switch is due.
    */
   async next(watched: string, others: readonly string[]): Promise<SearchedBroker | undefined> {
-    const { clock, stallMs, checks, countPartitions } = this.#parts;
+    const { clock, stallMs, checks, countPartitions, unlinkedAddresses } = this.#parts;
+    const nowMs = clock.monotonicMs();
+    const isNewOutage = nowMs > this.#dueMs + 2 * stallMs;
+    this.#dueMs = nowMs + stallMs;
+    if (isNewOutage) this.#servingSwitches = 0;
+    const isSlowed = nowMs < this.#slowedUntilMs;
+    if (isSlowed && (await checks.findBroker(unlinkedAddresses(), RANKS.unready)) === undefined) return undefined;
     const slowdown = Math.min(SLOWDOWN_MAX, Math.max(1, countPartitions() / PARTITIONS_PER_STALL));
-    const isNewOutage = clock.monotonicMs() > this.#dueMs + 2 * stallMs;
-    this.#dueMs = clock.monotonicMs() + slowdown * stallMs;
+    this.#slowedUntilMs = nowMs + slowdown * stallMs;
     const candidates = others.slice(0, CANDIDATES).map((address) => ({ address, condition: checks.check(address) }));
     const isServing = (await checks.check(watched)) === "serving";
-    this.#servingSwitches = isServing ? (isNewOutage ? 0 : this.#servingSwitches) + 1 : 0;
+    this.#servingSwitches = isServing ? this.#servingSwitches + 1 : 0;
     const isLastResort = this.#servingSwitches > SERVING_SWITCHES_MAX;
     const rankMin = isServing && !isLastResort ? RANKS.serving : RANKS.unready;
     for (const { address, condition } of candidates)

@@ -74,6 +74,7 @@ export class MetadataWatcher {
       stallMs: parts.options.stallMs,
       checks: parts.connections.checks,
       countPartitions: () => parts.cache.countPartitions(),
+      unlinkedAddresses: () => (this.#answeredUntilMs === Number.POSITIVE_INFINITY ? parts.cache.downAddresses() : []),
     });
     parts.closing.addEventListener("abort", () => this.#requestTimer?.cancel(), { once: true });
   }

@@ -1,6 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { QuireError } from "../../../src/base/errors.js";
+import { MetadataCache } from "../../../src/client/connection/metadata-cache.js";
+import { Endpoint } from "../../../src/testing/network/endpoint.js";
 import { clusterService } from "../../../src/wire/services.js";
 import { healthService } from "../../../src/wire/standard-services.js";
 import { cutOff } from "./cut-off.js";
@@ -27,6 +29,57 @@ test("a client asks at a steady, low rate during an outage, although many partit
     },
     { partitions: 30 },
   ));
+
+test("a client with many partitions soon finds a leader that the watched broker does not reach", (context) =>
+  Scenario.run(
+    async (scenario) => {
+      context.mock.method(MetadataCache.prototype, "countPartitions", () => 20_000);
+      await scenario.until(() => scenario.leader);
+      const owner = scenario.leader ?? assert.fail();
+      const others = scenario.brokers.filter((broker) => broker !== owner);
+      owner.process?.die();
+      await scenario.sleep(5 * SECOND_MS);
+      // Both clients begin a search and then pause it, each at one of the brokers that run.
+      const clients = await Promise.all(others.map(({ address }) => scenario.connect({ brokers: [address] })));
+      const { mock } = context.mock.method(scenario.network, "intercept");
+      const sent = Promise.all(clients.map(({ topic }) => topic.send(1)));
+      await scenario.sleep(5 * SECOND_MS);
+      const watches = mock.calls.filter(({ arguments: [call] }) => call.path === clusterService.WatchMetadata.path);
+      assert.equal(watches.length, 2 * clients.length, "one snapshot for the topic, and one for the search");
+
+      cutOff(scenario, owner, others.slice(0, 1));
+      owner.start();
+      await scenario.until(() => scenario.leader === owner);
+      const servingMs = scenario.nowMs;
+      await sent;
+
+      assertBetween(scenario.nowMs - servingMs, 0, 2 * SECOND_MS);
+    },
+    { replicas: 1 },
+  ));
+
+for (const keepaliveMs of [undefined, 500]) {
+  test(`records wait for a silent connection as long as the keepalive options say (${keepaliveMs ?? "default"})`, (context) =>
+    Scenario.run(async (scenario) => {
+      const { mock } = context.mock.method(Endpoint, "connect");
+      const options =
+        keepaliveMs === undefined ? {} : { keepaliveTimeMs: keepaliveMs, keepaliveTimeoutMs: keepaliveMs };
+      const { topic, process } = await scenario.connect(options);
+      const records = topic.read({ from: "earliest" })[Symbol.asyncIterator]();
+      await Promise.all([topic.send(0), records.next()]);
+      // Like a firewall that has forgotten the open connections, and lets new ones pass.
+      for (const {
+        arguments: [, client, server],
+      } of mock.calls)
+        if (client.process === process) for (const end of [client, server]) end.send = () => {};
+      const silentMs = scenario.nowMs;
+
+      await Promise.all([topic.send(1), records.next()]);
+
+      const detectionMs = 2 * (keepaliveMs ?? 3 * SECOND_MS);
+      assertBetween(scenario.nowMs - silentMs, detectionMs / 2, detectionMs + SECOND_MS / 2);
+    }));
+}
 
 test("a client connects at once to machines that return after a long time without power", () =>
   Scenario.run(async (scenario) => {
