@@ -35,6 +35,12 @@ export type {
   IncompleteReplica,
   ReplicaDescription,
 } from "./admin/cluster-description.js";
+export type {
+  BrokerStatistics,
+  ClusterStatistics,
+  ClusterStatisticsOptions,
+  Problem,
+} from "./admin/cluster-statistics.js";
 export type { ClusterStatus } from "./admin/cluster-status.js";
 export type {
   GroupDescription,
@@ -44,7 +50,9 @@ export type {
   GroupSummary,
   KafkaGroupDetails,
 } from "./admin/group-description.js";
+export type { GroupStatistics, ListGroupStatisticsOptions, StalledPartition } from "./admin/group-statistics.js";
 export type { GroupOptions, Groups, ResetGroupOptions, ResetPartition } from "./admin/groups.js";
+export type { History, HistorySubject } from "./admin/history.js";
 export type {
   BrokerLoad,
   BrokerProgress,
@@ -64,6 +72,7 @@ export type {
   SuccessorOption,
   WaitOptions,
 } from "./admin/operations.js";
+export type { ListQueueStatisticsOptions, QueueStatistics } from "./admin/queue-statistics.js";
 export type {
   CreateTokenOptions,
   CreateUserOptions,
@@ -73,24 +82,7 @@ export type {
 } from "./admin/security.js";
 export type { Caller, CreatedToken, TokenDescription, UserDescription } from "./admin/security-description.js";
 export type { Statistics } from "./admin/statistics.js";
-export type {
-  BrokerStatistics,
-  ClusterStatistics,
-  ClusterStatisticsOptions,
-  GroupStatistics,
-  History,
-  HistorySubject,
-  ListGroupStatisticsOptions,
-  ListQueueStatisticsOptions,
-  ListTopicStatisticsOptions,
-  PartitionStatistics,
-  Problem,
-  QueueStatistics,
-  StalledPartition,
-  StatisticsPage,
-  TopicStatistics,
-  Traffic,
-} from "./admin/statistics-description.js";
+export type { StatisticsPage } from "./admin/statistics-page.js";
 export type { StoreStatistics, TierStatistics } from "./admin/tier-statistics.js";
 export type {
   CreateTopicOptions,
@@ -100,6 +92,12 @@ export type {
   TopicSettings,
   UpdateTopicOptions,
 } from "./admin/topic-description.js";
+export type {
+  ListTopicStatisticsOptions,
+  PartitionStatistics,
+  TopicStatistics,
+  Traffic,
+} from "./admin/topic-statistics.js";
 export type { OpenTransaction, TransactionList, Transactions } from "./admin/transactions.js";
 export type { CloseOnSignalOptions } from "./close-on-signal.js";
 export type { CallLimits } from "./connection/calls.js";

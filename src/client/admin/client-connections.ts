@@ -13,7 +13,7 @@ import { connectionService } from "../../wire/services.js";
 import type { CallLimits } from "../connection/calls.js";
 import type { Metadata } from "../connection/metadata.js";
 import { checkNames, checkNumber, refuse } from "../options/option-checks.js";
-import type { StatisticsPage } from "./statistics-description.js";
+import type { StatisticsPage } from "./statistics-page.js";
 
 export interface ListConnectionsOptions extends ConnectionSelection, CallLimits {
   /**

@@ -14,6 +14,7 @@ import type { ClientOptions } from "../options/connect-options.js";
 import { checkNames } from "../options/option-checks.js";
 import type { ClientPorts } from "../shared/client-ports.js";
 import { clusterDescription } from "./cluster-description.js";
+import { type ClusterStatistics, clusterStatistics, type Problem } from "./cluster-statistics.js";
 import {
   type BrokerView,
   chooseExaminers,
@@ -22,7 +23,6 @@ import {
   type MergedViews,
   mergeViews,
 } from "./merge-views.js";
-import { type ClusterStatistics, clusterStatistics, type Problem } from "./statistics-description.js";
 
 /**
  * The state of the cluster, according to all brokers that have answered. A broker is `alive` if it has answered, or if

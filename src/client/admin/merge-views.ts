@@ -6,7 +6,7 @@
 import { type BrokenLink, type Connectivity, connectivityOf, type Links } from "../../base/cluster/broken-links.js";
 import type { ReplicaCondition } from "../../base/cluster/replica-condition.js";
 import type { BrokerDescription, ClusterDescription } from "./cluster-description.js";
-import type { Problem } from "./statistics-description.js";
+import type { Problem } from "./cluster-statistics.js";
 
 /** The cluster as one broker sees it. */
 export interface BrokerView {

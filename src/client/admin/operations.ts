@@ -14,6 +14,7 @@ import { operationsService, statisticsService } from "../../wire/services.js";
 import { type CallLimits, LIMIT_NAMES } from "../connection/calls.js";
 import type { Metadata } from "../connection/metadata.js";
 import { checkNames, refuse } from "../options/option-checks.js";
+import { clusterStatistics } from "./cluster-statistics.js";
 import {
   type BrokerProgress,
   brokerProgress,
@@ -26,7 +27,6 @@ import {
   moveTotals,
   type PartitionTarget,
 } from "./move-description.js";
-import { clusterStatistics } from "./statistics-description.js";
 
 /** Without `topic`, all moves are selected. */
 export interface MoveSelection {

@@ -12,26 +12,18 @@ import type { CallLimits } from "../connection/calls.js";
 import type { Metadata } from "../connection/metadata.js";
 import { checkNames, checkNumber, refuse } from "../options/option-checks.js";
 import { allPages } from "../shared/all-pages.js";
+import { type ClusterStatistics, type ClusterStatisticsOptions, clusterStatistics } from "./cluster-statistics.js";
+import { type GroupStatistics, groupStatistics, type ListGroupStatisticsOptions } from "./group-statistics.js";
+import { type History, type HistorySubject, historyOf } from "./history.js";
+import { type ListQueueStatisticsOptions, type QueueStatistics, queueStatistics } from "./queue-statistics.js";
+import type { StatisticsPage } from "./statistics-page.js";
 import {
-  type ClusterStatistics,
-  type ClusterStatisticsOptions,
-  clusterStatistics,
-  type GroupStatistics,
-  groupStatistics,
-  type History,
-  type HistorySubject,
-  historyOf,
-  type ListGroupStatisticsOptions,
-  type ListQueueStatisticsOptions,
   type ListTopicStatisticsOptions,
   type PartitionStatistics,
   partitionStatistics,
-  type QueueStatistics,
-  queueStatistics,
-  type StatisticsPage,
   type TopicStatistics,
   topicStatistics,
-} from "./statistics-description.js";
+} from "./topic-statistics.js";
 
 const PAGE_SIZE = { value: 100, min: 1, max: 1_000 };
 const DURATION_MS = { value: 3_600_000, min: 60_000, max: 86_400_000 };

@@ -4,7 +4,7 @@ import { AMQP_LIMITS_LEVEL, AMQP_RULES_LEVEL, USER_NOTES_LEVEL } from "../../../
 import type { ImportEntry, ImportOutcome } from "../../../base/import-entry.js";
 import { limits } from "../../../base/limits.js";
 import { finish } from "../../../base/scheduler/sliced.js";
-import type { StatisticsPage } from "../../../client/admin/statistics-description.js";
+import type { StatisticsPage } from "../../../client/admin/statistics-page.js";
 import { type CallLimits, type Calls, LIMIT_NAMES } from "../../../client/connection/calls.js";
 import type { ClientOptions } from "../../../client/options/connect-options.js";
 import { checkNames, checkNumber } from "../../../client/options/option-checks.js";
