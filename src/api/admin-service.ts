@@ -1,7 +1,9 @@
 import { placeOf } from "../base/algorithms/sorted-names.js";
 import { type CallContext, maySee } from "../base/call-context.js";
+import type { ReplicaSetId } from "../base/ids.js";
 import { limits } from "../base/limits.js";
 import { isInternalTopic } from "../base/topics/coordinator-topic.js";
+import type { Quorums } from "../core/cluster/completeness.js";
 import type { TopicInfo } from "../core/cluster/view.js";
 import { raiseClusterFeatureLevel } from "../server/routing/feature-level.js";
 import { confirmTopic } from "../server/routing/newest-topic.js";
@@ -25,7 +27,7 @@ import type {
 import type { Empty, Init } from "../wire/messages/messages.js";
 import { adminService } from "../wire/services.js";
 import { parseCreateTopic, parseUpdateTopic } from "./admin-requests.js";
-import { partitionStates } from "./describe-cluster.js";
+import { otherQuorums, partitionStates } from "./describe-cluster.js";
 import type { Edge } from "./edge.js";
 import { listedAtOnce } from "./metadata-pages.js";
 import { decodePageToken, tokenAfterPage } from "./page-token.js";
@@ -94,12 +96,25 @@ export async function listTopics(
     if (topic.name !== after && maySee(context, "topic", topic.name)) found.push(topic);
   }
   const selected = found.slice(0, pageSize);
-  const page = selected.slice(0, listedAtOnce(selected));
+  const page = selected.slice(0, listedAtOnce(selected, request.quorumsInEffect));
+  // A topic in its first version uses the quorums with which it was created.
+  const changed = request.quorumsInEffect ? page.filter(({ version }) => version > 1) : [];
+  const quorums = await edge.completeness.quorumsOf(changed);
   return {
-    // With the configurations of Kafka clients, a page could exceed the size of a message.
-    topics: page.map((topic) => described(edge, { ...topic, settings: { ...topic.settings, kafkaConfigs: {} } })),
+    topics: page.map((topic) => listed(edge, topic, quorums)),
     nextPageToken: tokenAfterPage(page, found, prefix, ({ name }) => name),
   };
+}
+
+function listed(edge: Edge, topic: TopicInfo, quorums: ReadonlyMap<ReplicaSetId, Quorums>): Init<TopicMessage> {
+  // With the configurations of Kafka clients, a page could exceed the size of a message.
+  const message = described(edge, { ...topic, settings: { ...topic.settings, kafkaConfigs: {} } });
+  if (quorums.size === 0) return message;
+  const states = topic.assignments.map(({ partition, replicaSetId }) => ({
+    ...message.partitionStates?.[partition],
+    quorumsInEffect: otherQuorums(topic, quorums.get(replicaSetId)),
+  }));
+  return { ...message, partitionStates: states };
 }
 
 export async function updateTopic(

@@ -137,21 +137,23 @@ function named(view: ClusterView, replica: IncompleteReplica): Init<IncompleteRe
   return { topic: found?.topic.name ?? "", partition: found?.partition.partition ?? 0, replica: replicaState(replica) };
 }
 
+/** Returns the quorums that a partition uses, if they differ from those of its topic. */
+export const otherQuorums = (topic: Quorums, used: Quorums | undefined): Quorums | undefined =>
+  used?.replicas === topic.replicas && used.writeQuorum === topic.writeQuorum && used.readQuorum === topic.readQuorum
+    ? undefined
+    : used;
+
 /** Returns the partitions of a topic, with the condition of each replica. */
 export function partitionStates(
   view: ClusterView,
   { assignments, ...topic }: TopicInfo,
   { incomplete, quorums }: Completeness,
 ): Init<PartitionMessage>[] {
-  const ifOther = (used: Quorums | undefined): Quorums | undefined =>
-    used?.replicas === topic.replicas && used.writeQuorum === topic.writeQuorum && used.readQuorum === topic.readQuorum
-      ? undefined
-      : used;
   const found = new Map(incomplete.map((replica) => [`${replica.replicaSetId}@${replica.nodeId}`, replica]));
   return assignments.map((partition) => ({
     ...partitionMetadata(view, partition),
     targetNodeIds: partition.move?.target ?? [],
-    quorumsInEffect: ifOther(quorums?.get(partition.replicaSetId)),
+    quorumsInEffect: otherQuorums(topic, quorums?.get(partition.replicaSetId)),
     replicaStates: partition.replicas.map(({ nodeId }) =>
       replicaState(
         found.get(`${partition.replicaSetId}@${nodeId}`) ?? { nodeId, condition: "complete", missing: undefined },

@@ -26,7 +26,7 @@ export interface EdgeLimits extends CallLimits {
 
 /** The components of a broker that the public services use. */
 export interface Edge extends Routing {
-  readonly completeness: Pick<CompletenessSurvey, "ofTopic" | "ofCluster">;
+  readonly completeness: Pick<CompletenessSurvey, "ofTopic" | "ofCluster" | "quorumsOf">;
   readonly statistics: Pick<Statistics, "cluster" | "partitions" | "history" | "names">;
   /** Without it, this broker answers every request from its own view. */
   readonly brokerCalls?: BrokerCalls | undefined;

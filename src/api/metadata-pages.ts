@@ -44,13 +44,19 @@ export const bytesOfTopic = ({
 
 /** The maximum size of the fields that a topic has in lists and descriptions, but not in `TopicMetadata`. */
 const SETTINGS_BYTES = 130;
+/** The maximum size of a partition's `quorums_in_effect`. */
+const QUORUMS_BYTES = 8;
 
 /**
  * Returns how many of the first topics fit into one response with all their settings. The result is at least 1 unless
  * there are no topics.
  */
-export const listedAtOnce = (topics: readonly TopicInfo[]): number =>
-  fitting(topics, limits.responseBytes, (topic) => SETTINGS_BYTES + bytesOfTopic(topic));
+export const listedAtOnce = (topics: readonly TopicInfo[], withQuorums = false): number =>
+  fitting(
+    topics,
+    limits.responseBytes,
+    (topic) => SETTINGS_BYTES + bytesOfTopic(topic) + (withQuorums ? topic.partitions * QUORUMS_BYTES : 0),
+  );
 
 export interface PageSize {
   readonly topicsMax?: number;

@@ -87,6 +87,7 @@ export type { StoreStatistics, TierStatistics } from "./admin/tier-statistics.js
 export type {
   CreateTopicOptions,
   DescribeTopicOptions,
+  ListTopicsOptions,
   PartitionDescription,
   TopicDescription,
   TopicSettings,

@@ -8,7 +8,7 @@ import type { Groups } from "./admin/groups.js";
 import { Operations } from "./admin/operations.js";
 import type { Security } from "./admin/security.js";
 import type { Statistics } from "./admin/statistics.js";
-import type { TopicDescription } from "./admin/topic-description.js";
+import type { ListTopicsOptions, TopicDescription } from "./admin/topic-description.js";
 import { Transactions } from "./admin/transactions.js";
 import type { BackupCalls } from "./backup/backup-calls.js";
 import type { StoreCalls } from "./backup/store-calls.js";
@@ -316,11 +316,8 @@ export class Quire implements AsyncDisposable {
   }
 
   /** Returns the topics whose names begin with `prefix`, sorted by name. Default: all topics. */
-  topics({
-    prefix = "",
-    ...limits
-  }: CallLimits & { readonly prefix?: string } = {}): Promise<readonly TopicDescription[]> {
-    return this.#parts.admin.listTopics(prefix, limits);
+  topics(options: ListTopicsOptions = {}): Promise<readonly TopicDescription[]> {
+    return this.#parts.admin.listTopics(options);
   }
 
   /**

@@ -57,6 +57,9 @@ class FakeCompleteness {
   async ofTopic(): Promise<Completeness> {
     return this.answer;
   }
+  async quorumsOf(): Promise<NonNullable<Completeness["quorums"]>> {
+    return this.answer.quorums ?? new Map();
+  }
   async ofCluster(): Promise<Completeness> {
     return this.answer;
   }

@@ -2,6 +2,7 @@ import { command } from "../command-line/command.js";
 import { connectionOptions, withQuire } from "../options/connection.js";
 import { jsonOption } from "../options/shared-options.js";
 import { print, printJson, printMessage } from "../output/print.js";
+import { pendingInList } from "../status/pending-changes.js";
 
 export const exportCommand = command({
   usage: "export",
@@ -22,8 +23,12 @@ export const exportCommand = command({
       return printJson((await import("../../tools/cluster-file/cluster-file.js")).clusterFileSchema(stateKinds));
     const { exportCluster, exportText } = await import("../../tools/cluster-file/export-cluster.js");
     const { leftOutOfExport } = await import("../../tools/state-kinds/left-out.js");
-    const [exported, leftOut] = await withQuire(args, (quire) =>
-      Promise.all([exportCluster(quire, stateKinds), leftOutOfExport(quire, stateKinds)]),
+    const [exported, leftOut, pending] = await withQuire(args, (quire) =>
+      Promise.all([
+        exportCluster(quire, stateKinds),
+        leftOutOfExport(quire, stateKinds),
+        quire.topics({ quorumsInEffect: true }).then((topics) => pendingInList(quire, topics)),
+      ]),
     );
     if (leftOut.length > 0)
       printMessage(
@@ -31,6 +36,8 @@ export const exportCommand = command({
       );
     if (exported.warning !== undefined)
       printMessage(`quire: the export is marked as partial, because ${exported.warning}`);
+    // The file keeps the requested quorums, because applying those in effect would take the change back.
+    if (pending.length > 0) printMessage(["quire: the export has the requested quorums", ...pending].join("\n"));
     if (args.json) return printJson({ ...(exported.warning !== undefined && { partial: true }), ...exported.sections });
     print(exportText(exported));
   },

@@ -6,6 +6,7 @@ import { jsonOption, prefixOption } from "../options/shared-options.js";
 import { isForPerson, plural, print, printJson, printMessage, table } from "../output/print.js";
 import { servedQueueCell, servedQueueHead } from "../output/served-queue-text.js";
 import { sortedByName } from "../output/sorted-by-name.js";
+import { pendingInList } from "../status/pending-changes.js";
 
 export const topicListCommand = command({
   usage: "topic list",
@@ -18,33 +19,41 @@ export const topicListCommand = command({
   },
   examples: [["$0 topic list --prefix orders.", "topics whose names begin with orders."]],
   async run(args) {
-    const found = await withQuire(args, (quire) => quire.topics({ prefix: args.prefix }));
-    if (args.json) return printJson(found);
-    if (found.length === 0) return print("No topics. To create one: quire topic create NAME");
-    const topics = isForPerson() ? shownTopics(found, args.all || args.prefix !== "") : found;
-    const hasOwnNames = isForPerson() && topics.some(({ display }) => display?.vhost);
-    if (topics.length > 0)
-      print(
-        table(
-          ["TOPIC", "PARTITIONS", "N", "W", "R", "FLUSH", ...(hasOwnNames ? ["STORED AS"] : servedQueueHead(topics))],
-          topics.map(({ name, partitions, replicas, writeQuorum, readQuorum, settings, amqpQueue, display }) => [
-            hasOwnNames ? shownTopic({ name, display }) : name,
-            partitions,
-            replicas,
-            writeQuorum,
-            readQuorum,
-            settings.flush ?? "batch",
-            ...(hasOwnNames ? [display?.vhost ? name : ""] : servedQueueCell(amqpQueue)),
-          ]),
-        ),
-      );
-    if (topics.length < found.length)
-      printMessage(
-        `--all also lists ${plural(found.length - topics.length, "derived topic")}, ` +
-          "such as those of AMQP queues, replies and dead letters.",
-      );
+    const { found, pending } = await withQuire(args, async (quire) => {
+      const found = await quire.topics({ prefix: args.prefix, quorumsInEffect: true });
+      return { found, pending: await pendingInList(quire, found) };
+    });
+    if (args.json) printJson(found);
+    else printTopics(found, args.all || args.prefix !== "");
+    for (const sentence of pending) printMessage(sentence);
   },
 });
+
+function printTopics(found: readonly TopicDescription[], withDerived: boolean): void {
+  if (found.length === 0) return print("No topics. To create one: quire topic create NAME");
+  const topics = isForPerson() ? shownTopics(found, withDerived) : found;
+  const hasOwnNames = isForPerson() && topics.some(({ display }) => display?.vhost);
+  if (topics.length > 0)
+    print(
+      table(
+        ["TOPIC", "PARTITIONS", "N", "W", "R", "FLUSH", ...(hasOwnNames ? ["STORED AS"] : servedQueueHead(topics))],
+        topics.map(({ name, partitions, replicas, writeQuorum, readQuorum, settings, amqpQueue, display }) => [
+          hasOwnNames ? shownTopic({ name, display }) : name,
+          partitions,
+          replicas,
+          writeQuorum,
+          readQuorum,
+          settings.flush ?? "batch",
+          ...(hasOwnNames ? [display?.vhost ? name : ""] : servedQueueCell(amqpQueue)),
+        ]),
+      ),
+    );
+  if (topics.length < found.length)
+    printMessage(
+      `--all also lists ${plural(found.length - topics.length, "derived topic")}, ` +
+        "such as those of AMQP queues, replies and dead letters.",
+    );
+}
 
 const shownTopic = ({ name, display }: { name: string; display?: DisplayName | undefined }): string =>
   display?.vhost ? distinctName({ topic: name, display }) : name;

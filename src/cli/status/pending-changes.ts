@@ -5,14 +5,16 @@ import type { Clock } from "../../base/ports.js";
 import { systemClock } from "../../base/system-ports.js";
 import { delay } from "../../base/waiting.js";
 import type { Quire, TopicDescription } from "../../client/index.js";
-import { pendingPartitions, pendingQuorums } from "../../console/web/model/pending-change.js";
+import { formerQuorums, pendingPartitions, pendingQuorums } from "../../console/web/model/pending-change.js";
 import { forEachLimited } from "../../tools/backup/for-each-limited.js";
-import { paragraph, print, printJson, printMessage } from "../output/print.js";
+import { paragraph, plural, print, printJson, printMessage } from "../output/print.js";
 
 /** Partitions with all their brokers change their quorums and elect their first leaders within this time. */
 const EFFECT_MS_MAX = 3_000;
 const POLL_MS = 100;
 const TOPICS_AT_A_TIME = 32;
+/** A list explains this many pending changes, and counts the others. */
+const EXPLAINED_MAX = 10;
 
 export interface Expected {
   /** Whether the change has named N, W or R. */
@@ -67,6 +69,28 @@ export async function pendingInTopics(quire: Quire, before: readonly TopicDescri
     pending[at] = await pendingChanges(quire, changed, { quorums: true, firstNew: topic.partitions });
   });
   return pending.flat();
+}
+
+/**
+ * Returns a sentence for each listed topic whose quorums are not in effect, with what the change waits for.
+ *
+ * @param listed the result of `Quire.topics` with `quorumsInEffect`
+ */
+export async function pendingInList(quire: Quire, listed: readonly TopicDescription[]): Promise<string[]> {
+  const waiting = listed.filter((topic) => formerQuorums(topic) !== undefined);
+  const explain = async (topic: TopicDescription): Promise<string | undefined> => {
+    const described = quire.topic(topic.name).describe({ replicaStates: true, timeoutMs: EFFECT_MS_MAX });
+    // After a failure, the list still shows that the change is pending. Only the reason is less exact.
+    return pendingQuorums(await described.catch(() => topic));
+  };
+  const sentences = await Promise.all(waiting.slice(0, EXPLAINED_MAX).map(explain));
+  const others = waiting.length - EXPLAINED_MAX;
+  if (others > 0)
+    sentences.push(
+      `The quorums of ${plural(others, "more topic")} are not in effect either. ` +
+        "quire topic list --json shows them as quorumsInEffect.",
+    );
+  return sentences.flatMap((sentence) => sentence ?? []);
 }
 
 /**

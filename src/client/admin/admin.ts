@@ -29,6 +29,7 @@ import { type ClusterDescription, clusterDescription } from "./cluster-descripti
 import {
   type CreateTopicOptions,
   type DescribeTopicOptions,
+  type ListTopicsOptions,
   settingsMessage,
   type TopicDescription,
   topicDescription,
@@ -110,8 +111,9 @@ export class Admin {
     return topicDescription(current(topic, "topic"));
   }
 
-  async listTopics(prefix: string, limits: CallLimits): Promise<readonly TopicDescription[]> {
-    const request = { pageSize: PAGE_SIZE, namePrefix: prefix };
+  async listTopics(options: ListTopicsOptions): Promise<readonly TopicDescription[]> {
+    const { prefix = "", quorumsInEffect = false, ...limits } = options;
+    const request = { pageSize: PAGE_SIZE, namePrefix: prefix, quorumsInEffect };
     const pages = await allPages((pageToken) =>
       this.#metadata.calls.call(adminService.ListTopics, { ...request, pageToken }, pickLimits(limits)),
     );

@@ -155,7 +155,8 @@ export interface PartitionDescription {
   readonly replicaStates?: readonly ReplicaDescription[];
   /**
    * The N, W and R that the partition uses now, if they are known to differ from those of the topic, because a change
-   * is not in effect yet. Present only together with `replicaStates`.
+   * is not in effect yet. Present only together with `replicaStates`, and with
+   * `ListTopicsOptions.quorumsInEffect`.
    */
   readonly quorumsInEffect?: Pick<TopicDescription, "replicas" | "writeQuorum" | "readQuorum">;
 }
@@ -195,6 +196,16 @@ export interface DescribeTopicOptions extends CallLimits {
    * few seconds if a replica is incomplete. Default: false.
    */
   readonly replicaStates?: boolean;
+}
+
+export interface ListTopicsOptions extends CallLimits {
+  /** Selects the topics whose names begin with this text. Default: all topics. */
+  readonly prefix?: string;
+  /**
+   * Whether to return `PartitionDescription.quorumsInEffect`. The request can then take a few seconds if a broker
+   * hangs. Default: false.
+   */
+  readonly quorumsInEffect?: boolean;
 }
 
 /** @internal */

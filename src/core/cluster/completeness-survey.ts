@@ -75,6 +75,14 @@ export class CompletenessSurvey {
     );
   }
 
+  /** Returns the quorums that the partitions of the topics use, as far as they are known. Asks each broker once. */
+  async quorumsOf(topics: readonly TopicInfo[]): Promise<ReadonlyMap<ReplicaSetId, Quorums>> {
+    const ids = topics.flatMap(({ assignments }) => assignments.map(({ replicaSetId }) => replicaSetId));
+    const quorums = new Map<ReplicaSetId, Quorums>();
+    if (ids.length > 0) await this.#collect(ids, quorums);
+    return quorums;
+  }
+
   *#allSets(): Sliced<ReplicaSetMembers[]> {
     const { view, metadataVoters } = this.#options;
     const voters = metadataVoters();
@@ -122,6 +130,13 @@ export class CompletenessSurvey {
     goals: Goals,
     quorums: Map<ReplicaSetId, Quorums>,
   ): Promise<readonly IncompleteReplica[]> {
+    const { view, lane } = this.#options;
+    const reports = await this.#collect(about, quorums);
+    return await runSliced(lane, judge(sets, { reports, goals, isAlive: (id) => view.isAlive(id) }));
+  }
+
+  /** Returns the reports of all live brokers. Updates `quorums`. */
+  async #collect(about: readonly ReplicaSetId[], quorums: Map<ReplicaSetId, Quorums>): Promise<Reports> {
     const { view, report, lane } = this.#options;
     const reports = new Reports();
     const alive = view.brokers().filter(({ nodeId }) => view.isAlive(nodeId));
@@ -134,7 +149,7 @@ export class CompletenessSurvey {
       if (used !== undefined) quorums.set(id, used);
     };
     if (about.length > 0) await runSliced(lane, scan(about, noteQuorums));
-    return await runSliced(lane, judge(sets, { reports, goals, isAlive: (id) => view.isAlive(id) }));
+    return reports;
   }
 }
 

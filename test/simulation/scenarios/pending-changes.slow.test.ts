@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { pendingChanges } from "../../../src/cli/status/pending-changes.js";
+import { pendingChanges, pendingInList } from "../../../src/cli/status/pending-changes.js";
 import type { TopicDescription } from "../../../src/client/index.js";
-import { Scenario, type ScenarioClient, SECOND_MS } from "./scenario.js";
+import { numbers, Scenario, type ScenarioClient, SECOND_MS } from "./scenario.js";
 
 const pendingAfter = ({ quire, process }: ScenarioClient, changed: TopicDescription, firstNew = changed.partitions) =>
   pendingChanges(quire, changed, { quorums: true, firstNew }, process.clock);
@@ -31,6 +31,24 @@ test("a lower write quorum is not in effect while the former one lacks a broker,
     },
     { partitions: 2, writeQuorum: 3, readQuorum: 2 },
   ));
+
+test("a list explains the first changes that are not in effect, and counts the others", () =>
+  Scenario.run(async (scenario, { quire }) => {
+    const topics = numbers(13).map((at) => quire.topic(`t${10 + at}`));
+    await Promise.all(topics.map((topic) => topic.create({ replicas: 3, writeQuorum: 3, readQuorum: 2 })));
+    const pending = async (): Promise<string[]> => pendingInList(quire, await quire.topics({ quorumsInEffect: true }));
+    scenario.brokers[2]?.process?.die();
+    await scenario.sleep(10 * SECOND_MS);
+    await Promise.all(topics.map((topic, at) => topic.update(at === 0 ? { partitions: 2 } : { writeQuorum: 2 })));
+
+    const sentences = await pending();
+
+    assert.equal(sentences.length, 11);
+    assert.match(sentences[0] ?? "", /topic t11 still has N=3 W=3 R=2 in 1 of 1 partition\. .* broker 3, which is not/);
+    assert.match(sentences[10] ?? "", /^The quorums of 2 more topics are not in effect either/);
+    scenario.brokers[2]?.start();
+    await scenario.until(async () => (await pending()).length === 0);
+  }));
 
 test("a change that all partitions can make is in effect when the command ends", () =>
   Scenario.run(async (_, client) => {
