@@ -88,8 +88,11 @@ test("a reader leaves a follower that is cut off together with its sleeping lead
     await scenario.until(() => !stage.replicaOn(near).isInStep, 3 * SECOND_MS);
   }));
 
-test("a Follow stream leaves a follower that has lost only its link to the leader", () =>
+test("a Follow stream leaves a follower that has lost only its link to the leader", (context) =>
   RackStage.run(async (stage) => {
+    // The leadership stays, as if no broker with all links had a replica. The follower would serve a new leader's log.
+    for (const { routing } of stage.scenario.brokers)
+      context.mock.method(routing?.view ?? assert.fail(), "linkHealthOf", () => "intact");
     const values = await stage.readTwice();
     assert.equal(await stage.sourceOfNext(values), "follower");
     cutOff(stage.scenario, stage.near, [stage.leader]);
