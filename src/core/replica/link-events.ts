@@ -1,13 +1,17 @@
 import { METADATA_REPLICA_SET, type NodeId, type ReplicaSetId } from "../../base/ids.js";
 import type { Clock } from "../../base/ports.js";
+import { membersOf } from "../consensus/configuration.js";
 import type { Inbox } from "./inbox.js";
 import { type ClaimsOf, orphansOf } from "./leadership-claims.js";
 import { Pace } from "./pace.js";
 import type { PaceLimits } from "./pace-limits.js";
 import type { LocalReplica } from "./replica.js";
+import type { Peers, Replica } from "./replica-ports.js";
 import type { ReplicaTicker } from "./replica-ticker.js";
 
 export interface LinkEventsOptions {
+  readonly self: NodeId;
+  readonly peers: Pick<Peers, "queuedBytes">;
   readonly replicas: ReadonlyMap<ReplicaSetId, LocalReplica>;
   readonly inbox: Inbox;
   readonly ticker: Pick<ReplicaTicker, "review" | "isInUse">;
@@ -72,6 +76,19 @@ export class LinkEvents {
     if (returned === undefined) return;
     this.forget(leader);
     for (const nodeId of returned) if (!this.#down.has(nodeId)) leader.step({ kind: "peer-up", nodeId });
+  }
+
+  /**
+   * A new leader assumes that all members are up, and every leader assumes this of a new member. It would never sleep
+   * while the broker of one is down, and would accept a transfer to that member. `down` does not suffice
+   * here, because it lacks the brokers that have never connected to this process.
+   */
+  reportDownMembers(replica: Replica): void {
+    const { self, peers, replicas } = this.#options;
+    for (const { nodeId } of membersOf(replica.configuration)) {
+      const isDown = nodeId !== self && peers.queuedBytes(nodeId) === Number.POSITIVE_INFINITY;
+      if (isDown) replicas.get(replica.replicaSetId)?.step({ kind: "peer-down", nodeId });
+    }
   }
 
   forget(replica: LocalReplica): void {

@@ -1,21 +1,16 @@
 import { assert } from "../../base/assert.js";
-import type { DiskHealth } from "../../base/cluster/disk-health.js";
 import { QuireError } from "../../base/errors.js";
 import { METADATA_REPLICA_SET, type NodeId, type ReplicaId, type ReplicaSetId } from "../../base/ids.js";
-import type { Clock, Counter, Logger, Metrics, Random } from "../../base/ports.js";
-import type { Lane } from "../../base/scheduler/scheduler.js";
-import { membersOf } from "../consensus/configuration.js";
+import type { Counter, Logger, Metrics, Random } from "../../base/ports.js";
 import type { CoreOptions } from "../consensus/types.js";
 import type { LogSettings } from "../storage/log.js";
 import type { ReplicaRecord, ReplicaStore } from "../storage/replica-store.js";
-import { EarlyMessages } from "./early-messages.js";
 import type { FillPace } from "./fill-pace.js";
 import type { FrameOptions } from "./frames.js";
-import { Inbox } from "./inbox.js";
-import { newRecordBytes, showsWrite } from "./incoming-entries.js";
 import { KnownReplicas } from "./known-replicas.js";
 import type { LeadershipClaim } from "./leadership-claims.js";
 import { LinkEvents } from "./link-events.js";
+import { MessageDelivery, type MessageDeliveryOptions } from "./message-delivery.js";
 import { hasOtherVoters, type LogFactory, openReplica, setAside } from "./open-replica.js";
 import { PACE_LIMITS, type PaceLimits } from "./pace-limits.js";
 import type { LocalReplica } from "./replica.js";
@@ -33,32 +28,17 @@ import { ReplicaTicker } from "./replica-ticker.js";
 import { ReplicationBudget } from "./replication-budget.js";
 import { ReplicationDelays } from "./replication-delays.js";
 import type { CutPolicy } from "./snapshot-plan.js";
-import { type UnsyncedBytes, UnsyncedShare } from "./unsynced-bytes.js";
+import { UnsyncedShare } from "./unsynced-bytes.js";
 
-export interface ReplicaManagerOptions extends FrameOptions {
-  readonly self: NodeId;
+export interface ReplicaManagerOptions extends FrameOptions, MessageDeliveryOptions {
   readonly store: ReplicaStore;
   readonly logs: LogFactory;
   readonly peers: Peers;
-  readonly clock: Clock;
-  /** Runs bursts of messages and long loops over replicas. */
-  readonly lane: Lane;
   readonly random: Random;
   readonly logger: Logger;
   readonly metrics: Metrics;
-  /**
-   * Returns whether this broker's disk has room for this many bytes of records from leaders. If so, the bytes count as
-   * used.
-   */
-  readonly takesRecords: (bytes: number) => boolean;
-  /** Default: all disks are healthy. */
-  readonly diskHealthOf?: (nodeId: NodeId) => DiskHealth;
   /** Whether another broker may yet report that this disk went back in time. A sole voter then does not campaign. */
   readonly awaitsWitnesses?: () => boolean;
-  /** Default: no limit. */
-  readonly unsynced?: UnsyncedBytes;
-  /** Called with the size of the new records in a leader's message. */
-  readonly onRecords?: (from: NodeId, bytes: number) => void;
   /** Paces the reads that fill the learners of partitions. */
   readonly fillPace?: FillPace;
   /** What the broker remembers about its replicas, against a rollback of its disk. */
@@ -94,7 +74,6 @@ export class LocalReplicaManager implements ReplicaManager, WatchedReplicas {
    * while it is being removed.
    */
   readonly #tasks = new Map<ReplicaSetId, Promise<unknown>>();
-  readonly #early = new EarlyMessages();
   /**
    * The newest log settings of each replica set. They may change while its log is being opened, and a damaged log is
    * opened again later.
@@ -105,7 +84,7 @@ export class LocalReplicaManager implements ReplicaManager, WatchedReplicas {
   /** The specs of the replicas that are open, or that `reopen` has failed to open. */
   readonly #specs = new Map<ReplicaSetId, ReplicaSpec>();
   readonly #watchers: ReplicasWatcher[] = [];
-  readonly #inbox: Inbox;
+  readonly #delivery: MessageDelivery;
   readonly #links: LinkEvents;
   readonly #ticker: ReplicaTicker;
   readonly #known: KnownReplicas;
@@ -116,20 +95,22 @@ export class LocalReplicaManager implements ReplicaManager, WatchedReplicas {
   #isStopped = false;
 
   constructor(options: ReplicaManagerOptions) {
-    const { core, random, clock, lane, tickMs, store, paceLimits: limits = PACE_LIMITS } = options;
+    const { core, random, clock, tickMs, store, paceLimits: limits = PACE_LIMITS } = options;
     this.#options = options;
     this.#core = { ...core, random: (bound) => random.below(bound) };
-    this.#ticker = new ReplicaTicker({ ...options, limits, isDown: (nodeId) => this.#links.down.has(nodeId) });
-    this.#inbox = new Inbox({
-      clock,
-      lane,
+    const isDown = (nodeId: NodeId): boolean => this.#links.down.has(nodeId);
+    this.#ticker = new ReplicaTicker({ ...options, limits, isDown });
+    this.#delivery = new MessageDelivery(options, {
+      replicas: this.#replicas,
+      ticker: this.#ticker,
+      isDown,
       limits,
-      deliver: (from, envelope) => this.#deliver(from, envelope),
-      isUrgent: (id) => id === METADATA_REPLICA_SET || this.#isBusy(id),
     });
     this.#links = new LinkEvents({
       replicas: this.#replicas,
-      inbox: this.#inbox,
+      self: options.self,
+      peers: options.peers,
+      inbox: this.#delivery.inbox,
       ticker: this.#ticker,
       limits,
       clock,
@@ -227,7 +208,7 @@ export class LocalReplicaManager implements ReplicaManager, WatchedReplicas {
    * message.
    */
   receive(from: NodeId, envelope: ReplicaEnvelope, position = 0): void {
-    if (!this.#isStopped) this.#inbox.receive(from, envelope, position);
+    if (!this.#isStopped) this.#delivery.inbox.receive(from, envelope, position);
   }
 
   peerUp(nodeId: NodeId): void {
@@ -248,7 +229,7 @@ export class LocalReplicaManager implements ReplicaManager, WatchedReplicas {
 
   /** Returns a replica set that is not open here although other brokers have sent it messages, the oldest first. */
   takeAwaited(): ReplicaSetId | undefined {
-    return this.#early.takeAwaited();
+    return this.#delivery.early.takeAwaited();
   }
 
   brokerRemoved(nodeId: NodeId): void {
@@ -268,7 +249,7 @@ export class LocalReplicaManager implements ReplicaManager, WatchedReplicas {
     this.#isStopped = true;
     this.#ticker.stop();
     this.#links.stop();
-    this.#inbox.clear();
+    this.#delivery.inbox.clear();
     this.#budget.fill?.stop();
     await Promise.allSettled(this.#tasks.values());
     const replicas = [...this.#replicas.values(), ...this.#halted.values()];
@@ -282,41 +263,6 @@ export class LocalReplicaManager implements ReplicaManager, WatchedReplicas {
     if (errors.length > 0) throw errors[0];
   }
 
-  #deliver(from: NodeId, envelope: ReplicaEnvelope): void {
-    const replica = this.#replicas.get(envelope.replicaSetId);
-    if (replica === undefined) return this.#early.add(from, envelope);
-    if (replica.replicaId !== envelope.to) return;
-    const { message } = envelope;
-    if (this.#wouldPileUp(envelope)) return;
-    const bytes = newRecordBytes(replica, envelope);
-    // If the disk has no room for the records, the message is dropped as if it were lost. This broker reports the full
-    // disk to its peers separately, and the leader sends the entries again when there is room.
-    if (bytes > 0 && !this.#options.takesRecords(bytes)) return;
-    if (bytes > 0) this.#options.onRecords?.(from, bytes);
-    if (showsWrite(replica, envelope)) replica.writtenMs = this.#options.clock.monotonicMs();
-    replica.step({ kind: "message", from: { replicaId: envelope.from, nodeId: from }, message });
-    // The last messages of a broker can arrive after its link has broken, and the core takes them as a sign of life.
-    // After a late heartbeat, a follower would sleep although its leader is gone.
-    if (this.#links.down.has(from)) replica.step({ kind: "peer-down", nodeId: from });
-    this.#ticker.review(replica);
-  }
-
-  /**
-   * Whether a message would add to the entries that wait for a hung disk. Each leader limits what it sends without an
-   * acknowledgement, but its count starts at zero after an election or a broken link, so the total has no limit.
-   */
-  #wouldPileUp({ replicaSetId, message }: ReplicaEnvelope): boolean {
-    const { self, unsynced, diskHealthOf } = this.#options;
-    if (unsynced?.isFull !== true || diskHealthOf?.(self) !== "hung" || replicaSetId === METADATA_REPLICA_SET)
-      return false;
-    return message.kind === "snapshot" || (message.kind === "append" && message.entries.length > 0);
-  }
-
-  /** Only a steady flow of requests keeps a replica awake for long. */
-  #isBusy(id: ReplicaSetId): boolean {
-    return (this.#replicas.get(id)?.awakeTicks ?? 0) >= this.#core.quiesceTicks;
-  }
-
   #enqueue<T>(id: ReplicaSetId, task: () => Promise<T>): Promise<T> {
     const before = this.#tasks.get(id) ?? Promise.resolve();
     const done = before
@@ -327,7 +273,7 @@ export class LocalReplicaManager implements ReplicaManager, WatchedReplicas {
       })
       .finally(() => {
         if (this.#tasks.get(id) === done) this.#tasks.delete(id);
-        this.#early.take(id);
+        this.#delivery.early.take(id);
       });
     this.#tasks.set(id, done);
     return done;
@@ -401,7 +347,7 @@ export class LocalReplicaManager implements ReplicaManager, WatchedReplicas {
         leadershipChanged: (self) => this.#onLeadershipChanged(self),
         changed: this.#changed,
         transferring: () => this.#links.reportReturns(replica),
-        reconfigured: (self) => this.#reportDownMembers(self),
+        reconfigured: (self) => this.#links.reportDownMembers(self),
         failed: (self, why) => this.#onFailed(self, spec, why),
       },
     }).catch(async (error: unknown) => {
@@ -417,8 +363,7 @@ export class LocalReplicaManager implements ReplicaManager, WatchedReplicas {
     this.#changed(replica);
     this.#setTicking(replica, replica.ticking);
     for (const nodeId of this.#links.down) replica.step({ kind: "peer-down", nodeId });
-    const early = this.#early.take(replicaSetId);
-    if (early !== undefined && !this.#links.down.has(early.from)) this.#deliver(early.from, early.envelope);
+    this.#delivery.opened(replicaSetId);
     if (preferredLeader === replicaId) this.#options.clock.soon(() => this.#campaignFirst(replica));
     return replica;
   }
@@ -441,21 +386,8 @@ export class LocalReplicaManager implements ReplicaManager, WatchedReplicas {
   }
 
   #onLeadershipChanged(replica: Replica): void {
-    if (replica.role === "leader" && !replica.serving) this.#reportDownMembers(replica);
+    if (replica.role === "leader" && !replica.serving) this.#links.reportDownMembers(replica);
     this.#options.leadershipChanged(replica);
-  }
-
-  /**
-   * A new leader assumes that all members are up, and every leader assumes this of a new member. It would never sleep
-   * while the broker of one is down, and would accept a transfer to that member. `LinkEvents.down` does not suffice
-   * here, because it lacks the brokers that have never connected to this process.
-   */
-  #reportDownMembers(replica: Replica): void {
-    const { self, peers } = this.#options;
-    for (const { nodeId } of membersOf(replica.configuration)) {
-      const isDown = nodeId !== self && peers.queuedBytes(nodeId) === Number.POSITIVE_INFINITY;
-      if (isDown) this.#replicas.get(replica.replicaSetId)?.step({ kind: "peer-down", nodeId });
-    }
   }
 
   #onFailed(replica: Replica, spec: ReplicaSpec, { isLogDamaged }: { isLogDamaged: boolean }): void {
