@@ -25,6 +25,9 @@ export async function withBroker<T>(
   use: (quire: Quire) => Promise<T>,
   flags: Readonly<Record<string, unknown>> = {},
 ): Promise<T> {
+  // A sole broker that was off for two minutes distrusts its clock, and new records then age that much later. The
+  // original folder gets that old, because all test files of a process share it.
+  fs.rmSync(join(folder, "time"), { force: true });
   const broker = await startBroker(configOf(folder, flags));
   try {
     const quire = await connect({ brokers: [broker.address], connectTimeoutMs: WAIT_MS_MAX });
