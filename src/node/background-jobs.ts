@@ -11,7 +11,6 @@ import { FounderCalls } from "../core/cluster/formation/founder-calls.js";
 import { Registration } from "../core/cluster/formation/registration.js";
 import { GroupExpiry } from "../core/cluster/group-expiry.js";
 import { LeaderBalancer } from "../core/cluster/leader-balancer.js";
-import { LeadershipDrain } from "../core/cluster/leadership-drain.js";
 import type { LocalView } from "../core/cluster/local-view.js";
 import type { MetadataMachine } from "../core/cluster/metadata/metadata-machine.js";
 import { ProducerNameExpiry } from "../core/cluster/producer-name-expiry.js";
@@ -66,7 +65,7 @@ export class BackgroundJobs {
     this.#jobs.push(parts.controlPlane.startMoveJob(parts.statistics.cluster));
     this.#jobs.push(createRebuildJob(context, parts, () => parts.controlPlane.measure(parts.statistics.cluster)));
     this.#jobs.push(createGrowthJob(context, parts));
-    this.#jobs.push(...createBrokerStateJobs(context, parts), createFounderCalls(context, parts));
+    this.#jobs.push(createBrokerChanges(context, parts), createFounderCalls(context, parts));
     const balancer = createAutoBalancer(context, parts.view, parts.controlPlane.controller, parts.statistics.cluster);
     this.#jobs.push(balancer);
     if (context.ports.processUsage === undefined) return;
@@ -130,19 +129,18 @@ function createFounderCalls(
   });
 }
 
-/**
- * Creates the jobs that act on the states of brokers: they hand over the leaderships of this broker, choose the voters
- * of the metadata, and remove brokers.
- */
-function createBrokerStateJobs(
-  { disk, ports, logger }: BrokerContext,
+/** Creates the job that chooses the voters of the metadata, and removes brokers. */
+function createBrokerChanges(
+  { ports, logger }: BrokerContext,
   { view, metadata, replicas }: BackgroundJobsParts,
-): readonly { stop(): void }[] {
-  const shared = { view, host: replicas, clock: ports.clock };
-  return [
-    new LeadershipDrain({ ...shared, disk: disk.monitor, logger }),
-    new BrokerChanges({ ...shared, machine: metadata, logger: logger.child({ part: "controller" }) }),
-  ];
+): BrokerChanges {
+  return new BrokerChanges({
+    view,
+    host: replicas,
+    machine: metadata,
+    clock: ports.clock,
+    logger: logger.child({ part: "controller" }),
+  });
 }
 
 /** Creates the job that moves leaderships back to the preferred brokers of their partitions. */

@@ -9,6 +9,7 @@ import type { LocalTiers } from "../core/broker/tiers/local-tiers.js";
 import type { TransactionRequest } from "../core/broker/transactions/transactions-port.js";
 import { metadataInitial } from "../core/cluster/formation/cluster-membership.js";
 import { isAvoided } from "../core/cluster/is-avoided.js";
+import { LeadershipDrain } from "../core/cluster/leadership-drain.js";
 import { LocalView } from "../core/cluster/local-view.js";
 import { OwnLeaderships } from "../core/cluster/own-leaderships.js";
 import { LinkCalls } from "../core/links/link-calls.js";
@@ -222,6 +223,7 @@ export class BrokerNode {
   readonly parts: ReturnType<typeof createParts>;
   readonly #context: BrokerContext;
   readonly #listeners = new Listeners();
+  #drain: LeadershipDrain | undefined;
   #backgroundJobs: BackgroundJobs | undefined;
 
   constructor(context: BrokerContext, protocols: readonly Protocol[], observer?: ReplicaManagerObserver) {
@@ -245,7 +247,7 @@ export class BrokerNode {
 
   /** Opens all replicas on this broker's disk, and then serves clients. */
   async start(): Promise<void> {
-    const { config, membership, self, listeners, disk, logger } = this.#context;
+    const { config, membership, self, listeners, disk, ports, logger } = this.#context;
     const { metadata, view, network, replicas, controlPlane, clientServer, rollback } = this.parts;
     await rollback.start();
     announceDisk(this.#context, view, network);
@@ -262,6 +264,8 @@ export class BrokerNode {
       throw explainUnusable(config.dataFolder, thrown);
     });
     view.attachMetadata(metadataReplica);
+    // Open replicas win elections while the others still open, which never ends on a hung disk.
+    this.#drain = new LeadershipDrain({ view, host: replicas, disk: disk.monitor, clock: ports.clock, logger });
     await addLoggedBrokers(metadataReplica);
     // Cluster time is computed from the clocks of the brokers. Before the replica of the cluster metadata has started,
     // the network knows only the founders.
@@ -285,6 +289,7 @@ export class BrokerNode {
   async stop(): Promise<void> {
     const { view, network, replicas, controlPlane, dataPlane, coordinator, peerStreams, tunnelStreams, clientServer } =
       this.parts;
+    this.#drain?.stop();
     this.#backgroundJobs?.stop();
     this.parts.tiers?.stop();
     this.parts.verification.job.stop();

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { KIB, MIB } from "../../../src/base/limits.js";
 import type { Topic } from "../../../src/client/index.js";
+import { LocalReplicaManager } from "../../../src/core/replica/replica-manager.js";
 import type { SimBroker } from "../run/sim-broker.js";
 import { numbers, Scenario, SECOND_MS } from "./scenario.js";
 
@@ -206,6 +207,33 @@ test("a broker with a full disk leaves an election to a healthy one, and leads i
     { partitions: 12 },
     { hasMetrics: true },
   ));
+
+test("a broker with a full disk hands over the leaderships that it wins while it still opens its replicas", (t) =>
+  Scenario.run(async (scenario) => {
+    const [sick] = scenario.brokers as [SimBroker];
+    sick.stop();
+    await scenario.until(() => !sick.isRunning && scenario.controller !== undefined && scenario.leader);
+    const opening = t.mock.method(LocalReplicaManager.prototype, "whileOpening", (openAll: () => Promise<void>) =>
+      openAll().then(() => new Promise<void>(() => undefined)),
+    );
+    fill(sick, scenario, 60 * SECOND_MS);
+    sick.start();
+    await scenario.until(() => opening.mock.callCount() === 1 && replicasOf(sick).length === 2);
+    await scenario.sleep(2 * SECOND_MS);
+    for (const { replicaSetId, replicaId } of replicasOf(sick)) {
+      const leader = scenario.brokers
+        .flatMap(replicasOf)
+        .find((one) => one.replicaSetId === replicaSetId && one.serving);
+      const termBefore = leader?.term ?? assert.fail("there is a leader");
+      assert.equal(await leader?.transfer(replicaId), true);
+      await scenario.sleep(SECOND_MS);
+      const { role, term } = sick.replicas?.get(replicaSetId) ?? assert.fail();
+      assert.deepEqual([role, term], ["follower", termBefore + 2]);
+    }
+    assert.equal(sick.running, undefined);
+    opening.mock.restore();
+    sick.process?.die();
+  }));
 
 test("a consumer group leaves a coordinator with a hung disk", () =>
   Scenario.run(async (scenario, { quire, topic }) => {
