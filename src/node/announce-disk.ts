@@ -38,7 +38,8 @@ export function announceDisk(context: BrokerContext, view: LocalView, network: P
 
 function logHealth({ disk, config, logger }: BrokerContext, health: DiskHealth): void {
   const { failure, sickForMs } = disk.monitor;
-  const fields = { health, ...(failure && { why: failure.message }) };
+  // A hung disk may also lack space, but that error does not explain the hang.
+  const fields = { health, ...(failure && health !== "hung" && { why: failure.message }) };
   if (health === "healthy") logger.info(fields, "the disk is healthy again, and this broker may lead");
   else if (sickForMs === undefined) logger.info(fields, "this broker may lead again when its disk has stayed well");
   else if (health === "full") logger.warn(fields, `the disk lacks space: ${HANDS_OVER}`);

@@ -155,8 +155,10 @@ export class DiskMonitor {
   }
 
   #onFailed(error: Error, { isEssential }: { readonly isEssential: boolean }): void {
-    if (this.#hasStoppedParts) return;
-    this.#hasStoppedParts = isEssential;
+    // Stopped parts only repeat their error. Other files can still show that a full disk has begun to fail.
+    const isWorse = !isEssential && isOutOfSpace(this.#failure) && !isOutOfSpace(error);
+    if (this.#hasStoppedParts && !isWorse) return;
+    this.#hasStoppedParts ||= isEssential;
     this.#failure = error;
     this.#judgeSoon();
   }
@@ -167,7 +169,7 @@ export class DiskMonitor {
 
   /** Writes a new file, because the blocks of an existing one could be overwritten on a full disk. Never rejects. */
   async #probe(): Promise<boolean> {
-    const { folder, clock, space, hungAfterMs } = this.#options;
+    const { folder, clock, space } = this.#options;
     const path = `${folder}/${PROBE_FILE}`;
     const beganMs = clock.monotonicMs();
     const failureBefore = this.#failure;
@@ -179,17 +181,25 @@ export class DiskMonitor {
       // An error such as EMFILE leaves the disk healthy, and no later probe would then clear the time.
       const isFailing = this.#failure !== undefined && !isOutOfSpace(error);
       this.#failingSinceMs = isFailing ? (this.#failingSinceMs ?? beganMs) : undefined;
+      // No probe succeeds on a full disk, which would otherwise stay hung until it has space.
+      if (isOutOfSpace(error) && this.#hasAnswered(beganMs)) this.#hasHung = false;
       return false;
     } finally {
       await looking;
     }
     this.#failingSinceMs = undefined;
-    if (this.#calls.isHung || clock.monotonicMs() - beganMs > TIMES.goodProbeMax * hungAfterMs) return false;
+    if (!this.#hasAnswered(beganMs)) return false;
     this.#hasHung = false;
     if (this.#failure !== failureBefore) return false;
     if (this.#hasStoppedParts) this.#allowReopening();
     else this.#failure = undefined;
     return true;
+  }
+
+  /** Whether a probe has ended in time, and no other call hangs. */
+  #hasAnswered(beganMs: number): boolean {
+    const { clock, hungAfterMs } = this.#options;
+    return !this.#calls.isHung && clock.monotonicMs() - beganMs <= TIMES.goodProbeMax * hungAfterMs;
   }
 
   #allowReopening(): void {

@@ -86,3 +86,27 @@ test("after ENOSPC in a log, the folder can be reopened only with room for a sta
   await pass(1_000);
   assert.equal(monitor.canReopen, true);
 });
+
+test("a full disk that has hung for a moment is full again, although no probe succeeds", async () => {
+  const { files, monitor, pass, calls } = await setUp();
+  files.free = 0;
+  monitor.essential.onFailed(new Error("ENOSPC"));
+  const slow = calls.begin();
+  await pass(5_000);
+  assert.equal(monitor.health, "hung");
+  calls.end(slow);
+  await pass(1_000);
+  assert.equal(monitor.health, "full");
+});
+
+test("a full disk that begins to fail is failing, with the new error as its reason", async () => {
+  const { files, monitor, pass } = await setUp();
+  files.fault = (operation) => (operation === "write" ? { code: "EIO" } : undefined);
+  monitor.essential.onFailed(new Error("ENOSPC"));
+  await pass(40_000);
+  assert.deepEqual([monitor.health, monitor.isBroken], ["failing", true]);
+  assert.match(monitor.failure?.message ?? "", /EIO/);
+  files.fault = () => undefined;
+  await pass(1_000);
+  assert.equal(monitor.canReopen, true);
+});
