@@ -79,6 +79,8 @@ export interface ReplicaStore {
   lastWrite(): number;
   /** Calls `written` after each synced write. Replaces the former function. */
   watchWrites(written: () => void): void;
+  /** Calls `failed` when the store begins to refuse all writes, which can also happen while it is idle. */
+  watchFailure?(failed: (error: Error) => void): void;
   close(): Promise<void>;
 }
 

@@ -7,6 +7,7 @@ import type { SimProcess } from "../../../src/testing/kernel/sim-process.js";
 import type { DiskCalls } from "./disk-calls.js";
 
 const UNDO_MAX = 64;
+const ENDED = "LevelDB ended with SIGKILL";
 
 /** The values that a batch has replaced. */
 type Undo = (readonly [key: string, before: Buffer | undefined])[];
@@ -27,6 +28,8 @@ const DAMAGES = [
 export class DatabaseImage {
   /** The last process that opened it. A live process locks it. */
   holder: SimProcess | undefined;
+  /** Ends the child process in which the holder has it open. */
+  endProcess: (() => void) | undefined;
   openings = 0;
   isDamaged = false;
   isOpenable = true;
@@ -139,16 +142,25 @@ export interface SimDatabaseOptions {
 
 /** A database that a simulated process has open. The real replica store uses it. */
 export class SimDatabase implements Database {
+  readonly ended: Promise<string>;
   readonly #image: DatabaseImage;
   readonly #path: string;
   readonly #calls: DiskCalls;
   readonly #random: RandomStream;
+  #hasEnded = false;
 
   constructor({ image, path, calls, random }: SimDatabaseOptions) {
     this.#image = image;
     this.#path = path;
     this.#calls = calls;
     this.#random = random;
+    this.ended = new Promise((resolve) => {
+      image.endProcess = () => {
+        this.#hasEnded = true;
+        image.holder?.deliver(() => resolve(ENDED));
+        image.holder = undefined;
+      };
+    });
   }
 
   get(key: string): Promise<Buffer | undefined> {
@@ -170,12 +182,13 @@ export class SimDatabase implements Database {
       path: this.#path,
       bytes: changes.reduce((sum, change) => sum + (change.type === "put" ? change.value.length : 0), 0),
       effect: () => {
+        if (this.#hasEnded) throw databaseDamaged(ENDED);
         if (!this.#image.isReadable) throw databaseDamaged("a compaction has ended LevelDB");
         this.#image.apply(changes);
       },
       // The next process may find a batch that has failed.
       underFault: ({ code }) => {
-        if (this.#random.oneIn(2)) this.#image.apply(changes);
+        if (!this.#hasEnded && this.#random.oneIn(2)) this.#image.apply(changes);
         throw failure(code, this.#path);
       },
     });
@@ -183,12 +196,16 @@ export class SimDatabase implements Database {
 
   close(): Promise<void> {
     const effect = (): void => {
-      this.#image.holder = undefined;
+      if (!this.#hasEnded) this.#image.holder = undefined;
     };
     return this.#call({ operation: "close", path: this.#path, bytes: 0, effect });
   }
 
-  #read<T>(effect: () => T): Promise<T> {
+  #read<T>(read: () => T): Promise<T> {
+    const effect = (): T => {
+      if (this.#hasEnded) throw databaseDamaged(ENDED);
+      return read();
+    };
     return this.#call({ operation: "read-database", path: this.#path, bytes: 0, effect });
   }
 

@@ -54,6 +54,7 @@ export class SimDisk {
   readonly media: MediaFaults;
   readonly #world: World;
   readonly #machine: Machine;
+  readonly #processRandom: RandomStream;
   #image: DiskImage;
   #databases = new Map<string, DatabaseImage>();
   #plannedFaults: PlannedFault[] = [];
@@ -65,6 +66,7 @@ export class SimDisk {
     this.#world = world;
     this.#machine = machine;
     this.random = world.random(`disk ${machine.name}`);
+    this.#processRandom = world.random(`disk ${machine.name} database processes`);
     this.speed = new DiskSpeed(world.random(`disk ${machine.name} speed`));
     const onFault = (kind: string, detail: string): void => this.#count(kind, detail);
     this.media = new MediaFaults({
@@ -186,6 +188,19 @@ export class SimDisk {
           `${copy === first ? "first" : "second"} copy of ${path}: ${copy.damage(this.random)}`,
         );
     }
+  }
+
+  /** Kills the child processes of the open databases for which `isChosen` is true. */
+  endDatabaseProcesses(isChosen: Where = () => this.#processRandom.oneIn(2)): void {
+    for (const [path, database] of this.#databases) {
+      if (database.holder?.isAlive !== true || !isChosen(path)) continue;
+      this.#count("database-process-ended", path);
+      database.endProcess?.();
+    }
+  }
+
+  isLocked(database: string): boolean {
+    return this.#databases.get(database)?.holder?.isAlive === true;
   }
 
   /** Replaces the disk with an empty one. No process may run on the machine. */

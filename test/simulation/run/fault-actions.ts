@@ -209,6 +209,8 @@ function diskDamage({ simulation, random, keeper }: FaultContext, targets: Targe
     "database damage": () =>
       targets.withDamagedDisk((broker) => {
         broker.disk.damageDatabases();
+        // Damage can end LevelDB at any time. During a start, that would end the broker.
+        if (broker.running !== undefined && broker.running.notReady === undefined) broker.disk.endDatabaseProcesses();
         mayKill(broker);
       }),
     "cut file": () => targets.withDamagedDisk(({ disk }) => disk.media.cutFile(isLog)),

@@ -21,3 +21,22 @@ test("a broker continues through any damage to one copy of its database, and res
     assert.equal(broker.disk.counts["database-damage"], ROUNDS);
     assert.equal(broker.replicas, replicas, "the broker has not reopened its folder");
   }));
+
+for (const ended of [["/data/db"], ["/data/db-copy"], ["/data/db", "/data/db-copy"]]) {
+  test(`an idle broker locks its folder again at once when the processes of ${ended.join(" and ")} end`, () =>
+    Scenario.run(async (scenario, { topic }) => {
+      const [broker] = scenario.brokers as [SimBroker];
+      const { disk, replicas, process } = broker;
+      await topic.send(1);
+      await scenario.sleep(30_000);
+      disk.endDatabaseProcesses((path) => ended.includes(path));
+      await scenario.sleep(250);
+      assert.ok(disk.isLocked("/data/db-copy"));
+      await scenario.sleep(3_000);
+      assert.ok(disk.isLocked("/data/db") && disk.isLocked("/data/db-copy"));
+      assert.equal(broker.replicas !== replicas, ended.length === 2, "only the end of both needs a reopening");
+      await scenario.until(() => broker.diskHealth === "healthy" && broker.running?.notReady === undefined);
+      assert.equal(broker.process, process);
+      assert.equal((await topic.send(2)).offset, 1);
+    }));
+}

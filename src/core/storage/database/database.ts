@@ -29,6 +29,11 @@ export interface Database {
    * @throws QuireError LOG_CORRUPT
    */
   verifyFiles?(): AsyncIterable<number>;
+  /**
+   * Resolves with the reason if the database's process ends before `close`, which also ends its lock. Absent if the
+   * database has no process of its own.
+   */
+  readonly ended?: Promise<string>;
   /** Idempotent. */
   close(): Promise<void>;
 }

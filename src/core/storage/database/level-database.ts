@@ -87,6 +87,7 @@ interface LevelDatabaseOptions {
 }
 
 class LevelDatabase implements Database {
+  readonly ended: Promise<string>;
   readonly #folder: string;
   readonly #level: LevelProcess;
   readonly #files: LevelFiles | undefined;
@@ -102,6 +103,9 @@ class LevelDatabase implements Database {
     this.#level = level;
     this.#files = files;
     this.#lastChange = lastChange;
+    this.ended = new Promise((resolve) => {
+      level.onEnded = ({ message }) => resolve(message);
+    });
   }
 
   /**
@@ -153,6 +157,8 @@ class LevelDatabase implements Database {
 
   close(): Promise<void> {
     this.#beginReads();
+    // The process may have another database open after the first call.
+    if (this.#closed === undefined) this.#level.onEnded = undefined;
     this.#closed ??= this.#call(close);
     return this.#closed;
   }

@@ -136,6 +136,10 @@ export class LevelStore implements ReplicaStore {
     this.#written = written;
   }
 
+  watchFailure(failed: (error: Error) => void): void {
+    this.#database.watchFailure(failed);
+  }
+
   async close(): Promise<void> {
     await (this.#next ?? this.#running).catch(() => undefined);
     await this.#database.close();

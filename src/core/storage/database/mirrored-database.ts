@@ -14,7 +14,7 @@ type Entry = readonly [key: string, value: Buffer];
 interface Copy {
   readonly folder: string;
   readonly database: Database;
-  /** Whether it has missed a write. It then gets no more reads or writes. */
+  /** Whether it has missed a write, or its process has ended. It then gets no more reads or writes. */
   isBroken?: boolean;
   /** The keys that a new copy still lacks. Such a copy gets all writes, but no note and no reads. */
   missing?: Set<string> | undefined;
@@ -42,6 +42,8 @@ interface MirroredDatabaseOptions {
  * A damaged copy is replaced by a new database, which is filled from the other copy in steps. Reads and writes continue
  * meanwhile. The new copy gets its note last, so a start after a crash does not trust it.
  *
+ * The database stops if no complete copy is left, or if a repair leaves only one.
+ *
  * Only one write is under way at a time.
  */
 export class MirroredDatabase {
@@ -56,6 +58,7 @@ export class MirroredDatabase {
   #lastRepair: Promise<unknown> = Promise.resolve();
   /** The error of a write, or of a repair that has left only one complete copy. Nothing is written afterwards. */
   #failure: unknown;
+  #onStopped: ((error: Error) => void) | undefined;
   #isClosed = false;
 
   constructor({ databases, copies, content, note, onDamaged }: MirroredDatabaseOptions) {
@@ -64,6 +67,13 @@ export class MirroredDatabase {
     this.#content = content;
     this.#note = note;
     this.#onDamaged = onDamaged;
+    for (const copy of copies) this.#watch(copy);
+  }
+
+  /** See `ReplicaStore.watchFailure`. */
+  watchFailure(failed: (error: Error) => void): void {
+    this.#onStopped = failed;
+    if (this.#failure !== undefined) failed(this.#failure as Error);
   }
 
   /** @throws QuireError LOG_CORRUPT, or the error of a failed read, if both copies are damaged at this key */
@@ -193,6 +203,31 @@ export class MirroredDatabase {
     }
   }
 
+  /** An idle database would otherwise stay without its lock until the next call. */
+  #watch(copy: Copy): void {
+    void copy.database.ended?.then((why) => {
+      if (this.#isClosed) return;
+      copy.isBroken = true;
+      if (this.#copies.some(isComplete)) return void this.#repair(copy, why).catch(() => undefined);
+      // The files may well be intact, which the next opening finds out.
+      this.#stop(new Error(`the database in ${this.#copies[0].folder} has no running copy left (${why})`));
+      this.#lastRepair = this.#lastRepair.then(() => this.#lockAgain()).catch(() => undefined);
+    });
+  }
+
+  /** Opens the second copy only for its lock, because the broker writes to its logs until it reopens the folder. */
+  async #lockAgain(): Promise<void> {
+    const { folder, database } = this.#copies[1];
+    await database.close();
+    this.#copies[1] = { folder, database: await this.#databases.open(folder), isBroken: true };
+  }
+
+  #stop(error: Error): void {
+    if (this.#failure !== undefined) return;
+    this.#failure = error;
+    this.#onStopped?.(error);
+  }
+
   /** Replaces a damaged copy, unless that has happened already. A failure is logged. */
   #repair(copy: Copy, why: string): Promise<void> {
     copy.repair ??= this.#lastRepair.then(async () => {
@@ -206,9 +241,10 @@ export class MirroredDatabase {
         if (!this.#isClosed) this.#onDamaged(`${name} has been restored; if this happens again, replace the disk`);
       } catch (error) {
         copy.repair = undefined;
-        if (!this.#copies.every(isComplete)) this.#failure = error;
-        this.#onDamaged(`${name} cannot be restored: ${(error as Error).message}`);
-        throw error;
+        if (!this.#copies.every(isComplete)) this.#stop(error as Error);
+        const cause = (this.#failure ?? error) as Error;
+        this.#onDamaged(`${name} cannot be restored: ${cause.message}`);
+        throw cause;
       }
     });
     this.#lastRepair = Promise.allSettled([this.#lastRepair, copy.repair]).then(() => undefined);
@@ -248,6 +284,7 @@ export class MirroredDatabase {
     await this.#databases.remove(folder);
     const database = await this.#databases.open(folder);
     this.#copies[at] = { folder, database, missing: new Set(this.#content.keys()) };
+    this.#watch(this.#copies[at]);
     return this.#copies[at];
   }
 
@@ -295,7 +332,7 @@ export class MirroredDatabase {
       const why = failure instanceof Error ? failure.message : `it does not return the last written value of ${at}`;
       void this.#repair(copy, why).catch(() => undefined);
     }
-    throw failure ?? bothDamaged(`at ${at}`);
+    throw (this.#copies.some(isComplete) ? failure : this.#failure) ?? bothDamaged(`at ${at}`);
   }
 
   /** A failed write is final, because the copies may differ afterwards (safety rule 11). */
@@ -305,7 +342,7 @@ export class MirroredDatabase {
       try {
         return await write();
       } catch (error) {
-        this.#failure = error;
+        this.#stop(error as Error);
         throw error;
       }
     });

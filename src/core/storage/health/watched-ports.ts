@@ -121,6 +121,7 @@ class WatchedFile implements OpenFile {
 /** Reads are not watched, because one of them can return all small logs. */
 export function watchStore(store: ReplicaStore, watcher: DiskWatcher): ReplicaStore {
   const write = (call: () => Promise<void>): Promise<void> => watched(watcher, call);
+  store.watchFailure?.(watcher.onFailed);
   return {
     createReplica: (record, initial) => write(() => store.createReplica(record, initial)),
     removeReplica: (id) => write(() => store.removeReplica(id)),

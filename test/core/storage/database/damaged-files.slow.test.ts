@@ -6,12 +6,13 @@ import { subscribe, unsubscribe } from "node:diagnostics_channel";
 import { cp, mkdir, mkdtemp, open, readdir, readFile, rm, stat, truncate, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { after, test } from "node:test";
+import { after, type TestContext, test } from "node:test";
 import { systemClock } from "../../../../src/base/system-ports.js";
 import { LevelFiles } from "../../../../src/core/storage/database/level/level-files.js";
 import { LevelProcess } from "../../../../src/core/storage/database/level/level-process.js";
 import { type LevelStore, openLevelStore } from "../../../../src/core/storage/database/level-store.js";
 import { RandomStream } from "../../../../src/testing/kernel/random-stream.js";
+import { until } from "../../../support/until.js";
 
 const SEEDS = process.env["TEST_THOROUGH"] ? 300 : 6;
 const KEYS = 200;
@@ -198,14 +199,48 @@ test("logs that are deleted in both copies of an open store are written again", 
   await subject.assertRestored("db");
 });
 
-test("a write that LevelDB never answers succeeds in the other copy if the files are damaged", async (context) => {
+/** Opens a store, and returns its processes. */
+async function openInNewProcesses(subject: Subject, context: TestContext): Promise<ChildProcess[]> {
   const started: ChildProcess[] = [];
   const onStart = (message: unknown): void => void started.push((message as { process: ChildProcess }).process);
   context.mock.method(LevelProcess, "take", () => LevelProcess.start());
   subscribe("child_process", onStart);
-  const subject = await copied("stuck");
   await subject.open();
   unsubscribe("child_process", onStart);
+  return started;
+}
+
+test("an idle store restores a copy whose process is killed", async (context) => {
+  const subject = await copied("killed");
+  (await openInNewProcesses(subject, context))[0]?.kill("SIGKILL");
+  await until(() => subject.messages.length === 2);
+  assert.match(subject.messages.join("\n"), /LevelDB ended with SIGKILL.*\n.*db-copy has been restored/);
+  await subject.assertRestored("db-copy");
+});
+
+test("an idle store whose processes are both killed reports it, keeps its lock, and loses nothing", async (context) => {
+  const subject = await copied("both-killed");
+  const failures: Error[] = [];
+  for (const child of await openInNewProcesses(subject, context)) child.kill("SIGKILL");
+  const { store } = subject;
+  store.watchFailure((error) => failures.push(error));
+  await until(() => failures.length > 0);
+  assert.match(failures.join(), /no running copy left \(LevelDB ended with SIGKILL\)$/);
+  await assert.rejects(store.put("key-0", Buffer.alloc(1)), /no running copy/);
+  await assert.rejects(store.get("key-0"), /no running copy/);
+  // A verification begins when the lock is taken.
+  await assert.rejects(subject.verify(), /no running copy/);
+  await assert.rejects(subject.open(), { reason: "DATA_FOLDER_IN_USE" });
+  assert.doesNotMatch(subject.messages.join(), /remove this broker's data folder/);
+  await store.close();
+  await subject.open();
+  await subject.assertValues();
+  await subject.store.close();
+});
+
+test("a write that LevelDB never answers succeeds in the other copy if the files are damaged", async (context) => {
+  const subject = await copied("stuck");
+  const started = await openInNewProcesses(subject, context);
   // The second copy is opened first.
   started[0]?.kill("SIGSTOP");
   for (const table of await subject.files("db-copy", FILES.table)) await truncate(table, 0);

@@ -59,6 +59,8 @@ export class LevelProcess {
   #lastId = READY;
   #output = "";
   #end: Error | undefined;
+  /** Called when the process has ended, before its unanswered calls fail. */
+  onEnded: ((why: Error) => void) | undefined;
 
   /** Returns an idle or new process. */
   static async take(): Promise<LevelProcess> {
@@ -152,7 +154,9 @@ export class LevelProcess {
   }
 
   #ended(why: string): void {
-    this.#end ??= new LevelError(LevelError.ENDED, why);
+    if (this.#end !== undefined) return;
+    this.#end = new LevelError(LevelError.ENDED, why);
+    this.onEnded?.(this.#end);
     for (const { reject } of this.#pending.values()) reject(this.#end);
     this.#pending.clear();
   }
