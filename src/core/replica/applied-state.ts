@@ -10,6 +10,7 @@ import {
 } from "../../base/ids.js";
 import { EntryKind, type LogPosition, type SnapshotMeta } from "../consensus/types.js";
 import type { Frame, Log } from "../storage/log.js";
+import type { TrimmedEntries } from "../storage/log-verifier.js";
 import type { ReplicaStore, Snapshot } from "../storage/replica-store.js";
 import { Applier } from "./applier.js";
 import { LOST_ENTRIES_ADVICE } from "./frames.js";
@@ -126,6 +127,16 @@ export class AppliedState implements Offloading {
     const stored = logIndex(machine.storedThrough?.() ?? 0);
     this.#snapshots.noteStored(stored);
     this.#snapshots.cutBefore(log.endOffset, logIndex(Math.min(through, stored)));
+  }
+
+  /** See `VerifierHost.supersede`. */
+  async supersede({ through, isBatch }: TrimmedEntries): Promise<boolean> {
+    const needed = this.#options.machine.oldestNeededIndex?.() ?? Number.POSITIVE_INFINITY;
+    if (through > this.appliedIndex || (!isBatch && through >= needed)) return false;
+    if (this.#snapshots.covers(through)) return true;
+    if (this.#snapshots.isNews(this.appliedIndex)) this.#saveSnapshot();
+    await this.#snapshots.settled();
+    return this.#snapshots.covers(through);
   }
 
   snapshotForFollower(): Promise<Snapshot | undefined> {

@@ -5,6 +5,7 @@ import type { Counter, Logger } from "../../base/ports.js";
 import type { Core } from "../consensus/core.js";
 import type { Configuration, Event, LogPosition, MemberProgress, Role } from "../consensus/types.js";
 import type { Log } from "../storage/log.js";
+import type { TrimmedEntries } from "../storage/log-verifier.js";
 import { CoreRunner, type CoreRunnerListener, type CoreRunnerOptions, type RoleChange } from "./core-runner.js";
 import { PendingRequests } from "./pending-requests.js";
 import { notLeader, unknownOutcome } from "./replica-errors.js";
@@ -212,6 +213,11 @@ export class LocalReplica implements Replica, CoreRunnerListener {
     this.#events.transferring(this);
     for (const beforeTransfer of this.#watchers?.values() ?? []) beforeTransfer?.();
     return new Promise((resolve) => this.step({ kind: "transfer", id: this.#pending.addTransfer(resolve), to }));
+  }
+
+  /** See `VerifierHost.supersede`. */
+  async supersede(entries: TrimmedEntries): Promise<boolean> {
+    return this.#isRunning() && (await this.#runner.state.supersede(entries));
   }
 
   watch(changed: () => void, beforeTransfer?: () => void): () => void {

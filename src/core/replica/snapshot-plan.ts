@@ -89,6 +89,11 @@ export class SnapshotPlan {
     return index < this.#newest;
   }
 
+  /** Whether a restart begins at or after `index`, also after a power loss. */
+  covers(index: LogIndex): boolean {
+    return this.#saved.some((at) => at >= index && at <= this.#log.syncedIndex);
+  }
+
   /** Notes that a snapshot at `index` was taken. The snapshot may not be saved yet. */
   taken(index: LogIndex, bytes = 0): void {
     this.#newest = index;

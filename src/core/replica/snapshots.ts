@@ -50,6 +50,10 @@ export class Snapshots {
     return this.#plan.isNews(index);
   }
 
+  covers(index: LogIndex): boolean {
+    return this.#plan.covers(index);
+  }
+
   /** If `state` is a function, it is called only for a snapshot that is not skipped. */
   save({ state, ...snapshot }: Omit<Snapshot, "state"> & { readonly state: Buffer | (() => Promise<Buffer>) }): void {
     const { store, replicaSetId, cutPolicy, failed } = this.#options;

@@ -25,6 +25,17 @@ export interface VerifierHost {
   hasRoom(): boolean;
   /** Returns the first offset that no trim has removed. */
   logStartOffset(): Offset;
+  /**
+   * Saves a snapshot after trimmed entries, so that no restart reads them. Returns false if the replica still needs
+   * them.
+   */
+  supersede(entries: TrimmedEntries): Promise<boolean>;
+}
+
+export interface TrimmedEntries {
+  readonly through: LogIndex;
+  /** Whether they are one batch of records. Other entries may contain jobs that have outlived the trim. */
+  readonly isBatch: boolean;
 }
 
 export interface WantedEntries {

@@ -8,7 +8,7 @@ import type { Frame } from "../../base/records/frame.js";
 import { decodeFrames, frameBytes, writeFrame } from "../../base/records/frame-codec.js";
 import type { Replica } from "../../core/replica/replica-ports.js";
 import type { Log } from "../../core/storage/log.js";
-import type { NoCopy, WantedEntries } from "../../core/storage/log-verifier.js";
+import type { NoCopy, VerifierHost, WantedEntries } from "../../core/storage/log-verifier.js";
 import { onCluster } from "../routing/needs.js";
 import type { AskBroker } from "../routing/peers/peer-call.js";
 import type { Routing } from "../routing/routing.js";
@@ -21,6 +21,7 @@ const SLICE_BYTES = MIB;
 
 export interface VerifiedReplica extends Pick<Replica, "replicaSetId" | "replicaId" | "configuration" | "failure"> {
   readonly logStartOffset: Replica["logStartOffset"];
+  readonly supersede: VerifierHost["supersede"];
   readonly log: Pick<Log, "logStart" | "lastIndex" | "bytes" | "termAt" | "readForRepair" | "verifier">;
 }
 

@@ -96,6 +96,7 @@ export class PartVerifier {
       hasRoom,
       copies: (wanted) => copies.fetch(replica, wanted),
       logStartOffset: () => replica.logStartOffset,
+      supersede: (entries) => replica.supersede(entries),
     };
     if (from === 0) return this.#report(replica, { ...(await verifier.verifyCheckpoint(host)), first: 0, next: 1 });
     const segment = await verifier.verifySegment(logIndex(from), host);

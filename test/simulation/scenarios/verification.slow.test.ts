@@ -141,6 +141,34 @@ test("a sole replica with damage keeps serving, and the remedy of its problem en
     { replicas: 1 },
   ));
 
+for (const [where, bytes] of Object.entries({ "before a place of the index": 20 * KIB, "after the last one": 10 })) {
+  test(`the trim that a damaged header of a sole replica needs, ${where}, ends the problem for good`, () =>
+    Scenario.run(
+      async (scenario, client) => {
+        const { quire, topic } = client;
+        const broker = scenario.leader as SimBroker;
+        await fill(client, { bytes });
+        rot(broker, 2, { inHeader: true });
+        await verify(quire);
+        const [problem] = await problemsOf(quire, "DATA_DAMAGED");
+        const before = Number(/--before (\d+)/.exec(problem?.remedy ?? "")?.[1]);
+        await topic.send(1);
+        await topic.trim(0, before);
+        await scenario.until(async () => (await problemsOf(quire, "DATA_DAMAGED")).length === 0);
+
+        broker.machine.losePower();
+        await scenario.sleep(SECOND_MS);
+        broker.start();
+        await scenario.until(() => scenario.leader);
+        const offsets: number[] = [];
+        for await (const { offset } of topic.read({ from: "earliest", to: "latest" })) offsets.push(offset);
+        assert.deepEqual(offsets, numbers(RECORDS + 1).slice(before));
+        assert.equal((await verify(quire, broker.nodeId))[0]?.verification?.damagedFiles, 0);
+      },
+      { replicas: 1 },
+    ));
+}
+
 const SLOW = { flags: { "verify-bytes-per-second": "128KiB" } };
 const SEGMENTS = { settings: { segmentBytes: MIB } };
 

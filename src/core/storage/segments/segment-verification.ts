@@ -19,6 +19,11 @@ import type { UncachedFile } from "./uncached-file.js";
 /** The number of small entries that are checked in about half a millisecond. */
 const ENTRIES_PER_STEP = 256;
 const INDEX_EVERY_BYTES = 128 * KIB;
+/**
+ * A multiple of the block size of every usual file system. Only a write of a whole block replaces an unreadable one,
+ * because a smaller write must read the rest of the block.
+ */
+const BLOCK_BYTES = 64 * KIB;
 
 export interface SegmentVerificationOptions {
   readonly segment: Segment;
@@ -31,7 +36,7 @@ export interface SegmentVerificationOptions {
   readonly isCurrent: () => boolean;
   /** Writes and syncs bytes of the segment. Returns the obstacle if that is not possible. */
   readonly overwrite: (bytes: Buffer, position: number) => Promise<string | undefined>;
-  /** Returns the first place after an entry that the segment's offset index knows. */
+  /** Returns the first place after an entry at which readers can begin. Undefined if the file cannot be read. */
   readonly placeAfter: (index: number) => Promise<Place | undefined>;
 }
 
@@ -39,6 +44,15 @@ export interface SegmentVerificationOptions {
 type Stored =
   | { readonly isIntact: true; readonly header: FrameHeader }
   | { readonly isIntact: false; readonly header: FrameHeader | undefined };
+
+/** Encoded copies of consecutive damaged entries. */
+interface Replacement {
+  readonly parts: Buffer[];
+  /** The place after these entries. */
+  end: Place;
+  /** The write group of the last one. */
+  group: number;
+}
 
 /** Returns the place after the last synced entry of a segment. */
 export const syncedEndOf = (segment: Segment, { index, place }: Durable): Place =>
@@ -62,6 +76,8 @@ export class SegmentVerification {
   /** The write group of the last intact entry. Recovery demands that groups do not decrease. */
   #group = 1;
   #maxTimestampMs = 0;
+  /** The last answer of another replica. A write may end before its last entry. */
+  #copies: readonly Frame[] = [];
 
   constructor(name: string, options: SegmentVerificationOptions) {
     this.#name = name;
@@ -139,53 +155,88 @@ export class SegmentVerification {
     if (failure === undefined) return place;
     // Without the header, the next entries cannot be found. Readers cannot find them either.
     const known = header === undefined ? await placeAfter(place.index) : after(place, header, header.bytes);
-    const next = known !== undefined && known.index < end.index ? known : end;
-    const isTrimmed = header?.kind === EntryKind.records && next.offset <= host.logStartOffset();
-    if (isTrimmed || next.index - 1 <= failure.droppedThrough) this.hasObsoleteDamage = true;
+    const next = known ?? end;
+    const isDropped = next.index - 1 <= failure.droppedThrough;
+    const start = host.logStartOffset();
+    const isTrimmed = start > 0 && next.offset <= start;
+    const damaged = { through: logIndex(next.index - 1), isBatch: header?.kind === EntryKind.records };
+    if (isDropped || (isTrimmed && (await host.supersede(damaged)))) this.hasObsoleteDamage = true;
     else this.#remains(place, next, failure.obstacle);
     return next;
   }
 
-  /** Overwrites the damaged entries that begin at a place. Returns undefined if the first one is intact afterwards. */
+  /** Overwrites damaged entries that begin at a place. Returns undefined if the first one is intact afterwards. */
   async #repair(place: Place): Promise<NoCopy | undefined> {
-    const { segment, state, end, host, file } = this.#options;
-    const from = logIndex(place.index);
-    const term = state.termAt(from) ?? segment.lastTerm;
-    const copies = await host.copies({ from, term, through: logIndex(end.index - 1) });
+    const { segment, file } = this.#options;
+    const copies = await this.#copiesFrom(place);
     if ("obstacle" in copies) return copies;
     // The second read must come from the disk too.
     await file.close();
     if ((await this.#read(place)).isIntact) return undefined;
-    const parts = await this.#replacements(place, copies);
-    if (parts.length === 0) return failed("the copy of another replica is a different entry");
-    // Only a write of a whole block replaces an unreadable one, so the header of the segment cannot wait.
+    const bytes = await this.#replacingBytes(place, copies);
+    if (bytes.length === 0) return failed("the copy of another replica is a different entry");
+    // The header of the segment shares a block with the first entry, so it cannot wait.
     const withHeader = place.index === segment.first && (await this.#readHeaderGroup()) === undefined;
-    if (withHeader) parts.unshift(encodeSegmentHeader(segment, this.#group));
-    const obstacle = await this.#overwrite(Buffer.concat(parts), withHeader ? 0 : place.position);
+    const obstacle = withHeader
+      ? await this.#overwrite(Buffer.concat([encodeSegmentHeader(segment, this.#group), bytes]), 0)
+      : await this.#overwrite(bytes, place.position);
     if (obstacle !== undefined) return failed(obstacle);
     if (!(await this.#read(place)).isIntact) return failed("the disk does not keep what is written there");
     this.isRepaired = true;
     return undefined;
   }
 
-  /** Encodes the copies, up to the first one whose local entry is intact or which does not match that entry. */
-  async #replacements(start: Place, copies: readonly Frame[]): Promise<Buffer[]> {
-    const parts: Buffer[] = [];
-    let place = start;
-    let group = this.#group;
+  async #copiesFrom(place: Place): Promise<readonly Frame[] | NoCopy> {
+    const { segment, state, end, host } = this.#options;
+    const from = logIndex(place.index);
+    const at = this.#copies.findIndex(({ index }) => index === from);
+    if (at >= 0) return this.#copies.slice(at);
+    const term = state.termAt(from) ?? segment.lastTerm;
+    const copies = await host.copies({ from, term, through: logIndex(end.index - 1) });
+    if (!("obstacle" in copies)) this.#copies = copies;
+    return copies;
+  }
+
+  /**
+   * Returns the bytes to write at a damaged entry. They end with the damage, or else at the end of a block after that
+   * entry, which may take further answers. The next repair begins with the entry that this end has cut.
+   */
+  async #replacingBytes(start: Place, first: readonly Frame[]): Promise<Buffer> {
+    const replacement: Replacement = { parts: [], end: start, group: this.#group };
+    const { parts } = replacement;
+    for (let copies = first; await this.#extend(replacement, copies); ) {
+      const { position } = replacement.end;
+      const wholeBlocksBytes = position - (position % BLOCK_BYTES) - start.position;
+      // The read of a small entry's header extends beyond the entry.
+      const isEnough = wholeBlocksBytes >= (parts[0]?.length ?? 0) + FRAME_HEADER_BYTES_MAX;
+      if (isEnough) return Buffer.concat(parts, wholeBlocksBytes);
+      const further = await this.#copiesFrom(replacement.end);
+      if ("obstacle" in further) break;
+      copies = further;
+    }
+    return Buffer.concat(parts);
+  }
+
+  /**
+   * Adds the copies up to the first one whose local entry is intact, or which does not match that entry. Returns
+   * whether it has added all, and the next entry is damaged too.
+   */
+  async #extend(replacement: Replacement, copies: readonly Frame[]): Promise<boolean> {
     for (const copy of copies) {
+      const place = replacement.end;
       const bytes = frameBytes(copy);
-      if (!this.#belongsAt(place, copy, bytes)) break;
+      if (!this.#belongsAt(place, copy, bytes)) return false;
       const { isIntact, header } = await this.#read(place);
       const isOther = header !== undefined && (header.bytes !== bytes || header.batch.crc32 !== copy.batch.crc32);
-      if (isIntact || isOther) break;
-      group = header?.group ?? group;
+      if (isIntact || isOther) return false;
+      replacement.group = header?.group ?? replacement.group;
       const part = Buffer.allocUnsafe(bytes);
-      writeFrame(part, 0, copy, { group, groupPosition: header?.groupPosition ?? 0 });
-      parts.push(part);
-      place = after(place, copy, bytes);
+      writeFrame(part, 0, copy, { group: replacement.group, groupPosition: header?.groupPosition ?? 0 });
+      replacement.parts.push(part);
+      replacement.end = after(place, copy, bytes);
     }
-    return parts;
+    const hasNext = copies.length > 0 && replacement.end.index < this.#options.end.index;
+    return hasNext && !(await this.#read(replacement.end)).isIntact;
   }
 
   async #overwrite(bytes: Buffer, position: number): Promise<string | undefined> {

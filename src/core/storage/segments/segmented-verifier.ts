@@ -69,6 +69,8 @@ export class SegmentedVerifier implements LogVerifier {
     await verification.run().finally(() => file.close());
     if (!isCurrent()) return { ...NOTHING, first, next: first };
     const { isRepaired, hasObsoleteDamage, damage } = verification;
+    // After a crash, recovery would cut the log at damage that no checkpoint covers.
+    if (hasObsoleteDamage && segment === state.head) await this.#change(host, undefined, () => this.#writeCheckpoint());
     const isWhole = damage === undefined && !hasObsoleteDamage;
     const repaired = isRepaired && damage === undefined ? [name] : [];
     // The segment that the log writes to has its offset index in memory and in the checkpoint.
@@ -167,7 +169,7 @@ export class SegmentedVerifier implements LogVerifier {
     // A removed segment must not be opened again, because its file would keep its space.
     if (state.segmentOf(segment.first) !== segment) return undefined;
     return openSegments
-      .use(folder, segment, async (_, places) => places.afterIndex(index))
+      .use(folder, segment, async (_, places) => places.afterIndex(index) ?? indexedEndOf(segment))
       .catch((error: unknown) => (isDamage(error) ? undefined : Promise.reject(error)));
   }
 
@@ -182,4 +184,14 @@ export class SegmentedVerifier implements LogVerifier {
     const pace = (bytes: number): Promise<void> => host.pace({ bytes, entries: 0 });
     return new UncachedFile({ files, path: `${folder}/${name}`, end, pace });
   }
+}
+
+/**
+ * Returns the end of a segment, and adds it to the offset index of a growing one. Otherwise a damaged header would also
+ * hide the entries that are appended later.
+ */
+function indexedEndOf(segment: Segment): Place {
+  const end = { index: segment.last + 1, offset: segment.endOffset, position: segment.bytes };
+  segment.index?.offer(end, segment.maxTimestampMs, 1);
+  return end;
 }

@@ -1,6 +1,7 @@
 /** The verification of an open log: it finds all damage, repairs it in place, and never stops the log for it. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { QuireError } from "../../../../src/base/errors.js";
 import { logIndex, offset, term } from "../../../../src/base/ids.js";
 import type { Frame } from "../../../../src/base/records/frame.js";
 import { frameBytes } from "../../../../src/base/records/frame-codec.js";
@@ -11,6 +12,7 @@ import { frames } from "../../../support/frames.js";
 import { openTestLog, type TestLog } from "../../../support/storage-log.js";
 
 const FOLDER = "/data/log";
+const BLOCK_BYTES = 4_096;
 const FIRST = `${FOLDER}/${segmentName(logIndex(1))}`;
 const entries = (from: number, through: number, bodyBytes = 100): Frame[] =>
   frames(from, through, { bodyBytes, versions: "mixed" });
@@ -40,6 +42,7 @@ async function verify({ log, all }: Written, changes: Partial<VerifierHost> = {}
     copies: async ({ from, through }) => all.slice(from - 1, Math.min(through, from + 1)),
     hasRoom: () => true,
     logStartOffset: () => offset(0),
+    supersede: async () => true,
     ...changes,
   };
   const verifier = log.verifier();
@@ -124,6 +127,61 @@ test("an entry that is larger than a read is verified to its last byte", async (
   await assertSurvivesPowerLoss(log.files, all);
 });
 
+/** Like a real disk: a block fails every read, and every write that does not replace all of it. */
+function makeUnreadable(files: FaultyFiles, blocks: Set<number>): void {
+  const blocksIn = (from: number, to: number): number[] =>
+    [...blocks].filter((block) => block * BLOCK_BYTES < to && (block + 1) * BLOCK_BYTES > from);
+  const open = files.open.bind(files);
+  files.open = async (path, mode) => {
+    const file = await open(path, mode);
+    if (path !== FIRST) return file;
+    const read = file.read.bind(file);
+    const write = file.write.bind(file);
+    file.read = (into, at, done) =>
+      blocksIn(at, at + into.length).length > 0 ? done(new QuireError("LOG_CORRUPT", "EIO"), 0) : read(into, at, done);
+    file.write = (chunks, at, done) => {
+      const end = at + Buffer.concat(chunks).length;
+      const touched = blocksIn(at, end);
+      if (touched.some((block) => block * BLOCK_BYTES < at || (block + 1) * BLOCK_BYTES > end))
+        return done(new Error("EIO"), 0);
+      for (const block of touched) blocks.delete(block);
+      write(chunks, at, done);
+    };
+    return file;
+  };
+}
+
+for (const [what, { bodyBytes, count, unreadable }] of Object.entries({
+  "a block with many entries": { bodyBytes: 300, count: 40, unreadable: [1] },
+  "the first block": { bodyBytes: 300, count: 40, unreadable: [0] },
+  "a block between two large entries": { bodyBytes: 100_000, count: 4, unreadable: [48] },
+  "a long run of blocks": { bodyBytes: 9_000, count: 40, unreadable: Array.from({ length: 70 }, (_, at) => 3 + at) },
+})) {
+  test(`${what} that cannot be read is repaired from several answers, none of which is fetched twice`, async () => {
+    const all = entries(1, count, bodyBytes);
+    const log = await written(all, 10_000_000);
+    const blocks = new Set(unreadable);
+    makeUnreadable(log.files, blocks);
+    const asked: number[] = [];
+    const copies: VerifierHost["copies"] = async ({ from }) => {
+      asked.push(from);
+      return all.slice(from - 1, from);
+    };
+    assert.deepEqual(await verify(log, { copies }), { ...INTACT, repaired: [nameOf(FIRST)] });
+    assert.equal(blocks.size, 0);
+    assert.ok(asked.length > 1);
+    assert.deepEqual(asked, [...new Set(asked)]);
+    await assertSurvivesPowerLoss(log.files, all);
+  });
+}
+
+test("the entries before one that no replica has are repaired", async () => {
+  const log = await written();
+  for (const next of [3, 4]) log.files.damage(FIRST, flip(positionOf(next) - 1));
+  const { damage } = await verify(log, { copies: async ({ from }) => (from === 2 ? ENTRIES.slice(1, 2) : NO_COPY) });
+  assert.deepEqual([damage[0]?.startOffset, damage[0]?.obstacle], [ENTRIES[2]?.baseOffset, NO_COPY.obstacle]);
+});
+
 test("damage without a copy is reported with its offsets, and changes nothing", async () => {
   const log = await written();
   log.files.damage(FIRST, flip(positionOf(3) - 1));
@@ -145,6 +203,8 @@ test("damage in entries that are trimmed, or that all others have dropped, needs
   assert.deepEqual(await verify(log, { copies: async () => ({ ...NO_COPY, droppedThrough: 2 }) }), obsolete);
   assert.equal((await verify(log, { copies: async () => ({ ...NO_COPY, droppedThrough: 1 }) })).damage.length, 1);
   assert.deepEqual(await verify(log, { copies: async () => NO_COPY, logStartOffset: () => offset(99) }), obsolete);
+  const isNeeded = { copies: async () => NO_COPY, logStartOffset: () => offset(99), supersede: async () => false };
+  assert.equal((await verify(log, isNeeded)).damage.length, 1);
 });
 
 test("the entries after a header without a copy are still verified, from the next place in the index", async () => {
