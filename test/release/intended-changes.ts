@@ -72,4 +72,5 @@ export const INTENDED_CHANGES: Readonly<Record<Release, readonly IntendedChange[
       reason: "NaN is sent as null again, as in 0.2.0, with a warning",
     },
   ],
+  "0.4.0": [],
 };

@@ -34,6 +34,7 @@ function entryPoints(installed: string): Replacements {
     "src/client/index.js": 'export * from "quiremq";',
     "src/testing/index.js": 'export * from "quiremq/testing";',
     "src/outbox/index.js": 'export * from "quiremq/outbox";',
+    "src/client/outbox/index.js": 'export * from "quiremq/outbox";',
     "src/frameworks/nestjs/index.js": 'export * from "quiremq/nestjs";',
     "src/cli/main.js": command,
     "src/cli/quire.js": command,
@@ -47,6 +48,17 @@ function entryPoints(installed: string): Replacements {
         await import(${main} + "?" + ++runs);
       }`,
   };
+}
+
+/** Since 0.4.0, tests run the bundled program, which is not built for a release. These files take its place. */
+function addProgram(folder: string, installed: string): void {
+  mkdirSync(folder);
+  for (const name of ["quire.js", "main.js"]) {
+    const program = JSON.stringify(pathToFileURL(join(installed, "dist/package", name)));
+    // `ReusedQuire` adds a query to evaluate the program again.
+    const source = `import ${END_WITH_PARENT}; await import(${program} + new URL(import.meta.url).search);`;
+    writeFileSync(join(folder, name), source);
+  }
 }
 
 /** The modules that start clients and clusters. They keep the tests independent of the speed of the machine. */
@@ -69,6 +81,13 @@ function helpers(installed: string): Record<Release, Replacements> {
       Object.defineProperty(QuireError, Symbol.hasInstance, {
         value(error) { return this.prototype.isPrototypeOf(error) || (this === QuireError && error instanceof InstalledError); },
       });`,
+  };
+  const since03 = {
+    "src/client/connect.js": `${client} export const { connectWith } = client;`,
+    "test/system/test-cluster.js": testCluster,
+    // The package does not export its broker, so these brokers become processes.
+    "test/support/in-process-cluster.js":
+      'export { TestCluster as InProcessCluster } from "../system/test-cluster.js"; export const STEADY_LEADERS = [];',
   };
   return {
     "0.1.0": {
@@ -96,13 +115,8 @@ function helpers(installed: string): Record<Release, Replacements> {
         export const untilWhole = (addresses, brokers) => released.untilWhole(addresses, brokers, WAIT_MS_MAX);`,
     },
     "0.2.0": before03,
-    "0.3.0": {
-      "src/client/connect.js": `${client} export const { connectWith } = client;`,
-      "test/system/test-cluster.js": testCluster,
-      // The package does not export its broker, so these brokers become processes.
-      "test/support/in-process-cluster.js":
-        'export { TestCluster as InProcessCluster } from "../system/test-cluster.js"; export const STEADY_LEADERS = [];',
-    },
+    "0.3.0": since03,
+    "0.4.0": since03,
   };
 }
 
@@ -146,6 +160,7 @@ export function addRelease(project: string, release: Release, built: ReleasedVer
   for (const [module, source] of Object.entries(entryPoints(installed))) {
     if (existsSync(join(folder, "dist", module))) replace(join(folder, "dist", module), source);
   }
+  addProgram(join(folder, "dist/package"), installed);
   for (const [module, source] of Object.entries(helpers(installed)[release]))
     replace(join(folder, "dist", module), source);
   return folder;

@@ -39,7 +39,7 @@ export async function runReleases(project: string, parts: readonly string[]): Pr
     console.log(`release ${release}: ${tests.length} files`);
     // The tests read files of their release from the working directory.
     process.chdir(addRelease(project, release, built));
-    if (tests.includes("system/examples")) counts[examplesCompile() ? "passed" : "failed"] += 1;
+    if (tests.some((test) => test.includes("system/examples"))) counts[examplesCompile() ? "passed" : "failed"] += 1;
     await runFiles(release, tests, counts);
     process.chdir(CLONE);
   }

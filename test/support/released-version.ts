@@ -28,6 +28,13 @@ export const RELEASES = {
     commit: "5ad6bde8",
     paths: "src proto scripts package.json tsconfig.json",
     main: "quire.js",
+    compile: (folder: string) => generateAndTranspile(folder, ["client/client", "node/broker", "testing/testing"]),
+  },
+  "0.4.0": {
+    commit: "5ee9a457",
+    paths: "src proto scripts package.json tsconfig.json",
+    // Its `quire.js` only loads the bundled package, which is not built here.
+    main: "program/main.js",
     compile: generateAndTranspile,
   },
 } as const;
@@ -115,7 +122,7 @@ function transpileAndBundle(folder: string): void {
 }
 
 /** The release has no console page and no gRPC reflection here. */
-function generateAndTranspile(folder: string): void {
+function generateAndTranspile(folder: string, bundles: readonly string[] = []): void {
   const generate = (calls: string): void =>
     run(
       process.execPath,
@@ -125,7 +132,7 @@ function generateAndTranspile(folder: string): void {
   generate("await generate.writeKafkaCodecs(); await generate.writeDescriptors(); generate.writeGoogleFiles();");
   transpile(folder);
   // The declaration of a bundle exports the same values from the original modules.
-  for (const bundle of ["client/client", "node/broker", "testing/testing"]) {
+  for (const bundle of bundles) {
     copyFileSync(join(folder, `src/${bundle}-bundle.d.ts`), join(folder, `dist/src/${bundle}-bundle.js`));
   }
   generate("await generate.writeMemberThread();");

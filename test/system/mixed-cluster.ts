@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Quire } from "../../src/client/index.js";
 import { BrokerProcess } from "../../src/tools/local-cluster/broker-process.js";
-import { InProcessBroker } from "../support/in-process-broker.js";
+import { InProcessBroker, type LogLine } from "../support/in-process-broker.js";
 
 export const NODE_IDS = [1, 2, 3] as const;
 
@@ -56,6 +56,11 @@ export class MixedCluster implements AsyncDisposable {
         : new BrokerProcess({ ...options, logFile, program: this.#releasedProgram });
     this.#running.set(nodeId, broker);
     await broker.start();
+  }
+
+  /** Returns the logs of the brokers that run this version, since their last starts. */
+  get log(): LogLine[] {
+    return [...this.#running.values()].flatMap((broker) => (broker instanceof InProcessBroker ? broker.log : []));
   }
 
   async stop(nodeId: number): Promise<void> {

@@ -6,48 +6,29 @@ import { after, before, test } from "node:test";
 import { pathToFileURL } from "node:url";
 import { connect, type Quire } from "quiremq";
 import { NEWEST_FEATURE_LEVEL } from "../../../../src/base/feature-level.js";
-import { freePorts } from "../../../../src/tools/local-cluster/free-ports.js";
 import { InProcessCluster } from "../../../support/in-process-cluster.js";
 import { type ReleasedVersion, releasedVersion } from "../../../support/released-version.js";
 import { runQuire } from "../../../support/run-quire.js";
 import { until } from "../../../support/until.js";
-import { isWhole, MixedCluster, NODE_IDS } from "../../../system/mixed-cluster.js";
+import { isWhole, type MixedCluster, NODE_IDS } from "../../../system/mixed-cluster.js";
 import { numbers } from "../../../system/queue-workload.js";
-import { CLIENT_OPTIONS, forEachKind, type Site, USER } from "./upgraded-state.js";
+import { flagsWith, type UpgradedCluster, upgradedCluster } from "./upgraded-cluster.js";
+import { CLIENT_OPTIONS, forEachKind, USER } from "./upgraded-state.js";
 
 const found = releasedVersion("0.3.0");
 const released = found as ReleasedVersion;
 const skip = typeof found === "string" && found;
 
-const flagsWith = (store: string): string[] => [
-  ...["--auth-mode", "optional", "--auth-allow-plaintext", "true"],
-  ...["--tiering-store", store, "--tiering-upload-after-ms", "100ms", "--retention-check-ms", "250ms"],
-  // Brokers only stop gracefully, so no election needs this timeout.
-  ...["--timing-election-timeout-ms", "10s", "--timing-heartbeat-ms", "500ms"],
-];
-
-let ports: readonly number[];
 let cluster: MixedCluster;
+let site: UpgradedCluster["site"];
 let old: Quire;
 let quire: Quire;
 let rounds = 0;
 let hasFailed = false;
 
-function listenersOf(nodeId: number): Omit<Site, "quire" | "grpc"> {
-  const [amqp = "", mqtt = "", kafka = ""] = ports.slice(3 + 3 * nodeId).map((port) => `127.0.0.1:${port}`);
-  return { amqp, mqtt, kafka };
-}
-
 before(async () => {
   if (skip) return;
-  ports = await freePorts(5 * NODE_IDS.length);
-  cluster = new MixedCluster(ports, released.program, {
-    releaseHasHttp: true,
-    flagsOf: (nodeId, folder) => [
-      ...Object.entries(listenersOf(nodeId)).flatMap(([protocol, address]) => [`--${protocol}-listen`, address]),
-      ...flagsWith(join(folder, "store")),
-    ],
-  });
+  ({ cluster, site } = await upgradedCluster(released));
   const starting = Promise.all(NODE_IDS.map((nodeId) => cluster.run(nodeId, "released")));
   const [oldClient] = await Promise.all([
     import(pathToFileURL(released.client).href) as Promise<{ connect: typeof connect }>,
@@ -72,11 +53,6 @@ function step(claim: string, run: () => Promise<void>): void {
 }
 
 const backup = (): string => join(cluster.folder, "backup");
-const site = (client: Quire, nodeId: number): Site => ({
-  quire: client,
-  grpc: cluster.addresses[nodeId - 1] ?? "",
-  ...listenersOf(nodeId),
-});
 const round = async (client: Quire, nodeId: number): Promise<void> => {
   await forEachKind((kind) => kind.use(site(client, nodeId), rounds));
   rounds += 1;
