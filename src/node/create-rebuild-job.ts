@@ -18,6 +18,11 @@ interface RebuildJobParts {
 }
 
 const ANSWER_MS_MAX = 5_000;
+/**
+ * The longest stall of a receiver that a rebuild waits for, as a multiple of `disk.hungAfterMs`. A disk counts as sick
+ * for up to 20 times that setting after its last sign (see `DiskMonitor`), so the wait must be longer than that.
+ */
+const STALL_TIMES_MAX = 60;
 
 /** Creates the job that rebuilds the replicas of a broker that stays away. */
 export function createRebuildJob(
@@ -32,6 +37,7 @@ export function createRebuildJob(
     machine: metadata,
     host: replicas,
     delayMs: config.balance.rebuildAfterMs,
+    stallMsMax: STALL_TIMES_MAX * config.disk.hungAfterMs,
     askContacts: (witness, about) => ask(witness, { about }, ownCall(countdown(clock, ANSWER_MS_MAX))),
     measure,
     hasRoom: (broker) => hasRoomAt(broker) && view.diskHealthOf(broker) === "healthy",

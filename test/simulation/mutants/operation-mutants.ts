@@ -31,4 +31,12 @@ export const operationMutants: readonly Mutant[] = [
       "false",
     ]),
   ),
+  leftTo(
+    "test/simulation/scenarios/rebuilds.slow.test.ts",
+    mutant("a rebuild gives up its receiver at the first stall", [
+      "core/cluster/rebuild/plan-rebuild.js",
+      "!failedReceivers.has(id)",
+      "hasRoom(id)",
+    ]),
+  ),
 ];

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import type { NodeId } from "../../../src/base/ids.js";
 import { KIB, MIB } from "../../../src/base/limits.js";
 import type { CreateTopicOptions } from "../../../src/client/index.js";
 import { newestMetadata } from "../run/operations/unfinished-operations.js";
@@ -136,11 +137,13 @@ test("without the setting, nothing is rebuilt", () =>
     assert.deepEqual([stage.isUntouched, stage.metadata.rebuilds.save()], [true, {}]);
   }));
 
-test("a broker that only the controller cannot reach is not rebuilt, and its time begins when it dies", () =>
+test("a broker that the controller cannot reach is not rebuilt while another reaches it, and its time begins when it dies", () =>
   run(async (stage) => {
     const { scenario, lost } = stage;
     await stage.join();
-    cutOff(scenario, lost, [scenario.controller as SimBroker]);
+    // With a single broken link, the controller would hand its role to a voter that reaches the broker.
+    const otherVoters = scenario.brokers.filter((broker) => broker !== lost);
+    cutOff(scenario, lost, otherVoters);
     await scenario.sleep(2 * DELAY_MS);
     await stage.problem(/BROKER_ABSENT: .* waits, because broker \d still reaches it/);
     lost.machine.losePower();
@@ -216,6 +219,34 @@ test("a second failure pauses the moves that have not begun to copy", () =>
     },
     { partitions: 12 },
   ));
+
+test("a copy keeps its receiver through short stalls of that disk, and gets another one after two minutes", () =>
+  run(async (stage) => {
+    const { scenario, client } = stage;
+    const spares = [await stage.join(), await stage.join()];
+    await client.quire.topic<string>("jobs").sendAll(numbers(16).map(() => "x".repeat(512 * KIB)));
+    await stage.beginSlowRebuild();
+    const joining = () => stage.partitions()[0]?.move?.joining[0];
+    const first = joining();
+    const receiver = spares.find(({ nodeId }) => nodeId === first?.nodeId) as SimBroker;
+    const isSick = (): boolean => scenario.controller?.routing?.view.diskHealthOf(receiver.nodeId as NodeId) === "hung";
+    // Together, the stalls last longer than two minutes.
+    for (let stall = 0; stall < 2; stall++) {
+      receiver.disk.hang(60 * SECOND_MS);
+      await scenario.until(isSick);
+      await scenario.until(() => !isSick(), 120 * SECOND_MS);
+      await scenario.sleep(2 * SECOND_MS);
+      assert.deepEqual(joining(), first);
+    }
+    receiver.disk.hang(300 * SECOND_MS);
+    await scenario.until(isSick);
+    const sickMs = scenario.nowMs;
+    await scenario.until(() => joining()?.nodeId !== receiver.nodeId, 300 * SECOND_MS);
+    assertBetween(scenario.nowMs - sickMs, 119 * SECOND_MS, 130 * SECOND_MS);
+    await client.quire.admin.throttleMoves(0);
+    await stage.rebuilt();
+    assert.equal(stage.replicasOn(receiver), 0);
+  }));
 
 test("a broker that returns during its rebuild keeps the replicas that have not moved", () =>
   run(

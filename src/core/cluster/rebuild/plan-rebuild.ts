@@ -19,6 +19,8 @@ export interface RebuildInput {
   readonly pinned: ReadonlySet<ReplicaSetId>;
   /** Whether a broker's disk is healthy and has room for records. */
   readonly hasRoom: (broker: NodeId) => boolean;
+  /** The brokers that have long been unable to take records. Only a move to one of these gets another target. */
+  readonly failedReceivers: ReadonlySet<NodeId>;
   /** Without sizes, every replica fits. */
   readonly sizes?: Sizes | undefined;
 }
@@ -33,7 +35,8 @@ export interface RebuildPlan {
  * Plans the moves of a removal of the absent brokers. Nobody reviews this plan, so it leaves out each move for which a
  * removal would need the operator's consent or print a warning.
  */
-export function* planRebuild({ view, absent, pinned, hasRoom, sizes }: RebuildInput): Sliced<RebuildPlan> {
+export function* planRebuild(input: RebuildInput): Sliced<RebuildPlan> {
+  const { view, absent, pinned, hasRoom, failedReceivers, sizes } = input;
   const room = new Map(sizes?.brokers.map(({ nodeId, roomBytes }) => [nodeId, roomBytes]));
   const roomOf = (nodeId: NodeId): number => room.get(nodeId) ?? Number.POSITIVE_INFINITY;
   const partitionBytes = new Map<string, number>();
@@ -64,7 +67,7 @@ export function* planRebuild({ view, absent, pinned, hasRoom, sizes }: RebuildIn
     for (const partition of topic.assignments) {
       yield;
       const present = brokersOf(partition);
-      const isStalled = isRebuilding(partition) && hasStalledMove(partition, (id) => view.isAlive(id) && hasRoom(id));
+      const isStalled = isRebuilding(partition) && hasStalledMove(partition, (id) => !failedReceivers.has(id));
       const missing = (isStalled ? present : finalBrokers(partition)).filter((nodeId) => absent.has(nodeId));
       if (missing.length === 0) continue;
       bytes = partitionBytes.get(`${topic.name}/${partition.partition}`) ?? 0;

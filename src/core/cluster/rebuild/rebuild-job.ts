@@ -20,6 +20,8 @@ export interface RebuildJobOptions
   extends Pick<ControllerOptions, "view" | "machine" | "host" | "clock" | "logger" | "hasRoom" | "scheduler"> {
   /** `balance.rebuildAfterMs`; 0 turns rebuilds off. */
   readonly delayMs: number;
+  /** The time for which a move keeps its target although the receiver cannot take records. */
+  readonly stallMsMax: number;
   /** Asks a broker, which may be this one, for its last links to other brokers. */
   readonly askContacts: (witness: NodeId, about: readonly NodeId[]) => Promise<readonly Contact[]>;
   /** Returns the sizes of the partitions, and the room of the brokers that have reported it. */
@@ -53,6 +55,10 @@ export class RebuildJob {
   /** This controller's last check, with the brokers whose counts were running then. */
   #counting: { readonly term: Term; readonly atMs: number; readonly nodeIds: readonly NodeId[] } | undefined;
   #lastPlan: { readonly key: string; readonly validUntilMs: number; readonly leftovers: Leftovers } | undefined;
+  /** Since when each check has found a broker down, or its disk sick or without room. */
+  #stalledSinceMs = new Map<NodeId, number>();
+  /** The brokers whose stall had lasted for `stallMsMax` at the last check. */
+  #failedReceivers: ReadonlySet<NodeId> = new Set();
   /** The phase and the reasons of the last log line about each broker. */
   #logged = new Map<NodeId, string>();
   #lastFailure: string | undefined;
@@ -118,6 +124,7 @@ export class RebuildJob {
     this.#armedFor = "";
     this.#counting = undefined;
     this.#lastPlan = undefined;
+    this.#stalledSinceMs.clear();
     this.#logged.clear();
   }
 
@@ -147,6 +154,7 @@ export class RebuildJob {
     // The moves end before their notes, so that the next controller finds the rest if this one fails.
     await this.#withdrawMoves(due);
     const free = [...counts].flatMap(([nodeId, { obstacle }]) => (obstacle === undefined ? nodeId : []));
+    this.#noteStalls();
     const leftovers = await this.#rebuild(free, due, situation);
     const absences = [...counts].map(([nodeId, count]) => this.#absenceOf(nodeId, count, leftovers.get(nodeId) ?? []));
     if (JSON.stringify(absences) !== JSON.stringify(this.#sections.rebuilds.absences))
@@ -204,6 +212,16 @@ export class RebuildJob {
       this.#options.logger.info({ partitions: needless.length }, "cancelled the remaining moves of a rebuild");
   }
 
+  #noteStalls(): void {
+    const { view, clock, hasRoom, stallMsMax } = this.#options;
+    const nowMs = clock.monotonicMs();
+    const stalled = view.brokers().filter(({ nodeId }) => !view.isAlive(nodeId) || !hasRoom(nodeId));
+    this.#stalledSinceMs = new Map(stalled.map(({ nodeId }) => [nodeId, this.#stalledSinceMs.get(nodeId) ?? nowMs]));
+    this.#failedReceivers = new Set(
+      [...this.#stalledSinceMs].flatMap(([nodeId, sinceMs]) => (nowMs - sinceMs >= stallMsMax ? nodeId : [])),
+    );
+  }
+
   /**
    * Starts the moves off those brokers of `free` that are due. For the others, only finds out what will be left over.
    */
@@ -212,7 +230,7 @@ export class RebuildJob {
     const ready = new Set(free.filter((nodeId) => due.includes(nodeId)));
     const waiting = new Set(free.filter((nodeId) => !ready.has(nodeId)));
     // The end of the last move may free a partition or a disk.
-    const key = `${situation}/${free}/${due}/${this.#sections.topics.moving.size === 0}`;
+    const key = `${situation}/${free}/${due}/${[...this.#failedReceivers]}/${this.#sections.topics.moving.size === 0}`;
     if (this.#lastPlan?.key === key && clock.monotonicMs() < this.#lastPlan.validUntilMs)
       return this.#lastPlan.leftovers;
     this.#lastPlan = undefined;
@@ -260,7 +278,8 @@ export class RebuildJob {
     const { balance, topics } = this.#sections;
     if (![...absent].some((nodeId) => topics.counts.hasPartitionsOn(nodeId)))
       return { targets: [], stranded: new Map([...absent].map((nodeId) => [nodeId, new Map()])) };
-    const plan = planRebuild({ view, absent, pinned: balance.pinned, hasRoom, sizes });
+    const failedReceivers = this.#failedReceivers;
+    const plan = planRebuild({ view, absent, pinned: balance.pinned, hasRoom, failedReceivers, sizes });
     return await runSliced(scheduler.background("balancing"), plan);
   }
 

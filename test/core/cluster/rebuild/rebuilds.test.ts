@@ -41,7 +41,14 @@ function plan({ sections }: MetadataState, input: Partial<RebuildInput> = {}) {
     isAlive: (nodeId: NodeId) => nodeId !== ABSENT,
     leader: () => undefined,
   };
-  const steps = planRebuild({ view, absent: new Set([ABSENT]), pinned: new Set(), hasRoom: () => true, ...input });
+  const steps = planRebuild({
+    view,
+    absent: new Set([ABSENT]),
+    pinned: new Set(),
+    hasRoom: () => true,
+    failedReceivers: new Set(),
+    ...input,
+  });
   for (let pauses = 0; ; pauses++) {
     const step = steps.next();
     if (step.done) return { ...step.value, pauses, stranded: [...(step.value.stranded.get(ABSENT) ?? [])] };
@@ -82,16 +89,17 @@ test("a snapshot keeps the count, the marks of the moves, a cancellation, and th
   assert.deepEqual([[...state.sections.balance.newcomers], state.sections.rebuilds.save()], [[ABSENT], {}]);
 });
 
-test("a plan waits for an operator's move, and gives its own move to a full disk another target", () => {
+test("a plan waits for an operator's move, and gives its own move another target only after a long stall", () => {
   const state = metadataWith(3);
   moveByHand(state, 1, [1, 4, 3]);
   start(state, 2);
-  const { targets: planned, stranded } = plan(state, { hasRoom: (nodeId) => nodeId !== 4 });
+  const hasRoom = (nodeId: NodeId): boolean => nodeId !== 4;
+  const plans = [plan(state, { hasRoom }), plan(state, { hasRoom, failedReceivers: new Set([node(4)]) })];
   assert.deepEqual(
-    planned.map(({ replicaSetId, target }) => `${replicaSetId}: ${target}`),
-    ["2: 1,2,5", "3: 1,2,5"],
+    plans.map((one) => one.targets.map(({ replicaSetId, target }) => `${replicaSetId}: ${target}`)),
+    [["3: 1,2,5"], ["2: 1,2,5", "3: 1,2,5"]],
   );
-  assert.deepEqual(stranded, [["other-moves", 1]]);
+  for (const { stranded } of plans) assert.deepEqual(stranded, [["other-moves", 1]]);
 });
 
 test("a plan puts no second replica on a machine, and fills no disk beyond its room", () => {

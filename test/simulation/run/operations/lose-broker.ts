@@ -4,6 +4,7 @@ import { Violation } from "../../checkers/violation.js";
 import type { ClusterSimulation } from "../cluster-simulation.js";
 import type { SimBroker } from "../sim-broker.js";
 import type { Ending } from "../simulated-protocol.js";
+import { stallReceiver } from "./stall-receiver.js";
 import { newestMetadata, whyOperationsUnfinished } from "./unfinished-operations.js";
 
 /** The time in which replicas catch up after the faults, at pace 1. */
@@ -11,7 +12,8 @@ const CALM_MS = 10_000;
 
 /**
  * Takes a broker away while the clients work, and checks its rebuild. In half of the runs, a second machine is down at
- * first. The broker loses its disk for good, unless a partition or the metadata still needs it.
+ * first, and in half of them a receiver's disk stalls. The broker loses its disk for good, unless a partition or the
+ * metadata still needs it.
  *
  * @returns the broker if it is still away
  */
@@ -37,6 +39,7 @@ export async function loseBroker(simulation: ClusterSimulation, ending: Ending):
   // Without a second voter, no controller would be left to make a mistake.
   const second = random.pick(members.filter((one) => one !== lost && !metadata().brokers.voters.includes(idOf(one))));
   takeAway(lost);
+  tally.faults["lost broker"] = 1;
   if (second !== undefined && random.oneIn(2)) {
     takeAway(second);
     await wait(3 * delayMs);
@@ -45,6 +48,7 @@ export async function loseBroker(simulation: ClusterSimulation, ending: Ending):
   }
   await wait(0.9 * delayMs);
   assertNotBegun("no rebuild begins before its time");
+  if (random.oneIn(2)) await stallReceiver(simulation, delayMs);
 
   const missing = (): string[] => unrebuilt(metadata(), idOf(lost));
   if (!(await ending.until(() => missing().length === 0)) && !ending.mayBeHalted())
