@@ -136,5 +136,8 @@ export const LEFT_OUT: Readonly<Record<Release, readonly string[]>> = {
     // This races real time.
     "a second member begins in its partition",
     ...INTERNAL,
+    // These replace a method of the internal `OffsetLookup`.
+    "a table has a key that was compacted for a later record in a child",
+    "a table does not keep a deleted key that a former leader",
   ],
 };

@@ -12,7 +12,7 @@ const STEP_MS = 100;
 
 type Receivers = ReadonlyMap<ReplicaSetId, NodeId>;
 
-/** Stalls the disk of a broker that receives a rebuild within `withinMs`, and checks that no move changes its receiver. */
+/** Waits up to `withinMs` for a rebuild, stalls a receiver's disk, and checks that no move changes its receiver. */
 export async function stallReceiver(simulation: ClusterSimulation, withinMs: number): Promise<void> {
   const { world, brokers, plan, tally } = simulation;
   const step = async (): Promise<Receivers> => {
