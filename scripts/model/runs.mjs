@@ -210,12 +210,6 @@ const votes = [
 ];
 
 const faults = [
-  changing([set(abc, 2, 2), set("ad", 2, 2)], {
-    holds: false,
-    name: "one rollback, without 13 the voters of the newest log answer",
-    rollbacks: 1,
-    dropped: ["13 the voters of the newest log answer"],
-  }),
   fixed(3, 2, 2, { name: "one wiped disk", wipes: 1 }),
   fixed(3, 2, 2, { name: "one damaged disk", damages: 1, terms: 2 }),
   fixed(3, 2, 2, { name: "one rollback", rollbacks: 1, terms: 2 }),

@@ -435,11 +435,10 @@ LearnTerms(d) ==
          tails == {[last |-> answer[v].last, config |-> answer[v].config] : v \in answered}
                   \cup {[last |-> LastOf(log[d]), config |-> Config(log[d])]}
          newest == CHOOSE p \in tails : \A q \in tails : AtLeast(p.last, q.last)
-         config == IF Keeps("13 the voters of the newest log answer") THEN newest.config ELSE Config(log[d])
          terms == {term[d]} \cup {answer[v].term : v \in answered}
          highest == CHOOSE t \in terms : \A u \in terms : u <= t
      IN  /\ answered # {}
-         /\ \A s \in SetsOf(config) :
+         /\ \A s \in SetsOf(newest.config) :
               /\ Keeps("13 all voters answer") => Sets[s].voters \subseteq answered \cup {d}
               /\ Cardinality(damaged \cap Sets[s].voters) < Sets[s].r
          /\ Enter(d, highest, d)

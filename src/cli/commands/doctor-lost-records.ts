@@ -1,4 +1,5 @@
 import { once } from "node:events";
+import { METADATA_REPLICA_SET } from "../../base/ids.js";
 import { command } from "../command-line/command.js";
 import { formatJsonRecord } from "../lines/json-record.js";
 import { plural, printMessage } from "../output/print.js";
@@ -21,7 +22,13 @@ export const doctorLostRecordsCommand = command({
     ["$0 produce orders --records --file lost.jsonl", "send them again"],
   ],
   async run(args) {
-    const { readLostRecords } = await import("../../tools/doctor/lost-records.js");
+    const { lossIn, readLostRecords } = await import("../../tools/doctor/lost-records.js");
+    const { replicaSetId, topic, partition } = await lossIn(args.folder);
+    if (replicaSetId === METADATA_REPLICA_SET)
+      return printMessage(
+        "This folder has changes to the cluster metadata, and no records. Check the topics, groups, users and rules, " +
+          "and repeat the changes that are missing. Lost records are in the folders beside it.",
+      );
     let printed = 0;
     let skipped = 0;
     for await (const record of readLostRecords(args.folder)) {
@@ -33,6 +40,8 @@ export const doctorLostRecordsCommand = command({
       if (!process.stdout.write(formatJsonRecord(record))) await once(process.stdout, "drain");
     }
     const leftOut = skipped === 0 ? "" : ` Left out ${plural(skipped, "record")} of transactions; see --uncommitted.`;
-    printMessage(`Printed ${plural(printed, "record")}.${leftOut}`);
+    const source = topic === "" ? "an unknown topic" : `${topic}/${partition}`;
+    const again = ` Send them again with: quire produce ${topic || "TOPIC"} --records --file FILE`;
+    printMessage(`Printed ${plural(printed, "record")} of ${source}.${leftOut}${printed === 0 ? "" : again}`);
   },
 });

@@ -18,7 +18,7 @@ const REASONS: Readonly<Record<ReplicaCondition, string>> = {
   joining: "new, without a vote yet",
   absent: "not running: see the broker's log",
   doubt: "log in doubt after damage or power loss",
-  failed: "stopped by an error: see the broker's log, then restart the broker",
+  failed: "stopped by an error: see the broker's log",
   down: "broker down",
   leaderless: "no leader",
   unknown: "unknown: a broker did not answer or runs an older release",

@@ -2,6 +2,7 @@
 
 import { linkProblems } from "../../base/cluster/broken-links.js";
 import { toQuireError } from "../../base/errors.js";
+import { DISK_HEALTH_LEVEL } from "../../base/feature-level.js";
 import { notConnected } from "../../base/refusals.js";
 import { abortable, pause, withAnySignal } from "../../base/waiting.js";
 import { callUnary } from "../../wire/call.js";
@@ -31,7 +32,7 @@ import {
 export interface ClusterStatus extends MergedViews, Pick<ClusterStatistics, "shortenedProblemKinds"> {
   /** What needs attention, the critical problems first. Empty if the brokers run release 0.1.0. */
   readonly problems: readonly Problem[];
-  /** Present if `problems` is incomplete, because no broker has reported the problems: the reason. */
+  /** Present if `problems` is incomplete, because a broker that runs has not reported: the reason. */
   readonly problemsUnknown?: string;
 }
 
@@ -49,12 +50,17 @@ interface Answer extends BrokerView {
 }
 
 type Limits = Required<CallLimits>;
-type Reported = Pick<ClusterStatus, "problems" | "shortenedProblemKinds" | "problemsUnknown">;
+interface Reported extends Pick<ClusterStatus, "problems" | "shortenedProblemKinds" | "problemsUnknown"> {
+  /** The connected brokers whose reports are not among the sources of the problems. */
+  readonly unreported: readonly number[];
+}
 
 /** The time limit for a view without the conditions of replicas, which a broker has in its memory. */
 const VIEW_MS_MAX = 2_000;
 /** A broker that has not answered after this time is also asked through another one. */
 const DETOUR_AFTER_MS = 250;
+/** A broker collects the reports of the others again after a second. */
+const NEW_REPORTS_AFTER_MS = 1_100;
 
 /** Implements `Quire.status`. @internal */
 export async function clusterStatus(parts: StatusParts, given: CallLimits): Promise<ClusterStatus> {
@@ -63,7 +69,7 @@ export async function clusterStatus(parts: StatusParts, given: CallLimits): Prom
     const limits = { timeoutMs: given.timeoutMs ?? parts.options.requestTimeoutMs, signal };
     let views = await askEverybody(parts, limits);
     const examiners = chooseExaminers(views);
-    const [examined, reported] = await Promise.all([
+    const [examined, firstReported] = await Promise.all([
       examine(parts, examiners, limits),
       askForProblems(parts, examiners[0]?.address, limits),
     ]);
@@ -74,6 +80,11 @@ export async function clusterStatus(parts: StatusParts, given: CallLimits): Prom
     if (isInDoubt) views = await askEverybody(parts, limits);
     given.signal?.throwIfAborted();
     const merged = mergeViews(examined, views.length > 0 ? views : examined);
+    const askAgain = (): Promise<Reported> => askForProblems(parts, examiners[0]?.address, limits);
+    const reported = await completed(firstReported, merged, () =>
+      pause(parts.ports.clock, NEW_REPORTS_AFTER_MS, signal).then(askAgain),
+    );
+    given.signal?.throwIfAborted();
     const upheld = reported.problems.filter((problem) => isUpheld(problem, merged));
     const ofLinks = problemsOfLinks(merged, reported.problems, parts.ports.clock.wallMs());
     return { ...merged, ...reported, problems: [...ofLinks, ...upheld] };
@@ -171,12 +182,33 @@ async function askForProblems({ metadata }: StatusParts, first: string | undefin
       return metadata.calls.callUpgraded(GetClusterStatistics, {}, limits);
     });
     const { problems, shortenedProblemKinds } = clusterStatistics(response);
-    return { problems, ...(shortenedProblemKinds && { shortenedProblemKinds }) };
+    const unreported = response.brokers.flatMap(({ nodeId, alive, reported }) => (alive && !reported ? nodeId : []));
+    return { problems, unreported, ...(shortenedProblemKinds && { shortenedProblemKinds }) };
   } catch (thrown) {
     // The rest of the status matters most when a cluster is in trouble.
     const { reason, message } = toQuireError(thrown);
-    return { problems: [], ...(reason !== "UNSUPPORTED" && { problemsUnknown: message }) };
+    return { problems: [], unreported: [], ...(reason !== "UNSUPPORTED" && { problemsUnknown: message }) };
   }
+}
+
+/**
+ * Only a broker itself knows that it has lost records or damaged data, so the problems are unknown without its report.
+ * A busy broker gets a second chance. Releases before 0.5.0 have no such problems.
+ */
+async function completed(
+  first: Reported,
+  { brokers }: MergedViews,
+  askAgain: () => Promise<Reported>,
+): Promise<Omit<Reported, "unreported">> {
+  const missingIn = (unreported: readonly number[]): number[] =>
+    brokers.flatMap(({ nodeId, alive, featureLevel = 0 }) =>
+      alive && featureLevel >= DISK_HEALTH_LEVEL && unreported.includes(nodeId) ? nodeId : [],
+    );
+  const { unreported, ...reported } = missingIn(first.unreported).length === 0 ? first : await askAgain();
+  const missing = missingIn(unreported);
+  if (missing.length === 0) return reported;
+  const who = missing.length === 1 ? `broker ${missing[0]} has` : `brokers ${missing.join(", ")} have`;
+  return { ...reported, problemsUnknown: `${who} not reported, which is normal during a start; ask again` };
 }
 
 function problemsOfLinks(

@@ -33,7 +33,7 @@ export interface LocalViewOptions {
 /** The number of replica sets that are examined together with a snapshot or a changed link. The others follow. */
 const SETS_AT_ONCE = 1_000;
 
-/** A shorter silence of the other brokers does not end the waits of clients, because it may be a pause of all of them. */
+/** A shorter silence of the other brokers ends no waits of clients, because it may be a pause of all brokers. */
 const STRANDED_AFTER_MS = 10_000;
 
 type MetadataReplica = Pick<Replica, "current"> & Partial<Pick<Replica, "failure">>;

@@ -110,6 +110,8 @@ export class PeerLink {
    * Undefined while the link is not one-way.
    */
   #oneWaySinceMs: number | undefined;
+  /** Whether this broker has refused the peer's last greeting. */
+  #hasConflict = false;
 
   constructor(options: PeerLinkOptions) {
     this.#options = options;
@@ -207,6 +209,7 @@ export class PeerLink {
    * only briefly for this broker's greeting.
    */
   reportConflict(error: QuireError): void {
+    this.#hasConflict = true;
     if (!this.#loggedProblems.has(error.message)) this.start();
     this.report(error, error.message);
   }
@@ -238,6 +241,7 @@ export class PeerLink {
       former.refuse(new QuireError("CONFLICT", `a newer ${kind} stream of broker ${this.nodeId} replaced this one`));
     }
     this.#incoming[stream.kind] = stream;
+    this.#hasConflict = false;
     this.#noteReceived();
     this.#incomingMs = this.#receivedMs;
     // If the peer has moved, its Hello may be the only source of the new address.
@@ -325,7 +329,8 @@ export class PeerLink {
     const isOneWay =
       KINDS.every((kind) => this.#dialers[kind].open !== undefined) &&
       KINDS.some((kind) => this.#incoming[kind] === undefined);
-    if (!isOneWay) this.#oneWaySinceMs = undefined;
+    // A refused greeting explains the missing streams, and has its own line in the log.
+    if (!isOneWay || this.#hasConflict) this.#oneWaySinceMs = undefined;
     else this.#oneWaySinceMs ??= nowMs;
     if (this.#oneWaySinceMs === undefined || nowMs - this.#oneWaySinceMs < this.#options.timing.cutMs) return;
     this.report(

@@ -40,8 +40,6 @@ export interface LostRecordsOptions {
 
 const REPORTS_MAX = 1_000;
 const REVIEW_INTERVAL_MS = 1_000;
-/** A loss is reported without its exact offsets if the replica is not refilled within this time. */
-const COMPARE_WAIT_MS = 30_000;
 
 /**
  * The folders with the records that a rollback has taken from the cluster. A loss is reported until the operator
@@ -78,11 +76,7 @@ export class LostRecords {
 
   /** The first losses. The others follow when the operator has deleted these. */
   get reports(): LossReport[] {
-    const nowMs = this.#options.clock.wallMs();
-    return [...this.#losses].slice(0, REPORTS_MAX).flatMap(([name, loss]) => {
-      const isBeingCompared = isUncompared(loss) && Math.abs(nowMs - loss.noticedMs) < COMPARE_WAIT_MS;
-      return isBeingCompared ? [] : [reportOf(`${this.#folder}/${name}`, loss)];
-    });
+    return [...this.#losses].slice(0, REPORTS_MAX).map(([name, loss]) => reportOf(`${this.#folder}/${name}`, loss));
   }
 
   /**

@@ -132,8 +132,8 @@ export class Witnesses {
       if (ours === undefined || !areRivals(ours, theirs)) continue;
       return (
         `the data folder of broker ${broker} went back in time, and only one of these two brokers knows its later ` +
-        `state; start broker ${broker}, or, if it is gone for good, move away the data folder of the broker that was ` +
-        "away during the rollback"
+        `state; this ends by itself while broker ${broker} runs. If it is gone for good, start the broker that was away ` +
+        "during the rollback with an empty data folder, and keep its old one, which has the only copy of lost records"
       );
     }
     return undefined;

@@ -212,8 +212,8 @@ class PortListener implements SocketListener {
   }
 
   /**
-   * Closes a connection for an administrator, or to send its client away. Draining lets the protocol send the reason, but a client that does not
-   * read could prolong it.
+   * Closes a connection for an administrator, or to send its client away. Draining lets the protocol send the reason,
+   * but a client that does not read could prolong it.
    */
   #dismiss(connection: ProtocolConnection, session: ClientSession, why: QuireError): void {
     const grace = this.#options.clock.after(connectionLimits.closeGraceMs, () => connection.close());

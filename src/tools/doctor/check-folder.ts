@@ -5,9 +5,9 @@
 
 import { type Dirent, lstatSync, readdirSync, statSync } from "node:fs";
 import { access, constants, readdir, stat } from "node:fs/promises";
-import { dirname, join, resolve } from "node:path";
+import { basename, dirname, join, resolve } from "node:path";
 import { toQuireError } from "../../base/errors.js";
-import { nodeId } from "../../base/ids.js";
+import { METADATA_REPLICA_SET, nodeId } from "../../base/ids.js";
 import { formatBytes, plural } from "../../base/text/format.js";
 import { shellWord } from "../../base/text/shell-word.js";
 import { LOST_RECORDS_FOLDER } from "../../core/rollback/lost-records.js";
@@ -198,10 +198,10 @@ function checkRemains(folder: string, entries: readonly Entry[], isRunning: bool
   if (failed.length > 0) {
     findings.push(
       problem("logs", `a write, a sync or the opening has failed in ${listed(failed)}`, {
-        meaning: "These replicas have stopped, and continue at the next start. The disk was full or reports errors.",
+        meaning: "These replicas have stopped, because the disk was full or reports errors.",
         remedy:
           "Look for the cause in the broker's log and the kernel's. " +
-          `Free space or replace the disk, then ${isRunning ? "restart" : "start"} the broker.`,
+          `Free space or replace the disk${isRunning ? ". The broker continues when it can write" : ", then start the broker"}.`,
         command: "sudo dmesg --level=err,warn",
       }),
     );
@@ -226,12 +226,14 @@ function checkRemains(folder: string, entries: readonly Entry[], isRunning: bool
     );
   }
   const losses = entries.map(({ path }) => path).filter((path) => dirname(path) === join(folder, LOST_RECORDS_FOLDER));
-  if (losses[0] !== undefined) {
+  // The folder of the cluster metadata has no records.
+  const firstLoss = losses.find((path) => !basename(path).startsWith(`${METADATA_REPLICA_SET}-`)) ?? losses[0];
+  if (firstLoss !== undefined) {
     findings.push(
       problem("logs", `the cluster may have lost records of ${plural(losses.length, "log")}, ${sizeOf(losses)}`, {
         meaning: "A data folder went back in time while no other replica of these records was running.",
-        remedy: `Save the records of each folder in ${dirname(losses[0])}, send them again, and delete the folder.`,
-        command: `quire doctor lost-records ${shellWord(losses[0])}`,
+        remedy: `Save the records of each folder in ${dirname(firstLoss)}, send them again, and delete the folder.`,
+        command: `quire doctor lost-records ${shellWord(firstLoss)}`,
       }),
     );
   }

@@ -6,7 +6,7 @@ import { MIB } from "../../base/limits.js";
 import { noOpMetrics } from "../../base/ports.js";
 import { EntryKind } from "../../base/records/entry-kind.js";
 import { BodyFormat, type Frame, hasPlainBody } from "../../base/records/frame.js";
-import { ABOUT_LOSS, readLoss } from "../../core/rollback/lost-records.js";
+import { ABOUT_LOSS, type Loss, readLoss } from "../../core/rollback/lost-records.js";
 import { TailCache } from "../../core/storage/cache/tail-cache.js";
 import { RetryingFiles } from "../../core/storage/disk/retrying-files.js";
 import type { Log } from "../../core/storage/log.js";
@@ -30,12 +30,8 @@ export interface LostRecord {
   readonly isTransactional: boolean;
 }
 
-/**
- * Yields the lost records in the order of their offsets.
- *
- * @throws QuireError INVALID_FIELD if the folder is not that of a loss; LOG_CORRUPT
- */
-export async function* readLostRecords(folder: string): AsyncIterable<LostRecord> {
+/** @throws QuireError INVALID_FIELD if the folder is not that of a loss */
+export async function lossIn(folder: string): Promise<Loss> {
   const loss = await readLoss(systemPorts.files, folder);
   if (loss === undefined) {
     throw new QuireError(
@@ -43,6 +39,16 @@ export async function* readLostRecords(folder: string): AsyncIterable<LostRecord
       `${folder} has no readable file '${ABOUT_LOSS}'; name one of the folders in lost-records, in a broker's data folder`,
     );
   }
+  return loss;
+}
+
+/**
+ * Yields the lost records in the order of their offsets.
+ *
+ * @throws QuireError as `lossIn`; LOG_CORRUPT
+ */
+export async function* readLostRecords(folder: string): AsyncIterable<LostRecord> {
+  const loss = await lossIn(folder);
   const path = join(folder, logKeyOf(loss));
   if ((await systemPorts.files.list(path)) === undefined) return;
   const log = await openCopy(path);

@@ -146,3 +146,17 @@ test("the status names a full disk, and allows no restart until the disk has roo
     { partitions: 3 },
     { measures: true },
   ));
+
+test("the problems are unknown while a broker that runs is too slow to report its own", () =>
+  run(async (scenario, { quire }) => {
+    await scenario.until(async () => allowsRestart(await quire.status()));
+    await scenario.sleep(2 * SECOND_MS);
+    const slow = scenario.brokers.findLast((broker) => broker !== scenario.controller) ?? assert.fail();
+    for (const { machine } of scenario.brokers.filter((broker) => broker !== slow)) {
+      scenario.network.faults.delay(slow.machine.name, machine.name, 600);
+      scenario.network.faults.delay(machine.name, slow.machine.name, 600);
+    }
+    const status = await quire.status();
+    assert.match(status.problemsUnknown ?? "", new RegExp(`^broker ${slow.nodeId} has not reported`));
+    assert.equal(isHealthy(status), false);
+  }));

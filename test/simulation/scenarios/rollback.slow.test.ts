@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { isHealthy } from "../../../src/cli/status/critical-problems.js";
 import type { DiskCopy } from "../disk/sim-disk.js";
 import { RollbackStage, TOPICS } from "./rollback-stage.js";
 import { numbers, Scenario, SECOND_MS } from "./scenario.js";
@@ -112,6 +113,17 @@ test("a witness that returns too late keeps its records aside, and a problem nam
     await assertLossIsNamed(stage);
     witness.disk.removeFolder("/data/lost-records");
     assert.deepEqual(await stage.losses(), []);
+  }));
+
+test("the status calls no cluster healthy from the moment at which a late witness returns", () =>
+  RollbackStage.run(async (stage) => {
+    const { victim, witness, scenario } = stage;
+    const snapshot = await writeAfterSnapshot(stage);
+    await stage.stop(victim, witness);
+    await continueWithoutWitness(stage, snapshot);
+    witness.start();
+    for (const endMs = scenario.nowMs + 15 * SECOND_MS; scenario.nowMs < endMs; await scenario.sleep(200))
+      assert.ok(!isHealthy(await stage.quire.status()));
   }));
 
 test("a witness that was cut off exchanges nothing with the other survivor before it has set its records aside", () =>

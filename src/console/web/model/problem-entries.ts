@@ -15,7 +15,7 @@ const HEADLINES: Readonly<Record<string, string>> = {
   BROKER_SILENT: "# brokers do not answer",
   LINK_BROKEN: "Links between brokers are broken",
   DATA_DAMAGED: "Stored data is damaged",
-  RECORDS_LOST: "# topics have lost records",
+  RECORDS_LOST: "Records or changes are lost",
   STORE_DAMAGED: "# topics have damaged objects in the store",
   STORE_MISSING: "# brokers have no object store",
   STORE_FAILING: "The object store fails",

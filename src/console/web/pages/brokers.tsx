@@ -143,9 +143,7 @@ function DiskUse({ broker }: { readonly broker: BrokerStatistics }) {
   return (
     <span class="two-lines">
       {isUrgent ? <Condition severity="warning">{formatShare(used)}</Condition> : formatShare(used)}
-      <small>
-        {diskFullInMs === undefined ? `${formatBytes(freeBytes)} free` : `full in ${formatDuration(diskFullInMs)}`}
-      </small>
+      <small>{!diskFullInMs ? `${formatBytes(freeBytes)} free` : `full in ${formatDuration(diskFullInMs)}`}</small>
     </span>
   );
 }

@@ -182,7 +182,8 @@ function fullestDisk(brokers: readonly BrokerStatistics[]): { readonly value: st
   const first = disks.reduce((soonest, disk) => (disk.fullInMs < soonest.fullInMs ? disk : soonest), fullest);
   if (!Number.isFinite(first.fullInMs)) return { value, more: `broker ${fullest.nodeId}` };
   const subject = first === fullest ? "," : `; broker ${first.nodeId} is`;
-  return { value, more: `broker ${fullest.nodeId}${subject} full in ${formatDuration(first.fullInMs)}` };
+  const when = first.fullInMs === 0 ? "" : ` in ${formatDuration(first.fullInMs)}`;
+  return { value, more: `broker ${fullest.nodeId}${subject} full${when}` };
 }
 
 const TOPIC: Column<TopicStatistics> = { title: "Topic", cell: (row) => <Name {...row} /> };

@@ -29,8 +29,9 @@ export function* brokersDown({ now, seen }: Findings): Iterable<Problem> {
     const stops = (coordinators: Snapshot["coordinators"]): boolean =>
       (coordinators?.losses.get(info.nodeId)?.stopped ?? 0) > 0 &&
       seen.ongoingSince("a coordinator is stopped", ELECTION_MS) !== undefined;
+    const loss = lossOf(now, info.nodeId);
     const effects = [
-      effectOf(lossOf(now, info.nodeId)),
+      effectOf(loss),
       stops(now.coordinators) ? "some transactions cannot end" : "",
       stops(now.kafkaCoordinators) ? KAFKA_GROUPS_STOP : "",
       stops(now.mqttCoordinators) ? MQTT_STOPS : "",
@@ -40,7 +41,7 @@ export function* brokersDown({ now, seen }: Findings): Iterable<Problem> {
     yield {
       kind: "BROKER_DOWN",
       summary: `Broker ${info.nodeId} is down or unreachable${effect === "" ? "" : `: ${effect}`}`,
-      remedy: `${isAlone ? aloneText(now.self) : ""}${remedyFor(info, isControlled)}`,
+      remedy: `${isAlone ? aloneText(now.self) : ""}${remedyFor(info, { isControlled, hasPartitions: loss.partitions > 0 })}`,
       sinceMs: seen.since(isDown(info.nodeId)),
       nodeId: info.nodeId,
     };
@@ -50,7 +51,10 @@ export function* brokersDown({ now, seen }: Findings): Iterable<Problem> {
 const aloneText = (self: number): string =>
   `Run \`quire cluster status\`, because broker ${self} reaches no other broker and may be the one that is cut off. `;
 
-function remedyFor({ nodeId, address, state, incarnation }: BrokerState["info"], isControlled: boolean): string {
+function remedyFor(
+  { nodeId, address, state, incarnation }: BrokerState["info"],
+  { isControlled, hasPartitions }: { readonly isControlled: boolean; readonly hasPartitions: boolean },
+): string {
   if (state === "leaving")
     return `Wait until its removal is complete; \`quire broker remove ${nodeId}\` shows the progress`;
   if (isLost({ incarnation }))
@@ -64,7 +68,8 @@ function remedyFor({ nodeId, address, state, incarnation }: BrokerState["info"],
       `${start}. If the missing brokers are lost for good, ` +
       `\`quire doctor\` on a remaining one explains the recovery`
     );
-  return `${start}. If it is lost for good, add a broker and run \`quire broker replace ${nodeId} NEW\``;
+  const replace = `add a broker and run \`quire broker replace ${nodeId} NEW\``;
+  return `${start}. If it is lost for good, ${replace}${hasPartitions ? "" : `, or \`quire broker remove ${nodeId}\``}`;
 }
 
 /** `a`, `a, and b`, `a, b, and c` */

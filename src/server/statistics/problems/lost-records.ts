@@ -6,6 +6,8 @@ import type { Problem } from "./problem.js";
 import { listedTopic } from "./topic-names.js";
 
 const NAMED_MAX = 5;
+/** The remedy does without the exact offsets if the replica is not refilled within this time. */
+const COMPARE_WAIT_MS = 30_000;
 
 /** Finds the losses that a rollback has caused: one problem for each broker that knows of them, and each topic. */
 export function* lostRecords({ now, names }: Findings): Iterable<Problem> {
@@ -14,13 +16,18 @@ export function* lostRecords({ now, names }: Findings): Iterable<Problem> {
     for (const [topic, losses] of groupBy(report?.losses ?? [], (loss) => loss.topic)) {
       const [first] = losses;
       if (first === undefined) continue;
-      const folder = losses.length === 1 ? first.folder : `${first.folder}, and repeat this for the other folders,`;
+      const folder =
+        losses.length === 1 ? first.folder : `${first.folder}, and repeat this for the other folders beside it,`;
       const isKept = losses.some(({ fromOffset, endOffset }) => endOffset > fromOffset);
       const step = isKept
         ? `Save the records with \`quire doctor lost-records ${first.folder}\` on broker ${nodeId}, and send them again`
         : topic === ""
           ? "Check the topics, groups, users and rules, and repeat the changes that are missing"
           : "Send the missing records again, if their source still has them";
+      const isBeingCompared = losses.some(
+        ({ isCertain, fromOffset, endOffset, noticedMs }) =>
+          !isCertain && endOffset > fromOffset && Math.abs(now.measuredMs - noticedMs) < COMPARE_WAIT_MS,
+      );
       const what =
         topic === ""
           ? `its latest changes to the cluster metadata${isKept ? ", and records of an unknown topic" : ""}`
@@ -29,7 +36,9 @@ export function* lostRecords({ now, names }: Findings): Iterable<Problem> {
       yield {
         kind: "RECORDS_LOST",
         summary: `A data folder went back in time, and the cluster ${verb} ${what}`,
-        remedy: `${step}; then delete ${folder} on broker ${nodeId}`,
+        remedy: isBeingCompared
+          ? `Wait half a minute, while broker ${nodeId} finds out which records are missing; it keeps all of them`
+          : `${step}; then delete ${folder} on broker ${nodeId}`,
         sinceMs: first.noticedMs,
         nodeId,
         ...(topic !== "" && { topic }),
