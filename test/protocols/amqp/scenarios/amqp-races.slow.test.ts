@@ -83,7 +83,7 @@ test("the next leader of a closed queue admits no message, and completes the del
 
 test("a broker without a controller confirms no message that misses a newer binding", () =>
   Scenario.run(
-    async (scenario) => {
+    async (scenario, { quire }) => {
       const [controller = assert.fail(), [near, far]] = [scenario.controller, othersOf(scenario)];
       await routingOf(controller).admin.createTopic({
         name: "near",
@@ -97,6 +97,9 @@ test("a broker without a controller confirms no message that misses a newer bind
       await client.call(1, "confirm.select");
       assert.equal(await publish(client, "amq.fanout"), "basic.ack");
 
+      // A drained broker does not become the controller, which therefore stays at the end of the broken link.
+      await quire.admin.drainBroker(near.nodeId);
+      await scenario.sleep(SECOND_MS);
       const heal = cutOff(scenario, far, [controller]);
       await topologyOf(near).bind(toQueue("amq.fanout", "new"), by);
       assert.equal(await publish(client, "amq.fanout"), "basic.nack");
