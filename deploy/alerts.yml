@@ -115,7 +115,7 @@ groups:
           summary: Replicas of broker {{ $labels.instance }} stopped because of an error
           cause: Usually a disk that refuses writes or returns damaged data.
           effect: The partitions go on with their other replicas. The broker repairs damaged logs and recovers from failed writes by itself; other replicas stay stopped until it restarts.
-          first_step: Look for errors in the broker's log, check its disk, then restart the broker.
+          first_step: Look for errors in the broker's log, and check its disk. A broker continues by itself once its disk writes; after other errors, restart it.
 
       # A planned restart or a dead broker causes elections for a minute or two.
       - alert: QuireManyElections

@@ -242,7 +242,8 @@ test("a delayed job costs one request in 30 s, and none follow once it is cancel
     const run = await work(scenario, client);
     const delayed = await topic.send(1, { key: THIRD, delayMs: 30 * DAY_MS });
     await grow(topic, 2);
-    await scenario.sleep(SECOND_MS);
+    // The count begins well between two requests.
+    await scenario.sleep(10 * SECOND_MS);
     mock.resetCalls();
     await scenario.sleep(30 * SECOND_MS);
     assert.equal(mock.callCount(), 1);

@@ -10,7 +10,6 @@ import { callUnary } from "../../../src/wire/call.js";
 import { fetchService, produceService, transactionService } from "../../../src/wire/services.js";
 import { leaderOf } from "../../testing/support.js";
 import type { SimBroker } from "../run/sim-broker.js";
-import { cutOff } from "./cut-off.js";
 import { followerBytes, RackStage, rackOf } from "./rack-stage.js";
 import { assertBetween, MINUTE_MS, numbers, SECOND_MS } from "./scenario.js";
 
@@ -88,14 +87,11 @@ test("a reader leaves a follower that is cut off together with its sleeping lead
     await scenario.until(() => !stage.replicaOn(near).isInStep, 3 * SECOND_MS);
   }));
 
-test("a Follow stream leaves a follower that has lost only its link to the leader", (context) =>
+test("a Follow stream leaves a follower that has lost only its link to the leader", () =>
   RackStage.run(async (stage) => {
-    // The leadership stays, as if no broker with all links had a replica. The follower would serve a new leader's log.
-    for (const { routing } of stage.scenario.brokers)
-      context.mock.method(routing?.view ?? assert.fail(), "linkHealthOf", () => "intact");
     const values = await stage.readTwice();
     assert.equal(await stage.sourceOfNext(values), "follower");
-    cutOff(stage.scenario, stage.near, [stage.leader]);
+    stage.cutNearOffFrom(stage.leader);
     assert.equal(await stage.sourceOfNext(values, 20 * SECOND_MS), "leader");
   }));
 

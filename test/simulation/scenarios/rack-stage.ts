@@ -3,6 +3,7 @@ import type { ConnectOptions, CreateTopicOptions, ReadOptions } from "../../../s
 import type { Message } from "../../../src/core/consensus/types.js";
 import type { LocalReplica } from "../../../src/core/replica/replica.js";
 import type { SimBroker } from "../run/sim-broker.js";
+import { cutOff } from "./cut-off.js";
 import { FollowProgram } from "./follow-program.js";
 import { Scenario, type ScenarioClient, SECOND_MS } from "./scenario.js";
 
@@ -47,6 +48,12 @@ export class RackStage {
   /** The bytes that `leader` has read for consumers in other racks. */
   get crossedBytes(): number {
     return this.leader.metrics.count("quire_rack_bytes_total", { traffic: "leader_reads", rack: "other" });
+  }
+
+  cutNearOffFrom(other: SimBroker): () => void {
+    // All leaderships stay, as if no broker with all links had a replica.
+    for (const { routing } of this.scenario.brokers) (routing ?? assert.fail()).view.linkHealthOf = () => "intact";
+    return cutOff(this.scenario, this.near, [other]);
   }
 
   replicaOn({ routing, replicas }: SimBroker): LocalReplica {

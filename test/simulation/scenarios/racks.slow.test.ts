@@ -130,7 +130,7 @@ test("a follower serves nothing that is not committed", () =>
   ));
 
 const FAULTS: Record<string, (stage: RackStage) => () => void> = {
-  "has lost the controller": ({ scenario, near, controller }) => cutOff(scenario, near, [controller]),
+  "has lost the controller": (stage) => stage.cutNearOffFrom(stage.controller),
   "stores nothing more": (stage) => stage.drop("append", stage.near),
   "cannot read its disk": (stage) => {
     const { log } = stage.replicaOn(stage.near);

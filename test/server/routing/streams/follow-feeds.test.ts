@@ -150,5 +150,7 @@ test("closed readers leave no feed, read, timer or watcher behind", async (conte
   for (const { reason } of readers) assert.equal(reason, "CANCELLED");
   const { size, memory } = routing.feeds;
   assert.deepEqual([size, memory.bytes, memory.unreadBytes, relay.openReads], [0, 0, 0, 0]);
+  // The timer that all deadlines of a broker share ends at its next tick.
+  clock.advance(50);
   assert.deepEqual([clock.timers, view.watchers.size], before);
 });
