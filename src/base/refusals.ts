@@ -282,7 +282,7 @@ export const readOnlyTopic = (topic: string): QuireError =>
 
 /** See `ClusterView.isStranded`. The request has had no effect. */
 export const stranded = (nodeId: number): QuireError =>
-  new QuireError("LEADER_UNKNOWN", `broker ${nodeId} is cut off from other brokers; connect to another broker`, {
+  new QuireError("LEADER_UNKNOWN", `broker ${nodeId} is cut off or has a sick disk; connect to another broker`, {
     details: { nodeId },
     retryAfterMs: 500,
   });

@@ -8,6 +8,7 @@ import type { Lane } from "../../base/scheduler/scheduler.js";
 import { isInternalTopic } from "../../base/topics/coordinator-topic.js";
 import type { Replica } from "../replica/replica-ports.js";
 import type { GroupInfo, GroupsView } from "./group-info.js";
+import { isAvoided } from "./is-avoided.js";
 import { LeaderTable } from "./leader-table.js";
 import { LocalAccess } from "./local-access.js";
 import type { StoredBroker } from "./metadata/brokers.js";
@@ -127,6 +128,7 @@ export class LocalView implements ClusterView, GroupsView {
   /** A broker whose link was closed has ended, so it cannot be part of a quorum elsewhere. */
   get isStranded(): boolean {
     if (this.linkHealthOf(this.self) === "isolated") return true;
+    if (this.#metadataReplica?.failure !== undefined && isAvoided(this, this.self)) return true;
     if (this.controller !== undefined) return false;
     const isLongSilent = ({ nodeId }: BrokerInfo): boolean =>
       this.#unlinked.get(nodeId)?.isSilent === true && (this.downForMs(nodeId) ?? 0) >= STRANDED_AFTER_MS;

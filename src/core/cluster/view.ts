@@ -191,8 +191,9 @@ export interface ClusterView {
    */
   readonly ready: boolean;
   /**
-   * Whether the other brokers probably serve without this one: it is `isolated`, or most brokers have been silent for
-   * ten seconds. Requests then wait only briefly, so that their clients can try another broker.
+   * Whether the other brokers probably serve without this one: it is `isolated`, a sick disk has stopped its metadata,
+   * or most brokers have been silent for ten seconds. Requests then wait only briefly, so that their clients can try
+   * another broker.
    */
   readonly isStranded: boolean;
   /** The cluster's feature level, which every broker supports. It never decreases. */

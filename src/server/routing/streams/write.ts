@@ -3,7 +3,7 @@ import { QuireError, toQuireError } from "../../../base/errors.js";
 import { writeLimits } from "../../../base/limits.js";
 import { checkTopicName } from "../../../base/names.js";
 import { onAbort } from "../../../base/on-abort.js";
-import { metadataNotRead, partitionNotFound, topicNotFound } from "../../../base/refusals.js";
+import { metadataNotRead, stranded, partitionNotFound, topicNotFound } from "../../../base/refusals.js";
 import { compactionOf } from "../../../base/topics/cleanup.js";
 import { isLarge } from "../../../base/topics/size-limits.js";
 import type { TopicInfo } from "../../../core/cluster/view.js";
@@ -168,10 +168,12 @@ function awaitQuota({ call, records }: Write): Promise<void> | undefined {
 }
 
 /** Until then, the view may lack rules, partitions and the feature level. */
-function awaitReadyView({ routing, call }: Write): Promise<void> | undefined {
+function awaitReadyView({ routing, call, endsIfStranded }: Write): Promise<void> | undefined {
   const { view, writer } = routing;
   if (view.ready) return undefined;
-  return awaitView(routing, Math.min(writer.timeoutMs, call.remainingMs()), call.signal, () => view.ready).then(() => {
+  const hasEnded = (): boolean => view.ready || (endsIfStranded === true && view.isStranded);
+  if (hasEnded()) throw stranded(view.self);
+  return awaitView(routing, Math.min(writer.timeoutMs, call.remainingMs()), call.signal, hasEnded).then(() => {
     if (!view.ready) throw metadataNotRead(view.self);
   });
 }

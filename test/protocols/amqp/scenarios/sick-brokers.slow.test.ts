@@ -4,8 +4,9 @@ import type { SimBroker } from "../../../simulation/run/sim-broker.js";
 import { cutOff } from "../../../simulation/scenarios/cut-off.js";
 import { assertBetween, Scenario, SECOND_MS } from "../../../simulation/scenarios/scenario.js";
 import type { RawClient } from "../support/raw-client.js";
+import { messageTo } from "../support/specs.js";
 import { connectAmqp } from "./connect-amqp.js";
-import { ScenarioQueue, valuesOf } from "./stored-queue-support.js";
+import { call, ScenarioQueue, valuesOf } from "./stored-queue-support.js";
 
 interface Stage {
   readonly scenario: Scenario;
@@ -95,13 +96,18 @@ test("a message that a cut-off broker has nacked is not sent again after those t
   }));
 
 for (const code of ["EIO", "ENOSPC"] as const)
-  test(`a broker whose metadata has stopped with ${code} closes its connections`, () =>
-    run(async ({ scenario, broker, client }) => {
+  test(`a broker whose metadata has stopped with ${code} closes its connections, and holds no write`, () =>
+    run(async ({ scenario, queue, broker, client }) => {
+      const target = queue.on(broker);
       broker.disk.failWrites(code, 60 * SECOND_MS);
       const { quire } = await scenario.connect();
       await quire.topic("other").create({ partitions: 1, replicas: 1 });
       await scenario.until(() => client.hasEnded, 5 * SECOND_MS);
       assert.match(JSON.stringify(client.received.at(-1)), /"replyCode":320.*connect to another broker/);
+      const sentMs = scenario.nowMs;
+      const refusals = await target.publish([{ message: messageTo(""), delayMs: 0, isConfirmed: true }], call);
+      assert.equal(refusals.size, 1);
+      assertBetween(scenario.nowMs - sentMs, 0, SECOND_MS);
     }));
 
 test("a disk that hangs briefly costs no connection, and one that keeps hanging sends the clients away", () =>

@@ -210,7 +210,12 @@ export class WriteQueue {
     const { view } = this.#services;
     const isHopeless = this.#pauseMs === PAUSE_MS_MAX && view.isStranded;
     this.#pauseAfter(this.#lastError);
-    if (!isHopeless) return;
+    if (isHopeless) this.endStrandedWaits();
+  }
+
+  /** Gives an outcome to the parts whose clients can try another broker. */
+  endStrandedWaits(): void {
+    const { view } = this.#services;
     for (const part of [...this.#parts]) if (part.endsIfStranded === true) this.#endWait(part, stranded(view.self));
     // A later attempt would store the batch after the records that its clients send through other brokers.
     if (this.#batch?.parts.every((part) => !this.#parts.has(part)) === true) this.#giveUp();

@@ -169,11 +169,14 @@ export class Writer {
   }
 
   #viewChanged({ all, leaders, topics }: ViewChange): void {
+    const { view } = this.#services;
+    // Without its metadata, this broker may never learn what the writes wait for.
+    if (!view.ready && view.isStranded) for (const queue of this.#queues.values()) queue.endStrandedWaits();
     if (all) return this.#wakeAll();
     for (const replicaSetId of leaders) this.#queues.get(replicaSetId)?.wake();
     // Parents and children may have waited for a fence.
     for (const name of topics) {
-      const topic = this.#services.view.topic(name);
+      const topic = view.topic(name);
       if (topic?.growths !== undefined)
         for (const { replicaSetId } of topic.assignments) this.#queues.get(replicaSetId)?.wake();
     }
