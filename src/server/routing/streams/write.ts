@@ -3,7 +3,7 @@ import { QuireError, toQuireError } from "../../../base/errors.js";
 import { writeLimits } from "../../../base/limits.js";
 import { checkTopicName } from "../../../base/names.js";
 import { onAbort } from "../../../base/on-abort.js";
-import { metadataNotRead, stranded, partitionNotFound, topicNotFound } from "../../../base/refusals.js";
+import { metadataNotRead, partitionNotFound, stranded, topicNotFound } from "../../../base/refusals.js";
 import { compactionOf } from "../../../base/topics/cleanup.js";
 import { isLarge } from "../../../base/topics/size-limits.js";
 import type { TopicInfo } from "../../../core/cluster/view.js";
