@@ -25,6 +25,7 @@ export class HistoryRecorder {
   readonly #trims: Trim[] = [];
   /** The highest requested trim of each partition. Infinity for a topic with retention. */
   readonly #requestedTrims = new Map<string, number>();
+  readonly #leftOut = new Set<string>();
   readonly #deleted = new Set<string>();
   /** By value, the sends of live clients without an outcome. */
   readonly #open = new Map<string, Growing<Send>>();
@@ -105,10 +106,16 @@ export class HistoryRecorder {
     this.#deleted.add(partition);
   }
 
+  /** Leaves out a partition whose sends are not recorded. A group with a pattern may still read it. */
+  leaveOut(partition: string): void {
+    this.deleted(partition);
+    this.#leftOut.add(partition);
+  }
+
   history(): History {
     return {
       sends: this.#sends,
-      reads: this.#reads,
+      reads: this.#reads.filter(({ partition }) => !this.#leftOut.has(partition)),
       finalReads: this.#finalReads,
       trims: this.#trims,
       deleted: [...this.#deleted],

@@ -60,7 +60,7 @@ export class LongOutage {
   async run(): Promise<void> {
     const { world, network, brokers, plan, tally, recorder } = this.#simulation;
     const victim = this.#random.pick(brokers) as SimBroker;
-    for (const partition of PARTITIONS) recorder.deleted(`${TOPIC}/${partition}`);
+    for (const partition of PARTITIONS) recorder.leaveOut(`${TOPIC}/${partition}`);
     for (const [name, operation] of Object.entries(OPERATIONS)) {
       this.#start(name, operation, victim);
       await this.#require(`the ${name} is prepared`, () => this.#prepared.has(name), PATIENCE_MS);
