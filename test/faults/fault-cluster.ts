@@ -131,10 +131,12 @@ export class FaultCluster {
     );
   }
 
-  /** Kills brokers at the same time. Resolves when all have ended. */
+  /** Kills brokers at the same time. Resolves when they and the processes of their databases have ended. */
   async kill(nodeIds: readonly Host[]): Promise<void> {
+    const pids = nodeIds.flatMap((nodeId) => (this.broker(nodeId).isRunning ? this.pids(nodeId) : []));
     for (const nodeId of nodeIds) this.broker(nodeId).signal("SIGKILL");
     await Promise.all(nodeIds.map((nodeId) => this.broker(nodeId).gone()));
+    while (pids.some(mayHoldFiles)) await sleep(10);
   }
 
   /** Simulates a power loss of several machines: their network is silent, and their disks lose unsynced data. */
@@ -225,4 +227,14 @@ export class FaultCluster {
 function present<T>(value: T | undefined, nodeId: Host): T {
   if (value === undefined) throw new Error(`there is no broker ${nodeId}`);
   return value;
+}
+
+/** An orphan that has ended stays a zombie, because the first process of the namespace does not collect it. */
+function mayHoldFiles(pid: number): boolean {
+  try {
+    const status = readFileSync(`/proc/${pid}/status`, "utf8");
+    return !/^State:\sZ/m.test(status) || !/^Threads:\s1$/m.test(status);
+  } catch {
+    return false;
+  }
 }
