@@ -4,6 +4,7 @@ import { readCommandLine } from "./lib/command-line.mjs";
 const USAGE = `npm test -- [--all | PART_OF_A_PATH …]
 
 Runs the tests. Without arguments, leaves out the slow ones: test/system and *.slow.test.ts.
+With --all, leaves out only the few that belong to long suites.
 With parts of paths, runs the matching files and prints the name of each test.`;
 
 const { values, positionals: parts } = readCommandLine(USAGE, {

@@ -22,6 +22,9 @@ const DIST = fileURLToPath(new URL("../..", import.meta.url));
 /** Many tests wait for timers or other processes, so one process for each core would leave the cores partly idle. */
 const PROCESSES = Math.min(availableParallelism() + 1, 8);
 
+/** These take minutes, and belong to the long suites `releases` and `bench`. They run only if a path names them. */
+const OF_LONG_SUITES = /\/(upgrade-from-0\.3|bench-restarts|bench-command|bench-profile)\./;
+
 /** Runs the tests and prints the report. Returns whether all passed. */
 export async function runTests({
   parts,
@@ -30,7 +33,9 @@ export async function runTests({
   timeoutMsPerFile = 10 * 60_000,
 }: TestSelection): Promise<boolean> {
   const files = testFilesIn(folder).filter(
-    (file) => (parts.length === 0 || parts.some((part) => file.includes(part))) && (withSlow || !isSlow(file)),
+    (file) =>
+      (parts.length === 0 ? !OF_LONG_SUITES.test(file) : parts.some((part) => file.includes(part))) &&
+      (withSlow || !isSlow(file)),
   );
   if (files.length === 0) {
     console.error(parts.length === 0 ? "there are no tests" : `no path of a test contains ${parts.join(" or ")}`);

@@ -280,7 +280,7 @@ export const readOnlyTopic = (topic: string): QuireError =>
       "write to the cluster that owns the store, or, if it is lost, run quire restore --attach --take-over",
   );
 
-/** See `ClusterView.isStranded`. The request has had no effect. */
+/** See `ClusterView.endsWaits`. The request has had no effect. */
 export const stranded = (nodeId: number): QuireError =>
   new QuireError("LEADER_UNKNOWN", `broker ${nodeId} is cut off or has a sick disk; connect to another broker`, {
     details: { nodeId },

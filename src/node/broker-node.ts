@@ -11,6 +11,7 @@ import { metadataInitial } from "../core/cluster/formation/cluster-membership.js
 import { isAvoided } from "../core/cluster/is-avoided.js";
 import { LeadershipDrain } from "../core/cluster/leadership-drain.js";
 import { LocalView } from "../core/cluster/local-view.js";
+import type { MetadataMachine } from "../core/cluster/metadata/metadata-machine.js";
 import { OwnLeaderships } from "../core/cluster/own-leaderships.js";
 import { LinkCalls } from "../core/links/link-calls.js";
 import { PeerStreams } from "../core/links/peer-streams.js";
@@ -63,6 +64,16 @@ const STREAM_GRACE_MS = 2_000;
 const createTunnelStreams = ({ transport, ports, metrics }: BrokerContext, view: LocalView): PeerStreams =>
   new PeerStreams({ dial: transport.dial, clock: ports.clock, metrics, view, windowBytes: limits.tunnelWindowBytes });
 
+const createView = ({ self, ports, scheduler, config }: BrokerContext, machine: MetadataMachine): LocalView =>
+  new LocalView({
+    self: self.nodeId,
+    incarnation: self.incarnation,
+    machine,
+    clock: ports.clock,
+    lane: scheduler.replication,
+    failsFast: config.clients.failFast,
+  });
+
 /** Creates the parts of a broker, in the order of their dependencies. */
 function createParts(
   context: BrokerContext,
@@ -75,8 +86,7 @@ function createParts(
     (broker === self.nodeId ? disk.space.room : network.diskRoomOf(broker)) === "enough";
 
   const metadata = createMetadata(membership.founding, context.scheduler);
-  const lane = context.scheduler.replication;
-  const view = new LocalView({ self: self.nodeId, incarnation: self.incarnation, machine: metadata, clock, lane });
+  const view = createView(context, metadata);
   const rollback: RollbackGuard = new RollbackGuard(context, {
     metadata,
     network: () => network,

@@ -72,7 +72,8 @@ export class Listeners {
       if (listener !== undefined) await this.#start(listener);
     }
     const disk = context.disk.monitor;
-    if (byProtocol.size > 0) this.#stopSendingAway = sendClientsAway({ view, disk, sockets, clock, logger });
+    const failsFast = context.config.clients.failFast;
+    if (byProtocol.size > 0) this.#stopSendingAway = sendClientsAway({ view, disk, sockets, failsFast, clock, logger });
   }
 
   async stop(graceMs: number): Promise<void> {

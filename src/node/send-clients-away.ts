@@ -13,6 +13,8 @@ interface SendClientsAwayParts {
   readonly view: LocalView;
   readonly disk: Pick<DiskMonitor, "sickForMs" | "watch">;
   readonly sockets: Pick<SocketServer, "turnAway">;
+  /** The setting `clients.failFast`. Without it, clients wait for a disk that hangs, because it may return. */
+  readonly failsFast: boolean;
   readonly clock: Clock;
   readonly logger: Logger;
 }
@@ -22,14 +24,14 @@ interface SendClientsAwayParts {
  * other brokers are well. These clients leave a broker only when their connection ends. Returns the function that
  * stops this.
  */
-export function sendClientsAway({ view, disk, sockets, clock, logger }: SendClientsAwayParts): () => void {
+export function sendClientsAway({ view, disk, sockets, failsFast, clock, logger }: SendClientsAwayParts): () => void {
   let hung: Timer | undefined;
   let hasHungTooLong = false;
   let isTurningAway = false;
   const review = (): void => {
     const health = view.diskHealthOf(view.self);
     const isSick = disk.sickForMs !== undefined && isAvoided(view, view.self);
-    if (isSick && !isWritable(health)) {
+    if (failsFast && isSick && !isWritable(health)) {
       hung ??= clock.after(HUNG_MS_MAX, () => {
         hasHungTooLong = true;
         review();

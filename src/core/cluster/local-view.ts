@@ -29,6 +29,8 @@ export interface LocalViewOptions {
   readonly clock: Clock;
   /** Without it, all leaders are examined in one go after a snapshot. */
   readonly lane?: Pick<Lane, "each">;
+  /** The setting `clients.failFast`. */
+  readonly failsFast?: boolean;
 }
 
 /** The number of replica sets that are examined together with a snapshot or a changed link. The others follow. */
@@ -58,6 +60,7 @@ export class LocalView implements ClusterView, GroupsView {
   readonly #machine: MetadataMachine;
   readonly #clock: Clock;
   readonly #lane: Pick<Lane, "each"> | undefined;
+  readonly #failsFast: boolean;
   readonly #leaders = new LeaderTable();
   readonly #links = new Map<NodeId, Link>();
   readonly #disks = new Map<NodeId, { readonly health: DiskHealth; readonly confirmedMs: number }>();
@@ -84,7 +87,8 @@ export class LocalView implements ClusterView, GroupsView {
     get: (name) => this.group(name),
   });
 
-  constructor({ self, incarnation, machine, clock, lane }: LocalViewOptions) {
+  constructor({ self, incarnation, machine, clock, lane, failsFast = false }: LocalViewOptions) {
+    this.#failsFast = failsFast;
     this.#lane = lane;
     this.self = self;
     this.#incarnation = incarnation;
@@ -127,12 +131,19 @@ export class LocalView implements ClusterView, GroupsView {
 
   /** A broker whose link was closed has ended, so it cannot be part of a quorum elsewhere. */
   get isStranded(): boolean {
-    if (this.linkHealthOf(this.self) === "isolated") return true;
-    if (this.#metadataReplica?.failure !== undefined && isAvoided(this, this.self)) return true;
+    if (this.linkHealthOf(this.self) === "isolated" || this.#hasLostMetadata()) return true;
     if (this.controller !== undefined) return false;
     const isLongSilent = ({ nodeId }: BrokerInfo): boolean =>
       this.#unlinked.get(nodeId)?.isSilent === true && (this.downForMs(nodeId) ?? 0) >= STRANDED_AFTER_MS;
     return 2 * this.brokers().filter(isLongSilent).length > this.brokers().length;
+  }
+
+  get endsWaits(): boolean {
+    return this.#failsFast ? this.isStranded : this.#hasLostMetadata();
+  }
+
+  #hasLostMetadata(): boolean {
+    return this.#metadataReplica?.failure !== undefined && isAvoided(this, this.self);
   }
 
   brokers(): readonly BrokerInfo[] {

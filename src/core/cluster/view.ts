@@ -192,10 +192,14 @@ export interface ClusterView {
   readonly ready: boolean;
   /**
    * Whether the other brokers probably serve without this one: it is `isolated`, a sick disk has stopped its metadata,
-   * or most brokers have been silent for ten seconds. Requests then wait only briefly, so that their clients can try
-   * another broker.
+   * or most brokers have been silent for ten seconds.
    */
   readonly isStranded: boolean;
+  /**
+   * Whether requests wait only briefly, so that their clients can try another broker. This broker is then stranded.
+   * Broken links count only with `clients.failFast`, because they may return in time, and some clients repeat nothing.
+   */
+  readonly endsWaits: boolean;
   /** The cluster's feature level, which every broker supports. It never decreases. */
   readonly featureLevel: number;
   /** The users, rules and quotas. They may be out of date while the view is not ready. */

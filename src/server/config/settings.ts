@@ -328,6 +328,12 @@ const settingsAfterProtocols = {
       "Time after which the replicas of a broker that is down are rebuilt on other machines. " +
       "It should be longer than a reboot, such as 30min. 0: never.",
   }),
+  "clients.failFast": yesOrNo({
+    default: false,
+    doc:
+      "Whether a broker that is cut off, or whose disk keeps hanging, sends the clients of Kafka, AMQP, MQTT and " +
+      "RocketMQ away instead of letting them wait. Turn it on if they know several brokers and repeat what is refused.",
+  }),
   "streams.perBrokerMax": integer({
     default: limits.streamsPerBroker,
     min: 1,

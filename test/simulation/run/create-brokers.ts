@@ -12,6 +12,7 @@ export function createBrokers(
   const { racks, pace, journalBytesMax, inflightBytesMax } = plan;
   const brokers = plan.brokers + (plan.operations?.spareBrokers ?? 0);
   const verification = verificationFlags(world.random("verification"), pace);
+  const failsFast = world.random("fail fast").below(2) === 0;
   return Array.from(
     { length: brokers },
     (_, at) =>
@@ -32,6 +33,7 @@ export function createBrokers(
         listeners: plan.protocol?.name === undefined ? [] : [plan.protocol.name],
         flags: {
           ...verification,
+          "clients-fail-fast": `${failsFast}`,
           "balance-rebuild-after-ms": `${(plan.operations?.rebuildAfterMs ?? 0) * pace}`,
           ...plan.protocol?.flags,
           ...plan.tiers?.flags,

@@ -171,7 +171,7 @@ function awaitQuota({ call, records }: Write): Promise<void> | undefined {
 function awaitReadyView({ routing, call, endsIfStranded }: Write): Promise<void> | undefined {
   const { view, writer } = routing;
   if (view.ready) return undefined;
-  const hasEnded = (): boolean => view.ready || (endsIfStranded === true && view.isStranded);
+  const hasEnded = (): boolean => view.ready || (endsIfStranded === true && view.endsWaits);
   if (hasEnded()) throw stranded(view.self);
   return awaitView(routing, Math.min(writer.timeoutMs, call.remainingMs()), call.signal, hasEnded).then(() => {
     if (!view.ready) throw metadataNotRead(view.self);

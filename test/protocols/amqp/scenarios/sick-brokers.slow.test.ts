@@ -18,7 +18,7 @@ interface Stage {
   publish(exchange?: string): Promise<readonly [string, number]>;
 }
 
-const run = (script: (stage: Stage) => Promise<void>): Promise<void> =>
+const run = (script: (stage: Stage) => Promise<void>, { failsFast = true } = {}): Promise<void> =>
   Scenario.run(
     async (scenario) => {
       const queue = await ScenarioQueue.declare(scenario, "q");
@@ -36,7 +36,7 @@ const run = (script: (stage: Stage) => Promise<void>): Promise<void> =>
       await script({ scenario, queue, broker, client, publish });
     },
     {},
-    { listeners: ["amqp"] },
+    { listeners: ["amqp"], flags: failsFast ? { "clients-fail-fast": "true" } : {} },
   );
 
 test("a publisher whose broker loses its link to the queue's leader is confirmed within three seconds", () =>
@@ -61,6 +61,31 @@ test("a broker that is cut off nacks after ten seconds of silence, and from then
       assertBetween(tookMs, 0, SECOND_MS);
     }
   }));
+
+test("by default, a confirm outlasts twenty seconds in which its broker is cut off", () =>
+  run(
+    async ({ scenario, broker, publish }) => {
+      const heal = cutOff(scenario, broker);
+      const answered = publish();
+      await scenario.sleep(20 * SECOND_MS);
+      heal();
+      assert.equal((await answered)[0], "basic.ack");
+    },
+    { failsFast: false },
+  ));
+
+test("by default, a connection outlasts a disk that hangs for half a minute", () =>
+  run(
+    async ({ scenario, broker, client, publish }) => {
+      broker.disk.hang(30 * SECOND_MS);
+      await publish();
+      await scenario.until(() => broker.diskHealth === "hung");
+      await scenario.until(() => broker.diskHealth === "healthy");
+      assert.equal(client.hasEnded, false);
+      assert.equal((await publish())[0], "basic.ack");
+    },
+    { failsFast: false },
+  ));
 
 test("a publisher waits for brokers that have ended, because no other broker could serve it", () =>
   run(async ({ scenario, broker, publish }) => {

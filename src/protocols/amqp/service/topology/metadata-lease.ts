@@ -91,7 +91,7 @@ export class MetadataLease {
     if (this.#refusal !== undefined && nowMs < this.#refusal.untilMs) return Promise.reject(this.#refusal.error);
     return this.#await(nowMs, context).catch((thrown: unknown) => {
       const endMs = clock.monotonicMs();
-      if (endMs - nowMs >= WAIT_MS_MAX || view.isStranded)
+      if (endMs - nowMs >= WAIT_MS_MAX || view.endsWaits)
         this.#refusal = { error: toRefusal(thrown), untilMs: endMs + RENEWAL_MS_MAX };
       throw thrown;
     });
@@ -122,7 +122,7 @@ export class MetadataLease {
     const { view, clock } = this.#routing;
     const leftMs = countdown(clock, Math.min(WAIT_MS_MAX, remainingMs()));
     for (await this.#renew(); !this.#covers(atMs); await this.#renew()) {
-      if (signal.aborted || leftMs() === 0 || view.isStranded) {
+      if (signal.aborted || leftMs() === 0 || view.endsWaits) {
         throw new QuireError(
           "NOT_READY",
           `broker ${view.self} cannot reach the controller, so its exchanges and queues may be out of date; try again`,

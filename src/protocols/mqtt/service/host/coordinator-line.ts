@@ -94,7 +94,7 @@ export class CoordinatorLine {
       const leftMs = countdown(clock, mqttLimits.requestMs);
       const timer = clock.every(ARRIVAL_CHECK_MS, () => {
         if (leftMs() === 0) giveUp(noAnswer());
-        else if (!this.#isWelcomed && view.isStranded) giveUp(stranded(view.self));
+        else if (!this.#isWelcomed && view.endsWaits) giveUp(stranded(view.self));
       });
       const unlisten = onAbort(signal, () => giveUp(signal.reason));
       this.ask(connectionId, request, (answer) => {

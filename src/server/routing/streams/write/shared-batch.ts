@@ -64,10 +64,11 @@ function joinBatches(batches: readonly PlainBatch[]): PlainBatch {
   return Object.assign(batch, { body });
 }
 
-/** Returns a part with the records at some of its positions, which must rise. */
-export function keptRecords(part: EncodedPart, positions: readonly number[]): EncodedPart {
-  const records = recordsOf(part);
-  return encodeAgain(positions.map((position) => records[position] as PlainRecord));
+/** Removes the records whose flag is 1 from a part, and returns their positions. */
+export function dropRecords(part: EncodedPart, flags: Uint8Array): number[] {
+  const { batch, jobs } = encodeAgain(recordsOf(part).filter((_, position) => flags[position] === 0));
+  Object.assign(part, { batch, jobs });
+  return [...flags.keys()].filter((position) => flags[position] === 1);
 }
 
 /** Decodes the records of a part, with their timestamps and options. */

@@ -15,9 +15,10 @@ import type { BrokerInfo, PartitionLeader, TopicPartition } from "../../../../co
 import type { WrittenRecords } from "../../plain-record.js";
 import { otherBroker } from "../../remote-broker.js";
 import type { Outcome, Part, PartTerms } from "./part.js";
-import { divideResult, type EncodedPart, joinParts, keptRecords } from "./shared-batch.js";
+import { divideResult, dropRecords, type EncodedPart, joinParts } from "./shared-batch.js";
 import { verdictOn } from "./verdict.js";
 import { earlierWriteFailed } from "./write-chain.js";
+import { notWritten, outcomeUnknown, topicDeleted } from "./write-errors.js";
 import type { ProducerEpoch } from "./write-producer.js";
 import type { QueueServices } from "./writer.js";
 
@@ -114,7 +115,7 @@ export class WriteQueue {
   /** Calls `done` once, and later. */
   add({ batch, jobs, bytes }: EncodedPart, terms: PartTerms, done: Part["done"]): Part {
     const { lane, link, timeoutMs, onOverflow, routedBy, placeAgain, endsIfStranded } = terms;
-    const expire = (): void => this.#endWait(part, this.#notWritten(timeoutMs));
+    const expire = (): void => this.#endWait(part, notWritten(this.#at, this.#lastError, timeoutMs));
     const part: Part = {
       batch,
       jobs,
@@ -208,7 +209,7 @@ export class WriteQueue {
   /** Before the pauses have grown to their maximum, the leadership may only be changing hands. */
   #awaitLeader(): void {
     const { view } = this.#services;
-    const isHopeless = this.#pauseMs === PAUSE_MS_MAX && view.isStranded;
+    const isHopeless = this.#pauseMs === PAUSE_MS_MAX && view.endsWaits;
     this.#pauseAfter(this.#lastError);
     if (isHopeless) this.endStrandedWaits();
   }
@@ -221,8 +222,8 @@ export class WriteQueue {
     if (this.#batch?.parts.every((part) => !this.#parts.has(part)) === true) this.#giveUp();
   }
 
-  #endWait(part: Part, notWritten: QuireError): void {
-    this.#settle(part, part.isSent ? this.#unknown() : notWritten);
+  #endWait(part: Part, refusal: QuireError): void {
+    this.#settle(part, part.isSent ? this.#unknown() : refusal);
   }
 
   /** Places the parts with keys again. All parts keep their order in each partition. */
@@ -375,13 +376,7 @@ export class WriteQueue {
       first += flags.length;
       if (!flags.includes(1) || !this.#parts.has(part)) continue;
       if (part.onOverflow === undefined || !flags.includes(0)) this.#settle(part, error);
-      else {
-        const positionsOf = (flag: number): number[] =>
-          [...flags.keys()].filter((position) => flags[position] === flag);
-        const { batch, jobs } = keptRecords(part, positionsOf(0));
-        Object.assign(part, { batch, jobs });
-        part.onOverflow(positionsOf(1), error);
-      }
+      else part.onOverflow(dropRecords(part, flags), error);
     }
     this.#endBatch();
   }
@@ -456,39 +451,6 @@ export class WriteQueue {
   }
 
   #unknown(): QuireError {
-    const { topic, partition } = this.#at;
-    const why = `no leader of ${topic}/${partition} has confirmed the records${this.#lastWords()}`;
-    return new QuireError(
-      "WRITE_OUTCOME_UNKNOWN",
-      `${why}; they may or may not be written, so send them again only if duplicates do no harm`,
-      {
-        details: { topic, partition },
-      },
-    );
-  }
-
-  #notWritten(timeoutMs: number): QuireError {
-    if (this.#lastError?.reason === "THROTTLED") return this.#lastError;
-    const { topic, partition } = this.#at;
-    const why =
-      `no leader of ${topic}/${partition} has accepted the records ` +
-      `within ${Math.round(timeoutMs)} ms${this.#lastWords()}`;
-    return new QuireError("QUORUM_UNAVAILABLE", `${why}; they are not written, so send them again`, {
-      details: { topic, partition },
-      retryAfterMs: 500,
-    });
-  }
-
-  #lastWords(): string {
-    return this.#lastError === undefined ? "" : ` (the last attempt ended with ${this.#lastError.reason})`;
+    return outcomeUnknown(this.#at, this.#lastError);
   }
 }
-
-const topicDeleted = ({ topic }: TopicPartition): QuireError =>
-  new QuireError(
-    "TOPIC_NOT_FOUND",
-    `topic ${topic} was deleted while the records waited; send them again if it has been created again`,
-    {
-      details: { topic },
-    },
-  );

@@ -171,7 +171,7 @@ export class Writer {
   #viewChanged({ all, leaders, topics }: ViewChange): void {
     const { view } = this.#services;
     // Without its metadata, this broker may never learn what the writes wait for.
-    if (!view.ready && view.isStranded) for (const queue of this.#queues.values()) queue.endStrandedWaits();
+    if (!view.ready && view.endsWaits) for (const queue of this.#queues.values()) queue.endStrandedWaits();
     if (all) return this.#wakeAll();
     for (const replicaSetId of leaders) this.#queues.get(replicaSetId)?.wake();
     // Parents and children may have waited for a fence.
