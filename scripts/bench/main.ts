@@ -14,8 +14,12 @@ import { Side } from "./side.js";
 const signal = interruption();
 const messageOf = (thrown: unknown): string => (thrown instanceof Error ? thrown.message : String(thrown));
 
+const isSelected = (part: string | undefined, { parts }: Options): boolean =>
+  parts.length === 0 || parts.some((text) => part?.includes(text));
+
 /** Starts the sides one after the other, so that each has the machine for its warm-up, and runs the rounds. */
-async function* measure(plans: Sides, { rounds, parts }: Options): AsyncGenerator<Comparison> {
+async function* measure(plans: Sides, options: Options): AsyncGenerator<Comparison> {
+  const { rounds } = options;
   const [{ scenario }] = plans;
   const sides = plans.map((plan) => new Side(plan));
   const stop = () => Promise.all(sides.map((side) => side[Symbol.asyncDispose]()));
@@ -23,7 +27,7 @@ async function* measure(plans: Sides, { rounds, parts }: Options): AsyncGenerato
   try {
     for (const side of sides) await side.start();
     for (const part of SCENARIOS.get(scenario)?.parts ?? [undefined]) {
-      if (parts.length > 0 && !parts.some((text) => part?.includes(text))) continue;
+      if (!isSelected(part, options)) continue;
       const turns = sides.map((side) => () => side.turn(part));
       const figures = await alternate(turns, rounds);
       const resultOf = (at: number): SideResult => ({ name: plans[at]?.name ?? "", rounds: figures[at] ?? [] });
@@ -51,11 +55,12 @@ async function runScenario(plans: Sides, options: Options): Promise<void> {
   const [{ scenario }] = plans;
   const { profile, json } = options;
   if (profile) {
-    const report = await profileSide(plans[0], signal);
+    const part = SCENARIOS.get(scenario)?.parts?.find((name) => isSelected(name, options));
+    const report = await profileSide(plans[0], part, signal);
     return print(
       json
         ? JSON.stringify({ scenario, ...report })
-        : `${formatReport(`${scenario}: ${titleOf({ scenario })}`, report)}\n`,
+        : `${formatReport(`${scenario}: ${titleOf({ scenario, part })}`, report)}\n`,
     );
   }
   for await (const result of measure(plans, options)) print(json ? JSON.stringify(result) : formatComparison(result));

@@ -22,7 +22,7 @@ Measures scenarios with three real brokers on this machine. Each takes one to a 
   --megabytes N      History of tiered-read and tiered-replace
   --objects N        Objects of tiered-objects
   --folder-store     Let tiered-produce and tiered-replace upload to a folder instead of MinIO
-  --profile          Print where each process spends CPU time, allocates and copies
+  --profile          Print where each process spends CPU time, allocates and copies, in the first selected part
   --json             Print the figures of all rounds, or the profile, as one line of JSON for each scenario
   --smoke            Run one tiny turn, to see that a scenario works. Without a scenario, runs all
   --table            Measure and print the table of docs/operate/performance.md, in about an hour, or the rows of the given scenarios

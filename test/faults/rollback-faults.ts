@@ -19,19 +19,23 @@ export const rollbackFaults: readonly Fault[] = [
   {
     name: "*.log deleted while another broker is away",
     ...WHILE_AWAY,
-    start: (context) =>
-      whileAnotherIsAway(context, async (folder) => {
+    async start(context) {
+      await ensureTables(context);
+      return await whileAnotherIsAway(context, async (folder) => {
         for (const file of filesIn(folder, ".log")) rmSync(file);
-      }),
+      });
+    },
   },
   {
     name: "logs of both databases cut while another broker is away",
     ...WHILE_AWAY,
-    start: (context) =>
-      whileAnotherIsAway(context, async (folder) => {
+    async start(context) {
+      await ensureTables(context);
+      return await whileAnotherIsAway(context, async (folder) => {
         for (const file of ["db", "db-copy"].flatMap((copy) => filesIn(join(folder, copy), ".log")))
           truncateSync(file, Math.floor(statSync(file).size / 2));
-      }),
+      });
+    },
   },
   {
     name: "snapshot restored",
@@ -52,6 +56,16 @@ export const rollbackFaults: readonly Fault[] = [
     start: async (context) => whileAnotherIsAway(context, await takeSnapshot(context)),
   },
 ];
+
+/**
+ * Restarts the affected broker if its databases are still wholly in their logs, as after its first start. Without these
+ * logs they would be empty instead of older, and the broker would refuse its folder.
+ */
+async function ensureTables({ cluster, victim }: FaultContext): Promise<void> {
+  if (filesIn(cluster.dataFolder(victim), ".ldb").length > 0) return;
+  await cluster.kill([victim]);
+  await cluster.start([victim]);
+}
 
 /**
  * Lets one broker fall behind, and then damages the affected broker while a third one is away. The only intact copy of

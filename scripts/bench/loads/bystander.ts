@@ -1,5 +1,6 @@
 /** Measures how much one heavy program delays the small clients of the same cluster. */
 import { setTimeout as sleep } from "node:timers/promises";
+import { announcePhase } from "../../../src/tools/bench/probes/announce-phase.js";
 import { startCluster } from "../cluster.js";
 import { type Figures, type Load, quantile, type Scenario } from "../scenario.js";
 import { HEAVY_PROGRAMS } from "./heavy-programs.js";
@@ -33,7 +34,7 @@ const load: Load =
     await waitsDuring(sleep(1_000 * (setup.warmUpSeconds ?? 20)));
     const quiet = await waitsDuring(sleep(setup.isSmoke ? 200 : 5_000));
     const startMs = performance.now();
-    const beside = await waitsDuring(run?.());
+    const beside = await waitsDuring(announcePhase("measured", async () => await run?.()));
     return {
       ...figuresOf("AMQP", quiet[0], beside[0]),
       ...figuresOf("gRPC", quiet[1], beside[1]),

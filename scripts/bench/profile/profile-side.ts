@@ -12,12 +12,12 @@ const COUNTING_SHARE = 0.25;
 const SITES_MAX = 15;
 
 /** Runs a side until its measured phase is recorded. @throws Error if its turn ends first */
-export async function profileSide(plan: SidePlan, signal: AbortSignal): Promise<Report> {
+export async function profileSide(plan: SidePlan, part: string | undefined, signal: AbortSignal): Promise<Report> {
   await using probes = new ProbeServer();
   await using side = new Side(plan, { NODE_OPTIONS: `${process.env["NODE_OPTIONS"] ?? ""} ${await probes.listen()}` });
   const runTurn = async (): Promise<never> => {
     await side.start();
-    await side.turn();
+    await side.turn(part);
     throw new Error("the scenario has no measured phase to profile");
   };
   const interrupted = once(signal, "abort").then(() => Promise.reject(signal.reason));
