@@ -1,14 +1,33 @@
+import { mkdirSync, writeFileSync } from "node:fs";
+import { availableParallelism } from "node:os";
 import yargs, { type Options } from "yargs";
 import { hideBin } from "yargs/helpers";
+import type { Violation } from "../../test/simulation/checkers/violation.js";
 import { BUG_SEEDS } from "../../test/simulation/run/bug-seeds.js";
 import { ClusterSimulation } from "../../test/simulation/run/cluster-simulation.js";
+import { coverageOf } from "../../test/simulation/run/mix/coverage.js";
+import { canMeet, MIX_NAMES } from "../../test/simulation/run/mix/draw-mix.js";
+import { shrink } from "../../test/simulation/run/mix/shrink.js";
 import { simulatedClients } from "../../test/simulation/run/simulated-clients.js";
 import { runSeeds, seedsFrom } from "./run-seeds.js";
-import { CLIENTS, type Mode, reportOf, summaryOf, WORKLOADS, workloadsOf } from "./seed-report.js";
+import {
+  CLIENTS,
+  coverageText,
+  type Mode,
+  reportOf,
+  summaryOf,
+  type Total,
+  WORKLOADS,
+  workloadsOf,
+} from "./seed-report.js";
 
 const HELP = `Runs whole clusters with their clients in simulated time. A seed determines everything that happens in a run.
 
 For each violation, prints the seed, the command that repeats the run, the invariant and the last important events.`;
+
+const MIXED_MINUTES = 0.25;
+const FAILURES = "sim-failures";
+const PROGRESS_SEEDS = 20;
 
 const protocolOptions: Record<never, Options> = Object.fromEntries(
   simulatedClients.map(({ name, help }) => [
@@ -29,9 +48,14 @@ const options = await yargs(hideBin(process.argv))
       default: "1..20",
       describe:
         "Run many seeds: FIRST..LAST, random:COUNT for new ones, " +
-        "or found for those that have found a bug before. Several of these are separated by commas",
+        "or found for those that have found a bug before. Several of these are separated by commas. " +
+        `endless runs new seeds until it is stopped, and keeps each failure in ${FAILURES}/`,
     },
-    minutes: { type: "number", requiresArg: true, default: 2, describe: "Simulated time with faults in each run" },
+    minutes: {
+      type: "number",
+      requiresArg: true,
+      describe: `Simulated time with faults in each run. Default: 2, and ${MIXED_MINUTES} with --mixed`,
+    },
     mode: {
       choices: ["within", "beyond", "both"] as const,
       default: "both" as const,
@@ -46,6 +70,26 @@ const options = await yargs(hideBin(process.argv))
       type: "number",
       requiresArg: true,
       describe: "Number of brokers of every cluster (3 to 7). Default: the seed decides",
+    },
+    mixed: {
+      type: "boolean",
+      default: false,
+      describe: "Each seed draws a subset of all protocols, features, operations and faults, on a shared topic",
+    },
+    only: {
+      type: "string",
+      requiresArg: true,
+      describe: "With --mixed: these features and faults, separated by commas, instead of the drawn ones",
+      coerce: namesOf,
+    },
+    shrink: {
+      type: "boolean",
+      implies: "seed",
+      describe: "With --mixed and --seed: find the few features and faults that a violation needs",
+    },
+    coverage: {
+      type: "boolean",
+      describe: "With --mixed: fail if two features have never met, or a named path has never run",
     },
     queues: {
       type: "boolean",
@@ -80,7 +124,13 @@ const options = await yargs(hideBin(process.argv))
       conflicts: "seed",
       describe: "Run the seeds once for each given workload, instead of combining the workloads",
     },
-    processes: { type: "number", requiresArg: true, default: 2, describe: "Number of processes" },
+    processes: {
+      type: "number",
+      requiresArg: true,
+      default: availableParallelism(),
+      defaultDescription: "all cores",
+      describe: "Number of processes",
+    },
     lines: {
       type: "number",
       requiresArg: true,
@@ -96,25 +146,35 @@ const options = await yargs(hideBin(process.argv))
       CLIENTS.filter((name) => given[name]).length <= 1 ||
       `use only one of ${CLIENTS.map((name) => `--${name}`).join(", ")}`,
   )
+  .check(
+    ({ mixed, only, shrink, coverage, operations, tiers, pace }) =>
+      (mixed ? !operations && !tiers && pace === undefined : (only ?? shrink ?? coverage) === undefined) ||
+      (mixed
+        ? "--mixed draws operations and tiers itself, at pace 1; name them in --only"
+        : "--only, --shrink and --coverage need --mixed"),
+  )
   .strict()
   .version(false)
   .parseAsync();
 
-const { minutes, pace, brokers, processes } = options;
+const { mixed, minutes = mixed ? MIXED_MINUTES : 2, pace, brokers, processes, only } = options;
 const workloads = WORKLOADS.filter((name) => options[name] === true);
 const combinations = options.separately && workloads.length > 0 ? workloads.map((name) => [name]) : [workloads];
 const variants = combinations.map((names) => workloadsOf((name) => names.includes(name)));
-const cluster = { minutes, pace, brokers };
+const cluster = { minutes, pace, brokers, only };
 
-if (options.seed !== undefined) await repeatRun(options.seed);
+if (options.seed !== undefined) await (options.shrink === true ? shrinkRun : repeatRun)(options.seed);
+else if (options.seeds === "endless") await runWithoutEnd();
 else await runMany([...new Set(options.seeds.split(",").flatMap(seedsOf))]);
 
 async function repeatRun(seed: number): Promise<void> {
   const mode = modeOf(seed);
   const plan = { ...cluster, ...variants[0] };
-  const outcome = await new ClusterSimulation({ ...plan, seed, mode, linesMax: Math.max(0, options.lines) }).run();
+  const simulation = new ClusterSimulation({ ...plan, seed, mode, linesMax: Math.max(0, options.lines) });
+  const outcome = await simulation.run();
   for (const line of outcome.lines) console.log(line);
   console.log(`seed ${seed}, ${mode} the promise, trace hash ${outcome.hash}`);
+  if (mixed) console.log(`features and faults: ${simulation.plan.mix?.names.join(",")}`);
   console.log(summaryOf({ seeds: 1, tally: outcome.tally, violations: outcome.violation === undefined ? 0 : 1 }));
   if (outcome.violation === undefined) return;
   console.error(reportOf({ ...plan, seed, mode, report: outcome.violation.report() }));
@@ -126,19 +186,73 @@ async function runMany(seeds: readonly number[]): Promise<void> {
     console.error(`${reportOf(failure)}\n`),
   );
   console.log(summaryOf(total));
-  if (total.violations > 0) process.exitCode = 1;
+  if (mixed && only === undefined) console.log(coverageText(total.tally, { isComplete: options.coverage === true }));
+  const hasGaps =
+    options.coverage === true && Object.values(coverageOf(total.tally)).some(({ missed }) => missed.length > 0);
+  if (total.violations > 0 || hasGaps) process.exitCode = 1;
 }
 
-/** With `--mode both`, every third seed has faults beyond those that the cluster must survive. */
+async function shrinkRun(seed: number): Promise<void> {
+  const run = { ...cluster, ...variants[0], seed, mode: modeOf(seed) };
+  const first = new ClusterSimulation(run);
+  let { violation } = await first.run();
+  if (violation === undefined) return console.log(`seed ${seed} has no violation`);
+  const claim = claimOf(violation);
+  const needed = await shrink(first.plan.mix?.names ?? [], async (names) => {
+    const outcome = await new ClusterSimulation({ ...run, only: names }).run();
+    if (outcome.violation === undefined || claimOf(outcome.violation) !== claim) return false;
+    violation = outcome.violation;
+    console.log(`still fails with ${names.join(",")}`);
+    return true;
+  });
+  console.error(reportOf({ ...run, only: needed, report: violation.report() }));
+  process.exitCode = 1;
+}
+
+async function runWithoutEnd(): Promise<void> {
+  const seeds = { endlessFrom: newSeed() };
+  console.log(`running seeds from ${seeds.endlessFrom} in ${processes} processes; stop with Ctrl-C`);
+  const onRun = ({ seeds: done, violations }: Total): void => {
+    if (done % PROGRESS_SEEDS === 0) console.log(`${done} seeds, ${violations} violations`);
+  };
+  await runSeeds({ ...cluster, variants, seeds, processes, mode: modeOf, onRun }, (failure) => {
+    const file = `${FAILURES}/${failure.seed}.txt`;
+    mkdirSync(FAILURES, { recursive: true });
+    writeFileSync(file, `${reportOf(failure)}\n`);
+    console.error(`${file}: ${failure.report.split("\n")[0]}`);
+  });
+}
+
+/** All goals that are not reached violate one invariant, so the goal tells them apart. */
+function claimOf({ invariant, subject }: Violation): string {
+  return invariant.includes("serves again") ? (subject.split(" (")[0] ?? "") : invariant;
+}
+
+function namesOf(text: string): string[] {
+  const names = text
+    .split(",")
+    .map((name) => name.trim())
+    .filter((name) => name !== "");
+  const unknown = names.find((name) => !MIX_NAMES.includes(name));
+  if (unknown !== undefined) throw new Error(`--only contains ${JSON.stringify(unknown)}; use ${MIX_NAMES.join(", ")}`);
+  if (!canMeet(names)) throw new Error("--only contains features that exclude each other");
+  return names;
+}
+
+function newSeed(): number {
+  return Math.floor(Math.random() * 2 ** 31);
+}
+
+/** With `--mode both`, every third seed has faults beyond those that the cluster must survive, unless it is mixed. */
 function modeOf(seed: number): Mode {
   if (options.mode !== "both") return options.mode;
-  return seed % 3 === 0 ? "beyond" : "within";
+  return seed % 3 === 0 && !mixed ? "beyond" : "within";
 }
 
 function seedsOf(text: string): readonly number[] {
   if (text === "found") return BUG_SEEDS;
   const random = /^random:(\d+)$/.exec(text);
-  if (random !== null) return seedsFrom(Math.floor(Math.random() * 2 ** 31), Number(random[1]));
+  if (random !== null) return seedsFrom(newSeed(), Number(random[1]));
   const range = /^(\d+)\.\.(\d+)$/.exec(text);
   const [first, last] = [Number(range?.[1] ?? text), Number(range?.[2] ?? text)];
   if (!Number.isSafeInteger(first) || !Number.isSafeInteger(last) || last < first) {

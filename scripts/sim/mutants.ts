@@ -1,7 +1,7 @@
 import yargs from "yargs";
 import { hideBin } from "yargs/helpers";
 import { ALL_MUTANTS } from "../../test/simulation/mutants/all-mutants.js";
-import { type Mutant, PARTS, type Part } from "../../test/simulation/mutants/mutant.js";
+import { type Mutant, PARTS } from "../../test/simulation/mutants/mutant.js";
 import { failsTests } from "./failing-tests.js";
 import { MutantBuild } from "./mutant-build.js";
 import { runSeeds, seedsFrom } from "./run-seeds.js";
@@ -69,9 +69,9 @@ async function find(mutant: Mutant): Promise<Finding> {
     const { leftTo } = mutant;
     if (leftTo !== undefined) return { mutant, foundBy: (await failsTests(build.folder, leftTo)) ? leftTo : undefined };
     for (let first = 1; first <= seeds; ) {
-      const failure = await firstFailure(seedsFrom(first, seeds - first + 1), mutant.part, build.worker);
+      const failure = await firstFailure(seedsFrom(first, seeds - first + 1), mutant, build.worker);
       if (failure === undefined) break;
-      if (await isSound(failure.seed, mutant.part))
+      if (await isSound(failure.seed, mutant))
         return { mutant, foundBy: failure.report.split(":")[0] ?? "", seed: failure.seed };
       first = failure.seed + 1;
     }
@@ -82,10 +82,11 @@ async function find(mutant: Mutant): Promise<Finding> {
 }
 
 /** Whether the seed finds nothing in the correct code. */
-async function isSound(seed: number, part: Part): Promise<boolean> {
+async function isSound(seed: number, mutant: Mutant): Promise<boolean> {
+  const { part, mix } = mutant;
   const hasWorkload = Object.values(workloadsOf((name) => name === part)).some(Boolean);
-  const run = `seed ${seed}${hasWorkload ? ` with --${part}` : ""}`;
-  const known = soundSeeds.get(run) ?? (await firstFailure([seed], part)) === undefined;
+  const run = `seed ${seed}${mix ? ` with ${mix.join(", ")}` : hasWorkload ? ` with --${part}` : ""}`;
+  const known = soundSeeds.get(run) ?? (await firstFailure([seed], mutant)) === undefined;
   if (!known && !soundSeeds.has(run))
     console.error(`${run} finds a violation in the correct code too, so it is skipped`);
   soundSeeds.set(run, known);
@@ -93,14 +94,18 @@ async function isSound(seed: number, part: Part): Promise<boolean> {
 }
 
 /** The failure of the lowest seed. Seeds start in order, and every seed that has started is finished. */
-async function firstFailure(seeds: readonly number[], part: Part, worker?: string): Promise<Failure | undefined> {
+async function firstFailure(
+  seeds: readonly number[],
+  { part, mix }: Mutant,
+  worker?: string,
+): Promise<Failure | undefined> {
   const failures: Failure[] = [];
   await runSeeds(
     {
       seeds,
       processes,
       minutes,
-      ...workloadsOf((name) => name === part),
+      ...(mix === undefined ? workloadsOf((name) => name === part) : { mixed: true, only: mix }),
       mode: () => "within",
       stopAtFirst: true,
       ...(worker !== undefined && { worker }),

@@ -10,7 +10,9 @@ const WORKER = fileURLToPath(new URL("./worker.js", import.meta.url));
 
 export interface SeedsOptions extends Omit<PlanOptions, "mode"> {
   /** They start in this order. */
-  readonly seeds: readonly number[];
+  readonly seeds: readonly number[] | { readonly endlessFrom: number };
+  /** Called after each run. */
+  readonly onRun?: (total: Total) => void;
   /** Each seed runs once with each of these changes of the options. Default: once, without a change. */
   readonly variants?: readonly Partial<PlanOptions>[];
   readonly processes: number;
@@ -24,16 +26,23 @@ export interface SeedsOptions extends Omit<PlanOptions, "mode"> {
 export const seedsFrom = (first: number, count: number): number[] =>
   Array.from({ length: count }, (_, at) => first + at);
 
+function* countFrom(first: number): Generator<number> {
+  for (let seed = first; ; seed++) yield seed;
+}
+
 /** Runs seeds in `processes` processes. Calls `onFailure` for each violation. */
 export async function runSeeds(options: SeedsOptions, onFailure: (failure: Failure) => void): Promise<Total> {
-  const { seeds, variants = [{}], processes, mode, stopAtFirst = false, worker = WORKER, ...plan } = options;
+  const { seeds, variants = [{}], processes, mode, stopAtFirst = false, worker = WORKER, onRun, ...plan } = options;
   const startMs = performance.now();
   const tally = emptyTally();
   const progress = showProgressBar("seeds");
-  const tasks = variants.flatMap((variant) =>
-    seeds.map((seed): Task => ({ ...plan, ...variant, seed, mode: mode(seed) })),
-  );
-  const unstarted = tasks.values();
+  const count = "endlessFrom" in seeds ? Number.POSITIVE_INFINITY : variants.length * seeds.length;
+  function* tasks(): Generator<Task> {
+    for (const variant of variants)
+      for (const seed of "endlessFrom" in seeds ? countFrom(seeds.endlessFrom) : seeds)
+        yield { ...plan, ...variant, seed, mode: mode(seed) };
+  }
+  const unstarted = tasks();
   let [done, violations] = [0, 0];
   const work = async (): Promise<void> => {
     const child = new WorkerProcess<SeedCalls>({
@@ -51,14 +60,16 @@ export async function runSeeds(options: SeedsOptions, onFailure: (failure: Failu
           violations += 1;
           onFailure({ ...task, report: answer.report });
         }
-        progress.update(done / tasks.length, () => `${done} of ${tasks.length}, ${violations} violations`);
+        onRun?.({ seeds: done, violations, tally, realMs: performance.now() - startMs });
+        if (Number.isFinite(count))
+          progress.update(done / count, () => `${done} of ${count}, ${violations} violations`);
       }
     } finally {
       child.kill();
     }
   };
   try {
-    await Promise.all(Array.from({ length: Math.min(processes, tasks.length) }, work));
+    await Promise.all(Array.from({ length: Math.min(processes, count) }, work));
   } finally {
     progress.stop();
   }

@@ -1,3 +1,4 @@
+import { coverageOf, type Reach } from "../../test/simulation/run/mix/coverage.js";
 import type { Mode, PlanOptions } from "../../test/simulation/run/plan.js";
 import { simulatedClients } from "../../test/simulation/run/simulated-clients.js";
 import type { Tally } from "../../test/simulation/run/tally.js";
@@ -55,10 +56,10 @@ export interface Failure extends PlanOptions {
 }
 
 const PROTOCOLS = simulatedClients.map(({ name }) => name);
-const GRPC_CLIENTS = ["queues", "transactions", "compaction", "jobs"] as const;
-const SWITCHES = [...GRPC_CLIENTS, "operations", "tiers"] as const;
+const OWN_CLIENTS = ["mixed", "queues", "transactions", "compaction", "jobs"] as const;
+const SWITCHES = [...OWN_CLIENTS, "operations", "tiers"] as const;
 /** The options of `npm run sim` that select the clients. They exclude each other. */
-export const CLIENTS: readonly string[] = [...GRPC_CLIENTS, ...PROTOCOLS];
+export const CLIENTS: readonly string[] = [...OWN_CLIENTS, ...PROTOCOLS];
 
 /** The options of `npm run sim` that select a workload. */
 export const WORKLOADS: readonly string[] = [...SWITCHES, ...PROTOCOLS];
@@ -69,14 +70,30 @@ export const workloadsOf = (isGiven: (option: string) => boolean): Partial<PlanO
   protocol: PROTOCOLS.find(isGiven),
 });
 
-export function reportOf({ seed, mode, minutes, pace, brokers, report, ...options }: Failure): string {
+export const reportOf = (failure: Failure): string =>
+  `VIOLATION in seed ${failure.seed}\nto repeat it: ${commandOf(failure)}\n${failure.report}`;
+
+/** Returns the command that repeats a run. */
+function commandOf({ seed, mode, minutes, pace, brokers, only, ...options }: Omit<Failure, "report">): string {
   const workloads = [options.protocol ?? [], SWITCHES.filter((name) => options[name])]
     .flat()
     .map((name) => ` --${name}`)
     .join("");
   const fixed = `${pace === undefined ? "" : ` --pace ${pace}`}${brokers === undefined ? "" : ` --brokers ${brokers}`}${workloads}`;
-  return (
-    `VIOLATION in seed ${seed}\n` +
-    `to repeat it: npm run sim -- --seed ${seed} --mode ${mode} --minutes ${minutes}${fixed}\n${report}`
-  );
+  const names = only === undefined ? "" : ` --only "${only.join(",")}"`;
+  return `npm run sim -- --seed ${seed} --mode ${mode} --minutes ${minutes}${fixed}${names}`;
+}
+
+/** The number of missed pairs or paths that a summary names. */
+const MISSED_MAX = 12;
+
+/** Says what mixed runs have reached. `isComplete` names all that they have missed. */
+export function coverageText(tally: Tally, { isComplete }: { readonly isComplete: boolean }): string {
+  const { pairs, paths } = coverageOf(tally);
+  const lineOf = (what: string, { reached, missed }: Reach): string => {
+    const named = isComplete || missed.length <= MISSED_MAX ? missed : [];
+    const names = named.length === 0 ? "" : `; never: ${named.join(", ")}`;
+    return `${reached.length} of ${reached.length + missed.length} ${what}${names}`;
+  };
+  return `${lineOf("pairs of features have met", pairs)}\n${lineOf("named paths have run", paths)}`;
 }

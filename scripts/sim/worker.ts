@@ -25,16 +25,19 @@ export interface SeedCalls {
 serveParent<SeedCalls>({
   async run(task) {
     Error.stackTraceLimit = 0;
-    const { tally, hash, violation } = await new ClusterSimulation(task).run();
+    const simulation = new ClusterSimulation(task);
+    const { tally, hash, violation } = await simulation.run();
     if (violation === undefined) return { tally, hash, report: undefined };
     // Repeats the run with stack traces and trace lines, which are too slow to collect in every run.
     Error.stackTraceLimit = STACK_LINES;
     const again = await new ClusterSimulation({ ...task, linesMax: TRACE_LINES }).run();
+    const mix =
+      simulation.plan.mix === undefined ? [] : [`features and faults: ${simulation.plan.mix.names.join(",")}`];
     const lines = again.lines.map((line) => `  ${line}`);
     return {
       tally,
       hash,
-      report: [(again.violation ?? violation).report(), "last lines of the trace:", ...lines].join("\n"),
+      report: [(again.violation ?? violation).report(), ...mix, "last lines of the trace:", ...lines].join("\n"),
     };
   },
 });

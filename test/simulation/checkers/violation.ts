@@ -63,3 +63,7 @@ export const unexpectedError = (thrown: unknown): Violation => {
 
 /** Reports a violation to a checker's owner, who knows its subject. */
 export type Complain = (invariant: string, actual: string) => void;
+
+/** A violation without evidence. */
+export const violation = (invariant: string, subject: string, expected: string, actual: string): Violation =>
+  new Violation({ invariant, subject, expected, actual, evidence: [] });

@@ -5,6 +5,8 @@ export interface Mutant {
   readonly edits: readonly Edit[];
   /** The test that finds the mistake, if the simulation finds it too seldom or not at all. */
   readonly leftTo?: string;
+  /** The features of the mixed runs that find it. Without them, the workload of its part runs. */
+  readonly mix?: readonly string[];
 }
 
 export interface Edit {
@@ -34,6 +36,8 @@ export const PARTS = [
   "streams",
   "tiers",
   "growth",
+  "kafka",
+  "access",
 ] as const;
 export type Part = (typeof PARTS)[number];
 
@@ -50,3 +54,6 @@ export const mutantsOf =
 
 /** Leaves a mistake to a test or a folder of tests, which must fail because of it. */
 export const leftTo = (tests: string, mutant: Mutant): Mutant => ({ ...mutant, leftTo: tests });
+
+/** Leaves a mistake to random mixed runs with these features and faults. */
+export const inMix = (mix: readonly string[], mutant: Mutant): Mutant => ({ ...mutant, mix });

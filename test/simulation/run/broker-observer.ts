@@ -118,7 +118,7 @@ export class BrokerObserver implements ReplicaManagerObserver {
 
   #observeMachine(id: ReplicaSetId, machine: StateMachine): void {
     const { names, groups, queues, transactions, compaction, jobs, tiers, trims, producers } =
-      this.#options.cluster.options;
+      this.#options.cluster.observersOf(id);
     if (machine instanceof MetadataMachine) {
       this.#metadata = machine;
       names.watch(machine);
@@ -141,7 +141,7 @@ export class BrokerObserver implements ReplicaManagerObserver {
 
   #observeProposals(replica: LocalReplica, checker: ReplicaSetChecker): void {
     const { cluster, process } = this.#options;
-    const { world, queues, transactions, compaction, jobs } = cluster.options;
+    const { world, queues, transactions, compaction, jobs } = cluster.observersOf(replica.replicaSetId);
     this.#observed.add(replica);
     const propose = replica.propose.bind(replica);
     replica.propose = (proposal, done, options) => {

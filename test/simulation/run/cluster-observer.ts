@@ -16,7 +16,9 @@ import { replicasBySet } from "./cluster-state.js";
 import type { CompactionObserver } from "./compaction/compaction-observer.js";
 import type { GroupObserver } from "./group-observer.js";
 import type { JobsObserver } from "./jobs/jobs-observer.js";
+import { isOfWorkload } from "./mix/feature.js";
 import type { PartitionNames } from "./partition-names.js";
+import type { Plan } from "./plan.js";
 import type { ProducerObserver } from "./producer-observer.js";
 import type { QueueObserver } from "./queues/queue-observer.js";
 import type { TierObserver } from "./tiers/tier-observer.js";
@@ -25,6 +27,7 @@ import type { TrimObserver } from "./trim-observer.js";
 
 export interface ClusterObserverOptions {
   readonly world: World;
+  readonly plan: Plan;
   readonly names: PartitionNames;
   readonly trims: TrimObserver;
   readonly producers: ProducerObserver;
@@ -92,6 +95,20 @@ export class ClusterObserver {
   /** Checks the replicas that the event of an actor may have changed. @throws Violation */
   afterEvent(actor: Actor): void {
     if (!this.isDeceived) this.#brokers.get(actor)?.afterEvent();
+  }
+
+  /** Returns the options without the observers of other workloads, which do not know the partition's records. */
+  observersOf(id: ReplicaSetId): ClusterObserverOptions {
+    const { plan, names, queues, transactions, compaction, jobs } = this.options;
+    const topic = names.get(id)?.split("/")[0];
+    const has = (workload: string): boolean => topic === undefined || isOfWorkload(plan, workload, topic);
+    return {
+      ...this.options,
+      queues: has("queues") ? queues : undefined,
+      transactions: has("transactions") ? transactions : undefined,
+      compaction: has("compaction") ? compaction : undefined,
+      jobs: has("jobs") ? jobs : undefined,
+    };
   }
 
   findChecker(id: ReplicaSetId): ReplicaSetChecker | undefined {

@@ -1,3 +1,4 @@
+import assert from "node:assert/strict";
 import { KIB } from "../../../src/base/limits.js";
 import { tierLimits } from "../../../src/core/broker/tiers/tiers-port.js";
 import type { LocalReplicaManager } from "../../../src/core/replica/replica-manager.js";
@@ -22,12 +23,13 @@ import { HistoryRecorder } from "./history-recorder.js";
 import { JobsClients } from "./jobs/jobs-clients.js";
 import { JobsObserver } from "./jobs/jobs-observer.js";
 import { LongOutage } from "./long-outage.js";
-import { ClusterChanges, drawOperations } from "./operations/cluster-changes.js";
+import { countPairs } from "./mix/coverage.js";
+import { ClusterChanges } from "./operations/cluster-changes.js";
 import { bringBack, loseBroker } from "./operations/lose-broker.js";
 import { whyOperationsUnfinished } from "./operations/unfinished-operations.js";
 import { Operator } from "./operator.js";
 import { PartitionNames } from "./partition-names.js";
-import type { Plan, PlanOptions } from "./plan.js";
+import { isTimeCertain, type Plan, type PlanOptions } from "./plan.js";
 import { planOf } from "./plan-of.js";
 import { ProducerObserver } from "./producer-observer.js";
 import { QueueClients } from "./queues/queue-clients.js";
@@ -35,7 +37,7 @@ import { QueueObserver } from "./queues/queue-observer.js";
 import type { SimBroker } from "./sim-broker.js";
 import { type SimClient, timingOptions } from "./sim-client.js";
 import type { Ending, Goal, ProtocolClients } from "./simulated-protocol.js";
-import { emptyTally, type Tally } from "./tally.js";
+import { addTally, emptyTally, type Tally } from "./tally.js";
 import { TierObserver } from "./tiers/tier-observer.js";
 import { tierOperator } from "./tiers/tier-operator.js";
 import { TransactionClients } from "./transactions/transaction-clients.js";
@@ -84,7 +86,7 @@ export class ClusterSimulation {
   readonly queues: QueueClients | undefined;
   readonly transactions: TransactionClients | undefined;
   readonly compaction: CompactionClients | undefined;
-  readonly protocol: ProtocolClients | undefined;
+  readonly protocols: readonly ProtocolClients[];
   readonly jobs: JobsClients | undefined;
   readonly tally = emptyTally();
   readonly #faults: FaultInjector;
@@ -93,10 +95,7 @@ export class ClusterSimulation {
   constructor({ seed, linesMax = 0, ...options }: ClusterSimulationOptions) {
     const world = new World({ seed, trace: { linesMax } });
     this.world = world;
-    this.plan = {
-      ...planOf(world, options),
-      ...(options.operations === true && { operations: drawOperations(world.random("operations plan")) }),
-    };
+    this.plan = planOf(world, options);
     this.network = new SimNetwork(world, world.random("network"));
     this.recorder = new HistoryRecorder(world);
     const { plan, network, recorder } = this;
@@ -115,6 +114,7 @@ export class ClusterSimulation {
     const tiers = plan.tiers && new TierObserver({ world, plan: plan.tiers, onViolation });
     this.observer = new ClusterObserver({
       world,
+      plan,
       names,
       trims: new TrimObserver({ plan, names, recorder, now, onViolation }),
       producers: new ProducerObserver(names, onViolation),
@@ -168,7 +168,15 @@ export class ClusterSimulation {
         observer: compactionObserver,
         isReady,
       });
-    this.protocol = plan.protocol?.createClients({ world, network, brokers: this.brokers, isReady, onViolation });
+    const surroundings = {
+      world,
+      network,
+      brokers: this.brokers,
+      isReady,
+      isTimeCertain: isTimeCertain(plan),
+      onViolation,
+    };
+    this.protocols = plan.protocols.map(({ createClients }) => createClients(surroundings));
     this.jobs =
       plan.jobs &&
       jobsObserver &&
@@ -180,6 +188,8 @@ export class ClusterSimulation {
     ];
     if (tiers !== undefined) others.push(tierOperator(this, tiers));
     this.clients = [...createWorkload({ world, network, plan, brokers, recorder }), ...others, ...this.#finishers];
+    const twin = this.clients.find(({ name }, at) => this.clients.findIndex((other) => other.name === name) < at);
+    assert(twin === undefined, `only one client is called ${twin?.name}`);
     this.#faults = new FaultInjector(this);
     this.#changes = plan.operations && new ClusterChanges(this, this.#faults.keeper, plan.operations);
     world.afterEvent = (actor) => this.observer.afterEvent(actor);
@@ -206,9 +216,14 @@ export class ClusterSimulation {
     this.queues?.observer.addTo(tally);
     this.transactions?.observer.addTo(tally);
     this.compaction?.observer.addTo(tally);
-    this.protocol?.addTo(tally);
+    for (const clients of this.protocols) {
+      const own = emptyTally();
+      clients.addTo(own);
+      addTally(tally, own);
+    }
     Object.assign(tally.jobs, this.observer.options.jobs?.figures);
     Object.assign(tally.tiers, this.observer.options.tiers?.figures);
+    if (this.plan.mix !== undefined) countPairs(this.plan.mix, tally);
     return { hash: world.trace.hash, tally, violation, lines: world.trace.lines() };
   }
 
@@ -218,7 +233,8 @@ export class ClusterSimulation {
 
   /** Whether the run has only producers, readers and consumer groups, and no object store. */
   get #isPlain(): boolean {
-    const other = this.queues ?? this.transactions ?? this.compaction ?? this.protocol ?? this.jobs ?? this.plan.tiers;
+    const other =
+      this.queues ?? this.transactions ?? this.compaction ?? this.protocols[0] ?? this.jobs ?? this.plan.tiers;
     return other === undefined;
   }
 
@@ -232,14 +248,15 @@ export class ClusterSimulation {
     const finishers = [this.queues, this.transactions, this.compaction].flatMap(
       (workload) => workload?.finishers ?? [],
     );
-    const others = [this.protocol, this.jobs].flatMap((workload) => workload?.clients ?? []);
+    const others = [...this.protocols, this.jobs].flatMap((workload) => workload?.clients ?? []);
     return [...this.groups.clients, ...finishers, ...others];
   }
 
   async #run(): Promise<void> {
     for (const broker of this.brokers) broker.start();
     for (const client of [this.operator.client, ...this.clients]) client.start();
-    if (!(await this.#until(() => this.operator.isReady && (this.protocol ?? this.jobs)?.isReady !== false)))
+    const parts = [this.operator, ...this.protocols, this.jobs];
+    if (!(await this.#until(() => parts.every((part) => part?.isReady !== false))))
       throw this.#timeout("the cluster starts and the topics are created");
     this.#faults.start();
     const brokenLink = new BrokenLink(this);
@@ -263,10 +280,9 @@ export class ClusterSimulation {
 
   /** A quarter of the runs with only producers, readers and consumer groups end their faults with a long outage. */
   async #addLongOutage(): Promise<void> {
-    const { mode, tiers, operations } = this.plan;
-    const workload = this.queues ?? this.transactions ?? this.compaction ?? this.protocol ?? this.jobs;
+    const { mode, operations } = this.plan;
     const random = this.world.random("long outage");
-    if (mode !== "within" || (workload ?? tiers ?? operations) !== undefined || !random.oneIn(4)) return;
+    if (mode !== "within" || !this.#isPlain || operations !== undefined || !random.oneIn(4)) return;
     // The timers that end earlier partitions would end this one too.
     await this.world.run(this.world.nowMs + PARTITION_MS_MAX * this.plan.pace);
     // A cluster that does not recover from the other faults is reported afterwards.
@@ -289,17 +305,22 @@ export class ClusterSimulation {
     this.queues?.faultsEnded();
     this.transactions?.faultsEnded();
     this.compaction?.faultsEnded();
-    this.protocol?.faultsEnded();
+    for (const clients of this.protocols) clients.faultsEnded();
     this.jobs?.faultsEnded();
     for (const client of clients) client.end();
     const isAnswered = await this.#until(() => clients.every(({ isDone }) => isDone));
     if (mustServe && !isAnswered && !mayHaveHalted(this.#managers()))
       throw this.#timeout("every request is answered or refused");
+    for (const protocol of this.protocols) {
+      await protocol.settle(this.#ending(mustServe));
+      // The later workloads check that no client has left anything behind.
+      for (const client of protocol.clients) client.end();
+      for (const client of protocol.clients) client.crash();
+    }
     if (this.plan.groups.length > 0) await this.#settleGroups(mustServe);
     if (this.queues !== undefined) await this.#settleQueues(this.queues, mustServe);
     if (this.transactions !== undefined) await this.#settleTransactions(this.transactions, mustServe);
     if (this.compaction !== undefined) await this.#settleCompaction(this.compaction, mustServe);
-    await this.protocol?.settle(this.#ending(mustServe));
     await this.#reachGoals(this.jobs?.goals(), mustServe);
     for (const client of [...clients, ...this.#finishers]) client.crash();
     await this.#reachGoals(this.observer.options.tiers?.goals(), mustServe);

@@ -5,7 +5,7 @@ import { verificationFlags } from "./unread-rot.js";
 
 /** Creates the founders of a run, and the machines that can join. */
 export function createBrokers(
-  { world, network, plan, observer }: ClusterSimulation,
+  { world, network, plan, observer, tally }: ClusterSimulation,
   keeper: () => BrokerKeeper,
 ): SimBroker[] {
   const store = observer.options.tiers?.store;
@@ -30,16 +30,17 @@ export function createBrokers(
         // A group that expired would process its records again.
         keepsGroups: plan.transactions !== undefined || plan.compaction !== undefined,
         compactionMemoryBytes: plan.compaction?.memoryBytes,
-        listeners: plan.protocol?.name === undefined ? [] : [plan.protocol.name],
+        listeners: plan.protocols.flatMap(({ listeners = [] }) => listeners),
         flags: {
           ...verification,
           "clients-fail-fast": `${failsFast}`,
           "balance-rebuild-after-ms": `${(plan.operations?.rebuildAfterMs ?? 0) * pace}`,
-          ...plan.protocol?.flags,
+          ...Object.fromEntries(plan.protocols.flatMap(({ flags = {} }) => Object.entries(flags))),
           ...plan.tiers?.flags,
         },
         openTierStore: store && ((process) => store.open(process)),
         observer,
+        logged: tally.logged,
         onDeath: (broker) => keeper().startSoon(broker),
         onEnd: (broker, reason) => keeper().ended(broker, reason),
       }),

@@ -88,11 +88,12 @@ export class FaultInjector {
 
   /** Lets the wrong clock of the plan, if there is one, jump by days again and again. */
   #disturbClock(): void {
-    const { world, brokers, plan } = this.#simulation;
+    const { world, brokers, plan, tally } = this.#simulation;
     const { wrongClock } = plan;
     if (wrongClock === undefined || this.#isOver) return;
     world.after(2 * this.#random.fraction() * wrongClock.seconds * 1_000, "wrong clock", () => {
       brokers[wrongClock.broker]?.machine.adjustWallClock(this.#random.between(-30, 30) * DAY_MS);
+      tally.faults["wrong clock"] = (tally.faults["wrong clock"] ?? 0) + 1;
       this.#disturbClock();
     });
   }

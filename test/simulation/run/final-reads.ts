@@ -2,6 +2,8 @@ import { bytes, type Quire } from "../../../src/client/index.js";
 import type { FinalRead } from "../checkers/client-history.js";
 import { recordsOf } from "./client-workload.js";
 import type { ClusterSimulation } from "./cluster-simulation.js";
+import { isOfWorkload } from "./mix/feature.js";
+import { queuesOf } from "./plan.js";
 import { SimClient } from "./sim-client.js";
 import { readToEnd } from "./transactions/committed-readers.js";
 
@@ -42,13 +44,12 @@ export class FinalReads {
     for (const partition of compaction?.observer.ends.keys() ?? [])
       recorder.deleted(`${plan.compaction?.topic.name}/${partition}`);
     // The same holds for the queues of a protocol, which have their own checks.
-    if (plan.protocol?.areTopicsQueues) for (const name of plan.protocol.topics ?? []) recorder.deleted(`${name}/0`);
+    for (const name of queuesOf(plan)) recorder.deleted(`${name}/0`);
     for (const [topic, partitions] of this.#topics) {
       for (let partition = 0; partition < partitions; partition++) {
         const name = `${topic}/${partition}`;
         const read = this.#reads.get(name);
-        // The sends of a run with `--jobs`, and those of a protocol's clients, are not in the history.
-        if (read === undefined || plan.jobs !== undefined || plan.protocol?.writesPlannedTopics)
+        if (read === undefined || plan.topics.some((each) => each.name === topic && each.hasOwnLedger))
           this.#simulation.recorder.deleted(name);
         else this.#simulation.recorder.finalRead(read);
       }
@@ -75,7 +76,9 @@ export class FinalReads {
     try {
       const logStart = (await topic.offsets("earliest")).get(partition) ?? 0;
       const read: Growing<FinalRead> = { partition: `${name}/${partition}`, logStart, records: [] };
-      const { transactions } = this.#simulation;
+      const transactions = isOfWorkload(this.#simulation.plan, "transactions", name)
+        ? this.#simulation.transactions
+        : undefined;
       // Aborted records would be holes in the history of plain records.
       const isolation = transactions === undefined ? "committed" : "uncommitted";
       for await (const batch of topic

@@ -3,7 +3,7 @@ import type { RandomStream } from "../../../src/testing/kernel/random-stream.js"
 import type { SimNetwork } from "../../../src/testing/network/sim-network.js";
 import type { World } from "../kernel/world.js";
 import { digestOf, type HistoryRecorder, outcomeOf } from "./history-recorder.js";
-import { losableDisks, type Plan, quorumsOf, type TopicPlan } from "./plan.js";
+import { losableDisks, type Plan, queuesOf, quorumsOf, type TopicPlan } from "./plan.js";
 import { SimClient } from "./sim-client.js";
 
 export interface OperatorOptions {
@@ -60,8 +60,8 @@ export class Operator {
   }
 
   transferLeadership(): void {
-    const { topics = [], areTopicsQueues } = this.#options.plan.protocol ?? {};
-    const queues = areTopicsQueues ? topics : [];
+    const { plan } = this.#options;
+    const queues = plan.mix !== undefined && this.#random.oneIn(2) ? [] : queuesOf(plan);
     const { name, partitions } =
       this.#random.pick(queues.map((queue) => ({ name: queue, partitions: 1 }))) ?? this.#topic();
     const [partition, to] = [this.#random.below(partitions), 1 + this.#random.below(this.#options.plan.brokers)];
@@ -69,7 +69,8 @@ export class Operator {
   }
 
   trim(): void {
-    const { name, partitions } = this.#topic();
+    const { name, partitions = 0 } = this.#changeableTopic() ?? {};
+    if (name === undefined) return;
     const partition = this.#random.below(partitions);
     const share = this.#random.fraction();
     this.#do(async (quire) => {
@@ -100,7 +101,8 @@ export class Operator {
   }
 
   addPartitions(): void {
-    const { name, partitions } = this.#topic();
+    const { name, partitions = 0 } = this.#changeableTopic() ?? {};
+    if (name === undefined) return;
     const newPartitions = partitions + 1 + this.#random.below(3);
     this.#do((quire) => quire.topic(name).update({ partitions: newPartitions }));
   }
@@ -153,6 +155,10 @@ export class Operator {
 
   #topic(): TopicPlan {
     return this.#random.pick(this.#options.plan.topics) as TopicPlan;
+  }
+
+  #changeableTopic(): TopicPlan | undefined {
+    return this.#random.pick(this.#options.plan.topics.filter(({ isFixed }) => isFixed !== true));
   }
 
   async #hasSucceeded(work: () => Promise<unknown>): Promise<boolean> {

@@ -2,6 +2,8 @@ import assert from "node:assert/strict";
 import type { World } from "../kernel/world.js";
 import { withCompaction } from "./compaction/compaction-plan.js";
 import { withJobs } from "./jobs/jobs-plan.js";
+import { drawMix } from "./mix/draw-mix.js";
+import { drawOperations } from "./operations/cluster-changes.js";
 import { drawPlan, type Plan, type PlanOptions } from "./plan.js";
 import { withQueues } from "./queues/queue-plan.js";
 import { simulatedClients } from "./simulated-clients.js";
@@ -16,9 +18,13 @@ const WITH_CLIENTS = new Map<string, SimulatedProtocol["withClients"]>([
 ]);
 
 export function planOf(world: World, options: PlanOptions): Plan {
-  if (options.tiers !== true) return planOfClients(world, options);
+  if (options.mixed === true) return drawMix(world, options);
   // The lease on the store and the period of uploads do not follow the pace.
-  return withTiers(planOfClients(world, { ...options, pace: 1 }), world.random("tiers plan"));
+  const plan =
+    options.tiers === true
+      ? withTiers(planOfClients(world, { ...options, pace: 1 }), world.random("tiers plan"))
+      : planOfClients(world, options);
+  return options.operations === true ? { ...plan, operations: drawOperations(world.random("operations plan")) } : plan;
 }
 
 /** Draws the plan for the clients that the options select. */

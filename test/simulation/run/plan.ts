@@ -6,6 +6,7 @@ import type { CompactionPlan } from "./compaction/compaction-plan.js";
 import { FAULT_KINDS, type FaultKind, isDeceptive, isDestructive } from "./fault-kinds.js";
 import { drawGroups, type GroupPlan } from "./group-plan.js";
 import type { JobsPlan } from "./jobs/jobs-plan.js";
+import type { MixPlan } from "./mix/feature.js";
 import type { QueuesPlan } from "./queues/queue-plan.js";
 import type { ProtocolPlan } from "./simulated-protocol.js";
 import type { TiersPlan } from "./tiers/tiers-plan.js";
@@ -26,6 +27,10 @@ export interface TopicPlan {
   /** Segments are short, and the retention job deletes old ones. */
   readonly retention: { readonly segmentAgeMs: number; readonly retentionMs: number } | undefined;
   readonly settings?: TopicSettings;
+  /** Its workload checks its records, so they are not in the history. */
+  readonly hasOwnLedger?: boolean;
+  /** The operator neither trims it nor adds partitions. */
+  readonly isFixed?: boolean;
 }
 
 export interface ProducerPlan {
@@ -87,8 +92,10 @@ export interface Plan {
   readonly operations?: OperationsPlan;
   /** Set only in a run with `PlanOptions.compaction`. */
   readonly compaction?: CompactionPlan;
-  /** Set only in a run with `PlanOptions.protocol`. */
-  readonly protocol?: ProtocolPlan;
+  /** The workloads that bring their own clients and checks. */
+  readonly protocols: readonly ProtocolPlan[];
+  /** Set only in a run with `PlanOptions.mixed`. */
+  readonly mix?: MixPlan;
   /** Set only in a run with `PlanOptions.jobs`. */
   readonly jobs?: JobsPlan;
   /** Set only in a run with `PlanOptions.tiers`. */
@@ -133,6 +140,10 @@ export interface PlanOptions {
   readonly jobs?: boolean | undefined;
   /** Whether the cluster has an object store, and its topics are tiered. */
   readonly tiers?: boolean | undefined;
+  /** Whether the seed draws a subset of all features and faults, instead of the options above. */
+  readonly mixed?: boolean | undefined;
+  /** Replaces that subset. */
+  readonly only?: readonly string[] | undefined;
 }
 
 /** Draws what happens in a run: the size of the cluster, its topics, clients and faults. */
@@ -155,6 +166,7 @@ export function drawPlan(random: RandomStream, { mode, minutes, ...fixed }: Plan
     pace,
     racks: random.pick([1, 1, 2, 3]) ?? 1,
     topics,
+    protocols: [],
     producers: Array.from({ length: 1 + random.below(3) }, () => drawProducer(random, pick(), pace)),
     readers: Array.from({ length: 1 + random.below(2) }, () => ({
       topic: pick().name,
@@ -179,6 +191,10 @@ export function drawPlan(random: RandomStream, { mode, minutes, ...fixed }: Plan
 /** Whether at most one clock is wrong, so that cluster time is right. */
 export const isTimeCertain = ({ faultSeconds, wrongClock }: Plan): boolean =>
   wrongClock !== undefined || (faultSeconds["clock rate"] === undefined && faultSeconds["clock jump"] === undefined);
+
+/** The topics that hold the queues of protocols. */
+export const queuesOf = ({ protocols }: Plan): string[] =>
+  protocols.flatMap(({ topics = [], areTopicsQueues }) => (areTopicsQueues ? topics : []));
 
 /** Returns all valid combinations of W and R for a number of replicas. */
 export function quorumsOf(replicas: number): { w: number; r: number }[] {

@@ -34,9 +34,10 @@ export class Rollbacks {
   }
 
   start(): void {
-    const { damagedDisksMax, operations } = this.#simulation.plan;
+    const { damagedDisksMax, operations, mix } = this.#simulation.plan;
     // A broker that joins later is no witness.
-    if (damagedDisksMax > 0 && operations === undefined && this.#random.oneIn(2)) this.#stepLater();
+    if (damagedDisksMax > 0 && operations === undefined && (mix?.has("rollbacks") ?? this.#random.oneIn(2)))
+      this.#stepLater();
   }
 
   end(): void {
@@ -81,6 +82,7 @@ export class Rollbacks {
     broker.disk.restore(isWhole ? copy : { ...broker.disk.copy(), databases: copy.databases });
     const kind = isWhole ? "folder goes back" : "databases go back";
     tally.faults[kind] = (tally.faults[kind] ?? 0) + 1;
+    tally.protocol["rollback"] = (tally.protocol["rollback"] ?? 0) + 1;
   }
 }
 

@@ -35,7 +35,8 @@ export class SickDisks {
   }
 
   start(): void {
-    if (this.#random.oneIn(2)) this.#injectSoon(this.#random.between(5_000, 40_000));
+    if (this.#simulation.plan.mix?.has("sick disks") ?? this.#random.oneIn(2))
+      this.#injectSoon(this.#random.between(5_000, this.#simulation.plan.mix === undefined ? 40_000 : 10_000));
     this.#checkSoon();
   }
 
@@ -61,6 +62,7 @@ export class SickDisks {
       const hit = random.oneIn(4) ? brokers : brokers.slice(first, first + 1);
       for (const broker of hit) this.#inject(broker, kind, forMs);
       tally.faults[`${kind} disk`] = (tally.faults[`${kind} disk`] ?? 0) + 1;
+      tally.protocol["sick disk"] = (tally.protocol["sick disk"] ?? 0) + 1;
       this.#injectSoon(meanMs);
     });
   }

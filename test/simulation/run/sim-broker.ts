@@ -69,6 +69,8 @@ export interface SimBrokerOptions {
   /** Used if the flags name a store. */
   readonly openTierStore?: ((process: SimProcess) => TierStore) | undefined;
   readonly observer: { observe(...parts: Parameters<ClusterObserver["observe"]>): ReplicaManagerObserver };
+  /** Counts the lines of its log, by their message. */
+  readonly logged?: Record<string, number>;
   /** Called after the process has died, for any reason. */
   readonly onDeath: (broker: SimBroker) => void;
   /** Called before `onDeath` if the broker has ended by itself. */
@@ -162,7 +164,7 @@ export class SimBroker {
       const decorate = observed.decorate.bind(observed);
       const running = await startBroker(this.#config, {
         ports: { ...ports, openTierStore: openTierStore && (() => openTierStore(process)) },
-        logger: traceLogger(process.world, process.name),
+        logger: traceLogger(process.world, process.name, this.#options.logged),
         signal: stopping.signal,
         ...(this.#options.hasMetrics === true && { metrics: this.metrics }),
         observer: Object.assign(observed, {

@@ -12,13 +12,13 @@ export interface SimulatedProtocol {
   /** The name of its option of `npm run sim`. */
   readonly name: string;
   readonly help: string;
-  /** Replaces the clients of a plan, and sets `Plan.protocol`. */
+  /** Replaces the clients of a plan, and sets `Plan.protocols`. */
   withClients(plan: Plan, random: RandomStream, seed: number): Plan;
 }
 
 export interface ProtocolPlan {
-  /** The name of the listener that the clients use. Absent for gRPC. */
-  readonly name?: string;
+  /** The listeners that the clients use, beside that of gRPC. */
+  readonly listeners?: readonly string[];
   /** Further settings of the brokers, by the names of their flags. */
   readonly flags?: Readonly<Record<string, string>>;
   /** The topics that the clients create, without tiering. */
@@ -28,8 +28,6 @@ export interface ProtocolPlan {
    * plan's topics.
    */
   readonly areTopicsQueues?: boolean;
-  /** Whether the clients write to the topics of the plan. Their sends are not in the history. */
-  readonly writesPlannedTopics?: boolean;
   createClients(surroundings: Surroundings): ProtocolClients;
 }
 
@@ -39,6 +37,8 @@ export interface Surroundings {
   readonly brokers: readonly SimBroker[];
   /** Whether the cluster serves, and has the topics of the plan. */
   readonly isReady: () => boolean;
+  /** Whether at most one clock is wrong, so that cluster time is right. */
+  readonly isTimeCertain: boolean;
   readonly onViolation: (violation: Violation) => void;
 }
 

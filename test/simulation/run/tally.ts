@@ -46,6 +46,10 @@ export interface Tally {
   jobs: Record<string, number>;
   /** The requests and the faults of the object store. */
   tiers: Record<string, number>;
+  /** The lines in the logs of the brokers, by their message. */
+  logged: Record<string, number>;
+  /** The mixed runs in which two features have both taken part. */
+  pairs: Record<string, number>;
 }
 
 export const emptyTally = (): Tally => ({
@@ -76,11 +80,23 @@ export const emptyTally = (): Tally => ({
   protocol: {},
   jobs: {},
   tiers: {},
+  logged: {},
+  pairs: {},
 });
 
 export function addTally(to: Tally, more: Tally): void {
-  for (const key of Object.keys(more) as (keyof Tally)[])
-    if (key !== "faults" && key !== "protocol" && key !== "jobs" && key !== "tiers") to[key] += more[key];
-  for (const key of ["faults", "protocol", "jobs", "tiers"] as const)
-    for (const [kind, count] of Object.entries(more[key])) to[key][kind] = (to[key][kind] ?? 0) + count;
+  for (const [key, value] of Object.entries(more) as [keyof Tally, Tally[keyof Tally]][]) {
+    const sum = to[key];
+    if (typeof sum === "number") Object.assign(to, { [key]: sum + Number(value) });
+    else for (const [kind, count] of Object.entries(value)) sum[kind] = (sum[kind] ?? 0) + count;
+  }
+}
+
+/** Returns a figure by its name, wherever the tally has it. */
+export function figureOf(tally: Tally, name: string): number {
+  let sum = 0;
+  for (const [key, value] of Object.entries(tally) as [keyof Tally, Tally[keyof Tally]][])
+    if (typeof value !== "number") sum += value[name] ?? 0;
+    else if (key === name) sum += value;
+  return sum;
 }

@@ -2,8 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { nodeId } from "../../../src/base/ids.js";
 import { grow } from "../../support/growth.js";
-import { KeyLedger, type Stored } from "../checkers/growth/key-ledger.js";
-import { acknowledge } from "../run/growth/growth-stage.js";
+import { KeyLedger, type Stored } from "../checkers/ledger/key-ledger.js";
 import { atEveryStep, type StepFault } from "./every-step.js";
 import { numbers, Scenario, SECOND_MS } from "./scenario.js";
 
@@ -23,7 +22,7 @@ for (const fault of FAULTS) {
         Promise.all(
           numbers(KEYS).map(async (at) => {
             const sent = ledger.begin(`key-${at}`);
-            acknowledge(sent, await topic.send(sent.value, { key: sent.key }));
+            sent.acknowledge(await topic.send(sent.value, { key: sent.key }));
           }),
         );
       await sendToAll();

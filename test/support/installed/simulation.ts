@@ -1,6 +1,11 @@
+import { amqpFeatures } from "../../protocols/amqp/simulation/amqp-features.js";
 import { amqpSimulation } from "../../protocols/amqp/simulation/amqp-simulation.js";
+import { kafkaFeatures } from "../../protocols/kafka/simulation/kafka-features.js";
+import { mqttFeatures } from "../../protocols/mqtt/simulation/mqtt-features.js";
 import { mqttSimulation } from "../../protocols/mqtt/simulation/mqtt-simulation.js";
+import { rocketmqFeatures } from "../../protocols/rocketmq/simulation/rocketmq-features.js";
 import { rocketmqSimulation } from "../../protocols/rocketmq/simulation/rocketmq-simulation.js";
+import type { Feature } from "../../simulation/run/mix/feature.js";
 import type { SimulatedProtocol } from "../../simulation/run/simulated-protocol.js";
 
 /** The protocols whose clients `npm run sim` can run. */
@@ -9,4 +14,13 @@ export const simulatedProtocols: readonly SimulatedProtocol[] = [
   amqpSimulation,
   mqttSimulation,
   rocketmqSimulation,
+];
+
+/** What the protocols add to a mixed run. */
+export const protocolFeatures: readonly Feature[] = [
+  // One line for each protocol.
+  ...kafkaFeatures,
+  ...amqpFeatures,
+  ...mqttFeatures,
+  ...rocketmqFeatures,
 ];

@@ -10,11 +10,11 @@ export const amqpSimulation: SimulatedProtocol = {
   withClients(general, random) {
     const { amqp, ...plan } = withAmqp(general, random);
     const protocol: ProtocolPlan = {
-      name,
+      listeners: [name],
       topics: amqp.queues.map((queue) => queue.name),
       areTopicsQueues: true,
       createClients: (surroundings) => new AmqpClients({ ...surroundings, plan: amqp }),
     };
-    return { ...plan, protocol };
+    return { ...plan, protocols: [protocol] };
   },
 };

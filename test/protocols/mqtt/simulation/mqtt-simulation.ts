@@ -11,10 +11,10 @@ export const mqttSimulation: SimulatedProtocol = {
   withClients(general, random) {
     const { mqtt, ...plan } = withMqtt(general, random);
     const protocol: ProtocolPlan = {
-      name,
+      listeners: [name],
       topics: [DEFAULT_MQTT_TOPIC, MAPPED.topic],
       createClients: (surroundings) => new MqttClients({ ...surroundings, plan: mqtt }),
     };
-    return { ...plan, protocol };
+    return { ...plan, protocols: [protocol] };
   },
 };

@@ -50,7 +50,7 @@ export function withRocketmq(plan: Plan, random: RandomStream): Plan & { readonl
   const retention = random.oneIn(2)
     ? { segmentAgeMs: 1_000 + random.below(1_000), retentionMs: 1_000 + random.below(2_000) }
     : undefined;
-  const topic = { ...(plan.topics[0] as TopicPlan), name: TOPIC, retention };
+  const topic = { ...(plan.topics[0] as TopicPlan), name: TOPIC, retention, hasOwnLedger: true };
   const prepared = () => ({ isPrepared: true, attemptsMax: 3 + random.below(3) });
   const isFifoPushed = random.oneIn(2);
   const groups: RocketmqGroup[] = [

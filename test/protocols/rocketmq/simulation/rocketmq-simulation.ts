@@ -18,21 +18,19 @@ export const rocketmqSimulation: SimulatedProtocol = {
 function withGrpcClients(general: Plan, random: RandomStream): Plan {
   const { rocketmq, ...plan } = withRocketmq(general, random);
   const protocol: ProtocolPlan = {
-    name,
+    listeners: [name],
     flags: ROCKETMQ_FLAGS,
-    writesPlannedTopics: true,
     createClients: (surroundings) => new RocketmqClients({ ...surroundings, plan: rocketmq }),
   };
-  return { ...plan, protocol };
+  return { ...plan, protocols: [protocol] };
 }
 
 function withRemotingClients(general: Plan, random: RandomStream): Plan {
   const { remoting, ...plan } = withRemoting(general, random);
   const protocol: ProtocolPlan = {
-    name: ROCKETMQ_REMOTING.name,
+    listeners: [ROCKETMQ_REMOTING.name],
     flags: REMOTING_FLAGS,
-    writesPlannedTopics: true,
     createClients: (surroundings) => new RemotingClients({ ...surroundings, plan: remoting }),
   };
-  return { ...plan, protocol };
+  return { ...plan, protocols: [protocol] };
 }

@@ -1,22 +1,26 @@
 /** An ordered queue group with delayed and failing jobs, and jobs with ids. */
 import type { Job, SendOptions, WorkOptions } from "../../../../src/client/index.js";
-import { Deliveries, nameOf, type Place, type Sent, violation } from "../../checkers/growth/key-ledger.js";
+import { Reading } from "../../checkers/ledger/reading.js";
+import { nameOf, type Place, type Sent } from "../../checkers/ledger/sent.js";
+import { violation } from "../../checkers/violation.js";
 import { ignoreRefusal } from "../queues/sim-worker.js";
 import {
+  type Cast,
   drawKey,
-  type GrowthLife,
-  type GrowthWorkload,
   HOUR_MS,
   happens,
+  type Life,
   noteOutcome,
   pace,
   type Stage,
   sendInBursts,
-} from "./growth-stage.js";
+  type TopicWorkload,
+} from "../stage/stage.js";
 
 /** No job becomes a dead letter. */
 const retries = { attempts: 1_000, delayMsMin: 50, delayMsMax: 1_000, lostLeases: 1_000 };
 const ORDERED = { order: "key", retries } as const;
+const UNORDERED = { order: "none", delivery: "at least once", hasDelays: true } as const;
 const REMOTE_MS = 300 * 24 * HOUR_MS;
 
 /** A handler call whose result was accepted, so that its lease has lasted from its start to its end. */
@@ -26,43 +30,55 @@ interface Call {
   readonly endMs: number;
 }
 
-export const orderedWorkload: GrowthWorkload = {
+export const orderedWorkload: TopicWorkload = {
   topic: "ordered",
-  begin(stage) {
-    const { ledger } = stage;
-    const group = new Deliveries("the ordered group");
-    const calls: Call[] = [];
-    const worker = (life: GrowthLife): Promise<void> => work(life, "ordered", ORDERED, group, calls);
-    return {
-      prepare: (topic) => topic.queue("ordered").create(ORDERED),
+  begin: (stage) => [
+    {
       writers: { s1: sendOrdered, s2: sendOrdered },
-      readers: { w1: worker, w2: worker },
-      goals: () => [["the ordered group finishes every due job", () => ledger.missingIn(group.finished)]],
-      check() {
-        if (stage.grown !== undefined) ledger.checkPlaces(stage.grown);
-        ledger.checkDeliveries(group);
-        checkOneAtATime(calls);
-      },
-    };
-  },
+      check: () => stage.grown && stage.ledger.checkPlaces(stage.grown),
+    },
+    orderedGroup(stage),
+  ],
 };
 
-function sendOrdered(life: GrowthLife): Promise<void> {
+/** Two workers of a queue group with order by key. */
+export function orderedGroup({ ledger }: Stage): Cast {
+  const group = ledger.reading("the ordered group", { ...UNORDERED, order: "key" });
+  const calls: Call[] = [];
+  const worker = (life: Life): Promise<void> => work(life, "ordered", ORDERED, group, calls);
+  return {
+    prepare: ({ topic }) => topic.queue("ordered").create(ORDERED),
+    readers: { w1: worker, w2: worker },
+    check: () => checkOneAtATime(calls),
+  };
+}
+
+/** One worker of a queue group without an order. */
+export function unorderedGroup({ ledger }: Stage): Cast {
+  const group = ledger.reading("the queue group", UNORDERED);
+  return {
+    prepare: ({ topic }) => topic.queue("unordered").create({ retries }),
+    readers: { worker: (life) => work(life, "unordered", { retries }, group) },
+  };
+}
+
+export function sendOrdered(life: Life): Promise<void> {
   const { stage, topic, random } = life;
   return sendInBursts(life, 400, () => {
     const kind = random.oneIn(40) ? "remote" : random.oneIn(5) ? "delayed" : "plain";
     const delayMs = { plain: undefined, delayed: 1 + random.below(5_000), remote: REMOTE_MS }[kind];
-    const sent = stage.ledger.begin(drawKey(life, 5), kind);
+    const sent = stage.ledger.begin(drawKey(life, 5), kind, { delayMs });
+    stage.count("jobs with options");
     return noteOutcome(sent, topic.send(sent.value, { key: sent.key, delayMs }));
   });
 }
 
-async function work(life: GrowthLife, group: string, options: WorkOptions, ran: Deliveries, calls?: Call[]) {
+async function work(life: Life, group: string, options: WorkOptions, ran: Reading, calls?: Call[]) {
   const { stage, topic, random } = life;
   const handler = async (value: string, job: Job<string>): Promise<void> => {
     const startMs = stage.world.nowMs;
     ran.start(value);
-    stage.count("calls for jobs");
+    stage.count(`calls of the group ${group}`);
     await life.pause(random.between(0, stage.areFaultsOver ? 20 : 300));
     const call = { sent: stage.ledger.byValue.get(value) as Sent, startMs, endMs: stage.world.nowMs };
     void job.settled.then((verdict) => verdict === "accepted" && calls?.push(call));
@@ -93,12 +109,14 @@ function checkOneAtATime(calls: readonly Call[]): void {
  * The group `paused` begins when the senders have ended, so that exactly one job of each id is left for it. The group
  * `live` works all the time.
  */
-export const idsWorkload: GrowthWorkload = {
+export const idsWorkload: TopicWorkload = {
   topic: "ids",
   begin(stage) {
-    const [paused, live] = [new Deliveries("the paused group"), new Deliveries("the live group")];
+    const [paused, live] = ["the paused group", "the live group"].map(
+      (name) => new Reading(name, UNORDERED, stage.ledger),
+    ) as [Reading, Reading];
     let isDrained = false;
-    const drain = async (life: GrowthLife): Promise<void> => {
+    const drain = async (life: Life): Promise<void> => {
       await life.pause(500);
       if (stage.grown === undefined || isDrained) return;
       const queue = life.topic.queue("paused");
@@ -106,33 +124,35 @@ export const idsWorkload: GrowthWorkload = {
       const { waiting, delayed, running, retrying, unfiltered, unreportedPartitions } = await queue.describe();
       isDrained = waiting + delayed + running + retrying + unfiltered + unreportedPartitions === 0;
     };
-    return {
-      async prepare(topic) {
-        for (const group of ["live", "paused"]) await topic.queue(group).create({ retries });
-        await topic.queue("paused").pause();
+    return [
+      {
+        async prepare({ topic }) {
+          for (const group of ["live", "paused"]) await topic.queue(group).create({ retries });
+          await topic.queue("paused").pause();
+        },
+        writers: { s1: sendWithIds, s2: sendWithIds },
+        readers: {
+          w1: (life) => work(life, "live", { retries }, live),
+          w2: (life) => work(life, "paused", { retries }, paused),
+          drain,
+        },
+        *goals() {
+          yield ["one job of each id runs", () => [paused, live].flatMap((ran) => idsWithoutJob(stage, ran))];
+          yield ["the paused group becomes empty", () => (isDrained ? [] : ["it has jobs"])];
+        },
+        check() {
+          for (const [id, all] of stage.ledger.byKey) {
+            checkOneJob(id, all, paused);
+            if (id.startsWith("deduplicated")) checkOneJob(id, all, live);
+          }
+        },
       },
-      writers: { s1: sendWithIds, s2: sendWithIds },
-      readers: {
-        w1: (life) => work(life, "live", { retries }, live),
-        w2: (life) => work(life, "paused", { retries }, paused),
-        drain,
-      },
-      *goals() {
-        yield ["one job of each id runs", () => [paused, live].flatMap((ran) => idsWithoutJob(stage, ran))];
-        yield ["the paused group becomes empty", () => (isDrained ? [] : ["it has jobs"])];
-      },
-      check() {
-        for (const [id, all] of stage.ledger.byKey) {
-          checkOneJob(id, all, paused);
-          if (id.startsWith("deduplicated")) checkOneJob(id, all, live);
-        }
-      },
-    };
+    ];
   },
 };
 
 /** Both senders share the deduplicated and the unique ids. New ids keep coming, so that some begin in a child. */
-async function sendWithIds(life: GrowthLife): Promise<void> {
+async function sendWithIds(life: Life): Promise<void> {
   const { stage, topic, quire, random } = life;
   const sendInTurn = async (lane: number): Promise<void> => {
     for (; life.isOn(); await pace(life, 400)) {
@@ -160,7 +180,7 @@ function candidatesOf(id: string, all: readonly Sent[]): Sent[] {
   );
 }
 
-const idsWithoutJob = ({ ledger }: Stage, { name, finished }: Deliveries): string[] =>
+const idsWithoutJob = ({ ledger }: Stage, { name, finished }: Reading): string[] =>
   [...ledger.byKey].flatMap(([id, all]) =>
     all.some(({ outcome }) => outcome === "acknowledged") &&
     !candidatesOf(id, all).some(({ value }) => finished.has(value))
@@ -168,7 +188,7 @@ const idsWithoutJob = ({ ledger }: Stage, { name, finished }: Deliveries): strin
       : [],
   );
 
-function checkOneJob(id: string, all: readonly Sent[], { name, started }: Deliveries): void {
+function checkOneJob(id: string, all: readonly Sent[], { name, started }: Reading): void {
   const ran = all.filter(({ value }) => started.has(value));
   const candidates = candidatesOf(id, all);
   if (ran.length <= 1 && ran.every((sent) => candidates.includes(sent))) return;

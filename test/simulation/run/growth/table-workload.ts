@@ -1,27 +1,29 @@
 /** A compacted topic whose tombstones stay briefly, and tables. */
 import type { Table } from "../../../../src/client/index.js";
-import { type KeyLedger, nameOf, type Sent, violation } from "../../checkers/growth/key-ledger.js";
+import type { KeyLedger } from "../../checkers/ledger/key-ledger.js";
+import { nameOf, type Sent } from "../../checkers/ledger/sent.js";
+import { violation } from "../../checkers/violation.js";
 import { ignoreRefusal } from "../queues/sim-worker.js";
 import {
   drawKey,
-  type GrowthLife,
-  type GrowthWorkload,
   happens,
+  type Life,
   noteOutcome,
   readLogs,
   sendInBursts,
-} from "./growth-stage.js";
+  type TopicWorkload,
+} from "../stage/stage.js";
 
 const WAIT = { timeoutMs: 5_000 };
 
-export const tableWorkload: GrowthWorkload = {
+export const tableWorkload: TopicWorkload = {
   topic: "table",
   settings: { cleanup: "compact", tombstoneRetentionMs: 1_000, segmentAgeMs: 1_000 },
   begin(stage) {
     const { ledger } = stage;
     let outlived = ["the logs are not read yet"];
     let finalViews = 0;
-    const audit = async (life: GrowthLife): Promise<void> => {
+    const audit = async (life: Life): Promise<void> => {
       await life.pause(2_000);
       if (stage.grown === undefined || outlived.length === 0) return;
       const newest = newestAcknowledged(ledger);
@@ -30,24 +32,26 @@ export const tableWorkload: GrowthWorkload = {
         return sent?.outcome === "acknowledged" && sent !== newest.get(key) ? nameOf(sent) : [];
       });
     };
-    const view = async (life: GrowthLife): Promise<void> => {
+    const view = async (life: Life): Promise<void> => {
       const isFinal = (): boolean => outlived.length === 0;
       if (await keepTable(life, isFinal)) finalViews += 1;
     };
-    return {
-      writers: { w1: write, w2: write },
-      readers: { t1: view, auditor: audit },
-      *goals() {
-        yield ["no old value outlives its successor or its tombstone", () => outlived];
-        yield ["the open table and a new one have the last writes", () => (finalViews < 2 ? ["not yet"] : [])];
+    return [
+      {
+        writers: { w1: write, w2: write },
+        readers: { t1: view, auditor: audit },
+        *goals() {
+          yield ["no old value outlives its successor or its tombstone", () => outlived];
+          yield ["the open table and a new one have the last writes", () => (finalViews < 2 ? ["not yet"] : [])];
+        },
+        check: () => void (stage.grown && ledger.checkPlaces(stage.grown)),
       },
-      check: () => void (stage.grown && ledger.checkPlaces(stage.grown)),
-    };
+    ];
   },
 };
 
 /** Many keys, so that some of them get their last write early. */
-function write(life: GrowthLife): Promise<void> {
+function write(life: Life): Promise<void> {
   const { stage, topic, random } = life;
   return sendInBursts(life, 400, () => {
     const sent = stage.ledger.begin(drawKey(life, 20), random.oneIn(3) ? "tombstone" : "plain");
@@ -64,7 +68,7 @@ function newestAcknowledged({ byKey }: KeyLedger): Map<string, Sent> {
 }
 
 /** Returns true after a comparison that began when `isFinal` was true. */
-async function keepTable(life: GrowthLife, isFinal: () => boolean): Promise<boolean> {
+async function keepTable(life: Life, isFinal: () => boolean): Promise<boolean> {
   const { stage, name, random } = life;
   const { ledger } = stage;
   const table = await life.topic.table(WAIT);
@@ -92,7 +96,7 @@ async function keepTable(life: GrowthLife, isFinal: () => boolean): Promise<bool
 }
 
 /** Each key has the included write, a later one, or one whose outcome is unknown. */
-function compare({ stage, name }: GrowthLife, table: Table<string>, included: ReadonlyMap<string, Sent>): void {
+function compare({ stage, name }: Life, table: Table<string>, included: ReadonlyMap<string, Sent>): void {
   for (const [key, floor] of included) {
     const all = stage.ledger.byKey.get(key) ?? [];
     const possible = all.filter(

@@ -44,6 +44,7 @@ export const oneOf = <const T>(random: RandomStream, ...items: readonly T[]): T 
 export function withJobs(plan: Plan, random: RandomStream): Plan {
   const topics = plan.topics.map((topic) => ({
     ...topic,
+    hasOwnLedger: true,
     partitions: Math.min(2, topic.partitions),
     retention: random.oneIn(4)
       ? undefined

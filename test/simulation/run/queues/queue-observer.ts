@@ -16,6 +16,7 @@ import { isInFuture, type TrueTime } from "../../checkers/queues/job-record.js";
 import { type Problem, Violation } from "../../checkers/violation.js";
 import type { World } from "../../kernel/world.js";
 import { digestOf, type HistoryRecorder } from "../history-recorder.js";
+import { isOfWorkload } from "../mix/feature.js";
 import type { PartitionNames } from "../partition-names.js";
 import { isTimeCertain, type Plan } from "../plan.js";
 import type { Tally } from "../tally.js";
@@ -82,7 +83,8 @@ export class QueueObserver implements QueueFacts {
       apply(frame);
       if (frame.index <= this.#metadata.index) return;
       const { queues, topics } = machine.state.sections;
-      const schedules = [...topics.all.keys()].flatMap((topic) => queues.schedulesOf(topic));
+      const own = [...topics.all.keys()].filter((topic) => isOfWorkload(this.#options.plan, "queues", topic));
+      const schedules = own.flatMap((topic) => queues.schedulesOf(topic));
       const partitions = new Map([...topics.all].map(([name, topic]) => [name, topic.partitions]));
       this.#metadata = { index: frame.index, groups: queues.groups(), schedules: schedules.length, partitions };
       for (const info of queues.groups())

@@ -12,7 +12,7 @@ export function tierOperator(
   observer: TierObserver,
 ): SimClient {
   const random = world.random("tier operator");
-  const untiered = new Set(plan.protocol?.topics);
+  const untiered = new Set(plan.protocols.flatMap(({ topics = [] }) => topics));
   const topics = [...plan.topics.map(({ name }) => name), ...untiered];
   const logFailure = (thrown: unknown): void => {
     if (!(thrown instanceof QuireError)) throw thrown;

@@ -1,35 +1,39 @@
-/** What the clients of a run with `--growth` share. */
+/** What the clients of one topic share, in a run with `--mixed` or `--growth`. */
 import type { GrownTopic } from "../../../../src/base/topics/growth.js";
 import { QuireError, type Topic, type TopicSettings, text } from "../../../../src/client/index.js";
+import type { ConnectOptions } from "../../../../src/client/options/connect-options.js";
 import type { RandomStream } from "../../../../src/testing/kernel/random-stream.js";
 import { callUnary } from "../../../../src/wire/call.js";
 import type { Init } from "../../../../src/wire/messages/messages.js";
 import type { UnaryMethod } from "../../../../src/wire/method.js";
-import type { KeyLedger, Place, Sent, Stored } from "../../checkers/growth/key-ledger.js";
+import type { KeyLedger, Stored } from "../../checkers/ledger/key-ledger.js";
+import type { Place, Sent } from "../../checkers/ledger/sent.js";
 import { outcomeOf } from "../history-recorder.js";
-import type { ClientLife } from "../sim-client.js";
+import type { ClientLife, SocketLife } from "../sim-client.js";
 import type { Goal, Surroundings } from "../simulated-protocol.js";
 
-/** One topic that grows, with its clients and checks. */
-export interface GrowthWorkload {
+/** One topic with its clients and checks. */
+export interface TopicWorkload {
   readonly topic: string;
   readonly settings?: TopicSettings;
-  begin(stage: Stage): Cast;
+  begin(stage: Stage): readonly Cast[];
 }
 
+/** Some clients of a topic. The ledger checks the readings that they add, so most need no goals and no check. */
 export interface Cast {
   /** Runs before the faults, and is repeated after a refusal. */
-  prepare?(topic: Topic<string>): Promise<unknown>;
-  /** Programs by the names of their clients. Writers end soon after the last growth, and readers with the run. */
-  readonly writers: Readonly<Record<string, Program>>;
-  readonly readers: Readonly<Record<string, Program>>;
+  prepare?(life: Life): Promise<unknown>;
+  /** By the names of their clients. Writers end soon after the faults and growths, and readers with the run. */
+  readonly writers?: Readonly<Record<string, Role>>;
+  readonly readers?: Readonly<Record<string, Role>>;
   /** Yields what must happen after the writers have ended. */
-  goals(): Iterable<Goal>;
+  goals?(): Iterable<Goal>;
   /** Checks what has happened, also if a goal was not reached. @throws Violation */
-  check(): void;
+  check?(): void;
 }
 
 export interface Stage extends Surroundings {
+  readonly topic: string;
   readonly ledger: KeyLedger;
   areFaultsOver: boolean;
   /** The time at which the next or the last growth is requested. */
@@ -39,16 +43,27 @@ export interface Stage extends Surroundings {
   count(what: string): void;
 }
 
-/** A program that fails with a QuireError begins again. */
-export type Program = (life: GrowthLife) => Promise<unknown>;
+/** A program begins again when it returns or fails with a QuireError, and after a crash of its process. */
+export type Program<Of = Life> = (life: Of) => Promise<unknown>;
 
-export interface GrowthLife extends ClientLife {
+/** A program with the real client, with further options for that client, or with sockets only. */
+export type Role =
+  | Program
+  | { readonly connect: Omit<ConnectOptions, "brokers">; readonly program: Program }
+  | { readonly withoutQuire: Program<SocketRoleLife> };
+
+export interface RoleLife extends Pick<ClientLife, "process" | "isOn" | "pause"> {
   readonly stage: Stage;
-  readonly topic: Topic<string>;
   readonly random: RandomStream;
   /** Unique for each run of a program. Keys begin with it, because only one writer's records have an order. */
   readonly name: string;
 }
+
+export interface Life extends RoleLife, ClientLife {
+  readonly topic: Topic<string>;
+}
+
+export interface SocketRoleLife extends RoleLife, SocketLife {}
 
 export const HOUR_MS = 3_600_000;
 const CALL_MS = 2_000;
@@ -57,28 +72,23 @@ const RUSH_MS = 200;
 
 export const topicOf = ({ quire }: ClientLife, name: string): Topic<string> => quire.topic(name, { serializer: text });
 
-export const drawKey = ({ name, random }: GrowthLife, keys = 8): string => `${name}-k${random.below(keys)}`;
+export const drawKey = ({ name, random }: RoleLife, keys = 8): string => `${name}-k${random.below(keys)}`;
 
 /** Pauses a writer. Writers rush during a growth, so that a run with few records has many that meet a fence. */
-export function pace({ stage, random, pause }: GrowthLife, meanMs: number): Promise<void> {
+export function pace({ stage, random, pause }: RoleLife, meanMs: number): Promise<void> {
   const aheadMs = stage.growthMs - stage.world.nowMs;
   const pauseMs = random.between(0, 2 * meanMs);
   return pause(aheadMs > 1 ? Math.min(aheadMs, pauseMs) : aheadMs > -RUSH_MS ? pauseMs / 20 : pauseMs);
 }
 
 /** Never true after the faults. */
-export const happens = ({ stage, random }: GrowthLife, onceIn: number): boolean =>
+export const happens = ({ stage, random }: RoleLife, onceIn: number): boolean =>
   !stage.areFaultsOver && random.oneIn(onceIn);
-
-export function acknowledge(sent: Sent, { partition, offset }: Place): void {
-  sent.outcome = "acknowledged";
-  sent.place = { partition, offset };
-}
 
 /** Notes the outcome of a send. */
 export async function noteOutcome(sent: Sent, sending: Promise<Place>): Promise<void> {
   try {
-    acknowledge(sent, await sending);
+    sent.acknowledge(await sending);
   } catch (thrown) {
     noteFailure([sent], thrown);
   }
@@ -87,11 +97,11 @@ export async function noteOutcome(sent: Sent, sending: Promise<Place>): Promise<
 export function noteFailure(all: readonly Sent[], thrown: unknown): void {
   if (!(thrown instanceof QuireError)) throw thrown;
   if (thrown.reason === "PARTITIONS_ADDED") throw new Error(`a program has got ${thrown.reason}: ${thrown.message}`);
-  if (outcomeOf(thrown).kind === "failed") for (const sent of all) sent.outcome = "failed";
+  if (outcomeOf(thrown).kind === "failed") for (const sent of all) sent.fail();
 }
 
 /** Calls `send` in bursts, without waiting for its outcomes. */
-export async function sendInBursts(life: GrowthLife, pauseMs: number, send: () => Promise<void>): Promise<void> {
+export async function sendInBursts(life: RoleLife, pauseMs: number, send: () => Promise<void>): Promise<void> {
   const open = new Set<Promise<void>>();
   for (; life.isOn(); await pace(life, pauseMs)) {
     for (let left = 1 + life.random.below(4); left > 0; left--) {
@@ -104,7 +114,7 @@ export async function sendInBursts(life: GrowthLife, pauseMs: number, send: () =
 }
 
 /** Reads the committed records of each partition on its own, so that no fence holds the reading back. */
-export async function readLogs({ topic }: GrowthLife, { partitions }: GrownTopic): Promise<Stored[]> {
+export async function readLogs({ topic }: Life, { partitions }: GrownTopic): Promise<Stored[]> {
   const records: Stored[] = [];
   for (let partition = 0; partition < partitions; partition++) {
     for await (const { key = "", valueBytes, offset } of topic.read({
@@ -117,12 +127,12 @@ export async function readLogs({ topic }: GrowthLife, { partitions }: GrownTopic
   return records;
 }
 
-export const dialAny = ({ stage, process, random }: GrowthLife) =>
+export const dialAny = ({ stage, process, random }: RoleLife) =>
   stage.network.portsOf(process).dial(random.pick(stage.brokers.filter(({ isOff }) => !isOff))?.address ?? "", {});
 
 /** Calls any broker, like a program in another language. @throws QuireError */
 export async function callAny<Request, Response>(
-  life: GrowthLife,
+  life: RoleLife,
   method: UnaryMethod<Request, Response>,
   request: Init<Request>,
 ): Promise<Response> {

@@ -1,15 +1,25 @@
 import type { GrownTopic } from "../../../../src/base/topics/growth.js";
 import { startLocalMemberHost } from "../../../../src/client/consume/local-member-host.js";
-import { KeyLedger } from "../../checkers/growth/key-ledger.js";
+import { KeyLedger } from "../../checkers/ledger/key-ledger.js";
 import { Violation } from "../../checkers/violation.js";
 import { ignoreRefusal } from "../queues/sim-worker.js";
-import { SimClient, timingOptions } from "../sim-client.js";
+import { type ClientLife, SimClient, type SimClientOptions, timingOptions } from "../sim-client.js";
 import type { Ending, ProtocolClients, Surroundings } from "../simulated-protocol.js";
 import type { Tally } from "../tally.js";
-import { type Cast, type GrowthLife, type GrowthWorkload, type Program, type Stage, topicOf } from "./growth-stage.js";
+import { aimFault } from "./aim-fault.js";
+import {
+  type Cast,
+  type Life,
+  type Program,
+  type Role,
+  type RoleLife,
+  type Stage,
+  type TopicWorkload,
+  topicOf,
+} from "./stage.js";
 
-export interface GrowthPlan {
-  readonly workload: GrowthWorkload;
+export interface PlayPlan {
+  readonly workload: TopicWorkload;
   /** The numbers of partitions, and the pauses before each growth. */
   readonly growths: readonly { readonly partitions: number; readonly pauseMs: number }[];
 }
@@ -17,7 +27,7 @@ export interface GrowthPlan {
 /** One topic during a run. */
 interface Play {
   readonly stage: Stage;
-  readonly cast: Cast;
+  readonly casts: readonly Cast[];
   readonly writers: SimClient[];
   isPrepared: boolean;
   /** The number of growths that are complete. */
@@ -26,18 +36,19 @@ interface Play {
 }
 
 const RESTART_MS_MAX = 2_000;
-const AIMED_FAULT_MS_MAX = 2_500;
+/** Correct clocks differ from the true time by up to 50 ms, and jobs that are due within 10 ms go together. */
+const SLACK_MS = 110;
 /** The writers go on for this time after the last growth. */
 const LAST_WRITES_MS = 1_000;
 
-/** All clients of a run with `--growth`. */
-export class GrowthClients implements ProtocolClients {
+/** The clients of topics that each have a ledger, and may grow. */
+export class TopicClients implements ProtocolClients {
   readonly clients: SimClient[] = [];
   readonly #surroundings: Surroundings;
   readonly #plays: readonly Play[];
   readonly #figures: Record<string, number> = {};
 
-  constructor(surroundings: Surroundings, plans: readonly GrowthPlan[]) {
+  constructor(surroundings: Surroundings, plans: readonly PlayPlan[]) {
     this.#surroundings = surroundings;
     this.#plays = plans.map((plan) => this.#play(plan));
   }
@@ -60,13 +71,19 @@ export class GrowthClients implements ProtocolClients {
       world.after(LAST_WRITES_MS, "last writes", () => writers.forEach((writer) => writer.end()));
       yield ["every send is answered", () => writers.flatMap(({ name, isDone }) => (isDone ? [] : name))];
       for (const { stage, description } of plays) stage.grown = description;
-      for (const { cast } of plays)
-        for (const [claim, obstacles] of cast.goals()) yield [claim, () => obstacles().slice(0, 5)];
+      for (const { casts, stage } of plays) {
+        for (const cast of casts)
+          for (const [claim, obstacles] of cast.goals?.() ?? []) yield [claim, () => obstacles().slice(0, 5)];
+        yield ["every reader gets its records", () => stage.ledger.undelivered().slice(0, 5)];
+      }
     }
     // A broken rule explains more than the goal that it keeps from being reached.
     const late = await ending.reach(goals()).catch((thrown: unknown) => thrown);
     if (late !== undefined && !(late instanceof Violation && late.invariant.includes("serves again"))) throw late;
-    if (!ending.isDeceived()) for (const { cast } of plays) cast.check();
+    for (const { casts, stage } of ending.isDeceived() ? [] : plays) {
+      for (const cast of casts) cast.check?.();
+      stage.ledger.checkReadings();
+    }
     if (late !== undefined) throw late;
   }
 
@@ -76,52 +93,66 @@ export class GrowthClients implements ProtocolClients {
     tally.protocol["keyed records"] = sent.filter(({ outcome }) => outcome === "acknowledged").length;
   }
 
-  #play(plan: GrowthPlan): Play {
+  #play(plan: PlayPlan): Play {
     const count = (what: string): void => {
       this.#figures[what] = (this.#figures[what] ?? 0) + 1;
     };
+    const { topic } = plan.workload;
+    const { world, isTimeCertain } = this.#surroundings;
     const stage: Stage = {
       ...this.#surroundings,
-      ledger: new KeyLedger(),
+      topic,
+      ledger: new KeyLedger({
+        now: () => world.nowMs,
+        slackMs: isTimeCertain ? SLACK_MS : Number.POSITIVE_INFINITY,
+        log: (text) => world.log(topic, text),
+      }),
       areFaultsOver: false,
       growthMs: 0,
       grown: undefined,
       count,
     };
-    const { topic } = plan.workload;
-    const cast = plan.workload.begin(stage);
-    const play: Play = { stage, cast, writers: [], isPrepared: false, growths: 0, description: undefined };
-    const add = (programs: Cast["writers"], mayBegin = (): boolean => this.isReady): SimClient[] =>
-      Object.entries(programs).map(([name, program]) => this.#client(stage, topic, name, program, mayBegin));
+    const casts = plan.workload.begin(stage);
+    const play: Play = { stage, casts, writers: [], isPrepared: false, growths: 0, description: undefined };
+    const add = (roles: Cast["writers"] = {}, mayBegin = (): boolean => this.isReady): SimClient[] =>
+      Object.entries(roles).map(([name, role]) => this.#client(stage, name, role, mayBegin));
     add({ grower: (life) => grow(life, plan, play) }, stage.isReady);
-    play.writers.push(...add(cast.writers));
-    add(cast.readers);
+    for (const cast of casts) {
+      play.writers.push(...add(cast.writers));
+      add(cast.readers);
+    }
     return play;
   }
 
-  #client(stage: Stage, topic: string, role: string, program: Program, mayBegin: () => boolean): SimClient {
-    const { world, network, brokers } = stage;
-    const name = `${topic}-${role}`;
+  #client(stage: Stage, roleName: string, role: Role, mayBegin: () => boolean): SimClient {
+    const { world, network, brokers, topic } = stage;
+    const name = `${topic}-${roleName}`;
     const random = world.random(`client ${name}`);
     let runs = 0;
+    const repeat = async <Of extends Omit<ClientLife, "quire">>(
+      life: Of,
+      program: Program<Of & RoleLife>,
+    ): Promise<void> => {
+      life.process.onDeath(() => void world.after(random.between(0, RESTART_MS_MAX), "restart", () => client.start()));
+      for (; life.isOn(); await life.pause(100))
+        if (mayBegin())
+          await program({ ...life, stage, random, name: `${roleName}.${++runs}` })
+            .catch(ignoreRefusal)
+            .catch(stage.onViolation);
+    };
+    const work: SimClientOptions["work"] =
+      "withoutQuire" in role
+        ? { withoutQuire: (life) => repeat(life, role.withoutQuire) }
+        : (life) => repeat({ ...life, topic: topicOf(life, topic) }, "program" in role ? role.program : role);
+    const connect = { ...timingOptions(1, 20_000), readAheadBytes: 64 * 1_024, adminTimeoutMs: 5_000 };
     const client: SimClient = new SimClient({
       world,
       network,
       name,
       brokers: brokers.map(({ address }) => address),
-      connect: { ...timingOptions(1, 20_000), readAheadBytes: 64 * 1_024, adminTimeoutMs: 5_000 },
+      connect: { ...connect, ...("connect" in role && role.connect) },
       startMemberHost: (ports) => startLocalMemberHost(ports),
-      async work(life) {
-        life.process.onDeath(
-          () => void world.after(random.between(0, RESTART_MS_MAX), "restart", () => client.start()),
-        );
-        const own = { ...life, stage, random, topic: topicOf(life, topic) };
-        for (; life.isOn(); await life.pause(100))
-          if (mayBegin())
-            await program({ ...own, name: `${role}.${++runs}` })
-              .catch(ignoreRefusal)
-              .catch(stage.onViolation);
-      },
+      work,
     });
     this.clients.push(client);
     return client;
@@ -129,9 +160,10 @@ export class GrowthClients implements ProtocolClients {
 }
 
 /** Prepares the topic, and grows it. */
-async function grow(life: GrowthLife, { growths }: GrowthPlan, play: Play): Promise<void> {
+async function grow(life: Life, { growths }: PlayPlan, play: Play): Promise<void> {
   const { stage, topic } = life;
-  if (!play.isPrepared) await play.cast.prepare?.(topic);
+  if (!play.isPrepared) for (const cast of play.casts) await cast.prepare?.(life);
+  if (growths.length === 0) play.description ??= await topic.describe();
   play.isPrepared = true;
   const next = growths[play.growths];
   if (next === undefined) return await life.pause(10_000);
@@ -145,38 +177,6 @@ async function grow(life: GrowthLife, { growths }: GrowthPlan, play: Play): Prom
     description = await topic.update(request).catch(ignoreRefusal);
     if (description === undefined) await life.pause(100);
   }
-  stage.count("growths");
+  stage.count(`growths of ${stage.topic}`);
   if (++play.growths === growths.length) play.description = description;
-}
-
-/** Hits a broker when its view gets the growth or a fence, or just after. Random times seldom hit these moments. */
-function aimFault({ stage, topic, random }: GrowthLife): void {
-  const { world, network, brokers } = stage;
-  const broker = random.pick(brokers.filter(({ routing }) => routing !== undefined));
-  const { process, routing } = broker ?? {};
-  const inject = (): void => {
-    if (stage.areFaultsOver || broker === undefined || !process?.isAlive) return;
-    const fault = random.pick(["kill", "power loss", "pause", "isolation"] as const) ?? "kill";
-    if (fault === "kill") process.die();
-    else if (fault === "power loss") process.machine.losePower();
-    else if (fault === "pause") process.pause();
-    else
-      network.faults.isolate(
-        process.name,
-        brokers.flatMap((other) => (other === broker ? [] : other.machine.name)),
-      );
-    stage.count("aimed faults");
-    world.after(random.between(50, AIMED_FAULT_MS_MAX), "heal", () => {
-      if (fault === "pause") process.resume();
-      else if (fault === "isolation") network.faults.heal();
-      else broker.start();
-    });
-  };
-  // The leaders of the children are the last change before a fence is proposed.
-  let changes = 1 + random.below(8);
-  const unwatch = routing?.view.watch(() => {
-    if (--changes > 0) return;
-    unwatch?.();
-    world.after(random.between(0, 10), "aimed fault", inject);
-  }, topic.name);
 }

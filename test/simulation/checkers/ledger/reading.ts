@@ -1,0 +1,143 @@
+import { type Violation, violation } from "../violation.js";
+import { nameOf, neighboursOf, type Sent } from "./sent.js";
+
+/** What the manual promises one kind of reader. */
+export interface Guarantee {
+  /**
+   * `key`: a record starts only after the earlier ones of its key have finished, also through a growth. `partition`:
+   * the same, for records in one partition.
+   */
+  readonly order: "key" | "partition" | "none";
+  /** `exactly once` is for each copy in the log. */
+  readonly delivery: "at least once" | "exactly once" | "at most once";
+  /** Whether it gets a delayed record only when that is due, and an expired one not at all. */
+  readonly hasDelays?: boolean;
+  readonly hasExpiry?: boolean;
+  /** Its filter, in the words of the test. */
+  readonly wants?: (sent: Sent) => boolean;
+}
+
+/** The records of a topic, as a reading sees them. */
+export interface SentRecords {
+  readonly byKey: ReadonlyMap<string, readonly Sent[]>;
+  readonly byValue: ReadonlyMap<string, Sent>;
+  now(): number;
+  /** By how much a delay or an expiry may differ from the true time. Infinite if several clocks are wrong. */
+  readonly slackMs: number;
+  log(text: () => string): void;
+}
+
+interface Start {
+  readonly event: number;
+  readonly atMs: number;
+  count: number;
+}
+
+/** What one reader or group has got. `check` compares it with its guarantee. */
+export class Reading {
+  readonly name: string;
+  /** The first start and the first success of each value. */
+  readonly started = new Map<string, Start>();
+  readonly finished = new Map<string, number>();
+  readonly #guarantee: Guarantee;
+  readonly #records: SentRecords;
+  /** It must get the records that are sent from this time on, and none that was acknowledged before the second. */
+  #owedSinceMs = Number.NEGATIVE_INFINITY;
+  #barredBeforeMs = Number.NEGATIVE_INFINITY;
+  #events = 0;
+
+  constructor(name: string, guarantee: Guarantee, records: SentRecords) {
+    this.name = name;
+    this.#guarantee = guarantee;
+    this.#records = records;
+  }
+
+  /** The reader asks to begin at the end of the topic. It is owed nothing until `hasBegun`. */
+  beginsAtEnd(): void {
+    this.#barredBeforeMs = this.#records.now();
+    this.#owedSinceMs = Number.POSITIVE_INFINITY;
+  }
+
+  /** The reader's program has learnt that it is subscribed. Only the first call counts. */
+  hasBegun(): void {
+    this.#owedSinceMs = Math.min(this.#owedSinceMs, this.#records.now());
+  }
+
+  start(value: string): void {
+    this.#records.log(() => `${this.name} gets ${value}`);
+    const start = this.started.get(value) ?? { event: this.#events++, atMs: this.#records.now(), count: 0 };
+    start.count += 1;
+    this.started.set(value, start);
+  }
+
+  finish(value: string): void {
+    if (!this.finished.has(value)) this.finished.set(value, this.#events++);
+  }
+
+  /** For a reader whose work on a record takes no time. */
+  take(value: string): void {
+    this.start(value);
+    this.finish(value);
+  }
+
+  /** Names the records that it is owed, and has not finished. */
+  missing(): string[] {
+    const all = [...this.#records.byValue.values()];
+    return all.filter((sent) => this.#isOwed(sent) && !this.finished.has(sent.value)).map(nameOf);
+  }
+
+  /** @throws Violation */
+  check(): void {
+    for (const [value, start] of this.started) this.#checkDelivery(value, start);
+    const { order, hasDelays } = this.#guarantee;
+    if (order === "none") return;
+    const hasOrder = (sent: Sent): boolean =>
+      (sent.kind === "plain" || (sent.kind === "delayed" && hasDelays !== true)) &&
+      (this.#isOwed(sent) || this.started.has(sent.value));
+    for (const all of this.#records.byKey.values())
+      for (const [earlier, later] of neighboursOf(all.filter(hasOrder)))
+        if (order === "key" || (later.place !== undefined && earlier.place?.partition === later.place.partition))
+          this.#checkOrder(earlier, later);
+  }
+
+  #isOwed(sent: Sent): boolean {
+    const { delivery, hasDelays, hasExpiry, wants } = this.#guarantee;
+    if (sent.outcome !== "acknowledged" || sent.sentMs < this.#owedSinceMs || delivery === "at most once") return false;
+    if (hasDelays === true && sent.kind === "remote") return false;
+    return !(hasExpiry === true && sent.terms.expiresMs !== undefined) && wants?.(sent) !== false;
+  }
+
+  #checkDelivery(value: string, { atMs, count }: Start): void {
+    const { delivery, hasDelays, hasExpiry, wants } = this.#guarantee;
+    const { byValue, slackMs } = this.#records;
+    const sent = byValue.get(value);
+    if (sent === undefined || sent.outcome === "failed")
+      throw this.#violation("a refused record is not delivered", `no ${value}`, "it was delivered");
+    const { delayMs, expiresMs = Number.POSITIVE_INFINITY, mayRepeat } = sent.terms;
+    const unwanted = (invariant: string, why: string): Violation =>
+      this.#violation(invariant, `no ${nameOf(sent)}, ${why}`, `it was delivered at ${Math.round(atMs)} ms`);
+    if (wants?.(sent) === false) throw unwanted("a filter holds", "which it does not match");
+    if (sent.acknowledgedMs < this.#barredBeforeMs && mayRepeat !== true)
+      throw unwanted("a reader at the end gets no older record", "which was acknowledged before it began");
+    if (hasDelays === true && delayMs !== undefined && atMs < sent.sentMs + delayMs - slackMs)
+      throw unwanted("a delayed record is not early", `before ${Math.round(sent.sentMs + delayMs)} ms`);
+    if (hasExpiry === true && mayRepeat !== true && atMs > sent.acknowledgedMs + expiresMs + slackMs)
+      throw unwanted("an expired record is not delivered", `after ${Math.round(sent.acknowledgedMs + expiresMs)} ms`);
+    const copies = sent.copies ?? (mayRepeat === true ? count : 1);
+    if (delivery !== "at least once" && count > copies)
+      throw this.#violation("a reader gets a record once", `${nameOf(sent)} ${copies} times`, `${count} times`);
+  }
+
+  #checkOrder(earlier: Sent, later: Sent): void {
+    const start = this.started.get(later.value)?.event;
+    if (start === undefined) return;
+    // A record that is not owed may be dropped after its start.
+    const before = this.#isOwed(earlier) ? this.finished.get(earlier.value) : this.started.get(earlier.value)?.event;
+    if ((before ?? start) >= start)
+      throw this.#violation("the records of a key are delivered in order", `${nameOf(earlier)} first`, nameOf(later));
+  }
+
+  #violation(invariant: string, expected: string, actual: string): Violation {
+    return violation(invariant, this.name, expected, actual);
+  }
+}

@@ -1,0 +1,34 @@
+/** The workloads of gRPC clients that have topics and checks of their own. */
+import { withCompaction } from "../compaction/compaction-plan.js";
+import { withGrowths } from "../growth/growth-simulation.js";
+import { idsWorkload } from "../growth/job-workloads.js";
+import { tableWorkload } from "../growth/table-workload.js";
+import { withJobs } from "../jobs/jobs-plan.js";
+import type { Plan } from "../plan.js";
+import { withQueues } from "../queues/queue-plan.js";
+import { withTransactions } from "../transactions/transaction-plan.js";
+import type { Feature, PlanContext } from "./feature.js";
+import { guest } from "./guest.js";
+
+export const workloadFeatures: readonly Feature[] = [
+  { name: "logs", onceIn: 5, paths: ["acknowledged", "merged", "handled"], plan: withPlainClients },
+  guest("queues", withQueues, { keepsClients: true, paths: ["jobCalls", "lostLeases", "deadLetters", "carried"] }),
+  guest("transactions", withTransactions, { keepsClients: true, paths: ["transactions", "abortedRecords"] }),
+  guest("compaction", withCompaction, { paths: ["keyedRecords", "compactedRecords", "views"] }),
+  guest("jobs", withJobs, {
+    paths: ["handler calls", "awaited results", "calls for parents", "restored snapshots with flows"],
+  }),
+  guest("grown table", (plan, random) => withGrowths(plan, random, [tableWorkload]), {
+    paths: ["growths of table", "tables compared"],
+  }),
+  guest("grown job ids", (plan, random) => withGrowths(plan, random, [idsWorkload]), { paths: ["growths of ids"] }),
+];
+
+/** The producers, readers and consumer groups of a run without any option. */
+function withPlainClients(plan: Plan, { plain }: PlanContext): Plan {
+  const groups = plain.groups.map((group) =>
+    "pattern" in group.subscription ? { ...group, subscription: { pattern: "topic-*" } } : group,
+  );
+  const { topics, producers, readers } = plain;
+  return { ...plan, topics: [...plan.topics, ...topics], producers, readers, groups };
+}
