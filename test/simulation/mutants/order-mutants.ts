@@ -1,4 +1,4 @@
-import { leftTo, type Mutant, mutantsOf } from "./mutant.js";
+import { inMix, leftTo, type Mutant, mutantsOf } from "./mutant.js";
 
 const mutant = mutantsOf("growth");
 
@@ -16,9 +16,17 @@ const SCHEDULES = "test/simulation/scenarios/grown-schedules.slow.test.ts";
 export const orderMutants: readonly Mutant[] = [
   mutant("the jobs of a child do not wait for its ancestors", [
     ORDER,
-    "held.has(hash)) && !hasBegun",
+    "ancestor.holdsBack(offset, hash)) && !hasBegun",
     "false) && !hasBegun",
   ]),
+  inMix(
+    ["delays", "ordered queue group", "growth"],
+    mutant("a late job overtakes the waiting jobs of a child", [
+      DESCENDANT,
+      "this.#turns.update(hashes && next)",
+      "this.#turns.update()",
+    ]),
+  ),
   leftTo(
     TESTS,
     mutant("a new leader of a child assumes that no key is held", [

@@ -155,8 +155,8 @@ test("a flow's parent before the fence holds its key only once its children have
     run.stalled.delete(2);
     await scenario.sleep(SECOND_MS);
     run.stalled.delete(3);
-    await run.until(4);
-    assert.deepEqual(run.done, [2, 3, 1, 4]);
+    await run.until(1);
+    assert.deepEqual(run.done, [2, 3, 4, 1]);
   }));
 
 test("a replacement in the child follows the running job that it replaces, and the parent's next job", () =>
@@ -181,7 +181,7 @@ test("a replacement in the child follows the running job that it replaces, and t
   }));
 
 for (const late of ["delayed job", "retried dead letter"]) {
-  test(`a ${late} in an ancestor waits for the running job of its key two growths later, and the next one for it`, () =>
+  test(`a ${late} in an ancestor waits for the earlier jobs of its key two growths later, and a later one for it`, () =>
     Scenario.run(async (scenario, client) => {
       const { topic, queue } = client;
       const [key = ""] = keysOf(3, 4);
@@ -199,6 +199,7 @@ for (const late of ["delayed job", "retried dead letter"]) {
       await scenario.sleep(SECOND_MS);
       await queue.retryDead("all");
       await scenario.sleep(5 * SECOND_MS);
+      await topic.send(4, { key });
       if (late === "delayed job") await restart(scenario, 1);
       run.stalled.delete(2);
       await scenario.until(() => run.begun.at(-1) === 1, SECOND_MS);
@@ -206,10 +207,31 @@ for (const late of ["delayed job", "retried dead letter"]) {
       await topic.transferLeader(3, (leader % 3) + 1);
       await scenario.sleep(SECOND_MS);
       run.stalled.delete(1);
-      await run.until(3);
-      assert.deepEqual(run.done, [2, 1, 3]);
+      await run.until(4);
+      assert.deepEqual(run.done, [2, 3, 1, 4]);
     }));
 }
+
+test("a group that begins late merges the delayed and the plain jobs of a key in three partitions by their times", () =>
+  Scenario.run(async (scenario, client) => {
+    const { topic } = client;
+    const [key = ""] = keysOf(3, 4);
+    const send = (value: number, seconds?: number) =>
+      topic.send(value, { key, delayMs: seconds && seconds * SECOND_MS });
+    await client.queue.create({ order: "key" });
+    await Promise.all([send(1), send(3, 4), send(7, 20)]);
+    await grow(topic, 2);
+    await Promise.all([send(2), send(5, 12)]);
+    await grow(topic, 4);
+    for (const value of [4, 6, 8]) {
+      await scenario.sleep(7.5 * SECOND_MS);
+      await send(value);
+    }
+    for (const nodeId of [1, 2, 3]) await restart(scenario, nodeId);
+    const run = await work(scenario, client);
+    await run.until(1, 2, 3, 4, 5, 6, 7, 8);
+    assert.deepEqual(run.done, [1, 2, 3, 4, 5, 6, 7, 8]);
+  }));
 
 test("a child waits for a transaction that is open before the fence, except with jobs that have no key", () =>
   Scenario.run(async (scenario, client) => {

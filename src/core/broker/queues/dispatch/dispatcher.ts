@@ -260,11 +260,12 @@ export class Dispatcher implements GroupObserver {
     const nowMs = services.nowMs();
     const loaded = this.#loader.take("ahead");
     const isHeldUp = this.#unfit.isFull || this.state.isFull;
+    finder.onAccepted = this.order?.onAccepted;
     let next = isHeldUp ? (lanes.admitDue(nowMs, DROPPED_MAX) ? "done" : "again") : finder.advance(nowMs, loaded);
     if (typeof next === "number" && this.#loader.outage.leavesOut(next)) next = finder.passStored();
     this.limits?.advance(nowMs, next);
     this.#keyReader.advance(lanes);
-    this.order?.advance(lanes, finder.foundTo);
+    this.order?.advance(lanes, finder);
     this.tenants.gate?.advance();
     this.#unfit.flush();
     this.#hasFoundAll = next === "done" && !isHeldUp && !this.filter.isBehind;

@@ -91,6 +91,13 @@ export class JobFinder {
   /** In an ordered group, the jobs before this offset were examined, and have joined their keys if they were due. */
   foundTo = 0;
 
+  /** Receives the records without marks that an ordered group finds while its ancestors have jobs. */
+  onAccepted: ((offset: number, acceptedMs: number) => void) | undefined;
+
+  get isReplaying(): boolean {
+    return this.#isReplaying;
+  }
+
   /** Whether the last call to `advance` has stopped because the look-ahead was full. */
   isWaitingForRoom = false;
 
@@ -298,6 +305,7 @@ export class JobFinder {
         this.#times.found(offset, job?.dueMs || batch.acceptedMs(at), job?.expiresMs ?? 0, Boolean(job?.dueMs), false);
       else if (job !== undefined && job.expiresMs !== 0)
         expiring.push({ ...NO_MARK, offset, expiresMs: job.expiresMs });
+      this.onAccepted?.(offset, batch.acceptedMs(at));
       const problem = batch.problem(at);
       if (job?.isDuplicate === true) this.#unfit.duplicate(offset);
       else if (problem !== undefined) this.#unfit.unreadable(offset, problem);

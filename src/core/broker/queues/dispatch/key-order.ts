@@ -87,19 +87,27 @@ export class KeyOrder {
    */
   hashesWith(
     isChosen: (hash: number) => boolean,
-    test: (offset: number) => boolean,
+    test: (offset: number, hash: number) => boolean,
     { countMax, areHolders }: { readonly countMax: number; readonly areHolders: boolean },
   ): number[] | undefined {
-    const isInList = (list: SlotList): boolean => !areHolders && this.#slots.some(list, test);
-    const isInLine = ({ holder, waiting }: Line): boolean => (holder !== NOBODY && test(holder)) || isInList(waiting);
+    let visited = 0;
+    const passes = (offset: number): boolean => test(offset, visited);
+    const isInList = (list: SlotList): boolean => !areHolders && this.#slots.some(list, passes);
+    const isInLine = ({ holder, waiting }: Line): boolean => (holder !== NOBODY && passes(holder)) || isInList(waiting);
     const hashes: number[] = [];
     for (const [hash, bucket] of this.#buckets) {
       if (!isChosen(hash)) continue;
+      visited = hash;
       const isFound =
         isInLine(bucket) || isInList(bucket.unsorted) || [...(bucket.others?.byHolder.values() ?? [])].some(isInLine);
       if (isFound && hashes.push(hash) > countMax) return undefined;
     }
     return hashes;
+  }
+
+  isHolder(hash: number, offset: number): boolean {
+    const bucket = this.#buckets.get(hash);
+    return bucket !== undefined && lineHeldBy(bucket, offset) !== undefined;
   }
 
   /** Notes that a job which has begun under an earlier leader holds its key. */

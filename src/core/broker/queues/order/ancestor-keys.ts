@@ -7,6 +7,7 @@ import type { Descendant } from "../state/order-steps.js";
 import { KeySet } from "./key-set.js";
 import { hasBegun } from "./key-states.js";
 import type { HeldKeysAnswer, HeldKeysRequest } from "./order-port.js";
+import type { ReadyTimes } from "./ready-times.js";
 import { relativeAt } from "./relative-at.js";
 
 /** A job that is delayed for a month costs one request in this time. */
@@ -24,7 +25,16 @@ interface Question {
   /** The leader of the ancestor and the fence, as they were known. */
   readonly addressee: string;
   /** The jobs whose keys were reported as busy. */
-  readonly begun: readonly number[];
+  readonly busyJobs: readonly (readonly [offset: number, hash: number])[];
+  readonly wasReplaying: boolean;
+}
+
+export interface AncestorKeysParts {
+  readonly dispatcher: Dispatcher;
+  readonly times: ReadyTimes;
+  /** Whether some ancestor may never release a key while a late job waits for this partition. */
+  readonly isStuck: (offset: number, hash: number) => boolean;
+  readonly changed: () => void;
 }
 
 /** The keys that one ancestor holds, as the leader of a descendant knows them. A new leader assumes all. */
@@ -35,6 +45,10 @@ export class AncestorKeys {
   remaining: number | undefined;
   readonly #dispatcher: Dispatcher;
   readonly #changed: () => void;
+  readonly #parts: AncestorKeysParts;
+  /** By hash. See `HeldKeysAnswer`. */
+  #late: ReadonlyMap<number, number> = new Map();
+  #stuck = KeySet.NONE;
   #version: string | undefined;
   /** The last version after whose arrival this broker has confirmed its leadership. */
   #confirmed: string | undefined;
@@ -43,10 +57,26 @@ export class AncestorKeys {
   #retry: Timer | undefined;
   #retryMs = RETRY_MS_MIN;
 
-  constructor(dispatcher: Dispatcher, partition: number, changed: () => void) {
+  constructor(partition: number, parts: AncestorKeysParts) {
     this.partition = partition;
-    this.#dispatcher = dispatcher;
-    this.#changed = changed;
+    this.#parts = parts;
+    this.#dispatcher = parts.dispatcher;
+    this.#changed = parts.changed;
+  }
+
+  /** Whether a job that has not begun must wait for this ancestor. */
+  holdsBack(offset: number, hash: number): boolean {
+    return this.held.has(hash) && !this.#precedesLateJob(offset, hash);
+  }
+
+  /** Whether a job waits for a late job of this ancestor. */
+  isBehindLateJob(offset: number, hash: number): boolean {
+    return this.#late.has(hash) && this.holdsBack(offset, hash);
+  }
+
+  /** Whether a job waits for jobs of this ancestor that may themselves wait for a late job. */
+  isStuck(offset: number, hash: number): boolean {
+    return this.#stuck.has(hash) && this.holdsBack(offset, hash);
   }
 
   /** This partition as the ancestor sees it. Undefined until the fence is recorded. */
@@ -59,24 +89,29 @@ export class AncestorKeys {
   }
 
   /** Asks the ancestor, unless the question in progress is still right. Returns the number of visited keys. */
-  look(keys: KeyOrder): number {
+  look(keys: KeyOrder, isReplaying: boolean): number {
     const descendant = this.hasPassed || this.#retry !== undefined ? undefined : this.descendant;
     if (descendant === undefined) return 0;
     const dispatcher = this.#dispatcher;
     const addressee = `${this.#leader} ${descendant.fence}`;
     const asked = this.#question;
-    if (asked?.addressee === addressee && asked.begun.every((offset) => hasBegun(dispatcher, offset)))
-      return asked.begun.length;
-    const begun: number[] = [];
+    const isBusy = (offset: number, hash: number): boolean =>
+      hasBegun(dispatcher, offset) ||
+      (this.#precedesLateJob(offset, hash) && keys.isHolder(hash, offset) && !this.#parts.isStuck(offset, hash));
+    const isRight = asked?.addressee === addressee && asked.wasReplaying === isReplaying;
+    if (isRight && asked.busyJobs.every(([offset, hash]) => isBusy(offset, hash))) return asked.busyJobs.length;
+    const busyJobs: [offset: number, hash: number][] = [];
     const busy = keys.hashesWith(
       (hash) => this.held.has(hash),
-      (offset) => hasBegun(dispatcher, offset) && begun.push(offset) > 0,
+      (offset, hash) => isBusy(offset, hash) && busyJobs.push([offset, hash]) > 0,
       { countMax: BUSY_KEYS_MAX, areHolders: true },
     );
+    // Any job that is not found yet may precede a late one.
+    if (isReplaying) for (const hash of this.#late.keys()) busy?.push(hash);
     const version = this.#version;
     const obeyed =
       version !== undefined && busy !== undefined ? { version, busy: KeySet.of(busy).encode() } : undefined;
-    this.#question = { addressee, begun };
+    this.#question = { addressee, busyJobs, wasReplaying: isReplaying };
     void this.#ask(this.#question, { group: dispatcher.group.info.id, descendant, obeyed, waitMs: WAIT_MS });
     return keys.size;
   }
@@ -84,6 +119,11 @@ export class AncestorKeys {
   close(): void {
     this.#question = undefined;
     this.#retry?.cancel();
+  }
+
+  #precedesLateJob(offset: number, hash: number): boolean {
+    const sinceMs = this.#late.get(hash);
+    return sinceMs !== undefined && this.#parts.times.of(offset).ms < sinceMs;
   }
 
   get #leader(): number | undefined {
@@ -121,12 +161,15 @@ export class AncestorKeys {
     if (answer === "passed") {
       this.hasPassed = true;
       this.held = KeySet.NONE;
+      this.#late = new Map();
       return this.#changed();
     }
     this.remaining = answer.remaining;
     if (answer.held === undefined) return this.#dispatcher.wake();
     this.#version = answer.version;
     this.held = KeySet.decode(answer.held);
+    this.#late = new Map(answer.late);
+    this.#stuck = this.held === KeySet.ALL ? KeySet.ALL : KeySet.decode(answer.stuck ?? "");
     this.#changed();
   }
 }

@@ -1,10 +1,13 @@
 import type { Timer } from "../../../../base/ports.js";
 import type { Dispatcher } from "../dispatch/dispatcher.js";
+import type { JobFinder } from "../dispatch/job-finder.js";
 import type { KeyOrder } from "../dispatch/key-order.js";
 import type { Descendant } from "../state/order-steps.js";
 import { KeySet } from "./key-set.js";
 import { needsKey } from "./key-states.js";
-import type { HeldKeysAnswer, HeldKeysRequest } from "./order-port.js";
+import { LateTurns } from "./late-turns.js";
+import type { HeldKeysAnswer, HeldKeysRequest, LateKey } from "./order-port.js";
+import type { ReadyTimes } from "./ready-times.js";
 import { relativeAt } from "./relative-at.js";
 
 /** An ancestor with more keys of one descendant holds all of them. */
@@ -21,19 +24,57 @@ interface Waiter {
   readonly resolve: (answer: HeldKeysAnswer) => void;
 }
 
+export interface DescendantKeysParts {
+  readonly dispatcher: Dispatcher;
+  readonly times: ReadyTimes;
+  /** Whether a job waits for a late job of an ancestor. */
+  readonly isStuck: (offset: number, hash: number) => boolean;
+  readonly changed: () => void;
+}
+
+/** How far the due jobs of a partition have joined their keys. */
+export type Found = Pick<JobFinder, "foundTo" | "isReplaying">;
+
 export const hasPassedFence = ({ state }: Dispatcher, fence: number): boolean =>
   state.nextUnfinished(0) >= fence && state.dead.offsets.next(0) >= fence;
+
+/** One version of the held keys. */
+interface Told {
+  /** The keys of which the descendant must begin no job at all. */
+  readonly keys: KeySet;
+  readonly answer: Pick<Exclude<HeldKeysAnswer, "passed">, "held" | "late" | "stuck">;
+  readonly text: string;
+}
+
+function toldOf(
+  hashes: readonly number[] | undefined,
+  late: readonly LateKey[] = [],
+  stuck: readonly number[] = [],
+): Told {
+  const lateHashes = new Set(late.map(([hash]) => hash));
+  const held = hashes === undefined ? KeySet.ALL : KeySet.of(hashes);
+  const answer = {
+    held: held.encode(),
+    ...(late.length > 0 && { late }),
+    ...(stuck.length > 0 && { stuck: KeySet.of(stuck).encode() }),
+  };
+  const keys =
+    hashes === undefined || late.length === 0 ? held : KeySet.of(hashes.filter((hash) => !lateHashes.has(hash)));
+  return { keys, answer, text: JSON.stringify(answer) };
+}
 
 /** Tells one descendant which of its keys the jobs before its fence need, and knows which it has given up. */
 export class DescendantKeys {
   readonly descendant: Descendant;
   readonly #dispatcher: Dispatcher;
   readonly #changed: () => void;
+  readonly #isStuck: DescendantKeysParts["isStuck"];
+  readonly #turns: LateTurns;
   /** Distinguishes the versions of this object from those of earlier leaders. */
   readonly #id: string;
   #versions = 0;
   /** The held keys of the newest version. */
-  #told = { keys: KeySet.ALL, text: KeySet.ALL.encode() };
+  #told: Told = toldOf(undefined);
   /** The keys that the descendant has confirmed, and that were in every version since. */
   #taken = KeySet.NONE;
   #busy = KeySet.NONE;
@@ -45,7 +86,9 @@ export class DescendantKeys {
   /** Whether the descendant has stopped asking for good. Jobs before the fence then exist only after a loss of data. */
   #isLeft = false;
 
-  constructor(dispatcher: Dispatcher, descendant: Descendant, changed: () => void) {
+  constructor(descendant: Descendant, { dispatcher, times, isStuck, changed }: DescendantKeysParts) {
+    this.#isStuck = isStuck;
+    this.#turns = new LateTurns({ dispatcher, times, changed });
     this.#changed = changed;
     this.descendant = descendant;
     this.#dispatcher = dispatcher;
@@ -59,7 +102,7 @@ export class DescendantKeys {
   /** Whether a job must wait, because the descendant may run a job with its key. */
   holdsBack(offset: number, hash: number): boolean {
     if (offset >= this.descendant.fence || !this.#isMoved(hash) || this.#isLeft) return false;
-    if (this.#taken.has(hash) && !this.#busy.has(hash)) return false;
+    if (this.#taken.has(hash) && !this.#busy.has(hash) && !this.#turns.mustWait(offset)) return false;
     if (this.#waiter === undefined) this.#watchSilence();
     return true;
   }
@@ -72,6 +115,7 @@ export class DescendantKeys {
     if (obeyed?.version === this.#version) {
       this.#taken = this.#told.keys;
       this.#busy = KeySet.decode(obeyed.busy);
+      this.#turns.confirm((hash) => this.#busy.has(hash));
     }
     return new Promise((resolve) => {
       const timer = clock.after(waitMs, () => this.#answer());
@@ -79,12 +123,8 @@ export class DescendantKeys {
     });
   }
 
-  /**
-   * Answers if there is news. Returns the number of visited keys and jobs.
-   *
-   * @param foundTo the due jobs before this offset are in `keys`
-   */
-  look(keys: KeyOrder, foundTo: number): number {
+  /** Answers if there is news. Returns the number of visited keys and jobs. */
+  look(keys: KeyOrder, { foundTo, isReplaying }: Found): number {
     const waiter = this.#waiter;
     if (waiter === undefined) return 0;
     const dispatcher = this.#dispatcher;
@@ -97,7 +137,11 @@ export class DescendantKeys {
     }
     const isKnown = state.nextUnfinished(foundTo) >= fence;
     const visits = isKnown ? this.#holdNeeded(keys) : 0;
-    if (!isKnown) this.#hold(KeySet.ALL);
+    if (!isKnown) {
+      // The look-ahead may be full of late jobs.
+      this.#turns.update(isReplaying ? new Map() : undefined);
+      this.#hold(toldOf(undefined));
+    }
     const isProgressDue = partition.services.clock.monotonicMs() - waiter.sinceMs >= PROGRESS_MS;
     if (waiter.obeyed !== this.#version || (isProgressDue && state.countUnfinished(0, fence) !== this.#remaining))
       this.#answer();
@@ -135,7 +179,7 @@ export class DescendantKeys {
     this.#remaining = this.#dispatcher.state.countUnfinished(0, this.descendant.fence);
     this.#resolve({
       version: this.#version,
-      ...(this.#waiter.obeyed !== this.#version && { held: this.#told.text }),
+      ...(this.#waiter.obeyed !== this.#version && this.#told.answer),
       remaining: this.#remaining,
     });
   }
@@ -151,23 +195,27 @@ export class DescendantKeys {
   /** Returns the number of visited keys and jobs. */
   #holdNeeded(keys: KeyOrder): number {
     let visits = keys.size;
-    const isNeeded = (offset: number): boolean => {
+    const next = new Map<number, number>();
+    const isNeeded = (offset: number, hash: number): boolean => {
       visits += 1;
-      return offset < this.descendant.fence && needsKey(this.#dispatcher, offset);
+      if (offset < this.descendant.fence && needsKey(this.#dispatcher, offset)) next.set(hash, offset);
+      return next.has(hash);
     };
     const hashes = keys.hashesWith((hash) => this.#isMoved(hash), isNeeded, {
       countMax: HELD_KEYS_MAX,
       areHolders: false,
     });
-    this.#hold(hashes === undefined ? KeySet.ALL : KeySet.of(hashes));
+    this.#turns.update(hashes && next);
+    const stuck = hashes?.filter((hash) => this.#isStuck(next.get(hash) as number, hash));
+    this.#hold(toldOf(hashes, this.#turns.waiting, stuck));
     return visits;
   }
 
-  #hold(keys: KeySet): void {
-    const text = keys.encode();
-    if (text === this.#told.text) return;
+  #hold(told: Told): void {
+    if (told.text === this.#told.text) return;
+    const { keys } = told;
     this.#versions += 1;
-    this.#told = { keys, text };
+    this.#told = told;
     this.#taken = this.#taken.intersection(keys);
   }
 

@@ -6,9 +6,10 @@ import { notReady } from "../dispatch/not-ready.js";
 import type { QueueWait } from "../queues-port.js";
 import type { Descendant } from "../state/order-steps.js";
 import { AncestorKeys } from "./ancestor-keys.js";
-import { DescendantKeys, hasPassedFence } from "./descendant-keys.js";
+import { DescendantKeys, type DescendantKeysParts, type Found, hasPassedFence } from "./descendant-keys.js";
 import { hasBegun, needsKey } from "./key-states.js";
 import type { HeldKeysAnswer, HeldKeysRequest } from "./order-port.js";
+import { ReadyTimes } from "./ready-times.js";
 
 /** The pause between two looks. It grows with their work, which therefore takes a few percent of the time. */
 const PAUSE_MS_MIN = 5;
@@ -17,6 +18,8 @@ const VISITS_PER_PAUSE_MS = 250;
 /** Keeps the order of an ordered group's keys between this partition, its ancestors and its descendants. */
 export class FencedOrder {
   readonly #dispatcher: Dispatcher;
+  readonly #forDescendants: DescendantKeysParts;
+  readonly #accepted: ReadyTimes["accepted"];
   /** Empty when all have passed their fences. */
   #ancestors: readonly AncestorKeys[];
   #descendants: readonly DescendantKeys[];
@@ -31,10 +34,24 @@ export class FencedOrder {
     const { state, partition } = dispatcher;
     const topic = state.hasPassedAncestors ? undefined : partition.services.view.topic(partition.topic);
     this.#dispatcher = dispatcher;
+    const times = new ReadyTimes(dispatcher);
+    this.#accepted = (offset, ms) => times.accepted(offset, ms);
+    const parts = { dispatcher, times, changed: this.#changed };
+    const isStuck = (offset: number, hash: number): boolean =>
+      this.#ancestors.some((each) => each.isStuck(offset, hash));
     this.#ancestors = ancestorsOf(topic ?? {}, partition.partition).map(
-      (ancestor) => new AncestorKeys(dispatcher, ancestor.partition, this.#changed),
+      (ancestor) => new AncestorKeys(ancestor.partition, { ...parts, isStuck }),
     );
-    this.#descendants = state.descendants?.map((each) => new DescendantKeys(dispatcher, each, this.#changed)) ?? [];
+    this.#forDescendants = {
+      ...parts,
+      isStuck: (offset, hash) => this.#ancestors.some((each) => each.isBehindLateJob(offset, hash)),
+    };
+    this.#descendants = state.descendants?.map((each) => new DescendantKeys(each, this.#forDescendants)) ?? [];
+  }
+
+  /** For `JobFinder`. Only the late jobs of ancestors need these times. */
+  get onAccepted(): ReadyTimes["accepted"] | undefined {
+    return this.#ancestors.length > 0 ? this.#accepted : undefined;
   }
 
   /** Undefined unless jobs wait for an ancestor. Names the oldest, for which the others may wait too. */
@@ -66,8 +83,7 @@ export class FencedOrder {
     return true;
   }
 
-  /** @param foundTo the due jobs before this offset are in the lanes */
-  advance(lanes: JobLanes, foundTo: number): void {
+  advance(lanes: JobLanes, found: Found): void {
     if (this.#ancestors.length === 0 && !this.#mayUnpark && !this.#descendants.some(({ isAsked }) => isAsked)) return;
     const { clock } = this.#dispatcher.partition.services;
     const nowMs = clock.monotonicMs();
@@ -80,8 +96,8 @@ export class FencedOrder {
     }
     this.#use(lanes);
     let visits = this.#mayUnpark ? this.#unpark(lanes) : 0;
-    for (const ancestor of this.#ancestors) visits += ancestor.look(lanes.keys);
-    for (const descendant of this.#descendants) visits += descendant.look(lanes.keys, foundTo);
+    for (const ancestor of this.#ancestors) visits += ancestor.look(lanes.keys, found.isReplaying);
+    for (const descendant of this.#descendants) visits += descendant.look(lanes.keys, found);
     this.#nextLookMs = nowMs + PAUSE_MS_MIN + visits / VISITS_PER_PAUSE_MS;
   }
 
@@ -118,7 +134,7 @@ export class FencedOrder {
   /** A fence is lowered if the log has lost its end. */
   #add(descendant: Descendant): DescendantKeys {
     const former = this.#descendants.find((each) => each.descendant.partition === descendant.partition);
-    const added = new DescendantKeys(this.#dispatcher, descendant, this.#changed);
+    const added = new DescendantKeys(descendant, this.#forDescendants);
     former?.endWaits();
     this.#descendants = [...this.#descendants.filter((each) => each !== former), added];
     return added;
@@ -152,7 +168,7 @@ export class FencedOrder {
     if (hash === 0) return false;
     if (this.#descendants.some((descendant) => descendant.holdsBack(offset, hash))) return true;
     // The ancestor waits for a job that has begun.
-    return this.#ancestors.some(({ held }) => held.has(hash)) && !hasBegun(this.#dispatcher, offset);
+    return this.#ancestors.some((ancestor) => ancestor.holdsBack(offset, hash)) && !hasBegun(this.#dispatcher, offset);
   }
 
   /** A job that was finished or postponed meanwhile returns too, and frees its key when it is dropped. */

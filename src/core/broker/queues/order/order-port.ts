@@ -5,12 +5,16 @@ export interface HeldKeysRequest {
   readonly group: number;
   readonly descendant: Descendant;
   /**
-   * The last answer, which the descendant obeys. `busy` has those of its keys whose jobs have begun in the descendant.
+   * The last answer, which the descendant obeys. `busy` has those of its keys whose jobs have begun in the descendant,
+   * or precede a late job.
    */
   readonly obeyed?: { readonly version: string; readonly busy: string } | undefined;
   /** The ancestor waits up to this time for a change. */
   readonly waitMs: number;
 }
+
+/** The descendant may still run the jobs of this held key that were ready before this time. */
+export type LateKey = readonly [hash: number, sinceMs: number];
 
 export type HeldKeysAnswer =
   /** The ancestor has neither a job nor a dead letter before the fence, and never will. */
@@ -19,6 +23,10 @@ export type HeldKeysAnswer =
       readonly version: string;
       /** Absent if the descendant obeys this version already. */
       readonly held?: string;
+      /** Both come with `held`, unless they are empty. Release 0.4.0 ignores them, so late jobs go first there. */
+      readonly late?: readonly LateKey[];
+      /** The held keys whose next jobs wait for a late job of an older partition. */
+      readonly stuck?: string;
       /** The number of unfinished jobs before the fence. */
       readonly remaining: number;
     };

@@ -9,6 +9,7 @@ import { FencedOrder } from "../../../../../src/core/broker/queues/order/fenced-
 import { answerRelative } from "../../../../../src/core/broker/queues/relative-requests.js";
 import type { RelativeRequest } from "../../../../../src/core/broker/queues/relatives-port.js";
 import { GroupState } from "../../../../../src/core/broker/queues/state/group-state.js";
+import { Marks } from "../../../../../src/core/broker/queues/state/marks.js";
 import { applyOrderStep, type OrderStep } from "../../../../../src/core/broker/queues/state/order-steps.js";
 import { UNTRIED } from "../../../../../src/core/broker/queues/state/tried-jobs.js";
 import { FakeClock } from "../../../../support/fake-clock.js";
@@ -40,7 +41,7 @@ function family(fence: number) {
     const write = async (step: OrderStep): Promise<void> => applyOrderStep(state, step);
     const dispatchers = new Map<number, { order: FencedOrder }>();
     const partition = {
-      ...{ topic: "jobs", partition: number, isLed: true, state: {}, services, dispatchers },
+      ...{ topic: "jobs", partition: number, isLed: true, state: { marks: new Marks() }, services, dispatchers },
       replica: { readIndex: () => (quorum.confirms ? Promise.resolve() : Promise.reject(new Error("deposed"))) },
       writer: { write, addLater: write },
     };
@@ -75,7 +76,7 @@ function family(fence: number) {
   const settle = async (rounds = 8): Promise<void> => {
     for (let left = rounds; left > 0; left--) {
       clock.advance(1_000);
-      for (const { order, lanes } of leaders) order.advance(lanes, fence);
+      for (const { order, lanes } of leaders) order.advance(lanes, { foundTo: fence, isReplaying: false });
       await setImmediate();
     }
   };
