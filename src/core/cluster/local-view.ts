@@ -107,6 +107,10 @@ export class LocalView implements ClusterView, GroupsView {
     return this.#machine.state.founding.clusterId;
   }
 
+  get recoveries(): number {
+    return this.#machine.state.founding.recoveredFrom?.length ?? 0;
+  }
+
   get version(): number {
     return this.#version;
   }

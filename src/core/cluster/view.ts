@@ -180,6 +180,8 @@ export interface ViewChange {
 
 export interface ClusterView {
   readonly clusterId: string;
+  /** The number of forced recoveries. Each may have cut any log. */
+  readonly recoveries: number;
   readonly self: NodeId;
   /** Rises with every change to the topics, brokers or leaders in this view. */
   readonly version: number;

@@ -2,7 +2,7 @@ import type { Growth } from "../../../base/topics/growth.js";
 import type { Fragment } from "./fragments.js";
 import { HASH_WORDS, type KeySecret } from "./key-hash.js";
 import { KeyMap } from "./key-map.js";
-import { ALL_PASSED, type PassedOffsets } from "./pass-state.js";
+import { ALL_PASSED, type PassedOffsets, RECOVERIES } from "./pass-state.js";
 import { RecordType, type ScannedRecords } from "./scanned-records.js";
 import { type KeyReading, routingHashes, type SuccessorPage, type SuccessorQuery } from "./successors.js";
 
@@ -21,6 +21,8 @@ export interface Descendant {
 export interface MovedKeysOptions extends KeyReading {
   readonly partition: number;
   readonly growths: readonly Growth[];
+  /** The number of forced recoveries of this cluster. */
+  readonly recoveries: number;
   /** In the order of their fences. */
   readonly descendants: readonly Descendant[];
   /** Returns undefined if the descendant cannot answer. A later pass then reads its keys. */
@@ -96,9 +98,11 @@ export class MovedKeys {
 
   /** Returns the progress of a pass that has judged all records before `cleanTo`. */
   passed(): PassedOffsets {
-    return Object.fromEntries(
-      [...this.#readTo].map(([{ partition }, to]) => [partition, this.#hasMovedKeys ? to : ALL_PASSED]),
-    );
+    const { recoveries } = this.#options;
+    return Object.fromEntries([
+      ...[...this.#readTo].map(([{ partition }, to]) => [partition, this.#hasMovedKeys ? to : ALL_PASSED]),
+      ...(recoveries > 0 ? [[RECOVERIES, recoveries]] : []),
+    ]);
   }
 
   free(): void {

@@ -44,8 +44,14 @@ interface Tombstones {
 /** The offset for a descendant that can replace no record any more. */
 export const ALL_PASSED = Number.MAX_SAFE_INTEGER;
 
-/** By descendant. */
+/** By descendant, and `RECOVERIES`. */
 export type PassedOffsets = Readonly<Record<number, number>>;
+
+/**
+ * The key for the number of forced recoveries before a pass; absent for none. Partition 0 is no descendant, so earlier
+ * releases keep this key and ignore it.
+ */
+export const RECOVERIES = 0;
 
 /** The records of a descendant before `to` have had no earlier records of their keys here since `sinceMs`. */
 export interface Passing {
@@ -133,9 +139,15 @@ export class PassState implements ModuleState {
     return this.#passes.tombstones.findLast(({ to, sinceMs }) => sinceMs <= timeMs && to <= passedTo)?.to ?? 0;
   }
 
-  /** Returns how far the passes have read the keys of a descendant, oldest first. */
-  passings(descendant: number): readonly Passing[] {
-    return (this.#passes.passed ?? []).map(({ offsets, sinceMs }) => ({ to: offsets[descendant] ?? 0, sinceMs }));
+  /**
+   * Returns how far the passes have read the keys of a descendant, oldest first. Offsets from before the last forced
+   * recovery count as 0, because the descendant may have lost its end, and have other records there now.
+   */
+  passings(descendant: number, recoveries: number): readonly Passing[] {
+    return (this.#passes.passed ?? []).map(({ offsets, sinceMs }) => {
+      const to = offsets[descendant] ?? 0;
+      return { to: to === ALL_PASSED || (offsets[RECOVERIES] ?? 0) === recoveries ? to : 0, sinceMs };
+    });
   }
 
   apply(entry: Frame, logStartOffset: number): void {

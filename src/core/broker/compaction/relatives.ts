@@ -105,7 +105,7 @@ export class Relatives {
     if (grown === undefined) return [];
     return descendantsOf(grown.topic, grown.partition)
       .flatMap(({ partition, fence }) => {
-        const passed = passingsOf(replica, partition, fence).at(-1)?.to ?? 0;
+        const passed = this.#passingsOf(replica, partition, fence).at(-1)?.to ?? 0;
         if (fence === null || passed === ALL_PASSED) return [];
         const isUnreadable = this.#unreadable.get(replica)?.has(partition) === true;
         const to = (isUnreadable ? undefined : this.#answers.get(replica)?.get(partition)?.cleanTo) ?? passed;
@@ -124,6 +124,7 @@ export class Relatives {
       ...this.#options,
       ...grown,
       descendants,
+      recoveries: this.#options.view.recoveries,
       read: (partition, query) => this.#successorsFor(replica, { topic, topicId, partition, ...query }),
     });
   }
@@ -135,7 +136,7 @@ export class Relatives {
     const found = grown && ancestorsOf(grown.topic, request.asker).find((each) => each.partition === grown.partition);
     return {
       cleanTo: findState(replica, PassState)?.cleanTo ?? 0,
-      passings: passingsOf(replica, request.asker, found?.fence ?? null),
+      passings: this.#passingsOf(replica, request.asker, found?.fence ?? null),
     };
   }
 
@@ -176,10 +177,11 @@ export class Relatives {
     const growths = found?.topic.growths;
     return found && growths && { topic: found.topic, partition: found.partition.partition, growths };
   }
-}
 
-/** An ancestor without records before the fence needs no pass. */
-const passingsOf = (ancestor: Replica, descendant: number, fence: number | null): readonly Passing[] =>
-  fence !== null && fence <= ancestor.logStartOffset
-    ? [{ to: ALL_PASSED, sinceMs: 0 }]
-    : (findState(ancestor, PassState)?.passings(descendant) ?? []);
+  /** An ancestor without records before the fence needs no pass. */
+  #passingsOf(ancestor: Replica, descendant: number, fence: number | null): readonly Passing[] {
+    return fence !== null && fence <= ancestor.logStartOffset
+      ? [{ to: ALL_PASSED, sinceMs: 0 }]
+      : (findState(ancestor, PassState)?.passings(descendant, this.#options.view.recoveries) ?? []);
+  }
+}

@@ -4,6 +4,7 @@ import { QuireError } from "../../../../src/base/errors.js";
 import type { TopicSettings } from "../../../../src/client/index.js";
 import { MovedKeys } from "../../../../src/core/broker/compaction/moved-keys.js";
 import { Relatives } from "../../../../src/core/broker/compaction/relatives.js";
+import { LocalView } from "../../../../src/core/cluster/local-view.js";
 import { startTestCluster, type TestClusterOptions } from "../../../../src/testing/index.js";
 import { callUnary } from "../../../../src/wire/call.js";
 import { produceService, transactionService } from "../../../../src/wire/services.js";
@@ -165,6 +166,20 @@ test("a parent makes no passes while a child cannot read its keys, and continues
   assert.deepEqual([await compact(60_000), reads.mock.callCount()], [["a", "b"], count]);
   outage.mock.restore();
   assert.deepEqual(await compact(20_000), ["", "b"]);
+});
+
+test("after a forced recovery, a parent reads the offsets of its child again, because they may have other keys", async (context) => {
+  const { topic, compact } = await setUp(context);
+  await topic.send("a", { key: FIRST });
+  await grow(topic, 2);
+  await topic.send("b", { key: FIRST });
+  // As if the child had had another record at this offset, and then lost it.
+  const lost = context.mock.method(Relatives.prototype, "successors", async () => ({ hashes: [], next: 1 }));
+  await compact();
+  lost.mock.restore();
+  assert.deepEqual(await compact(HOUR_MS), ["a", "b"]);
+  context.mock.getter(LocalView.prototype, "recoveries", () => 1);
+  assert.deepEqual(await compact(HOUR_MS), ["", "b"]);
 });
 
 test("more successors than fit into the memory take several passes, and the last moved key ends the reading", async (context) => {
