@@ -37,6 +37,7 @@ export function parseEnter(enter: JoinRequestEnter, featureLevel: number): Group
       enter.filter == null ? undefined : (filterField(enter.filter, "enter.filter", featureLevel)?.filter ?? null),
     holding: parseHolding(enter.holding, "enter.holding"),
     begin: parseBegin(enter.begin, "enter.begin"),
+    commitsAhead: enter.commitsAhead,
   };
 }
 

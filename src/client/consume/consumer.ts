@@ -184,6 +184,7 @@ export class Consumer implements AsyncDisposable {
       progressTimeoutMs,
       begin,
       filter,
+      commitsAhead: options.commit === "before",
     };
     this.#member = parts.members.join(plan, activity, (event) => this.#onMemberEvent(event));
   }

@@ -64,7 +64,8 @@ export async function prepareEntry(
     // A member whose session has expired is no longer in the group, but it still has partitions, unlike a new one.
     if (entry.holding.length === 0)
       checkTopics(view, member.topics, groups.group(group)?.members.get(member.memberId)?.topics ?? []);
-    return { group, member, strategy, filter, holding: [...replicaSetsOf(view, entry.holding)] };
+    const holding = [...replicaSetsOf(view, entry.holding)];
+    return { group, member, strategy, filter, holding, commitsAhead: entry.commitsAhead === true };
   });
   if (begin === undefined) return { request, hasStartOffsets: () => false };
   coordinator.check(group);

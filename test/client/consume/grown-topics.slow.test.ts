@@ -183,6 +183,29 @@ for (const end of ["record", "abort"]) {
   });
 }
 
+test("a child waits for the handler of a record that was committed ahead before the growth", async () => {
+  const topic = quire.topic<string>("ahead");
+  await topic.create({ partitions: 1 });
+  const key = keyIn(1, 2);
+  const events: string[] = [];
+  let finish = (): void => {};
+  const handle = async ({ value }: { value: string }): Promise<void> => {
+    if (value === "old") await new Promise<void>((resolve) => (finish = resolve));
+    events.push(value);
+  };
+  await topic.send("old", { key });
+  const consumer = await topic.consume("ahead", handle, { commit: "before" });
+  await cluster.clock.advance(1_000);
+  await topic.update({ partitions: 2, keepOrder: true });
+  await topic.send("new", { key });
+  await cluster.clock.advance(3_000);
+  finish();
+  await topic.send("stays", { key: keyIn(0, 2) });
+  await until("all records are handled", () => events.length === 3);
+  assert.equal(events[0], "old");
+  await consumer.close();
+});
+
 test("a growth under a running group, and the next coordinator, keep a child waiting or owned", async () => {
   const topic = quire.topic("takeover");
   await topic.create({ partitions: 1 });

@@ -1,4 +1,4 @@
-import { leftTo, type Mutant, mutantsOf } from "./mutant.js";
+import { inMix, leftTo, type Mutant, mutantsOf } from "./mutant.js";
 
 const mutant = mutantsOf("growth");
 
@@ -10,7 +10,15 @@ const FOLLOW = "server/routing/streams/follow/topic-reader.js";
 
 /** Breaks the rule that a child is delivered only after the fences of its ancestors. */
 export const grownReaderMutants: readonly Mutant[] = [
-  mutant("a waiting child gets an owner", [CHILDREN, "ancestorsOf(topic, partition).length > 0", "false"]),
+  mutant("a waiting child gets an owner", [CHILDREN, "ancestors.length > 0", "false"]),
+  inMix(
+    ["producer", "commit before", "growth"],
+    mutant("a child starts while its parent handles records that were committed ahead", [
+      CHILDREN,
+      "this.#commitsAhead !== false",
+      "false",
+    ]),
+  ),
   mutant("a reader holds no child", ["client/read/reader.js", "keepsKeyOrder: true", "keepsKeyOrder: false"]),
   ...[
     mutant("a group passes a fence one record early", [DISTANCE, "next >= fence", "next >= fence - 1"]),
@@ -21,7 +29,7 @@ export const grownReaderMutants: readonly Mutant[] = [
       "fence ?? Number.POSITIVE_INFINITY",
       "fence ?? 0",
     ]),
-    mutant("a new coordinator takes children from their owners", [CHILDREN, "owners?.has(id) === true", "false"]),
+    mutant("a new coordinator takes children from their owners", [CHILDREN, "|| isOwned(id) ||", "||"]),
     mutant("a commit ahead reaches a fence", ["client/consume/partition-processor.js", "batchEnd - 1", "batchEnd"]),
   ].map((each) => leftTo("test/client/consume/grown-topics.slow.test.ts", each)),
   ...[

@@ -39,6 +39,8 @@ export interface MemberRequest {
   /** The strategy that the member requests; undefined to use the group's current one. */
   readonly strategy: AssignmentStrategy | undefined;
   readonly filter?: MemberFilter;
+  /** Whether the member commits records before it has handled them. */
+  readonly commitsAhead?: boolean;
   /** The partitions that the member still holds from an earlier stream. */
   readonly holding: readonly ReplicaSetId[];
 }
@@ -137,10 +139,13 @@ export class GroupCoordinator {
    *
    * @throws QuireError as `check`, MEMBER_FENCED; later refusals end the stream
    */
-  enter({ group: name, member, strategy, filter, holding }: MemberRequest, stream: MemberStream): MemberHandle {
+  enter(
+    { group: name, member, strategy, filter, holding, commitsAhead }: MemberRequest,
+    stream: MemberStream,
+  ): MemberHandle {
     this.check(name);
     const runner = this.#run(name);
-    runner.enter({ member, stream, filter, holding }, strategy);
+    runner.enter({ member, stream, filter, holding, commitsAhead }, strategy);
     const { memberId } = member;
     return {
       heartbeat: () => runner.heartbeat(memberId, stream),

@@ -25,6 +25,7 @@ export interface EnteringMember {
   readonly member: GroupMemberInfo;
   readonly stream: MemberStream;
   readonly filter?: MemberFilter;
+  readonly commitsAhead?: boolean | undefined;
   /** The partitions that the member still holds from an earlier stream. */
   readonly holding: readonly ReplicaSetId[];
 }

@@ -158,6 +158,7 @@ export class GroupRunner {
     // none is usually new, and may replace the successor.
     if (successor !== undefined && holding.length > 0) throw fenced(this.name, member.memberId, successor);
     if (strategy !== undefined) this.#strategy = strategy;
+    this.#children.entered({ commitsAhead: entering.commitsAhead === true });
     this.#members.enter(entering);
     this.#admit();
     this.#pump();

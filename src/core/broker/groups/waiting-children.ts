@@ -18,7 +18,7 @@ export interface WaitingChildrenParts {
   readonly clock: Clock;
   readonly findReadable: FindReadable;
   readonly group: () => GroupInfo | undefined;
-  /** Called when a child no longer waits. */
+  /** Called when `among` may have another result. */
   readonly changed: () => void;
 }
 
@@ -29,11 +29,18 @@ const CHECK_MS_MAX = 400;
 /**
  * Knows the children that get no owner yet, and asks the leaders of their ancestors while there are any. The offsets of
  * a group with members only rise, so a child stays readable until the group is empty.
+ *
+ * If members commit ahead, a committed offset does not show that its records are handled, but the release of the
+ * partition does. The ancestors then lose their owners once, before the child gets one.
  */
 export class WaitingChildren {
   readonly #parts: WaitingChildrenParts;
   #readable = new Set<ReplicaSetId>();
   #waiting: readonly Child[] = [];
+  /** The children whose fences the group has committed, and whose ancestors may still be at work before them. */
+  readonly #committed = new Set<ReplicaSetId>();
+  /** Undefined until a member has entered at this coordinator. */
+  #commitsAhead: boolean | undefined;
   #timer: Timer | undefined;
   #isChecking = false;
   #pauseMs = 0;
@@ -47,31 +54,47 @@ export class WaitingChildren {
     return this.#waiting.length > 0 && this.#pauseMs === 0;
   }
 
-  /** Returns the waiting children among the partitions of the subscribed topics, and watches them from now on. */
+  entered({ commitsAhead }: { readonly commitsAhead: boolean }): void {
+    this.#commitsAhead ||= commitsAhead;
+  }
+
+  /** Returns the partitions of the subscribed topics that get no owner, and watches the children from now on. */
   among(topics: AssignmentInput["topics"]): ReadonlySet<ReplicaSetId> {
     const { view, group } = this.#parts;
     const owners = group()?.owners;
     const [readable, waiting] = [new Set<ReplicaSetId>(), [] as Child[]];
+    const before = new Set(this.#waiting.map(({ id }) => id));
+    const withheld = new Set<ReplicaSetId>();
+    const isOwned = (id: ReplicaSetId): boolean => owners?.has(id) === true;
     for (const ids of topics) {
       const topic = view.partitionOf(ids[0] as ReplicaSetId)?.topic;
       if (topic?.growths === undefined) continue;
       for (const [partition, id] of ids.entries()) {
+        const ancestors = ancestorsOf(topic, partition).map((each) => ids[each.partition] as ReplicaSetId);
+        const areAtWork = this.#commitsAhead !== false && ancestors.some(isOwned);
         // An owner proves that an earlier coordinator has found the child readable.
-        if (this.#readable.has(id) || owners?.has(id) === true) readable.add(id);
-        else if (ancestorsOf(topic, partition).length > 0) waiting.push({ topic: topic.name, partition, id });
+        if (this.#readable.has(id) || isOwned(id) || (this.#committed.has(id) && !areAtWork)) readable.add(id);
+        else if (this.#committed.has(id)) for (const each of [id, ...ancestors]) withheld.add(each);
+        else if (ancestors.length > 0) {
+          waiting.push({ topic: topic.name, partition, id });
+          // Most children of a starting group are readable at once. Their ancestors then need not be taken back.
+          if (this.#commitsAhead === true && (!before.has(id) || this.isUndecided))
+            for (const each of ancestors) if (!isOwned(each)) withheld.add(each);
+        }
       }
     }
-    const before = new Set(this.#waiting.map(({ id }) => id));
+    for (const id of this.#committed) if (!withheld.has(id) || readable.has(id)) this.#committed.delete(id);
     for (const id of this.#readable) if (!readable.has(id)) this.#readable.delete(id);
     for (const id of readable) this.#readable.add(id);
     this.#waiting = waiting;
     if (waiting.some(({ id }) => !before.has(id))) this.#checkAfter(0);
-    return new Set(waiting.map(({ id }) => id));
+    return new Set([...withheld, ...waiting.map(({ id }) => id)]);
   }
 
   /** Forgets everything, also the answer to a check in progress, and stops asking. */
   clear(): void {
     this.#readable = new Set();
+    this.#committed.clear();
     this.#waiting = [];
     this.#timer?.cancel();
   }
@@ -90,11 +113,12 @@ export class WaitingChildren {
     this.#isChecking = true;
     const found = await findReadable(group, asked);
     this.#isChecking = false;
-    const hasFound = found.length > 0 && readable === this.#readable;
+    const isCurrent = readable === this.#readable;
+    const mayWithhold = this.#commitsAhead === true && this.isUndecided;
     const hasNew = this.#pauseMs === 0 && this.#waiting !== asked;
-    for (const { id } of found) readable.add(id);
-    this.#waiting = this.#waiting.filter(({ id }) => !this.#readable.has(id));
+    if (isCurrent) for (const { id } of found) this.#committed.add(id);
+    this.#waiting = this.#waiting.filter(({ id }) => !this.#committed.has(id));
     this.#checkAfter(hasNew ? 0 : Math.min(CHECK_MS_MAX, Math.max(CHECK_MS_MIN, 2 * this.#pauseMs)));
-    if (hasFound) changed();
+    if (isCurrent && (found.length > 0 || (mayWithhold && !hasNew))) changed();
   }
 }
