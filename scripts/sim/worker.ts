@@ -33,11 +33,14 @@ serveParent<SeedCalls>({
     const again = await new ClusterSimulation({ ...task, linesMax: TRACE_LINES }).run();
     const mix =
       simulation.plan.mix === undefined ? [] : [`features and faults: ${simulation.plan.mix.names.join(",")}`];
+    const doubt = again.hash === hash ? [] : ["THE RUN DID NOT REPEAT, so a thread or a cache has influenced it"];
     const lines = again.lines.map((line) => `  ${line}`);
     return {
       tally,
       hash,
-      report: [(again.violation ?? violation).report(), ...mix, "last lines of the trace:", ...lines].join("\n"),
+      report: [(again.violation ?? violation).report(), ...mix, ...doubt, "last lines of the trace:", ...lines].join(
+        "\n",
+      ),
     };
   },
 });

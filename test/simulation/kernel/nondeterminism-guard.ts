@@ -6,6 +6,7 @@ import crypto from "node:crypto";
 import { syncBuiltinESMExports } from "node:module";
 import timers from "node:timers";
 import timersPromises from "node:timers/promises";
+import zlib from "node:zlib";
 
 /** The originals, for the kernel and for measuring the duration of a run. */
 export const real = {
@@ -79,8 +80,24 @@ function install(): void {
       });
     }
   }
+  for (const name of ["gzip", "gunzip"] as const)
+    Object.defineProperty(zlib, name, {
+      value: withoutThreads(zlib[name], zlib[`${name}Sync`]),
+      configurable: true,
+      writable: true,
+    });
   syncBuiltinESMExports();
 }
+
+/** During a run, zlib works at once, because its threads would finish after any number of events. */
+const withoutThreads = (original: Callable, zip: typeof zlib.gzipSync): Callable =>
+  new Proxy(original, {
+    apply(target, self, values) {
+      if (!isActive || isSuspended) return Reflect.apply(target, self, values);
+      const [body, options, done] = values;
+      void (async () => zip(body, options))().then((result) => done(null, result), done);
+    },
+  });
 
 /**
  * Forbids the functions until the returned function is called. `onUncaught` receives errors and rejections that would

@@ -98,6 +98,16 @@ export class Reading {
       for (const [earlier, later] of neighboursOf(all.filter(hasOrder)))
         if (order === "key" || (later.place !== undefined && earlier.place?.partition === later.place.partition))
           this.#checkOrder(earlier, later);
+    if (hasDelays === true) for (const all of this.#records.byKey.values()) this.#checkLateRecords(all);
+  }
+
+  /** A delayed record takes its place when it is due, behind the records of its key that were acknowledged by then. */
+  #checkLateRecords(all: readonly Sent[]): void {
+    for (const late of all.filter(({ kind }) => kind === "delayed")) {
+      const dueMs = late.sentMs + (late.terms.delayMs ?? 0) - this.#records.slackMs;
+      for (const sent of all)
+        if (sent.kind === "plain" && sent.acknowledgedMs < dueMs && this.#isOwed(sent)) this.#checkOrder(sent, late);
+    }
   }
 
   #isOwed(sent: Sent): boolean {
@@ -131,8 +141,13 @@ export class Reading {
   #checkOrder(earlier: Sent, later: Sent): void {
     const start = this.started.get(later.value)?.event;
     if (start === undefined) return;
-    // A record that is not owed may be dropped after its start.
-    const before = this.#isOwed(earlier) ? this.finished.get(earlier.value) : this.started.get(earlier.value)?.event;
+    const [started, finished] = [this.started.get(earlier.value)?.event, this.finished.get(earlier.value)];
+    // A record that is not owed may be given up after its start. One that expires may also finish too late to count.
+    const before = this.#isOwed(earlier)
+      ? finished
+      : this.#guarantee.delivery === "at most once"
+        ? (finished ?? started)
+        : started;
     if ((before ?? start) >= start)
       throw this.#violation("the records of a key are delivered in order", `${nameOf(earlier)} first`, nameOf(later));
   }

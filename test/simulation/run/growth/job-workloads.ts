@@ -1,5 +1,6 @@
 /** An ordered queue group with delayed and failing jobs, and jobs with ids. */
 import type { Job, SendOptions, WorkOptions } from "../../../../src/client/index.js";
+import { EPOCH_MS } from "../../../../src/testing/kernel/machine.js";
 import { Reading } from "../../checkers/ledger/reading.js";
 import { nameOf, type Place, type Sent } from "../../checkers/ledger/sent.js";
 import { violation } from "../../checkers/violation.js";
@@ -20,7 +21,7 @@ import {
 /** No job becomes a dead letter. */
 const retries = { attempts: 1_000, delayMsMin: 50, delayMsMax: 1_000, lostLeases: 1_000 };
 const ORDERED = { order: "key", retries } as const;
-const UNORDERED = { order: "none", delivery: "at least once", hasDelays: true } as const;
+const UNORDERED = { order: "none", delivery: "at least once", hasDelays: true, hasExpiry: true } as const;
 const REMOTE_MS = 300 * 24 * HOUR_MS;
 
 /** A handler call whose result was accepted, so that its lease has lasted from its start to its end. */
@@ -70,6 +71,18 @@ export function sendOrdered(life: Life): Promise<void> {
     const sent = stage.ledger.begin(drawKey(life, 5), kind, { delayMs });
     stage.count("jobs with options");
     return noteOutcome(sent, topic.send(sent.value, { key: sent.key, delayMs }));
+  });
+}
+
+/** Some of these jobs expire before a group reaches them. Readers of the log get them all the same. */
+export function sendExpiring(life: Life): Promise<void> {
+  const { stage, topic, random } = life;
+  return sendInBursts(life, 800, () => {
+    const expiresMs = random.oneIn(2) ? 1 + random.below(3_000) : undefined;
+    const sent = stage.ledger.begin(drawKey(life, 3), "plain", { expiresMs });
+    const expiresAt = expiresMs === undefined ? undefined : new Date(EPOCH_MS + stage.world.nowMs + expiresMs);
+    stage.count("jobs that may expire");
+    return noteOutcome(sent, topic.send(sent.value, { key: sent.key, expiresAt }));
   });
 }
 

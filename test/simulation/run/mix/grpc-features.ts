@@ -1,6 +1,14 @@
 /** The gRPC clients of the shared topic. */
-import { orderedGroup, sendOrdered, unorderedGroup } from "../growth/job-workloads.js";
-import { appendRaw, consumerGroup, produce, read, sendOnStream, transact } from "../stage/log-programs.js";
+import { orderedGroup, sendExpiring, sendOrdered, unorderedGroup } from "../growth/job-workloads.js";
+import {
+  appendRaw,
+  consumerGroup,
+  produce,
+  producePadded,
+  read,
+  sendOnStream,
+  transact,
+} from "../stage/log-programs.js";
 import type { Feature } from "./feature.js";
 
 export const grpcFeatures: readonly Feature[] = [
@@ -18,6 +26,20 @@ export const grpcFeatures: readonly Feature[] = [
     cast: () => ({ writers: { stream: sendOnStream, raw: appendRaw } }),
   },
   { name: "delays", writes: true, paths: ["jobs with options"], cast: () => ({ writers: { delayer: sendOrdered } }) },
+  {
+    name: "expiry",
+    writes: true,
+    paths: ["jobs that may expire"],
+    cast: () => ({ writers: { expirer: sendExpiring } }),
+  },
+  {
+    name: "compression",
+    onceIn: 4,
+    writes: true,
+    paths: ["records that compress well"],
+    // The other codecs work in threads, so their runs would not repeat.
+    cast: () => ({ writers: { compressor: { connect: { compression: "gzip" }, program: producePadded } } }),
+  },
   { name: "reader", paths: ["records of readers"], cast: () => ({ readers: { reader: read } }) },
   {
     name: "consumer group",

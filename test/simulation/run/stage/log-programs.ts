@@ -1,6 +1,8 @@
 /** Programs that use a topic as a log, through gRPC. */
 import { toRefusal } from "../../../../src/base/errors.js";
 import { type GrownTopic, routedByOf, routeKey } from "../../../../src/base/topics/growth.js";
+import { COMPRESS_BYTES_MIN } from "../../../../src/client/compression/batch-compressor.js";
+import type { HandlerContext } from "../../../../src/client/index.js";
 import { openBidi } from "../../../../src/wire/call.js";
 import type { SendResponse } from "../../../../src/wire/generated/messages.js";
 import { produceService } from "../../../../src/wire/services.js";
@@ -53,6 +55,17 @@ export function produce(life: Life): Promise<void> {
     const sent = stage.ledger.begin(drawKey(life));
     stage.count("records of producers");
     return noteOutcome(sent, topic.send(sent.value, { key: sent.key }));
+  });
+}
+
+/** Its batches are large enough to be compressed. */
+export function producePadded(life: Life): Promise<void> {
+  const { stage, topic } = life;
+  const headers = { padding: "x".repeat(COMPRESS_BYTES_MIN) };
+  return sendInBursts(life, 600, () => {
+    const sent = stage.ledger.begin(drawKey(life));
+    stage.count("records that compress well");
+    return noteOutcome(sent, topic.send(sent.value, { key: sent.key, headers }));
   });
 }
 
@@ -134,10 +147,12 @@ export function consumerGroup(stage: Stage, name: string, commit: "after" | "bef
   const delivery = commit === "after" ? "at least once" : "at most once";
   const group = stage.ledger.reading(name, { order: "key", delivery });
   const member = async (life: Life): Promise<void> => {
-    const handler = async ({ value }: { readonly value: string }): Promise<void> => {
+    const handler = async ({ value }: { readonly value: string }, { signal }: HandlerContext): Promise<void> => {
       group.start(value);
-      if (!stage.areFaultsOver) await life.pause(life.random.between(0, 80));
-      group.finish(value);
+      if (!stage.areFaultsOver)
+        await life.pause(life.random.between(0, commit === "before" && life.random.oneIn(6) ? 800 : 80));
+      // A member that has lost its partition is no longer part of the order.
+      if (commit === "after" || !signal.aborted) group.finish(value);
       stage.count(`records in groups that commit ${commit}`);
     };
     const consumer = await life.topic.consume(name, handler, { from: "earliest", commit, sessionTimeoutMs: 3_000 });
