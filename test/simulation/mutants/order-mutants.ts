@@ -29,6 +29,10 @@ export const orderMutants: readonly Mutant[] = [
   ),
   leftTo(
     TESTS,
+    mutant("an ancestor releases the key of an expired job at once", [DESCENDANT, "dispatcher.unfit.hasAnyBefore(fence)", "false"]),
+  ),
+  leftTo(
+    TESTS,
     mutant("a new leader of a child assumes that no key is held", [
       ANCESTOR,
       "held = KeySet.ALL",

@@ -53,6 +53,10 @@ export class UnfitJobs {
     return this.#proposed.size > 0 && this.#proposed.has(offset);
   }
 
+  hasAnyBefore(offset: number): boolean {
+    return this.#proposed.next(0) < offset;
+  }
+
   duplicate(offset: number): void {
     this.#add(offset, "duplicate");
   }

@@ -135,6 +135,8 @@ export class DescendantKeys {
       this.#changed();
       return 0;
     }
+    // An expired job has left its key already, but the next leader may run it unless its end is committed.
+    if (dispatcher.unfit.hasAnyBefore(fence)) return 0;
     const isKnown = state.nextUnfinished(foundTo) >= fence;
     const visits = isKnown ? this.#holdNeeded(keys) : 0;
     if (!isKnown) {

@@ -45,11 +45,12 @@ function family(fence: number) {
       replica: { readIndex: () => (quorum.confirms ? Promise.resolve() : Promise.reject(new Error("deposed"))) },
       writer: { write, addLater: write },
     };
-    const dispatcher = { state, partition, group: { info: { id: 1 } }, leases: { granting: new Set() }, wake() {} };
+    const unfit = { isEnding: false, hasAnyBefore: () => unfit.isEnding };
+    const dispatcher = { state, partition, unfit, group: { info: { id: 1 } }, leases: { granting: new Set() }, wake() {} };
     const order = new FencedOrder(dispatcher as unknown as Dispatcher);
     dispatchers.set(1, { order });
     return {
-      ...{ state, lanes, order, partition, quorum },
+      ...{ state, lanes, order, partition, quorum, unfit },
       add: (offset: number, key: number): void => void lanes.add(offset, 0, key, key, 0),
       /** Returns the offsets of the jobs that begin. */
       take(): number[] {
@@ -122,6 +123,21 @@ test("a key that the parent has given back must be confirmed again, although the
   await settle();
   parent.add(1, KEY);
   assert.deepEqual([child.take(), parent.take()], [[0], []]);
+});
+
+test("the key of an expired job goes to the child only when the job's end is committed", async () => {
+  const { parent, child, settle } = family(2);
+  parent.add(0, KEY);
+  child.add(0, KEY);
+  await settle();
+  parent.unfit.isEnding = true;
+  parent.lanes.drop(parent.lanes.take(0, false));
+  await settle();
+  assert.deepEqual(child.take(), []);
+  parent.state.finish(0, 1, "expired");
+  parent.unfit.isEnding = false;
+  await settle();
+  assert.deepEqual(child.take(), [0]);
 });
 
 test("a new leader of the parent runs no moved key until the child has confirmed it", async () => {
