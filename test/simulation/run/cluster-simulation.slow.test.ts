@@ -87,3 +87,16 @@ test("a run with tiers repeats too, and reads history and pages from the store",
   for (const figure of ["reads of history", "reads of pages", "deletions"])
     assert.ok((first.tally.tiers[figure] ?? 0) > 0, JSON.stringify(first.tally));
 });
+
+test("a mixed run repeats too, also with compression", async () => {
+  const only = ["compression", "delays", "ordered queue group", "reader", "growth", "kill"];
+  const run = { ...RUN, seed: 1, minutes: 0.1, mixed: true, only };
+  const [first, again] = [
+    await new ClusterSimulation(run).run(),
+    await new ClusterSimulation({ ...run, linesMax: 100 }).run(),
+  ];
+
+  assert.equal(first.violation, undefined);
+  assert.equal(again.hash, first.hash);
+  assert.equal(first.tally.pairs["compression + growth"], 1);
+});
