@@ -30,6 +30,7 @@ export interface SentRecords {
 interface Start {
   readonly event: number;
   readonly atMs: number;
+  readonly askedMs: number;
   count: number;
 }
 
@@ -44,6 +45,7 @@ export class Reading {
   /** It must get the records that are sent from this time on, and none that was acknowledged before the second. */
   #owedSinceMs = Number.NEGATIVE_INFINITY;
   #barredBeforeMs = Number.NEGATIVE_INFINITY;
+  readonly #unordered = new Set<string>();
   #events = 0;
 
   constructor(name: string, guarantee: Guarantee, records: SentRecords) {
@@ -53,8 +55,8 @@ export class Reading {
   }
 
   /** The reader asks to begin at the end of the topic. It is owed nothing until `hasBegun`. */
-  beginsAtEnd(): void {
-    this.#barredBeforeMs = this.#records.now();
+  beginsAtEnd({ mayGetOlder = false } = {}): void {
+    if (!mayGetOlder) this.#barredBeforeMs = this.#records.now();
     this.#owedSinceMs = Number.POSITIVE_INFINITY;
   }
 
@@ -63,9 +65,10 @@ export class Reading {
     this.#owedSinceMs = Math.min(this.#owedSinceMs, this.#records.now());
   }
 
-  start(value: string): void {
+  /** @param askedMs the earliest time at which a broker may have sent it. A record may expire on its way */
+  start(value: string, askedMs = this.#records.now()): void {
     this.#records.log(() => `${this.name} gets ${value}`);
-    const start = this.started.get(value) ?? { event: this.#events++, atMs: this.#records.now(), count: 0 };
+    const start = this.started.get(value) ?? { event: this.#events++, atMs: this.#records.now(), askedMs, count: 0 };
     start.count += 1;
     this.started.set(value, start);
   }
@@ -75,9 +78,14 @@ export class Reading {
   }
 
   /** For a reader whose work on a record takes no time. */
-  take(value: string): void {
-    this.start(value);
+  take(value: string, askedMs?: number): void {
+    this.start(value, askedMs);
     this.finish(value);
+  }
+
+  /** The record has no place in the order, because one of its deliveries was lost. It is still owed. */
+  losesPlace(value: string): void {
+    this.#unordered.add(value);
   }
 
   /** Names the records that it is owed, and has not finished. */
@@ -93,6 +101,7 @@ export class Reading {
     if (order === "none") return;
     const hasOrder = (sent: Sent): boolean =>
       (sent.kind === "plain" || (sent.kind === "delayed" && hasDelays !== true)) &&
+      !this.#unordered.has(sent.value) &&
       (this.#isOwed(sent) || this.started.has(sent.value));
     for (const all of this.#records.byKey.values())
       for (const [earlier, later] of neighboursOf(all.filter(hasOrder)))
@@ -117,21 +126,21 @@ export class Reading {
     return !(hasExpiry === true && sent.terms.expiresMs !== undefined) && wants?.(sent) !== false;
   }
 
-  #checkDelivery(value: string, { atMs, count }: Start): void {
+  #checkDelivery(value: string, { atMs, askedMs, count }: Start): void {
     const { delivery, hasDelays, hasExpiry, wants } = this.#guarantee;
     const { byValue, slackMs } = this.#records;
     const sent = byValue.get(value);
     if (sent === undefined || sent.outcome === "failed")
       throw this.#violation("a refused record is not delivered", `no ${value}`, "it was delivered");
-    const { delayMs, expiresMs = Number.POSITIVE_INFINITY, mayRepeat } = sent.terms;
+    const { delayMs, expiresMs = Number.POSITIVE_INFINITY, mayRepeat, delaysAll } = sent.terms;
     const unwanted = (invariant: string, why: string): Violation =>
       this.#violation(invariant, `no ${nameOf(sent)}, ${why}`, `it was delivered at ${Math.round(atMs)} ms`);
     if (wants?.(sent) === false) throw unwanted("a filter holds", "which it does not match");
     if (sent.acknowledgedMs < this.#barredBeforeMs && mayRepeat !== true)
       throw unwanted("a reader at the end gets no older record", "which was acknowledged before it began");
-    if (hasDelays === true && delayMs !== undefined && atMs < sent.sentMs + delayMs - slackMs)
+    if ((hasDelays || delaysAll) && delayMs !== undefined && atMs < sent.sentMs + delayMs - slackMs)
       throw unwanted("a delayed record is not early", `before ${Math.round(sent.sentMs + delayMs)} ms`);
-    if (hasExpiry === true && mayRepeat !== true && atMs > sent.acknowledgedMs + expiresMs + slackMs)
+    if (hasExpiry === true && mayRepeat !== true && askedMs > sent.acknowledgedMs + expiresMs + slackMs)
       throw unwanted("an expired record is not delivered", `after ${Math.round(sent.acknowledgedMs + expiresMs)} ms`);
     const copies = sent.copies ?? (mayRepeat === true ? count : 1);
     if (delivery !== "at least once" && count > copies)

@@ -15,6 +15,8 @@ export interface Terms {
   /** Both count from a moment between the send and its answer. */
   readonly delayMs?: number | undefined;
   readonly expiresMs?: number | undefined;
+  /** Whether the delay holds for every reader, because the record enters the log only when it is due. */
+  readonly delaysAll?: boolean;
 }
 
 /** One record that a writer has tried to send. */

@@ -12,6 +12,7 @@ import {
   happens,
   type Life,
   noteOutcome,
+  notForMqtt,
   pace,
   type Stage,
   sendInBursts,
@@ -68,7 +69,7 @@ export function sendOrdered(life: Life): Promise<void> {
   return sendInBursts(life, 400, () => {
     const kind = random.oneIn(40) ? "remote" : random.oneIn(5) ? "delayed" : "plain";
     const delayMs = { plain: undefined, delayed: 1 + random.below(5_000), remote: REMOTE_MS }[kind];
-    const sent = stage.ledger.begin(drawKey(life, 5), kind, { delayMs });
+    const sent = stage.ledger.begin(notForMqtt(drawKey(life, 5)), kind, { delayMs });
     stage.count("jobs with options");
     return noteOutcome(sent, topic.send(sent.value, { key: sent.key, delayMs }));
   });
@@ -88,9 +89,10 @@ export function sendExpiring(life: Life): Promise<void> {
 
 async function work(life: Life, group: string, options: WorkOptions, ran: Reading, calls?: Call[]) {
   const { stage, topic, random } = life;
+  const askedMs = stage.world.nowMs;
   const handler = async (value: string, job: Job<string>): Promise<void> => {
     const startMs = stage.world.nowMs;
-    ran.start(value);
+    ran.start(value, askedMs);
     stage.count(`calls of the group ${group}`);
     await life.pause(random.between(0, stage.areFaultsOver ? 20 : 300));
     const call = { sent: stage.ledger.byValue.get(value) as Sent, startMs, endMs: stage.world.nowMs };

@@ -8,6 +8,7 @@ import type { Init } from "../../../../src/wire/messages/messages.js";
 import type { UnaryMethod } from "../../../../src/wire/method.js";
 import type { KeyLedger, Stored } from "../../checkers/ledger/key-ledger.js";
 import type { Place, Sent } from "../../checkers/ledger/sent.js";
+import { type Complain, violation } from "../../checkers/violation.js";
 import { outcomeOf } from "../history-recorder.js";
 import type { ClientLife, SocketLife } from "../sim-client.js";
 import type { Goal, Surroundings } from "../simulated-protocol.js";
@@ -73,6 +74,21 @@ const RUSH_MS = 200;
 export const topicOf = ({ quire }: ClientLife, name: string): Topic<string> => quire.topic(name, { serializer: text });
 
 export const drawKey = ({ name, random }: RoleLife, keys = 8): string => `${name}-k${random.below(keys)}`;
+
+/** Returns a key that no other record has. */
+export const newKey = ({ name, stage }: RoleLife): string => `${name}-n${stage.ledger.byValue.size}`;
+
+/**
+ * Marks the ledger's key of a record that MQTT subscribers do not get: it has no key in the log, or it has a delay,
+ * which a mapped key would refuse. Only keys of one level are mapped to the shared topic.
+ */
+export const notForMqtt = (key: string): string => `${key}/unmapped`;
+
+/** Reports a broken rule of a protocol, which the ledger does not know. */
+export const complainOf =
+  (stage: Stage, subject: string): Complain =>
+  (invariant, actual) =>
+    stage.onViolation(violation(invariant, subject, "no exception", actual));
 
 /** Pauses a writer. Writers rush during a growth, so that a run with few records has many that meet a fence. */
 export function pace({ stage, random, pause }: RoleLife, meanMs: number): Promise<void> {
