@@ -309,3 +309,6 @@ export const REBUILD_LEVEL = 11;
 
 /** A broker can be asked to verify its stored data, and for copies of the entries that another replica has lost. */
 export const VERIFICATION_LEVEL = 11;
+
+/** An MQTT coordinator stores the fences of its sources, so that a backlog keeps its order through a growth. */
+export const MQTT_FENCES_LEVEL = 11;

@@ -88,8 +88,9 @@ export class Housekeeping {
   }
 
   async #checkSources(): Promise<void> {
-    const { positions, tracks } = this.#leadership.tables.backlogs;
-    const oldest = new Map(Array.from(positions.keys(), (source) => [source, Number.POSITIVE_INFINITY]));
+    const { positions, fences, tracks } = this.#leadership.tables.backlogs;
+    const sources = [...positions.keys(), ...fences.keys()];
+    const oldest = new Map(sources.map((source) => [source, Number.POSITIVE_INFINITY]));
     await this.#lane.each(tracks, ({ source, offsets }) => {
       const known = oldest.get(source);
       if (known !== undefined) oldest.set(source, Math.min(known, offsets.offsetAt(offsets.first)));

@@ -1,3 +1,4 @@
+import { MQTT_FENCES_LEVEL } from "../../../../base/feature-level.js";
 import type { ReplicaSetId } from "../../../../base/ids.js";
 import { KIB } from "../../../../base/limits.js";
 import { runSliced, type Sliced, scan } from "../../../../base/scheduler/sliced.js";
@@ -5,6 +6,7 @@ import { FilterTree } from "../../model/filter-tree.js";
 import type { StoredMessage } from "../../model/message.js";
 import { isShared, withoutShare } from "../../model/names.js";
 import type { Cut, Matches } from "../../state/sessions/steps.js";
+import { fencesBefore } from "../feed/fences-before.js";
 import { type FeedReceiver, MessageFeed } from "../feed/message-feed.js";
 import type { Leadership } from "./leadership.js";
 
@@ -29,9 +31,13 @@ export class Matcher implements FeedReceiver {
   /** Resolves when the stored filters are in the trees. */
   readonly #loaded: Promise<void>;
   #isLoaded = false;
+  /** The version of the view whose fences are written. */
+  #fencesVersion = -1;
 
   constructor(leadership: Leadership) {
     this.#leadership = leadership;
+    // Restored backlogs have no fences yet, and a device may connect at once.
+    if (leadership.tables.backlogs.lists.size > 0) this.#writeFences();
     this.#loaded = runSliced(leadership.routing.scheduler.of({}), this.#load());
   }
 
@@ -74,6 +80,7 @@ export class Matcher implements FeedReceiver {
 
   /** Stores the positions that have advanced without matches. */
   writePositions(): void {
+    if (this.#feed !== undefined) this.#writeFences();
     for (const source of this.#unwritten) {
       this.#leadership.writer.write({
         kind: "match",
@@ -107,6 +114,7 @@ export class Matcher implements FeedReceiver {
 
   advanced(source: ReplicaSetId, next: number): Promise<void> | undefined {
     if (this.#found.size === 0) return void this.#unwritten.add(source);
+    this.#writeFences();
     const { writer } = this.#leadership;
     let [matches, chars, part]: [Matches[], number, number] = [[], 0, 0];
     for (const [filter, runs] of this.#found) {
@@ -126,6 +134,20 @@ export class Matcher implements FeedReceiver {
     this.#feed?.close();
     this.#feed = undefined;
     this.#unwritten.clear();
+  }
+
+  /** Writes the recorded fences that the tables lack. They must precede the matches of their source. */
+  #writeFences(): void {
+    const { routing, tables, writer } = this.#leadership;
+    const { view, mqtt } = routing;
+    if (view.version === this.#fencesVersion || view.featureLevel < MQTT_FENCES_LEVEL) return;
+    this.#fencesVersion = view.version;
+    for (const source of mqtt.mappings.sources()) {
+      const fences = fencesBefore(view, source);
+      if (fences.length === 0 || !fences.every(([, fence]) => Number.isFinite(fence))) continue;
+      if (String(fences) !== String(tables.backlogs.fences.get(source.id)))
+        writer.write({ kind: "fences", source: source.id, fences });
+    }
   }
 
   /** No list can appear meanwhile, because `subscribe` waits. */

@@ -10,6 +10,7 @@ import type { Cut } from "../../state/sessions/steps.js";
 import type { Source } from "../mappings-port.js";
 import type { MqttRouting } from "../mqtt-routing.js";
 import { expected, retrying } from "../retrying.js";
+import { fencesBefore } from "./fences-before.js";
 import type { DecodedBatch } from "./message-cache.js";
 
 export interface FeedReceiver {
@@ -31,8 +32,8 @@ const WORK_PER_MESSAGE = 10;
 const CLOSED = new QuireError("CANCELLED", "the feed is closed");
 
 /**
- * Reads the messages of all sources, in the order of each. Between two turns of the event loop, exactly those before
- * `positions` have been visited.
+ * Reads the messages of all sources, in the order of each. A source that a growth has added follows the fences in its
+ * ancestors. Between two turns of the event loop, exactly the messages before `positions` have been visited.
  */
 export class MessageFeed {
   readonly positions: Map<ReplicaSetId, number>;
@@ -40,6 +41,8 @@ export class MessageFeed {
   readonly #receiver: FeedReceiver;
   readonly #reading = new Map<ReplicaSetId, AbortController>();
   readonly #waiters = new Map<(error?: QuireError) => void, Cut>();
+  /** The sources that wait for a fence, by the ancestor that has it. */
+  readonly #held = new Map<ReplicaSetId, (() => void)[]>();
   /** The first offsets that do not apply, because a restored position precedes them. */
   readonly #waived: ReadonlyMap<ReplicaSetId, number>;
   readonly #unwatch: () => void;
@@ -59,7 +62,10 @@ export class MessageFeed {
     this.#receiver = receiver;
     this.#waived = new Map(waived);
     this.positions = new Map(positions ?? routing.mqtt.mappings.sources().map(({ id }) => [id, AT_END]));
-    this.#unwatch = routing.view.watch(() => this.#followSources());
+    this.#unwatch = routing.view.watch(() => {
+      this.#followSources();
+      for (const ancestor of this.#held.keys()) this.#wakeDescendants(ancestor);
+    });
     this.#followSources();
   }
 
@@ -118,7 +124,9 @@ export class MessageFeed {
     const known = this.positions.get(id) ?? firstOffset;
     // Only the recovery from a lost quorum can leave these offsets beyond the end.
     const lowest = firstOffset > highWatermark || this.#waived.get(id) === firstOffset ? 0 : firstOffset;
-    const from = known === AT_END ? readableOffset : Math.min(Math.max(known, lowest), highWatermark);
+    const isAtEnd = known === AT_END && (await this.#beginsBehindFences(source, signal));
+    signal.throwIfAborted();
+    const from = isAtEnd ? readableOffset : Math.min(Math.max(known, lowest), highWatermark);
     dropped.count("retention", Math.max(0, logStartOffset - from), {
       topic,
       partition,
@@ -127,6 +135,7 @@ export class MessageFeed {
     });
     const start = offset(Math.max(from, logStartOffset));
     await this.#advance(id, start);
+    await this.#awaitAncestors(() => fencesBefore(this.#routing.view, source), signal);
     const reader = follow(
       this.#routing,
       { topic, topicId, partition },
@@ -141,6 +150,31 @@ export class MessageFeed {
     } finally {
       reader.close();
     }
+  }
+
+  /**
+   * Whether the feed has begun behind the fences before a source. Otherwise it must read all of the source, or the last
+   * message of a name would be an old one from an ancestor.
+   */
+  async #beginsBehindFences(source: Source, signal: AbortSignal): Promise<boolean> {
+    const fences = fencesBefore(this.#routing.view, source);
+    await this.#awaitAncestors(() => fences.map(([ancestor]) => [ancestor, 0]), signal);
+    return this.#hasReached(fences);
+  }
+
+  /** Like `reach`, without a time limit, and for a cut that changes with the view. */
+  async #awaitAncestors(cut: () => Cut, signal: AbortSignal): Promise<void> {
+    for (;;) {
+      signal.throwIfAborted();
+      const [ancestor] = cut().find((wanted) => !this.#hasReached([wanted])) ?? [];
+      if (ancestor === undefined) return;
+      await new Promise<void>((wake) => this.#held.set(ancestor, [...(this.#held.get(ancestor) ?? []), wake]));
+    }
+  }
+
+  #wakeDescendants(ancestor: ReplicaSetId): void {
+    for (const wake of this.#held.get(ancestor) ?? []) wake();
+    this.#held.delete(ancestor);
   }
 
   /** Nobody checks a compressed Kafka batch when it is written. Its damage must not stop the messages behind it. */
@@ -217,6 +251,7 @@ export class MessageFeed {
 
   #advance(source: ReplicaSetId, position: number): Promise<void> | undefined {
     this.positions.set(source, position);
+    if (this.#held.size > 0) this.#wakeDescendants(source);
     for (const [done, cut] of this.#waiters) if (this.#hasReached(cut)) done();
     return this.#receiver.advanced?.(source, position);
   }

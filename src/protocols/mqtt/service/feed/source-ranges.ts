@@ -5,6 +5,7 @@ import type { TopicPartition } from "../../../../core/cluster/view.js";
 import type { Cut } from "../../state/sessions/steps.js";
 import type { LeaderCall, LeaderCalls } from "../leader-calls-port.js";
 import type { MqttRouting } from "../mqtt-routing.js";
+import { fencesBefore } from "./fences-before.js";
 
 export function partitionAt({ view }: MqttRouting, id: ReplicaSetId): TopicPartition | undefined {
   const found = view.partitionOf(id);
@@ -47,12 +48,22 @@ export class SourceRanges {
 
   /**
    * Returns the earliest offsets at which subscriptions with these filters may begin. An open transaction holds the cut
-   * back, and not the SUBACK.
+   * back, and not the SUBACK. Before a fence, it also holds back the cut in the descendants.
+   *
+   * Descendants come first, because a scan must let them hand over their retained messages before it visits the homes.
    */
-  cutFor(filters: readonly string[]): Promise<Cut> {
-    const { mappings } = this.#routing.mqtt;
-    const sources = new Set(filters.flatMap((filter) => mappings.sourcesOf(filter).map(({ id }) => id)));
-    return Promise.all(Array.from(sources, async (id) => [id, (await this.of(id)).readableOffset] as const));
+  async cutFor(filters: readonly string[]): Promise<Cut> {
+    const { view, mqtt } = this.#routing;
+    const sources = [...new Set(filters.flatMap((filter) => mqtt.mappings.sourcesOf(filter)))];
+    const ends = new Map(
+      await Promise.all(sources.map(async ({ id }) => [id, (await this.of(id)).readableOffset] as const)),
+    );
+    const isAhead = ([ancestor, fence]: Cut[number]): boolean =>
+      Number.isFinite(fence) && (ends.get(ancestor) as number) < fence;
+    return sources
+      .map((source) => ({ id: source.id, fences: fencesBefore(view, source) }))
+      .sort((a, b) => b.fences.length - a.fences.length)
+      .map(({ id, fences }) => [id, fences.some(isAhead) ? 0 : (ends.get(id) as number)]);
   }
 
   #begin(source: ReplicaSetId): Promise<OffsetRange> {

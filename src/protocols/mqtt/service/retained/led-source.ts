@@ -12,6 +12,7 @@ import { type Copy, DELETED, messageOfValue } from "../../state/retained/retaine
 import { retainedLimits } from "../../state/retained/retained-limits.js";
 import { RetainedStore } from "../../state/retained/retained-store.js";
 import { Sweeper } from "../../state/retained/sweeper.js";
+import { fencesBefore } from "../feed/fences-before.js";
 import type { Mappings, Source } from "../mappings-port.js";
 import type { MqttRouting } from "../mqtt-routing.js";
 import { expected } from "../retrying.js";
@@ -150,15 +151,16 @@ export class LedSource {
     });
   }
 
-  async adopt({ copies, isRestore }: AdoptRequest): ReturnType<RetainedCalls["adopt"]> {
+  async adopt({ copies, isRestore, fence = 0 }: AdoptRequest): ReturnType<RetainedCalls["adopt"]> {
     const { store } = this;
-    await this.indexer.reach();
+    await this.indexer.reach(Math.max(fence, readableOffset(store.replica)));
     return await store.exclusively(async () => {
       if (!copies.every(({ key }) => this.#mover.isHome(key))) return "elsewhere";
       for (const { key } of copies) this.#mover.keep(key);
       const newer = copies.map(fromSent).filter(({ key, acceptedMs }) => {
         const row = store.state.table.get(key);
         if (row === undefined || (isRestore && row.bytes === 0)) return true;
+        if (row.offset >= 0 && row.offset < fence) return true;
         // Within one millisecond, a record of this partition wins, and otherwise the later arrival.
         return acceptedMs > row.acceptedMs || (acceptedMs === row.acceptedMs && row.offset < 0);
       });
@@ -223,12 +225,22 @@ export class LedSource {
     const needsAll = ends.length < requests.length;
     if (needsAll) await this.#confirm();
     await this.indexer.reach(needsAll ? undefined : Math.max(...ends));
+    if (ends.some((end) => end > 0) && !(await this.#hasHandedOver())) return false;
     const { version, former } = mqttOf(routing.view);
     const haveArrived =
       former.length === 0 ||
       (await arrivals.from([...new Set(requests.flatMap(({ filter }) => this.#others(filter)))]));
     this.store.check();
     return haveArrived && version === mqttOf(routing.view).version;
+  }
+
+  /**
+   * After a growth, writers send a name's records to a descendant of its home. A scan passes the descendant first, and
+   * waits here. It would otherwise get an old value from the home, and the new one neither there nor live.
+   */
+  async #hasHandedOver(): Promise<boolean> {
+    if (this.#mover.homeVersion >= 0 || fencesBefore(this.#parts.routing.view, this.store.at).length === 0) return true;
+    return await this.#isDoneSoon(this.#mover.run());
   }
 
   /** Only the home of a name shows its message. A stray may be older than what subscribers have got from there. */

@@ -3,6 +3,7 @@ import { mqttOf } from "../../state/mappings/mqtt-mappings.js";
 import { nameOf, type Row } from "../../state/retained/name-table.js";
 import { retainedLimits } from "../../state/retained/retained-limits.js";
 import type { RetainedStore } from "../../state/retained/retained-store.js";
+import { fencesBefore } from "../feed/fences-before.js";
 import type { Mappings, Source } from "../mappings-port.js";
 import type { RetainedParts } from "./led-source.js";
 import { toSent } from "./retained-calls.js";
@@ -108,15 +109,18 @@ export class Mover {
 
   async #move(strays: readonly Row[]): Promise<void> {
     const store = this.#store;
-    const { mappings, calls } = this.#parts;
+    const { routing, mappings, calls } = this.#parts;
+    const fences = new Map(fencesBefore(routing.view, store.at).filter(([, fence]) => Number.isFinite(fence)));
     if (strays.some(({ key }) => homeOfKey(mappings, key) === undefined)) await mappings.prepare();
     for (const rows of inSteps(strays, ({ key, bytes }) => key.length + bytes)) {
       this.#leaving = new Set(rows.map(({ key }) => key));
       const handovers = [...groupBy(await store.read(rows), ({ key }) => homeOfKey(mappings, key)?.id)].map(
         async ([home, copies]) => {
           const isOther = home !== undefined && home !== store.replica.replicaSetId;
-          if (!isOther || (await calls.adopt(home, { copies: copies.map(toSent), isRestore: false })) === "elsewhere")
-            throw store.notReady("the mappings have changed");
+          const outcome = isOther
+            ? await calls.adopt(home, { copies: copies.map(toSent), isRestore: false, fence: fences.get(home) })
+            : "elsewhere";
+          if (outcome === "elsewhere") throw store.notReady("the mappings have changed");
         },
       );
       await Promise.all(handovers);

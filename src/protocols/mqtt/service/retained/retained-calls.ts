@@ -32,6 +32,8 @@ export interface AdoptRequest {
   readonly copies: readonly SentCopy[];
   /** Restored messages replace deletions. */
   readonly isRestore: boolean;
+  /** Present if the sender is a descendant. The home's records before this offset are older, whatever their times. */
+  readonly fence?: number | undefined;
 }
 
 export interface RetainedRecord extends Pick<Copy, "key" | "offset"> {

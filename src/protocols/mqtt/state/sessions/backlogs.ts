@@ -5,7 +5,7 @@ import type { Grant } from "../../model/subscription.js";
 import type { BacklogQueue } from "./backlog-queue.js";
 import type { Ledger } from "./ledger.js";
 import { MatchList, type Subscriber, Subscription, Track } from "./match-list.js";
-import type { Matches, Place, StepOf } from "./steps.js";
+import type { Cut, Matches, Place, StepOf } from "./steps.js";
 
 interface Cursor {
   readonly subscription: Subscription;
@@ -21,6 +21,8 @@ export class Backlogs {
   lists = new Map<string, MatchList>();
   /** The offset up to which each source is matched. -1 while its leader has not told where to begin. */
   readonly positions = new Map<ReplicaSetId, number>();
+  /** For a source that a growth has added, the fences in its ancestors, oldest first. */
+  readonly fences = new Map<ReplicaSetId, Cut>();
   /** The tracks of all lists, oldest first. None is empty. */
   tracks = new Set<Track>();
   /** The earlier parts of a `match` step. */
@@ -107,17 +109,30 @@ export class Backlogs {
    */
   take(subscriptions: Iterable<Subscription>, count: number, turn: number): Taken[] {
     if (count <= 0) return [];
-    return takeInTurns(cursorsOf(subscriptions), { count, turn }, (cursors) => this.#takeOldest(cursors));
+    const all = cursorsOf(subscriptions);
+    if (all.length === 1 || this.fences.size === 0)
+      return takeInTurns(all, { count, turn }, (cursors) => this.#takeOldest(cursors));
+    const bySource = new Map(all.map((cursors) => [(cursors[0] as Cursor).track.source, cursors]));
+    const oldestIn = (source: ReplicaSetId): number => oldestOf(bySource.get(source) ?? []);
+    return takeInTurns([...bySource.keys()], { count, turn }, (source) =>
+      this.#takeOldest(bySource.get(this.#nextFor(source, oldestIn)) as Cursor[]),
+    );
   }
 
   /** Like `take`, for a large session. */
   takeQueued(queue: BacklogQueue, count: number, turn: number): Taken[] {
     if (count <= 0) return [];
-    return takeInTurns(queue.sources(), { count, turn }, (source) => this.#takeOldestQueued(queue, source));
+    const oldestIn = (source: ReplicaSetId): number => queue.oldest(source)?.offset ?? Number.POSITIVE_INFINITY;
+    return takeInTurns(queue.sources(), { count, turn }, (source) =>
+      this.#takeOldestQueued(queue, this.#nextFor(source, oldestIn)),
+    );
   }
 
   trim({ source, before }: StepOf<"trim">): void {
-    if (before === undefined) this.positions.delete(source);
+    if (before === undefined) {
+      this.positions.delete(source);
+      this.fences.delete(source);
+    }
     for (const track of this.tracks)
       if (track.source === source)
         this.#discard(track, track.offsets.ordinalOf(before ?? Number.POSITIVE_INFINITY), "retention");
@@ -135,9 +150,13 @@ export class Backlogs {
     if (this.#runs > backlogRuns) this.#shrink(Math.floor(backlogRuns * 0.9));
   }
 
+  /** A source gives its turn to the oldest ancestor in which the subscriber has messages before the fence. */
+  #nextFor(source: ReplicaSetId, oldestIn: (source: ReplicaSetId) => number): ReplicaSetId {
+    return this.fences.get(source)?.find(([ancestor, fence]) => oldestIn(ancestor) < fence)?.[0] ?? source;
+  }
+
   #takeOldest(cursors: readonly Cursor[]): Taken | undefined {
-    let offset = Number.POSITIVE_INFINITY;
-    for (const cursor of cursors) offset = Math.min(offset, cursor.offset);
+    const offset = oldestOf(cursors);
     if (offset === Number.POSITIVE_INFINITY) return undefined;
     const grants: Grant[] = [];
     for (const cursor of cursors) {
@@ -211,6 +230,12 @@ export class Backlogs {
     if (offsets.runs === 0 && this.tracks.delete(track))
       list.tracks = list.tracks.toSpliced(list.tracks.indexOf(track), 1);
   }
+}
+
+function oldestOf(cursors: readonly Cursor[]): number {
+  let offset = Number.POSITIVE_INFINITY;
+  for (const cursor of cursors) offset = Math.min(offset, cursor.offset);
+  return offset;
 }
 
 function takeInTurns<Source>(

@@ -23,6 +23,7 @@ export class CoordinatorState implements ModuleState {
       ledger.counts.serial === 0 &&
       backlogs.lists.size === 0 &&
       backlogs.positions.size === 0 &&
+      backlogs.fences.size === 0 &&
       backlogs.staged.length === 0
     );
   }

@@ -196,6 +196,8 @@ export type LeaderStep =
       readonly matches: readonly Matches[];
       readonly next?: number;
     }
+  /** The fences in the ancestors of a source that a growth has added, oldest first. From feature level 11 on. */
+  | { readonly kind: "fences"; readonly source: ReplicaSetId; readonly fences: Cut }
   /** A source has lost its records before an offset. Without one, the source is deleted. */
   | { readonly kind: "trim"; readonly source: ReplicaSetId; readonly before?: number | undefined }
   /** Sends the wills and ends the sessions that are due. */

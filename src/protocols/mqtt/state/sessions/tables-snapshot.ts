@@ -49,6 +49,8 @@ interface Snapshot extends Pick<Ledger, "counts" | "dropped">, Pick<PublishOutbo
   readonly filters: string[];
   readonly tracks: [list: number, source: ReplicaSetId, changes: number, first: number, ends: number[]][];
   readonly positions: Cut;
+  /** From feature level 11 on. */
+  readonly fences?: [ReplicaSetId, Cut][];
   readonly staged: readonly Matches[];
   readonly sessions: SessionRow[];
   readonly groups: GroupRow[];
@@ -77,6 +79,7 @@ export function encodeTablesInSlices({ ledger, backlogs, outbox, sessions, group
     filters: SavedRows.of(lists, ({ filter }) => filter),
     tracks: SavedRows.of(tracks, ([list, ...rest]): Snapshot["tracks"][number] => [indexOf(list), ...rest]),
     positions: [...backlogs.positions],
+    ...(backlogs.fences.size > 0 && { fences: [...backlogs.fences] }),
     staged: backlogs.staged,
     sessions: captureSessions([...sessions.byClientId.values()], subscriptions),
     groups: SavedRows.of(
@@ -165,6 +168,7 @@ function* tablesOf(snapshot: Snapshot): Sliced<Tables> {
     backlogs.addTrack(new Track(lists[list] as MatchList, source, new OffsetRuns(first, ends))).changes = changes;
   });
   for (const [source, offset] of snapshot.positions) backlogs.positions.set(source, offset);
+  for (const [source, fences] of snapshot.fences ?? []) backlogs.fences.set(source, fences);
   backlogs.staged = snapshot.staged;
   for (const row of snapshot.sessions) yield* restoreSession(tables, snapshot.filters, row);
   yield* visitEach(snapshot.groups, (row) =>

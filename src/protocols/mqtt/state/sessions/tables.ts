@@ -83,6 +83,8 @@ export class Tables {
           else deliveries.fill(subscriber as StoredSession);
         }
         return undefined;
+      case "fences":
+        return void backlogs.fences.set(step.source, step.fences);
       case "trim":
         return void backlogs.trim(step);
       case "expire":
