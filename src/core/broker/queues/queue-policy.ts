@@ -79,6 +79,8 @@ export interface ConsumerRules {
   readonly isIdle: boolean;
   /** Whether no job may be handed out yet. */
   readonly isAwaiting: boolean;
+  /** Whether no further job would be handed out before those that are handed out now are settled. */
+  readonly isSerial: boolean;
   /** Present while jobs wait for an ancestor of this partition. */
   readonly wait: QueueWait | undefined;
   /** Whether new messages must wait, because the queue may be about to be deleted. */

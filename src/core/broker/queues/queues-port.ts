@@ -266,7 +266,13 @@ export interface QueueReport extends Readonly<Record<JobState, number>> {
 /** The requests for one partition of a served queue, which `ConsumerRules` answers. From feature level 9 on. */
 export interface ConsumerRequests {
   /** Makes a worker a consumer. Returns false if that conflicts with an exclusive one. */
-  join(request: { readonly worker: string; readonly priority: number; readonly isExclusive: boolean }): boolean;
+  join(request: {
+    readonly worker: string;
+    readonly priority: number;
+    readonly isExclusive: boolean;
+    /** Whether it takes one job at a time. Only the leader keeps this, because a consumer joins each leader again. */
+    readonly isSerial?: boolean;
+  }): boolean;
   /**
    * `isFinal`: the client has ended its consumer of an auto-delete queue, and no broker has. From feature level 10 on.
    */

@@ -125,6 +125,8 @@ export interface QueueConsumer extends DeliveryEvents {
    * with each delivery.
    */
   readonly room: number;
+  /** Whether it never gets a message before it has settled the previous one. */
+  readonly isSerial?: boolean;
   /** Whether the broker is stopping. The end of the consumer then deletes no durable auto-delete queue. */
   readonly isInterrupted?: boolean;
   deliver(deliveries: readonly Delivery[]): void;

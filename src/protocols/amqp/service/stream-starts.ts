@@ -6,6 +6,7 @@
 import { type CallContext, countdown, ownCall } from "../../../base/call-context.js";
 import { QuireError } from "../../../base/errors.js";
 import { topicNotFound } from "../../../base/refusals.js";
+import { ancestorsOf } from "../../../base/topics/growth.js";
 import type { Position } from "../../../core/broker/data-plane-port.js";
 import { listOffsets } from "../../../server/routing/list-offsets.js";
 import { amqpLimits } from "../model/amqp-limits.js";
@@ -51,8 +52,11 @@ export async function startsOf(
       stream,
     );
   }
-  return (await offsetRanges(routing, stream.topic, call)).map(({ earliest, latest }) => {
-    const deliverFrom = Math.max(earliest, given ?? latest - 1);
+  return (await offsetRanges(routing, stream.topic, call)).map(({ earliest, latest }, partition) => {
+    // A consumer that resumes before a fence has seen nothing of the partitions behind it.
+    const ancestors = ancestorsOf(routing.view.topic(stream.topic) ?? {}, partition);
+    const isUnseen = given !== undefined && ancestors.some(({ fence }) => given <= (fence ?? given));
+    const deliverFrom = isUnseen ? earliest : Math.max(earliest, given ?? latest - 1);
     return { readFrom: Math.min(deliverFrom, latest), deliverFrom };
   });
 }

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { growthOutlook } from "../../../../src/console/api/growth-outlook.js";
 import { tableOfJson } from "../../../../src/protocols/amqp/model/table-json.js";
-import type { Disposition } from "../../../../src/protocols/amqp/service/amqp-queue.js";
+import type { Delivery, Disposition } from "../../../../src/protocols/amqp/service/amqp-queue.js";
 import { DAY_MS, numbers, Scenario, type ScenarioClient, SECOND_MS } from "../../../simulation/scenarios/scenario.js";
 import { keyIn } from "../../../support/grown-topic.js";
 import { call, ScenarioConsumer, ScenarioQueue, valuesOf } from "./stored-queue-support.js";
@@ -86,4 +86,55 @@ test("a stream delivers a key in order", () =>
     consumer.subscription.offer();
     await scenario.until(() => consumer.seen.length === 30);
     assert.deepEqual(consumer.values, numbers(30));
+  }));
+
+test("a consumer with a prefetch of 1 gets a message that it requeues after a long time before those of the child", () =>
+  Scenario.run(async (scenario, client) => {
+    const queue = await ScenarioQueue.declare(scenario, "q", ADOPTED);
+    await growWithBacklog(client, [2]);
+    let failures = 0;
+    const consumer = await queue.consume(queue.followers[0], {
+      prefetch: 1,
+      async handle({ value }) {
+        if (value !== 9 || ++failures > 3) return "ack";
+        await scenario.sleep(8 * SECOND_MS);
+        return "requeue";
+      },
+    });
+    await scenario.until(() => consumer.seen.length === 23);
+    assert.deepEqual(consumer.values, [...numbers(10), 9, 9, 9, ...numbers(20).slice(10)]);
+  }));
+
+test("messages that a getter requeues return to their places on both sides of a fence", () =>
+  Scenario.run(async (scenario, client) => {
+    const queue = await ScenarioQueue.declare(scenario, "q", ADOPTED);
+    await growWithBacklog(client, [2]);
+    const getter = queue.on().getter({ lost: assert.fail }, call);
+    const deliveries: Delivery[] = [];
+    while (deliveries.length < 15) deliveries.push((await getter.get())?.delivery ?? assert.fail("a message waits"));
+    await scenario.sleep(30 * SECOND_MS);
+    await getter.settle(deliveries, "requeue");
+    assert.deepEqual(valuesOf(await queue.getAll()), numbers(20));
+  }));
+
+test("a stream consumer that resumes before a fence gets all messages of the children", () =>
+  Scenario.run(async (scenario, client) => {
+    const stream = await ScenarioQueue.declare(scenario, "s", { ...ADOPTED, "x-queue-type": "stream" });
+    await growWithBacklog(client, [2, 4]);
+    const consumer = Object.assign(new ScenarioConsumer({ handle: async () => "ack" }), {
+      arguments: tableOfJson({ "x-stream-offset": 7 }),
+    });
+    consumer.subscription = await stream.on().consume(consumer, call);
+    consumer.subscription.offer();
+    await scenario.sleep(SECOND_MS);
+    assert.deepEqual(consumer.values, numbers(30).slice(7));
+  }));
+
+test("the routing key is the record key also while an adopted topic has one partition", () =>
+  Scenario.run(async (scenario, client) => {
+    const queue = await ScenarioQueue.declare(scenario, "q", ADOPTED);
+    await queue.publish([1]);
+    const keys: unknown[] = [];
+    for await (const record of client.topic.read({ from: "earliest", to: "latest" })) keys.push(record.key);
+    assert.deepEqual(keys, ["q"]);
   }));

@@ -141,6 +141,10 @@ export class ScenarioConsumer implements QueueConsumer {
     return this.isCongested ? 0 : (this.#options.prefetch ?? 1_000) - this.unsettled.length;
   }
 
+  get isSerial(): boolean {
+    return this.#options.prefetch === 1;
+  }
+
   get values(): number[] {
     return valuesOf(this.seen);
   }

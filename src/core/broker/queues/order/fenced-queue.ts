@@ -5,6 +5,7 @@ import type { PartitionWait } from "../../../../base/topics/partition-wait.js";
 import type { Dispatcher } from "../dispatch/dispatcher.js";
 import { notReady } from "../dispatch/not-ready.js";
 import type { QueueWait } from "../queues-port.js";
+import type { DueJobs } from "./order-port.js";
 import { relativeAt } from "./relative-at.js";
 
 const PAUSE_MS_MIN = 20;
@@ -13,7 +14,7 @@ const PAUSE_MS_MAX = 500;
 const UNATTENDED_PAUSE_MS = 10_000;
 /**
  * Jobs that are handed out hold a descendant back until none has been finished for this time. A consumer may keep one
- * for hours, or acknowledge only after further ones.
+ * for hours, or acknowledge only after further ones. The limit does not apply to one that could take no further job.
  */
 const STALLED_MS = 5_000;
 
@@ -25,7 +26,9 @@ export class FencedQueue {
   /** The last answer of the oldest one. */
   #wait: PartitionWait | undefined;
   /** The first answer in which all of the remaining jobs were handed out. */
-  #handedOut: { readonly remaining: number; readonly sinceMs: number } | undefined;
+  #handedOut: { readonly running: number; readonly sinceMs: number } | undefined;
+  /** The gets that are under way, and need not wait. */
+  #gets = 0;
   #timer: Timer | undefined;
   #pauseMs = PAUSE_MS_MIN;
   #askedMs = Number.NEGATIVE_INFINITY;
@@ -46,7 +49,7 @@ export class FencedQueue {
   }
 
   get isHeld(): boolean {
-    return this.#ancestors.length > 0;
+    return this.#ancestors.length > 0 && this.#gets === 0;
   }
 
   /** Undefined unless jobs wait for an ancestor. */
@@ -58,16 +61,25 @@ export class FencedQueue {
   }
 
   /**
-   * For a client that asks for a single job, and takes "none" for an empty queue. Resolves with false only if an
-   * ancestor has a job for it, or this partition has no records yet.
+   * Runs `get` for a client that asks for a single job, and takes "none" for an empty queue. Returns null only if an
+   * ancestor has a job for it, or this partition has no records yet. The jobs that are handed out do not keep it
+   * waiting, but precede its next one if they return.
    *
    * @throws QuireError NOT_READY
    */
-  async mayGet(): Promise<boolean> {
-    const outcome = await this.#ask(0).catch(toRefusal);
-    if (this.isHeld && outcome instanceof Error)
-      throw notReady(this.#dispatcher, `waits for partition ${this.#ancestors[0]}: ${outcome.message}`);
-    return !this.isHeld;
+  async forGetter<Got>(get: () => Promise<Got>): Promise<Got | null> {
+    for (const ancestor of this.#ancestors) {
+      const due = await this.#ask(ancestor).catch(toRefusal);
+      if (!this.#ancestors.includes(ancestor)) continue;
+      if (due instanceof Error) throw notReady(this.#dispatcher, `waits for partition ${ancestor}: ${due.message}`);
+      if (due === undefined || due.waiting > 0) return null;
+    }
+    this.#gets += 1;
+    try {
+      return await get();
+    } finally {
+      this.#gets -= 1;
+    }
   }
 
   close(): void {
@@ -84,35 +96,49 @@ export class FencedQueue {
     if (!group.isUnattended || this.#wait?.offset === undefined || nowMs - this.#askedMs >= UNATTENDED_PAUSE_MS) {
       this.#askedMs = nowMs;
       // After a failure, the jobs go on waiting, and the question is repeated.
-      await this.#ask(STALLED_MS).catch(toRefusal);
+      await this.#askForConsumers().catch(toRefusal);
     }
-    if (!this.isHeld || this.#dispatcher.isClosed) return;
+    if (this.#ancestors.length === 0 || this.#dispatcher.isClosed) return;
     this.#pollAfter(this.#pauseMs);
     this.#pauseMs = Math.min(2 * this.#pauseMs, PAUSE_MS_MAX);
   }
 
-  /** Asks the ancestors in turn, up to the first one that has not passed its fence. */
-  async #ask(stalledMs: number): Promise<void> {
-    const dispatcher = this.#dispatcher;
-    const { partition, group } = dispatcher;
-    const { view, clock } = partition.services;
+  /** Asks the ancestors in turn, up to the first one that keeps a consumer waiting. */
+  async #askForConsumers(): Promise<void> {
     for (let [ancestor] = this.#ancestors; ancestor !== undefined; [ancestor] = this.#ancestors) {
-      const relatives = ancestorsOf(view.topic(partition.topic) ?? {}, partition.partition);
-      const fence = relatives.find((each) => each.partition === ancestor)?.fence;
-      if (fence == null) return;
-      this.#wait ??= { partition: ancestor, offset: fence };
-      const { waiting, running } = await partition.services
-        .queueCluster()
-        .askRelative({ kind: "due-jobs", ...relativeAt(partition, ancestor), group: group.info.id, fence });
-      if (dispatcher.isClosed) return;
+      const due = await this.#ask(ancestor);
+      if (due === undefined) return;
       if (this.#ancestors[0] !== ancestor) continue;
-      const [remaining, nowMs] = [waiting + running, clock.monotonicMs()];
-      this.#wait = { partition: ancestor, offset: fence, remaining };
-      if (waiting > 0) return;
-      if (this.#handedOut?.remaining !== remaining) this.#handedOut = { remaining, sinceMs: nowMs };
-      if (running > 0 && nowMs - this.#handedOut.sinceMs < stalledMs) return;
+      if (!this.#isStalled(due)) return;
       this.#passOldest();
     }
+  }
+
+  /** Passes the oldest ancestor if it has nothing left. Returns undefined if there can be no answer. */
+  async #ask(ancestor: number): Promise<DueJobs | undefined> {
+    const { partition, group } = this.#dispatcher;
+    const relatives = ancestorsOf(partition.services.view.topic(partition.topic) ?? {}, partition.partition);
+    const fence = relatives.find((each) => each.partition === ancestor)?.fence;
+    if (fence == null) return undefined;
+    if (this.#ancestors[0] === ancestor) this.#wait ??= { partition: ancestor, offset: fence };
+    const due = await partition.services
+      .queueCluster()
+      .askRelative({ kind: "due-jobs", ...relativeAt(partition, ancestor), group: group.info.id, fence });
+    if (this.#dispatcher.isClosed) return undefined;
+    if (this.#ancestors[0] !== ancestor) return due;
+    const remaining = due.waiting + due.running;
+    this.#wait = { partition: ancestor, offset: fence, remaining };
+    if (remaining === 0) this.#passOldest();
+    return due;
+  }
+
+  /** Whether consumers that could take further jobs have waited too long for those that are handed out. */
+  #isStalled({ waiting, running, isSerial }: DueJobs): boolean {
+    const { partition, consumers } = this.#dispatcher;
+    const nowMs = partition.services.clock.monotonicMs();
+    if (waiting > 0 || isSerial === true || consumers?.count === 0) this.#handedOut = undefined;
+    else if (this.#handedOut?.running !== running) this.#handedOut = { running, sinceMs: nowMs };
+    return nowMs - (this.#handedOut?.sinceMs ?? nowMs) >= STALLED_MS;
   }
 
   #passOldest(): void {
@@ -120,7 +146,7 @@ export class FencedQueue {
     this.#ancestors = this.#ancestors.slice(1);
     this.#wait = undefined;
     this.#handedOut = undefined;
-    if (this.isHeld) return;
+    if (this.#ancestors.length > 0) return;
     partition.writer.addLater({ kind: "pass-ancestors", group: group.info.id });
     this.#dispatcher.wake();
   }

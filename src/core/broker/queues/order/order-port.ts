@@ -45,6 +45,8 @@ export interface DueJobsRequest {
 export interface DueJobs {
   readonly waiting: number;
   readonly running: number;
+  /** See `ConsumerRules.isSerial`. Absent in the answer of release 0.4.0. */
+  readonly isSerial?: boolean;
 }
 
 export interface OrderRequests {

@@ -19,10 +19,11 @@ export async function answerHasPassed(led: QueuePartition, { group, ancestor }: 
 export async function answerDueJobs(led: QueuePartition, { group, fence }: DueJobsRequest): Promise<DueJobs> {
   // A replaced leader does not know which jobs have returned.
   await led.replica.readIndex();
-  const { state, leases, counter } = dispatcherOf(led, group) ?? refuseEarly(led);
+  const { state, leases, counter, consumers } = dispatcherOf(led, group) ?? refuseEarly(led);
   const undue = await counter.countUndue(fence);
   const running = state.leased.count(0, fence) + leases.granting.count(0, fence);
-  return { waiting: Math.max(0, state.countUnfinished(0, fence) - running - undue), running };
+  const waiting = Math.max(0, state.countUnfinished(0, fence) - running - undue);
+  return { waiting, running, isSerial: consumers?.isSerial === true };
 }
 
 const dispatcherOf = ({ dispatchers, isLed }: QueuePartition, group: number): Dispatcher | undefined =>

@@ -134,6 +134,7 @@ export class StoredSubscription implements Subscription, WorkerUser {
       worker: this.#worker.workerId,
       priority: this.#priority,
       isExclusive: this.#consumer.exclusive,
+      isSerial: this.#consumer.isSerial === true,
     } as const;
     const joined = this.#joined.then(async () => {
       for (const partition of this.#queue.partitions) {

@@ -37,7 +37,8 @@ export async function answerConsumerRequest(
     case "get":
       use(dispatcher, consumers);
       await awaitMarkers(dispatcher);
-      if (consumers.fenced?.isHeld === true && !(await consumers.fenced.mayGet())) return null;
+      if (consumers.fenced !== undefined)
+        return await consumers.fenced.forGetter(() => get(dispatcher, consumers, request));
       return await get(dispatcher, consumers, request);
     case "purge":
       await awaitMarkers(dispatcher);

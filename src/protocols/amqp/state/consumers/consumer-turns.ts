@@ -32,7 +32,7 @@ export class ConsumerTurns {
 
   /** The number of workers among which the available jobs are shared. */
   get size(): number {
-    return this.#isSingle() ? 1 : (this.#takersWithRoom.get(this.#highest())?.size ?? 1);
+    return this.isSingle() ? 1 : (this.#takersWithRoom.get(this.#highest())?.size ?? 1);
   }
 
   /** Must be called after a consumer has joined or left. One that only stands by costs no visit of the others. */
@@ -47,7 +47,7 @@ export class ConsumerTurns {
 
   /** Returns the number of jobs that the workers would take now. Stops counting at `enough`. */
   wanted(enough: number): number {
-    if (this.#isSingle()) return Math.max(0, this.#group.takerOf(this.#active() ?? "")?.room ?? 0);
+    if (this.isSingle()) return Math.max(0, this.#group.takerOf(this.#active() ?? "")?.room ?? 0);
     let wanted = 0;
     for (const [priority, takers] of this.#takersWithRoom) {
       for (const taker of takers) {
@@ -61,7 +61,7 @@ export class ConsumerTurns {
   }
 
   mayTake({ workerId }: Taker): boolean {
-    return this.#isSingle() ? workerId === this.#active() : this.#priorityOf(workerId) !== undefined;
+    return this.isSingle() ? workerId === this.#active() : this.#priorityOf(workerId) !== undefined;
   }
 
   offer(taker: Taker): void {
@@ -77,7 +77,7 @@ export class ConsumerTurns {
 
   /** Returns the worker whose turn it is. One that is not ready loses its place until it offers room again. */
   next(isReady: (taker: Taker) => boolean): Taker | undefined {
-    if (this.#isSingle()) {
+    if (this.isSingle()) {
       const taker = this.#group.takerOf(this.#active() ?? "");
       return taker !== undefined && isReady(taker) ? taker : undefined;
     }
@@ -97,7 +97,8 @@ export class ConsumerTurns {
     this.offer(taker);
   }
 
-  #isSingle(): boolean {
+  /** Whether only one consumer is active at a time. */
+  isSingle(): boolean {
     return (
       this.#state.consumers.size > 0 &&
       (this.#group.info.amqp?.rules.singleActiveConsumer === true || this.#state.hasExclusive)

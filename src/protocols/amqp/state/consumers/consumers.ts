@@ -44,6 +44,8 @@ export class Consumers implements ConsumerRules {
   readonly #state: ServedGroupState;
   /** The connected workers of other protocols. */
   #others: Set<string> | undefined;
+  /** The consumers of an adopted topic that have said that they take several jobs at a time. */
+  #parallel: Set<string> | undefined;
   /** The number of successive ticks at which a worker has been out of reach. */
   #absences: Map<string, number> | undefined;
   /**
@@ -98,6 +100,11 @@ export class Consumers implements ConsumerRules {
     return this.#awaited !== undefined || this.fenced?.isHeld === true;
   }
 
+  get isSerial(): boolean {
+    const takesOne = (worker: string): boolean => this.has(worker) && this.#parallel?.has(worker) !== true;
+    return (this.count === 1 || this.turns.isSingle()) && [...this.#dispatcher.leases.workers].every(takesOne);
+  }
+
   get wait(): QueueWait | undefined {
     return this.fenced?.wait;
   }
@@ -115,7 +122,10 @@ export class Consumers implements ConsumerRules {
   }
 
   /** Resolves with false if an exclusive consumer prevents it. Idempotent. */
-  async join(worker: string, { priority, isExclusive }: ConsumerTerms): Promise<boolean> {
+  async join(
+    worker: string,
+    { priority, isExclusive, isSerial }: ConsumerTerms & { readonly isSerial?: boolean },
+  ): Promise<boolean> {
     const { group, partition } = this.#dispatcher;
     const { consumersPerQueue: limit } = amqpLimits;
     if (!this.has(worker) && this.#state.consumers.size >= limit) {
@@ -143,6 +153,8 @@ export class Consumers implements ConsumerRules {
         },
       );
     });
+    if (isJoined && isSerial !== true && group.info.amqp?.ownsTopic !== true)
+      this.#parallel = (this.#parallel ?? new Set()).add(worker);
     const taker = group.takerOf(worker);
     if (taker !== undefined) this.turns.offer(taker);
     partition.rouse();
@@ -247,6 +259,7 @@ export class Consumers implements ConsumerRules {
     const { group } = this.#dispatcher;
     const taker = group.takerOf(worker);
     if (taker !== undefined) this.turns.remove(taker);
+    this.#parallel?.delete(worker);
     if (this.#state.consumers.size <= 1) this.#horizon.withdraw();
     this.#write({ kind: "leave", group: group.info.id, worker }, (outcome) => {
       if (this.#state.consumers.size === 0) this.#horizon.withdraw();

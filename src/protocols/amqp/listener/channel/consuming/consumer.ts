@@ -84,6 +84,11 @@ export class Consumer implements QueueConsumer, Origin, Sharer {
     return this.#host.port.connection.isBrokerStopping();
   }
 
+  /** A limit that can change while the consumer runs does not count. */
+  get isSerial(): boolean {
+    return this.#heldMax() === 1 && !this.#host.port.connection.hasLivePrefetch;
+  }
+
   #heldMax(): number {
     return this.#noAck || this.#prefetch === 0 ? amqpLimits.unacknowledgedMessages : this.#prefetch;
   }
