@@ -1,6 +1,7 @@
 /** Reads and stores the offsets of consumer groups. */
 import { QuireError, type Reason, toRefusal } from "../../../../../base/errors.js";
 import { type Offset, offset as toOffset } from "../../../../../base/ids.js";
+import { ancestorsOf } from "../../../../../base/topics/growth.js";
 import { committedOffsets } from "../../../../../server/routing/group-offsets.js";
 import { newestGroup } from "../../../../../server/routing/newest-group.js";
 import type { GroupOffset } from "../../../../../server/routing/request-types.js";
@@ -73,14 +74,25 @@ async function offsetOf(
     ? [own]
     : consumersOf(await newestGroup(routing, at.group, brokerCall(routing))).filter(isReader);
   if (consumers.some(({ from }) => from === "first")) return found.logStartOffset;
-  if (consumers.some(({ from }) => from === "time")) return undefined;
-  if (!consumers.some(({ kind, from }) => kind === "push" && from === "last"))
-    return isYoung(found) ? found.logStartOffset : undefined;
+  const startsAtTime = consumers.some(({ from }) => from === "time");
+  if (startsAtTime || !consumers.some(({ kind, from }) => kind === "push" && from === "last")) {
+    const readsAll = (!startsAtTime && isYoung(found)) || (await isBeforeFence(edge, peer, at));
+    return readsAll ? found.logStartOffset : undefined;
+  }
   if (before !== undefined && hasBegun(before, at.topic)) return found.logStartOffset;
   const group = routing.groups.group(at.group);
   if (group === undefined || !hasBegun(group, at.topic)) await edge.startOffsets.store(at.group, at.topic);
   const started = await read(edge, peer, at);
   return started.offset ?? started.logStartOffset;
+}
+
+/** Whether the group has an offset up to the fence in an ancestor of the queue. It is then owed all of the queue. */
+async function isBeforeFence(edge: RemotingEdge, peer: Peer, at: GroupQueue): Promise<boolean> {
+  for (const { partition, fence } of ancestorsOf(edge.routing.view.topic(at.topic) ?? {}, at.partition)) {
+    const { offset } = await read(edge, peer, { ...at, partition });
+    if (offset !== undefined && offset <= (fence ?? offset)) return true;
+  }
+  return false;
 }
 
 /** The query of a lock's owner also fences the commits of former owners. */

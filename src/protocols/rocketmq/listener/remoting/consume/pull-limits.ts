@@ -19,6 +19,10 @@ export const pullLimits = {
   ancestorsMs: 250,
   /** Clients commit every 5 s, and send their offsets every 5 s. */
   firstOffsetMs: 15_000,
+  /** A consumer that may lose a queue counts as its reader for this long after a pull. */
+  positionMs: 60_000,
+  /** A consumer that asks for the starts of two queues within this time begins them together. */
+  sameStartMs: 1_000,
   /** The age at which a cursor looks up the first offset of its queue again. */
   earliestMs: 10_000,
   /** An unused cursor ends after one to two of these periods. */

@@ -10,6 +10,8 @@ export interface PullRequest extends TopicPartition {
   readonly clientTopic: string;
   /** Whether the topic is the retry topic of the group. */
   readonly isRetry: boolean;
+  /** Whether it comes from a lite pull consumer, which pulls all of its queues by itself. */
+  readonly isLite: boolean;
   readonly offset: number;
   readonly messagesMax: number;
   readonly bytesMax: number;
@@ -24,7 +26,7 @@ export interface PullRequest extends TopicPartition {
   readonly version: number;
 }
 
-const Flag = { commits: 1, suspends: 2, hasExpression: 4 } as const;
+const Flag = { commits: 1, suspends: 2, hasExpression: 4, lite: 16 } as const;
 
 const within = (min: number, value: number, max: number): number => Math.max(min, Math.min(value, max));
 
@@ -41,6 +43,7 @@ export function pullRequestOf(command: Command): PullRequest {
     group,
     clientTopic,
     isRetry: groupOfRetryTopic(topic) === group,
+    isLite: (flags & Flag.lite) !== 0,
     offset: integerIn(command, "queueOffset"),
     messagesMax: within(1, integerIn(command, "maxMsgNums"), pullLimits.messages),
     bytesMax: within(1, integerIn(command, "maxMsgBytes", 0) || pullLimits.defaultBytes, pullLimits.bytes),

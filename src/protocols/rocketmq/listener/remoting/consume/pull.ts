@@ -19,6 +19,7 @@ import { filterOfPull, isSameMatcher } from "./pull-filter.js";
 import { pullLimits } from "./pull-limits.js";
 import { type PullRequest, pullRequestOf } from "./pull-request.js";
 import { QueueCursor } from "./queue-cursor.js";
+import { queuePositionsOf } from "./queue-positions.js";
 import { confirmTopic, EVERYTHING, findQueue, offsetAt } from "./queue-reads.js";
 import { hasRule, toRead, toReadSource, withImplied } from "./retry-topics.js";
 
@@ -47,6 +48,7 @@ export const pull: Handler = async (edge, command, call, peer) => {
   const { group, topic, partition } = request;
   const waitMs = countdown(edge.routing.clock, request.waitMs);
   await call.require(toRead(edge, group, topic));
+  queuePositionsOf(edge, peer).notePull(request);
   const slot = edge.cursors.take(peer, `${call.caller.principal} ${group} ${topic} ${partition}`);
   try {
     return await answerPull({ edge, request, call, peer, slot, waitMs });
@@ -70,8 +72,9 @@ async function answerPull(pull: Pull): Promise<Answer> {
   // Only after the check of the position, because the offset may be that of a deleted topic.
   if (commitOffset !== undefined && commitOffset <= offset)
     commitInPull(edge, peer, { group, topic, partition, offset: commitOffset });
-  if (cursor.isHeld && !(await awaitAncestors(pull, cursor)))
-    return answerOf(ResponseCode.PULL_NOT_FOUND, offset, cursor);
+  const verdict = cursor.isHeld ? await awaitAncestors(pull, cursor) : "open";
+  if (verdict === "held") return answerOf(ResponseCode.PULL_NOT_FOUND, offset, cursor);
+  if (verdict === "rewind") return answerOf(ResponseCode.PULL_RETRY_IMMEDIATELY, cursor.earliest, cursor);
   if (request.waitMs === 0 && cursor === opened && cursor.position >= cursor.latest)
     cursor.latest = Math.max(cursor.latest, await offsetAt(edge.routing, request, { kind: "latest" }, call));
   const messages = await awaitMessages(pull, cursor);

@@ -48,7 +48,8 @@ export class QueueCursor {
   onRead = (): void => {};
   /** Whether the queue may have to wait for earlier messages of its keys. See `awaitAncestors`. */
   isHeld: boolean;
-  readonly openedMs: number;
+  /** While it is held: the messages that its group has left before the fence, and since when. */
+  readonly progress: { remaining?: number; sinceMs: number };
   readonly #routing: Routing;
   readonly #reader: ReturnType<typeof follow>;
   #records: Iterator<QueueRecord, undefined> | undefined;
@@ -69,8 +70,8 @@ export class QueueCursor {
     this.#takenTo = start.offset;
     this.#readTo = start.offset;
     this.isHeld = routing.view.topic(topic)?.growths !== undefined;
-    this.openedMs = routing.clock.monotonicMs();
-    this.#earliestSinceMs = this.openedMs;
+    this.#earliestSinceMs = routing.clock.monotonicMs();
+    this.progress = { sinceMs: this.#earliestSinceMs };
     const from = { kind: "offset", offset: offset(start.offset) } as const;
     this.#reader = follow(routing, { topic, topicId, partition, filter, listing: { group: start.group } }, from, call);
   }

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
 import { growthOutlook } from "../../../../../../src/console/api/growth-outlook.js";
-import { ResponseCode } from "../../../../../../src/protocols/rocketmq/listener/remoting/command.js";
+import { RequestCode, ResponseCode } from "../../../../../../src/protocols/rocketmq/listener/remoting/command.js";
 import { growOnce } from "../../../../../support/grown-topic.js";
 import { GroupConsumer } from "../../../support/group-consumer.js";
 import { pullFrom } from "../../../support/remoting-pulls.js";
@@ -10,6 +10,9 @@ import { startRocketmqCluster } from "../../../support/rocketmq-cluster.js";
 const mq = await startRocketmqCluster();
 after(() => mq[Symbol.asyncDispose]());
 await growOnce(mq.quire.topic("jobs"), ["a", "b"]);
+
+const BROADCASTING = { messageModel: "BROADCASTING" };
+const PULLING = { consumeType: "CONSUME_ACTIVELY" };
 
 async function join(group: string, data: object = {}) {
   const consumer = await new GroupConsumer(mq.remoting, "a", { group, data }).join();
@@ -20,7 +23,8 @@ async function join(group: string, data: object = {}) {
     const [{ code }] = await Promise.all([pullChild(1_000), mq.cluster.clock.advance(1_000)]);
     return code === ResponseCode.SUCCESS || ms <= 1_000 ? code : await codeAfter(ms - 1_000);
   };
-  return { consumer, pullChild, codeAfter };
+  const pullParent = (offset: number) => pullFrom(consumer.client, "jobs", offset, { group });
+  return { consumer, pullParent, pullChild, codeAfter };
 }
 
 test("the pull of a child is held until the group's offset has reached the fence, and the group shows why", async () => {
@@ -42,14 +46,52 @@ test("the pull of a child is held until the group's offset has reached the fence
   assert.match(String(bodies), /child/);
 });
 
-test("consumers that keep their offsets for themselves get the child: at once, or after the time for a first offset", async () => {
-  const broadcast = await join("Broadcast", { messageModel: "BROADCASTING" });
-  assert.equal(await broadcast.codeAfter(1_000), ResponseCode.SUCCESS);
-  const { codeAfter } = await join("Pull", { consumeType: "CONSUME_ACTIVELY" });
+test("a broadcasting consumer gets the child when it has pulled the parent up to the fence", async () => {
+  const { pullParent, codeAfter } = await join("Broadcast", BROADCASTING);
+  assert.equal(await codeAfter(20_000), ResponseCode.PULL_NOT_FOUND);
+  await pullParent(1);
+  assert.equal(await codeAfter(1_000), ResponseCode.PULL_NOT_FOUND);
+  await pullParent(2);
+  assert.equal(await codeAfter(1_000), ResponseCode.SUCCESS);
+});
+
+test("a broadcasting consumer begins a child at its first message, unless it begins the whole topic at the end", async () => {
+  const nextAfterAsking = async (group: string, queueIds: readonly number[]): Promise<number> => {
+    const { consumer, pullParent } = await join(group, BROADCASTING);
+    for (const queueId of queueIds)
+      await consumer.client.request(RequestCode.GET_MAX_OFFSET, { topic: "jobs", queueId });
+    await pullParent(2);
+    const pulling = pullFrom(consumer.client, "jobs", 1, { group, fields: { queueId: 1 }, waitMs: 1_000 });
+    return (await Promise.all([pulling, mq.cluster.clock.advance(1_500)]))[0].next;
+  };
+  assert.deepEqual([await nextAfterAsking("Resumed", [1]), await nextAfterAsking("Fresh", [1, 0])], [0, 1]);
+});
+
+test("a pull consumer that stores only its start gets the child after the time for a first commit", async () => {
+  const { consumer, codeAfter } = await join("Pull", PULLING);
+  await consumer.commit(0, 0);
   assert.deepEqual(
     [await codeAfter(3_000), await codeAfter(13_000)],
     [ResponseCode.PULL_NOT_FOUND, ResponseCode.SUCCESS],
   );
+});
+
+test("a pull consumer whose offsets do not move gets the child when it has pulled the parent up to the fence", async () => {
+  for (const stored of [0, 1]) {
+    const { consumer, pullParent, codeAfter } = await join(`Slow${stored}`, PULLING);
+    await consumer.commit(0, stored);
+    await pullParent(1);
+    assert.equal(await codeAfter(20_000), ResponseCode.PULL_NOT_FOUND);
+    await pullParent(2);
+    assert.equal(await codeAfter(1_000), ResponseCode.SUCCESS);
+  }
+});
+
+test("a group that starts at a time begins a child at its first message if it has an offset up to the fence", async () => {
+  const { consumer } = await join("Timed", { consumeFromWhere: "CONSUME_FROM_TIMESTAMP" });
+  assert.equal(await consumer.offset(1), "none");
+  await consumer.commit(0, 2);
+  assert.equal(await consumer.offset(1), 0);
 });
 
 test("a group that falls behind is not sent to a queue group, which Remoting's clients cannot use", async () => {
