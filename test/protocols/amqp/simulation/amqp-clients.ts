@@ -173,7 +173,7 @@ export class AmqpClients implements ProtocolClients {
     return new SimClient({
       world,
       network,
-      name,
+      name: `amqp-${name}`,
       brokers: [],
       work: {
         withoutQuire: async (life) => {

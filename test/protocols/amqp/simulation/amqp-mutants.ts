@@ -1,4 +1,4 @@
-import { leftTo, type Mutant, mutantsOf } from "../../../simulation/mutants/mutant.js";
+import { inMix, leftTo, type Mutant, mutantsOf } from "../../../simulation/mutants/mutant.js";
 
 const mutant = mutantsOf("amqp");
 
@@ -60,4 +60,28 @@ export const amqpMutants: readonly Mutant[] = [
     "this.#transaction?.discard();",
     "",
   ]),
+  inMix(
+    ["producer", "growth", "amqp consumer"],
+    mutant("a child stops waiting for a consumer with a prefetch of 1", [
+      "core/broker/queues/order/fenced-queue.js",
+      "waiting > 0 || isSerial === true",
+      "waiting > 0",
+    ]),
+  ),
+  inMix(
+    ["producer", "growth", "amqp getter"],
+    mutant("a get ends the wait of a child", [
+      "core/broker/queues/order/fenced-queue.js",
+      "remaining === 0",
+      "due.waiting === 0",
+    ]),
+  ),
+  inMix(
+    ["amqp publisher", "growth", "ordered queue group"],
+    mutant("the records in the only partition of an adopted topic have no keys", [
+      "protocols/amqp/service/topic-publish.js",
+      "!queue.ownsTopic",
+      "routing.view.topic(queue.topic)?.partitions > 1",
+    ]),
+  ),
 ];

@@ -14,18 +14,23 @@ import type { BrokerContacts } from "./broker-contacts.js";
 /** In the phase `draining`, clients publish nothing and acknowledge everything. In `idle`, they have no connections. */
 export type Phase = "working" | "draining" | "idle";
 
-/** What one process of an AMQP client knows. */
-export interface AmqpContext {
+/** What a connection needs. */
+export interface SessionContext {
   readonly world: World;
   readonly brokers: readonly SimBroker[];
-  readonly plan: AmqpPlan;
+  readonly plan: Pick<AmqpPlan, "sessionMs" | "heartbeatSeconds">;
   readonly history: AmqpHistory;
-  readonly contacts: BrokerContacts;
   readonly random: RandomStream;
   readonly life: SocketLife;
   phase(): Phase;
   /** Returns a new name that begins with that of the client. */
   newName(): string;
+}
+
+/** What one process of an AMQP client knows. */
+export interface AmqpContext extends SessionContext {
+  readonly plan: AmqpPlan;
+  readonly contacts: BrokerContacts;
   /** Counts a delivery from a leader other than that of the channel's previous delivery. */
   countFailover(): void;
   /** May kill a leader that has just sent a first delivery. */
@@ -49,11 +54,11 @@ export class AmqpSession {
   onMethod: (received: Received) => void = () => {};
   /** Whether the client has sent its close, after which it may send nothing else. */
   isClosing = false;
-  readonly #context: AmqpContext;
+  readonly #context: SessionContext;
   readonly #endMs: number;
   #closed: Closed | undefined;
 
-  private constructor(context: AmqpContext) {
+  private constructor(context: SessionContext) {
     const { world, brokers, random, life, plan } = context;
     this.#context = context;
     this.broker = random.pick(brokers) as SimBroker;
@@ -65,7 +70,7 @@ export class AmqpSession {
   }
 
   /** Runs `use` with a connection to any broker, and drops the connection afterwards. */
-  static async run(context: AmqpContext, use: (session: AmqpSession) => Promise<void>): Promise<void> {
+  static async run(context: SessionContext, use: (session: AmqpSession) => Promise<void>): Promise<void> {
     const session = new AmqpSession(context);
     try {
       await session.client.open({ heartbeat: context.plan.heartbeatSeconds });

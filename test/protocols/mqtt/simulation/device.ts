@@ -6,7 +6,7 @@ import type { SimProcess } from "../../../../src/testing/kernel/sim-process.js";
 import type { Complain } from "../../../simulation/checkers/violation.js";
 import { connectPacket, type PacketOf, publishPacket, RawClient } from "../support/raw-client.js";
 import { Inbox } from "./inbox.js";
-import type { MessageLedger, Publication, Published, Subscribed } from "./message-ledger.js";
+import type { Content, MessageLedger, Published, Subscribed } from "./message-ledger.js";
 
 export const ALL_NAMES = "data/#";
 
@@ -16,7 +16,7 @@ export interface DevicePlan {
   readonly version?: 4 | 5;
   /** Each connection has a session of its own. Such a device only subscribes. */
   readonly isClean?: boolean;
-  /** The filter is `ALL_NAMES`, or shares it. */
+  /** For a `MessageLedger`, the filter is `ALL_NAMES`, or shares it. */
   readonly subscribes?: { readonly filter: string; readonly qos: 1 | 2 };
   /** Adds a second subscription for all names, with an identifier. Only for a persistent session with MQTT 5. */
   readonly overlaps?: boolean;
@@ -40,6 +40,14 @@ const RECONNECT_MS = 100;
 const [SUBSCRIBE_ID, OVERLAP_ID] = [0xffff, 0xfffe];
 const NO_EXPIRY = 0xffff_ffff;
 
+const packetOf = ({ name, payload, qos, retain, expirySeconds }: Content, messageId: number): IPublishPacket =>
+  publishPacket(name, payload, {
+    qos,
+    retain,
+    messageId,
+    ...(expirySeconds !== undefined && { properties: { messageExpiryInterval: expirySeconds } }),
+  });
+
 /**
  * A client that follows the standard. Its session survives its connections and its process. It always uses the lowest
  * free packet id.
@@ -54,7 +62,7 @@ export class Device {
   onChange: () => void = () => {};
   readonly #ledger: MessageLedger;
   readonly #inbox: Inbox;
-  readonly #unsent: Pick<Publication, "name" | "payload" | "qos" | "retain">[] = [];
+  readonly #unsent: Content[] = [];
   readonly #unfinished = new Map<number, { readonly message: Published; awaits: "puback" | "pubrec" | "pubcomp" }>();
   #ports: DevicePorts | undefined;
   #client: RawClient | undefined;
@@ -144,14 +152,18 @@ export class Device {
   /** Returns the payload. */
   publish(qos: Qos, { name = 0, retain = false } = {}): string {
     const payload = `${this.plan.clientId} message ${++this.#messages}`;
-    this.#unsent.push({ name: this.#name(name), payload, qos, retain });
-    if (!this.#isWaiting && qos > 0) this.#watch();
-    this.#sendUnsent();
+    this.enqueue({ name: this.#name(name), payload, qos, retain });
     return payload;
   }
 
+  enqueue(content: Content): void {
+    this.#unsent.push(content);
+    if (!this.#isWaiting && content.qos > 0) this.#watch();
+    this.#sendUnsent();
+  }
+
   get #isShared(): boolean {
-    return this.plan.subscribes?.filter !== ALL_NAMES;
+    return this.plan.subscribes?.filter.startsWith("$share/") === true;
   }
 
   get #isWaiting(): boolean {
@@ -211,14 +223,9 @@ export class Device {
     this.#inbox.connected(sessionPresent);
     this.#watch();
     for (const [messageId, { message, awaits }] of this.#unfinished) {
-      const { name, payload, qos, retain } = message;
-      message.hasCopies = qos === 1;
+      message.hasCopies = message.qos === 1;
       this.#ledger.count("repeated packets of devices");
-      this.#send(
-        awaits === "pubcomp"
-          ? { cmd: "pubrel", messageId }
-          : publishPacket(name, payload, { qos, retain, messageId, dup: true }),
-      );
+      this.#send(awaits === "pubcomp" ? { cmd: "pubrel", messageId } : { ...packetOf(message, messageId), dup: true });
     }
     this.#sendUnsent();
     if (subscribes === undefined || this.#isSubscribed) return;
@@ -242,7 +249,7 @@ export class Device {
     const subscription = messageId === OVERLAP_ID ? this.#overlap : this.#subscription;
     if (subscription === undefined || granted[0] !== subscription.qos)
       return this.#complain("a subscription is granted", `SUBACK ${granted}`);
-    subscription.grantedAt = Math.min(subscription.grantedAt, this.#ledger.now());
+    this.#ledger.granted(subscription);
     this.#isSubscribed = !this.plan.overlaps || messageId === OVERLAP_ID;
   }
 
@@ -250,12 +257,12 @@ export class Device {
     while (this.isConnected && this.#unfinished.size < this.plan.window) {
       const next = this.#unsent.shift();
       if (next === undefined) return;
-      const { name, payload, qos, retain } = next;
+      const { qos } = next;
       const message = this.#ledger.publish({ ...next, connection: this.connections, isWill: false });
       let messageId = 1;
       while (this.#unfinished.has(messageId)) messageId += 1;
       if (qos > 0) this.#unfinished.set(messageId, { message, awaits: qos === 1 ? "puback" : "pubrec" });
-      this.#send(publishPacket(name, payload, { qos, retain, messageId }));
+      this.#send(packetOf(next, messageId));
     }
   }
 
@@ -267,7 +274,7 @@ export class Device {
         "messages are acknowledged once, in their order",
         `${cmd} ${messageId} with code ${reasonCode}`,
       );
-    if (cmd !== "pubcomp") sent.message.acknowledgedAt = this.#ledger.now();
+    if (cmd !== "pubcomp") this.#ledger.acknowledged(sent.message);
     sent.awaits = "pubcomp";
     if (cmd === "pubrec") this.#send({ cmd: "pubrel", messageId });
     else this.#unfinished.delete(messageId);
@@ -283,7 +290,7 @@ export class Device {
     if (dup) this.#ledger.count("deliveries with DUP");
     if (this.#inbox.publish(packet, this.#ledger.hasCopies(payload))) {
       this.received.push(payload);
-      this.#ledger.deliver(subscription, { name, payload, qos, retain });
+      this.#ledger.deliver(subscription, { name, payload, qos, retain, dup });
     }
     if (qos > 0) this.#answer(qos === 1 ? "puback" : "pubrec", messageId);
   }

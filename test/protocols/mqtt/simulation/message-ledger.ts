@@ -1,12 +1,20 @@
 import type { Qos } from "../../../../src/protocols/mqtt/model/message.js";
 import type { Complain } from "../../../simulation/checkers/violation.js";
 
-/** Only one device publishes to each name, and no two messages have the same payload. */
-export interface Publication {
+export interface Content {
   readonly name: string;
   readonly payload: string;
   readonly qos: Qos;
   readonly retain: boolean;
+  readonly expirySeconds?: number | undefined;
+}
+
+export interface Arrival extends Content {
+  readonly dup?: boolean;
+}
+
+/** Only one device publishes to each name, and no two messages have the same payload. */
+export interface Publication extends Content {
   /** The number of the publisher's connection that has sent it first. */
   readonly connection: number;
   readonly isWill: boolean;
@@ -65,6 +73,14 @@ export class MessageLedger {
     return message;
   }
 
+  acknowledged(message: Published): void {
+    message.acknowledgedAt = this.now();
+  }
+
+  granted(subscription: Subscribed): void {
+    subscription.grantedAt = Math.min(subscription.grantedAt, this.now());
+  }
+
   /** `owner` is a client id or a shared filter. */
   subscribe(owner: string, qos: Qos): Subscribed {
     const fresh = {
@@ -102,10 +118,7 @@ export class MessageLedger {
     this.#subscriptions.delete(clientId);
   }
 
-  deliver(
-    subscription: Subscribed,
-    { name, payload, qos, retain }: Pick<Publication, "name" | "payload" | "qos" | "retain">,
-  ): void {
+  deliver(subscription: Subscribed, { name, payload, qos, retain }: Arrival): void {
     const message = this.#byPayload.get(payload);
     const actual = `${subscription.owner} has got ${payload} with QoS ${qos}`;
     if (message?.name !== name || qos !== Math.min(message.qos, subscription.qos))

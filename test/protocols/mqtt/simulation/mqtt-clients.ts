@@ -60,7 +60,7 @@ export class MqttClients implements ProtocolClients {
         const random = world.random(`client ${name}`);
         const withoutQuire = (life: SocketLife): Promise<void> =>
           this.#live(device, life, random).catch((error: unknown) => world.fail(error));
-        return new SimClient({ world, network, name, brokers: [], work: { withoutQuire } });
+        return new SimClient({ world, network, name: `mqtt-${name}`, brokers: [], work: { withoutQuire } });
       }),
     ];
   }

@@ -1,5 +1,5 @@
 /** The numbers are those of the invariants in src/protocols/mqtt/service/README.md. */
-import { leftTo, type Mutant, mutantsOf } from "../../../simulation/mutants/mutant.js";
+import { inMix, leftTo, type Mutant, mutantsOf } from "../../../simulation/mutants/mutant.js";
 
 const mutant = mutantsOf("mqtt");
 const inFolder =
@@ -122,9 +122,31 @@ const willMutants: readonly Mutant[] = [
   inCoordinator("7: an open connection ends with its twin's CONNECT", "hosts", "?.resolve(isOpen)", "?.resolve(false)"),
 ].map((each) => leftTo(WILL_ORDER, each));
 
+const inService = inFolder("protocols/mqtt/service");
+const growthMutants: readonly Mutant[] = [
+  inMix(
+    ["producer", "growth", "mqtt persistent sessions"],
+    inState("10: a backlog ignores the fences", "backlogs", "oldestIn(ancestor) < fence", "false"),
+  ),
+  inMix(
+    ["producer", "growth", "mqtt persistent sessions", "mqtt clean sessions", "leadership transfer", "kill"],
+    inService(
+      "10: a feed ignores the fences",
+      "feed/message-feed",
+      "() => fencesBefore(this.#routing.view, source)",
+      "() => []",
+    ),
+  ),
+  inMix(
+    ["growth", "mqtt retained"],
+    inService("a scan does not wait for the retained messages of a child", "retained/led-source", "end > 0", "false"),
+  ),
+];
+
 export const mqttMutants: readonly Mutant[] = [
   ...raceMutants,
   ...willMutants,
+  ...growthMutants,
   inHost("6: an online does not wait for earlier wills", "publisher", "message.name === unsettledWill?.name", "false"),
   inState("6: an earlier will is not cancelled", "session-table", "const session of replaced", "const session of []"),
   inState("overlaps: a stored session gets one copy", "deliveries", "taken.flatMap(copiesOf)", "taken"),

@@ -4,10 +4,11 @@ import { METADATA_REPLICA_SET } from "../../../../src/base/ids.js";
 import { MQTT_TOPIC } from "../../../../src/base/topics/coordinator-topic.js";
 import { setMappings } from "../../../../src/protocols/mqtt/service/mappings/change-mappings.js";
 import type { MappingsChange } from "../../../../src/protocols/mqtt/state/mappings/mqtt-info.js";
+import { mqttOf } from "../../../../src/protocols/mqtt/state/mappings/mqtt-mappings.js";
 import type { SimBroker } from "../../../simulation/run/sim-broker.js";
 
 /**
- * Sets a mapping, and creates the coordinators. Fewer than the usual number save much of the time of a run.
+ * Adds a mapping, and creates the coordinators. Fewer than the usual number save much of the time of a run.
  *
  * @throws QuireError
  */
@@ -19,9 +20,11 @@ export async function prepareMqtt(
   const routing =
     brokers.find(({ replicas }) => replicas?.get(METADATA_REPLICA_SET)?.serving)?.routing ??
     assert.fail("the cluster has a controller");
+  const { version, mappings } = mqttOf(routing.view);
+  const others = mappings.filter(({ filter }) => filter !== mapping.filter);
   await setMappings(
     routing,
-    { expectedVersion: 0, mappings: [mapping], defaultPartitions: 0 },
+    { expectedVersion: version, mappings: [...others, mapping], defaultPartitions: 0 },
     ownCall(countdown(routing.clock, 15_000)),
   );
   if (coordinators === "usual" || routing.view.topic(MQTT_TOPIC) !== undefined)

@@ -14,6 +14,7 @@ import type { UnaryMethod } from "../../../../src/wire/method.js";
 import type { Channel } from "../../../../src/wire/transport.js";
 import type { Complain } from "../../../simulation/checkers/violation.js";
 import { ignoreRefusal } from "../../../simulation/run/queues/sim-worker.js";
+import type { Surroundings } from "../../../simulation/run/simulated-protocol.js";
 
 interface CallsOptions {
   readonly process: SimProcess;
@@ -28,6 +29,18 @@ const CALL_MS = [3_000, 8_000];
 const RECONNECT_MS = 500;
 /** Besides these, faults explain only the codes of server errors. */
 const USUAL_CODES: readonly number[] = [Code.OK, Code.MESSAGE_NOT_FOUND, Code.TOO_MANY_REQUESTS];
+
+const CHANNEL = {
+  "grpc.max_reconnect_backoff_ms": 2_000,
+  "grpc.keepalive_time_ms": 10_000,
+  "grpc.keepalive_timeout_ms": 3_000,
+};
+
+/** Returns a channel to each broker that has started. */
+export const dialAll = ({ network, brokers }: Surroundings, process: SimProcess): Channel[] =>
+  brokers
+    .filter(({ isOff }) => !isOff)
+    .map(({ machine }) => network.portsOf(process).dial(`${machine.name}:8081`, CHANNEL));
 
 /** The calls of one client process. Each goes to any broker, like behind a load balancer. */
 export class RocketmqCalls {

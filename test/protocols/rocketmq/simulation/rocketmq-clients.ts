@@ -11,7 +11,7 @@ import type { Ending, Goal, ProtocolClients, Surroundings } from "../../../simul
 import { stateComparer } from "../../../simulation/run/state-comparer.js";
 import type { Tally } from "../../../simulation/run/tally.js";
 import { leftovers, stateOf } from "./broker-states.js";
-import { RocketmqCalls } from "./rocketmq-calls.js";
+import { dialAll, RocketmqCalls } from "./rocketmq-calls.js";
 import { consume } from "./rocketmq-consumer.js";
 import { RocketmqLedger } from "./rocketmq-ledger.js";
 import { RETRY_MS, type RocketmqLife, type RocketmqRun } from "./rocketmq-life.js";
@@ -26,11 +26,6 @@ const PRODUCERS = ["producer1", "producer2"];
 /** Correct clocks differ from the true time by up to 50 ms. */
 const SLACK_MS = 60;
 const COMPARE_MS = 500;
-const CHANNEL = {
-  "grpc.max_reconnect_backoff_ms": 2_000,
-  "grpc.keepalive_time_ms": 10_000,
-  "grpc.keepalive_timeout_ms": 3_000,
-};
 
 const resourceOf = ({ name }: RocketmqGroup) => ({ name, resourceNamespace: "" });
 
@@ -74,7 +69,7 @@ export class RocketmqClients implements ProtocolClients {
       new SimClient({
         world,
         network,
-        name: "auditor",
+        name: "rocketmq-auditor",
         brokers: addresses,
         connect: timingOptions(1, 30_000),
         work: (life) => this.#audit(life),
@@ -125,13 +120,12 @@ export class RocketmqClients implements ProtocolClients {
   };
 
   #clientOf(name: string, program: (life: RocketmqLife) => Promise<void>): SimClient {
-    const { world, network, brokers } = this.#options;
+    const { world, network } = this.#options;
     const random = world.random(`client ${name}`);
     const fail = (error: unknown): void => world.fail(error);
     const withoutQuire = async (life: SocketLife): Promise<void> => {
       while (!this.isReady) await life.pause(RETRY_MS);
-      const { dial } = network.portsOf(life.process);
-      const channels = brokers.map(({ machine }) => dial(`${machine.name}:8081`, CHANNEL));
+      const channels = dialAll(this.#options, life.process);
       const calls = new RocketmqCalls({ process: life.process, random, channels, complain: this.#complain });
       await program({
         ...life,
@@ -142,7 +136,7 @@ export class RocketmqClients implements ProtocolClients {
         detach: (work) => void work.catch(fail),
       }).catch(fail);
     };
-    return new SimClient({ world, network, name, brokers: [], work: { withoutQuire } });
+    return new SimClient({ world, network, name: `rocketmq-${name}`, brokers: [], work: { withoutQuire } });
   }
 
   async #audit(life: ClientLife): Promise<void> {

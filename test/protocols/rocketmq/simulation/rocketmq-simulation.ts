@@ -15,7 +15,7 @@ export const rocketmqSimulation: SimulatedProtocol = {
   withClients: (general, random, seed) => (seed % 2 === 0 ? withRemotingClients : withGrpcClients)(general, random),
 };
 
-function withGrpcClients(general: Plan, random: RandomStream): Plan {
+export function withGrpcClients(general: Plan, random: RandomStream): Plan {
   const { rocketmq, ...plan } = withRocketmq(general, random);
   const protocol: ProtocolPlan = {
     listeners: [name],
@@ -25,7 +25,7 @@ function withGrpcClients(general: Plan, random: RandomStream): Plan {
   return { ...plan, protocols: [protocol] };
 }
 
-function withRemotingClients(general: Plan, random: RandomStream): Plan {
+export function withRemotingClients(general: Plan, random: RandomStream): Plan {
   const { remoting, ...plan } = withRemoting(general, random);
   const protocol: ProtocolPlan = {
     listeners: [ROCKETMQ_REMOTING.name],

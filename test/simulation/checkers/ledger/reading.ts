@@ -13,6 +13,8 @@ export interface Guarantee {
   /** Whether it gets a delayed record only when that is due, and an expired one not at all. */
   readonly hasDelays?: boolean;
   readonly hasExpiry?: boolean;
+  /** Whether a delayed record that becomes due may overtake the waiting records of its key in another partition. */
+  readonly lateMayOvertake?: boolean;
   /** Its filter, in the words of the test. */
   readonly wants?: (sent: Sent) => boolean;
 }
@@ -97,7 +99,7 @@ export class Reading {
   /** @throws Violation */
   check(): void {
     for (const [value, start] of this.started) this.#checkDelivery(value, start);
-    const { order, hasDelays } = this.#guarantee;
+    const { order, hasDelays, lateMayOvertake } = this.#guarantee;
     if (order === "none") return;
     const hasOrder = (sent: Sent): boolean =>
       (sent.kind === "plain" || (sent.kind === "delayed" && hasDelays !== true)) &&
@@ -107,7 +109,8 @@ export class Reading {
       for (const [earlier, later] of neighboursOf(all.filter(hasOrder)))
         if (order === "key" || (later.place !== undefined && earlier.place?.partition === later.place.partition))
           this.#checkOrder(earlier, later);
-    if (hasDelays === true) for (const all of this.#records.byKey.values()) this.#checkLateRecords(all);
+    if (hasDelays === true && lateMayOvertake !== true)
+      for (const all of this.#records.byKey.values()) this.#checkLateRecords(all);
   }
 
   /** A delayed record takes its place when it is due, behind the records of its key that were acknowledged by then. */

@@ -41,6 +41,11 @@ export class ClientInstance {
     this.#options = options;
   }
 
+  /** The connection to the broker of the latest route. */
+  get connection(): ClientConnection | undefined {
+    return this.#connections.get(this.#broker ?? "");
+  }
+
   async start(): Promise<void> {
     await this.#refreshRoutes();
     await this.heartbeat();
@@ -49,7 +54,7 @@ export class ClientInstance {
     // A load balancer may cut a connection at any time, which the broker takes for the client's end.
     const { random, run } = this.#life;
     this.every(random.between(2_000, 20_000), () => {
-      if (run.phase === "faults") this.#connections.get(this.#broker ?? "")?.close();
+      if (run.phase === "faults") this.connection?.close();
     });
   }
 

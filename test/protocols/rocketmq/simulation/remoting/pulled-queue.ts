@@ -5,7 +5,7 @@ import {
 } from "../../../../../src/protocols/rocketmq/listener/remoting/command.js";
 import { parseMessages, type RawMessage } from "../../support/remoting-frames.js";
 import type { Sent } from "../rocketmq-history.js";
-import { TOPIC } from "../rocketmq-plan.js";
+import type { ClientConnection } from "./client-connection.js";
 import type { ClientInstance } from "./client-instance.js";
 import type { Lock } from "./remoting-ledger.js";
 import type { RemotingLife } from "./remoting-life.js";
@@ -16,6 +16,13 @@ export interface QueueName {
   readonly queueId: number;
 }
 
+/** The offsets that a broadcasting consumer keeps on its own disk. */
+export interface OffsetFile {
+  readonly offsets: Map<number, number>;
+  /** The broker may have skipped the first messages of a queue, because it could not connect two requests. */
+  onUncertainStart(): void;
+}
+
 interface QueueOptions {
   readonly life: RemotingLife;
   readonly client: ClientInstance;
@@ -23,10 +30,11 @@ interface QueueOptions {
   readonly name: QueueName;
   /** That of the subscription. */
   readonly version: number;
+  readonly file: OffsetFile | undefined;
 }
 
-/** The flags of a pull: it stores an offset, and it waits for messages. */
-const COMMITS_AND_WAITS = 3;
+/** The flags of a pull: 1 stores an offset, 2 waits for messages, 4 has a filter, and 16 marks a lite pull. */
+const FLAGS = { concurrent: 3, orderly: 3, broadcast: 2, lite: 22 } as const;
 const WITH_NEXT_OFFSET: readonly number[] = [
   ResponseCode.SUCCESS,
   ResponseCode.PULL_NOT_FOUND,
@@ -47,6 +55,11 @@ export class PulledQueue {
   readonly #lock: Lock;
   readonly #unfinished = new Set<number>();
   #next = 0;
+  /** The start that the broker has stored or chosen. Absent if the consumer has asked for the end. */
+  #stored: number | undefined;
+  /** The connection on which it has asked for the end, until its first pull is answered. */
+  #askedOn: ClientConnection | undefined;
+  #isPulling = false;
   #isDropped = false;
   #handling: Promise<void> | undefined;
 
@@ -58,15 +71,26 @@ export class PulledQueue {
     this.#lock = { holder: client.id, untilMs: 0, isAlive: life.isOn };
   }
 
-  /** Returns false if the stored offset could not be read. */
+  /** Finds the start, like `RebalancePushImpl.computePullFromWhere`. Returns false after a failure. */
   async start(): Promise<boolean> {
-    const { client, life } = this.#options;
-    const request = { code: RequestCode.QUERY_CONSUMER_OFFSET, fields: this.#fields };
-    const answer = await client.call(request, { expected: [ResponseCode.QUERY_NOT_FOUND] });
-    if (answer === undefined) return false;
-    this.#next = Number(answer.fields["offset"] ?? 0);
-    life.detach(this.#pullAll());
-    return true;
+    const { client, group, file, name } = this.#options;
+    if (file === undefined) {
+      const request = { code: RequestCode.QUERY_CONSUMER_OFFSET, fields: this.#fields };
+      const answer = await client.call(request, { expected: [ResponseCode.QUERY_NOT_FOUND] });
+      if (answer === undefined) return false;
+      if (answer.code === ResponseCode.SUCCESS) this.#stored = Number(answer.fields["offset"]);
+    } else this.#stored = file.offsets.get(name.queueId);
+    this.#next = this.#stored ?? 0;
+    if (this.#stored !== undefined || group.from === "FIRST") return true;
+    const end = await client.call({ code: RequestCode.GET_MAX_OFFSET, fields: { ...name } });
+    this.#next = Number(end?.fields["offset"]);
+    if (this.#next > 0) this.#askedOn = client.connection;
+    return end !== undefined;
+  }
+
+  beginPulls(): void {
+    if (!this.#isPulling) this.#options.life.detach(this.#pullAll());
+    this.#isPulling = true;
   }
 
   /** An orderly consumer waits for its handler. */
@@ -85,9 +109,13 @@ export class PulledQueue {
     else life.run.ledger.log.count("refused locks");
   }
 
+  /** `RemoteBrokerOffsetStore` also sends back the offset that it has read, so a consumer without commits stores that. */
   persist(): void {
-    const fields = { ...this.#fields, commitOffset: this.#finishedBefore() };
-    this.#options.client.oneWay({ code: RequestCode.UPDATE_CONSUMER_OFFSET, fields });
+    const { client, group, file, name } = this.#options;
+    const commitOffset = group.kind === "lite" ? this.#stored : this.#finishedBefore();
+    if (commitOffset === undefined || this.#askedOn !== undefined) return;
+    if (file !== undefined) file.offsets.set(name.queueId, commitOffset);
+    else client.oneWay({ code: RequestCode.UPDATE_CONSUMER_OFFSET, fields: { ...this.#fields, commitOffset } });
   }
 
   #finishedBefore(): number {
@@ -100,25 +128,34 @@ export class PulledQueue {
       const messages = await this.#pull();
       if (messages === undefined) await life.pause(JAVA.pauseAfterErrorMs);
       for (const message of messages ?? []) {
-        const sent = life.run.ledger.pulled(group, message, this.name.topic !== TOPIC);
+        const sent = life.run.ledger.pulled(group, message, this.name.topic !== group.topic);
         if (sent === undefined) return;
-        if (group.isOrderly) await this.#handleInOrder(message, sent);
-        else life.detach(this.#handle(message, sent));
+        if (group.kind === "orderly") await this.#handleInOrder(message, sent);
+        else if (group.kind === "concurrent") life.detach(this.#handle(message, sent));
+        else {
+          life.run.ledger.handled(group, sent);
+          this.#unfinished.delete(message.queueOffset);
+        }
       }
+      // Flow control: the client pulls no more while its cache is full.
+      const isCached = group.kind === "broadcast" || group.kind === "lite";
+      if (isCached && messages?.length && life.run.phase === "faults")
+        await life.pause(life.random.between(0, life.random.oneIn(8) ? 3_000 : 300));
     }
   }
 
   async #pull(): Promise<RawMessage[] | undefined> {
-    const { client, group, version, life } = this.#options;
+    const { client, group, version, life, file } = this.#options;
     const fields = {
       ...this.#fields,
       queueOffset: this.#next,
       maxMsgNums: life.random.pick([1, 3, 32]),
-      sysFlag: COMMITS_AND_WAITS,
+      sysFlag: FLAGS[group.kind],
+      ...(group.kind === "lite" && { subscription: group.filter.subString }),
       commitOffset: this.#finishedBefore(),
       suspendTimeoutMillis: JAVA.suspendMs,
       subVersion: version,
-      expressionType: this.name.topic === TOPIC ? group.filter.expressionType : "TAG",
+      expressionType: this.name.topic === group.topic ? group.filter.expressionType : "TAG",
     };
     const answer = await client.call(
       { code: RequestCode.PULL_MESSAGE, fields },
@@ -127,6 +164,9 @@ export class PulledQueue {
     if (answer === undefined || !WITH_NEXT_OFFSET.includes(answer.code) || this.#isDropped) return undefined;
     // An answer that arrives just after the timeout is dropped, and the pull is repeated on the same connection.
     if (life.run.phase === "faults" && life.random.oneIn(15)) return undefined;
+    const isUncertain = client.connection !== this.#askedOn || answer.code === ResponseCode.PULL_NOT_FOUND;
+    if (this.#askedOn !== undefined && isUncertain) file?.onUncertainStart();
+    this.#askedOn = undefined;
     const messages = parseMessages(answer.body).filter((message) => this.#hasWantedTag(message));
     for (const { queueOffset } of messages) this.#unfinished.add(queueOffset);
     this.#next = Number(answer.fields["nextBeginOffset"]);
@@ -136,7 +176,7 @@ export class PulledQueue {
   /** Java checks tags again, so a broker that does not know the filter yet may send all messages. */
   #hasWantedTag({ properties }: RawMessage): boolean {
     const { expressionType, subString } = this.#options.group.filter;
-    return expressionType !== "TAG" || subString.split(" || ").includes(properties["TAGS"] ?? "");
+    return expressionType !== "TAG" || subString === "*" || subString.split(" || ").includes(properties["TAGS"] ?? "");
   }
 
   async #handleInOrder(message: RawMessage, sent: Sent): Promise<void> {
@@ -164,8 +204,8 @@ export class PulledQueue {
         group: group.name,
         offset: message.position,
         delayLevel: 1,
-        originMsgId: sent.id,
-        originTopic: TOPIC,
+        originMsgId: message.properties["UNIQ_KEY"],
+        originTopic: group.topic,
         maxReconsumeTimes: RETRIES_MAX,
       };
       if ((await client.call({ code: RequestCode.CONSUMER_SEND_MSG_BACK, fields })) === undefined) continue;

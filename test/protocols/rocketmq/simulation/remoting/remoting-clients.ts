@@ -3,7 +3,6 @@ import { findState, PartitionState } from "../../../../../src/core/broker/partit
 import { QueueState } from "../../../../../src/core/broker/queues/state/queue-state.js";
 import { deadLetterTopicOf } from "../../../../../src/protocols/rocketmq/listener/remoting/names.js";
 import { ROCKETMQ_REMOTING } from "../../../../../src/protocols/rocketmq/model/rocketmq-settings.js";
-import { groupLimits } from "../../../../../src/protocols/rocketmq/service/groups/group-limits.js";
 import { HalfState } from "../../../../../src/protocols/rocketmq/state/half-state.js";
 import { type Complain, Violation } from "../../../../simulation/checkers/violation.js";
 import { moveLeader } from "../../../../simulation/run/move-leader.js";
@@ -15,11 +14,10 @@ import { type StateOf, stateComparer } from "../../../../simulation/run/state-co
 import type { Tally } from "../../../../simulation/run/tally.js";
 import { stateOf } from "../broker-states.js";
 import { RETRY_MS } from "../rocketmq-life.js";
-import { TOPIC } from "../rocketmq-plan.js";
 import { consume } from "./remoting-consumer.js";
 import { RemotingLedger } from "./remoting-ledger.js";
 import type { RemotingLife, RemotingRun } from "./remoting-life.js";
-import { GROUPS, type RemotingPlan, SCALED_LIMITS } from "./remoting-plan.js";
+import { GROUPS, type RemotingPlan, scaleBrokerTimes, TOPIC } from "./remoting-plan.js";
 import { produce } from "./remoting-producer.js";
 
 interface RemotingClientsOptions extends Surroundings {
@@ -49,8 +47,7 @@ export class RemotingClients implements ProtocolClients {
   constructor(options: RemotingClientsOptions) {
     this.#options = options;
     const { world, network, brokers, plan } = options;
-    // Only runs with these clients have Remoting groups, so the process can keep the scale.
-    Object.assign(groupLimits, SCALED_LIMITS);
+    scaleBrokerTimes();
     const slackMs = plan.isTimeCertain ? SLACK_MS : Number.POSITIVE_INFINITY;
     this.#run = {
       plan,
@@ -66,7 +63,7 @@ export class RemotingClients implements ProtocolClients {
       new SimClient({
         world,
         network,
-        name: "auditor",
+        name: "remoting-auditor",
         brokers: brokers.map(({ address }) => address),
         connect: timingOptions(1, 30_000),
         work: (life) => this.#audit(life),
@@ -120,7 +117,7 @@ export class RemotingClients implements ProtocolClients {
     );
   };
 
-  #clientOf(name: string, program: (life: RemotingLife) => Promise<void>): SimClient {
+  #clientOf(name: string, program: (life: RemotingLife<RemotingRun>) => Promise<void>): SimClient {
     const { world, network, isReady } = this.#options;
     const random = world.random(`client ${name}`);
     const fail = (error: unknown): void => world.fail(error);
@@ -129,7 +126,7 @@ export class RemotingClients implements ProtocolClients {
       while (!isReady()) await life.pause(RETRY_MS);
       await program({ ...life, run: this.#run, random, now: () => world.nowMs, detach }).catch(fail);
     };
-    return new SimClient({ world, network, name, brokers: [], work: { withoutQuire } });
+    return new SimClient({ world, network, name: `remoting-${name}`, brokers: [], work: { withoutQuire } });
   }
 
   async #audit(life: ClientLife): Promise<void> {
@@ -164,11 +161,15 @@ export class RemotingClients implements ProtocolClients {
   }
 }
 
-/** Returns what waits in the partitions of all topics. */
+const isOwn = ({ name }: { readonly name: string }): boolean =>
+  [TOPIC, ...GROUPS.map((group) => group.name)].some((part) => name.includes(part));
+
+/** Returns what waits in the topic, in those of its groups, and in their companions. */
 function waiting(brokers: readonly SimBroker[]): string[] {
   const view = brokers.find(({ routing }) => routing?.view.topic(TOPIC))?.routing?.view;
   if (view === undefined) return ["no broker knows the topic"];
-  return view.topics().flatMap(({ name: topic, partitions }) =>
+  const topics = view.topics().filter(isOwn);
+  return topics.flatMap(({ name: topic, partitions }) =>
     Array.from({ length: partitions }).flatMap((_, partition) => {
       const id = view.partition({ topic, partition })?.replicaSetId;
       if (id === undefined) return `${topic}/${partition} is unknown`;

@@ -2,18 +2,17 @@ import { RequestCode, ResponseCode } from "../../../../../src/protocols/rocketmq
 import { BROKER_NAME } from "../../../../../src/protocols/rocketmq/listener/remoting/names.js";
 import { EPOCH_MS } from "../../../../../src/testing/kernel/machine.js";
 import { RETRY_MS } from "../rocketmq-life.js";
-import { TOPIC } from "../rocketmq-plan.js";
 import type { Request } from "./client-connection.js";
 import { ClientInstance } from "./client-instance.js";
-import { PulledQueue, type QueueName } from "./pulled-queue.js";
+import { type OffsetFile, PulledQueue, type QueueName } from "./pulled-queue.js";
 import type { RemotingLife } from "./remoting-life.js";
 import { JAVA, type RemotingGroup } from "./remoting-plan.js";
 
 /** Runs one consumer after the other, each until its graceful shutdown. */
-export async function consume(life: RemotingLife, group: RemotingGroup): Promise<void> {
+export async function consume(life: RemotingLife, group: RemotingGroup, file?: OffsetFile): Promise<void> {
   const { run, random, pause } = life;
   for (;;) {
-    const consumer = new PushConsumer(life, group);
+    const consumer = new Consumer(life, group, file);
     await consumer.start();
     do await pause(random.between(0, 16_000));
     while (run.phase !== "faults");
@@ -24,10 +23,11 @@ export async function consume(life: RemotingLife, group: RemotingGroup): Promise
 
 const keyOf = ({ topic, queueId }: QueueName): string => `${topic}/${queueId}`;
 
-/** Divides the queues as Java's push consumer does. */
-class PushConsumer {
+/** Divides the queues as `RebalanceImpl` of the Java client does. */
+export class Consumer {
   readonly #life: RemotingLife;
   readonly #group: RemotingGroup;
+  readonly #file: OffsetFile | undefined;
   readonly #client: ClientInstance;
   readonly #topics: readonly string[];
   readonly #version: number;
@@ -38,22 +38,25 @@ class PushConsumer {
   #isRunning = true;
   #rebalancing: Promise<void> | undefined;
 
-  constructor(life: RemotingLife, group: RemotingGroup) {
+  /** @param file only for a broadcasting consumer */
+  constructor(life: RemotingLife, group: RemotingGroup, file?: OffsetFile) {
     this.#life = life;
     this.#group = group;
+    this.#file = file;
     this.#version = EPOCH_MS + Math.floor(life.now());
-    this.#isGreedy = group.isOrderly && life.random.oneIn(2);
-    this.#topics = [TOPIC, `%RETRY%${group.name}`];
+    this.#isGreedy = group.kind === "orderly" && life.random.oneIn(2);
+    const hasRetries = group.kind === "concurrent" || group.kind === "orderly";
+    this.#topics = hasRetries ? [group.topic, `%RETRY%${group.name}`] : [group.topic];
     const subscriptionDataSet = this.#topics.map((topic) => ({
       topic,
       subVersion: this.#version,
-      ...(topic === TOPIC ? group.filter : { expressionType: "TAG", subString: "*" }),
+      ...(topic === group.topic ? group.filter : { expressionType: "TAG", subString: "*" }),
     }));
     const consumer = {
       groupName: group.name,
-      consumeType: "CONSUME_PASSIVELY",
-      messageModel: "CLUSTERING",
-      consumeFromWhere: "CONSUME_FROM_FIRST_OFFSET",
+      consumeType: group.kind === "lite" ? "CONSUME_ACTIVELY" : "CONSUME_PASSIVELY",
+      messageModel: group.kind === "broadcast" ? "BROADCASTING" : "CLUSTERING",
+      consumeFromWhere: `CONSUME_FROM_${group.from}_OFFSET`,
       subscriptionDataSet,
     };
     this.#client = new ClientInstance(life, {
@@ -80,7 +83,7 @@ class PushConsumer {
       for (const queue of this.#queues.values()) queue.persist();
     });
     // The period does not wait for an answer.
-    if (this.#group.isOrderly) client.every(JAVA.renewMs, () => this.#life.detach(this.#renew()));
+    if (this.#group.kind === "orderly") client.every(JAVA.renewMs, () => this.#life.detach(this.#renew()));
   }
 
   async shutDown(): Promise<void> {
@@ -93,13 +96,18 @@ class PushConsumer {
     this.#life.run.ledger.log.count("shutdowns");
   }
 
-  async #rebalance(): Promise<void> {
+  async #members(): Promise<string[] | undefined> {
+    if (this.#group.kind === "broadcast") return [this.#client.id];
     const answer = await this.#client.call(
       { code: RequestCode.GET_CONSUMER_LIST_BY_GROUP, fields: { consumerGroup: this.#group.name } },
       { expected: [ResponseCode.SYSTEM_ERROR] },
     );
-    if (answer?.code !== ResponseCode.SUCCESS) return;
-    const members: string[] = JSON.parse(answer.body.toString()).consumerIdList.sort();
+    return answer?.code === ResponseCode.SUCCESS ? JSON.parse(answer.body.toString()).consumerIdList.sort() : undefined;
+  }
+
+  async #rebalance(): Promise<void> {
+    const members = await this.#members();
+    if (members === undefined) return;
     const place = members.indexOf(this.#client.id);
     const wanted = this.#topics.flatMap((topic) =>
       Array.from({ length: this.#client.queues.get(topic) ?? 0 }, (_, queueId) => ({ topic, queueId })).filter(
@@ -109,12 +117,14 @@ class PushConsumer {
     for (const [key, queue] of [...this.#queues])
       if (!wanted.some((name) => keyOf(name) === key)) await this.#drop(queue);
     for (const name of wanted) if (!this.#queues.has(keyOf(name))) await this.#add(name);
+    // A push consumer finds the starts of all new queues before it pulls any.
+    for (const queue of this.#queues.values()) queue.beginPulls();
   }
 
   async #add(name: QueueName): Promise<void> {
     const [life, group, client] = [this.#life, this.#group, this.#client];
-    const queue = new PulledQueue({ life, group, client, name, version: this.#version });
-    if (group.isOrderly && !(await this.#lock([queue]))) return this.#rebalanceAfter(JAVA.lockAgainMs);
+    const queue = new PulledQueue({ life, group, client, name, version: this.#version, file: this.#file });
+    if (group.kind === "orderly" && !(await this.#lock([queue]))) return this.#rebalanceAfter(JAVA.lockAgainMs);
     if (await queue.start()) this.#queues.set(keyOf(name), queue);
     else await queue.drop();
   }
@@ -130,7 +140,7 @@ class PushConsumer {
     this.#queues.delete(keyOf(queue.name));
     await queue.drop();
     queue.persist();
-    if (this.#group.isOrderly) this.#client.oneWay(this.#lockRequest(RequestCode.UNLOCK_BATCH_MQ, [queue]));
+    if (this.#group.kind === "orderly") this.#client.oneWay(this.#lockRequest(RequestCode.UNLOCK_BATCH_MQ, [queue]));
   }
 
   async #renew(): Promise<void> {

@@ -4,16 +4,20 @@ import type { RocketmqRun } from "../rocketmq-life.js";
 import type { RemotingLedger } from "./remoting-ledger.js";
 import type { RemotingPlan } from "./remoting-plan.js";
 
-/** What all clients of a run share. */
-export interface RemotingRun extends Pick<RocketmqRun, "phase" | "sending"> {
-  readonly plan: RemotingPlan;
+/** What a client needs of its run. */
+export interface ClientRun extends Pick<RocketmqRun, "phase"> {
   readonly ledger: RemotingLedger;
   readonly nameServers: readonly string[];
 }
 
+/** What all clients of the workload share. */
+export interface RemotingRun extends ClientRun, Pick<RocketmqRun, "sending"> {
+  readonly plan: RemotingPlan;
+}
+
 /** One process of a producer or consumer. */
-export interface RemotingLife extends SocketLife {
-  readonly run: RemotingRun;
+export interface RemotingLife<Run = ClientRun> extends SocketLife {
+  readonly run: Run;
   readonly random: RandomStream;
   readonly now: () => number;
   /** Lets work go on in the background. Its failure fails the run. */

@@ -1,4 +1,4 @@
-import { leftTo, type Mutant, mutantsOf } from "../../../../simulation/mutants/mutant.js";
+import { inMix, leftTo, type Mutant, mutantsOf } from "../../../../simulation/mutants/mutant.js";
 
 const mutant = mutantsOf("rocketmq");
 
@@ -6,6 +6,7 @@ const DRAFT = "protocols/rocketmq/service/groups/group-draft.js";
 const COORDINATED = "protocols/rocketmq/service/groups/coordinated-group.js";
 const DELAYS = "protocols/rocketmq/service/delays/";
 const CONSUME = "protocols/rocketmq/listener/remoting/consume/";
+const ANCESTORS = `${CONSUME}await-ancestors.js`;
 const TRANSACTIONS = "protocols/rocketmq/listener/remoting/transactions.js";
 const TRANSACTION_TESTS = "test/protocols/rocketmq/listener/remoting/transactions.slow.test.ts";
 
@@ -13,11 +14,7 @@ const TRANSACTION_TESTS = "test/protocols/rocketmq/listener/remoting/transaction
 export const remotingMutants: readonly Mutant[] = [
   leftTo(
     "test/protocols/rocketmq/listener/remoting/consume/grown-topics.slow.test.ts",
-    mutant("a push consumer gets a child before its first offset", [
-      `${CONSUME}await-ancestors.js`,
-      'kind !== "push" && ',
-      "",
-    ]),
+    mutant("a push consumer gets a child before its first offset", [ANCESTORS, 'kind === "push" || ', ""]),
   ),
   mutant("a Remoting lock is granted although another member has it", [DRAFT, "owner !== memberId", "false"]),
   mutant("a new coordinator ends all Remoting locks at once", [
@@ -67,6 +64,26 @@ export const remotingMutants: readonly Mutant[] = [
       TRANSACTIONS,
       "properties.get(Property.transactionId)",
       "undefined",
+    ]),
+  ),
+  inMix(
+    ["producer", "growth", "remoting broadcast"],
+    mutant("a broadcasting consumer begins a child at its end", [ANCESTORS, "areNew.includes(false)", "false"]),
+  ),
+  inMix(
+    ["producer", "growth", "remoting broadcast", "remoting pull"],
+    mutant("a consumer without commits gets a child before its parent", [
+      ANCESTORS,
+      "return wait === undefined;",
+      "return true;",
+    ]),
+  ),
+  inMix(
+    ["producer", "growth", "remoting pull"],
+    mutant("a pull consumer that stores its start never gets a child", [
+      ANCESTORS,
+      'kind === "push" ||',
+      'kind === "push" || wait.hasOffset ||',
     ]),
   ),
 ];

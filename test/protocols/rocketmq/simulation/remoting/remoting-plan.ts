@@ -1,12 +1,16 @@
+import { pullLimits } from "../../../../../src/protocols/rocketmq/listener/remoting/consume/pull-limits.js";
+import { groupLimits } from "../../../../../src/protocols/rocketmq/service/groups/group-limits.js";
 import type { RandomStream } from "../../../../../src/testing/kernel/random-stream.js";
 import type { Plan } from "../../../../simulation/run/plan.js";
 import type { Sent } from "../rocketmq-history.js";
-import { ROCKETMQ_FLAGS, type RocketmqPlan, TOPIC, withRocketmq } from "../rocketmq-plan.js";
+import { ROCKETMQ_FLAGS, type RocketmqPlan, withRocketmq } from "../rocketmq-plan.js";
 
 export interface RemotingGroup {
   readonly name: string;
-  readonly isOrderly: boolean;
-  readonly consumers: number;
+  readonly topic: string;
+  /** Push consumers share the queues, or each get all of them. The lite pull consumer never commits. */
+  readonly kind: "concurrent" | "orderly" | "broadcast" | "lite";
+  readonly from: "FIRST" | "LAST";
   readonly filter: { readonly expressionType: "TAG" | "SQL92"; readonly subString: string };
   /** Says the same as the filter, without the broker's code. */
   readonly wants: (sent: Sent) => boolean;
@@ -30,10 +34,14 @@ export const JAVA = {
 } as const;
 
 /**
- * The broker's times at the same scale. A lock in doubt is longer, because it must outlast the trust and the unscaled
- * timeout on a clock that runs at up to 1.4 times the true rate.
+ * Gives the brokers' times the same scale. Only runs with these clients have Remoting groups, so the process can keep
+ * it. A lock in doubt is longer, because it must outlast the trust and the unscaled timeout on a clock that runs at up
+ * to 1.4 times the true rate.
  */
-export const SCALED_LIMITS = { sessionMs: 12_000, lockMs: 6_000, doubtedLockMs: 5_700 } as const;
+export function scaleBrokerTimes(): void {
+  Object.assign(groupLimits, { sessionMs: 12_000, lockMs: 6_000, doubtedLockMs: 5_700 });
+  Object.assign(pullLimits, { firstOffsetMs: 1_500 });
+}
 
 export const REMOTING_FLAGS = {
   ...ROCKETMQ_FLAGS,
@@ -41,22 +49,27 @@ export const REMOTING_FLAGS = {
   "groups-expire-ms": "3600000",
 };
 
+export const TOPIC = "parcels";
 export const PRODUCER_GROUP = "Shop";
 /** Delay level 1. */
 export const LEVEL_MS = 1_000;
 export const RETRIES_MAX = 2;
 
-export const GROUPS: readonly RemotingGroup[] = [
+export const GROUPS: readonly (RemotingGroup & { readonly consumers: number })[] = [
   {
-    name: "Billing",
-    isOrderly: false,
+    name: "Invoicing",
+    topic: TOPIC,
+    kind: "concurrent",
+    from: "FIRST",
     consumers: 2,
     filter: { expressionType: "SQL92", subString: "TAGS = 'C' OR NOT (amount > 7)" },
     wants: ({ tag, amount }) => tag === "C" || (amount !== undefined && amount <= 7),
   },
   {
-    name: "Shipping",
-    isOrderly: true,
+    name: "Packing",
+    topic: TOPIC,
+    kind: "orderly",
+    from: "FIRST",
     consumers: 3,
     filter: { expressionType: "TAG", subString: "A || B" },
     wants: ({ tag }) => tag !== "C",
@@ -66,6 +79,6 @@ export const GROUPS: readonly RemotingGroup[] = [
 /** Has the faults of a run with gRPC clients. Retention is off, because it does not wait for stored offsets. */
 export function withRemoting(general: Plan, random: RandomStream): Plan & { readonly remoting: RemotingPlan } {
   const { rocketmq, topics, ...plan } = withRocketmq(general, random);
-  const own = topics.filter(({ name }) => name === TOPIC).map((topic) => ({ ...topic, retention: undefined }));
+  const own = topics.slice(0, 1).map((topic) => ({ ...topic, name: TOPIC, retention: undefined }));
   return { ...plan, topics: own, remoting: rocketmq };
 }

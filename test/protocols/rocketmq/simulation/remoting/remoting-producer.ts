@@ -3,20 +3,20 @@ import { EPOCH_MS } from "../../../../../src/testing/kernel/machine.js";
 import { parseMessages, propertiesText, type RawFrame } from "../../support/remoting-frames.js";
 import type { Sent } from "../rocketmq-history.js";
 import { RETRY_MS } from "../rocketmq-life.js";
-import { TAGS, TOPIC } from "../rocketmq-plan.js";
+import { TAGS } from "../rocketmq-plan.js";
 import type { Request } from "./client-connection.js";
 import { ClientInstance } from "./client-instance.js";
-import type { RemotingLife } from "./remoting-life.js";
-import { LEVEL_MS, PRODUCER_GROUP } from "./remoting-plan.js";
+import type { RemotingLife, RemotingRun } from "./remoting-life.js";
+import { LEVEL_MS, PRODUCER_GROUP, TOPIC } from "./remoting-plan.js";
 
 const KINDS = ["plain", "plain", "level", "timer", "transaction"] as const;
 type Kind = (typeof KINDS)[number];
-type ProducerLife = RemotingLife & { readonly client: ClientInstance };
+type ProducerLife = RemotingLife<RemotingRun> & { readonly client: ClientInstance };
 
 const DECISIONS = { commit: 8, rollback: 12, unknown: 0 } as const;
 
 /** Sends messages of all kinds, and answers checks, also for the orphans of other producers. */
-export async function produce(process: RemotingLife, name: string): Promise<void> {
+export async function produce(process: RemotingLife<RemotingRun>, name: string): Promise<void> {
   const { run, random, pause } = process;
   const client = new ClientInstance(process, {
     topics: [TOPIC],
