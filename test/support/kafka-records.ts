@@ -114,7 +114,7 @@ export function recordsOfKafkaBatch(batch: Buffer): KafkaRecord[] {
     [batch.readInt32BE(8), batch[16], batch.readUInt32BE(17)],
     [batch.length - 12, 2, crc32c(batch.subarray(21))],
   );
-  const bytes = batch.readInt16BE(21) === 1 ? gunzipSync(batch.subarray(61)) : batch.subarray(61);
+  const bytes = (batch.readInt16BE(21) & 7) === 1 ? gunzipSync(batch.subarray(61)) : batch.subarray(61);
   let at = 0;
   const number = (): number => {
     let value = 0n;

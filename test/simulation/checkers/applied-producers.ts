@@ -65,12 +65,14 @@ export class AppliedProducers {
     return table.size === size ? undefined : `the table has ${table.size} producers instead of ${size}`;
   }
 
-  /** Whether the batches in the table are the last applied ones of their epoch. */
+  /** Whether the batches in the table are the last applied ones of their epoch, or of their Kafka producer. */
   #hasLastBatches(steps: readonly Step[], last: Step, batches: readonly WrittenBatch[]): boolean {
     const through = steps.lastIndexOf(last);
     return batches.every((batch, at) => {
       const step = steps[through - (batches.length - 1 - at)];
-      return step !== undefined && step.epoch === last.epoch && isSame(batch, step);
+      // Each Kafka transaction has an epoch of its own, and continues the sequences of the one before.
+      const isContinued = batches[at + 1]?.baseSequence === batch.baseSequence + batch.recordCount;
+      return step !== undefined && (step.epoch === last.epoch || isContinued) && isSame(batch, step);
     });
   }
 

@@ -3,6 +3,7 @@ import type { EntryFacts } from "./observations.js";
 
 interface Producer {
   readonly epoch: number;
+  readonly instance: number | undefined;
   readonly next: number;
 }
 
@@ -20,15 +21,18 @@ export class CommittedProducers {
     if (entry.index !== this.#index + 1) this.#producers.clear();
     this.#index = entry.index;
     for (const id of entry.forgets ?? []) this.#producers.delete(id);
-    return entry.sequences?.map((part) => this.#addPart(part)).find((expected) => expected !== undefined);
+    const problems = entry.sequences?.map((part) => this.#addPart(part, entry.instance));
+    return problems?.find((expected) => expected !== undefined);
   }
 
-  #addPart({ producerId: id, producerEpoch: epoch, baseSequence, recordCount }: BatchPart): string | undefined {
+  #addPart(part: BatchPart, instance: number | undefined): string | undefined {
+    const { producerId: id, producerEpoch: epoch, baseSequence, recordCount } = part;
     const known = this.#producers.get(id);
-    this.#producers.set(id, { epoch, next: baseSequence + recordCount });
+    this.#producers.set(id, { epoch, instance, next: baseSequence + recordCount });
     if (known === undefined) return undefined;
     if (epoch < known.epoch) return `epoch ${known.epoch} of producer ${id}, or a later one`;
-    const next = epoch === known.epoch ? known.next : 0;
+    const continues = epoch === known.epoch || (instance !== undefined && instance === known.instance);
+    const next = continues ? known.next : 0;
     return baseSequence === next ? undefined : `sequence ${next} of producer ${id}, epoch ${epoch}`;
   }
 }

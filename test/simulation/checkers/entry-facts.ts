@@ -1,7 +1,8 @@
 import { crc32 } from "node:zlib";
 import { type Offset, offset } from "../../../src/base/ids.js";
 import { EntryKind } from "../../../src/base/records/entry-kind.js";
-import { endOffsetOf, type Frame } from "../../../src/base/records/frame.js";
+import { BodyFormat, endOffsetOf, type Frame } from "../../../src/base/records/frame.js";
+import { KafkaAttribute, KafkaBatchAt, kafkaAttributesOf } from "../../../src/base/records/kafka-batch.js";
 import { decodeStep } from "../../../src/core/broker/compaction/pass-steps.js";
 import { readEntrySteps } from "../../../src/core/broker/formats/corrupt-entry.js";
 import { partsOf } from "../../../src/core/broker/formats/merged-index.js";
@@ -45,6 +46,10 @@ export function factsOf(frame: Frame): EntryFacts {
   const trimsBefore = droppableBefore(frame);
   const forgets = kind === EntryKind.producers ? decodeProducersEntry(body).forgotten : undefined;
   const sequences = kind === EntryKind.records ? partsOf(frame).filter((part) => part.producerId !== 0) : undefined;
+  const isOfKafkaTransaction =
+    kind === EntryKind.records &&
+    frame.bodyFormat === BodyFormat.kafkaBatch &&
+    (kafkaAttributesOf(body) & KafkaAttribute.transactional) !== 0;
   return {
     index,
     term: inTerm,
@@ -55,6 +60,7 @@ export function factsOf(frame: Frame): EntryFacts {
     bodyCrc32,
     trimsBefore,
     sequences,
+    instance: isOfKafkaTransaction ? body.readInt16BE(KafkaBatchAt.producerEpoch) : undefined,
     forgets,
   };
 }

@@ -59,6 +59,7 @@ export class KnownEntries {
       bodyCrc32,
       trimsBefore,
       sequences,
+      instance: entry.instance,
       forgets,
       prefix,
       other,

@@ -18,6 +18,8 @@ export interface EntryFacts extends LogPosition {
   readonly trimsBefore?: Offset | undefined;
   /** For records: the batches of idempotent producers that the entry contains. */
   readonly sequences?: readonly BatchPart[] | undefined;
+  /** For a batch of a Kafka transaction: the epoch of its producer, whose sequences go on across transactions. */
+  readonly instance?: number | undefined;
   /** For a `producers` entry: the ids of the producers that the partition forgets. */
   readonly forgets?: readonly number[] | undefined;
 }

@@ -17,6 +17,8 @@ export interface Guarantee {
   readonly lateMayOvertake?: boolean;
   /** Its filter, in the words of the test. */
   readonly wants?: (sent: Sent) => boolean;
+  /** The records that it is not owed, because its own client has skipped them. */
+  readonly mayMiss?: (sent: Sent) => boolean;
 }
 
 /** The records of a topic, as a reading sees them. */
@@ -126,6 +128,7 @@ export class Reading {
     const { delivery, hasDelays, hasExpiry, wants } = this.#guarantee;
     if (sent.outcome !== "acknowledged" || sent.sentMs < this.#owedSinceMs || delivery === "at most once") return false;
     if (hasDelays === true && sent.kind === "remote") return false;
+    if (this.#guarantee.mayMiss?.(sent) === true) return false;
     return !(hasExpiry === true && sent.terms.expiresMs !== undefined) && wants?.(sent) !== false;
   }
 

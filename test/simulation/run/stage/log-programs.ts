@@ -36,6 +36,7 @@ export function auditor(stage: Stage): Cast {
     stored = await readLogs(life, stage.grown);
     // An open transaction may hide records.
     missing = ledger.missingIn(stored);
+    if (missing.length === 0) stage.stored = stored;
   };
   return {
     readers: { auditor: audit },

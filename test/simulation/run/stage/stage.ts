@@ -41,6 +41,8 @@ export interface Stage extends Surroundings {
   growthMs: number;
   /** The topic after its last growth, once all writers have ended. */
   grown: GrownTopic | undefined;
+  /** The committed records, once the auditor has found every acknowledged one. */
+  stored?: readonly Stored[];
   count(what: string): void;
 }
 
