@@ -312,3 +312,6 @@ export const VERIFICATION_LEVEL = 11;
 
 /** An MQTT coordinator stores the fences of its sources, so that a backlog keeps its order through a growth. */
 export const MQTT_FENCES_LEVEL = 11;
+
+/** Brokers can ask which Kafka groups wait for a child of a growth, and at which offsets their members fetch. */
+export const HELD_FETCHES_LEVEL = 11;

@@ -4,6 +4,7 @@ import type { Listener, ListenerParts } from "../../server/listener/listener.js"
 import type { Host, Protocol } from "../protocol.js";
 import { kafkaConfig } from "./model/kafka-settings.js";
 import { askLags } from "./service/ask-lags.js";
+import { defineFetchCalls } from "./service/fetch-calls.js";
 import { defineKafkaCalls } from "./service/group-requests.js";
 import { growthRequests } from "./service/growth-requests.js";
 import {
@@ -21,7 +22,11 @@ export const kafkaProtocol: Protocol = {
   name: "kafka",
   start(host) {
     const { config, statistics, metrics } = host;
-    const routing: KafkaRouting = { ...host.routing, kafkaCalls: defineKafkaCalls(host.routing) };
+    const routing: KafkaRouting = {
+      ...host.routing,
+      kafkaCalls: defineKafkaCalls(host.routing),
+      fetchCalls: defineFetchCalls(host.routing),
+    };
     const { dataPlane, view, clock } = routing;
     const { initialRebalanceDelayMs, sessionTimeoutMs } = kafkaConfig(config);
     const settings = { initialRebalanceDelayMs, sessionTimeoutMs, offsetsRetentionMs: config.groups.expireMs };

@@ -1,19 +1,23 @@
 import { countdown, ownCall } from "../../../base/call-context.js";
 import { QuireError, toRefusal } from "../../../base/errors.js";
-import { GROWTH_LEVEL } from "../../../base/feature-level.js";
+import { GROWTH_LEVEL, HELD_FETCHES_LEVEL } from "../../../base/feature-level.js";
 import { isTopicName } from "../../../base/names.js";
 import { findWaits } from "../../../server/routing/find-waits.js";
 import { listOffsets } from "../../../server/routing/list-offsets.js";
 import { confirmTopic } from "../../../server/routing/newest-topic.js";
-import type { Routing } from "../../../server/routing/routing.js";
 import type { GrowthRequests } from "../state/groups/child-waits.js";
+import type { KafkaRouting } from "./kafka-routing.js";
 
 /** A rebalance may wait for three requests, and the shortest session lasts 6 seconds. */
 const REQUEST_MS_MAX = 1_500;
 
-export function growthRequests(routing: Routing): GrowthRequests {
+export function growthRequests(routing: KafkaRouting): GrowthRequests {
   const call = () => ownCall(countdown(routing.clock, REQUEST_MS_MAX));
   return {
+    get canHoldFetches() {
+      return routing.view.featureLevel >= HELD_FETCHES_LEVEL;
+    },
+    findFetches: routing.fetchCalls.findFetches,
     async findWaits(children, offsetOf) {
       const waits = await findWaits(routing, children, { offsetOf }, call());
       return waits.map((wait) => {

@@ -5,7 +5,7 @@ import { MIB } from "../../../../base/limits.js";
 import { BodyFormat, type Frame } from "../../../../base/records/frame.js";
 import { frameBytes } from "../../../../base/records/frame-codec.js";
 import { usesAppendTime } from "../../../../base/topics/timestamp-type.js";
-import type { FetchedPartition, FetchTarget, MultiFetcher } from "../../../../core/broker/data-plane-port.js";
+import type { FetchedPartition, MultiFetcher } from "../../../../core/broker/data-plane-port.js";
 import { decodeJobIndex } from "../../../../core/broker/formats/job-index.js";
 import { jobIndexOf } from "../../../../core/broker/formats/merged-index.js";
 import type { TopicInfo } from "../../../../core/cluster/view.js";
@@ -24,6 +24,7 @@ import { ToMessageSets } from "../message-sets/to-message-sets.js";
 import { gapMarker } from "../records/gap-marker.js";
 import { KafkaBatches, SLICE_BYTES } from "../records/kafka-batches.js";
 import type { KafkaCall, KafkaEdge } from "../server/api.js";
+import { type GrownTarget, HeldFetches } from "./held-fetches.js";
 import { readErrorCode } from "./read-error-code.js";
 import { Referrals } from "./referrals.js";
 import { topicRefusal } from "./topic-refusal.js";
@@ -33,7 +34,7 @@ const RESPONSE_BYTES_MAX = 8 * MIB;
 const WAIT_MS_MAX = 30_000;
 
 /** A partition that the caller may read. */
-interface Wanted extends FetchTarget {
+interface Wanted extends GrownTarget {
   readonly topicId: string;
   readonly data: PartitionData;
 }
@@ -66,6 +67,8 @@ interface Consumer {
   readonly old: OldConsumer;
   /** Only for a consumer with a rack. */
   referrals?: Referrals;
+  /** Only for a consumer of a topic that has grown. */
+  held?: HeldFetches;
 }
 
 /** Answers Fetch. Refuses sessions, so each request names all its partitions. */
@@ -94,7 +97,11 @@ export class FetchHandler {
     const consumer = this.#consumerOf(call);
     const isOld = call.version < FETCH_BATCHES_FROM;
     const kept = request.rack === undefined ? asked : asked.filter((partition) => !this.#refer(partition, consumer));
-    const wanted = isOld ? consumer.old.arrange(kept) : kept;
+    if (asked.some(({ grown }) => grown !== undefined)) consumer.held ??= new HeldFetches(this.#edge.routing, call);
+    const { held } = consumer;
+    held?.begin(asked);
+    const free = held === undefined ? kept : kept.filter((partition) => !isHeld(partition, held));
+    const wanted = isOld ? consumer.old.arrange(free) : free;
     const recordsMax = call.perSecond("recordsOutPerSecond");
     const bytesMax = Math.min(
       request.maxBytes,
@@ -103,8 +110,8 @@ export class FetchHandler {
       recordsMax * consumer.bytesPerRecord,
     );
     // Kafka's Java consumer sends a request without partitions when it closes, and waits for the response.
-    const mustAnswer = isRefused || wanted.length === 0 || kept.length < asked.length;
-    const waitMsMax = mustAnswer ? 0 : Math.min(request.maxWaitMs, WAIT_MS_MAX);
+    const mustAnswer = isRefused || kept.length === 0 || kept.length < asked.length;
+    const waitMsMax = mustAnswer ? 0 : Math.min(request.maxWaitMs, WAIT_MS_MAX, held?.waitMsMax ?? WAIT_MS_MAX);
     const uncommitted = request.isolationLevel !== READ_COMMITTED;
     const read = {
       targets: wanted,
@@ -114,11 +121,13 @@ export class FetchHandler {
       waitMsMax,
     };
     const outcomes = await consumer.fetcher.fetch({ ...read, interrupt: call.interrupt, lane: call.lane }, call.signal);
+    const withheld = held && (await held.withhold(wanted, outcomes));
     const load: Load = { bytes: 0, storedBytes: 0, records: 0, sliceBytes: 0, bytesMax, recordsMax };
     for (const [at, outcome] of outcomes.entries()) {
       const partition = wanted[at] as Wanted;
       if (outcome instanceof QuireError) partition.data.errorCode = readErrorCode(outcome);
       else if (!this.#isStillWanted(partition, call)) partition.data.errorCode = ErrorCode.NOT_LEADER_OR_FOLLOWER;
+      else if (withheld?.has(partition) === true) setRange(partition.data, outcome);
       else {
         setRange(partition.data, outcome);
         const { frames, nextOffset } = outcome;
@@ -177,6 +186,7 @@ export class FetchHandler {
           wanted.push({
             topic: info.name,
             topicId: info.topicId,
+            grown: info.growths === undefined ? undefined : info,
             partition: index,
             offset: offset(from),
             bytesMax: maxBytes,
@@ -292,6 +302,13 @@ export class FetchHandler {
     this.#consumers.set(connection, consumer);
     return consumer;
   }
+}
+
+/** Returns whether a partition is answered without records. */
+function isHeld(partition: Wanted, held: HeldFetches): boolean {
+  const found = held.heldAt(partition);
+  if (found !== undefined) setRange(partition.data, found);
+  return found !== undefined;
 }
 
 function setRange(data: PartitionData, { range }: Pick<FetchedPartition, "range">): void {

@@ -99,6 +99,7 @@ function fetchGroup(
     // A consumer that assigns its own partitions has no group before its first commit. It must not begin at the offsets
     // of a Quire group.
     const isConsumer = asked !== null && (requireStable || !edge.observers.has(call.connection));
+    if (isConsumer) coordinator.membership(groupId)?.waits.beforeOffsetFetch(wanted ?? []);
     const offsets: readonly FetchedOffset[] =
       !isConsumer && edge.showsNative(coordinator, groupId, call)
         ? await edge.native.offsets(

@@ -1,14 +1,24 @@
-/** Keeps the children of a growth from a group until it has committed the fences in their ancestors. */
+/** Keeps the children of a growth from a group until it has passed the fences in their ancestors. */
 import { toRefusal } from "../../../../base/errors.js";
 import type { ReplicaSetId } from "../../../../base/ids.js";
-import type { Clock } from "../../../../base/ports.js";
 import { ancestorsOf } from "../../../../base/topics/growth.js";
 import type { PartitionWait } from "../../../../base/topics/partition-wait.js";
 import type { ClusterView, TopicPartition } from "../../../../core/cluster/view.js";
+import {
+  FetchProgress,
+  type FetchProgressOptions,
+  isActive,
+  type Reader,
+  type Readers,
+  UNKNOWN_MS_MAX,
+} from "./fetch-progress.js";
+import { partitionKey } from "./inspect-group.js";
 import type { OffsetToCommit } from "./kafka-groups-port.js";
 
 /** Asks other brokers. No method rejects, and each ends within a few seconds. */
-export interface GrowthRequests {
+export interface GrowthRequests extends Pick<FetchProgressOptions, "findFetches"> {
+  /** Whether all brokers ask for `claims` before a fetch begins a child. */
+  readonly canHoldFetches: boolean;
   /** As `findWaits` of the routing. */
   findWaits(
     children: readonly TopicPartition[],
@@ -20,15 +30,30 @@ export interface GrowthRequests {
   readonly catchUp: (topic: string) => Promise<boolean>;
 }
 
-export interface ChildWaitsOptions {
-  readonly view: Pick<ClusterView, "topic">;
-  readonly clock: Clock;
+export interface ChildWaitsOptions extends Pick<FetchProgressOptions, "groupId" | "clock"> {
+  readonly view: Pick<ClusterView, "topic"> & FetchProgressOptions["view"];
   readonly requests: GrowthRequests;
   /** Returns the stored offset. To clients, a negative one is the same as none. */
   readonly offsetOf: (partition: ReplicaSetId) => number | undefined;
-  /** @throws QuireError if the outcome is unknown */
+  /** Whether the stored offset has the metadata `PROVISIONAL`. */
+  readonly isProvisional: (partition: ReplicaSetId) => boolean;
+  /** Both throw a QuireError if the outcome is unknown. */
   readonly commit: (offsets: readonly OffsetToCommit[]) => Promise<unknown>;
+  readonly remove: (partitions: readonly ReplicaSetId[]) => Promise<unknown>;
 }
+
+/** A member that has a child. */
+export interface Claim extends TopicPartition, Pick<Reader, "clientHost"> {
+  readonly isActive: boolean;
+  /** Whether it must not get the child's records yet. */
+  readonly waits: boolean;
+}
+
+/**
+ * The metadata of a first offset that the coordinator has stored for a group without offsets. Such an offset shows no
+ * progress, and is removed after its use: a group that never commits would return to it in each rebalance.
+ */
+export const PROVISIONAL = "quire:provisional";
 
 /** The members of the group. */
 export interface WaitingMembers {
@@ -38,11 +63,20 @@ export interface WaitingMembers {
   released?(): void;
 }
 
+export interface ClaimingMembers extends Readers {
+  /** Called when a child is held again. The consumer protocol notices that by itself. */
+  reassign?(why: string): void;
+}
+
 interface Child extends TopicPartition {
   readonly id: ReplicaSetId;
   readonly seenMs: number;
   /** Whether its first offset has yet to be committed. */
   needsStart: boolean;
+  /** Whether a member has asked for its offset since it was released. */
+  isStarted?: boolean;
+  /** Since when its owner has been waiting for a commit. */
+  stalledMs?: number | undefined;
   wait: PartitionWait | undefined;
   releasedMs: number | undefined;
 }
@@ -56,26 +90,26 @@ const NO_OFFSET = -1;
 /** An assignment may name any number of topics that do not exist. */
 const CATCH_UPS_MAX = 16;
 const CHECK_MS = 1_000;
-/**
- * A group waits for this time for an ancestor in which it has no offset. It may never commit one: it stores its offsets
- * elsewhere, or has begun at the end of an idle partition. Clients commit every 5 seconds by default.
- */
-const UNCOMMITTED_MS_MAX = 30_000;
+/** A child whose owner has waited this long for commits is taken from it, which also frees clients that look alike. */
+const STALLED_MS_MAX = 30_000;
 
 /**
- * The children in the topics of one group. A child is held until a check releases it, and stays released until the
- * group is empty or leaves the topic. Heartbeats drive the checks, so there is no timer.
+ * The children in the topics of one group. A child is held, and gets no owner, until a check releases it. Heartbeats
+ * drive the checks, so there is no timer. An ancestor without an offset holds nothing, because the group may never
+ * commit one. `claims` then keeps the child's records from its owner.
  */
 export class ChildWaits {
   readonly #options: ChildWaitsOptions;
   readonly #children = new Map<ReplicaSetId, Child>();
   /** The children that are older than the group's first offset in their topic, until `beforeCommit` stores that. */
   readonly #older = new Set<ReplicaSetId>();
+  readonly #progress: FetchProgress;
   #running: Promise<void> | undefined;
   #nextMs = 0;
 
   constructor(options: ChildWaitsOptions) {
     this.#options = options;
+    this.#progress = new FetchProgress({ ...options, findFetches: options.requests.findFetches });
   }
 
   isHeld({ topic, partition }: TopicPartition): boolean {
@@ -103,6 +137,7 @@ export class ChildWaits {
 
   /** Call it for an empty group, whose offsets may be reset. */
   clear(): void {
+    this.#removeProvisional([...this.#children.values()]);
     this.#children.clear();
     this.#older.clear();
   }
@@ -117,6 +152,48 @@ export class ChildWaits {
     const ids = [...this.#older].filter((id) => offsetOf(id) === undefined);
     this.#older.clear();
     void commit(ids.map((id) => offsetIn(id, NO_OFFSET))).catch(toRefusal);
+  }
+
+  /** Call it before a consumer gets the group's offsets. */
+  beforeOffsetFetch(partitions: readonly TopicPartition[]): void {
+    if (this.#children.size === 0) return;
+    this.#progress.rewind();
+    for (const child of this.#knownOf(partitions)) child.isStarted = child.releasedMs !== undefined;
+  }
+
+  /** Tells whether some members may begin those of the children that they have. Never rejects. */
+  async claims(
+    children: readonly TopicPartition[],
+    readers: readonly Reader[],
+    members: ClaimingMembers,
+  ): Promise<Claim[]> {
+    const { view, requests } = this.#options;
+    const asked = new Set(children.map(partitionKey));
+    const owners = readers
+      .map((reader) => ({ reader, owned: reader.partitions.filter((at) => asked.has(partitionKey(at))) }))
+      .filter(({ owned }) => owned.length > 0);
+    const ancestors = owners.flatMap(({ owned }) => owned.flatMap((child) => this.#ancestorsOf(child)));
+    const uncommitted = new Map(
+      ancestors.filter((at) => this.#offsetAt(at) === undefined).map((at) => [partitionKey(at), at]),
+    );
+    const measured = await this.#progress.measure([...uncommitted.values()], members);
+    const positions = new Map([...uncommitted.keys()].map((name, at) => [name, measured[at]]));
+    const claims = owners.map(async ({ reader, owned }) => {
+      const waits = await requests.findWaits(
+        owned,
+        (at) => this.#offsetAt(at) ?? positions.get(partitionKey(at))?.(reader),
+      );
+      const free = this.#knownOf(owned.filter((_, at) => waits[at] === undefined));
+      this.#removeProvisional(free.filter(({ isStarted }) => isStarted));
+      return owned.map((child, at): Claim => {
+        this.#noteWait(child, waits[at], members);
+        // A view that lacks the child also lacks its ancestors.
+        const isUnknown = view.partition(child) === undefined;
+        const { clientHost } = reader;
+        return { ...child, clientHost, isActive: isActive(reader), waits: isUnknown || waits[at] !== undefined };
+      });
+    });
+    return (await Promise.all(claims)).flat();
   }
 
   /**
@@ -144,9 +221,10 @@ export class ChildWaits {
    */
   checkAssigned(assigned: readonly TopicPartition[], members: WaitingMembers): Promise<boolean> | undefined {
     const { view, requests } = this.#options;
-    const topicsOf = (some: readonly TopicPartition[]): string[] => [...new Set(some.map(({ topic }) => topic))];
     const check = () =>
-      (this.#check(this.#childrenIn(topicsOf(assigned), members), members) ?? this.#running)?.then(() => true);
+      (this.#check(this.#childrenIn(topicsOf(assigned), members, assigned), members) ?? this.#running)?.then(
+        () => true,
+      );
     const unknown = assigned.filter(({ topic, partition }) => partition >= (view.topic(topic)?.partitions ?? 0));
     if (unknown.length === 0) return check();
     return Promise.all(topicsOf(unknown).slice(0, CATCH_UPS_MAX).map(requests.catchUp)).then(
@@ -167,25 +245,29 @@ export class ChildWaits {
     return hasNew ? running : undefined;
   }
 
-  #childrenIn(topics: Iterable<string>, members: WaitingMembers): Found {
-    const { view, clock, offsetOf } = this.#options;
+  #childrenIn(topics: Iterable<string>, members: WaitingMembers, assigned: readonly TopicPartition[] = []): Found {
+    const { view, clock, offsetOf, requests } = this.#options;
     const children: Child[] = [];
     let owned: ReadonlySet<ReplicaSetId | undefined> | undefined;
     for (const topic of topics) {
       const info = view.topic(topic);
       if (info?.growths === undefined) continue;
       let hasBegun: boolean | undefined;
+      let highestKnown: number | undefined;
       for (const { from, to } of info.growths) {
         for (const { partition, replicaSetId: id } of info.assignments.slice(from, to)) {
           let child = this.#children.get(id);
           if (child === undefined) {
             owned ??= new Set(members.owned().map((at) => this.#idOf(at)));
-            hasBegun ??= info.assignments.some(({ replicaSetId }) => this.#offsetOf(replicaSetId) !== undefined);
+            hasBegun ??= this.#hasBegun(topic);
+            highestKnown ??= highestIn(topic, members.owned()) ?? highestIn(topic, assigned) ?? info.partitions;
+            // The members were reading before they knew of this growth.
+            const isNewer = requests.canHoldFetches && highestKnown < from;
             const seenMs = clock.monotonicMs();
             const releasedMs = owned.has(id) ? seenMs : undefined;
             // The commit of an owner may be on its way, and must not be overwritten.
-            if (!hasBegun && releasedMs === undefined) this.#older.add(id);
-            const needsStart = hasBegun && offsetOf(id) === undefined;
+            if (!hasBegun && !isNewer && releasedMs === undefined) this.#older.add(id);
+            const needsStart = (hasBegun || isNewer) && offsetOf(id) === undefined;
             child = { topic, partition, id, seenMs, needsStart, wait: undefined, releasedMs };
             this.#children.set(id, child);
           }
@@ -199,7 +281,7 @@ export class ChildWaits {
   async #release(children: readonly Child[], members: WaitingMembers): Promise<void> {
     const { clock, requests } = this.#options;
     const held = children.filter(({ releasedMs }) => releasedMs === undefined);
-    for (const child of held) child.needsStart ||= this.#offsetOf(child.id) === undefined && this.#isBeforeFence(child);
+    for (const child of held) child.needsStart ||= !this.#hasOffset(child.id) && this.#isBeforeFence(child);
     await this.#commitStarts(held.filter(({ needsStart }) => needsStart));
     const seenMs = held.reduce((latest, child) => Math.max(latest, child.seenMs), 0);
     const waits = await requests.findWaits(held, (ancestor) => this.#positionIn(ancestor, seenMs));
@@ -208,6 +290,29 @@ export class ChildWaits {
       if (child.wait === undefined && !child.needsStart) child.releasedMs = clock.monotonicMs();
     }
     if (held.some(({ releasedMs }) => releasedMs !== undefined)) members.released?.();
+  }
+
+  #noteWait(at: TopicPartition, wait: PartitionWait | undefined, members: ClaimingMembers): void {
+    const [child] = this.#knownOf([at]);
+    if (child?.releasedMs === undefined) return;
+    const nowMs = this.#options.clock.monotonicMs();
+    child.wait = wait;
+    const awaitsCommit = wait !== undefined && this.#offsetAt({ ...at, partition: wait.partition }) !== undefined;
+    child.stalledMs = awaitsCommit ? (child.stalledMs ?? nowMs) : undefined;
+    if (nowMs - (child.stalledMs ?? nowMs) < STALLED_MS_MAX) return;
+    child.releasedMs = undefined;
+    child.stalledMs = undefined;
+    members.reassign?.("a new partition waits for commits before its fence");
+  }
+
+  /** A group that commits keeps them. If the removal fails, the children are read from their start once more. */
+  #removeProvisional(children: readonly Child[]): void {
+    const { requests, isProvisional, remove } = this.#options;
+    if (!requests.canHoldFetches) return;
+    const provisional = children.filter(({ id }) => isProvisional(id));
+    const begun = this.#begunTopicsOf(provisional);
+    const ids = provisional.filter(({ topic }) => !begun.has(topic)).map(({ id }) => id);
+    if (ids.length > 0) void remove(ids).catch(toRefusal);
   }
 
   /** Whether the group has an offset that is older than all records of the child. */
@@ -223,21 +328,27 @@ export class ChildWaits {
     if (children.length === 0) return;
     const { requests, commit } = this.#options;
     const firsts = await requests.firstOffsets(children);
-    const offsets = children.flatMap(({ id }, at): OffsetToCommit[] => {
+    const begun = this.#begunTopicsOf(children);
+    const offsets = children.flatMap(({ id, topic }, at): OffsetToCommit[] => {
       const offset = firsts[at];
-      return offset === undefined || this.#offsetOf(id) !== undefined ? [] : [offsetIn(id, offset)];
+      if (offset === undefined || this.#hasOffset(id)) return [];
+      return [{ ...offsetIn(id, offset), metadata: begun.has(topic) ? "" : PROVISIONAL }];
     });
     // A full coordinator refuses the offsets, which must not stop the group. After an error, the next check repeats.
     if ((await commit(offsets).catch(toRefusal)) instanceof Error) return;
     for (const [at, child] of children.entries()) if (firsts[at] !== undefined) child.needsStart = false;
   }
 
-  /** The time without an offset counts from the release of an ancestor that is a child itself. */
+  /**
+   * If fetches cannot be held, a group waits for some time for its first offset. That time counts from the release of
+   * an ancestor that is a child itself.
+   */
   #positionIn(ancestor: TopicPartition, seenMs: number): number | undefined {
+    if (this.#options.requests.canHoldFetches) return this.#offsetAt(ancestor) ?? Number.POSITIVE_INFINITY;
     const id = this.#idOf(ancestor);
     const asChild = id === undefined ? undefined : this.#children.get(id);
     const sinceMs = asChild === undefined ? seenMs : Math.max(seenMs, asChild.releasedMs ?? Number.POSITIVE_INFINITY);
-    const isGivenUp = this.#options.clock.monotonicMs() - sinceMs >= UNCOMMITTED_MS_MAX;
+    const isGivenUp = this.#options.clock.monotonicMs() - sinceMs >= UNKNOWN_MS_MAX;
     return this.#offsetAt(ancestor) ?? (isGivenUp ? Number.POSITIVE_INFINITY : undefined);
   }
 
@@ -246,14 +357,46 @@ export class ChildWaits {
     return id === undefined ? undefined : this.#offsetOf(id);
   }
 
+  /** Returns the offset that shows the group's progress. */
   #offsetOf(id: ReplicaSetId): number | undefined {
-    const offset = this.#options.offsetOf(id);
-    return offset === undefined || offset < 0 ? undefined : offset;
+    const { offsetOf, isProvisional, requests } = this.#options;
+    return this.#hasOffset(id) && !(requests.canHoldFetches && isProvisional(id)) ? offsetOf(id) : undefined;
+  }
+
+  #hasOffset(id: ReplicaSetId): boolean {
+    return (this.#options.offsetOf(id) ?? NO_OFFSET) >= 0;
+  }
+
+  #hasBegun(topic: string): boolean {
+    const { assignments = [] } = this.#options.view.topic(topic) ?? {};
+    return assignments.some(({ replicaSetId }) => this.#offsetOf(replicaSetId) !== undefined);
+  }
+
+  #begunTopicsOf(children: readonly Child[]): Set<string> {
+    return new Set(topicsOf(children).filter((topic) => this.#hasBegun(topic)));
+  }
+
+  #ancestorsOf({ topic, partition: child }: TopicPartition): TopicPartition[] {
+    return ancestorsOf(this.#options.view.topic(topic) ?? {}, child).map(({ partition }) => ({ topic, partition }));
+  }
+
+  #knownOf(partitions: readonly TopicPartition[]): Child[] {
+    return partitions.flatMap((at) => {
+      const id = this.#idOf(at);
+      return (id === undefined ? undefined : this.#children.get(id)) ?? [];
+    });
   }
 
   #idOf({ topic, partition }: TopicPartition): ReplicaSetId | undefined {
     return this.#options.view.topic(topic)?.assignments[partition]?.replicaSetId;
   }
+}
+
+const topicsOf = (some: readonly TopicPartition[]): string[] => [...new Set(some.map(({ topic }) => topic))];
+
+function highestIn(topic: string, partitions: readonly TopicPartition[]): number | undefined {
+  const highest = partitions.reduce((max, at) => (at.topic === topic ? Math.max(max, at.partition) : max), -1);
+  return highest < 0 ? undefined : highest;
 }
 
 const offsetIn = (replicaSetId: ReplicaSetId, offset: number): OffsetToCommit => ({

@@ -11,7 +11,7 @@ import type { ModuleStates } from "../../../../core/broker/partition/partition-m
 import { CombiningWriter } from "../../../../core/broker/transactions/combining-writer.js";
 import type { TopicPartition } from "../../../../core/cluster/view.js";
 import type { Replica } from "../../../../core/replica/replica-ports.js";
-import { ChildWaits, type GrowthRequests } from "./child-waits.js";
+import { ChildWaits, type GrowthRequests, PROVISIONAL } from "./child-waits.js";
 import { expirySteps } from "./expiry-steps.js";
 import { checkGroupId, memoryFull, stepTooLarge, storeFull, tooManyGroups } from "./group-refusals.js";
 import type { GroupStep, GroupStepResult, MembersChange } from "./group-steps.js";
@@ -73,6 +73,11 @@ export class KafkaGroupCoordinator {
       this.replica.term === this.#term &&
       this.#services.partitions.runs(this.replica)
     );
+  }
+
+  /** By group id. */
+  get memberships(): ReadonlyMap<string, Membership> {
+    return this.#memberships;
   }
 
   /** Returns the members of a group, unless the group is unknown or only has offsets. */
@@ -198,7 +203,7 @@ export class KafkaGroupCoordinator {
         partition: found.partition.partition,
         offset,
         leaderEpoch,
-        metadata,
+        metadata: metadata === PROVISIONAL ? "" : metadata,
         isHeld: held.has(id),
       };
     });
@@ -277,12 +282,22 @@ export class KafkaGroupCoordinator {
       sumOf(this.#memberships.values(), ({ bytes }) => bytes) + more > kafkaGroupLimits.memberBytesPerCoordinator
         ? memoryFull
         : undefined;
-    const offsetOf = (id: ReplicaSetId) => this.stored.groups.get(groupId)?.offsets.get(id)?.offset;
-    const commit = (offsets: readonly OffsetToCommit[]) => this.commitOffsets(groupId, offsets);
+    const stored = (id: ReplicaSetId) => this.stored.groups.get(groupId)?.offsets.get(id);
+    const waits = new ChildWaits({
+      groupId,
+      view,
+      clock,
+      requests: growth,
+      offsetOf: (id) => stored(id)?.offset,
+      isProvisional: (id) => stored(id)?.metadata === PROVISIONAL,
+      commit: (offsets) => this.commitOffsets(groupId, offsets),
+      remove: (partitions) =>
+        this.#write({ kind: "delete-offsets", group: groupId, partitions, throughIndex: this.replica.appliedIndex }),
+    });
     return {
       groupId,
       view,
-      waits: new ChildWaits({ view, clock, requests: growth, offsetOf, commit }),
+      waits,
       clock,
       lane: scheduler.background("groups"),
       random,

@@ -7,6 +7,7 @@ import type { Clock, Logger, Random } from "../../../../base/ports.js";
 import type { Lane } from "../../../../base/scheduler/scheduler.js";
 import type { ClusterView } from "../../../../core/cluster/view.js";
 import type { ChildWaits } from "./child-waits.js";
+import type { Readers } from "./fetch-progress.js";
 import type { MembersChange } from "./group-steps.js";
 import type {
   Committer,
@@ -19,7 +20,7 @@ import type {
 import type { StoredMembership } from "./stored-group.js";
 
 /** The members of one group, in the memory of its coordinator during one term. */
-export interface Membership {
+export interface Membership extends Readers {
   readonly type: GroupType;
   readonly protocolType: string;
   /** `Empty` exactly if the group has no members. It may then be deleted, or change its type. */

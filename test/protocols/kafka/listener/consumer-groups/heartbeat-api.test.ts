@@ -12,7 +12,7 @@ import type { MembershipHost } from "../../../../../src/protocols/kafka/state/gr
 import type { Routing } from "../../../../../src/server/routing/routing.js";
 import { FakeClock } from "../../../../support/fake-clock.js";
 import { immediateLane } from "../../../../support/immediate-lane.js";
-import { defaultKafkaGroupSettings, withoutGrowth } from "../../state/groups/attach-groups.js";
+import { defaultKafkaGroupSettings, withoutOffsets } from "../../state/groups/attach-groups.js";
 import { TestGroup } from "../../state/groups/consumer/test-group.js";
 
 /** A call of a user who may do everything with these topics and groups. */
@@ -35,13 +35,7 @@ test("members and descriptions reveal only the groups and topics that their user
   const host = {
     view,
     clock,
-    waits: new ChildWaits({
-      view: view as never,
-      clock,
-      requests: withoutGrowth,
-      offsetOf: () => undefined,
-      commit: async () => {},
-    }),
+    waits: new ChildWaits({ ...withoutOffsets, view: view as never, clock }),
     lane: immediateLane,
     logger: silentLogger,
     settings: defaultKafkaGroupSettings,

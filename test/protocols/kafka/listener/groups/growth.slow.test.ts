@@ -43,6 +43,38 @@ test("a classic group that starts at the latest offset reads a child whole, afte
   assert.equal(partitions.indexOf(1), end);
 });
 
+test("new groups get all partitions at once: one without commits reads in order, and one at the end loses nothing", async () => {
+  await using cluster = await KafkaCluster.start({ brokers: 1 });
+  const orders = cluster.quire.topic("orders");
+  await orders.create({ partitions: 1 });
+  const sendRound = (round: number) => Promise.all(KEYS.map((key) => orders.send(round, { key })));
+  for (let round = 0; round < 3; round++) await sendRound(round);
+  await orders.update({ partitions: 2, keepOrder: true });
+  await sendRound(3);
+  // Both groups have the same client id and host.
+  const kafka = new kafkajs.Kafka({ brokers: cluster.addresses, logLevel: kafkajs.logLevel.NOTHING });
+  const run = async (groupId: string, fromBeginning: boolean) => {
+    // Each fetch gets one batch of a partition.
+    const consumer = kafka.consumer({ groupId, maxWaitTimeInMs: 50, maxBytesPerPartition: 1 });
+    const seen = { fetches: 0, count: 0, rounds: KEYS.map((): number[] => []) };
+    consumer.on(consumer.events.FETCH, () => seen.fetches++);
+    await consumer.subscribe({ topic: "orders", fromBeginning });
+    const eachMessage: kafkajs.EachMessageHandler = async ({ message }) => {
+      seen.rounds[KEYS.indexOf(String(message.key))]?.push(Number(message.value));
+      seen.count += 1;
+    };
+    await consumer.run({ autoCommit: false, eachMessage });
+    await until(() => seen.fetches > 0, "it has its positions");
+    return { seen, [Symbol.asyncDispose]: () => consumer.disconnect() };
+  };
+  await using listener = await run("listener", false);
+  await using dump = await run("dump", true);
+  await sendRound(4);
+  await until(() => dump.seen.count >= 5 * KEYS.length && listener.seen.count >= KEYS.length, "all is read");
+  assert.deepEqual(dump.seen.rounds, Array(KEYS.length).fill([0, 1, 2, 3, 4]));
+  assert.deepEqual(listener.seen.rounds, Array(KEYS.length).fill([4]));
+});
+
 test("a Streams application and a consumer without a group are named, and a new group is not sent back", async () => {
   await using cluster = await KafkaCluster.start({ brokers: 1 });
   const { quire } = cluster;

@@ -11,9 +11,21 @@ export const defaultKafkaGroupSettings: KafkaGroupSettings = {
 
 /** For tests whose topics never grow. */
 export const withoutGrowth: GrowthRequests = {
+  canHoldFetches: false,
+  findFetches: async () => [],
   findWaits: async () => [],
   firstOffsets: async () => [],
   catchUp: async () => true,
+};
+
+/** The options of `ChildWaits` for a group without offsets. */
+export const withoutOffsets = {
+  groupId: "g",
+  requests: withoutGrowth,
+  offsetOf: () => undefined,
+  isProvisional: () => false,
+  commit: async () => {},
+  remove: async () => {},
 };
 
 export const attachGroups = (

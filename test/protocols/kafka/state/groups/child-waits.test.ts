@@ -14,11 +14,11 @@ import { StoredGroups } from "../../../../../src/protocols/kafka/state/groups/st
 import { FakeClock } from "../../../../support/fake-clock.js";
 import { FakeView } from "../../../../support/fake-view.js";
 import { immediateLane } from "../../../../support/immediate-lane.js";
-import { defaultKafkaGroupSettings, withoutGrowth } from "./attach-groups.js";
+import { defaultKafkaGroupSettings, withoutGrowth, withoutOffsets } from "./attach-groups.js";
 
 const FIRST_OFFSET = 3;
 
-/** A group of the consumer protocol with one member, in a topic that has grown. */
+/** A group of the consumer protocol with one member, in a topic that has grown. No fetches are held. */
 function setUp(growths: readonly Growth[], committed: Readonly<Record<number, number>>) {
   const [view, clock, stored] = [new FakeView(1), new FakeClock(), new StoredGroups()];
   const topic = view.addTopic("t", growths.at(-1)?.to, { growths });
@@ -42,7 +42,14 @@ function setUp(growths: readonly Growth[], committed: Readonly<Record<number, nu
     ...{ groupId: "g", view, clock, lane: immediateLane, random: systemRandom, logger: silentLogger },
     settings: defaultKafkaGroupSettings,
     checkRoom: () => undefined,
-    waits: new ChildWaits({ view, clock, requests, offsetOf: (id) => offsets[partitionOf(id)], commit }),
+    waits: new ChildWaits({
+      ...withoutOffsets,
+      view,
+      clock,
+      requests,
+      offsetOf: (id) => offsets[partitionOf(id)],
+      commit,
+    }),
     save: async (change) => void stored.step({ kind: "members", group: "g", type: "consumer", nowMs: 0, ...change }, 1),
   });
   let membership = new ConsumerMembership(host(), undefined);
@@ -109,11 +116,11 @@ test("the description of a wait follows the commits since the last check", async
   const findWaits = async () => [1, 2, 3].map(() => ({ partition: 0, offset: 200, remaining: 7 }));
   const requests = { ...withoutGrowth, findWaits };
   const waits = new ChildWaits({
+    ...withoutOffsets,
     view,
     clock,
     requests,
     offsetOf: (id) => offsets[ids.indexOf(id)],
-    commit: async () => {},
   });
   await waits.check(["t"], { owned: () => [] });
   const waitOf = (child: number) => waits.waitOf(ids[child] ?? assert.fail());
@@ -183,7 +190,7 @@ test("a classic group repeats an assignment with a partition about which the coo
   assert.ok("assignment" in (await sync(0)));
 });
 
-test("a group that never commits waits 30 seconds for each growth, and a new coordinator takes nothing back", async () => {
+test("below level 11, a group that never commits waits 30 seconds for each growth, and a new coordinator takes nothing back", async () => {
   const growths = [
     { from: 1, to: 2, fences: [10] },
     { from: 2, to: 4, fences: [10, 10] },

@@ -2,6 +2,7 @@ import { unreachable } from "../../../../../base/assert.js";
 import { QuireError } from "../../../../../base/errors.js";
 import { SessionTimer } from "../../../../../core/broker/groups/session-timer.js";
 import type { ChildWaits, WaitingMembers } from "../child-waits.js";
+import { type Reader, shortClientId } from "../fetch-progress.js";
 import type { Committer, KafkaGroupState, Refusal } from "../kafka-groups-port.js";
 import type { Membership, MembershipHost } from "../membership.js";
 import type { StoredMembership } from "../stored-group.js";
@@ -40,15 +41,12 @@ export class ClassicMembership implements Membership {
   readonly #syncs = new Map<Ticket, (answer: SyncAnswer) => void>();
   #nextTicket = 0;
   #isClosed = false;
+  assignedMs = Number.POSITIVE_INFINITY;
   /** The subscribed topics in a generation. */
   #subscribed: { readonly generation: number; readonly topics: Iterable<string> } | undefined;
   readonly #members: WaitingMembers = {
     owned: () => this.#group.roster.all().flatMap(({ assignment }) => assignedPartitions(assignment) ?? []),
-    released: () => {
-      if (this.#isClosed) return;
-      this.#group.reassign("the group has passed the fence before a new partition", this.#nowMs());
-      this.#act();
-    },
+    released: () => this.reassign("the group has passed the fence before a new partition"),
   };
 
   constructor(host: MembershipHost, stored: StoredMembership | undefined) {
@@ -143,6 +141,22 @@ export class ClassicMembership implements Membership {
     return this.#group.heartbeat(request, this.#nowMs());
   }
 
+  reassign(why: string): void {
+    if (this.#isClosed) return;
+    this.#group.reassign(why, this.#nowMs());
+    this.#act();
+  }
+
+  readers(clientId?: string): Reader[] {
+    return (this.#holdsChildren ? this.#group.roster.all() : [])
+      .filter(({ profile }) => clientId === undefined || shortClientId(profile.clientId) === clientId)
+      .map((member) => {
+        const { memberId, clientId, clientHost } = member.profile;
+        const partitions = assignedPartitions(member.assignment) ?? [];
+        return { memberId, clientId, clientHost, silentMs: this.#silentMs(member), partitions };
+      });
+  }
+
   leave(names: readonly MemberName[]): (Refusal | undefined)[] {
     const outcomes = this.#group.leave(names, this.#nowMs());
     this.#act();
@@ -163,7 +177,6 @@ export class ClassicMembership implements Membership {
     const hasPartitions = this.protocolType === "consumer" && this.state === "Stable";
     const members = roster.all().map((member) => {
       const { memberId, instanceId, clientId, clientHost, sessionTimeoutMs } = member.profile;
-      const silentMs = Math.max(0, sessionTimeoutMs - (member.expiresMs - this.#nowMs()));
       const partitions = hasPartitions ? assignedPartitions(member.assignment) : undefined;
       return {
         memberId,
@@ -173,7 +186,7 @@ export class ClassicMembership implements Membership {
         topics: this.#topicsOf(member) ?? [],
         partitions: partitions ?? [],
         sessionTimeoutMs,
-        silentMs,
+        silentMs: this.#silentMs(member),
       };
     });
     return { protocol, generation, members };
@@ -207,6 +220,10 @@ export class ClassicMembership implements Membership {
     }
   }
 
+  #silentMs({ profile, expiresMs }: Member): number {
+    return Math.max(0, profile.sessionTimeoutMs - (expiresMs - this.#nowMs()));
+  }
+
   #topicsOf({ profile }: Member): string[] | undefined {
     return this.protocolType === "consumer"
       ? subscribedTopics(metadataFor(profile, this.#group.protocol) ?? profile.protocols[0]?.metadata ?? "")
@@ -216,6 +233,7 @@ export class ClassicMembership implements Membership {
   #act(): void {
     for (const effect of this.#group.takeEffects()) this.#carryOut(effect);
     if (this.state === "Empty") this.waits.clear();
+    this.assignedMs = this.state === "Stable" ? Math.min(this.assignedMs, this.#nowMs()) : Number.POSITIVE_INFINITY;
     this.#timer.arm(this.#group.nextDueMs());
   }
 

@@ -4,6 +4,7 @@ import { runSliced } from "../../../../../base/scheduler/sliced.js";
 import { SessionTimer } from "../../../../../core/broker/groups/session-timer.js";
 import type { TopicPartition } from "../../../../../core/cluster/view.js";
 import type { ChildWaits } from "../child-waits.js";
+import { type Reader, shortClientId } from "../fetch-progress.js";
 import type { Committer, KafkaGroupDescription, KafkaGroupState, Refusal } from "../kafka-groups-port.js";
 import type { Membership, MembershipHost } from "../membership.js";
 import type { StoredMembership } from "../stored-group.js";
@@ -58,6 +59,7 @@ export class ConsumerMembership implements Membership {
   readonly #host: MembershipHost;
   readonly #deadlines = new MemberDeadlines();
   readonly #timer: SessionTimer;
+  assignedMs: number;
   #group: ConsumerGroup;
   #bytes: number;
   /** Whether the log may differ from `#group`, because the outcome of a write is unknown. */
@@ -72,6 +74,7 @@ export class ConsumerMembership implements Membership {
   constructor(host: MembershipHost, stored: StoredMembership | undefined) {
     this.#host = host;
     this.waits = host.waits;
+    this.assignedMs = host.clock.monotonicMs();
     this.#group = stored === undefined ? EMPTY_GROUP : groupFrom(stored);
     this.#bytes = bytesOf(this.#group);
     this.#timer = new SessionTimer(host.clock, (nowMs, lateMs) => {
@@ -140,6 +143,22 @@ export class ConsumerMembership implements Membership {
 
   subscribedTopics(): ReadonlySet<string> {
     return new Set([...this.#group.members.values()].flatMap(({ profile }) => subscriptionOf(this.#group, profile)));
+  }
+
+  readers(clientId?: string): Reader[] {
+    const nowMs = this.#host.clock.monotonicMs();
+    const members = [...this.#group.members].filter(
+      ([, { profile }]) => clientId === undefined || shortClientId(profile.clientId) === clientId,
+    );
+    if (members.length === 0) return [];
+    const named = namerOf(this.#group);
+    return members.map(([memberId, { profile, holding }]) => ({
+      memberId,
+      clientId: profile.clientId,
+      clientHost: profile.clientHost,
+      silentMs: this.#deadlines.silentMs(memberId, nowMs),
+      partitions: named(union([holding.assigned, holding.revoked])),
+    }));
   }
 
   checkCommit({ memberId, instanceId, generation, isTransactional }: Committer): Refusal | undefined {
@@ -259,6 +278,7 @@ export class ConsumerMembership implements Membership {
     if (tooLarge !== undefined) return tooLarge;
     // From here on, commits are checked against the new state, because they follow it in the log.
     [this.#group, this.#bytes, this.#isUncertain] = [next, bytes, true];
+    this.assignedMs = this.#host.clock.monotonicMs();
     const refusal = await this.#host.save(
       changeOf(before.isUncertain || before.group === EMPTY_GROUP ? undefined : before.group, next),
     );

@@ -14,7 +14,7 @@ import type { MembershipHost } from "../../../../../../src/protocols/kafka/state
 import { StoredGroups } from "../../../../../../src/protocols/kafka/state/groups/stored-groups.js";
 import { FakeClock } from "../../../../../support/fake-clock.js";
 import { immediateLane } from "../../../../../support/immediate-lane.js";
-import { defaultKafkaGroupSettings, withoutGrowth } from "../attach-groups.js";
+import { defaultKafkaGroupSettings, withoutOffsets } from "../attach-groups.js";
 import { type Beat, TestGroup } from "./test-group.js";
 
 function setUp() {
@@ -33,7 +33,7 @@ function setUp() {
       checkRoom: () => undefined,
     },
     view,
-    waits: new ChildWaits({ view, clock, requests: withoutGrowth, offsetOf: () => undefined, commit: async () => {} }),
+    waits: new ChildWaits({ ...withoutOffsets, view, clock }),
     async save(change) {
       disk.writes += 1;
       if (disk.outcome === "lost") throw new QuireError("WRITE_OUTCOME_UNKNOWN", "no answer");
