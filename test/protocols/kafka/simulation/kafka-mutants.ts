@@ -1,12 +1,49 @@
-import { leftTo, type Mutant, mutantsOf } from "../../../simulation/mutants/mutant.js";
+import { inMix, leftTo, type Mutant, mutantsOf } from "../../../simulation/mutants/mutant.js";
 
 const growth = mutantsOf("growth");
 const GROUPS = "protocols/kafka/state/groups";
 const WAITS = `${GROUPS}/child-waits.js`;
 const WAITS_TEST = "test/protocols/kafka/state/groups/child-waits.test.ts";
 
-/** The simulation has no Kafka clients, so tests find these. */
+const FETCH_WAITS_TEST = "test/protocols/kafka/state/groups/fetch-waits.test.ts";
+const grown = (...features: string[]): string[] => ["producer", "growth", ...features];
+const HOLDS_NO_FETCHES = [
+  "protocols/kafka/service/growth-requests.js",
+  "routing.view.featureLevel >= HELD_FETCHES_LEVEL",
+  "false",
+] as const;
+
 export const kafkaMutants: readonly Mutant[] = [
+  inMix(grown("kafka group at latest"), growth("a new Kafka group finds the end of a child late", HOLDS_NO_FETCHES)),
+  inMix(grown("kafka console consumer"), growth("a Kafka group without commits waits for one", HOLDS_NO_FETCHES)),
+  inMix(
+    grown("kafka console consumer", "kafka group without commits"),
+    growth("a Kafka group without commits fetches a child at once", [
+      WAITS,
+      "waits: isUnknown || ",
+      "waits: false && ",
+    ]),
+  ),
+  inMix(
+    grown("kafka group at latest"),
+    growth("a running Kafka group without offsets skips to the end of a child", [
+      WAITS,
+      "highestKnown < from",
+      "false",
+    ]),
+  ),
+  leftTo(
+    FETCH_WAITS_TEST,
+    growth("a Kafka group without commits keeps its first offset in a child", [WAITS, "remove(ids)", "remove([])"]),
+  ),
+  inMix(
+    ["kafka transactions", "kafka reader"],
+    mutantsOf("kafka")("read_committed reads open transactions", [
+      "protocols/kafka/listener/data/fetch-handler.js",
+      "request.isolationLevel !== READ_COMMITTED",
+      "true",
+    ]),
+  ),
   leftTo(
     WAITS_TEST,
     growth("a Kafka group gets a child before it has passed the fence", [WAITS, "child.wait = waits[at];", ""]),
