@@ -111,7 +111,7 @@ function lossWatcher(stage: Stage, reading: Reading): (delivered: Delivered) => 
   };
 }
 
-/** Returns a function that lets one message fail for a while: the last before a fence. Chance would seldom choose it. */
+/** Returns a function that lets the last message before a fence fail for a while. Chance would seldom choose it. */
 function failureAtFence(stage: Stage, forMs: number): (session: AmqpSession, value: string) => boolean {
   let failing: { readonly value: string; readonly untilMs: number } | undefined;
   return ({ broker }, value) => {

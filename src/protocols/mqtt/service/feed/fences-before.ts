@@ -6,8 +6,8 @@ import type { Cut } from "../../state/sessions/steps.js";
 const NONE: Cut = [];
 
 /**
- * Returns the fences in the ancestors of a partition that a growth has added, oldest ancestor first. The messages before
- * them precede all of its own. A fence that is not recorded yet is infinite.
+ * Returns the fences in the ancestors of a partition that a growth has added, oldest ancestor first. The messages
+ * before them precede all of its own. A fence that is not recorded yet is infinite.
  */
 export function fencesBefore(view: Pick<ClusterView, "topic">, { topic, partition }: TopicPartition): Cut {
   const info = view.topic(topic);

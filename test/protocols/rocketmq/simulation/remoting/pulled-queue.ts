@@ -109,7 +109,7 @@ export class PulledQueue {
     else life.run.ledger.log.count("refused locks");
   }
 
-  /** `RemoteBrokerOffsetStore` also sends back the offset that it has read, so a consumer without commits stores that. */
+  /** `RemoteBrokerOffsetStore` sends back the offset that it has read, also if the consumer never commits. */
   persist(): void {
     const { client, group, file, name } = this.#options;
     const commitOffset = group.kind === "lite" ? this.#stored : this.#finishedBefore();

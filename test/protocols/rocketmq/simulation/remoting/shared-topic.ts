@@ -86,7 +86,7 @@ function drawGroup(stage: Stage, context: FeatureContext, traits: Pick<RemotingG
   return { group, guarantee: { order, delivery: "at least once", wants } as const };
 }
 
-/** Chooses the queue from the key and its cached route, like `SelectMessageQueueByHash`. Such a send is not repeated. */
+/** Chooses the queue from the key and its cached route, like `SelectMessageQueueByHash`, and repeats no send. */
 export function remotingProducer(stage: Stage): Cast {
   const send = async (life: SocketRoleLife, client: ClientInstance): Promise<void> => {
     const queues = client.queues.get(stage.topic);
