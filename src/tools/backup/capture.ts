@@ -7,6 +7,7 @@ import { authorshipIn } from "../../base/access/authors.js";
 import { QuireError } from "../../base/errors.js";
 import { backupLimits } from "../../base/limits.js";
 import { flowLimits } from "../../base/queues/flow-link.js";
+import type { Clock } from "../../base/ports.js";
 import { systemClock } from "../../base/system-ports.js";
 import { growthInProgress } from "../../base/topics/growth.js";
 import { pause } from "../../base/waiting.js";
@@ -69,8 +70,9 @@ export async function capture(
   calls: BackupCalls,
   isWanted: (topic: string) => boolean,
   details?: DetailsCapture,
+  clock: Clock = systemClock,
 ): Promise<Capture> {
-  const list = async (): Promise<TopicDescription[]> => await settledTopics(calls, isWanted);
+  const list = async (): Promise<TopicDescription[]> => await settledTopics(calls, isWanted, clock);
   // The rehearsal finds the leaders and wakes idle partitions. No commit must wait for that, or for a partition that is
   // unavailable.
   const rehearsed = await list();
@@ -85,13 +87,13 @@ export async function capture(
     const kafka = isLast ? early : undefined;
     // The first pass may have taken long, and no commit must wait for the changes since.
     await details?.pass(places, seen);
-    const beganMs = systemClock.wallMs();
+    const beganMs = clock.wallMs();
     const token = needsPause ? await calls.pauseCommits(pauseMs) : undefined;
-    const [outcome] = await Promise.allSettled([captureOnce(calls, list, kafka, details)]);
+    const [outcome] = await Promise.allSettled([captureOnce(calls, list, clock, kafka, details)]);
     const isUndisturbed = token !== undefined && (await calls.resumeCommits(token));
     if (outcome.status === "rejected") throw outcome.reason;
     needsPause ||= hasTransactions(outcome.value.topics.flatMap(({ partitions }) => partitions));
-    const tookMs = systemClock.wallMs() - beganMs;
+    const tookMs = clock.wallMs() - beganMs;
     const mayLackEnds = details?.hasFlows === true && (tookMs >= flowLimits.keptMsMin || details.mayLackEnds);
     if ((needsPause && !isUndisturbed) || (mayLackEnds && !isLast)) continue;
     return {
@@ -110,7 +112,11 @@ export async function capture(
 }
 
 /** Waits until no growth lacks a fence. A child could otherwise have records whose predecessors the backup lacks. */
-async function settledTopics(calls: BackupCalls, isWanted: (topic: string) => boolean): Promise<TopicDescription[]> {
+async function settledTopics(
+  calls: BackupCalls,
+  isWanted: (topic: string) => boolean,
+  clock: Clock,
+): Promise<TopicDescription[]> {
   for (let checks = 1; ; checks++) {
     const topics = (await calls.topics()).filter(({ name }) => isWanted(name));
     const growing = topics.find((topic) => growthInProgress(topic) !== undefined);
@@ -120,7 +126,7 @@ async function settledTopics(calls: BackupCalls, isWanted: (topic: string) => bo
         "NOT_READY",
         `topic ${growing.name} is still getting new partitions; try again when all its partitions have leaders`,
       );
-    await pause(systemClock, GROWTH_CHECK_MS, new AbortController().signal);
+    await pause(clock, GROWTH_CHECK_MS, new AbortController().signal);
   }
 }
 
@@ -130,6 +136,7 @@ const hasTransactions = (partitions: readonly CapturedPartition[]): boolean =>
 async function captureOnce(
   calls: BackupCalls,
   list: () => Promise<TopicDescription[]>,
+  clock: Clock,
   early?: KafkaOffsets,
   details?: DetailsCapture,
 ): Promise<Omit<Capture, "beganMs" | "pausedMs">> {
@@ -164,7 +171,7 @@ async function captureOnce(
       }),
       queues: queues.get(description.topicId) ?? [],
     })),
-    timeMs: ends.timeMs || systemClock.wallMs(),
+    timeMs: ends.timeMs || clock.wallMs(),
     warnings: early !== undefined && early.offsets.size > 0 ? [...kafka.warnings, EARLY_OFFSETS] : kafka.warnings,
   };
 }

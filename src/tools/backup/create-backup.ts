@@ -4,6 +4,7 @@ import { sumOf } from "../../base/algorithms/sum-of.js";
 import { QuireError } from "../../base/errors.js";
 import { KAFKA_CONFIGS_LEVEL } from "../../base/feature-level.js";
 import { MIB } from "../../base/limits.js";
+import type { Clock } from "../../base/ports.js";
 import { systemClock } from "../../base/system-ports.js";
 import type { BackupCalls, RawSchedule } from "../../client/backup/backup-calls.js";
 import type { Quire } from "../../client/index.js";
@@ -31,7 +32,7 @@ import { namePatterns } from "./name-patterns.js";
 import { type CopyRun, PartitionCopy } from "./partition-copy.js";
 import { shareGroupsOf } from "./share-groups-of.js";
 import { UnfinishedJobs } from "./unfinished-jobs.js";
-import { withLock } from "./with-lock.js";
+import { type BackupPorts, type CheckLock, withLock } from "./with-lock.js";
 
 export interface BackupOptions extends WithStateKinds {
   /** Names, in which `*` matches any text. Empty for all topics, with users, rules and quotas. */
@@ -40,6 +41,8 @@ export interface BackupOptions extends WithStateKinds {
   readonly full: boolean;
   readonly signal: AbortSignal;
   readonly chunkBytes?: number;
+  /** Default: those of the system. */
+  readonly ports?: BackupPorts;
   readonly onProgress?: (share: number, writtenBytes: number) => void;
 }
 
@@ -81,7 +84,7 @@ export async function createBackup(
     (await quire.topics()).map(({ name }) => name),
     "the cluster",
   );
-  return await withLock(destination.store, "quire backup create", async (checkLock) => {
+  const backUp = async (checkLock: CheckLock): Promise<BackupResult> => {
     await destination.claim(quire.clusterId);
     const newest = (await destination.ids()).at(-1);
     const run = new BackupRun(quire, await quire.backupCalls(), destination, options);
@@ -123,7 +126,8 @@ export async function createBackup(
       pausedMs: captured.pausedMs,
       warnings,
     };
-  });
+  };
+  return await withLock(destination.store, "quire backup create", backUp, options.ports);
 }
 
 class BackupRun implements PartRun {
@@ -132,6 +136,7 @@ class BackupRun implements PartRun {
   readonly isWanted: (topic: string) => boolean;
   readonly calls: BackupCalls;
   readonly store: CopyRun["store"];
+  readonly clock: Clock;
   readonly chunkBytes: number;
   readonly signal: AbortSignal;
   readonly warnings = new Set<string>();
@@ -150,6 +155,7 @@ class BackupRun implements PartRun {
     this.isWanted = namePatterns(options.topics).matches;
     this.calls = calls;
     this.store = destination.store;
+    this.clock = options.ports?.clock ?? systemClock;
     this.chunkBytes = options.chunkBytes ?? CHUNK_BYTES;
     this.signal = options.signal;
     this.#destination = destination;
@@ -194,7 +200,7 @@ class BackupRun implements PartRun {
       notedBytes = this.writtenBytes;
       noting = noting.then(() => this.#destination.noteUnfinished(this.chains)).catch(() => {});
     };
-    const timer = systemClock.every(NOTE_MS, note);
+    const timer = this.clock.every(NOTE_MS, note);
     try {
       for (let attempt = 1; ; attempt++) {
         const copied = await this.#attempt(attempt === CAPTURES_MAX);
@@ -222,7 +228,7 @@ class BackupRun implements PartRun {
           if (part.phase === phase) parts[at] = await part.capture(this, topics);
       };
       await captureParts("before-offsets", []);
-      const captured = await capture(this.calls, this.isWanted, new DetailsCapture(this));
+      const captured = await capture(this.calls, this.isWanted, new DetailsCapture(this), this.clock);
       for (const part of parts) {
         const changed = await part?.changedSince?.();
         if (changed === undefined) continue;

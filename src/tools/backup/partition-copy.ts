@@ -2,7 +2,7 @@ import { sumOf } from "../../base/algorithms/sum-of.js";
 import { QuireError } from "../../base/errors.js";
 import { WHOLE_COPIES_LEVEL } from "../../base/feature-level.js";
 import { batchEnd, type Range } from "../../base/records/copied-batch.js";
-import { systemClock } from "../../base/system-ports.js";
+import type { Clock } from "../../base/ports.js";
 import { formatCount } from "../../base/text/format.js";
 import { partitionTitle } from "../../base/topics/display-name.js";
 import type {
@@ -23,6 +23,7 @@ import { mayLackTombstone, usableChain } from "./usable-chain.js";
 export interface CopyRun {
   readonly calls: Pick<BackupCalls, "export" | "featureLevel">;
   readonly store: Store;
+  readonly clock: Clock;
   /** Updated after every chunk, so that it always says where a backup can continue. */
   readonly chains: Chains;
   /**
@@ -125,7 +126,7 @@ export class PartitionCopy {
     return {
       chunks: [],
       to: this.#startOffset,
-      sinceMs: systemClock.wallMs(),
+      sinceMs: this.#run.clock.wallMs(),
       version,
       compactedOffset: 0,
       fullBytes: 0,
@@ -169,7 +170,7 @@ export class PartitionCopy {
       if (!isBegun) chain = { ...chain, compactedOffset };
       if (!isBegun && compactedOffset > 0) forgetAncestors(this.#run.chains, this.#topic, this.#place.partition);
       isBegun = true;
-      if (!mayLackTombstone(chain, this.#topic, { offset, compactedOffset, nowMs: systemClock.wallMs() })) return;
+      if (!mayLackTombstone(chain, this.#topic, { offset, compactedOffset, nowMs: this.#run.clock.wallMs() })) return;
       this.#run.chains.delete(this.#name);
       if (earlier.chunks.length > 0) throw new TombstoneMissed();
       const remedy = "raise tombstoneRetentionMs of the topic above the time that a backup takes";

@@ -5,6 +5,7 @@
 import fs from "node:fs";
 import os from "node:os";
 import { QuireError } from "../../base/errors.js";
+import type { Clock, Random } from "../../base/ports.js";
 import { systemClock, systemRandom } from "../../base/system-ports.js";
 import type { Store, StoredFile } from "../../core/object-store/store.js";
 import { forEachLimited } from "./for-each-limited.js";
@@ -18,24 +19,30 @@ const RELEASED = Buffer.from("{}");
 /** Throws if the lock may have been taken over. Must be called before every change that could harm another command. */
 export type CheckLock = () => void;
 
+export interface BackupPorts {
+  readonly clock: Clock;
+  readonly random: Random;
+}
+
 /** @param what the command, for the error that another one gets @throws QuireError BACKUP_IN_PROGRESS */
 export async function withLock<Result>(
   store: Store,
   what: string,
   run: (check: CheckLock) => Promise<Result>,
+  { clock, random }: BackupPorts = { clock: systemClock, random: systemRandom },
 ): Promise<Result> {
-  const key = `locks/${systemRandom.uuid()}.json`;
+  const key = `locks/${random.uuid()}.json`;
   const content = Buffer.from(JSON.stringify({ what, host: os.hostname(), pid: process.pid, pidSpace: pidSpace() }));
-  let renewedMs = systemClock.wallMs();
-  const isHeld = (): boolean => systemClock.wallMs() - renewedMs < STALE_MS / 2;
+  let renewedMs = clock.wallMs();
+  const isHeld = (): boolean => clock.wallMs() - renewedMs < STALE_MS / 2;
   const renew = async (): Promise<void> => {
-    const beganMs = systemClock.wallMs();
+    const beganMs = clock.wallMs();
     if (isHeld()) await store.put(key, content);
     if (isHeld()) renewedMs = beganMs;
   };
   await renew();
   let renewing = Promise.resolve();
-  const timer = systemClock.every(RENEW_MS, () => {
+  const timer = clock.every(RENEW_MS, () => {
     // `check` reports it if renewals keep failing.
     renewing = renewing.then(renew).catch(() => {});
   });

@@ -1,5 +1,3 @@
-import { mock } from "node:test";
-import { systemClock, systemRandom } from "../../../src/base/system-ports.js";
 import { stateKinds } from "../../../src/installed/state-kinds.js";
 import { createBackup } from "../../../src/tools/backup/create-backup.js";
 import { Destination } from "../../../src/tools/backup/destination.js";
@@ -15,17 +13,8 @@ export function newBackups() {
   const destination = new Destination(new MemoryStore());
   const choices = { topics: [], renames: new Map(), stateKinds, replicasMax: undefined, groups: true, access: true };
   return {
-    /** The command gets the simulated ports in place of the system's. */
-    async backUp({ quire, process: { clock, random } }: TierStage): Promise<void> {
-      const mocks = (["wallMs", "monotonicMs", "every", "after"] as const).map((name) =>
-        mock.method(systemClock, name, clock[name].bind(clock)),
-      );
-      const uuid = mock.method(systemRandom, "uuid", () => random.uuid());
-      try {
-        await createBackup(quire, destination, { topics: [], full: false, stateKinds, signal });
-      } finally {
-        for (const each of [...mocks, uuid]) each.mock.restore();
-      }
+    async backUp({ quire, process }: TierStage): Promise<void> {
+      await createBackup(quire, destination, { topics: [], full: false, stateKinds, signal, ports: process });
     },
     /** Returns the warnings. */
     async restore({ quire }: TierStage): Promise<string> {

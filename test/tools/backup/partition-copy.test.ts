@@ -3,6 +3,7 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { systemClock } from "../../../src/base/system-ports.js";
 import { QuireError } from "../../../src/base/errors.js";
 import { plainHeader } from "../../../src/base/records/record-batch.js";
 import type { ExportedPage } from "../../../src/client/backup/backup-calls.js";
@@ -89,7 +90,7 @@ class Partition {
       unfinished: new UnfinishedJobs([], 0),
     };
     const copy = new PartitionCopy(
-      { ...run, advance, signal: new AbortController().signal },
+      { ...run, clock: systemClock, advance, signal: new AbortController().signal },
       topic,
       0,
       captured,
