@@ -64,7 +64,10 @@ const STREAM_GRACE_MS = 2_000;
 const createTunnelStreams = ({ transport, ports, metrics }: BrokerContext, view: LocalView): PeerStreams =>
   new PeerStreams({ dial: transport.dial, clock: ports.clock, metrics, view, windowBytes: limits.tunnelWindowBytes });
 
-const createView = ({ self, ports, scheduler, config }: BrokerContext, machine: MetadataMachine): LocalView =>
+const createView = (
+  { self, featureLevel, ports, scheduler, config }: BrokerContext,
+  machine: MetadataMachine,
+): LocalView =>
   new LocalView({
     self: self.nodeId,
     incarnation: self.incarnation,
@@ -72,6 +75,7 @@ const createView = ({ self, ports, scheduler, config }: BrokerContext, machine: 
     clock: ports.clock,
     lane: scheduler.replication,
     failsFast: config.clients.failFast,
+    ownLevel: featureLevel,
   });
 
 /** Creates the parts of a broker, in the order of their dependencies. */

@@ -1,3 +1,4 @@
+import { NEWEST_FEATURE_LEVEL } from "../base/feature-level.js";
 import { nodeId } from "../base/ids.js";
 import { type Logger, type Metrics, noOpMetrics, silentLogger } from "../base/ports.js";
 import { Scheduler } from "../base/scheduler/scheduler.js";
@@ -46,6 +47,8 @@ export interface StartOptions {
   readonly protocols?: readonly Protocol[];
   /** Used only by the simulation. */
   readonly observer?: ReplicaManagerObserver;
+  /** Used only by the simulation: the broker announces this feature level, like one of an earlier release. */
+  readonly featureLevel?: number;
   /** Cancels the start while it waits for other brokers. After the start, use `stop`. */
   readonly signal?: AbortSignal;
 }
@@ -77,6 +80,7 @@ export function startBroker(config: Config, options: StartOptions = {}): Promise
 
 async function startRun(config: Config, options: StartOptions & RunOptions): Promise<BrokerRun> {
   const { logger = silentLogger, httpAddress = "", ports = systemPorts, signal, former } = options;
+  const { featureLevel = NEWEST_FEATURE_LEVEL } = options;
   const { clock, random } = ports;
   const { metrics, ...durations } = recordDurations(options.metrics, clock);
   const scheduler = new Scheduler(clock);
@@ -109,6 +113,7 @@ async function startRun(config: Config, options: StartOptions & RunOptions): Pro
     const { listenMs } = callTimingOf(config);
     const formation = await Formation.open({
       self,
+      featureLevel,
       peers: addresses.founders,
       join: config.join,
       foundingObstacle: await foundingObstacle(config, ports.files),
@@ -159,6 +164,7 @@ async function startRun(config: Config, options: StartOptions & RunOptions): Pro
       config,
       membership,
       self,
+      featureLevel,
       listen: addresses.listen,
       httpAddress,
       listeners: addresses.listeners,

@@ -1,4 +1,3 @@
-import { NEWEST_FEATURE_LEVEL } from "../base/feature-level.js";
 import { brokerRemoved } from "../base/refusals.js";
 import { LinkMonitor } from "../core/cluster/link-monitor.js";
 import type { LocalView } from "../core/cluster/local-view.js";
@@ -42,7 +41,7 @@ export function createPeerNetwork(
     electionTimeoutMs: config.timing.electionTimeoutMs,
   });
   const network: PeerNetwork = new PeerNetwork({
-    self: { ...self, clusterId: membership.founding.clusterId, featureLevel: NEWEST_FEATURE_LEVEL },
+    self: { ...self, clusterId: membership.founding.clusterId, featureLevel: context.featureLevel },
     events: {
       onMessage: (from, envelope, position) => {
         if (gate.isOpen) replicas().receive(from, envelope, position);

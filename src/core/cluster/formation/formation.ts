@@ -20,6 +20,8 @@ import { canonicalPeerList, checkPeerList, type FoundingPeer } from "./peer-list
 
 export interface FormationOptions {
   readonly self: BrokerInfo;
+  /** The feature level that this broker announces. Default: the newest. */
+  readonly featureLevel?: number;
   /** The founders, including this broker. Empty for a broker that was started with join addresses. */
   readonly peers: readonly FoundingPeer[];
   /** Peer addresses of a cluster to join. With `peers` too, a cluster that answers at one of them comes first. */
@@ -127,8 +129,8 @@ export class Formation implements FormationHandler {
   }
 
   onProbe(): ProbeAnswer {
-    const { self, peers } = this.#options;
-    const known = { broker: self, featureLevel: NEWEST_FEATURE_LEVEL, founders: canonicalPeerList(peers) };
+    const { self, peers, featureLevel = NEWEST_FEATURE_LEVEL } = this.#options;
+    const known = { broker: self, featureLevel, founders: canonicalPeerList(peers) };
     if (this.#membership === undefined || this.#encodedRecord === undefined) {
       const busy = this.#saving !== undefined || this.#registering || this.#caller !== undefined || peers.length === 0;
       return { ...known, state: busy ? "joining" : "empty" };
