@@ -103,6 +103,14 @@ export class Link {
     }
   }
 
+  /** Ends the block that outlasts `unblock`. */
+  mend(): void {
+    this.broken = "not";
+    // The end of a block lets the waiting senders continue.
+    this.block("all");
+    this.unblock();
+  }
+
   stall(stalled: Stalled): void {
     this.#stalled.add(stalled);
   }

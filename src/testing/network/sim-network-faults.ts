@@ -73,12 +73,8 @@ export class SimNetworkFaults {
     there.broken = isOneWay ? "requests" : "all";
     back.broken = isOneWay ? "responses" : "all";
     return () => {
-      for (const link of [there, back]) {
-        link.broken = "not";
-        // The end of a block lets the waiting senders continue.
-        link.block("all");
-        link.unblock();
-      }
+      there.mend();
+      back.mend();
     };
   }
 

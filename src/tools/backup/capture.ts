@@ -6,8 +6,8 @@
 import { authorshipIn } from "../../base/access/authors.js";
 import { QuireError } from "../../base/errors.js";
 import { backupLimits } from "../../base/limits.js";
-import { flowLimits } from "../../base/queues/flow-link.js";
 import type { Clock } from "../../base/ports.js";
+import { flowLimits } from "../../base/queues/flow-link.js";
 import { systemClock } from "../../base/system-ports.js";
 import { growthInProgress } from "../../base/topics/growth.js";
 import { pause } from "../../base/waiting.js";

@@ -1,8 +1,8 @@
 import { sumOf } from "../../base/algorithms/sum-of.js";
 import { QuireError } from "../../base/errors.js";
 import { WHOLE_COPIES_LEVEL } from "../../base/feature-level.js";
-import { batchEnd, type Range } from "../../base/records/copied-batch.js";
 import type { Clock } from "../../base/ports.js";
+import { batchEnd, type Range } from "../../base/records/copied-batch.js";
 import { formatCount } from "../../base/text/format.js";
 import { partitionTitle } from "../../base/topics/display-name.js";
 import type {

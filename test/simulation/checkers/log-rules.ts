@@ -4,7 +4,7 @@
  */
 import { type LogIndex, logIndex, type ReplicaId, term } from "../../../src/base/ids.js";
 import type { LogPosition } from "../../../src/core/consensus/types.js";
-import { checkHardState } from "./message-rules.js";
+import { checkHardState, mayFollow } from "./message-rules.js";
 import type { EntryFacts, FoundReplica } from "./observations.js";
 import { type ReplicaSetRecord, show } from "./replica-set-record.js";
 import { TrackedReplica } from "./tracked-replica.js";
@@ -56,11 +56,18 @@ function restarted(
   replica.snapshots = found.snapshots ?? former.snapshots;
   const isComplete = replica.hasOnDisk(former.synced);
   replica.heldBeforeDamage = isComplete ? former.heldBeforeDamage : former.synced.index;
-  if (record.wentBack.delete(id)) {
+  replica.isUnaware = former.isUnaware;
+  const rollback = record.wentBack.get(id);
+  record.wentBack.delete(id);
+  const isLossHidden = !found.isInDoubt && !isComplete;
+  if (rollback !== undefined) {
     replica.hardState = found.hardState;
+    const hasLostVote = found.hardState !== undefined && !mayFollow(former.hardState, found.hardState);
+    replica.isUnaware ||= !rollback.isWitnessed && (isLossHidden || hasLostVote);
     return;
   }
-  if (!found.isInDoubt && !isComplete)
+  if (isLossHidden && found.mayHideLoss === true) replica.isUnaware = true;
+  else if (isLossHidden)
     record.violated(
       "a log that lost synced entries is in doubt",
       `the synced entry ${show(former.synced)}, or a doubt`,

@@ -5,6 +5,7 @@
 import type { ReplicaId } from "../../../src/base/ids.js";
 import type { HardState, Message } from "../../../src/core/consensus/types.js";
 import { type ReplicaSetRecord, show } from "./replica-set-record.js";
+import type { TrackedReplica } from "./tracked-replica.js";
 
 export function hardStateSaved(record: ReplicaSetRecord, id: ReplicaId, hardState: HardState): void {
   const replica = record.replicas.get(id);
@@ -15,15 +16,18 @@ export function hardStateSaved(record: ReplicaSetRecord, id: ReplicaId, hardStat
 }
 
 /** The term may rise. Within a term, a replica may vote once. */
+export function mayFollow(former: HardState | undefined, next: HardState): boolean {
+  if (former === undefined || next.term > former.term) return true;
+  return next.term === former.term && (former.votedFor === null || former.votedFor === next.votedFor);
+}
+
 export function checkHardState(
   record: ReplicaSetRecord,
   id: ReplicaId,
   former: HardState | undefined,
   next: HardState,
 ): void {
-  if (former === undefined || next.term > former.term) return;
-  const isKept = next.term === former.term && (former.votedFor === null || former.votedFor === next.votedFor);
-  if (isKept) return;
+  if (former === undefined || mayFollow(former, next)) return;
   record.violated(
     "a saved term never falls, and a saved vote never changes",
     `term ${former.term} with vote ${former.votedFor}, or a later term`,
@@ -31,9 +35,16 @@ export function checkHardState(
   );
 }
 
+/** A replica that asks for the ends of the other logs has noticed its loss. A pre-vote promises nothing. */
+function sentUnaware(record: ReplicaSetRecord, replica: TrackedReplica, { kind }: Message): void {
+  if (kind === "tail-query") replica.isUnaware = false;
+  else if (kind !== "pre-vote") record.isMisled = true;
+}
+
 export function sent(record: ReplicaSetRecord, id: ReplicaId, to: ReplicaId, message: Message): void {
   const replica = record.replicas.get(id);
   if (replica === undefined) return;
+  if (replica.isUnaware) sentUnaware(record, replica, message);
   const { hardState, synced } = replica;
   if (message.kind === "vote" || (message.kind === "vote-reply" && message.granted)) {
     const votedFor = message.kind === "vote" ? id : to;

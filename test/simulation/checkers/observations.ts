@@ -46,6 +46,8 @@ export interface FoundReplica {
   readonly termRuns: readonly TermRun[];
   /** The log itself reports that entries may be missing (safety rule 10). */
   readonly isInDoubt: boolean;
+  /** The disk may have lost entries together with the unsynced notes that would show the loss. */
+  readonly mayHideLoss?: boolean;
   readonly hardState?: HardState;
   /**
    * The log indexes of the snapshots on disk. The former process may have saved one and died before `snapshotsSaved`.

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { logIndex, offset, replicaId, term } from "../../../src/base/ids.js";
 import { EntryKind } from "../../../src/base/records/entry-kind.js";
+import type { Message } from "../../../src/core/consensus/types.js";
 import { acknowledges, at, configuration, entry, quorumSet, ReplicaSetScript } from "./replica-set-script.js";
 
 const one = replicaId(1);
@@ -293,6 +294,30 @@ test("a log without its synced entries and without a doubt is reported", () => {
   unsynced.checker.stopped(two);
   unsynced.start(2, { last: 2, terms: [[1, 1]] });
   isValid(unsynced);
+});
+
+test("a loss misleads a replica set only if nobody could notice it, and the replica takes part before it learns", () => {
+  const isMisledAfter = (loss: "hidden" | "witnessed" | "unwitnessed", ...messages: Message[]): boolean => {
+    const script = ReplicaSetScript.withLeader(2);
+    script.checker.stopped(two);
+    if (loss !== "hidden") script.checker.wentBack(two, { isWitnessed: loss === "witnessed" });
+    script.start(2, { last: 1, terms: [[1, 1]], mayHideLoss: loss === "hidden" });
+    for (const message of messages) script.send(2, 1, message);
+    isValid(script);
+    return script.checker.isMisled;
+  };
+  const query: Message = { kind: "tail-query", term: term(1), nonce: 1 };
+  for (const loss of ["hidden", "unwitnessed"] as const) {
+    assert.equal(isMisledAfter(loss), false);
+    assert.equal(isMisledAfter(loss, query, acknowledges(1, 1)), false);
+    assert.equal(isMisledAfter(loss, acknowledges(1, 1), query), true);
+  }
+  assert.equal(isMisledAfter("witnessed", acknowledges(1, 1)), false);
+  const complete = ReplicaSetScript.withLeader(2);
+  complete.checker.wentBack(two, { isWitnessed: false });
+  complete.start(2, { last: 2, terms: [[1, 1]] });
+  complete.send(2, 1, acknowledges(2, 1));
+  assert.equal(complete.checker.isMisled, false);
 });
 
 test("dropping untrimmed, unapplied or unsynced entries is reported", () => {

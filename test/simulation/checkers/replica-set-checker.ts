@@ -1,5 +1,5 @@
 import { type LogIndex, logIndex, type ReplicaId, term } from "../../../src/base/ids.js";
-import type { HardState, LogPosition, Message } from "../../../src/core/consensus/types.js";
+import type { Configuration, HardState, LogPosition, Message } from "../../../src/core/consensus/types.js";
 import { finalLogProblem, whyUnsettled } from "./final-agreement.js";
 import { appended, checkLogStart, dropped, snapshotInstalled, started, truncated } from "./log-rules.js";
 import { hardStateSaved, sent } from "./message-rules.js";
@@ -26,9 +26,17 @@ export class ReplicaSetChecker {
   get violation(): Violation | undefined {
     return this.#record.violation;
   }
+  /** Whether a loss that no broker could notice may explain a violation. */
+  get isMisled(): boolean {
+    return this.#record.isMisled;
+  }
   /** The last committed entry. */
   get committed(): LogPosition {
     return this.#record.committed.last;
+  }
+  /** The configuration that has committed it. */
+  get configuration(): Configuration | undefined {
+    return this.#record.committingConfiguration;
   }
   /** The number of terms with a leader. */
   get elections(): number {
@@ -81,10 +89,14 @@ export class ReplicaSetChecker {
     this.#record.forgetDropped();
   }
 
-  /** The disk of a replica was put back to an older state. Its next start may find an older log, term and vote. */
-  wentBack(id: ReplicaId): void {
+  /**
+   * The disk of a replica was put back to an older state. Its next start may find an older log, term and vote.
+   *
+   * @param rollback `isWitnessed` if every other broker knows a later state of the disk
+   */
+  wentBack(id: ReplicaId, rollback: { readonly isWitnessed: boolean }): void {
     this.#record.note(id, "goes back in time");
-    this.#record.wentBack.add(id);
+    this.#record.wentBack.set(id, rollback);
   }
 
   appended(id: ReplicaId, entries: readonly EntryFacts[]): void {

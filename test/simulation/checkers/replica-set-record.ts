@@ -45,7 +45,9 @@ export class ReplicaSetRecord {
    */
   readonly lost = new Map<ReplicaId, LogPosition>();
   /** Replicas whose disks went back in time, until their next start. */
-  readonly wentBack = new Set<ReplicaId>();
+  readonly wentBack = new Map<ReplicaId, { readonly isWitnessed: boolean }>();
+  /** A replica has taken part although it was unaware of a loss. No protocol can keep the invariants then. */
+  isMisled = false;
   readonly removed = new Set<ReplicaId>();
   /** Replicas that were deleted although their replica set goes on. */
   readonly movedAway = new Set<ReplicaId>();

@@ -103,13 +103,21 @@ export class ReplicaSetScript {
       last?: number;
       terms?: readonly (readonly [number, number])[];
       isInDoubt?: boolean;
+      mayHideLoss?: boolean;
       vote?: readonly [number, number | null];
     } = {},
   ): void {
-    const { start = at(0, 0), last = 0, terms = [], isInDoubt = false, vote } = found;
+    const { start = at(0, 0), last = 0, terms = [], isInDoubt = false, mayHideLoss = false, vote } = found;
     const hardState = vote && { hardState: this.#hardState(...vote) };
     const termRuns = terms.map(([first, inTerm]) => ({ first: logIndex(first), term: term(inTerm) }));
-    this.checker.started(replicaId(id), { start, lastIndex: logIndex(last), termRuns, isInDoubt, ...hardState });
+    this.checker.started(replicaId(id), {
+      start,
+      lastIndex: logIndex(last),
+      termRuns,
+      isInDoubt,
+      mayHideLoss,
+      ...hardState,
+    });
   }
 
   append(id: number, ...entries: EntryFacts[]): void {

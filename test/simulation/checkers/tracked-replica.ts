@@ -37,6 +37,8 @@ export class TrackedReplica {
   snapshots: readonly LogIndex[] | undefined;
   /** The last entry on disk before the disk was damaged. A leader may still count the acknowledgements from before. */
   heldBeforeDamage: LogIndex | undefined;
+  /** Its disk has lost votes or entries without a trace, and it has not learned that yet. */
+  isUnaware = false;
   /** Undefined while the replica is down, and until it is observed. */
   state: ReplicaState | undefined;
   /** The highest acknowledged entry, with the term of the acknowledgement. */

@@ -35,6 +35,12 @@ export class DiskSpeed {
     this.#hiccupMs = random.between(5, 100);
   }
 
+  /** Ends a hang, and forgets the calls that wait for its end. */
+  reset(): void {
+    this.hungUntilMs = 0;
+    this.#idleMs = 0;
+  }
+
   /** The duration of a call that starts now, in simulated milliseconds. */
   delayMs(operation: Operation, bytes: number, nowMs: number): number {
     const hungMs = Math.max(0, this.hungUntilMs - nowMs);

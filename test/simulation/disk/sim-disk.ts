@@ -190,6 +190,12 @@ export class SimDisk {
     }
   }
 
+  /** Damages both copies of each database, each in its own way. */
+  damageBothDatabases(): void {
+    for (const [path, database] of this.#databases)
+      this.#count("database-damage", `${path}: ${database.damage(this.random)}`);
+  }
+
   /** Kills the child processes of the open databases for which `isChosen` is true. */
   endDatabaseProcesses(isChosen: Where = () => this.#processRandom.oneIn(2)): void {
     for (const [path, database] of this.#databases) {

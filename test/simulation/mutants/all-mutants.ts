@@ -14,6 +14,7 @@ import { grownReaderMutants } from "./grown-reader-mutants.js";
 import { growthMutants } from "./growth-mutants.js";
 import { jobIdMutants } from "./job-id-mutants.js";
 import { jobsMutants } from "./jobs-mutants.js";
+import { mixedClusterMutants } from "./mixed-cluster-mutants.js";
 import { movedKeyMutants } from "./moved-key-mutants.js";
 import type { Mutant } from "./mutant.js";
 import { operationMutants } from "./operation-mutants.js";
@@ -41,6 +42,7 @@ export const ALL_MUTANTS: readonly Mutant[] = [
   ...smallLogMutants,
   ...replicaMutants,
   ...clusterMutants,
+  ...mixedClusterMutants,
   ...brokerMutants,
   ...clientMutants,
   ...followMutants,

@@ -21,9 +21,10 @@ interface Working {
 }
 
 /**
- * In a third of the runs, breaks the link between two brokers, in one or both directions, and keeps it broken beyond
- * the end of the other faults. The status of the cluster must then tell the truth to a client that reaches all brokers,
- * and to one that reaches only one end of the link. The leaderships must leave both ends.
+ * Breaks the link between two brokers, in one or both directions, and keeps it broken beyond the end of the other
+ * faults. A third of the plain runs have this, and mixed runs with the feature. The status of the cluster must then tell
+ * the truth to a client that reaches all brokers, and to one that reaches only one end of the link. The leaderships
+ * must leave both ends.
  */
 export class BrokenLink {
   readonly #simulation: ClusterSimulation;
@@ -33,14 +34,23 @@ export class BrokenLink {
     this.#simulation = simulation;
   }
 
+  get isBroken(): boolean {
+    return this.#broken !== undefined;
+  }
+
+  get ends(): readonly SimBroker[] {
+    return this.#broken?.ends ?? [];
+  }
+
   start(): void {
-    const { world, network, brokers, plan, tally } = this.#simulation;
+    const { world, network, brokers, plan, tally, isPlain } = this.#simulation;
     const random = world.random("broken link");
     const founders = brokers.filter(({ isOff }) => !isOff);
     const from = random.pick(founders);
     const to = random.pick(founders.filter((broker) => broker !== from));
     const isOneWay = random.oneIn(3);
-    if (!random.oneIn(3) || from === undefined || to === undefined) return;
+    const isDrawn = plan.mix?.has("broken link") ?? (isPlain && random.oneIn(3));
+    if (!isDrawn || from === undefined || to === undefined) return;
     world.after(random.fraction() * plan.faultsMs * 0.9, "broken link", () => {
       const mend = network.faults.breakLink(from.machine.name, to.machine.name, { isOneWay });
       this.#broken = { ends: [from, to], mend };
@@ -51,7 +61,7 @@ export class BrokenLink {
   /** Call this after the other faults have ended. Checks the status, and then mends the link. */
   async checkAndMend(): Promise<void> {
     if (this.#broken === undefined) return;
-    const { ends, mend } = this.#broken;
+    const { ends } = this.#broken;
     const { world, plan, addresses, brokers, network } = this.#simulation;
     await world.run(world.nowMs + QUIET_MS * plan.pace);
     await this.#checkLeaders(ends);
@@ -60,7 +70,12 @@ export class BrokenLink {
     const unreachable = brokers.filter((broker) => broker !== entry).map(({ machine }) => machine.name);
     for (const host of unreachable) network.link("status-one-address", host).block("all");
     if (entry.routing?.view.ready === true) await this.#check("status-one-address", [entry.address], ends);
-    mend();
+    this.mend();
+  }
+
+  mend(): void {
+    this.#broken?.mend();
+    this.#broken = undefined;
   }
 
   /** A leadership counts only if it is still at an end of the link after a further quiet time. */

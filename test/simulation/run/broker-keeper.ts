@@ -55,7 +55,8 @@ export class BrokerKeeper {
 
   startSoon(broker: SimBroker): void {
     const { world, plan, observer } = this.#simulation;
-    const delayMs = this.#random.between(1, this.#areFaultsOver ? DOWN_AFTER_FAULTS_MS_MAX : DOWN_MS_MAX) * plan.pace;
+    const isCalm = this.#areFaultsOver && broker.lastingFault === undefined;
+    const delayMs = this.#random.between(1, isCalm ? DOWN_AFTER_FAULTS_MS_MAX : DOWN_MS_MAX) * plan.pace;
     world.after(delayMs, "start broker", () => {
       if (broker.isRunning || broker.isOff) return;
       if (this.#needsNewDisk.delete(broker)) {
@@ -69,6 +70,14 @@ export class BrokerKeeper {
   replaceDisk(broker: SimBroker): void {
     this.#needsNewDisk.add(broker);
     broker.process?.die();
+  }
+
+  /** A broker with two damaged databases goes on with its other replicas, and asks for an empty folder in its log. */
+  logged(broker: SimBroker, message: string): void {
+    const { world, observer } = this.#simulation;
+    const { process, machine } = broker;
+    if (!observer.areDatabasesDamaged(machine) || !message.includes("remove this broker's data folder")) return;
+    world.after(0, "replace disk", () => process?.isAlive && this.replaceDisk(broker));
   }
 
   /** Ends a broker for good. Its machine gets an empty disk, and may join again. */

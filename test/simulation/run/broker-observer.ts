@@ -105,7 +105,7 @@ export class BrokerObserver implements ReplicaManagerObserver {
       if (checker === undefined) continue;
       if (!this.#observed.has(replica)) this.#observeProposals(replica, checker);
       checker.observe(replica);
-      if (checker.violation !== undefined) throw checker.violation;
+      this.#options.cluster.judge(checker);
       this.#options.cluster.options.tiers?.observeReplica(replica);
     }
   }
@@ -214,6 +214,7 @@ export class BrokerObserver implements ReplicaManagerObserver {
       lastIndex,
       termRuns: [...termRuns],
       isInDoubt,
+      mayHideLoss: cluster.mayHideLoss(machine),
       hardState,
       snapshots,
     });
@@ -241,12 +242,13 @@ export class BrokerObserver implements ReplicaManagerObserver {
     });
   }
 
-  /** The disk damages only one copy of a database at a time, so a write may fail, but not because of damage. */
+  /** While one copy of a database is intact, a write may fail, but not because of damage. */
   readonly #writeFailed = (error: unknown): never => {
-    if (isDamage(error)) {
+    const { cluster, process } = this.#options;
+    if (isDamage(error) && !cluster.areDatabasesDamaged(process.machine)) {
       this.#violation ??= new Violation({
         invariant: "damage to one copy of the database fails no write",
-        subject: this.#options.process.machine.name,
+        subject: process.machine.name,
         expected: "the write succeeds in the other copy",
         actual: error.message,
         evidence: [],

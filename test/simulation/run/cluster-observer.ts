@@ -1,5 +1,6 @@
 import { QuireError } from "../../../src/base/errors.js";
 import { METADATA_REPLICA_SET, type ReplicaId, type ReplicaSetId } from "../../../src/base/ids.js";
+import type { Configuration } from "../../../src/core/consensus/types.js";
 import type { LocalReplicaManager } from "../../../src/core/replica/replica-manager.js";
 import type { ReplicaRecord } from "../../../src/core/storage/replica-store.js";
 import type { Actor } from "../../../src/testing/kernel/event-queue.js";
@@ -48,14 +49,17 @@ export interface ClusterObserverOptions {
 /** Reports everything that happens in the brokers to the checkers of their replica sets. */
 export class ClusterObserver {
   /**
-   * A disk has deceived its broker. The guarantees between replicas no longer hold, and only the history of the clients
-   * is checked.
+   * A loss that no broker could notice has broken an invariant of a replica set. The guarantees no longer hold, and only
+   * the history of the clients is checked. A deceptive fault alone does not set this.
    */
   isDeceived = false;
   readonly options: ClusterObserverOptions;
   readonly #checkers = new Map<ReplicaSetId, ReplicaSetChecker>();
   readonly #brokers = new Map<Actor, BrokerObserver>();
   readonly #damaged = new Set<Machine>();
+  /** The disks that have deceived their brokers, with the boot of the machine in which their notes are complete. */
+  readonly #deceivers = new Map<Machine, string | undefined>();
+  readonly #withoutDatabase = new Set<Machine>();
   readonly #replicasOnDisk = new Map<Machine, Map<ReplicaId, ReplicaRecord>>();
 
   constructor(options: ClusterObserverOptions) {
@@ -72,6 +76,11 @@ export class ClusterObserver {
     let sum = 0;
     for (const checker of this.#checkers.values()) sum += checker.movedReplicas;
     return sum;
+  }
+
+  /** Of all replica sets that have ever committed an entry. */
+  configurations(): Configuration[] {
+    return [...this.#checkers.values()].flatMap(({ configuration }) => configuration ?? []);
   }
 
   /** Observes a process of a broker until its death. `onCreated` gets its replica manager. */
@@ -95,6 +104,16 @@ export class ClusterObserver {
   /** Checks the replicas that the event of an actor may have changed. @throws Violation */
   afterEvent(actor: Actor): void {
     if (!this.isDeceived) this.#brokers.get(actor)?.afterEvent();
+  }
+
+  /** @throws Violation that of the checker, unless a deceptive disk explains it */
+  judge({ violation, isMisled }: ReplicaSetChecker): void {
+    if (violation === undefined || this.isDeceived) return;
+    // W disks that take lost entries for torn ones also agree that nothing is missing.
+    const isOutvoted = this.options.plan.mode === "beyond" && this.#deceivers.size > 0;
+    if (!isMisled && !isOutvoted) throw violation;
+    this.isDeceived = true;
+    this.options.world.log("checks", `a hidden loss ends most checks: ${violation.invariant}: ${violation.subject}`);
   }
 
   /** Returns the options without the observers of other workloads, which do not know the partition's records. */
@@ -146,6 +165,26 @@ export class ClusterObserver {
     this.#damaged.add(machine);
   }
 
+  /** A disk has lost data without an error. @param path the file, if it is known */
+  diskDeceives(machine: Machine, path?: string): void {
+    if (path?.endsWith("/ends") === true) this.#deceivers.set(machine, undefined);
+    else if (!this.#deceivers.has(machine)) this.#deceivers.set(machine, machine.bootId);
+  }
+
+  /** The notes on the ends of logs are not synced, so a power loss can take the only evidence of a loss. */
+  mayHideLoss(machine: Machine): boolean {
+    return this.#deceivers.has(machine) && this.#deceivers.get(machine) !== machine.bootId;
+  }
+
+  /** Both copies of a database are damaged, so its writes may fail. */
+  databasesDamaged(machine: Machine): void {
+    this.#withoutDatabase.add(machine);
+  }
+
+  areDatabasesDamaged(machine: Machine): boolean {
+    return this.#withoutDatabase.has(machine);
+  }
+
   isDiskDamaged(machine: Machine): boolean {
     return this.#damaged.has(machine);
   }
@@ -156,9 +195,9 @@ export class ClusterObserver {
   }
 
   /** A disk was put back to an older state, with its terms and votes. */
-  diskWentBack(machine: Machine): void {
+  diskWentBack(machine: Machine, rollback: { readonly isWitnessed: boolean }): void {
     for (const { replicaSetId, replicaId } of this.#replicasOnDisk.get(machine)?.values() ?? [])
-      this.#checkers.get(replicaSetId)?.wentBack(replicaId);
+      this.#checkers.get(replicaSetId)?.wentBack(replicaId, rollback);
   }
 
   /** A disk was wiped or replaced. */
@@ -166,6 +205,7 @@ export class ClusterObserver {
     for (const { replicaSetId, replicaId } of this.#replicasOnDisk.get(machine)?.values() ?? [])
       this.#checkers.get(replicaSetId)?.diskLost(replicaId);
     this.#replicasOnDisk.delete(machine);
+    this.#withoutDatabase.delete(machine);
   }
 
   /**
@@ -180,7 +220,7 @@ export class ClusterObserver {
       for (const replica of replicas) finals.push(await finalReplica(replica));
       if (whyUnsettled(finals) !== undefined) return false;
       checker?.checkFinalState(finals, openRequests);
-      if (checker?.violation !== undefined) throw checker.violation;
+      if (checker !== undefined) this.judge(checker);
     }
     return true;
   }

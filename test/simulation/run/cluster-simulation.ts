@@ -1,15 +1,16 @@
 import assert from "node:assert/strict";
 import { KIB } from "../../../src/base/limits.js";
 import { tierLimits } from "../../../src/core/broker/tiers/tiers-port.js";
-import type { LocalReplicaManager } from "../../../src/core/replica/replica-manager.js";
 import { SimNetwork } from "../../../src/testing/network/sim-network.js";
 import { checkHistory } from "../checkers/check-history.js";
 import type { AnomalyName } from "../checkers/client-history.js";
 import { unexpectedError, Violation } from "../checkers/violation.js";
 import { World } from "../kernel/world.js";
+import { Aftermath, SETTLE_MS, timeoutOf } from "./aftermath/aftermath.js";
+import { Waits } from "./aftermath/waits.js";
 import { BrokenLink } from "./broken-link.js";
 import { ClusterObserver } from "./cluster-observer.js";
-import { describeReplicas, hasRecovered, mayHaveHalted, whyClusterUnsettled } from "./cluster-state.js";
+import { hasRecovered, managersOf } from "./cluster-state.js";
 import { CompactionClients } from "./compaction/compaction-clients.js";
 import { CompactionObserver } from "./compaction/compaction-observer.js";
 import { createBrokers } from "./create-brokers.js";
@@ -25,8 +26,6 @@ import { JobsObserver } from "./jobs/jobs-observer.js";
 import { LongOutage } from "./long-outage.js";
 import { countPairs } from "./mix/coverage.js";
 import { ClusterChanges } from "./operations/cluster-changes.js";
-import { bringBack, loseBroker } from "./operations/lose-broker.js";
-import { whyOperationsUnfinished } from "./operations/unfinished-operations.js";
 import { Operator } from "./operator.js";
 import { PartitionNames } from "./partition-names.js";
 import { isTimeCertain, type Plan, type PlanOptions } from "./plan.js";
@@ -36,14 +35,13 @@ import { QueueClients } from "./queues/queue-clients.js";
 import { QueueObserver } from "./queues/queue-observer.js";
 import type { SimBroker } from "./sim-broker.js";
 import { type SimClient, timingOptions } from "./sim-client.js";
-import type { Ending, Goal, ProtocolClients } from "./simulated-protocol.js";
+import type { ProtocolClients, Workload } from "./simulated-protocol.js";
 import { addTally, emptyTally, type Tally } from "./tally.js";
 import { TierObserver } from "./tiers/tier-observer.js";
 import { tierOperator } from "./tiers/tier-operator.js";
 import { TransactionClients } from "./transactions/transaction-clients.js";
 import { TransactionObserver } from "./transactions/transaction-observer.js";
 import { TrimObserver } from "./trim-observer.js";
-import { UnreadRot } from "./unread-rot.js";
 
 export interface ClusterSimulationOptions extends PlanOptions {
   readonly seed: number;
@@ -59,16 +57,9 @@ export interface Outcome {
   readonly lines: readonly string[];
 }
 
-/** The time limit for each step after the faults, at the default pace. */
-const SETTLE_MS = 120_000;
 const STEP_MS = 1_000;
-/**
- * Longer than the time until leaders write the time for the last time: an eighth of the expiry time of producers, and
- * one check by the slowest clock.
- */
-const LAST_TIME_ENTRY_MS = 150_000;
 
-/** These anomalies must not happen even after a disk has deceived its broker. */
+/** These anomalies must not happen even after a loss that no broker could notice. */
 const NEVER_ALLOWED: ReadonlySet<string> = new Set<AnomalyName>(["invented", "altered"]);
 
 /** One run of a cluster with its clients: the faults of the plan, then a time without faults, and the final checks. */
@@ -88,6 +79,8 @@ export class ClusterSimulation {
   readonly compaction: CompactionClients | undefined;
   readonly protocols: readonly ProtocolClients[];
   readonly jobs: JobsClients | undefined;
+  /** All of the above that the run has. */
+  readonly workloads: readonly Workload[];
   readonly tally = emptyTally();
   readonly #faults: FaultInjector;
   readonly #changes: ClusterChanges | undefined;
@@ -187,7 +180,10 @@ export class ClusterSimulation {
       ...(this.compaction?.writers ?? []),
     ];
     if (tiers !== undefined) others.push(tierOperator(this, tiers));
-    this.clients = [...createWorkload({ world, network, plan, brokers, recorder }), ...others, ...this.#finishers];
+    const workloads = [this.groups, this.queues, this.transactions, this.compaction, ...this.protocols, this.jobs];
+    this.workloads = workloads.filter((workload) => workload !== undefined);
+    const finishers = this.workloads.flatMap(({ clients }) => clients);
+    this.clients = [...createWorkload({ world, network, plan, brokers, recorder }), ...others, ...finishers];
     const twin = this.clients.find(({ name }, at) => this.clients.findIndex((other) => other.name === name) < at);
     assert(twin === undefined, `only one client is called ${twin?.name}`);
     this.#faults = new FaultInjector(this);
@@ -208,6 +204,7 @@ export class ClusterSimulation {
     const { world, tally, groups } = this;
     tally.events = world.events;
     tally.simulatedMs = world.nowMs;
+    if (this.observer.isDeceived) tally.protocol["hidden losses"] = 1;
     tally.elections = this.observer.elections;
     tally.movedReplicas = this.observer.movedReplicas;
     tally.merged = this.observer.options.producers.mergedEntries;
@@ -232,7 +229,7 @@ export class ClusterSimulation {
   }
 
   /** Whether the run has only producers, readers and consumer groups, and no object store. */
-  get #isPlain(): boolean {
+  get isPlain(): boolean {
     const other =
       this.queues ?? this.transactions ?? this.compaction ?? this.protocols[0] ?? this.jobs ?? this.plan.tiers;
     return other === undefined;
@@ -243,32 +240,19 @@ export class ClusterSimulation {
     return this.#faults.keeper.damaged;
   }
 
-  /** The clients that go on after the faults, until they have processed all records. */
-  get #finishers(): SimClient[] {
-    const finishers = [this.queues, this.transactions, this.compaction].flatMap(
-      (workload) => workload?.finishers ?? [],
-    );
-    const others = [...this.protocols, this.jobs].flatMap((workload) => workload?.clients ?? []);
-    return [...this.groups.clients, ...finishers, ...others];
-  }
-
   async #run(): Promise<void> {
-    for (const broker of this.brokers) broker.start();
-    for (const client of [this.operator.client, ...this.clients]) client.start();
-    const parts = [this.operator, ...this.protocols, this.jobs];
-    if (!(await this.#until(() => parts.every((part) => part?.isReady !== false))))
-      throw this.#timeout("the cluster starts and the topics are created");
+    await this.#start();
     this.#faults.start();
     const brokenLink = new BrokenLink(this);
-    // The runs of the other workloads are so short that the check of the status would be a large part of them.
-    if (this.#isPlain) brokenLink.start();
+    brokenLink.start();
     this.#changes?.client.start();
     await this.world.run(this.world.nowMs + this.plan.faultsMs);
     this.#faults.end();
-    await brokenLink.checkAndMend();
+    // In a mixed run, the link stays broken until the workloads have finished.
+    if (this.isPlain) await brokenLink.checkAndMend();
     await this.#addLongOutage();
     const finalReads = new FinalReads(this);
-    await this.#settle(finalReads);
+    await new Aftermath(this, { faults: this.#faults, brokenLink, changes: this.#changes }).run(finalReads);
     finalReads.record();
     const verdict = checkHistory(this.recorder.history());
     this.tally.acknowledged = verdict.acknowledged;
@@ -278,226 +262,38 @@ export class ClusterSimulation {
     if (!this.observer.isDeceived) this.transactions?.observer.check();
   }
 
+  async #start(): Promise<void> {
+    const { brokers, plan } = this;
+    for (const broker of brokers) broker.start();
+    // The further brokers of a machine join first, so that they get replicas too.
+    const further = brokers.slice(plan.brokers, plan.brokers + (plan.furtherBrokers?.length ?? 0));
+    for (const broker of further) broker.join();
+    if (!(await this.#until(() => further.every(({ routing }) => routing?.view.ready))))
+      throw timeoutOf(this, "the further brokers of the machines join");
+    for (const client of [this.operator.client, ...this.clients]) client.start();
+    const parts = [this.operator, ...this.protocols, this.jobs];
+    if (!(await this.#until(() => parts.every((part) => part?.isReady !== false))))
+      throw timeoutOf(this, "the cluster starts and the topics are created");
+  }
+
   /** A quarter of the runs with only producers, readers and consumer groups end their faults with a long outage. */
   async #addLongOutage(): Promise<void> {
     const { mode, operations } = this.plan;
     const random = this.world.random("long outage");
-    if (mode !== "within" || !this.#isPlain || operations !== undefined || !random.oneIn(4)) return;
+    if (mode !== "within" || !this.isPlain || operations !== undefined || !random.oneIn(4)) return;
     // The timers that end earlier partitions would end this one too.
     await this.world.run(this.world.nowMs + PARTITION_MS_MAX * this.plan.pace);
     // A cluster that does not recover from the other faults is reported afterwards.
     if (
       await this.#until(
-        () => this.brokers.every(({ routing }) => routing?.view.ready) && hasRecovered(this.#managers()),
+        () => this.brokers.every(({ routing }) => routing?.view.ready) && hasRecovered(managersOf(this.brokers)),
       )
     )
       await new LongOutage(this, random).run();
   }
 
-  /**
-   * Lets the cluster settle after the faults and compares all logs. In the mode `beyond`, the cluster may have halted.
-   */
-  async #settle(finalReads: FinalReads): Promise<void> {
-    const clients = [this.operator.client, ...this.clients.filter((client) => !this.#finishers.includes(client))];
-    const mustServe = this.plan.mode === "within";
-    const lost = this.#changes && (await this.#settleOperations(this.#changes, mustServe));
-    this.groups.faultsEnded();
-    this.queues?.faultsEnded();
-    this.transactions?.faultsEnded();
-    this.compaction?.faultsEnded();
-    for (const clients of this.protocols) clients.faultsEnded();
-    this.jobs?.faultsEnded();
-    for (const client of clients) client.end();
-    const isAnswered = await this.#until(() => clients.every(({ isDone }) => isDone));
-    if (mustServe && !isAnswered && !mayHaveHalted(this.#managers()))
-      throw this.#timeout("every request is answered or refused");
-    for (const protocol of this.protocols) {
-      await protocol.settle(this.#ending(mustServe));
-      // The later workloads check that no client has left anything behind.
-      for (const client of protocol.clients) client.end();
-      for (const client of protocol.clients) client.crash();
-    }
-    if (this.plan.groups.length > 0) await this.#settleGroups(mustServe);
-    if (this.queues !== undefined) await this.#settleQueues(this.queues, mustServe);
-    if (this.transactions !== undefined) await this.#settleTransactions(this.transactions, mustServe);
-    if (this.compaction !== undefined) await this.#settleCompaction(this.compaction, mustServe);
-    await this.#reachGoals(this.jobs?.goals(), mustServe);
-    for (const client of [...clients, ...this.#finishers]) client.crash();
-    await this.#reachGoals(this.observer.options.tiers?.goals(), mustServe);
-    finalReads.start();
-    const isRead = await this.#until(
-      () => finalReads.isDone,
-      mustServe || this.transactions === undefined ? SETTLE_MS : SETTLE_MS / 8,
-    );
-    if (!mustServe) return;
-    if (!isRead && mayHaveHalted(this.#managers())) {
-      this.tally.halted += 1;
-      return;
-    }
-    if (!isRead) throw this.#timeout("every partition has a leader and can be read");
-    // The comparison of the replicas needs all members, so an empty machine takes the lost broker's node id.
-    if (lost !== undefined) bringBack(lost);
-    // This wait would be a third of a run with queue groups or transactions, and the other runs check what happens in
-    // it.
-    if (this.#isPlain) await this.world.run(this.world.nowMs + LAST_TIME_ENTRY_MS * this.plan.pace);
-    await this.#reachGoals([["sick brokers return by themselves", () => this.#faults.sickDisks.stillSick()]], true);
-    while (!(await this.#compareReplicas()));
-    await this.#verifyAfterRot(new UnreadRot(this, { isQuiet: this.#isPlain }));
-  }
-
-  async #verifyAfterRot(rot: UnreadRot): Promise<void> {
-    await this.#during(rot.start());
-    const isOver = await this.#until(() => rot.isOver && whyClusterUnsettled(this.#managers()) === undefined);
-    rot.check();
-    if (!isOver) throw this.#timeout("every broker verifies and repairs its stored data");
-  }
-
-  /** Waits, while the clients still work, until all moves and removals are complete. Returns a lost broker. */
-  async #settleOperations(changes: ClusterChanges, mustServe: boolean): Promise<SimBroker | undefined> {
-    changes.faultsEnded();
-    const why = (): string | undefined =>
-      changes.client.isDone ? whyOperationsUnfinished(this.brokers) : "the last operation has not ended";
-    const isSettled = await this.#until(() => why() === undefined, mustServe ? SETTLE_MS : SETTLE_MS / 8);
-    if (!isSettled && mustServe && !mayHaveHalted(this.#managers()))
-      throw this.#timeout(`changes to the cluster end (${why()})`);
-    changes.client.crash();
-    return isSettled && mustServe ? await loseBroker(this, this.#ending(mustServe)) : undefined;
-  }
-
-  /** Waits until all consumer groups have processed all records, then until their members have left. */
-  async #settleGroups(mustServe: boolean): Promise<void> {
-    const { groups } = this;
-    const isSettled = await this.#until(
-      () => groups.whyUnsettled() === undefined,
-      mustServe ? SETTLE_MS : SETTLE_MS / 4,
-    );
-    const mayBeHalted = (): boolean => !mustServe || mayHaveHalted(this.#managers());
-    if (!isSettled && !mayBeHalted())
-      throw this.#timeout(`consumer groups settle (${groups.whyUnsettled()})`, groups.observer.lastEvents());
-    groups.end();
-    const haveLeft = await this.#until(() => groups.clients.every(({ isDone }) => isDone));
-    if (!haveLeft && !mayBeHalted())
-      throw this.#timeout("all members leave their consumer groups", groups.observer.lastEvents());
-  }
-
-  /** Waits until all queue groups have finished the jobs that are due, then until their workers have closed. */
-  async #settleQueues(queues: QueueClients, mustServe: boolean): Promise<void> {
-    const isSettled = await this.#until(
-      () => queues.whyUnsettled() === undefined,
-      mustServe ? SETTLE_MS : SETTLE_MS / 4,
-    );
-    const mayBeHalted = (): boolean => !mustServe || mayHaveHalted(this.#managers());
-    const { why, events } = queues.whyUnsettled() ?? {};
-    if (!isSettled && !mayBeHalted()) throw this.#timeout(`queue groups finish their jobs (${why})`, events);
-    for (const client of queues.finishers) client.end();
-    const haveClosed = await this.#until(() =>
-      queues.finishers.every(({ isDone, process }) => isDone || process === undefined),
-    );
-    if (!haveClosed && !mayBeHalted()) throw this.#timeout("all workers close");
-    if (isSettled && haveClosed) queues.observer.checkAtEnd();
-  }
-
-  /**
-   * Waits until the groups have processed all records, then until their clients have closed. No transaction may stay
-   * open or committing.
-   */
-  async #settleTransactions({ observer, finishers }: TransactionClients, mustServe: boolean): Promise<void> {
-    const waitFor = async (why: () => string | undefined): Promise<void> => {
-      const isSettled = await this.#until(() => why() === undefined, mustServe ? SETTLE_MS : SETTLE_MS / 8);
-      if (!isSettled && mustServe && !mayHaveHalted(this.#managers()))
-        throw this.#timeout(`transactions end (${why()})`);
-    };
-    await waitFor(() => observer.whyUnsettled());
-    for (const client of finishers) client.end();
-    await waitFor(() =>
-      finishers.every(({ isDone, process }) => isDone || process === undefined)
-        ? observer.whyUnsettled()
-        : "a client has not closed",
-    );
-  }
-
-  /** Waits until compaction has done its work, and all readers have arrived at the last writes. */
-  async #settleCompaction(compaction: CompactionClients, mustServe: boolean): Promise<void> {
-    compaction.writersEnded();
-    const isSettled = await this.#until(
-      () => compaction.unfinished().length === 0,
-      mustServe ? SETTLE_MS : SETTLE_MS / 4,
-    );
-    if (!this.observer.isDeceived) compaction.observer.check();
-    if (isSettled || !mustServe || mayHaveHalted(this.#managers())) return;
-    throw this.#timeout(
-      `compaction removes all replaced records, and readers reach the end (${compaction.unfinished().join(", ")})`,
-    );
-  }
-
-  #ending(mustServe: boolean): Ending {
-    return {
-      reach: (goals) => this.#reachGoals(goals, mustServe),
-      until: (condition) => this.#until(condition, mustServe ? SETTLE_MS : SETTLE_MS / 8),
-      timeout: (claim) => this.#timeout(claim),
-      mayBeHalted: () => !mustServe || mayHaveHalted(this.#managers()),
-      isDeceived: () => this.observer.isDeceived,
-      areClocksSteady: this.tally.faults["clock rate"] === undefined,
-    };
-  }
-
-  async #reachGoals(goals: Iterable<Goal> | undefined, mustServe: boolean): Promise<void> {
-    for (const [claim, obstacles] of goals ?? []) {
-      if (await this.#until(() => obstacles().length === 0, mustServe ? SETTLE_MS : SETTLE_MS / 8)) continue;
-      if (!mustServe || mayHaveHalted(this.#managers())) return;
-      throw this.#timeout(`${claim} (${obstacles().join("; ")})`);
-    }
-  }
-
-  /**
-   * Returns false if it must be repeated: reading a log can reveal damage, after which the replica copies the log from
-   * the others.
-   */
-  async #compareReplicas(): Promise<boolean> {
-    if (!(await this.#until(() => whyClusterUnsettled(this.#managers()) === undefined)))
-      throw this.#timeout("all replicas have the same entries");
-    try {
-      return await this.#during(this.observer.checkFinalState(this.#managers(), this.recorder.openSends()));
-    } catch (error) {
-      if (this.observer.isDamage(error)) return false;
-      throw error;
-    }
-  }
-
   /** Runs the simulation until `condition` holds. Returns false if the time is up. */
-  async #until(condition: () => boolean, withinMs = SETTLE_MS): Promise<boolean> {
-    const end = this.world.nowMs + withinMs * this.plan.pace;
-    while (!condition()) {
-      if (this.world.nowMs >= end) return false;
-      await this.world.run(this.world.nowMs + STEP_MS * this.plan.pace);
-    }
-    return true;
-  }
-
-  /** Runs the simulation until `work` has ended. */
-  async #during<T>(work: Promise<T>): Promise<T> {
-    let isDone = false;
-    const done = work.finally(() => {
-      isDone = true;
-    });
-    done.catch(() => undefined);
-    if (!(await this.#until(() => isDone))) throw this.#timeout("all logs can be read");
-    return await done;
-  }
-
-  #managers(): LocalReplicaManager[] {
-    return this.brokers.flatMap(({ replicas }) => (replicas === undefined ? [] : [replicas]));
-  }
-
-  #timeout(condition: string, events: readonly string[] = []): Violation {
-    const managers = this.#managers();
-    const unsettled = whyClusterUnsettled(managers);
-    return new Violation({
-      invariant: "the cluster serves again after the faults",
-      subject: condition,
-      expected: `within ${(SETTLE_MS * this.plan.pace) / 1_000} simulated seconds`,
-      actual: `it has not happened${unsettled === undefined ? "" : `; ${unsettled}`}`,
-      evidence: [...events, ...describeReplicas(managers)],
-    });
+  #until(condition: () => boolean): Promise<boolean> {
+    return new Waits(this.world, STEP_MS * this.plan.pace).until(condition, SETTLE_MS * this.plan.pace);
   }
 }

@@ -1,9 +1,14 @@
 /** The state of all replicas in running brokers, for deciding whether a cluster has settled. */
 import { METADATA_REPLICA_SET, type ReplicaId, type ReplicaSetId } from "../../../src/base/ids.js";
+import type { Configuration, Member, QuorumSet } from "../../../src/core/consensus/types.js";
 import type { LocalReplica } from "../../../src/core/replica/replica.js";
 import type { LocalReplicaManager } from "../../../src/core/replica/replica-manager.js";
 import { whyUnsettled } from "../checkers/final-agreement.js";
 import type { SettlingReplica } from "../checkers/observations.js";
+import type { SimBroker } from "./sim-broker.js";
+
+export const managersOf = (brokers: readonly SimBroker[]): LocalReplicaManager[] =>
+  brokers.flatMap(({ replicas }) => replicas ?? []);
 
 export function replicasBySet(managers: readonly LocalReplicaManager[]): Map<ReplicaSetId, LocalReplica[]> {
   const sets = new Map<ReplicaSetId, LocalReplica[]>();
@@ -40,15 +45,33 @@ export function hasRecovered(managers: readonly LocalReplicaManager[]): boolean 
 }
 
 /**
- * Whether all unsettled replica sets may have halted for good, which is safe. After power losses or failed syncs, logs
- * may be in doubt (safety rule 10). If too few other voters can answer what is missing, no election can succeed.
- * A halted cluster metadata explains every other unsettled set, because brokers no longer learn which replicas to run.
+ * Whether all unsettled replica sets may have halted for good, which is safe. A halted cluster metadata explains every
+ * other unsettled set, because brokers no longer learn which replicas to run.
  */
 export function mayHaveHalted(managers: readonly LocalReplicaManager[]): boolean {
   const sets = replicasBySet(managers);
   const metadata = sets.get(METADATA_REPLICA_SET) ?? [];
   const unsettled = [...sets.values()].filter((replicas) => whyUnsettled(replicas.map(settlingReplica)) !== undefined);
-  return isShortOfVoters(metadata) || (unsettled.length > 0 && unsettled.every(isShortOfVoters));
+  return hasHalted(metadata) || (unsettled.length > 0 && unsettled.every(hasHalted));
+}
+
+/** Whether these voters can elect a leader and commit. */
+export const hasQuorum = (configuration: Configuration, counts: (voter: Member) => boolean): boolean =>
+  quorumSetsOf(configuration).every(({ voters, w, r }) => voters.filter(counts).length >= Math.max(w, r));
+
+/**
+ * Whether a replica set has no leader on these brokers, and too few voters there to elect one. A replica that does not
+ * run counts as a voter, unless a fault has damaged its disk.
+ */
+export function lacksSoundQuorum(core: readonly SimBroker[], damaged: ReadonlySet<SimBroker>): boolean {
+  return [...replicasBySet(managersOf(core)).values()].some((replicas) => {
+    const isSound = ({ nodeId, replicaId }: Member): boolean => {
+      const broker = core.find((each) => each.nodeId === nodeId && !each.isOff);
+      const replica = replicas.find((each) => each.replicaId === replicaId);
+      return broker !== undefined && (replica === undefined ? !damaged.has(broker) : !isInDoubt(replica));
+    };
+    return !replicas.some(({ serving }) => serving) && !hasQuorum(newestOf(replicas).configuration, isSound);
+  });
 }
 
 /** One line for each replica. */
@@ -77,7 +100,6 @@ function describeReplica({
 function settlingReplica(replica: LocalReplica): SettlingReplica {
   const { replicaId, role, term, commitIndex, appliedIndex, highWatermark, serving, configuration, failure, log } =
     replica;
-  const isInDoubt = log.doubt !== undefined;
   const matchOf: SettlingReplica["matchOf"] = (id) => replica.matchOf(id);
   return {
     replicaId,
@@ -90,28 +112,44 @@ function settlingReplica(replica: LocalReplica): SettlingReplica {
     configuration,
     failure,
     lastIndex: log.lastIndex,
-    isInDoubt,
+    isInDoubt: log.doubt !== undefined,
     matchOf,
   };
 }
 
-/** Whether a log is in doubt, and fewer voters than a quorum are left without a doubt. */
-function isShortOfVoters(replicas: readonly LocalReplica[]): boolean {
-  // After a restart the committed configuration is not known. That of the longest log is the most likely one.
-  const newest = replicas.reduce<LocalReplica | undefined>(
-    (best, each) => (best !== undefined && compareLength(best, each) >= 0 ? best : each),
-    undefined,
-  );
-  if (newest === undefined) return false;
-  const isCertain = (id: ReplicaId): boolean =>
-    replicas.some(({ replicaId, log }) => replicaId === id && log.doubt === undefined);
-  const { configuration } = newest;
-  const sets = configuration.incoming === undefined ? [configuration] : [configuration, configuration.incoming];
-  const isShort = sets.some(
-    ({ voters, w, r }) => voters.filter(({ replicaId }) => isCertain(replicaId)).length < Math.max(w, r),
-  );
-  return isShort && replicas.some(({ log }) => log.doubt !== undefined);
+/**
+ * Whether every election needs a replica in doubt, in one of the cases that docs/reference/safety.md lists under "When
+ * a partition halts". Torn logs alone are none of them.
+ */
+function hasHalted(replicas: readonly LocalReplica[]): boolean {
+  if (!replicas.some(isInDoubt) || replicas.some(({ serving }) => serving)) return false;
+  const { configuration } = newestOf(replicas);
+  const exists = ({ replicaId }: Member): boolean => replicas.some((each) => each.replicaId === replicaId);
+  const isIntact = ({ replicaId }: Member): boolean =>
+    replicas.some((each) => each.replicaId === replicaId && !isInDoubt(each));
+  if (hasQuorum(configuration, isIntact)) return false;
+  const sets = replicas.flatMap((replica) => quorumSetsOf(replica.configuration));
+  // A forgetful replica has no doubt in its log, and counts as damaged.
+  const damaged = replicas.filter((replica) => isInDoubt(replica) && replica.log.doubt?.kind !== "torn");
+  const hasLostDisk = quorumSetsOf(configuration).some(({ voters }) => !voters.every(exists));
+  const areVotersChanging = new Set(replicas.map((replica) => votersIn(replica.configuration))).size > 1;
+  return sets.some(({ w, r }) => damaged.length >= Math.min(w, r)) || hasLostDisk || areVotersChanging;
 }
+
+const isInDoubt = (replica: LocalReplica): boolean =>
+  replica.log.doubt !== undefined || replica.progressOf(replica.replicaId)?.isInDoubt === true;
+
+const quorumSetsOf = (configuration: Configuration): QuorumSet[] =>
+  configuration.incoming === undefined ? [configuration] : [configuration, configuration.incoming];
+
+const votersIn = (configuration: Configuration): string =>
+  [
+    ...new Set(quorumSetsOf(configuration).map(({ voters }) => `${voters.map(({ replicaId }) => replicaId).sort()}`)),
+  ].join(" and ");
+
+/** After a restart the committed configuration is not known. That of the longest log is the most likely one. */
+const newestOf = (replicas: readonly LocalReplica[]): LocalReplica =>
+  replicas.reduce((best, each) => (compareLength(best, each) >= 0 ? best : each));
 
 function compareLength(a: LocalReplica, b: LocalReplica): number {
   const lastTerm = ({ log }: LocalReplica): number => log.termAt(log.lastIndex) ?? 0;

@@ -1,5 +1,6 @@
 import type { BrokerKeeper } from "./broker-keeper.js";
 import type { ClusterSimulation } from "./cluster-simulation.js";
+import { machineFlags } from "./machines.js";
 import { SimBroker } from "./sim-broker.js";
 import { verificationFlags } from "./unread-rot.js";
 
@@ -10,7 +11,7 @@ export function createBrokers(
 ): SimBroker[] {
   const store = observer.options.tiers?.store;
   const { racks, pace, journalBytesMax, inflightBytesMax } = plan;
-  const brokers = plan.brokers + (plan.operations?.spareBrokers ?? 0);
+  const brokers = plan.brokers + (plan.furtherBrokers?.length ?? 0) + (plan.operations?.spareBrokers ?? 0);
   const verification = verificationFlags(world.random("verification"), pace);
   const failsFast = world.random("fail fast").below(2) === 0;
   return Array.from(
@@ -22,6 +23,7 @@ export function createBrokers(
         nodeId: at + 1,
         founders: plan.brokers,
         brokers,
+        featureLevel: plan.firstLevel,
         racks,
         pace,
         journalBytesMax,
@@ -33,6 +35,7 @@ export function createBrokers(
         listeners: plan.protocols.flatMap(({ listeners = [] }) => listeners),
         flags: {
           ...verification,
+          ...machineFlags(plan, at + 1),
           "clients-fail-fast": `${failsFast}`,
           "balance-rebuild-after-ms": `${(plan.operations?.rebuildAfterMs ?? 0) * pace}`,
           ...Object.fromEntries(plan.protocols.flatMap(({ flags = {} }) => Object.entries(flags))),
@@ -40,7 +43,10 @@ export function createBrokers(
         },
         openTierStore: store && ((process) => store.open(process)),
         observer,
-        logged: tally.logged,
+        onLog: (broker, message) => {
+          tally.logged[message] = (tally.logged[message] ?? 0) + 1;
+          keeper().logged(broker, message);
+        },
         onDeath: (broker) => keeper().startSoon(broker),
         onEnd: (broker, reason) => keeper().ended(broker, reason),
       }),

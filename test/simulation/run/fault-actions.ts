@@ -1,9 +1,11 @@
 import { MIB } from "../../../src/base/limits.js";
+import type { Machine } from "../../../src/testing/kernel/machine.js";
 import type { RandomStream } from "../../../src/testing/kernel/random-stream.js";
-import type { DiskCopy } from "../disk/sim-disk.js";
 import type { BrokerKeeper } from "./broker-keeper.js";
 import type { ClusterSimulation } from "./cluster-simulation.js";
 import type { FaultKind } from "./fault-kinds.js";
+import { besideOf, machinesOf, racksOf } from "./machines.js";
+import { isWitnessed, type Snapshot, snapshotOf } from "./rollbacks.js";
 import type { SimBroker } from "./sim-broker.js";
 
 export interface FaultContext {
@@ -13,6 +15,11 @@ export interface FaultContext {
 }
 
 export const PARTITION_MS_MAX = 20_000;
+/** An operator restarts a broker with two damaged databases after this time at the latest. */
+const NOTICED_MS_MAX = 1_000;
+
+const isLog = (path: string): boolean => path.includes("/logs/");
+const isJournal = (path: string): boolean => path.includes("/journal/");
 
 /** Injects a fault. Returns false if it was not possible. */
 type Action = () => unknown;
@@ -24,7 +31,9 @@ export function createFaultActions(context: FaultContext): Readonly<Record<Fault
     ...processFaults(context, targets),
     ...networkFaults(context, targets),
     ...passingDiskFaults(context, targets),
+    ...domainFaults(context, targets),
     ...diskDamage(context, targets),
+    ...deceptions(context, targets),
     ...operations(context),
   };
 }
@@ -53,6 +62,20 @@ class Targets {
 
   withAny(inject: (broker: SimBroker) => void): boolean {
     return this.#with(this.#context.simulation.brokers, inject);
+  }
+
+  /** Kills a broker, and starts it within a second, so that it meets its damage while the other faults go on. */
+  restart(broker: SimBroker): void {
+    broker.process?.die();
+    this.#context.simulation.world.after(this.durationMs(1, 1_000), "start broker", () => broker.start());
+  }
+
+  /** Changes the clocks of all brokers of one machine by the same value. */
+  withClocks(draw: () => number, change: (machine: Machine, value: number) => void): boolean {
+    return this.withAny((broker) => {
+      const value = draw();
+      for (const { machine } of besideOf(broker, this.#context.simulation.brokers)) change(machine, value);
+    });
   }
 
   /** Chooses a broker whose disk may be damaged: once the limit of the plan is reached, one with a damaged disk. */
@@ -93,8 +116,16 @@ function processFaults({ simulation, random }: FaultContext, targets: Targets) {
     pause: () => targets.withRunning((broker) => pause(broker, "resume")),
     "pause and kill": () => targets.withRunning((broker) => pause(broker, "kill")),
     "graceful restart": () => targets.withRunning((broker) => broker.stop()),
-    "clock rate": () => targets.withAny(({ machine }) => machine.setRate(random.between(0.7, 1.4))),
-    "clock jump": () => targets.withAny(({ machine }) => machine.adjustWallClock(random.between(-60_000, 60_000))),
+    "clock rate": () =>
+      targets.withClocks(
+        () => random.between(0.7, 1.4),
+        (machine, rate) => machine.setRate(rate),
+      ),
+    "clock jump": () =>
+      targets.withClocks(
+        () => random.between(-60_000, 60_000),
+        (machine, byMs) => machine.adjustWallClock(byMs),
+      ),
     "client crash": () => {
       const client = random.pick(clients);
       if (client === undefined) return false;
@@ -164,6 +195,37 @@ function networkFaults({ simulation, random }: FaultContext, targets: Targets) {
   };
 }
 
+/** Faults of all brokers of a machine or a rack at once. */
+function domainFaults({ simulation, random }: FaultContext, targets: Targets) {
+  const { world, network, brokers, clients } = simulation;
+  const losePower = (domain: readonly SimBroker[]): void => domain.forEach(({ machine }) => machine.losePower());
+  const pause = (domain: readonly SimBroker[]): void => {
+    const processes = domain.flatMap(({ process }) => process ?? []);
+    for (const process of processes) process.pause();
+    world.after(targets.durationMs(50, 10_000), "resume", () => processes.forEach((process) => process.resume()));
+  };
+  /** Some clients are in the domain too. */
+  const isolate = (domain: readonly SimBroker[]): void => {
+    const inside = [...domain, ...clients.filter(() => random.oneIn(4))];
+    const outside = [...brokers, ...clients].filter((each) => !inside.includes(each));
+    network.faults.partition(
+      inside.map(({ machine }) => machine.name),
+      outside.map(({ machine }) => machine.name),
+    );
+    world.after(targets.durationMs(200, PARTITION_MS_MAX), "heal", () => network.faults.heal());
+  };
+  const machine = (): SimBroker[] => random.pick(machinesOf(brokers).filter(({ length }) => length > 1)) ?? [];
+  const rack = (): SimBroker[] => random.pick(racksOf(brokers)) ?? [];
+  return {
+    "machine without power": () => losePower(machine()),
+    "paused machine": () => pause(machine()),
+    "isolated machine": () => isolate(machine()),
+    "rack without power": () => losePower(rack()),
+    "paused rack": () => pause(rack()),
+    "isolated rack": () => isolate(rack()),
+  };
+}
+
 /** Faults of disks that pass without losing synced data. */
 function passingDiskFaults({ simulation, random }: FaultContext, targets: Targets) {
   const { world } = simulation;
@@ -192,8 +254,7 @@ function passingDiskFaults({ simulation, random }: FaultContext, targets: Target
 }
 
 function diskDamage({ simulation, random, keeper }: FaultContext, targets: Targets) {
-  const copies = new Map<SimBroker, DiskCopy>();
-  const isLog = (path: string): boolean => path.includes("/logs/");
+  const { observer, world } = simulation;
   /** Kills every second broker, because most data is read only at the start and then comes from memory. */
   const mayKill = (broker: SimBroker): void => {
     if (random.oneIn(2)) broker.process?.die();
@@ -213,23 +274,64 @@ function diskDamage({ simulation, random, keeper }: FaultContext, targets: Targe
         if (broker.running !== undefined && broker.running.notReady === undefined) broker.disk.endDatabaseProcesses();
         mayKill(broker);
       }),
-    "cut file": () => targets.withDamagedDisk(({ disk }) => disk.media.cutFile(isLog)),
-    "stale sector": () => targets.withDamagedDisk(({ disk }) => disk.media.makeStale(isLog)),
-    "lost write": () => targets.withDamagedDisk(({ disk }) => disk.media.loseNextWrite()),
-    "misdirected write": () => targets.withDamagedDisk(({ disk }) => disk.media.misdirectNextWrite()),
     "wiped disk": () => targets.withDamagedDisk((broker) => keeper.replaceDisk(broker)),
-    /** Makes a copy of a disk and, the next time, restores it. */
-    "old copy": () =>
+    "journal damage": () =>
       targets.withDamagedDisk((broker) => {
-        const copy = copies.get(broker);
-        if (copy === undefined) copies.set(broker, broker.disk.copy());
-        else {
-          broker.process?.die();
-          simulation.observer.diskLost(broker.machine);
-          broker.disk.restore(copy);
-          copies.delete(broker);
-        }
+        broker.disk.media[random.pick(["rot", "rot", "loseFile", "makeUnreadable"] as const) ?? "rot"](isJournal);
+        if (random.oneIn(2)) targets.restart(broker);
       }),
+    "damage to both databases": () =>
+      targets.withDamagedDisk((broker) => {
+        const { machine, process } = broker;
+        // The copy that looks intact may lack its last writes.
+        const wentBack = (): void => observer.diskWentBack(machine, { isWitnessed: false });
+        observer.databasesDamaged(machine);
+        broker.disk.damageBothDatabases();
+        wentBack();
+        process?.onDeath(wentBack);
+        world.after(
+          targets.durationMs(0, NOTICED_MS_MAX),
+          "restart",
+          () => process?.isAlive && targets.restart(broker),
+        );
+      }),
+  };
+}
+
+function deceptions({ simulation, random }: FaultContext, targets: Targets) {
+  const { observer, brokers, tally } = simulation;
+  const snapshots = new Map<SimBroker, Snapshot | undefined>();
+  const isData = (path: string): boolean => isLog(path) || isJournal(path);
+  /** `inject` returns the path of the file, if it knows one. A start is what reads most data, so some follow. */
+  const deceive = (inject: (broker: SimBroker) => unknown) => (): boolean =>
+    targets.withDamagedDisk((broker) => {
+      const path = inject(broker);
+      observer.diskDeceives(broker.machine, typeof path === "string" ? path : undefined);
+      tally.protocol["deceptive fault"] = (tally.protocol["deceptive fault"] ?? 0) + 1;
+      if (!random.oneIn(3)) return;
+      // The page cache hides earlier lost writes.
+      broker.disk.media.forgetCache();
+      targets.restart(broker);
+    });
+  /** Makes a copy of a disk and, the next time, restores it, whether or not the other brokers can tell. */
+  const copyOrRestore = (broker: SimBroker): void => {
+    const snapshot = snapshots.get(broker);
+    if (snapshot === undefined || broker.disk.wasWipedSince(snapshot.copy))
+      return void snapshots.set(broker, snapshotOf(broker));
+    snapshots.delete(broker);
+    targets.restart(broker);
+    // A broker that joins later is no witness.
+    const hasWitnesses = simulation.plan.operations === undefined && isWitnessed(snapshot, brokers);
+    observer.diskWentBack(broker.machine, { isWitnessed: hasWitnesses });
+    broker.disk.restore(snapshot.copy);
+    if (!hasWitnesses) tally.protocol["rollback without witnesses"] = 1;
+  };
+  return {
+    "cut file": deceive(({ disk }) => disk.media.cutFile(isData)),
+    "stale sector": deceive(({ disk }) => disk.media.makeStale(isData)),
+    "lost write": deceive(({ disk }) => disk.media.loseNextWrite()),
+    "misdirected write": deceive(({ disk }) => disk.media.misdirectNextWrite()),
+    "old copy": deceive(copyOrRestore),
   };
 }
 

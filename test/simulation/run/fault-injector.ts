@@ -2,9 +2,11 @@ import type { RandomStream } from "../../../src/testing/kernel/random-stream.js"
 import { BrokerKeeper } from "./broker-keeper.js";
 import type { ClusterSimulation } from "./cluster-simulation.js";
 import { createFaultActions } from "./fault-actions.js";
-import { FAULT_KINDS, type FaultKind, isDeceptive } from "./fault-kinds.js";
+import { ALL_FAULT_KINDS, type FaultKind } from "./fault-kinds.js";
+import { besideOf } from "./machines.js";
 import { Rollbacks } from "./rollbacks.js";
 import { SickDisks } from "./sick-disks.js";
+import type { SimBroker } from "./sim-broker.js";
 import { AimedFaults } from "./transactions/aimed-faults.js";
 
 const DAY_MS = 86_400_000;
@@ -37,7 +39,7 @@ export class FaultInjector {
 
   start(): void {
     const { faultSeconds, wrongClock } = this.#simulation.plan;
-    for (const kind of FAULT_KINDS) {
+    for (const kind of ALL_FAULT_KINDS) {
       const seconds = faultSeconds[kind];
       // If one clock is wrong by days, all others must be correct.
       const isClockFault = kind === "clock rate" || kind === "clock jump";
@@ -76,11 +78,10 @@ export class FaultInjector {
   }
 
   #repeat(kind: FaultKind, meanMs: number): void {
-    const { world, tally, observer } = this.#simulation;
+    const { world, tally } = this.#simulation;
     const delayMs = -Math.log(1 - this.#random.fraction()) * meanMs;
     world.after(delayMs, "fault", () => {
       if (this.#isOver) return;
-      if (isDeceptive(kind)) observer.isDeceived = true;
       if (this.#actions[kind]() !== false) tally.faults[kind] = (tally.faults[kind] ?? 0) + 1;
       this.#repeat(kind, meanMs);
     });
@@ -92,7 +93,9 @@ export class FaultInjector {
     const { wrongClock } = plan;
     if (wrongClock === undefined || this.#isOver) return;
     world.after(2 * this.#random.fraction() * wrongClock.seconds * 1_000, "wrong clock", () => {
-      brokers[wrongClock.broker]?.machine.adjustWallClock(this.#random.between(-30, 30) * DAY_MS);
+      const byMs = this.#random.between(-30, 30) * DAY_MS;
+      for (const { machine } of besideOf(brokers[wrongClock.broker] as SimBroker, brokers))
+        machine.adjustWallClock(byMs);
       tally.faults["wrong clock"] = (tally.faults["wrong clock"] ?? 0) + 1;
       this.#disturbClock();
     });

@@ -35,15 +35,20 @@ const HARMLESS = [
 /** Faults that destroy synced data. Each affected disk counts as lost. */
 const DESTRUCTIVE = ["bit rot", "lost file", "unreadable file", "database damage", "wiped disk"] as const;
 
-/**
- * Faults that a broker cannot notice: its disk reports a write that it did not make, or returns older data. They never
- * happen in the mode `within`, because a replica cannot recognise an old disk while the others are down.
- */
-const DECEPTIVE = ["cut file", "stale sector", "lost write", "misdirected write", "old copy"] as const;
+/** A disk reports a write that it did not make, or returns older data. Each affected disk counts as lost. */
+export const DECEPTIVE = ["cut file", "stale sector", "lost write", "misdirected write", "old copy"] as const;
 
 /** The order is part of what a seed means. */
 export const FAULT_KINDS = [...HARMLESS, ...DESTRUCTIVE, ...DECEPTIVE] as const;
-export type FaultKind = (typeof FAULT_KINDS)[number];
+
+/** Damage that concerns all logs of a broker at once. */
+export const FOLDER_DAMAGE = ["journal damage", "damage to both databases"] as const;
+export const MACHINE_FAULTS = ["machine without power", "paused machine", "isolated machine"] as const;
+export const RACK_FAULTS = ["rack without power", "paused rack", "isolated rack"] as const;
+
+/** Also has the faults that a mixed run gets only with their features. */
+export const ALL_FAULT_KINDS = [...FAULT_KINDS, ...FOLDER_DAMAGE, ...MACHINE_FAULTS, ...RACK_FAULTS] as const;
+export type FaultKind = (typeof ALL_FAULT_KINDS)[number];
 
 const isOneOf = (kinds: readonly FaultKind[], kind: FaultKind): boolean => kinds.includes(kind);
 

@@ -8,6 +8,7 @@ import type { HistoryRecorder } from "./history-recorder.js";
 import { sendLateRequests } from "./late-requests.js";
 import { type ClientLife, SimClient, type SimClientOptions } from "./sim-client.js";
 import { runGroupMember } from "./sim-group-member.js";
+import { type Ending, type Goal, obstacleOf, stillWorking, type Workload } from "./simulated-protocol.js";
 import { whyGroupUnsettled } from "./unsettled-group.js";
 
 export interface GroupClientsOptions {
@@ -28,7 +29,7 @@ const RESTART_MS_MAX = 10_000;
  * All clients that use the consumer groups of a run: the members and, for each group, an operator and a sender of late
  * requests.
  */
-export class GroupClients {
+export class GroupClients implements Workload {
   readonly clients: readonly SimClient[];
   readonly observer: GroupObserver;
   readonly #options: GroupClientsOptions;
@@ -57,8 +58,19 @@ export class GroupClients {
       else client.end();
   }
 
+  settle(ending: Ending): Promise<boolean> {
+    return ending.reach(this.#goals()).finally(() => this.#end());
+  }
+
+  *#goals(): Iterable<Goal> {
+    const events = (): readonly string[] => this.observer.lastEvents();
+    yield ["consumer groups settle", obstacleOf(() => this.#whyUnsettled()), events];
+    this.#end();
+    yield ["all members leave their consumer groups", () => stillWorking(this.clients), events];
+  }
+
   /** Returns why a group has not settled; undefined if all have. */
-  whyUnsettled(): string | undefined {
+  #whyUnsettled(): string | undefined {
     const { plans, observer } = this.#options;
     for (const plan of plans) {
       const why = whyGroupUnsettled(plan, observer);
@@ -67,7 +79,7 @@ export class GroupClients {
     return undefined;
   }
 
-  end(): void {
+  #end(): void {
     this.#isEnding = true;
     for (const client of this.clients) client.end();
   }

@@ -3,7 +3,7 @@ import { quorumProblem } from "../../../src/base/topics/quorum-settings.js";
 import type { TopicSettings } from "../../../src/client/index.js";
 import type { RandomStream } from "../../../src/testing/kernel/random-stream.js";
 import type { CompactionPlan } from "./compaction/compaction-plan.js";
-import { FAULT_KINDS, type FaultKind, isDeceptive, isDestructive } from "./fault-kinds.js";
+import { DECEPTIVE, FAULT_KINDS, type FaultKind, FOLDER_DAMAGE, isDeceptive, isDestructive } from "./fault-kinds.js";
 import { drawGroups, type GroupPlan } from "./group-plan.js";
 import type { JobsPlan } from "./jobs/jobs-plan.js";
 import type { MixPlan } from "./mix/feature.js";
@@ -79,6 +79,10 @@ export interface Plan {
    */
   readonly pace: number;
   readonly racks: number;
+  /** For each broker that joins the machine of a founder at the start, the node id of that founder. */
+  readonly furtherBrokers?: readonly number[];
+  /** The feature level of the brokers and the cluster at the start. Default: the newest. */
+  readonly firstLevel?: number;
   readonly topics: readonly TopicPlan[];
   readonly producers: readonly ProducerPlan[];
   readonly readers: readonly ReaderPlan[];
@@ -160,7 +164,7 @@ export function drawPlan(random: RandomStream, { mode, minutes, ...fixed }: Plan
   const metadata = { replicas: brokers, w: Math.floor(brokers / 2) + 1, r: Math.floor(brokers / 2) + 1 };
   const losable = Math.min(...[metadata, ...topics].map(losableDisks));
   const damagedDisksMax = mode === "within" ? losable : Math.min(brokers - 1, losable + 1 + random.below(2));
-  return {
+  const plan: Plan = {
     mode,
     brokers,
     pace,
@@ -186,7 +190,13 @@ export function drawPlan(random: RandomStream, { mode, minutes, ...fixed }: Plan
     wrongClock: random.oneIn(3) ? { broker: random.below(brokers), seconds: random.between(2, 10) * pace } : undefined,
     smallLogBytesMax: random.pick([0, 2 * KIB, 16 * KIB, 64 * KIB]) ?? 0,
   };
+  if (damagedDisksMax === 0 || !random.oneIn(3)) return plan;
+  const kinds = [...FOLDER_DAMAGE, ...DECEPTIVE].filter(() => random.oneIn(2));
+  const damage = Object.fromEntries(kinds.map((kind) => [kind, drawSeconds(random, pace)]));
+  return { ...plan, faultSeconds: { ...damage, ...plan.faultSeconds } };
 }
+
+const drawSeconds = (random: RandomStream, pace: number): number => 3 * 20 ** random.fraction() * pace;
 
 /** Whether at most one clock is wrong, so that cluster time is right. */
 export const isTimeCertain = ({ faultSeconds, wrongClock }: Plan): boolean =>
@@ -246,7 +256,7 @@ function drawFaultSeconds(
     const isPossible = mode === "beyond" || !(isDeceptive(kind) || (damagedDisksMax === 0 && isDestructive(kind)));
     // Impossible kinds draw too, so that they do not change the draws for the others.
     const isSelected = random.oneIn(3);
-    const seconds = 3 * 20 ** random.fraction() * pace;
+    const seconds = drawSeconds(random, pace);
     if (isSelected && isPossible) faultSeconds[kind] = seconds;
   }
   return faultSeconds;

@@ -9,7 +9,7 @@ import type { SimBroker } from "./sim-broker.js";
 const STEP_MS_MAX = 6_000;
 const NEW_RUN = -1;
 
-interface Snapshot {
+export interface Snapshot {
   readonly broker: SimBroker;
   readonly copy: DiskCopy;
   /** The timeline with which the broker would start from the copy. */
@@ -58,32 +58,42 @@ export class Rollbacks {
     const { brokers, plan } = this.#simulation;
     const { damaged } = this.#keeper;
     const broker = this.#random.pick(damaged.size < plan.damagedDisksMax ? brokers : [...damaged]);
-    const stamps = broker && stampsOn(broker.disk);
-    if (broker === undefined || stamps === undefined || stamps.length === 0) return;
-    const { own } = stamps.reduce((a, b) => (a.own.count > b.own.count ? a : b));
-    this.#snapshot = { broker, copy: broker.disk.copy(), restored: withRun(own, { id: NEW_RUN, from: own.count }) };
+    this.#snapshot = broker && snapshotOf(broker);
   }
 
-  #restore({ broker, copy, restored }: Snapshot): void {
+  #restore(snapshot: Snapshot): void {
+    const { broker, copy } = snapshot;
     const { brokers, plan, observer, tally } = this.#simulation;
     const { damaged } = this.#keeper;
-    const showsLoss = ({ seen: { [broker.nodeId]: seen } }: SavedStamp): boolean =>
-      seen !== undefined && findFork(seen, restored)?.id === NEW_RUN;
-    const isWitness = ({ disk }: SimBroker): boolean => stampsOn(disk).filter(showsLoss).length === 2;
     const mayBeDamaged = damaged.has(broker) || damaged.size < plan.damagedDisksMax;
     if (!mayBeDamaged || broker.disk.wasWipedSince(copy)) this.#snapshot = undefined;
-    if (this.#snapshot === undefined || !brokers.every((other) => other === broker || isWitness(other))) return;
+    if (this.#snapshot === undefined || !isWitnessed(snapshot, brokers)) return;
     this.#snapshot = undefined;
     damaged.add(broker);
     observer.diskDamaged(broker.machine);
     broker.process?.die();
-    observer.diskWentBack(broker.machine);
+    observer.diskWentBack(broker.machine, { isWitnessed: true });
     const isWhole = this.#random.oneIn(2);
     broker.disk.restore(isWhole ? copy : { ...broker.disk.copy(), databases: copy.databases });
     const kind = isWhole ? "folder goes back" : "databases go back";
     tally.faults[kind] = (tally.faults[kind] ?? 0) + 1;
     tally.protocol["rollback"] = (tally.protocol["rollback"] ?? 0) + 1;
   }
+}
+
+/** Returns undefined before the broker's first stamp. */
+export function snapshotOf(broker: SimBroker): Snapshot | undefined {
+  const stamps = stampsOn(broker.disk);
+  if (stamps.length === 0) return undefined;
+  const { own } = stamps.reduce((a, b) => (a.own.count > b.own.count ? a : b));
+  return { broker, copy: broker.disk.copy(), restored: withRun(own, { id: NEW_RUN, from: own.count }) };
+}
+
+/** Whether all other brokers have saved a stamp that the snapshot lacks. */
+export function isWitnessed({ broker, restored }: Snapshot, brokers: readonly SimBroker[]): boolean {
+  const showsLoss = ({ seen: { [broker.nodeId]: seen } }: SavedStamp): boolean =>
+    seen !== undefined && findFork(seen, restored)?.id === NEW_RUN;
+  return brokers.every((other) => other === broker || stampsOn(other.disk).filter(showsLoss).length === 2);
 }
 
 interface SavedStamp {

@@ -1,4 +1,5 @@
 import type { DiskHealth } from "../../../src/base/cluster/disk-health.js";
+import { NEWEST_FEATURE_LEVEL } from "../../../src/base/feature-level.js";
 import { KIB } from "../../../src/base/limits.js";
 import type { ProcessUsage } from "../../../src/base/ports.js";
 import type { TierStore } from "../../../src/core/broker/tiers/tiers-port.js";
@@ -20,6 +21,7 @@ import type { SimNetwork } from "../../../src/testing/network/sim-network.js";
 import { MemoryMetrics } from "../../support/memory-metrics.js";
 import { SimDisk } from "../disk/sim-disk.js";
 import type { World } from "../kernel/world.js";
+import type { LastingFault } from "./aftermath/lasting-faults.js";
 import type { ClusterObserver } from "./cluster-observer.js";
 import { traceLogger } from "./trace-logger.js";
 
@@ -49,6 +51,8 @@ export interface SimBrokerOptions {
    * settings.
    */
   readonly listensForCalls?: boolean;
+  /** Default: the newest. */
+  readonly featureLevel?: number | undefined;
   readonly racks: number;
   readonly pace: number;
   readonly journalBytesMax: number;
@@ -69,8 +73,7 @@ export interface SimBrokerOptions {
   /** Used if the flags name a store. */
   readonly openTierStore?: ((process: SimProcess) => TierStore) | undefined;
   readonly observer: { observe(...parts: Parameters<ClusterObserver["observe"]>): ReplicaManagerObserver };
-  /** Counts the lines of its log, by their message. */
-  readonly logged?: Record<string, number>;
+  readonly onLog?: (broker: SimBroker, message: string) => void;
   /** Called after the process has died, for any reason. */
   readonly onDeath: (broker: SimBroker) => void;
   /** Called before `onDeath` if the broker has ended by itself. */
@@ -88,6 +91,10 @@ export class SimBroker {
   process: SimProcess | undefined;
   /** The machine is not in use: before its broker joins, and after its removal. */
   isOff: boolean;
+  /** Set while the broker is outside the core that must serve after the other faults. */
+  lastingFault: LastingFault | undefined;
+  /** The newest feature level that its next process announces. */
+  featureLevel: number;
   replicas: LocalReplicaManager | undefined;
   routing: InstalledRouting | undefined;
   verification: VerificationJob | undefined;
@@ -104,7 +111,12 @@ export class SimBroker {
     this.disk = new SimDisk({ world, machine: this.machine, capacityBytes: DISK_BYTES });
     this.address = `${this.machine.name}:${CLIENT_PORT}`;
     this.isOff = nodeId > options.founders;
+    this.featureLevel = options.featureLevel ?? NEWEST_FEATURE_LEVEL;
     this.#config = configOf(options, { isFounder: !this.isOff });
+  }
+
+  get config(): Config {
+    return this.#config;
   }
 
   get isRunning(): boolean {
@@ -131,8 +143,10 @@ export class SimBroker {
   }
 
   start(): void {
-    if (this.process !== undefined || this.isOff) return;
-    const { network, observer, onEnd, measures, openTierStore } = this.#options;
+    const staysDown = this.lastingFault === "dead" || this.lastingFault === "without power";
+    if (this.process !== undefined || this.isOff || staysDown) return;
+    const { featureLevel } = this;
+    const { network, observer, onEnd, onLog, measures, openTierStore } = this.#options;
     const process = this.machine.start();
     this.process = process;
     const stopping = new AbortController();
@@ -164,8 +178,9 @@ export class SimBroker {
       const decorate = observed.decorate.bind(observed);
       const running = await startBroker(this.#config, {
         ports: { ...ports, openTierStore: openTierStore && (() => openTierStore(process)) },
-        logger: traceLogger(process.world, process.name, this.#options.logged),
+        logger: traceLogger(process.world, process.name, onLog && ((message) => onLog(this, message))),
         signal: stopping.signal,
+        featureLevel,
         ...(this.#options.hasMetrics === true && { metrics: this.metrics }),
         observer: Object.assign(observed, {
           routed,

@@ -42,29 +42,46 @@ export interface Surroundings {
   readonly onViolation: (violation: Violation) => void;
 }
 
-export interface ProtocolClients {
+/** Clients that go on after the faults, until they have reached their goals. */
+export interface Workload {
   readonly clients: readonly SimClient[];
+  faultsEnded(): void;
+  /** Lets the clients finish after the faults, and checks what they have seen. Other workloads do so meanwhile. */
+  settle(ending: Ending): Promise<unknown>;
+}
+
+export interface ProtocolClients extends Workload {
   /** The faults wait for this. */
   readonly isReady: boolean;
-  faultsEnded(): void;
-  /** Lets the clients finish after the faults, and checks what they have seen. */
-  settle(ending: Ending): Promise<void>;
   addTo(tally: Tally): void;
 }
 
-/** A claim about the end of a run, and a function that returns what is still in its way. */
-export type Goal = readonly [claim: string, obstacles: () => readonly string[]];
+/** A claim about the end of a run, a function that returns what is still in its way, and lines for its report. */
+export type Goal = readonly [claim: string, obstacles: () => readonly string[], evidence?: () => readonly string[]];
+
+/** The goals before this one must be reached while faults last outside a core. Only those after it get every broker. */
+export const EVERY_BROKER: Goal = ["every broker is healed", () => []];
+
+/** Returns the obstacles of a goal that has at most one. */
+export const obstacleOf = (why: () => string | undefined) => (): string[] => [why() ?? []].flat();
+
+export const stillWorking = (clients: readonly SimClient[]): string[] =>
+  clients.flatMap(({ name, isDone }) => (isDone ? [] : name));
+
+/** Leaves out the brokers whose faults last, because their state may be outdated for good. */
+export const coreOf = (brokers: readonly SimBroker[]): SimBroker[] =>
+  brokers.filter(({ lastingFault }) => lastingFault === undefined);
 
 /** The time after the faults. */
 export interface Ending {
-  /** Waits for one goal after the other. */
-  reach(goals: Iterable<Goal>): Promise<void>;
+  /** Waits for one goal after the other. Returns false if a halt excuses one. */
+  reach(goals: Iterable<Goal>): Promise<boolean>;
   /** Returns false if the time is up before `condition` holds. */
   until(condition: () => boolean): Promise<boolean>;
   timeout(claim: string): Violation;
   /** Whether the faults excuse a goal that is not reached. */
   mayBeHalted(): boolean;
-  /** Whether a disk has reported a write that it did not make. */
+  /** Whether a disk has lost data that no broker could miss. The guarantees then no longer hold. */
   isDeceived(): boolean;
   readonly areClocksSteady: boolean;
 }

@@ -1,13 +1,13 @@
 import { type Logger, silentLogger } from "../../../src/base/ports.js";
 import type { Timeline } from "../../../src/testing/kernel/timeline.js";
 
-/** A logger that writes the log lines of a broker to the trace, if the trace keeps lines, and counts them. */
-export function traceLogger(world: Timeline, name: string, logged?: Record<string, number>): Logger {
-  if (!world.trace.isReadable && logged === undefined) return silentLogger;
+/** A logger that writes the log lines of a broker to the trace, if the trace keeps lines. */
+export function traceLogger(world: Timeline, name: string, onLine?: (message: string) => void): Logger {
+  if (!world.trace.isReadable && onLine === undefined) return silentLogger;
   const write =
     (level: string) =>
     (fields: object, message: string): void => {
-      if (logged !== undefined) logged[message] = (logged[message] ?? 0) + 1;
+      onLine?.(message);
       world.log(name, () => `${level}: ${message} ${textOf(fields)}`);
     };
   const logger: Logger = {

@@ -3,9 +3,9 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { systemClock } from "../../../src/base/system-ports.js";
 import { QuireError } from "../../../src/base/errors.js";
 import { plainHeader } from "../../../src/base/records/record-batch.js";
+import { systemClock } from "../../../src/base/system-ports.js";
 import type { ExportedPage } from "../../../src/client/backup/backup-calls.js";
 import type { TopicDescription, TopicSettings } from "../../../src/client/index.js";
 import { Destination } from "../../../src/tools/backup/destination.js";

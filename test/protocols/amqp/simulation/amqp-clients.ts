@@ -1,7 +1,12 @@
 import type { RandomStream } from "../../../../src/testing/kernel/random-stream.js";
 import type { SimBroker } from "../../../simulation/run/sim-broker.js";
 import { SimClient } from "../../../simulation/run/sim-client.js";
-import type { Ending, ProtocolClients, Surroundings } from "../../../simulation/run/simulated-protocol.js";
+import {
+  type Ending,
+  EVERY_BROKER,
+  type ProtocolClients,
+  type Surroundings,
+} from "../../../simulation/run/simulated-protocol.js";
 import type { Tally } from "../../../simulation/run/tally.js";
 import { consume, poll } from "./amqp-consumers.js";
 import { AmqpHistory } from "./amqp-history.js";
@@ -77,7 +82,7 @@ export class AmqpClients implements ProtocolClients {
    * Waits until every kind of client has succeeded again, then until the queues are empty and the brokers hold nothing
    * of the clients.
    */
-  async settle({ until, timeout, mayBeHalted, isDeceived, areClocksSteady }: Ending): Promise<void> {
+  async settle({ reach, until, timeout, mayBeHalted, isDeceived, areClocksSteady }: Ending): Promise<void> {
     let left: string[] = [];
     const isNothingLeft = (find: () => string[]): Promise<boolean> =>
       until(() => {
@@ -88,6 +93,8 @@ export class AmqpClients implements ProtocolClients {
     const isDrained = hasProgressed && (await isNothingLeft(() => this.#drain()));
     if (isDeceived()) return;
     checkAmqpSafety(this.history, { areClocksSteady });
+    if (isDrained)
+      await reach([EVERY_BROKER, ["a healed broker keeps nothing of AMQP clients", () => this.#leftovers.inMemory()]]);
     if (isDrained || mayBeHalted()) return;
     if (!hasProgressed) throw timeout(`AMQP clients see new ${left.join(", ")}`);
     throw findUnfinished(this.history) ?? timeout(`AMQP clients leave nothing behind (${left.join("; ")})`);

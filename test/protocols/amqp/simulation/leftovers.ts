@@ -4,6 +4,7 @@ import type { AmqpParts } from "../../../../src/protocols/amqp/service/amqp-rout
 import { ownSessionCall } from "../../../../src/server/routing/streams/own-session-call.js";
 import { ignoreRefusal } from "../../../simulation/run/queues/sim-worker.js";
 import type { SimBroker } from "../../../simulation/run/sim-broker.js";
+import { coreOf } from "../../../simulation/run/simulated-protocol.js";
 
 const VHOST = "/";
 
@@ -29,7 +30,7 @@ export class Leftovers {
   /** Forgets the counts, and asks for new ones. */
   count(): void {
     this.#counts.clear();
-    const { process, routing } = this.#brokers.find((broker) => broker.routing !== undefined) ?? {};
+    const { process, routing } = coreOf(this.#brokers).find((broker) => broker.routing !== undefined) ?? {};
     const count = async (name: string): Promise<void> => {
       const counts = await routing?.amqp.topology.queue({ vhost: VHOST, name })?.count(ownSessionCall());
       if (counts !== undefined) this.#counts.set(name, counts);
@@ -39,7 +40,7 @@ export class Leftovers {
   }
 
   inMemory(): string[] {
-    return this.#brokers.flatMap(({ nodeId, routing }) =>
+    return coreOf(this.#brokers).flatMap(({ nodeId, routing }) =>
       routing === undefined ? [] : heldBy(routing.amqp).map((what) => `broker ${nodeId} has ${what}`),
     );
   }

@@ -3,7 +3,14 @@ import { Violation } from "../../../simulation/checkers/violation.js";
 import { moveLeader } from "../../../simulation/run/move-leader.js";
 import { ignoreRefusal } from "../../../simulation/run/queues/sim-worker.js";
 import { type ClientLife, SimClient, type SocketLife } from "../../../simulation/run/sim-client.js";
-import type { Ending, Goal, ProtocolClients, Surroundings } from "../../../simulation/run/simulated-protocol.js";
+import {
+  coreOf,
+  type Ending,
+  EVERY_BROKER,
+  type Goal,
+  type ProtocolClients,
+  type Surroundings,
+} from "../../../simulation/run/simulated-protocol.js";
 import { stateComparer } from "../../../simulation/run/state-comparer.js";
 import type { Tally } from "../../../simulation/run/tally.js";
 import { Closed, RawClient } from "../support/raw-client.js";
@@ -20,6 +27,8 @@ interface MqttClientsOptions extends Surroundings {
 
 const POLL_MS = 200;
 const COMPARE_MS = 500;
+/** A broker that stays paused or cut off never answers. */
+const ANSWER_MS_MAX = 5_000;
 
 /** All devices. Each uses one connection after the other, to any broker. */
 export class MqttClients implements ProtocolClients {
@@ -70,7 +79,7 @@ export class MqttClients implements ProtocolClients {
     for (const client of this.clients) client.start();
   }
 
-  settle(ending: Ending): Promise<void> {
+  settle(ending: Ending): Promise<boolean> {
     return ending.reach(this.#goals());
   }
 
@@ -90,14 +99,16 @@ export class MqttClients implements ProtocolClients {
     ];
     yield ["every message is acknowledged and delivered", unfinished];
     for (const publisher of publishers) for (const qos of [1, 2] as const) publisher.publish(qos, { name: qos - 1 });
-    yield ["new messages are delivered", () => [...unfinished(), ...leftovers(brokers)]];
+    yield ["new messages are delivered", () => [...unfinished(), ...leftovers(coreOf(brokers))]];
     const wills = publishers.map((publisher) => publisher.willOf(publisher.connections));
     for (const publisher of publishers) publisher.stop();
     yield ["wills are sent", () => wills.filter((will) => !watchers.some(({ received }) => received.includes(will)))];
     this.#phase = "leaving";
-    yield ["ended sessions leave nothing behind", () => leftovers(brokers, { withSessions: true })];
+    yield ["ended sessions leave nothing behind", () => leftovers(coreOf(brokers), { withSessions: true })];
     this.#phase = "ended";
     yield ["the order of wills is checked", () => (this.#rebooting.isChecked ? [] : ["the log is not read"])];
+    yield EVERY_BROKER;
+    yield ["a healed broker keeps nothing of ended sessions", () => leftovers(brokers, { withSessions: true })];
     this.#compare();
   }
 
@@ -152,7 +163,7 @@ export class MqttClients implements ProtocolClients {
     }
     while (this.#phase === "calm") await pause(POLL_MS);
     device.stop({ saysGoodbye: true });
-    while (!(await endSession(new RawClient(dial()), device.plan.clientId))) await pause(POLL_MS);
+    while (!(await endSession(new RawClient(dial()), device.plan.clientId, process))) await pause(POLL_MS);
   }
 
   /** Ends the connection right after one of its next packets, which is mostly within an exchange. */
@@ -167,7 +178,8 @@ export class MqttClients implements ProtocolClients {
   }
 }
 
-async function endSession(client: RawClient, clientId: string): Promise<boolean> {
+async function endSession(client: RawClient, clientId: string, { clock }: SocketLife["process"]): Promise<boolean> {
+  const timeout = clock.after(ANSWER_MS_MAX, () => client.close());
   try {
     await client.connect({ clientId });
     await client.disconnect();
@@ -175,5 +187,7 @@ async function endSession(client: RawClient, clientId: string): Promise<boolean>
   } catch (thrown) {
     if (thrown instanceof Closed) return false;
     throw thrown;
+  } finally {
+    timeout.cancel();
   }
 }

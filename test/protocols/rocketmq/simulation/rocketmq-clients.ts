@@ -7,7 +7,13 @@ import { Violation } from "../../../simulation/checkers/violation.js";
 import { moveLeader } from "../../../simulation/run/move-leader.js";
 import { ignoreRefusal } from "../../../simulation/run/queues/sim-worker.js";
 import { type ClientLife, SimClient, type SocketLife, timingOptions } from "../../../simulation/run/sim-client.js";
-import type { Ending, Goal, ProtocolClients, Surroundings } from "../../../simulation/run/simulated-protocol.js";
+import {
+  coreOf,
+  type Ending,
+  type Goal,
+  type ProtocolClients,
+  type Surroundings,
+} from "../../../simulation/run/simulated-protocol.js";
 import { stateComparer } from "../../../simulation/run/state-comparer.js";
 import type { Tally } from "../../../simulation/run/tally.js";
 import { leftovers, stateOf } from "./broker-states.js";
@@ -86,7 +92,7 @@ export class RocketmqClients implements ProtocolClients {
     for (const client of this.clients) client.start();
   }
 
-  settle(ending: Ending): Promise<void> {
+  settle(ending: Ending): Promise<boolean> {
     return ending.reach(this.#goals());
   }
 
@@ -102,7 +108,7 @@ export class RocketmqClients implements ProtocolClients {
     this.#run.phase = "last";
     for (const name of PRODUCERS) sending.add(name);
     yield ["messages of all kinds are accepted", () => [...sending]];
-    yield ["no message, lease or half message is left", () => leftovers(brokers, plan)];
+    yield ["no message, lease or half message is left", () => leftovers(coreOf(brokers), plan)];
     this.#unread.add(TOPIC);
     for (const group of plan.groups)
       this.#unread.add(group.isPrepared ? LETTERS : deadLetterTopicOf(resourceOf(group)));

@@ -46,6 +46,11 @@ export class KeyLedger implements SentRecords {
     return reading;
   }
 
+  /** Returns the newest reading with this name. */
+  findReading(name: string): Reading | undefined {
+    return this.#readings.findLast((reading) => reading.name === name);
+  }
+
   /** Names the records that readers are still owed. */
   undelivered(): string[] {
     const newest = new Map(this.#readings.map((reading) => [reading.name, reading]));

@@ -12,6 +12,8 @@ export interface Terms {
   readonly followsFences?: boolean;
   /** Whether the log may have it several times, because its writer repeats it without idempotence. */
   readonly mayRepeat?: boolean;
+  /** The same object for all records of one transaction. */
+  readonly transaction?: object;
   /** Both count from a moment between the send and its answer. */
   readonly delayMs?: number | undefined;
   readonly expiresMs?: number | undefined;

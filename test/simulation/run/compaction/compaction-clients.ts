@@ -3,6 +3,7 @@ import type { SimNetwork } from "../../../../src/testing/network/sim-network.js"
 import type { World } from "../../kernel/world.js";
 import { ignoreRefusal } from "../queues/sim-worker.js";
 import { type ClientLife, SimClient, type SimClientOptions } from "../sim-client.js";
+import { type Ending, EVERY_BROKER, type Goal, type Workload } from "../simulated-protocol.js";
 import type { CompactionObserver } from "./compaction-observer.js";
 import type { CompactionPlan } from "./compaction-plan.js";
 import { consumeKeys, keepTable, readAllReplicas, readRange } from "./keyed-readers.js";
@@ -24,18 +25,21 @@ type Work<Result> = (life: ClientLife, context: KeyedContext) => Promise<Result>
 /** The longest time until a dead client is started again. */
 const RESTART_MS_MAX = 2_000;
 const RETRY_MS = 200;
+/** The reader that makes each replica the leader in turn. */
+const REPLICAS = "replicas";
 
 /** All clients of the compacted topic. */
-export class CompactionClients {
+export class CompactionClients implements Workload {
   /** They end with the faults. */
   readonly writers: readonly SimClient[];
   /** The readers. They go on after the faults, and end after their last check. */
-  readonly finishers: readonly SimClient[];
+  readonly clients: readonly SimClient[];
   readonly observer: CompactionObserver;
   readonly #options: CompactionClientsOptions;
   readonly #finished = new Set<string>();
   #areFaultsOver = false;
   #haveWritersEnded = false;
+  #hasEveryBroker = false;
 
   constructor(options: CompactionClientsOptions) {
     this.#options = options;
@@ -44,26 +48,31 @@ export class CompactionClients {
     this.writers = plan.writers.map((writer, at) =>
       this.#create(`keys${at + 1}`, (life, context) => writeKeys(life, context, writer)),
     );
-    this.finishers = [
+    this.clients = [
       ...Array.from({ length: plan.tables }, (_, at) => this.#reader(`table${at + 1}`, keepTable)),
       ...(plan.hasGroup ? [this.#reader("consumer", consumeKeys)] : []),
       this.#reader("ranges", readRange),
-      this.#reader("replicas", readAllReplicas),
+      this.#reader(REPLICAS, async (life, context) => this.#hasEveryBroker && (await readAllReplicas(life, context))),
     ];
   }
 
   faultsEnded(): void {
     this.#areFaultsOver = true;
-    for (const client of this.finishers) client.start();
+    for (const client of this.clients) client.start();
   }
 
-  writersEnded(): void {
+  /** A broken rule explains more than the goal that it keeps from being reached, so the check comes in any case. */
+  settle(ending: Ending): Promise<boolean> {
+    return ending.reach(this.#goals()).finally(() => ending.isDeceived() || this.observer.check());
+  }
+
+  *#goals(): Iterable<Goal> {
+    const unfinished = (): string[] => this.clients.flatMap(({ name }) => (this.#finished.has(name) ? [] : name));
     this.#haveWritersEnded = true;
-  }
-
-  /** The names of the readers that have not passed their last check. */
-  unfinished(): string[] {
-    return this.finishers.map(({ name }) => name).filter((name) => !this.#finished.has(name));
+    yield ["the readers of a compacted topic reach its end", () => unfinished().filter((name) => name !== REPLICAS)];
+    yield EVERY_BROKER;
+    this.#hasEveryBroker = true;
+    yield ["compaction removes all replaced records", unfinished];
   }
 
   #reader(name: string, read: Work<boolean>): SimClient {

@@ -1,6 +1,7 @@
 import { startLocalMemberHost } from "../../../../src/client/consume/local-member-host.js";
 import { isUnfinished, jobsOfFlow, nameOf } from "../../checkers/jobs/job-story.js";
 import { SimClient, type SimClientOptions } from "../sim-client.js";
+import { type Ending, type Goal, stillWorking, type Workload } from "../simulated-protocol.js";
 import type { JobsObserver } from "./jobs-observer.js";
 import type { JobsPlan } from "./jobs-plan.js";
 import { awaitResults, type JobsLife, type JobsRun, operateJobs, sendJobs, workOnJobs } from "./jobs-programs.js";
@@ -14,7 +15,7 @@ interface JobsClientsOptions extends Pick<SimClientOptions, "world" | "network" 
 const RESTART_MS_MAX = 2_000;
 
 /** All clients of a run with `--jobs`. */
-export class JobsClients {
+export class JobsClients implements Workload {
   readonly clients: readonly SimClient[];
   readonly #senders: readonly SimClient[];
   readonly #run: JobsRun;
@@ -60,15 +61,15 @@ export class JobsClients {
     for (const client of this.clients) client.start();
   }
 
-  /**
-   * Yields claims, each with a function that lists its obstacles. The caller waits for each goal before it takes the
-   * next one.
-   */
-  *goals(): Generator<readonly [string, () => string[]]> {
+  settle(ending: Ending): Promise<boolean> {
+    return ending.reach(this.#goals());
+  }
+
+  *#goals(): Iterable<Goal> {
     const run = this.#run;
     const { promises, tenants } = run.observer;
     try {
-      yield ["every send is answered", () => this.#senders.flatMap(({ name, isDone }) => (isDone ? [] : name))];
+      yield ["every send is answered", () => stillWorking(this.#senders)];
       yield ["the schedule is removed", () => (run.isUnscheduled ? [] : ["it exists"])];
       const unfinished = (): string[] =>
         promises.stories.flatMap((story) =>

@@ -1,10 +1,23 @@
-/** Settings, operations and faults that concern all clients of a run. */
+/** Settings, operations and faults that concern all clients of a run. ../README.md describes them. */
+import { MACHINES_LEVEL, NEWEST_FEATURE_LEVEL, OPERATIONS_LEVEL } from "../../../../src/base/feature-level.js";
+import { KIB } from "../../../../src/base/limits.js";
+import type { RandomStream } from "../../../../src/testing/kernel/random-stream.js";
+import { LASTING_FAULTS } from "../aftermath/lasting-faults.js";
+import { newTopic, newWrites } from "../aftermath/new-writes.js";
+import { backups } from "../copies/backups.js";
+import { mirror } from "../copies/mirror.js";
+import { DECEPTIVE, type FaultKind, MACHINE_FAULTS, RACK_FAULTS } from "../fault-kinds.js";
+import { checkSpread } from "../machines.js";
 import { drawOperations } from "../operations/cluster-changes.js";
+import { upgrade } from "../operations/upgrade.js";
+import { losableDisks, type Plan } from "../plan.js";
 import { withTiers } from "../tiers/tiers-plan.js";
-import type { Feature } from "./feature.js";
+import type { Feature, PlanContext } from "./feature.js";
+
+const RELEASED_LEVEL = NEWEST_FEATURE_LEVEL - 1;
 
 export const clusterFeatures: readonly Feature[] = [
-  { name: "growth", onceIn: 2, paths: ["growths of common", "aimed faults"] },
+  { name: "growth", onceIn: 2, oldestLevel: 1, paths: ["growths of common", "aimed faults"] },
   {
     name: "tiers",
     onceIn: 4,
@@ -17,11 +30,118 @@ export const clusterFeatures: readonly Feature[] = [
     paths: ["movedReplicas", "removedBrokers", "rebuiltBrokers"],
     plan: (plan, { random }) => ({ ...plan, operations: drawOperations(random) }),
   },
-  { name: "sick disks", paths: ["sick disk", "hung disk", "failing disk", "filled disk"] },
+  { name: "sick disks", oldestLevel: 1, paths: ["sick disk", "hung disk", "failing disk", "filled disk"] },
   {
     name: "rollbacks",
+    oldestLevel: 1,
     excludes: { operations: "a broker that joins later is no witness" },
     paths: ["rollback", "folder goes back", "databases go back"],
+    plan: withSpareReplica,
   },
   { name: "wrong clock", onceIn: 4, paths: ["wrong clock"] },
+  {
+    name: "lasting faults",
+    oldestLevel: 1,
+    paths: ["cores that served", "cores in doubt", ...LASTING_FAULTS.map((fault) => `stays ${fault}`)],
+    plan: withSpareReplica,
+    cast: (stage) => ({ ...newWrites(stage), ...newTopic(stage) }),
+  },
+  {
+    name: "broken link",
+    onceIn: 5,
+    paths: ["broken link", "status during a broken link"],
+    plan: withSpareReplica,
+    cast: newWrites,
+  },
+  {
+    name: "damaged journal",
+    onceIn: 5,
+    oldestLevel: 1,
+    paths: ["journal damage"],
+    plan: (plan, { random }) => ({
+      ...withFaults(withSpareReplica(plan), random, ["journal damage"]),
+      journalBytesMax: plan.journalBytesMax || 32 * KIB,
+    }),
+  },
+  {
+    name: "damaged databases",
+    onceIn: 5,
+    oldestLevel: 1,
+    paths: ["damage to both databases"],
+    plan: (plan, { random }) => withFaults(withSpareReplica(plan), random, ["damage to both databases"]),
+  },
+  {
+    name: "deceptive disk",
+    onceIn: 4,
+    oldestLevel: 1,
+    paths: ["deceptive fault", ...DECEPTIVE, "rollback without witnesses"],
+    plan: (plan, { random }) => withFaults(withSpareReplica(plan), random, DECEPTIVE),
+  },
+  {
+    name: "machines",
+    onceIn: 5,
+    oldestLevel: MACHINES_LEVEL,
+    excludes: { operations: "its random moves and removals may put two replicas on one machine" },
+    paths: ["machines with several brokers", ...MACHINE_FAULTS],
+    plan: withMachines,
+    cast: (stage) => {
+      stage.count("machines with several brokers");
+      return { check: () => checkSpread(stage.brokers) };
+    },
+  },
+  {
+    name: "racks",
+    oldestLevel: 1,
+    paths: ["clusters with racks", ...RACK_FAULTS],
+    plan: (plan, { random }) => ({ ...withFaults(plan, random, RACK_FAULTS), racks: random.oneIn(3) ? 2 : 3 }),
+    cast: (stage) => {
+      stage.count("clusters with racks");
+      return {};
+    },
+  },
+  {
+    name: "upgrade",
+    onceIn: 4,
+    oldestLevel: 1,
+    paths: ["rises of the level", "refusals below a level"],
+    plan: withOlderLevel,
+    cast: upgrade,
+  },
+  {
+    name: "backups",
+    onceIn: 4,
+    oldestLevel: OPERATIONS_LEVEL,
+    paths: ["restores", "restores of a grown topic", "groups that continue in a copy"],
+    cast: backups,
+  },
+  {
+    name: "mirror",
+    onceIn: 4,
+    paths: ["mirrored topics", "restarts of a mirror", "failovers to a mirror"],
+    cast: mirror,
+  },
 ];
+
+/** Gives each topic quorums with which it can lose a broker, because the feature would do nothing otherwise. */
+function withSpareReplica(plan: Plan): Plan {
+  const topics = plan.topics.map((topic) => (losableDisks(topic) > 0 ? topic : { ...topic, replicas: 3, w: 2, r: 2 }));
+  return { ...plan, topics, damagedDisksMax: Math.max(1, plan.damagedDisksMax) };
+}
+
+/** Adds faults that together happen every few seconds. */
+function withFaults(plan: Plan, random: RandomStream, kinds: readonly FaultKind[]): Plan {
+  const added = kinds.map((kind) => [kind, kinds.length * 1.5 * 5 ** random.fraction()]);
+  return { ...plan, faultSeconds: { ...Object.fromEntries(added), ...plan.faultSeconds } };
+}
+
+/** Adds up to three brokers. One machine may have half of all brokers or more. */
+function withMachines(plan: Plan, { random }: PlanContext): Plan {
+  const length = 1 + random.below(6 - Math.min(5, plan.brokers));
+  const furtherBrokers = Array.from({ length }, () => 1 + random.below(2));
+  return { ...withFaults(plan, random, MACHINE_FAULTS), furtherBrokers };
+}
+
+function withOlderLevel(plan: Plan, { random }: PlanContext): Plan {
+  const oldest = Math.max(...(plan.mix?.features ?? []).map(({ oldestLevel = RELEASED_LEVEL }) => oldestLevel));
+  return { ...plan, firstLevel: oldest + random.below(NEWEST_FEATURE_LEVEL - oldest) };
+}

@@ -40,6 +40,7 @@ export function drawMix(world: World, options: PlanOptions): Plan {
   const bare: Plan = {
     ...plain,
     mix,
+    racks: 1,
     topics: [shared],
     producers: [],
     readers: [],

@@ -1,4 +1,5 @@
 /** The gRPC clients of the shared topic. */
+import { JOB_FEATURES_LEVEL } from "../../../../src/base/feature-level.js";
 import { orderedGroup, sendExpiring, sendOrdered, unorderedGroup } from "../growth/job-workloads.js";
 import {
   appendRaw,
@@ -12,9 +13,16 @@ import {
 import type { Feature } from "./feature.js";
 
 export const grpcFeatures: readonly Feature[] = [
-  { name: "producer", writes: true, paths: ["records of producers"], cast: () => ({ writers: { producer: produce } }) },
+  {
+    name: "producer",
+    oldestLevel: 1,
+    writes: true,
+    paths: ["records of producers"],
+    cast: () => ({ writers: { producer: produce } }),
+  },
   {
     name: "transactional producer",
+    oldestLevel: 1,
     writes: true,
     paths: ["transactions on a shared topic"],
     cast: () => ({ writers: { tx: transact } }),
@@ -25,7 +33,13 @@ export const grpcFeatures: readonly Feature[] = [
     paths: ["answers of Append", "answers of Send", "refusals by a fence"],
     cast: () => ({ writers: { stream: sendOnStream, raw: appendRaw } }),
   },
-  { name: "delays", writes: true, paths: ["jobs with options"], cast: () => ({ writers: { delayer: sendOrdered } }) },
+  {
+    name: "delays",
+    oldestLevel: 1,
+    writes: true,
+    paths: ["jobs with options"],
+    cast: () => ({ writers: { delayer: sendOrdered } }),
+  },
   {
     name: "expiry",
     writes: true,
@@ -40,17 +54,24 @@ export const grpcFeatures: readonly Feature[] = [
     // The other codecs work in threads, so their runs would not repeat.
     cast: () => ({ writers: { compressor: { connect: { compression: "gzip" }, program: producePadded } } }),
   },
-  { name: "reader", paths: ["records of readers"], cast: () => ({ readers: { reader: read } }) },
+  { name: "reader", oldestLevel: 1, paths: ["records of readers"], cast: () => ({ readers: { reader: read } }) },
   {
     name: "consumer group",
+    oldestLevel: 1,
     paths: ["records in groups that commit after"],
     cast: (stage) => consumerGroup(stage, "group", "after"),
   },
   {
     name: "commit before",
+    oldestLevel: 1,
     paths: ["records in groups that commit before"],
     cast: (stage) => consumerGroup(stage, "hasty", "before"),
   },
-  { name: "queue group", paths: ["calls of the group unordered"], cast: unorderedGroup },
-  { name: "ordered queue group", paths: ["calls of the group ordered"], cast: orderedGroup },
+  { name: "queue group", oldestLevel: 1, paths: ["calls of the group unordered"], cast: unorderedGroup },
+  {
+    name: "ordered queue group",
+    oldestLevel: JOB_FEATURES_LEVEL,
+    paths: ["calls of the group ordered"],
+    cast: orderedGroup,
+  },
 ];

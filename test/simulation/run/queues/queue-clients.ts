@@ -4,6 +4,7 @@ import type { SimNetwork } from "../../../../src/testing/network/sim-network.js"
 import type { World } from "../../kernel/world.js";
 import type { HistoryRecorder } from "../history-recorder.js";
 import { type ClientLife, SimClient, type SimClientOptions } from "../sim-client.js";
+import { type Ending, type Goal, obstacleOf, stillWorking, type Workload } from "../simulated-protocol.js";
 import { sendJobs } from "./job-sender.js";
 import { runPollingWorker } from "./polling-worker.js";
 import type { QueueObserver } from "./queue-observer.js";
@@ -25,10 +26,10 @@ export interface QueueClientsOptions {
 const RESTART_MS_MAX = 5_000;
 
 /** All clients that use the queue groups of a run. */
-export class QueueClients {
+export class QueueClients implements Workload {
   readonly senders: readonly SimClient[];
   /** The workers and the operator. They go on after the faults, until all jobs are finished. */
-  readonly finishers: readonly SimClient[];
+  readonly clients: readonly SimClient[];
   readonly observer: QueueObserver;
   readonly #options: QueueClientsOptions;
   /** The id of each worker's group, by the id of the worker. */
@@ -43,7 +44,7 @@ export class QueueClients {
     this.senders = plan.senders.map((sender, at) =>
       this.#create(`s${at + 1}`, (life, random) => sendJobs(life, { plan: sender, random, recorder, observer })),
     );
-    this.finishers = [
+    this.clients = [
       ...plan.groups.flatMap((group) =>
         group.workers.map((worker, at) => this.#createWorker(`${group.name}-w${at + 1}`, group, worker)),
       ),
@@ -53,11 +54,20 @@ export class QueueClients {
 
   faultsEnded(): void {
     this.#areFaultsOver = true;
-    for (const client of this.finishers) client.start();
+    for (const client of this.clients) client.start();
   }
 
-  whyUnsettled(): ReturnType<QueueObserver["whyUnsettled"]> {
-    return this.observer.whyUnsettled(this.#options.plan.groups.map(({ name }) => name));
+  settle(ending: Ending): Promise<boolean> {
+    return ending.reach(this.#goals());
+  }
+
+  *#goals(): Iterable<Goal> {
+    const names = this.#options.plan.groups.map(({ name }) => name);
+    const unsettled = (): ReturnType<QueueObserver["whyUnsettled"]> => this.observer.whyUnsettled(names);
+    yield ["queue groups finish their jobs", obstacleOf(() => unsettled()?.why), () => unsettled()?.events ?? []];
+    for (const client of this.clients) client.end();
+    yield ["all workers close", () => stillWorking(this.clients.filter(({ process }) => process !== undefined))];
+    this.observer.checkAtEnd();
   }
 
   #createWorker(name: string, group: QueueGroupPlan, plan: WorkerPlan): SimClient {

@@ -73,7 +73,8 @@ export function producePadded(life: Life): Promise<void> {
 export async function transact(life: Life): Promise<void> {
   const { stage, topic, quire, random } = life;
   for (; life.isOn(); await pace(life, 300)) {
-    const all = Array.from({ length: 1 + random.below(4) }, () => stage.ledger.begin(drawKey(life)));
+    const terms = { transaction: {} };
+    const all = Array.from({ length: 1 + random.below(4) }, () => stage.ledger.begin(drawKey(life), "plain", terms));
     try {
       const { records } = await quire.transaction((tx) => {
         for (const { key, value } of all) tx.send(topic, value, { key });

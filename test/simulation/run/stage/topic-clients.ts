@@ -4,7 +4,7 @@ import { KeyLedger } from "../../checkers/ledger/key-ledger.js";
 import { Violation } from "../../checkers/violation.js";
 import { ignoreRefusal } from "../queues/sim-worker.js";
 import { type ClientLife, SimClient, type SimClientOptions, timingOptions } from "../sim-client.js";
-import type { Ending, ProtocolClients, Surroundings } from "../simulated-protocol.js";
+import type { Ending, Goal, ProtocolClients, Surroundings } from "../simulated-protocol.js";
 import type { Tally } from "../tally.js";
 import { aimFault } from "./aim-fault.js";
 import {
@@ -66,8 +66,9 @@ export class TopicClients implements ProtocolClients {
     const { world } = this.#surroundings;
     const plays = this.#plays;
     const writers = plays.flatMap((play) => play.writers);
-    function* goals(): Generator<readonly [string, () => string[]]> {
+    function* goals(): Generator<Goal> {
       yield ["all growths are complete", () => plays.flatMap(({ description }) => (description ? [] : "one is not"))];
+      for (const cast of plays.flatMap(({ casts }) => casts)) yield* cast.beforeLastWrites?.() ?? [];
       world.after(LAST_WRITES_MS, "last writes", () => writers.forEach((writer) => writer.end()));
       yield ["every send is answered", () => writers.flatMap(({ name, isDone }) => (isDone ? [] : name))];
       for (const { stage, description } of plays) stage.grown = description;
@@ -78,7 +79,10 @@ export class TopicClients implements ProtocolClients {
       }
     }
     // A broken rule explains more than the goal that it keeps from being reached.
-    const late = await ending.reach(goals()).catch((thrown: unknown) => thrown);
+    const late = await ending.reach(goals()).then(
+      () => undefined,
+      (thrown: unknown) => thrown,
+    );
     if (late !== undefined && !(late instanceof Violation && late.invariant.includes("serves again"))) throw late;
     for (const { casts, stage } of ending.isDeceived() ? [] : plays) {
       for (const cast of casts) cast.check?.();
@@ -120,6 +124,7 @@ export class TopicClients implements ProtocolClients {
     for (const cast of casts) {
       play.writers.push(...add(cast.writers));
       add(cast.readers);
+      add(cast.pioneers, () => true);
     }
     return play;
   }

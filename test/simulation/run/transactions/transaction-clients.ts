@@ -2,6 +2,7 @@ import { startLocalMemberHost } from "../../../../src/client/consume/local-membe
 import type { SimNetwork } from "../../../../src/testing/network/sim-network.js";
 import type { World } from "../../kernel/world.js";
 import { type ClientLife, SimClient, type SimClientOptions } from "../sim-client.js";
+import { type Ending, type Goal, obstacleOf, stillWorking, type Workload } from "../simulated-protocol.js";
 import type { ClientContext } from "./client-context.js";
 import { fetchAll, subscribe } from "./committed-readers.js";
 import { RawCalls } from "./raw-calls.js";
@@ -30,11 +31,11 @@ const READY_CHECK_MS = 200;
 const DELIVERY_TIMEOUT_MS = 4_000;
 
 /** All clients that write or read transactions in a run. */
-export class TransactionClients {
+export class TransactionClients implements Workload {
   /** The clients that end with the faults. */
   readonly others: readonly SimClient[];
   /** The consumers and the workers. They go on after the faults, until they have processed all records. */
-  readonly finishers: readonly SimClient[];
+  readonly clients: readonly SimClient[];
   readonly observer: TransactionObserver;
   readonly #options: TransactionClientsOptions;
   #areFaultsOver = false;
@@ -57,7 +58,7 @@ export class TransactionClients {
       this.#create("subscriber", subscribe),
       this.#create("fetcher", (life, context) => fetchAll(life, context, callsOf(life, context))),
     ];
-    this.finishers = [
+    this.clients = [
       ...plan.members.map((member, at) =>
         this.#create(`member${at + 1}`, (life, context) => runConsumer(life, context, member)),
       ),
@@ -69,7 +70,19 @@ export class TransactionClients {
 
   faultsEnded(): void {
     this.#areFaultsOver = true;
-    for (const client of this.finishers) client.start();
+    for (const client of this.clients) client.start();
+  }
+
+  settle(ending: Ending): Promise<boolean> {
+    return ending.reach(this.#goals());
+  }
+
+  *#goals(): Iterable<Goal> {
+    const unsettled = obstacleOf(() => this.observer.whyUnsettled());
+    yield ["transactions end", unsettled];
+    for (const client of this.clients) client.end();
+    const unclosed = (): string[] => stillWorking(this.clients.filter(({ process }) => process !== undefined));
+    yield ["transactional clients close, and leave no transaction open", () => [...unclosed(), ...unsettled()]];
   }
 
   #create(name: string, work: (life: ClientLife, context: ClientContext) => Promise<void>, isNamed = false): SimClient {

@@ -9,7 +9,13 @@ import { moveLeader } from "../../../../simulation/run/move-leader.js";
 import { ignoreRefusal } from "../../../../simulation/run/queues/sim-worker.js";
 import type { SimBroker } from "../../../../simulation/run/sim-broker.js";
 import { type ClientLife, SimClient, type SocketLife, timingOptions } from "../../../../simulation/run/sim-client.js";
-import type { Ending, Goal, ProtocolClients, Surroundings } from "../../../../simulation/run/simulated-protocol.js";
+import {
+  coreOf,
+  type Ending,
+  type Goal,
+  type ProtocolClients,
+  type Surroundings,
+} from "../../../../simulation/run/simulated-protocol.js";
 import { type StateOf, stateComparer } from "../../../../simulation/run/state-comparer.js";
 import type { Tally } from "../../../../simulation/run/tally.js";
 import { stateOf } from "../broker-states.js";
@@ -83,7 +89,7 @@ export class RemotingClients implements ProtocolClients {
     for (const client of this.clients) client.start();
   }
 
-  settle(ending: Ending): Promise<void> {
+  settle(ending: Ending): Promise<boolean> {
     return ending.reach(this.#goals());
   }
 
@@ -99,7 +105,7 @@ export class RemotingClients implements ProtocolClients {
     this.#run.phase = "last";
     for (const name of PRODUCERS) sending.add(name);
     yield ["messages of all kinds are accepted", () => [...sending]];
-    yield ["no delayed or half message is left", () => waiting(this.#options.brokers)];
+    yield ["no delayed or half message is left", () => waiting(coreOf(this.#options.brokers))];
     this.#unread.add(TOPIC);
     yield ["the log can be read", unread];
     ledger.log.checkAtEnd();
