@@ -117,8 +117,8 @@ export class CopyCheck {
     const reading = new Reading(`${group.reading} in ${this.#name}`, { ...group.guarantee, wants }, ledger);
     // Negative numbers put these events before all others.
     let event = -2 * earlier.size;
-    for (const [value, { atMs }] of earlier) {
-      reading.started.set(value, { event: event++, atMs, count: 1 });
+    for (const [value, start] of earlier) {
+      reading.started.set(value, { ...start, event: event++ });
       reading.finished.set(value, event++);
     }
     this.#groups.set(group, reading);
