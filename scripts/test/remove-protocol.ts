@@ -15,5 +15,5 @@ export function removeProtocol(project: string, protocol: string): void {
     readdirSync(join(project, folder)).map((file) => join(project, folder, file)),
   );
   for (const file of files.filter((each) => each.endsWith(".ts")))
-    writeFileSync(file, withoutLinesOf(protocol, readFileSync(file, "utf8")));
+    writeFileSync(file, withoutLinesOf("together", withoutLinesOf(protocol, readFileSync(file, "utf8"))));
 }

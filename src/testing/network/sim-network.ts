@@ -230,7 +230,8 @@ export class SimNetwork implements ChannelNetwork, ServerNetwork {
   }
 
   /** Returns the address with its port. @throws Error like Node's if a server cannot listen there */
-  #bindable(process: SimProcess, address: string): string {
+  #bindable(process: SimProcess, given: string): string {
+    const address = given.replace(/^0\.0\.0\.0:/, `${process.name}:`);
     const name = hostOf(address);
     if (name !== process.name) throw new Error(`listen EADDRNOTAVAIL: address not available ${address}`);
     if (!address.endsWith(":0")) {

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { randomBytes, randomUUID } from "node:crypto";
+import { pbkdf2, randomBytes, randomUUID } from "node:crypto";
 import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { World } from "./world.js";
@@ -20,7 +20,6 @@ const FORBIDDEN: readonly (readonly [string, () => unknown])[] = [
   ["crypto.randomUUID", () => crypto.randomUUID()],
   ["crypto.getRandomValues", () => crypto.getRandomValues(new Uint8Array(1))],
   ["an imported randomUUID", () => randomUUID()],
-  ["an imported randomBytes", () => randomBytes(1)],
 ];
 
 for (const [name, use] of FORBIDDEN) {
@@ -32,6 +31,22 @@ for (const [name, use] of FORBIDDEN) {
     use();
   });
 }
+
+test("a seed determines the secrets of its run, and a password is hashed within the event", async () => {
+  const hashOf = async (seed: number): Promise<string> => {
+    const world = new World({ seed });
+    let hash = "";
+    world.after(1, "hash", () =>
+      pbkdf2("word", randomBytes(16), 4_096, 32, "sha256", (_, key) => (hash = key.toString("hex"))),
+    );
+    await world.run(2);
+    return hash;
+  };
+  assert.match(await hashOf(1), /^\w{64}$/);
+  assert.equal(await hashOf(1), await hashOf(1));
+  assert.notEqual(await hashOf(1), await hashOf(2));
+  assert.notDeepEqual(randomBytes(16), randomBytes(16));
+});
 
 test("a real timer from before the run may read the clock", async () => {
   const world = new World({ seed: 1 });

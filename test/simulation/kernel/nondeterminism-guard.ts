@@ -1,12 +1,13 @@
 /**
  * Makes the system's clocks, timers and random numbers throw during a run. The linter forbids them in src/; this also
- * finds them in libraries.
+ * finds them in libraries. Tokens, salts and the hashes of passwords have no port, so their functions are replaced.
  */
 import crypto from "node:crypto";
 import { syncBuiltinESMExports } from "node:module";
 import timers from "node:timers";
 import timersPromises from "node:timers/promises";
 import zlib from "node:zlib";
+import type { Random } from "../../../src/base/ports.js";
 
 /** The originals, for the kernel and for measuring the duration of a run. */
 export const real = {
@@ -28,11 +29,7 @@ const FORBIDDEN: readonly { readonly owner: object; readonly name: string; reado
   { owner: process.hrtime, name: "process.hrtime", members: ["bigint"] },
   { owner: process, name: "process", members: ["hrtime", "uptime"] },
   { owner: AbortSignal, name: "AbortSignal", members: ["timeout"] },
-  {
-    owner: crypto,
-    name: "crypto",
-    members: ["randomUUID", "randomBytes", "randomInt", "randomFillSync", "randomFill"],
-  },
+  { owner: crypto, name: "crypto", members: ["randomUUID", "randomInt", "randomFillSync", "randomFill"] },
   { owner: globalThis.crypto, name: "globalThis.crypto", members: ["randomUUID", "getRandomValues"] },
 ];
 const UNCAUGHT = ["unhandledRejection", "uncaughtException"] as const;
@@ -40,6 +37,16 @@ const UNCAUGHT = ["unhandledRejection", "uncaughtException"] as const;
 let isInstalled = false;
 let isActive = false;
 let isSuspended = false;
+let secrets: Random;
+
+/** One round of PBKDF2 without the thread pool, whose answer would come at a real time. */
+const cheapPbkdf2: typeof crypto.pbkdf2 = (password, salt, _iterations, bytes, digest, done) =>
+  done(null, crypto.pbkdf2Sync(password, salt, 1, bytes, digest));
+
+const STAND_INS: Readonly<Record<string, Callable>> = {
+  randomBytes: (count: number) => Buffer.from(Array.from({ length: count }, () => secrets.below(256))),
+  pbkdf2: cheapPbkdf2,
+};
 
 function throwIfActive(what: string): void {
   if (isActive && !isSuspended)
@@ -86,6 +93,12 @@ function install(): void {
       configurable: true,
       writable: true,
     });
+  for (const [member, standIn] of Object.entries(STAND_INS)) {
+    const value = new Proxy(Reflect.get(crypto, member) as Callable, {
+      apply: (original, self, values) => Reflect.apply(isActive && !isSuspended ? standIn : original, self, values),
+    });
+    Object.defineProperty(crypto, member, { value });
+  }
   syncBuiltinESMExports();
 }
 
@@ -101,11 +114,12 @@ const withoutThreads = (original: Callable, zip: typeof zlib.gzipSync): Callable
 
 /**
  * Forbids the functions until the returned function is called. `onUncaught` receives errors and rejections that would
- * otherwise end the real process.
+ * otherwise end the real process. `randomBytes` draws from `random` meanwhile.
  */
-export function forbidNondeterminism(onUncaught: (error: unknown) => void): () => void {
+export function forbidNondeterminism(onUncaught: (error: unknown) => void, random: Random): () => void {
   if (isActive) throw new Error("one simulation runs at a time in a process");
   if (!isInstalled) install();
+  secrets = random;
   isActive = true;
   isSuspended = false;
   for (const event of UNCAUGHT) process.on(event, onUncaught);

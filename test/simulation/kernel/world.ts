@@ -49,7 +49,7 @@ export class World extends Timeline {
 
   async #runEvents(untilMs: number, eventsMax: number): Promise<void> {
     assert(this.#running === undefined, "one run at a time");
-    const release = forbidNondeterminism((error) => this.#handleUncaught(error));
+    const release = forbidNondeterminism((error) => this.#handleUncaught(error), this.random("secrets"));
     try {
       await new Promise<void>((resolve, reject) => {
         const finish = (error: unknown): void => (error === undefined ? resolve() : reject(error));

@@ -95,7 +95,9 @@ export class HistoryRecorder {
   trimmed(partition: string, before: number): void {
     const [topic = partition] = partition.split("/");
     const requested = this.#requestedTrims.get(topic) ?? this.#requestedTrims.get(partition) ?? 0;
-    this.#trims.push({ partition, before: Math.min(before, requested), committed: this.#world.nowMs });
+    // Topics with checks of their own stay out of the history.
+    if (requested > 0)
+      this.#trims.push({ partition, before: Math.min(before, requested), committed: this.#world.nowMs });
   }
 
   finalRead(read: FinalRead): void {
