@@ -1,5 +1,6 @@
 // A broker loads its listener on demand. That takes real time, during which the simulated time would go on.
 import "../../../src/protocols/amqp/listener/amqp-listener.js";
+import "../../../src/protocols/amqp/listener/management/management-listener.js";
 import "../../../src/protocols/kafka/listener/server/listener.js";
 import "../../../src/protocols/mqtt/listener/mqtt-listener.js";
 import "../../../src/protocols/rocketmq/listener/rocketmq-listener.js";

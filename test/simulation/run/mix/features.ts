@@ -1,4 +1,5 @@
 import { protocolFeatures } from "../../../support/installed/simulation.js";
+import { accessFeatures } from "../permissions/access-features.js";
 import { clusterFeatures } from "./cluster-features.js";
 import type { Feature } from "./feature.js";
 import { grpcFeatures } from "./grpc-features.js";
@@ -8,6 +9,7 @@ import { workloadFeatures } from "./workload-features.js";
 export const FEATURES: readonly Feature[] = [
   ...grpcFeatures,
   ...workloadFeatures,
+  ...accessFeatures,
   ...protocolFeatures,
   ...clusterFeatures,
 ];
