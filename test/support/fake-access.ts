@@ -1,23 +1,25 @@
 import type { AccessAdmin, AccessChange, AccessCommand } from "../../src/core/cluster/access-info.js";
 import { LocalAccess } from "../../src/core/cluster/local-access.js";
 import { Access } from "../../src/core/cluster/metadata/access.js";
+import type { MetadataChange } from "../../src/core/cluster/metadata/metadata-change.js";
+import { NO_CHANGE } from "../../src/core/cluster/metadata/metadata-section.js";
 
 /** Users, rules and quotas that a test changes with `apply`, without a replicated log. Watchers are called at once. */
 export class FakeAccess extends LocalAccess implements AccessAdmin {
   readonly #access: Access;
-  readonly #listeners: readonly (() => void)[];
+  readonly #listeners: readonly ((change: MetadataChange) => void)[];
 
   constructor() {
     const access = new Access();
-    const listeners: (() => void)[] = [];
-    super({ state: { sections: { access } }, watch: (changed) => listeners.push(changed) });
+    const listeners: ((change: MetadataChange) => void)[] = [];
+    super({ state: { sections: { access, topics: { all: new Map() } } }, watch: (changed) => listeners.push(changed) });
     this.#access = access;
     this.#listeners = listeners;
   }
 
   apply(command: AccessCommand, acceptedTimeMs = 0): AccessChange {
     const { result } = this.#access.commands[command.kind](command as never, { acceptedTimeMs });
-    for (const changed of this.#listeners) changed();
+    for (const changed of this.#listeners) changed(NO_CHANGE);
     return result;
   }
 

@@ -54,6 +54,8 @@ export interface Permission {
    * refuses it.
    */
   readonly isWaivable?: true;
+  /** Present if each record is checked against its own source, so that the other sources of its topic do not count. */
+  readonly isByRecord?: true;
 }
 
 export const implied = (permission: Permission): Permission => ({ ...permission, isImplied: true });

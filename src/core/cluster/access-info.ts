@@ -64,6 +64,8 @@ export interface StoredUser {
 
 /** An `AccessView` that also shows credentials, and lists its content in no particular order. */
 export interface IdentityView extends AccessView {
+  /** The denials of a source hold for the copies of its messages, so a new source calls the watchers too. */
+  readonly sources: { readonly version: number; of(topic: string): readonly string[] };
   user(name: string): StoredUser | undefined;
   userOfToken(id: string): StoredUser | undefined;
   users(): Iterable<StoredUser>;

@@ -1,11 +1,14 @@
 import type { AccessRule, Quota } from "../../base/access/access.js";
 import type { IdentityView, StoredUser } from "./access-info.js";
 import type { Access } from "./metadata/access.js";
+import type { MetadataChange } from "./metadata/metadata-change.js";
+import type { Topics } from "./metadata/topics.js";
+import { SourceTopics } from "./source-topics.js";
 
 /** The parts of `MetadataMachine` that `LocalAccess` needs. */
 interface AccessSource {
-  readonly state: { readonly sections: { readonly access: Access } };
-  watch(changed: () => void): unknown;
+  readonly state: { readonly sections: { readonly access: Access; readonly topics: Pick<Topics, "all"> } };
+  watch(changed: (change: MetadataChange) => void): unknown;
 }
 
 /**
@@ -13,14 +16,18 @@ interface AccessSource {
  * snapshot is restored.
  */
 export class LocalAccess implements IdentityView {
+  readonly sources = new SourceTopics();
   readonly #source: AccessSource;
   readonly #watchers = new Set<() => void>();
 
   constructor(source: AccessSource) {
     this.#source = source;
     let seen = this.version;
-    source.watch(() => {
-      if (seen === this.version) return;
+    this.sources.update(source.state.sections.topics.all, { all: true, topics: [] });
+    source.watch((change) => {
+      const { version: sourcesBefore } = this.sources;
+      this.sources.update(source.state.sections.topics.all, change);
+      if (seen === this.version && sourcesBefore === this.sources.version) return;
       seen = this.version;
       for (const changed of [...this.#watchers]) changed();
     });

@@ -43,7 +43,9 @@ export interface JoinedSubscribers {
   admits(name: string): boolean;
   /** Returns the topic that stores the messages with this name. */
   topicOf(name: string): string;
-  /** Checks only the caller's denials. The names need not be valid. */
+  /** Returns implied permissions, which only a denial refuses. The names need not be valid. */
+  needsOf(operation: "read" | "write", names: readonly string[]): Permission[];
+  /** Checks the caller against `needsOf` for writing. */
   denialOf(names: readonly string[], call: SessionCall): QuireError | undefined;
   /** Checks the caller's permissions and the size. */
   refusalOf(message: CrossingMessage, call: SessionCall): QuireError | undefined;

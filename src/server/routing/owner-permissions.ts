@@ -5,7 +5,7 @@
  * purges it. Programs rely on them, so they stay, for the users who may make the owner's call. The controller refuses
  * those without such an equal: see base/queues/served-queue-guards.ts.
  */
-import { type Permission, waivable } from "../../base/access/access.js";
+import { implied, type Operation, type Permission, waivable } from "../../base/access/access.js";
 import { onQueue } from "../../base/access/scoped-rule-names.js";
 import type { QueueSettings } from "../../base/queues/queue-settings.js";
 import type { ScopedName } from "../../base/queues/served-queue.js";
@@ -22,6 +22,10 @@ const like = (verb: "delete" | "purge", part: string, queue: ScopedName): Permis
   ...waivable(onQueue(verb === "purge" ? "read" : "delete", queue)),
   why: `${servesQueue(part, queue)}, so the call needs the permission of "${servedQueueCommand(verb, queue)}"`,
 });
+
+/** The calls of a queue's owner obey the denials of its topic, so their general equals must too. */
+const unlessTopicDenied = (operation: Operation, { topic }: QueueGroupInfo): Permission =>
+  implied({ operation, resource: "topic", name: topic });
 
 export function toDeleteOwnedTopic(view: ClusterView, topic: string): Permission[] {
   const queue = queueOwning(view, topic);
@@ -45,7 +49,7 @@ export function toUpdateOwnedTopic(view: ClusterView, topic: string, { settings 
 }
 
 export const toDrainOwnedGroup = (group: QueueGroupInfo | undefined): Permission[] =>
-  group?.amqp === undefined ? [] : [like("purge", "the queue group", group.amqp)];
+  group?.amqp === undefined ? [] : [like("purge", "the queue group", group.amqp), unlessTopicDenied("read", group)];
 
 /** The jobs of a companion are the future records of its target, which a mere reader must not take away. */
 export const toTouchCompanionGroup = (group: { readonly topic: string; readonly name: string }): Permission[] =>
@@ -61,21 +65,19 @@ export const toTouchCompanionGroup = (group: { readonly topic: string; readonly 
     : [];
 
 /** Workers and operators of other protocols need no rule for the queue, but a denial holds for them too. */
-export const toUseOwnedGroup = (
-  group: QueueGroupInfo | undefined,
-  operation: "read" | "create" = "read",
-): Permission[] =>
-  group?.amqp === undefined
-    ? []
-    : [
-        {
-          ...onQueue(operation, group.amqp),
-          isImplied: true,
-          why: servesQueue("the queue group", group.amqp),
-        },
-      ];
+const unlessQueueDenied = (operation: Operation, queue: ScopedName): Permission => ({
+  ...implied(onQueue(operation, queue)),
+  why: servesQueue("the queue group", queue),
+});
 
-export const toChangeOwnedGroup = (group: QueueGroupInfo, change: Partial<QueueSettings>): Permission[] => [
-  ...toUseOwnedGroup(group, "create"),
-  ...(droppingSetting(group.settings, change) === undefined ? [] : toDrainOwnedGroup(group)),
-];
+export const toUseOwnedGroup = (group: QueueGroupInfo | undefined): Permission[] =>
+  group?.amqp === undefined ? [] : [unlessQueueDenied("read", group.amqp), unlessTopicDenied("read", group)];
+
+export function toChangeOwnedGroup(group: QueueGroupInfo, change: Partial<QueueSettings>): Permission[] {
+  if (group.amqp === undefined) return [];
+  return [
+    unlessQueueDenied("create", group.amqp),
+    ...(group.amqp.ownsTopic ? [unlessTopicDenied("alter", group)] : []),
+    ...(droppingSetting(group.settings, change) === undefined ? [] : toDrainOwnedGroup(group)),
+  ];
+}

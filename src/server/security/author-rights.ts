@@ -12,7 +12,7 @@ import type { Audit } from "./audit.js";
 import { isLockedOut } from "./logins/device-login.js";
 import { deniesName, placeholdersOf } from "./name-rules.js";
 import { type RuleWaivers, WAIVER_HINT } from "./rule-waivers.js";
-import { listsAllow, ruleListsOf } from "./user-permissions.js";
+import { deniesSource, listsAllow, ruleListsOf } from "./user-permissions.js";
 
 export type RouteKind = "binding" | "alternate-exchange" | "dead-letter-exchange" | "dead-letter-topic" | "schedule";
 
@@ -189,11 +189,13 @@ export class AuthorRights {
     const { view, administrators } = this.#options;
     if (administrators.includes(author.user)) return undefined;
     const [lists, isGone] = [rulesOfAuthor(view.access, author), isRemoved(view.access, author)];
-    return needed.find((permission) =>
-      // A route can only be denied reading an MQTT topic.
-      permission.resource === "mqtt"
-        ? deniesName(lists, "read", permission.name, placeholdersOf(author.user, ""))
-        : (isGone && permission.isImplied !== true) || !listsAllow(lists, permission),
-    );
+    return needed.find((permission) => {
+      const { operation, resource, name, isImplied } = permission;
+      // A route needs no rule that allows an MQTT topic.
+      if (resource === "mqtt")
+        return deniesName(lists, operation === "write" ? "write" : "read", name, placeholdersOf(author.user, ""));
+      if (isGone && isImplied !== true) return true;
+      return !listsAllow(lists, permission) || deniesSource(view.access, lists, permission);
+    });
   }
 }

@@ -2,11 +2,13 @@ import {
   type AccessRule,
   allows,
   implied,
+  type Operation,
   type Permission,
   type Permissions,
   principalsOf,
   type RuleLists,
 } from "../../base/access/access.js";
+import { hasDenials } from "../../base/access/check-permissions.js";
 import { isShared, withoutShare } from "../../base/access/level-filters.js";
 import type { Caller } from "../../base/call-context.js";
 import { QuireError } from "../../base/errors.js";
@@ -17,6 +19,14 @@ import { allowsName, allowsPartOf, deniesName, deniesPartOf, placeholdersOf } fr
 import { roleDenials } from "./role-denials.js";
 import { findRules } from "./rule-index.js";
 import { WAIVER_HINT } from "./rule-waivers.js";
+
+/** The denials of a source that refuse an operation. A user who may alter a topic could remove its marks. */
+const OF_SOURCES: Readonly<Partial<Record<Operation, readonly Operation[]>>> = {
+  read: ["read"],
+  delete: ["delete"],
+  alter: ["alter", "read"],
+};
+const DENIED_SOURCE = "it holds the failed messages of a topic that a rule denies this user";
 
 export interface UserPermissionsOptions {
   readonly access: IdentityView;
@@ -45,7 +55,9 @@ export class UserPermissions implements Permissions {
   }
 
   allows(permission: Permission): boolean {
-    return permission.resource === "mqtt" ? this.#allowsName(permission) : listsAllow(this.ruleLists, permission);
+    if (permission.resource === "mqtt") return this.#allowsName(permission);
+    const { ruleLists } = this;
+    return listsAllow(ruleLists, permission) && !deniesSource(this.#options.access, ruleLists, permission);
   }
 
   refusal(needed: readonly Permission[]): QuireError | undefined {
@@ -57,7 +69,8 @@ export class UserPermissions implements Permissions {
       firm ?? needed.find((permission) => !this.allows(permission) && this.#options.waive?.(permission) !== true);
     if (missing === undefined) return undefined;
     const hint = firm === undefined ? `; ${WAIVER_HINT}` : "";
-    const error = permissionDenied(caller, missing, hint);
+    const isOfSource = deniesSource(this.#options.access, this.ruleLists, missing);
+    const error = permissionDenied(caller, isOfSource ? { ...missing, why: DENIED_SOURCE } : missing, hint);
     this.#options.denied(error);
     const isHidden = missing.via !== undefined && !this.allows({ ...missing, operation: "describe" });
     return isHidden ? permissionDenied(caller, { ...missing, name: "" }, hint) : error;
@@ -68,8 +81,11 @@ export class UserPermissions implements Permissions {
     const { signal } = call;
     if (signal.aborted) return () => {};
     let known = this.ruleLists;
+    let sourcesVersion = access.sources.version;
     const unwatch = access.watch(() => {
-      if (this.ruleLists === known) return;
+      const hasNewSources = sourcesVersion !== access.sources.version;
+      sourcesVersion = access.sources.version;
+      if (this.ruleLists === known && !(hasNewSources && hasDenials(this))) return;
       known = this.ruleLists;
       changed();
     });
@@ -110,6 +126,20 @@ export function listsAllow(lists: RuleLists, permission: Permission): boolean {
   const found: AccessRule[] = [];
   for (const rules of lists) findRules(rules, permission, found);
   return allows(found, permission);
+}
+
+/**
+ * Whether a denial of one of a topic's sources refuses the permission. Writing does not count, because consumers write
+ * their own dead letters.
+ */
+export function deniesSource(access: IdentityView, ruleLists: RuleLists, permission: Permission): boolean {
+  const operations = permission.resource === "topic" ? OF_SOURCES[permission.operation] : undefined;
+  if (operations === undefined || permission.isByRecord || !hasDenials({ ruleLists })) return false;
+  return access.sources
+    .of(permission.name)
+    .some((name) =>
+      operations.some((operation) => !listsAllow(ruleLists, implied({ operation, resource: "topic", name }))),
+    );
 }
 
 export function ruleListsOf(

@@ -27,6 +27,7 @@ function given(rules: readonly AccessRule[], caller: { roles?: string[]; hasUnkn
   const watchers = new Set<() => void>();
   const access = {
     version: 0,
+    sources: { version: 0, of: () => [] },
     rolesOf: () => ["ops"],
     rulesOf: (principal: string) => byPrincipal.get(principal) ?? [],
     rules: () => [...byPrincipal.values()].flat(),

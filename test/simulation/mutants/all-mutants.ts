@@ -1,4 +1,5 @@
 import { protocolMutants } from "../../support/installed/mutants.js";
+import { accessMutants } from "./access-mutants.js";
 import { attachMutants } from "./attach-mutants.js";
 import { batchMutants } from "./batch-mutants.js";
 import { brokerMutants } from "./broker-mutants.js";
@@ -62,6 +63,7 @@ export const ALL_MUTANTS: readonly Mutant[] = [
   ...operationMutants,
   ...attachMutants,
   ...compactionMutants,
+  ...accessMutants,
   ...protocolMutants,
   ...jobsMutants,
   ...tierMutants,

@@ -10,7 +10,7 @@ const re2 = (): typeof Re2 => createRequire(import.meta.url)("re2js");
  * RE2 has no lookahead, but RabbitMQ's users often exclude names with `^(?!amq\.)`. A `|` in the rest would begin an
  * alternative without the exclusion.
  */
-const EXCLUSION = /^\^\(\?!((?:\\.|[^\\()[])*)\)(?![*+?{])([^|]*)$/;
+export const EXCLUSION = /^\^\(\?!((?:\\.|[^\\()[])*)\)(?![*+?{])([^|]*)$/;
 
 /** Plain text with anchors, such as `^orders\.` or `.*`. Most policies have such a pattern. */
 const LITERAL = /^(\^?)((?:[\w:/-]|\\\.)*)(\$|\.\*)?$/;

@@ -25,6 +25,8 @@ const escaped = (text: string, others: RegExp): string =>
       byte === "_" ? "__" : `_${byte.charCodeAt(0).toString(16).toUpperCase().padStart(2, "0")}`,
     );
 
+export const topicPrefixOf = (vhost: string): string => `amqp.${escaped(vhost, /[^A-Za-z0-9-]/g)}.`;
+
 /**
  * Returns the names for a queue's topic, of which the first free one is taken: the queue's own name, `amqp.VHOST.NAME`,
  * and that name with a random suffix.
@@ -38,10 +40,7 @@ export function topicNamesFor(
 ): string[] {
   const own =
     mayNameTopic && vhost === DEFAULT_VHOST && !RESERVED_START.test(name) && !RESERVED_END.test(name) ? [name] : [];
-  const prefixed = `amqp.${escaped(vhost, /[^A-Za-z0-9-]/g)}.${escaped(name, /[^A-Za-z0-9.-]/g)}`.replace(
-    RESERVED_END,
-    "_2E$1",
-  );
+  const prefixed = (topicPrefixOf(vhost) + escaped(name, /[^A-Za-z0-9.-]/g)).replace(RESERVED_END, "_2E$1");
   const suffixed = `${prefixed.slice(0, limits.topicNameLength - SUFFIX_LENGTH - 2)}_-${topicId.slice(0, SUFFIX_LENGTH)}`;
   return [...own, prefixed, suffixed].filter(isTopicName);
 }

@@ -137,10 +137,9 @@ function messageFor(
     (isShared(name) || !permissions.allows({ operation: "read", resource: "mqtt", name }))
   )
     return facts;
-  if (
-    permissions?.allows(implied({ operation: "read", resource: "topic", name: mqtt.mappings.topicOf(name) })) === false
-  )
-    return facts;
+  const onTopic = implied({ operation: "read", resource: "topic", name: mqtt.mappings.topicOf(name) });
+  const needed = [onTopic, ...(mqtt.exchange?.needs("read", name, "") ?? [])];
+  if (needed.some((permission) => permissions?.allows(permission) === false)) return facts;
   const userProperties = user.map(([name, value]) => ({ name, value }));
   return {
     ...facts,

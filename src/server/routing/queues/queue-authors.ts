@@ -3,6 +3,7 @@ import { implied, type Permission } from "../../../base/access/access.js";
 import type { CallContext } from "../../../base/call-context.js";
 import type { QuireError } from "../../../base/errors.js";
 import { AUTHORS_LEVEL } from "../../../base/feature-level.js";
+import { defaultQueueSettings } from "../../../base/queues/queue-settings.js";
 import type { QueueCommand, QueueGroupInfo, ScheduleInfo } from "../../../core/cluster/queue-info.js";
 import type { Routing } from "../routing.js";
 
@@ -15,6 +16,14 @@ const toDeadLetter = ({ topic, settings }: QueueGroupInfo): Permission[] => [
 
 export const toUseDeadLetterRoute = (group: QueueGroupInfo): Permission[] =>
   group.deadLetterRoute?.isChosen === true ? toDeadLetter(group) : toDeadLetter(group).map(implied);
+
+/**
+ * Whether the dead-letter topic has a name that brokers give: `TOPIC.GROUP.dead`, or RocketMQ's `DLQ.GROUP` after a
+ * namespace. Any other is the choice of a user who may read the jobs, and has only its own rules.
+ */
+export const hasDefaultDeadLetters = ({ topic, name, settings: { deadLetterTopic } }: QueueGroupInfo): boolean =>
+  deadLetterTopic === defaultQueueSettings(topic, name).deadLetterTopic ||
+  (deadLetterTopic !== name && deadLetterTopic.replace(/(^|\.)DLQ\./, "$1") === name);
 
 /** Whether a command is from a restore. */
 export const namesAuthors = (command: QueueCommand): boolean =>

@@ -11,11 +11,12 @@ import type { RelativeAnswer, RelativeKind, RelativeRequest } from "../../../cor
 import type { QueueGroupInfo } from "../../../core/cluster/queue-info.js";
 import { append } from "../append.js";
 import { placingAgain } from "../await-fence.js";
+import { noteSource } from "../note-source.js";
 import type { PlainRecord } from "../plain-record.js";
 import type { Routing } from "../routing.js";
 import { createTopic } from "../topics.js";
 import { askFlows } from "./flows.js";
-import { deadLetterRefusal, scheduleRefusal } from "./queue-authors.js";
+import { deadLetterRefusal, hasDefaultDeadLetters, scheduleRefusal } from "./queue-authors.js";
 
 const FLOWS_MS = 3_000;
 const RELATIVES_MS = 3_000;
@@ -32,6 +33,7 @@ export const queueCluster = (
     if (refusal !== undefined) throw refusal;
     const topic = group.settings.deadLetterTopic;
     if (routing.view.topic(topic) === undefined) await createDeadLetterTopic(routing, group);
+    if (hasDefaultDeadLetters(group)) await noteSource(routing, topic, group.topic);
     const timestampMs = routing.time.now().latestMs;
     const body = Buffer.concat(letters.map((letter) => codec.encode({ ...letter, timestampDeltaMs: 0 })));
     const batch = {

@@ -1,3 +1,4 @@
+import type { Permission } from "../../../../base/access/access.js";
 import type { QuireError } from "../../../../base/errors.js";
 import type { JoinedSubscribers } from "../../../../server/routing/crossing.js";
 import type { SessionCall } from "../../../../server/security/session-call.js";
@@ -30,10 +31,13 @@ export class SubscribersTarget {
    *
    * @throws QuireError PRECONDITION_FAILED
    */
-  takes(message: AmqpMessage, { exchanges = [] }: Route, call: SessionCall): boolean | QuireError {
+  takes(message: AmqpMessage, { exchanges = [], queues }: Route, call: SessionCall): boolean | QuireError {
     const passed = [...exchanges];
-    const at = passed.findIndex(({ vhost, name }) => name === this.#exchange.name && vhost === this.#exchange.vhost);
-    if (at < 0) return false;
+    const at = passed.findIndex((exchange) => this.#isJoined(exchange));
+    if (at < 0) {
+      const isRelayed = call.permissions !== undefined && queues.some((queue) => this.#relays(queue));
+      return (isRelayed && this.#denialOf(message, call)) || false;
+    }
     const denial = this.#denialOf(message, call);
     if (denial !== undefined) return denial;
     const outgoing = outgoingMessage(message);
@@ -43,6 +47,22 @@ export class SubscribersTarget {
         `the MQTT subscribers of exchange '${this.#exchange.name}' would ignore x-delay; leave it out`,
       );
     return this.#subscribers.refusalOf(outgoing, call) ?? true;
+  }
+
+  /** Returns the denials that concern a message in this exchange. Undefined for any other exchange. */
+  needsIn(exchange: AmqpName, operation: "read" | "write", message: AmqpMessage): Permission[] | undefined {
+    return this.#isJoined(exchange)
+      ? this.#subscribers.needsOf(operation, routingKeysOf(message).map(nameOf))
+      : undefined;
+  }
+
+  #isJoined({ vhost, name }: AmqpName): boolean {
+    return name === this.#exchange.name && vhost === this.#exchange.vhost;
+  }
+
+  /** Whether the dead letters of a queue enter this exchange with the keys that their publishers have chosen. */
+  #relays({ spec, rules: { deadLetterExchange: name, deadLetterRoutingKey } }: AmqpQueue): boolean {
+    return name !== undefined && deadLetterRoutingKey === undefined && this.#isJoined({ vhost: spec.vhost, name });
   }
 
   /** Each routing key reaches the queues that get the messages of devices, even one that is no MQTT topic. */

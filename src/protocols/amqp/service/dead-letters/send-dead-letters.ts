@@ -108,7 +108,11 @@ function* routeLetters(
     work += route.work ?? 0;
     const { delayed } = route;
     const queues = route.queues.filter((target) => !cycle.has(target.spec.name));
-    const refusal = queues.length === 0 ? route.suspended : (route.held ?? rights.refusal({ ...route, queues }));
+    const taken = { ...route, queues };
+    const refusal =
+      queues.length === 0
+        ? route.suspended
+        : (route.held ?? rights.refusal(taken) ?? rights.nameRefusal(message, taken));
     if (refusal !== undefined) {
       refusals.set(position, refusal);
       continue;

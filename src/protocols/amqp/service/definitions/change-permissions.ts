@@ -9,6 +9,7 @@ import { mapSome } from "../../../../server/routing/map-some.js";
 import { amqpLimits } from "../../model/amqp-limits.js";
 import { onVhost } from "../../model/amqp-permissions.js";
 import type { FileEntry } from "../../model/definitions-file.js";
+import { checkVhostDeletion } from "../rights/denied-changes.js";
 import { type Changing, checkChangeable, invalid, type Replacement, replaceRules } from "./change-users.js";
 import { allowsAllKeys, permissionGrants, tagGrants, topicDenials } from "./grants.js";
 import {
@@ -111,6 +112,8 @@ export async function deleteVhostWithPermissions({ routing, call }: Changing, vh
   const { topology } = routing.amqp;
   await call.require([onVhost("delete", vhost)]);
   await topology.catchUp(call);
+  // A refused deletion must leave the permissions too.
+  await checkVhostDeletion(routing, vhost, call);
   const lane = routing.scheduler.of(call);
   const stored = topology.hasVhost(vhost) ? [...(await newestAccess(routing)).users()] : [];
   const users = (await filterInTurns(lane, stored, (user) => hasNoteOn(user, vhost))).map(({ name }) => name);

@@ -14,11 +14,9 @@ import { checkPolicyPattern, PolicyTable, revised } from "../../state/policy-tab
 import type { KnownTopology } from "../topology/known-topology.js";
 import { change } from "../topology/requests.js";
 import type { TopologyCall } from "../topology-port.js";
+import { checkPolicyChange, REMOVING_KEYS } from "./denied-changes.js";
 import { allowsInSlices, requireInSlices } from "./many-permissions.js";
 import { directsDeadLetters, toAlternate, toDeadLetter, toUseQueue } from "./route-needs.js";
-
-/** The keys of a policy that take messages out of a queue. */
-const REMOVING_KEYS = ["message-ttl", "expires", "max-length", "max-length-bytes", "max-age", "delivery-limit"];
 
 export const authorsFor = ({ routing }: KnownTopology, { call, authors }: TopologyCall): Authors =>
   authors ?? routing.authorRights.authorsFor(call.caller);
@@ -89,6 +87,7 @@ export async function authoredPolicy(known: KnownTopology, policy: PolicySpec, b
   const via = `policy '${policy.name}'`;
   const named = mapSliced(needed, (permission) => ({ ...waivable(permission), via }));
   await requireInSlices(by.call, lane, await runSliced(lane, named));
+  await checkPolicyChange(known.routing, policy, policy, by.call);
   return { ...policy, authors };
 }
 

@@ -5,10 +5,12 @@ import { onQueue } from "../../../../base/access/scoped-rule-names.js";
 import type { QuireError } from "../../../../base/errors.js";
 import type { AuthoredRoute, Suspension } from "../../../../server/security/author-rights.js";
 import { describeObject } from "../../model/amqp-refusals.js";
-import type { AmqpQueueSpec, QueueRules } from "../../model/topology.js";
+import type { AmqpMessage } from "../../model/message.js";
+import type { AmqpQueueSpec, ExchangeInfo, QueueRules } from "../../model/topology.js";
 import { amqpOf } from "../../state/local-amqp.js";
 import type { AmqpQueue } from "../amqp-queue.js";
 import type { AmqpRouting } from "../amqp-routing.js";
+import { hasLeftMqtt } from "../dead-letters/has-left-mqtt.js";
 import type { Link, RouteGuard } from "../topology/router.js";
 import type { Origin, Route } from "../topology-port.js";
 import {
@@ -22,7 +24,7 @@ import {
   toUseQueue,
 } from "./route-needs.js";
 
-type Parts = Pick<AmqpRouting, "view" | "authorRights">;
+type Parts = Pick<AmqpRouting, "view" | "authorRights" | "amqp" | "dataPlane">;
 
 interface Verdict {
   /** The authors for which the verdict holds. */
@@ -50,22 +52,26 @@ export class RouteRights implements RouteGuard {
     this.#parts = parts;
   }
 
-  refusal(link: Link, origin: Origin | undefined): QuireError | undefined {
+  refusal(link: Link, origin: Origin | undefined, toRead: readonly Permission[] | undefined): QuireError | undefined {
     const verdict = this.#verdictOn(link);
     const { suspension, hasDenials } = verdict;
-    if (suspension !== undefined || origin === undefined) return suspension?.refuse();
+    if (suspension !== undefined) return suspension.refuse();
     const { view, authorRights } = this.#parts;
-    if ("toRead" in origin) {
-      if (authorRights.allows(link.authors, origin.toRead)) return undefined;
-      verdict.skipping ??= authorRights.skipping(routeOf(link), origin.toRead);
+    if (toRead !== undefined && !authorRights.allows(link.authors, toRead)) {
+      verdict.skipping ??= authorRights.skipping(routeOf(link), toRead);
       return verdict.skipping?.refuse();
     }
-    if (!hasDenials) return undefined;
+    if (!hasDenials || origin === undefined || "toRead" in origin) return undefined;
     // Otherwise a user who is denied a queue could collect its messages from a shared dead-letter exchange.
     return authorRights.refusal(routeOf(link), [
       ...this.#needsOf(link),
       ...toUseQueue(amqpOf(view), "read", origin).map(implied),
     ]);
+  }
+
+  /** Every message in the exchange of MQTT has an MQTT topic, whichever client has published it. */
+  toReadIn(exchange: ExchangeInfo, message: AmqpMessage): readonly Permission[] | undefined {
+    return this.#parts.amqp.subscribers?.needsIn(exchange, "read", message);
   }
 
   holdsBack(link: Link): boolean {
@@ -160,6 +166,24 @@ export class DeadLetterRights {
     let refusal = this.#decide(this, () => []);
     for (const exchange of exchanges) refusal ??= this.#decide(exchange, () => [toPass(exchange)]);
     for (const queue of queues) refusal ??= this.#decide(queue, (authors) => this.#toEnter(queue, authors));
+    return refusal;
+  }
+
+  /** The routing key of a letter is an MQTT topic in the exchange of MQTT, and in a queue on a mapped topic. */
+  nameRefusal(
+    message: AmqpMessage,
+    { queues, exchanges = [] }: Pick<Route, "queues" | "exchanges">,
+  ): QuireError | undefined {
+    if (this.#routes.length === 0) return undefined;
+    const { amqp, dataPlane, authorRights } = this.#parts;
+    const needed = [...exchanges].flatMap((exchange) => amqp.subscribers?.needsIn(exchange, "write", message) ?? []);
+    const mapped = queues.find(
+      ({ topic }) => topic !== undefined && dataPlane.parts.subscribers?.reads(topic) === true,
+    );
+    if (mapped !== undefined && !hasLeftMqtt(this.#parts, mapped.spec.vhost, message))
+      needed.push(implied({ operation: "write", resource: "mqtt", name: message.routingKey }));
+    let refusal: QuireError | undefined;
+    if (needed.length > 0) for (const route of this.#routes) refusal ??= authorRights.refusal(route, needed);
     return refusal;
   }
 

@@ -3,6 +3,7 @@
  * the reply code.
  */
 
+import { implied } from "../../../../base/access/access.js";
 import { onQueue } from "../../../../base/access/scoped-rule-names.js";
 import { QuireError } from "../../../../base/errors.js";
 import { onExchange } from "../../model/amqp-permissions.js";
@@ -15,7 +16,7 @@ import type { AmqpName, BindingSpec, ExchangeInfo, ExchangeSpec } from "../../mo
 import { amqpOf } from "../../state/local-amqp.js";
 import type { AmqpQueue } from "../amqp-queue.js";
 import { authorsFor, joinBindingAuthors, joinExchangeAuthors } from "../rights/declare-routes.js";
-import { toAlternate, toBind } from "../rights/route-needs.js";
+import { onTopicOf, toAlternate, toBind } from "../rights/route-needs.js";
 import { type ExchangeBinding, REPLY_TO } from "../temporary/temporary-port.js";
 import type { TopologyCall } from "../topology-port.js";
 import type { KnownTopology } from "./known-topology.js";
@@ -117,7 +118,9 @@ export async function unbind(known: KnownTopology, binding: BindingSpec, by: Top
         if (!(thrown instanceof QuireError && thrown.reason === "QUEUE_NOT_FOUND")) throw thrown;
       });
   }
-  await (amqpOf(known.routing.view).binding(binding)
+  const stored = amqpOf(known.routing.view);
+  if (queue !== undefined) await by.call.require(onTopicOf(stored, "write", queue.spec).map(implied));
+  await (stored.binding(binding)
     ? change(known, { kind: "unbind", binding: pack(binding) }, by)
     : known.changes.awaitBrokers());
 }

@@ -27,6 +27,7 @@ import type { DeclareAmqpQueue, ExistingTopic } from "../../state/amqp-info.js";
 import { amqpOf } from "../../state/local-amqp.js";
 import type { AmqpQueue, QueueCounts } from "../amqp-queue.js";
 import { authorsFor, joinQueueAuthors } from "../rights/declare-routes.js";
+import { toDeleteStorage } from "../rights/denied-changes.js";
 import { onTopicOf, toReach } from "../rights/route-needs.js";
 import { StoredQueue } from "../stored/stored-queue.js";
 import { isMadeStoredName, makeStoredName } from "../temporary/names/queue-names.js";
@@ -236,6 +237,7 @@ export async function deleteQueue(
     return await known.temporary.delete(queue, options, by.call);
   }
   if (queue === undefined || info === undefined) return await known.changes.awaitBrokers().then(() => 0);
+  await by.call.require(toDeleteStorage(known.routing, info));
   // A target that takes no dead letters must not prevent a deletion without conditions.
   if ((await queue.awaitDeadLetters?.(by.call)) === false && options.ifEmpty) {
     throw preconditionFailed(

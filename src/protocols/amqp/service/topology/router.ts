@@ -1,3 +1,4 @@
+import type { Permission } from "../../../../base/access/access.js";
 import type { Authored } from "../../../../base/access/authors.js";
 import { SetsByKey } from "../../../../base/algorithms/sets-by-key.js";
 import type { QuireError } from "../../../../base/errors.js";
@@ -40,7 +41,9 @@ export type Link = BindingSpec | Alternate;
 
 export interface RouteGuard {
   /** Called only for a link that has authors. */
-  refusal(link: Link, origin: Origin | undefined): QuireError | undefined;
+  refusal(link: Link, origin: Origin | undefined, toRead: readonly Permission[] | undefined): QuireError | undefined;
+  /** Returns the permissions that the authors of all later links need for a message that has entered an exchange. */
+  toReadIn?(exchange: ExchangeInfo, message: AmqpMessage): readonly Permission[] | undefined;
   /** Whether the target of a refused link must not miss a message yet. */
   holdsBack(link: Link): boolean;
 }
@@ -53,6 +56,8 @@ interface Walk {
   /** The exchanges that were reached, in the order of their visits. */
   readonly exchanges: Set<ExchangeInfo>;
   readonly origin: Origin | undefined;
+  /** From `origin`, or from `RouteGuard.toReadIn`. */
+  toRead: readonly Permission[] | undefined;
   work: number;
   /** Whether the message was passed on to another exchange, even to one that is gone. */
   isIndirect: boolean;
@@ -141,6 +146,7 @@ export class Router {
         queues: new Set(),
         exchanges: new Set<ExchangeInfo>().add(start),
         origin,
+        toRead: origin !== undefined && "toRead" in origin ? origin.toRead : undefined,
         work,
         isIndirect: false,
         suspended: undefined,
@@ -178,6 +184,7 @@ export class Router {
 
   *#visit(reached: ExchangeInfo, walk: Walk): Sliced<void> {
     const { vhost } = reached;
+    walk.toRead ??= this.#guard.toReadIn?.(reached, walk.message);
     let indexed = this.#indexOf(reached);
     for (; indexed?.missing !== undefined; indexed = this.#indexOf(reached)) {
       const next = indexed.missing.next();
@@ -195,7 +202,7 @@ export class Router {
       if (mustYield(walk)) yield;
       if (test?.(binding) === false) continue;
       const { destinationType, destination: name, queue: temporary } = binding;
-      const refusal = binding.authors && this.#guard.refusal(binding, walk.origin);
+      const refusal = binding.authors && this.#guard.refusal(binding, walk.origin, walk.toRead);
       // A temporary queue promises nothing, so its publishers need not keep the message.
       if (refusal !== undefined && temporary === undefined) this.#leaveOut(binding, refusal, walk);
       if (refusal !== undefined) continue;
@@ -208,7 +215,7 @@ export class Router {
     // The bindings of an exchange that was deleted meanwhile may have matched.
     if (isBound || this.#view.exchange(reached)?.id !== reached.id) return;
     const alternate = this.#alternateOf(reached);
-    const refusal = alternate.authors && this.#guard.refusal(alternate, walk.origin);
+    const refusal = alternate.authors && this.#guard.refusal(alternate, walk.origin, walk.toRead);
     if (refusal === undefined) this.#follow({ vhost, name: alternate.name }, walk);
     else this.#leaveOut(alternate, refusal, walk);
   }

@@ -19,6 +19,7 @@ import { changedDetails, checkDetails } from "../../model/vhost-details.js";
 import type { AmqpCommand } from "../../state/amqp-info.js";
 import { amqpOf } from "../../state/local-amqp.js";
 import { authoredPolicy } from "../rights/declare-routes.js";
+import { checkPolicyChange, checkVhostDeletion } from "../rights/denied-changes.js";
 import type { TopologyCall } from "../topology-port.js";
 import type { KnownTopology } from "./known-topology.js";
 import { begin, change, checkShortText, checkVhost } from "./requests.js";
@@ -93,6 +94,7 @@ async function createWithType(
 export async function deleteVhost(known: KnownTopology, vhost: string, by: TopologyCall): Promise<void> {
   await begin(known, [onVhost("delete", vhost)], by);
   if (!known.hasVhost(vhost)) return await known.changes.awaitBrokers();
+  await checkVhostDeletion(known.routing, vhost, by.call);
   const { view } = known.routing;
   const queuesMax = amqpLimits.deletedQueuesPerCommand;
   if (view.featureLevel >= AMQP_RULES_LEVEL)
@@ -111,5 +113,6 @@ export async function setPolicy(known: KnownTopology, policy: PolicySpec, by: To
 export async function deletePolicy(known: KnownTopology, { vhost, name }: AmqpName, by: TopologyCall): Promise<void> {
   await begin(known, [onVhost("alter", vhost)], by);
   const exists = known.policies(vhost).some((policy) => policy.name === name);
+  if (exists) await checkPolicyChange(known.routing, { vhost, name }, undefined, by.call);
   await (exists ? change(known, { kind: "delete-policy", vhost, name }, by) : known.changes.awaitBrokers());
 }

@@ -1,4 +1,4 @@
-import { implied } from "../../../../base/access/access.js";
+import { implied, type Permission } from "../../../../base/access/access.js";
 import { QuireError } from "../../../../base/errors.js";
 import { KIB } from "../../../../base/limits.js";
 import { metadataNotRead } from "../../../../base/refusals.js";
@@ -54,17 +54,19 @@ export class LocalSubscribers implements JoinedSubscribers {
     return this.#routing.mqtt.mappings.topicOf(name);
   }
 
+  needsOf(operation: "read" | "write", names: readonly string[]): Permission[] {
+    return names.flatMap((given) => {
+      // A binding takes `#` for an ordinary word, but the `+` of a rule does not cover it.
+      const name = given.replaceAll("#", "+");
+      return [
+        implied({ operation, resource: "mqtt", name }),
+        implied({ operation, resource: "topic", name: this.topicOf(name) }),
+      ];
+    });
+  }
+
   denialOf(names: readonly string[], { permissions }: SessionCall): QuireError | undefined {
-    const denial = permissions?.refusal(
-      names.flatMap((given) => {
-        // A binding takes `#` for an ordinary word, but the `+` of a rule does not cover it.
-        const name = given.replaceAll("#", "+");
-        return [
-          implied({ operation: "write", resource: "mqtt", name }),
-          implied({ operation: "write", resource: "topic", name: this.topicOf(name) }),
-        ];
-      }),
-    );
+    const denial = permissions?.refusal(this.needsOf("write", names));
     if (denial !== undefined) this.#routing.mqtt.dropped.count("not_crossed", 1, { why: denial.message });
     return denial;
   }

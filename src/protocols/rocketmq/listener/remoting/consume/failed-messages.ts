@@ -2,6 +2,7 @@
 import { QuireError } from "../../../../../base/errors.js";
 import { shown } from "../../../../../base/shown.js";
 import { onTopic } from "../../../../../server/routing/needs.js";
+import { noteSource } from "../../../../../server/routing/note-source.js";
 import type { PlainRecord } from "../../../../../server/routing/plain-record.js";
 import { write } from "../../../../../server/routing/streams/write.js";
 import type { SessionCall } from "../../../../../server/security/session-call.js";
@@ -56,9 +57,9 @@ export const sendBack: Handler = async (edge, command, call) => {
     attempts: reconsumeTimes + 1,
   };
   if (level < 0 || reconsumeTimes >= retriesMax) {
-    await bury(edge, group, deadLetter(record, failure, level < 0 ? "rejected" : "failed"), call);
+    await bury(edge, failure, deadLetter(record, failure, level < 0 ? "rejected" : "failed"), call);
   } else {
-    const retry = { group, record: retryRecord(record, failure), level: level || FIRST_LEVEL + reconsumeTimes };
+    const retry = { failure, record: retryRecord(record, failure), level: level || FIRST_LEVEL + reconsumeTimes };
     await retryLater(edge, { ...retry, id: `retry ${topic} ${at.partition} ${at.offset} ${id}` }, call);
   }
   return {};
@@ -102,15 +103,15 @@ export function retrySendOf(topic: string): SpecialSend | undefined {
       // Every release sends the first level plus the earlier attempts, which shows whether it has counted the last one.
       const attempts = failure.attempts + (level === FIRST_LEVEL + reconsumeTimes ? 1 : 0);
       const letter = deadLetter(recordOf(message), { ...failure, attempts }, "failed");
-      return sendAnswer(edge, await bury(edge, group, letter, call));
+      return sendAnswer(edge, await bury(edge, failure, letter, call));
     }
-    const retry = { group, record: retryRecord(recordOf(message), failure), id: `retry ${routing.random.uuid()}` };
+    const retry = { failure, record: retryRecord(recordOf(message), failure), id: `retry ${routing.random.uuid()}` };
     return sendAnswer(edge, await retryLater(edge, { ...retry, level }, call));
   };
 }
 
 interface Retry {
-  readonly group: string;
+  readonly failure: Failure;
   readonly record: PlainRecord;
   readonly level: number;
   /**
@@ -120,22 +121,36 @@ interface Retry {
   readonly id: string;
 }
 
-async function retryLater(edge: RemotingEdge, { group, record, level, id }: Retry, call: SessionCall): Promise<Place> {
+async function retryLater(
+  edge: RemotingEdge,
+  { failure, record, level, id }: Retry,
+  call: SessionCall,
+): Promise<Place> {
   const { routing, settings } = edge;
+  const { group } = failure;
   const { name: topic } = await ensureRetryTopic(edge, group, call);
   const asGroup = withImplied(edge, call, { group, topic });
+  await asGroup.require([onTopic("write", topic)]);
+  await noteSourceOf(edge, topic, failure);
   if (level <= 0) return await writeOne(edge, topic, record, asGroup);
   const delayMs = delayOfLevel(settings.delayLevels, level);
   const dueMs = routing.time.now().latestMs + delayMs;
   return await appendLater(routing, { topic, record, dueMs, id, deduplicateMs: delayMs / 2 }, asGroup);
 }
 
-async function bury(edge: RemotingEdge, group: string, letter: PlainRecord, call: SessionCall): Promise<Place> {
+async function bury(edge: RemotingEdge, failure: Failure, letter: PlainRecord, call: SessionCall): Promise<Place> {
+  const { group } = failure;
   const topic = deadLetterTopicOf(group);
   const asGroup = withImplied(edge, call, { group, topic });
   await asGroup.require([onTopic("write", topic)]);
   await ensureDeadLetterTopic(edge, group, call);
+  await noteSourceOf(edge, topic, failure);
   return await writeOne(edge, topic, letter, asGroup);
+}
+
+async function noteSourceOf({ routing }: RemotingEdge, topic: string, { clientTopic }: Failure): Promise<void> {
+  const source = validTopic(clientTopic);
+  if (source !== undefined) await noteSource(routing, topic, source);
 }
 
 async function writeOne({ routing }: RemotingEdge, topic: string, record: PlainRecord, call: SessionCall) {

@@ -9,6 +9,7 @@ import { rocketmqMetrics } from "../../../model/rocketmq-metrics.js";
 import { RocketmqHeader } from "../../headers.js";
 import { type Answer, ResponseCode } from "../command.js";
 import type { Handler, Peer, RemotingEdge } from "../edge.js";
+import { groupOfRetryTopic } from "../names.js";
 import { storeHostFor } from "../store-host.js";
 import { storedMessage } from "../stored-message.js";
 import { awaitAncestors } from "./await-ancestors.js";
@@ -170,7 +171,8 @@ async function awaitMessages(pull: Pull, cursor: QueueCursor): Promise<Buffer[]>
 async function takeMessages({ edge, request, call, peer }: Pull, cursor: QueueCursor, taken: Taken): Promise<void> {
   const { topic, clientTopic, partition, isRetry, messagesMax, bytesMax } = request;
   const storeHost = storeHostFor(edge, peer);
-  const checksSources = isRetry && call.permissions !== undefined;
+  // Release 0.4.0 has not marked the sources of its retries, so those of other groups are checked here too.
+  const checksSources = call.permissions !== undefined && groupOfRetryTopic(topic) !== undefined;
   const { messages } = taken;
   for (let count = 0; count < pullLimits.messages && messages.length < messagesMax; count++) {
     const record = cursor.next;

@@ -29,11 +29,14 @@ function belongsTo({ routing }: Edge, group: string, name: string): boolean {
   return topic === undefined || topic.settings.kafkaConfigs?.[GROUP_MARK] === group;
 }
 
+/** A pull checks the source of each retry, so a member that is denied one topic of its group keeps the others. */
+const byRecord = (permission: Permission): Permission => ({ ...permission, isByRecord: true });
+
 /** For a permission on a topic with the name of a group's topic. Check it again after a missing topic has appeared. */
 const asReaderOf = (edge: Edge, group: string, permission: Permission): Permission =>
   belongsTo(edge, group, permission.name)
-    ? implied(permission)
-    : { ...permission, why: `no broker has created it for the Remoting group ${group}` };
+    ? byRecord(implied(permission))
+    : byRecord({ ...permission, why: `no broker has created it for the Remoting group ${group}` });
 
 export const hasRule = ({ permissions }: SessionCall, permission: Permission): boolean =>
   permissions?.allows(permission) ?? true;
@@ -50,7 +53,7 @@ export const toRead = (edge: Edge, group: string, topic: string): Permission[] =
 export function toReadSource(call: SessionCall, retryTopic: string, source: string | undefined): Permission[] {
   if (source === undefined) return [];
   const permission = { ...onTopic("read", source), why: `a message in ${retryTopic} comes from it` };
-  return [hasRule(call, onTopic("read", retryTopic)) ? implied(permission) : permission];
+  return [hasRule(call, byRecord(onTopic("read", retryTopic))) ? implied(permission) : permission];
 }
 
 /** For a request that names no group. A retry topic names it. */
