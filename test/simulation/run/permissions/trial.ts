@@ -118,7 +118,7 @@ export class PermissionTrial implements Trial {
     await this.#attempt(() => way.open?.(user, data));
     if (changes) {
       await this.#persist("rules are added", () => security.changeRules({ add: rules }));
-      await this.#persist("rules end", () =>
+      await this.#persist<unknown>("rules end", () =>
         isRevoked ? this.#revoke(user) : security.updateUser(name, { roles: [name] }),
       );
       const isCurrent = (access: IdentityView): boolean =>
