@@ -1,9 +1,9 @@
 /** Logins, rules and quotas. Clients without credentials may do everything, so the other features need no logins. */
 import { Metadata } from "@grpc/grpc-js";
+import { toRefusal } from "../../../../src/base/errors.js";
 import { text } from "../../../../src/client/index.js";
 import { callUnary } from "../../../../src/wire/call.js";
 import { produceService } from "../../../../src/wire/services.js";
-import type { Place } from "../../checkers/ledger/sent.js";
 import { violation } from "../../checkers/violation.js";
 import type { Feature } from "../mix/feature.js";
 import { ignoreRefusal } from "../queues/sim-worker.js";
@@ -116,11 +116,10 @@ async function sendBurst(life: Life): Promise<void> {
       const sent = stage.ledger.begin(drawKey(life));
       const request = { topic: stage.topic, records: [{ key: Buffer.from(sent.key), value: Buffer.from(sent.value) }] };
       const options = { metadata, deadline: process.clock.wallMs() + CALL_MS };
-      const appending = callUnary(channel, produceService.Append, request, options);
-      await noteOutcome(
-        sent,
-        appending.then(({ records }) => records[0] as Place),
-      );
+      const answer = await callUnary(channel, produceService.Append, request, options).catch(toRefusal);
+      // After a lost connection or a missed deadline, the outcome of a raw call is unknown.
+      if (!(answer instanceof Error)) sent.acknowledge(answer.records[0]);
+      else if (answer.reason === "THROTTLED") sent.fail();
       if (sent.outcome !== "acknowledged" || broker.process !== first) return;
     }
   } finally {
