@@ -36,8 +36,11 @@ export interface GroupOptions extends Habits, Pick<FetchOptions, "rack"> {
   readonly autoCommit: boolean;
   /** `auto.offset.reset`, as the timestamp of ListOffsets. Clients resolve it when they get a partition. */
   readonly reset: number;
-  /** Called when a partition gets its position. `isReset`: the group has no offset there. */
-  onPosition?(place: Place, isReset: boolean): void;
+  /**
+   * Called when a partition gets its position. `isReset`: the group has no offset there. `isForgotten`: the member has
+   * lost its session before any commit, so a group of its own has begun anew.
+   */
+  onPosition?(place: Place, how: { readonly isReset: boolean; readonly isForgotten: boolean }): void;
 }
 
 /** A member of a group, with `read_committed`. */
@@ -50,6 +53,8 @@ export class GroupConsumer implements Owner, Disposable {
   /** The partitions with handled records since the last commit. */
   readonly #advanced = new Set<number>();
   #committedMs: number;
+  #hasCommitted = false;
+  #wasLost = false;
 
   static async start(life: SocketRoleLife, options: GroupOptions): Promise<GroupConsumer> {
     const kafka = new SimKafka(life, { clientId: options.clientId, metadataAgeMs: life.random.between(1_000, 8_000) });
@@ -88,6 +93,7 @@ export class GroupConsumer implements Owner, Disposable {
   }
 
   async revoke(partitions: readonly number[], { isLost } = { isLost: false }): Promise<void> {
+    this.#wasLost ||= isLost;
     if (partitions.length > 0 && !isLost) await this.#commit();
     for (const partition of partitions)
       for (const owned of [this.assigned, this.#advanced, this.#fetcher.positions]) owned.delete(partition);
@@ -130,8 +136,8 @@ export class GroupConsumer implements Owner, Disposable {
       this.#commitOf(due),
       firstErrorOf,
     );
-    if (answer !== undefined && firstErrorOf(answer) === ErrorCode.NONE) return;
-    for (const { partition } of due) if (this.assigned.has(partition)) this.#advanced.add(partition);
+    if (answer !== undefined && firstErrorOf(answer) === ErrorCode.NONE) this.#hasCommitted = true;
+    else for (const { partition } of due) if (this.assigned.has(partition)) this.#advanced.add(partition);
   }
 
   #commitOf(positions: readonly Polled["position"][]) {
@@ -157,7 +163,8 @@ export class GroupConsumer implements Owner, Disposable {
       if (errorCode !== ErrorCode.NONE) return this.#kafka.expectRetriable("OffsetFetch", errorCode);
       const offset = committedOffset >= 0 ? committedOffset : await fetcher.lookUp(partitionIndex, reset);
       if (offset === undefined) return;
-      onPosition?.({ partition: partitionIndex, offset }, committedOffset < 0);
+      const isForgotten = this.#wasLost && !this.#hasCommitted;
+      onPosition?.({ partition: partitionIndex, offset }, { isReset: committedOffset < 0, isForgotten });
       fetcher.seek(partitionIndex, offset);
     });
     await Promise.all(resolving ?? []);

@@ -99,8 +99,8 @@ export function groupAtLatest(stage: Stage, plan: GroupPlan): Cast {
     const known = new Set<number>();
     // As in Kafka, a member that gets a partition again before its first commit there skips to the end once more.
     const skips: Place[] = [];
-    const onPosition = (place: Place, isReset: boolean): void => {
-      if (isReset && known.has(place.partition)) skips.push(place);
+    const onPosition: NonNullable<GroupOptions["onPosition"]> = (place, { isReset, isForgotten }) => {
+      if (isReset && (isForgotten || known.has(place.partition))) skips.push(place);
       if (isReset) resets.add(place.partition);
       known.add(place.partition);
     };
