@@ -128,8 +128,9 @@ const growthMutants: readonly Mutant[] = [
     ["producer", "growth", "mqtt persistent sessions"],
     inState("10: a backlog ignores the fences", "backlogs", "oldestIn(ancestor) < fence", "false"),
   ),
-  inMix(
-    ["producer", "growth", "mqtt persistent sessions", "mqtt clean sessions", "leadership transfer", "kill"],
+  // A feed is seldom behind a fence when the child gets its first records.
+  leftTo(
+    "test/protocols/mqtt/scenarios/grown-topics.slow.test.ts",
     inService(
       "10: a feed ignores the fences",
       "feed/message-feed",
