@@ -36,11 +36,23 @@ const CHANNEL = {
   "grpc.keepalive_timeout_ms": 3_000,
 };
 
+const brokerOf = new WeakMap<Channel, Surroundings["brokers"][number]>();
+
+/** The health check of a load balancer takes out a broker that stays silent for good. */
+function isSilent(channel: Channel): boolean {
+  const fault = brokerOf.get(channel)?.lastingFault;
+  return fault === "paused" || fault === "without power";
+}
+
 /** Returns a channel to each broker that has started. */
 export const dialAll = ({ network, brokers }: Surroundings, process: SimProcess): Channel[] =>
   brokers
     .filter(({ isOff }) => !isOff)
-    .map(({ machine }) => network.portsOf(process).dial(`${machine.name}:8081`, CHANNEL));
+    .map((broker) => {
+      const channel = network.portsOf(process).dial(`${broker.machine.name}:8081`, CHANNEL);
+      brokerOf.set(channel, broker);
+      return channel;
+    });
 
 /** The calls of one client process. Each goes to any broker, like behind a load balancer. */
 export class RocketmqCalls {
@@ -97,7 +109,7 @@ export class RocketmqCalls {
   }
 
   #channel(): Channel {
-    return this.#options.random.pick(this.#options.channels) as Channel;
+    return this.#options.random.pick(this.#options.channels.filter((channel) => !isSilent(channel))) as Channel;
   }
 
   #limits(waitMs: number) {

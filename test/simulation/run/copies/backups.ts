@@ -14,7 +14,8 @@ import { Standby } from "./standby.js";
 const STANDBY_ID = 101;
 /** Small, so that a partition has several chunks. */
 const CHUNK_BYTES = 1_024;
-const CHOICES = { topics: [], renames: new Map(), stateKinds, replicasMax: 1, groups: true, access: false };
+/** Without the state of other protocols, because a simulated cluster has fewer coordinators than a restore expects. */
+const CHOICES = { topics: [], renames: new Map(), stateKinds: [], replicasMax: 1, groups: true, access: false };
 
 interface Backup extends Span {
   readonly id: string;
