@@ -9,6 +9,7 @@ const repertoires = new WeakMap<Stage, Repertoire[]>();
 
 /** A trial creates topics and users, and costs as much as some seconds of a writer. */
 const PAUSE_MS_MAX = 1_200;
+const TRIALS_MAX = 8;
 
 /** Returns a feature that runs trials with a way or a scene of its repertoire. */
 export function rulesFeature(name: string, repertoire: Repertoire, options: Partial<Feature> = {}): Feature {
@@ -29,20 +30,20 @@ export function rulesFeature(name: string, repertoire: Repertoire, options: Part
 /** One trial follows the other until the faults end. A crash of the client abandons its trial. */
 function trials(stage: Stage, name: string, own: Repertoire, figure: string): Cast {
   let open: PermissionTrial | undefined;
-  let hasEndedOne = false;
+  let ended = 0;
   const program = async (life: Life): Promise<void> => {
     open = undefined;
     await life.pause(life.random.between(0, PAUSE_MS_MAX));
-    if (stage.areFaultsOver && hasEndedOne) return await life.pause(60_000);
+    if (ended >= (stage.areFaultsOver ? 1 : TRIALS_MAX)) return await life.pause(60_000);
     open = new PermissionTrial(life, drawPairing(life.random, own, repertoires.get(stage) ?? []));
     await open.run();
-    hasEndedOne = true;
+    ended += 1;
     stage.count(figure);
   };
   return {
     prepare: async (life) => own.prepare?.(life),
     readers: { [name]: { connect: { allowPlaintext: true }, program } },
-    goals: () => [["trials end", () => (open === undefined && hasEndedOne ? [] : [open?.status ?? "none has begun"])]],
+    goals: () => [["trials end", () => (open === undefined && ended > 0 ? [] : [open?.status ?? "none has begun"])]],
   };
 }
 
