@@ -1,4 +1,7 @@
-/** The retry and dead-letter topics of RocketMQ, and the ways of both its protocols. Neither looks messages up by id or key. */
+/**
+ * The retry and dead-letter topics of RocketMQ, and the ways of both its protocols. Neither looks messages up by id or
+ * key.
+ */
 import { protoTimeOf } from "../../../../src/protocols/rocketmq/listener/messages.js";
 import {
   awaitMark,

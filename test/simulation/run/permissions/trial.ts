@@ -226,7 +226,7 @@ export class PermissionTrial implements Trial {
     await security.updateUser(name, { password: "another password", roles: [name] });
   }
 
-  /** "An isolated broker keeps using its last known users and rules." One that starts refuses users until it is ready. */
+  /** "An isolated broker keeps using its last known users and rules." One that starts refuses users at first. */
   async #allBrokers(knows: (access: IdentityView) => boolean): Promise<boolean> {
     for (let waitedMs = 0; waitedMs < CALL_MS; waitedMs += 50) {
       if (this.life.stage.brokers.every(({ routing }) => routing === undefined || knows(routing.view.access)))
