@@ -49,7 +49,7 @@ export const mixedClusterMutants: readonly Mutant[] = [
     ]),
   ),
   inMix(
-    ["producer", "consumer group", "backups"],
+    ["producer", "consumer group", "backups", "growth", "client crash"],
     mutantsOf("groups")("a restored group begins at the end", [
       "tools/backup/run-restore.js",
       "offset: Math.max(offset, startOffset)",
