@@ -1,4 +1,6 @@
 /** Programs that read with Kafka consumers. */
+import { groupBy } from "../../../../src/base/algorithms/group-by.js";
+import type { Stored } from "../../../simulation/checkers/ledger/key-ledger.js";
 import type { Reading } from "../../../simulation/checkers/ledger/reading.js";
 import type { Place, Sent } from "../../../simulation/checkers/ledger/sent.js";
 import {
@@ -132,15 +134,17 @@ export function groupAtLatest(stage: Stage, plan: GroupPlan): Cast {
   return { readers: { [plan.groupId]: { withoutQuire } } };
 }
 
-/** Whether a copy of a record lies before one of the places. */
-const isBefore = ({ stored }: Stage, { value }: Sent, places: readonly Place[]): boolean =>
-  places.length > 0 &&
-  (stored?.some(
-    (copy) =>
-      copy.value === value &&
-      places.some(({ partition, offset }) => copy.partition === partition && copy.offset < offset),
-  ) ??
-    true);
+const copiesByLog = new WeakMap<readonly Stored[], ReadonlyMap<string, Stored[]>>();
+
+/** Whether a copy of a record lies before one of the places, or may do so. */
+function isBefore({ stored }: Stage, { value }: Sent, places: readonly Place[]): boolean {
+  if (places.length === 0 || stored === undefined) return places.length > 0;
+  const copies = copiesByLog.get(stored) ?? groupBy(stored, (record) => record.value);
+  copiesByLog.set(stored, copies);
+  return (copies.get(value) ?? []).some((copy) =>
+    places.some(({ partition, offset }) => copy.partition === partition && copy.offset < offset),
+  );
+}
 
 export interface AssignedPlan extends FetchOptions {
   readonly name: string;

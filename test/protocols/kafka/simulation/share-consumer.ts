@@ -110,7 +110,7 @@ async function runSession(member: Member, nodeId: number): Promise<void> {
       for (const record of decode(records, partitionIndex).records) {
         if ((acceptedMs.get(keyOf(record)) ?? sentMs) < sentMs)
           historyOf(life.stage).complain("an accepted record is not delivered again", life.name, record.value);
-        reading.start(record.value);
+        reading.start(record.value, sentMs);
         const type = happens(life, 10) ? Type.release : Type.accept;
         if (type === Type.accept) reading.finish(record.value);
         handled.push({ ...record, type });

@@ -35,6 +35,7 @@ test("a classic group that starts at the latest offset reads a child whole, afte
   await until(async () => partitions.length >= KEYS.length && (await waitOfChild()) !== undefined, "the child waits");
   assert.deepEqual(await waitOfChild(), { partition: 0, offset: KEYS.length, remaining: KEYS.length });
   assert.ok(!partitions.includes(1));
+  assert.equal((await quire.groups().describe("billing", { kafka: true })).partitions[1]?.owner, undefined);
 
   const end = (await orders.offsets("latest")).get(0) ?? 0;
   await until(() => partitions.length === end, "the parent is read");
