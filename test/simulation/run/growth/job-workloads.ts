@@ -109,14 +109,17 @@ async function work(life: Life, group: string, options: WorkOptions, ran: Readin
 function checkOneAtATime(calls: readonly Call[]): void {
   const last = new Map<string, Call>();
   for (const call of calls.toSorted((a, b) => a.startMs - b.startMs)) {
-    const before = last.get(call.sent.key);
+    const { key, terms, place } = call.sent;
+    // A writer that knows no fences has a key in the parent and in the child at the same time.
+    const lane = terms.followsFences === false ? `${key} in ${place?.partition}` : key;
+    const before = last.get(lane);
     if (before !== undefined && before.sent !== call.sent && before.endMs > call.startMs) {
       const [expected, actual] = [before, call].map(
         ({ sent, startMs, endMs }) => `${nameOf(sent)} from ${startMs} to ${endMs}`,
       );
       throw violation("a key runs one job at a time", call.sent.key, `only ${expected}`, `also ${actual}`);
     }
-    last.set(call.sent.key, call);
+    last.set(lane, call);
   }
 }
 
