@@ -111,7 +111,9 @@ export class Reading {
       for (const [earlier, later] of neighboursOf(all.filter(hasOrder)))
         if (order === "key" || (later.place !== undefined && earlier.place?.partition === later.place.partition))
           this.#checkOrder(earlier, later);
-    if (hasDelays === true && lateMayOvertake !== true)
+    // A record behind an open transaction takes its place only when that ends, which the ledger cannot see.
+    const mayBeHidden = [...this.#records.byValue.values()].some(({ terms }) => terms.transaction !== undefined);
+    if (hasDelays === true && lateMayOvertake !== true && !mayBeHidden)
       for (const all of this.#records.byKey.values()) this.#checkLateRecords(all);
   }
 

@@ -42,7 +42,7 @@ export class JobsClients implements Workload {
       group.workers.map((worker, at) => create(`${group.name}-w${at + 1}`, (life) => workOnJobs(life, group, worker))),
     );
     this.#run = run;
-    this.#senders = [create("s1", sendJobs), create("s2", sendJobs)];
+    this.#senders = [create("sender1", sendJobs), create("sender2", sendJobs)];
     this.clients = [
       ...this.#senders,
       ...workers,

@@ -60,6 +60,6 @@ export interface MixPlan {
   readonly topicsOf: Readonly<Record<string, readonly string[]>>;
 }
 
-/** Whether the observer of a workload knows the records of a topic. */
+/** Whether the observer of a workload knows the records of a topic: its own, and those of its dead letters. */
 export const isOfWorkload = ({ mix }: Plan, workload: string, topic: string): boolean =>
-  mix === undefined || isInternalTopic(topic) || mix.topicsOf[workload]?.includes(topic) === true;
+  mix === undefined || isInternalTopic(topic) || mix.topicsOf[workload]?.some((own) => topic.endsWith(own)) === true;

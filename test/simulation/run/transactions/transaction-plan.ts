@@ -2,7 +2,7 @@ import type { RandomStream } from "../../../../src/testing/kernel/random-stream.
 import type { Plan, TopicPlan } from "../plan.js";
 
 /** Transactions and plain producers write to this topic, and all groups read it. */
-export const SOURCE = "topic-0";
+export const SOURCE = "source";
 /** The groups write their effects to this topic. Transactions write to it too. */
 export const EFFECTS = "effects";
 
