@@ -88,13 +88,14 @@ test("a run with tiers repeats too, and reads history and pages from the store",
     assert.ok((first.tally.tiers[figure] ?? 0) > 0, JSON.stringify(first.tally));
 });
 
-test("a mixed run repeats too, also with compression", async () => {
+test("a mixed run repeats too, also with compression and without stack traces", async (context) => {
   const only = ["compression", "delays", "ordered queue group", "reader", "growth", "kill"];
   const run = { ...RUN, seed: 1, minutes: 0.1, mixed: true, only };
-  const [first, again] = [
-    await new ClusterSimulation(run).run(),
-    await new ClusterSimulation({ ...run, linesMax: 100 }).run(),
-  ];
+  const first = await new ClusterSimulation(run).run();
+  const { stackTraceLimit } = Error;
+  context.after(() => Object.assign(Error, { stackTraceLimit }));
+  Error.stackTraceLimit = 0;
+  const again = await new ClusterSimulation({ ...run, linesMax: 100 }).run();
 
   assert.equal(first.violation, undefined);
   assert.equal(again.hash, first.hash);

@@ -1,4 +1,5 @@
 /** An ordered queue group with delayed and failing jobs, and jobs with ids. */
+import { injectedError } from "../injected-error.js";
 import type { Job, SendOptions, WorkOptions } from "../../../../src/client/index.js";
 import { EPOCH_MS } from "../../../../src/testing/kernel/machine.js";
 import { Reading } from "../../checkers/ledger/reading.js";
@@ -97,7 +98,7 @@ async function work(life: Life, group: string, options: WorkOptions, ran: Readin
     await life.pause(random.between(0, stage.areFaultsOver ? 20 : 300));
     const call = { sent: stage.ledger.byValue.get(value) as Sent, startMs, endMs: stage.world.nowMs };
     void job.settled.then((verdict) => verdict === "accepted" && calls?.push(call));
-    if (happens(life, 5)) throw new Error("injected by the plan");
+    if (happens(life, 5)) throw injectedError();
     ran.finish(value);
   };
   const worker = await topic.work(group, handler, { ...options, concurrency: 10, leaseMs: 2_000 });

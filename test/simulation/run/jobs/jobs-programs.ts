@@ -1,4 +1,5 @@
 /** What the clients of a run with `--jobs` do. */
+import { injectedError } from "../injected-error.js";
 import { type Flow, type FlowResult, type Job, type JobPlace, QuireError } from "../../../../src/client/index.js";
 import { EPOCH_MS } from "../../../../src/testing/kernel/machine.js";
 import type { RandomStream } from "../../../../src/testing/kernel/random-stream.js";
@@ -169,7 +170,7 @@ async function handle(
     process.world.after(random.between(0, 3 * plan.options.leaseMs), "resume", () => process.resume());
   }
   if (!run.areFaultsOver) await pause(random.between(0, 2 * plan.workMs));
-  if (happens(plan.failsOnceIn)) throw new Error("injected by the plan");
+  if (happens(plan.failsOnceIn)) throw injectedError();
   if (happens(3 * plan.failsOnceIn)) {
     if (Object.values(group.settings.tenantLimits ?? {}).some(Boolean)) job.pauseTenant(1 + random.below(1_000));
     return job.retryAfter(random.below(2_000));

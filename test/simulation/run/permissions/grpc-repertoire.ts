@@ -1,5 +1,6 @@
 /** Topics and queue groups, and the ways of gRPC clients, the console, backups and mirrors. */
 // The client loads it on demand, which would take real time.
+import { injectedError } from "../injected-error.js";
 import "../../../../src/client/backup/backup-calls.js";
 import { text } from "../../../../src/client/index.js";
 import { changeRoutes } from "../../../../src/console/api/change-routes.js";
@@ -38,7 +39,7 @@ export async function awaitMark({ operator, life }: Trial, topic: string, mark: 
 export async function deadLettersOf(trial: Trial, source: string, group: string): Promise<Data> {
   const jobs = trial.operator.topic(source, { serializer: text });
   const { deadLetterTopic: topic } = await jobs.queue(group).update({ retries: { attempts: 1 } });
-  const worker = await jobs.work(group, () => Promise.reject(new Error("failed")));
+  const worker = await jobs.work(group, () => Promise.reject(injectedError()));
   worker.done.catch(ignoreRefusal);
   trial.atEnd(() => worker.close({ timeoutMs: 0 }));
   const plant = (mark: string) => jobs.send(mark).then(() => awaitMark(trial, topic, mark));
@@ -172,7 +173,7 @@ export const grpcRepertoire: Repertoire = {
       async open(user, { topic }) {
         const own = await user.topic(await createTopic(user.trial, user.name));
         const options = { deadLetterTopic: topic, retries: { attempts: 1 } };
-        watch(await own.work(user.name, () => Promise.reject(new Error("failed")), options));
+        watch(await own.work(user.name, () => Promise.reject(injectedError()), options));
       },
       act: async (user) => (await user.topic(user.name)).send(user.mark),
     },

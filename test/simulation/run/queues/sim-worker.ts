@@ -1,3 +1,4 @@
+import { injectedError } from "../injected-error.js";
 import { bytes, type Job, QuireError } from "../../../../src/client/index.js";
 import type { RandomStream } from "../../../../src/testing/kernel/random-stream.js";
 import type { CallResult, HandlerCall } from "../../checkers/queues/handler-calls.js";
@@ -106,7 +107,7 @@ function handle(life: ClientLife, options: SimWorkerOptions, group: number, job:
   const { workMs, result, delayMs } = drawBehaviour(life, options);
   const end = (): void => {
     call.result = result;
-    if (result === "threw") throw new Error("injected by the plan");
+    if (result === "threw") throw injectedError();
     if (result === "rejected") job.deadLetter("injected by the plan");
     if (result !== "postponed") return;
     call.notBeforeMs = observer.time.nowMs() + delayMs;

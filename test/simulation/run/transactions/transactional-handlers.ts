@@ -1,4 +1,5 @@
 /** A consumer and a worker that read the source topic, and write an effect of each record through `tx`. */
+import { injectedError } from "../injected-error.js";
 import {
   bytes,
   HandlerFailure,
@@ -122,7 +123,7 @@ function handle(
     process.world.after(delayMs + random.between(0, 2 * plan.timeoutMs), "resume", () => process.resume());
   }
   const end = (): void => {
-    if (random.oneIn(plan.throwsOnceIn)) throw new Error("injected by the plan");
+    if (random.oneIn(plan.throwsOnceIn)) throw injectedError();
     recorder.requested(begun);
   };
   return plan.workMs === 0 ? end() : life.pause(random.between(0, 2 * plan.workMs)).then(end);
