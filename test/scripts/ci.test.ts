@@ -19,7 +19,9 @@ function run(args: string[] = [], failing = "nothing", beforeCommand = ":") {
 }
 
 const simulationsIn = (output: string) =>
-  new Set(output.match(/^npm run sim .*/gm)?.flatMap((line) => line.match(/--(?!separately|coverage|only)[a-z]+/g) ?? []));
+  new Set(
+    output.match(/^npm run sim .*/gm)?.flatMap((line) => line.match(/--(?!separately|coverage|only)[a-z]+/g) ?? []),
+  );
 
 test("every run has the checks, all tests, a slice of each simulation and a client of each protocol", { skip }, () => {
   const { status, stdout } = run();

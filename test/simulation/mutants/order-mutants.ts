@@ -29,7 +29,11 @@ export const orderMutants: readonly Mutant[] = [
   ),
   leftTo(
     TESTS,
-    mutant("an ancestor releases the key of an expired job at once", [DESCENDANT, "dispatcher.unfit.hasAnyBefore(fence)", "false"]),
+    mutant("an ancestor releases the key of an expired job at once", [
+      DESCENDANT,
+      "dispatcher.unfit.hasAnyBefore(fence)",
+      "false",
+    ]),
   ),
   leftTo(
     TESTS,

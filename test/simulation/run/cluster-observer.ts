@@ -49,7 +49,8 @@ export interface ClusterObserverOptions {
 /** Reports everything that happens in the brokers to the checkers of their replica sets. */
 export class ClusterObserver {
   /**
-   * A loss that no broker could notice has broken an invariant of a replica set. The guarantees no longer hold, and only
+   * A loss that no broker could notice has broken an invariant of a replica set. The guarantees no longer hold, and
+   * only
    * the history of the clients is checked. A deceptive fault alone does not set this.
    */
   isDeceived = false;

@@ -3,13 +3,7 @@ import { groupBy } from "../../../../src/base/algorithms/group-by.js";
 import type { Stored } from "../../../simulation/checkers/ledger/key-ledger.js";
 import type { Reading } from "../../../simulation/checkers/ledger/reading.js";
 import type { Place, Sent } from "../../../simulation/checkers/ledger/sent.js";
-import {
-  type Cast,
-  happens,
-  type Role,
-  type SocketRoleLife,
-  type Stage,
-} from "../../../simulation/run/stage/stage.js";
+import { type Cast, happens, type Role, type SocketRoleLife, type Stage } from "../../../simulation/run/stage/stage.js";
 import { EARLIEST, Fetcher, type FetchOptions, LATEST } from "./fetcher.js";
 import { GroupConsumer, type GroupOptions } from "./group-consumer.js";
 import { historyOf, type Seen } from "./kafka-history.js";

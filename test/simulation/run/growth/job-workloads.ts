@@ -1,10 +1,11 @@
 /** An ordered queue group with delayed and failing jobs, and jobs with ids. */
-import { injectedError } from "../injected-error.js";
+
 import type { Job, SendOptions, WorkOptions } from "../../../../src/client/index.js";
 import { EPOCH_MS } from "../../../../src/testing/kernel/machine.js";
 import { Reading } from "../../checkers/ledger/reading.js";
 import { nameOf, type Place, type Sent } from "../../checkers/ledger/sent.js";
 import { violation } from "../../checkers/violation.js";
+import { injectedError } from "../injected-error.js";
 import { ignoreRefusal } from "../queues/sim-worker.js";
 import {
   type Cast,

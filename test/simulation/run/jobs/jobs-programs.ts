@@ -1,9 +1,10 @@
 /** What the clients of a run with `--jobs` do. */
-import { injectedError } from "../injected-error.js";
+
 import { type Flow, type FlowResult, type Job, type JobPlace, QuireError } from "../../../../src/client/index.js";
 import { EPOCH_MS } from "../../../../src/testing/kernel/machine.js";
 import type { RandomStream } from "../../../../src/testing/kernel/random-stream.js";
 import { type IntendedJob, isUnfinished, type JobStory, resultOf } from "../../checkers/jobs/job-story.js";
+import { injectedError } from "../injected-error.js";
 import { SCHEDULE } from "../queues/queue-plan.js";
 import { ignoreRefusal } from "../queues/sim-worker.js";
 import type { ClientLife } from "../sim-client.js";

@@ -1,7 +1,7 @@
-import { injectedError } from "../injected-error.js";
 import { bytes, type Job, QuireError } from "../../../../src/client/index.js";
 import type { RandomStream } from "../../../../src/testing/kernel/random-stream.js";
 import type { CallResult, HandlerCall } from "../../checkers/queues/handler-calls.js";
+import { injectedError } from "../injected-error.js";
 import type { ClientLife } from "../sim-client.js";
 import { valueIn } from "./queue-facts.js";
 import type { QueueObserver } from "./queue-observer.js";

@@ -1,5 +1,5 @@
 /** A consumer and a worker that read the source topic, and write an effect of each record through `tx`. */
-import { injectedError } from "../injected-error.js";
+
 import {
   bytes,
   HandlerFailure,
@@ -8,6 +8,7 @@ import {
   type ReceivedRecord,
   type Transaction,
 } from "../../../../src/client/index.js";
+import { injectedError } from "../injected-error.js";
 import { ignoreRefusal } from "../queues/sim-worker.js";
 import type { ClientLife } from "../sim-client.js";
 import type { ClientContext } from "./client-context.js";

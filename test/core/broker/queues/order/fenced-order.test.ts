@@ -46,7 +46,14 @@ function family(fence: number) {
       writer: { write, addLater: write },
     };
     const unfit = { isEnding: false, hasAnyBefore: () => unfit.isEnding };
-    const dispatcher = { state, partition, unfit, group: { info: { id: 1 } }, leases: { granting: new Set() }, wake() {} };
+    const dispatcher = {
+      state,
+      partition,
+      unfit,
+      group: { info: { id: 1 } },
+      leases: { granting: new Set() },
+      wake() {},
+    };
     const order = new FencedOrder(dispatcher as unknown as Dispatcher);
     dispatchers.set(1, { order });
     return {
