@@ -23,9 +23,8 @@ interface Working {
 /**
  * Breaks the link between two brokers, in one or both directions, and keeps it broken beyond the end of the other
  * faults. A third of the plain runs have this, and mixed runs with the feature. The status of the cluster must then
- * tell
- * the truth to a client that reaches all brokers, and to one that reaches only one end of the link. The leaderships
- * must leave both ends.
+ * tell the truth to a client that reaches all brokers, and to one that reaches only one end of the link. The
+ * leaderships must leave both ends.
  */
 export class BrokenLink {
   readonly #simulation: ClusterSimulation;

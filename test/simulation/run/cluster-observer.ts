@@ -50,8 +50,7 @@ export interface ClusterObserverOptions {
 export class ClusterObserver {
   /**
    * A loss that no broker could notice has broken an invariant of a replica set. The guarantees no longer hold, and
-   * only
-   * the history of the clients is checked. A deceptive fault alone does not set this.
+   * only the history of the clients is checked. A deceptive fault alone does not set this.
    */
   isDeceived = false;
   readonly options: ClusterObserverOptions;
