@@ -64,7 +64,10 @@ export interface FetchProgressOptions {
 
 /** Clients send a heartbeat every 3 to 5 seconds by default, and commit every 5 seconds. */
 export const CLIENT_INTERVAL_MS = 6_000;
-/** The longest wait for a partition in which a group shows neither commits nor fetches. */
+/**
+ * The longest wait for a partition in which a group shows neither commits nor fetches. A member also has this time for
+ * its first commit, as in release 0.4.0, before its fetches release the partition of another member.
+ */
 export const UNKNOWN_MS_MAX = 30_000;
 const CLIENT_ID_LENGTH_MAX = 255;
 
@@ -100,7 +103,8 @@ export class FetchProgress {
       partitions.map((at, i) => ({ ...at, groupId, clientId: shortClientId(owners[i]?.clientId ?? ""), withinMs })),
     );
     if (validSinceMs() !== sinceMs) return unknown;
-    const isSettled = clock.monotonicMs() - members.assignedMs >= CLIENT_INTERVAL_MS;
+    const assignedForMs = clock.monotonicMs() - members.assignedMs;
+    const isSettled = assignedForMs >= CLIENT_INTERVAL_MS;
     return partitions.map((at, i): PositionFor => {
       const owner = owners[i];
       const { connections, needed } = attribute(owner, found[i], isSettled);
@@ -111,7 +115,7 @@ export class FetchProgress {
       // Java fetches once more before it returns records to its program. librdkafka fetches far ahead, and shows its
       // progress only by a commit. Both keep the order of their fetches, but only within one member.
       const previous = connections.flatMap((each) => each.previous ?? []);
-      const handled = isSettled ? lowestOfHighest(previous, needed) : undefined;
+      const handled = assignedForMs >= UNKNOWN_MS_MAX ? lowestOfHighest(previous, needed) : undefined;
       return ({ memberId }) => (memberId === owner?.memberId ? received : handled);
     });
   }

@@ -95,7 +95,9 @@ test("another member of the group gets the child after the time for a first comm
   const fetch = connect("a");
   for (const offset of [FENCE, FENCE]) fetch(offset);
   assert.equal(await isWaiting(), true);
-  clock.advance(6_000);
+  clock.advance(29_999);
+  assert.equal(await isWaiting(), true);
+  clock.advance(1);
   assert.equal(await isWaiting(), false);
   for (const offset of [0, FENCE]) fetch(offset);
   assert.equal(await isWaiting(), true);
