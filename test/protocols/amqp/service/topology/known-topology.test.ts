@@ -21,7 +21,7 @@ test("a snapshot of the metadata replaces the bindings, the queues and the polic
   const lagging = new MetadataMachine(record, [AmqpObjects]);
   const view = new LocalView({ self: node(1), incarnation: "disk-1", machine: lagging, clock: new FakeClock() });
   const temporary = { watchBindings() {}, find() {} } as unknown as TemporaryQueues;
-  const topology = new KnownTopology({ view } as unknown as AmqpRouting, temporary);
+  const topology = new KnownTopology({ view, amqp: {} } as unknown as AmqpRouting, temporary);
   const declare = (name: string, exchange: string): void => {
     const topic = {
       topicId: "0123456789",
