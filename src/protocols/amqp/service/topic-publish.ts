@@ -4,6 +4,7 @@ import { QuireError, toQuireError } from "../../../base/errors.js";
 import { FINE_PRIORITIES_LEVEL } from "../../../base/feature-level.js";
 import { KIB, queueLimits } from "../../../base/limits.js";
 import { type JobOptions, NO_JOB_OPTIONS } from "../../../base/queues/job-options.js";
+import { compactionOf } from "../../../base/topics/cleanup.js";
 import type { PlainRecord } from "../../../server/routing/plain-record.js";
 import { splitRecords } from "../../../server/routing/streams/write/split-records.js";
 import { write } from "../../../server/routing/streams/write.js";
@@ -106,10 +107,12 @@ export function recordsFor(
   queue: StoredQueueInfo,
   messages: readonly Published[],
 ): PlainRecord[] {
+  const { view, dataPlane } = routing;
+  const topic = queue.ownsTopic ? undefined : view.topic(queue.topic);
   // In a topic of MQTT, the key is the name under which devices get the message.
-  const isMapped = routing.dataPlane.parts.subscribers?.reads(queue.topic) === true;
-  // An adopted topic may grow, so even its only partition needs the keys. A fence orders no record without one.
-  const isKeyed = isMapped || !queue.ownsTopic;
+  const isMapped = dataPlane.parts.subscribers?.reads(queue.topic) === true;
+  const isKeyed =
+    isMapped || (topic !== undefined && (topic.partitions > 1 || compactionOf(topic.settings) !== undefined));
   return messages.map((published) => {
     const { value, headers } = published.record ?? recordOfMessage(published.message);
     const { routingKey } = published.message;

@@ -130,11 +130,11 @@ test("a stream consumer that resumes before a fence gets all messages of the chi
     assert.deepEqual(consumer.values, numbers(30).slice(7));
   }));
 
-test("the routing key is the record key also while an adopted topic has one partition", () =>
+test("a record has no key while an adopted topic has one partition, as in release 0.4.0", () =>
   Scenario.run(async (scenario, client) => {
     const queue = await ScenarioQueue.declare(scenario, "q", ADOPTED);
     await queue.publish([1]);
     const keys: unknown[] = [];
     for await (const record of client.topic.read({ from: "earliest", to: "latest" })) keys.push(record.key);
-    assert.deepEqual(keys, ["q"]);
+    assert.deepEqual(keys, [undefined]);
   }));

@@ -38,7 +38,7 @@ export interface GroupOptions extends Habits, Pick<FetchOptions, "rack"> {
   readonly reset: number;
   /**
    * Called when a partition gets its position. `isReset`: the group has no offset there. `isForgotten`: the member has
-   * lost its session before any commit, so a group of its own has begun anew.
+   * lost its session before its first commit, so it starts again like the member of a new group.
    */
   onPosition?(place: Place, how: { readonly isReset: boolean; readonly isForgotten: boolean }): void;
 }

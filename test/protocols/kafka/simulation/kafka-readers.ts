@@ -146,7 +146,7 @@ export interface AssignedPlan extends FetchOptions {
   readonly start: "earliest" | "latest" | "time";
 }
 
-/** A consumer without a group. It assigns itself the partitions that it learns of, and seeks anew in each run. */
+/** A consumer without a group. It reads all partitions in its metadata, from `start` after each restart. */
 export function assignedReader(stage: Stage, plan: AssignedPlan): Cast {
   const { name, figure, start, isCommitted } = plan;
   let fetcher: Fetcher | undefined;

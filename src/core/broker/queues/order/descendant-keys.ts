@@ -140,7 +140,7 @@ export class DescendantKeys {
     const isKnown = state.nextUnfinished(foundTo) >= fence;
     const visits = isKnown ? this.#holdNeeded(keys) : 0;
     if (!isKnown) {
-      // The look-ahead may be full of late jobs.
+      // After the replay, late jobs stop waiting for their turns. Otherwise they could fill the look-ahead for ever.
       this.#turns.update(isReplaying ? new Map() : undefined);
       this.#hold(toldOf(undefined));
     }
