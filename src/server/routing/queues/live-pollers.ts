@@ -5,6 +5,7 @@
 
 import { countdown, ownCall } from "../../../base/call-context.js";
 import { QuireError } from "../../../base/errors.js";
+import type { Attempt } from "../../../core/broker/queues/queues-port.js";
 import type { QueueGroupInfo } from "../../../core/cluster/queue-info.js";
 import type { AskBroker } from "../peers/peer-call.js";
 import type { Routing } from "../routing.js";
@@ -42,6 +43,12 @@ export async function liveAmong(
   const workers = [...new Set(named)];
   if (workers.every((worker) => routing.queues.pollers.isConnected(worker))) return new Set(workers);
   return new Set((await askAll(routing, routing.queueCalls.connected, { workers }, { needsAll })).flat());
+}
+
+/** Returns the calls whose answers were lost, because their consumers have repeated them through any broker. */
+export async function repeatedAmong(routing: Routing, attempts: readonly Attempt[]): Promise<ReadonlySet<string>> {
+  if (attempts.length === 0) return new Set();
+  return new Set((await askAll(routing, routing.queueCalls.repeated, { attempts })).flat());
 }
 
 /**

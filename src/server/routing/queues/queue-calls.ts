@@ -207,6 +207,13 @@ function brokerCalls(routing: Routing) {
       answer: ({ workers }: { readonly workers: readonly string[] }) =>
         workers.filter((worker) => queues.pollers.isConnected(worker)),
     }),
+    /** Returns the `call` of each attempt that a later call has repeated. Release 0.4.0 refuses the question. */
+    repeated: peers.defineForBrokers({
+      kind: "repeated",
+      ...ofPollers,
+      answer: ({ attempts }: { readonly attempts: readonly Attempt[] }) =>
+        attempts.filter((attempt) => queues.pollers.isRepeated(attempt)).map(({ call }) => call),
+    }),
     /**
      * Returns some of the workers that rely on a condition of the group's filter: `Pollers` that have named it there,
      * and those with a stream of jobs.
@@ -241,7 +248,10 @@ function peek(
   { signal }: CallContext,
 ): Promise<PrioritySet> {
   const queue = queues.queue(group);
-  if (attempt !== undefined) for (const { leases } of queue.dispatchers.values()) leases.releaseAttempt(attempt);
+  if (attempt !== undefined) {
+    queues.pollers.noteAttempt(attempt);
+    for (const { leases } of queue.dispatchers.values()) leases.releaseAttempt(attempt);
+  }
   return new Promise((resolve) => {
     const end = (): void => {
       cancel();

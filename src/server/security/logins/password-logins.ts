@@ -11,7 +11,7 @@ import { deriveImported } from "./imported-password.js";
 import { keyDerivations } from "./key-derivations.js";
 import type { Login, LoginConnection, PasswordCredentials, ScramCredentials } from "./login.js";
 import { type LoginThrottle, quickQueueOf } from "./login-throttle.js";
-import { RecentMap } from "./recent-map.js";
+import { RecentMap } from "../../../base/algorithms/recent-map.js";
 import { isSameSecret } from "./same-secret.js";
 import { deriveVerifier, newParameters, parametersOf, type ScramParameters } from "./scram.js";
 import { sourceOf } from "./source-of.js";

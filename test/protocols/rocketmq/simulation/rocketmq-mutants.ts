@@ -35,6 +35,14 @@ export const rocketmqMutants: readonly Mutant[] = [
     "test/protocols/rocketmq/listener/consume/push-consumers.slow.test.ts",
     mutant("a late receive releases the lease of its repetition", [WATCH, "lease.attempt.sentAt <= sentAt", "true"]),
   ),
+  leftTo(
+    "test/protocols/rocketmq/listener/consume/push-consumers.slow.test.ts",
+    mutant("a lost answer is renewed although another broker has seen its repetition", [
+      RENEWER,
+      "lost.has(held.attempt.call)",
+      "false",
+    ]),
+  ),
   mutant("the messages of a push consumer are not renewed", [
     RENEWER,
     "await setDeadline(consumeLimits.renewedMs)",

@@ -71,6 +71,7 @@ queues {"kind":"peek","group":7,"waitMs":0} | broker | reads | 3 | read group q,
 queues {"kind":"take","group":7} | broker | writes | 3 | read group q, read topic t
 queues {"kind":"wait","group":7,"jobs":[],"waitMs":0} | broker | reads | 9 | describe group q, read topic t
 queues {"kind":"connected","workers":[]} | broker | reads | 9 | alter cluster
+queues {"kind":"repeated","attempts":[]} | broker | reads | 9 | alter cluster
 queues {"kind":"users","group":7,"where":""} | broker | reads | 9 | alter cluster
 `,
   ));

@@ -1,5 +1,7 @@
 import { hash } from "node:crypto";
+import { RecentMap } from "../../../../base/algorithms/recent-map.js";
 import type { Clock } from "../../../../base/ports.js";
+import type { Attempt } from "../state/lease-deadlines.js";
 
 /** A worker that asks for the jobs of a group with each call, and names the condition of its filter. */
 export interface Poller {
@@ -13,6 +15,8 @@ const USE_MS = 90_000;
 const USES_MAX = 50_000;
 /** Outlasts one lost heartbeat. */
 const HEARD_MS = 25_000;
+/** The number of remembered attempts. It must outlast the 10 seconds until a renewal, so it covers 2,000 a second. */
+const ATTEMPTS_MIN = 20_000;
 
 /** Whole conditions could take 4 KiB for each use. */
 const digestOf = (where: string): string => where && hash("sha256", where, "base64");
@@ -29,6 +33,8 @@ export class Pollers {
   #uses: readonly [Map<number, Map<string, string>>, Map<number, Map<string, string>>] = [new Map(), new Map()];
   /** The time of each worker's last heartbeat, oldest first. */
   readonly #heardMs = new Map<string, number>();
+  /** The latest `sentAt` of each attempt. */
+  readonly #attempts = new RecentMap<string>(ATTEMPTS_MIN);
   #count = 0;
   #sinceMs = 0;
 
@@ -84,6 +90,15 @@ export class Pollers {
     return [...new Map([...(older.get(group) ?? []), ...(newer.get(group) ?? [])])]
       .filter(([, named]) => named === digest)
       .map(([worker]) => worker);
+  }
+
+  noteAttempt({ id, sentAt }: Attempt): void {
+    if (sentAt > (this.#attempts.get(id) ?? "")) this.#attempts.set(id, sentAt);
+  }
+
+  /** Whether a later call of the attempt has reached this broker. The worker then lacks the answer of this call. */
+  isRepeated({ id, sentAt }: Attempt): boolean {
+    return (this.#attempts.get(id) ?? "") > sentAt;
   }
 
   #age(): void {

@@ -3,7 +3,7 @@ import { QuireError } from "../../../../base/errors.js";
 import { onAbort } from "../../../../base/on-abort.js";
 import type { Timer } from "../../../../base/ports.js";
 import type { Attempt, ReceiptTerms } from "../../../../core/broker/queues/queues-port.js";
-import { liveAmong } from "../../../../server/routing/queues/live-pollers.js";
+import { liveAmong, repeatedAmong } from "../../../../server/routing/queues/live-pollers.js";
 import type { RocketmqRouting } from "../../service/rocketmq-routing.js";
 import { consumeLimits } from "./consume-limits.js";
 import type { ReceiptHandle } from "./receipt-handle.js";
@@ -105,9 +105,11 @@ export class Renewer {
 
   /**
    * Stops renewing the messages of a lost answer. Their leader releases them too, unless the repetition fails to reach
-   * it.
+   * it. Other brokers learn of the repetition before their next renewal.
    */
-  repeated({ id, sentAt }: Attempt): void {
+  repeated(repetition: Attempt): void {
+    const { id, sentAt } = repetition;
+    this.#parts.routing.queues.pollers.noteAttempt(repetition);
     for (const { lease, attempt } of this.#byAttempt.get(id) ?? [])
       if (attempt !== undefined && attempt.sentAt <= sentAt) this.#drop(keyOf(lease));
   }
@@ -148,10 +150,23 @@ export class Renewer {
       due.push(held);
     });
     const workers = due.map(({ worker }) => worker);
-    const live = await liveAmong(routing, workers);
+    // A consumer that has settled a message has got the answer.
+    const attempts = due.flatMap(({ attempt, unsettled, lease }) =>
+      attempt !== undefined && unsettled.size === lease.offsets.length ? attempt : [],
+    );
+    const [live, lost] = await Promise.all([liveAmong(routing, workers), repeatedAmong(routing, attempts)]);
     const renewals: Promise<void>[] = [];
-    await lane.each(due, (held) => void renewals.push(this.#renew(held, live.has(held.worker), nowMs)));
+    await lane.each(due, (held) => {
+      const isLost = held.attempt !== undefined && lost.has(held.attempt.call);
+      renewals.push(isLost ? this.#release(held) : this.#renew(held, live.has(held.worker), nowMs));
+    });
     await Promise.all(renewals);
+  }
+
+  /** If this fails, the messages return at their deadline. */
+  async #release({ lease }: Held): Promise<void> {
+    this.#drop(keyOf(lease));
+    await this.#receipts.send({ ...lease, outcome: "release" });
   }
 
   async #renew(held: Held, isLive: boolean, nowMs: number): Promise<void> {

@@ -32,6 +32,24 @@ it("a lost answer is not renewed after a repetition that has missed the leader",
     assert.deepEqual(textsOf(await pushed.receive({ ...PUSHED, waitMs: 40_000 })), ["1#2"]);
   }));
 
+it("a lost answer returns after a repetition that has missed both the leader and the broker that renews it", () =>
+  onStage(async ({ scenario, topic, consumer }) => {
+    await topic.send(1);
+    const [renewing, other] = scenario.brokers.filter((broker) => broker !== scenario.leader);
+    const receive = async (nodeId: number | undefined, time: string, attemptId: string, waitMs = 200) => {
+      const pushed = consumer(nodeId, { clientId: "a" });
+      pushed.client.metadata.set("x-mq-date-time", `20270131T${time}Z`);
+      return textsOf(await pushed.receive({ ...PUSHED, attemptId, waitMs }));
+    };
+    await consumer(renewing?.nodeId, { clientId: "a" }).connect();
+    assert.deepEqual(await receive(renewing?.nodeId, "120000", "x"), ["1#1"]);
+    scenario.network.faults.isolate(other?.machine.name ?? "", ["b1", "b2", "b3"]);
+    await scenario.sleep(3_000);
+    assert.deepEqual(await receive(other?.nodeId, "120003", "x"), []);
+    scenario.network.faults.heal();
+    assert.deepEqual(await receive(renewing?.nodeId, "120004", "y", 20_000), ["1#1"]);
+  }));
+
 describe("a push consumer", () => {
   it("keeps its messages while its stream to another broker lives, and loses them soon after its end", () =>
     onStage(async ({ topic, queue, consumer }) => {
