@@ -27,7 +27,7 @@ const EVENTS_MAX = 40;
 
 /**
  * Reports to the checkers of consumer groups what replicas apply, what members own, and which records their handlers
- * get.
+ * get. It ignores the groups of other workloads, whose transactions, growths and protocols have further rules.
  */
 export class GroupObserver {
   readonly owned = new OwnedPartitions((event) => this.note(event));
@@ -116,7 +116,7 @@ export class GroupObserver {
     this.#machines.add(machine);
     const [apply, restore] = [machine.apply.bind(machine), machine.restore.bind(machine)];
     let isRestored = false;
-    const groups = (): ReadonlyMap<string, GroupInfo> => machine.state.sections.groups.all;
+    const groups = (): ReadonlyMap<string, GroupInfo> => this.#ownOf(machine.state.sections.groups.all);
     machine.restore = (bytes) => {
       restore(bytes);
       isRestored = true;
@@ -129,7 +129,8 @@ export class GroupObserver {
       const isFirst = frame.index > this.#namesIndex;
       const command = frame.kind === EntryKind.command ? decodeCommand(frame.body) : undefined;
       this.#updatePartitions(frame.index, machine);
-      if (command?.kind === "change-group" && isFirst) this.note(`${subject}: ${describe(command.change)}`);
+      const isOwn = command?.kind === "change-group" && this.#rules.has(command.change.group);
+      if (isOwn && isFirst) this.note(`${subject}: ${describe(command.change)}`);
       this.report(
         subject,
         this.assignments.applied(frame.index, groups(), (id) => exists(machine, id), command),
@@ -146,16 +147,11 @@ export class GroupObserver {
       restore(state);
       isRestored = true;
     };
-    const table = {
-      get: (group: string) => machine.stateOf(GroupOffsetTable).get(group),
-      get size() {
-        return machine.stateOf(GroupOffsetTable).size;
-      },
-    };
+    const table = { get: (group: string) => machine.stateOf(GroupOffsetTable).get(group) };
     machine.apply = (frame) => {
       const { index, kind } = frame;
       const subject = `${this.nameOf(id)} at index ${index}`;
-      if (isRestored) this.report(subject, offsets.tableProblem(index - 1, table));
+      if (isRestored) this.report(subject, offsets.tableProblem(index - 1, this.#ownOf(table)));
       isRestored = false;
       if (kind === EntryKind.trim)
         partition.trimmedBefore = Math.max(
@@ -167,7 +163,8 @@ export class GroupObserver {
         offsets.applied(index, machine.nextOffset);
         return;
       }
-      const entry = decodeGroupOffsetsEntry(frame.body);
+      const whole = decodeGroupOffsetsEntry(frame.body);
+      const entry = { ...whole, changes: whole.changes.filter(({ group }) => this.#rules.has(group)) };
       const names = new Set(entry.changes.map(({ group }) => group));
       const before = new Map([...names].map((group) => [group, table.get(group)]));
       for (const applied of offsets.applied(index, machine.nextOffset, entry))
@@ -176,6 +173,15 @@ export class GroupObserver {
       for (const group of names)
         this.report(subject, offsets.groupProblem(index, group, table.get(group), before.get(group), entry.changes));
     };
+  }
+
+  #ownOf<State>(byGroup: Pick<ReadonlyMap<string, State>, "get">): Map<string, State> {
+    const own = new Map<string, State>();
+    for (const group of this.#rules.keys()) {
+      const state = byGroup.get(group);
+      if (state !== undefined) own.set(group, state);
+    }
+    return own;
   }
 
   #changeApplied(id: ReplicaSetId, subject: string, applied: AppliedChange): void {

@@ -22,7 +22,6 @@ const PROTOCOLS = ["eager", "cooperative", "new"] as const;
 
 /** Kafka has many features, so each is a little rarer than usual. */
 const kafkaFeature = ({ cast, ...feature }: Feature): Feature => ({
-  onceIn: 4,
   listeners: ["kafka"],
   flags: { "kafka-session-timeout-ms": String(SESSION_MS) },
   ...feature,

@@ -49,5 +49,5 @@ const scenes: Readonly<Record<string, Scene>> = {
 export const togetherRules = rulesFeature(
   "crossing rules",
   { scenes, ways: {} },
-  { onceIn: 8, needs: ["amqp rules", "mqtt rules"], flags: { "mqtt-exchange": exchange } },
+  { needs: ["amqp rules", "mqtt rules"], flags: { "mqtt-exchange": exchange } },
 );

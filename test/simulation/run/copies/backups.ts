@@ -41,6 +41,7 @@ export function backups(stage: Stage): Cast {
     const options = { topics: [stage.topic], full: life.random.oneIn(8), chunkBytes: CHUNK_BYTES, stateKinds, signal };
     const { manifest } = await createBackup(life.quire, destination, { ...options, ports: life.process });
     made.push({ id: manifest.id, beganMs, endedMs: world.nowMs });
+    world.log(life.name, `has made the backup ${manifest.id}, which began at ${beganMs}`);
     stage.count("backups");
   };
 
@@ -48,6 +49,7 @@ export function backups(stage: Stage): Cast {
   const restore = (life: Life, backup: Backup): Promise<void> =>
     standby.use(life, async (quire) => {
       if (!isRestored) {
+        world.log(life.name, `restores the backup ${backup.id}`);
         const point = pointOf(await destination.manifest(backup.id));
         const plan = await planRestore(quire, destination, point, CHOICES);
         if (plan.topics[0]?.action === "create" && life.random.oneIn(2)) standby.failWithin(life, 100);

@@ -97,7 +97,8 @@ export class CopyCheck {
     const transactions = new Set(copied.flatMap(({ terms }) => terms.transaction ?? []));
     for (const sent of ledger.byValue.values()) {
       if (span.beganMs === undefined || reading.started.has(sent.value)) continue;
-      if (sent.acknowledgedMs < span.beganMs) throw this.#lacks("a copy has every earlier record", sent);
+      const isEarlier = sent.acknowledgedMs < span.beganMs && sent.terms.delaysAll !== true;
+      if (isEarlier) throw this.#lacks("a copy has every earlier record", sent);
       if (transactions.has(sent.terms.transaction ?? {})) throw this.#lacks("a copy has whole transactions", sent);
     }
     const fencesOf = ({ growths = [] }: GrownTopic): string =>

@@ -17,16 +17,14 @@ import type { Feature, PlanContext } from "./feature.js";
 const RELEASED_LEVEL = NEWEST_FEATURE_LEVEL - 1;
 
 export const clusterFeatures: readonly Feature[] = [
-  { name: "growth", onceIn: 2, oldestLevel: 1, paths: ["growths of common", "aimed faults"] },
+  { name: "growth", alsoOnceIn: 3, oldestLevel: 1, paths: ["growths of common", "aimed faults"] },
   {
     name: "tiers",
-    onceIn: 4,
     paths: ["objects", "reads of history", "reads of pages"],
     plan: (plan, { random }) => withTiers(plan, random),
   },
   {
     name: "operations",
-    onceIn: 5,
     paths: ["movedReplicas", "removedBrokers", "rebuiltBrokers"],
     plan: (plan, { random }) => ({ ...plan, operations: drawOperations(random) }),
   },
@@ -38,7 +36,7 @@ export const clusterFeatures: readonly Feature[] = [
     paths: ["rollback", "folder goes back", "databases go back"],
     plan: withSpareReplica,
   },
-  { name: "wrong clock", onceIn: 4, paths: ["wrong clock"] },
+  { name: "wrong clock", paths: ["wrong clock"] },
   {
     name: "lasting faults",
     oldestLevel: 1,
@@ -48,14 +46,12 @@ export const clusterFeatures: readonly Feature[] = [
   },
   {
     name: "broken link",
-    onceIn: 5,
     paths: ["broken link", "status during a broken link"],
     plan: withSpareReplica,
     cast: newWrites,
   },
   {
     name: "damaged journal",
-    onceIn: 5,
     oldestLevel: 1,
     paths: ["journal damage"],
     plan: (plan, { random }) => ({
@@ -65,21 +61,18 @@ export const clusterFeatures: readonly Feature[] = [
   },
   {
     name: "damaged databases",
-    onceIn: 5,
     oldestLevel: 1,
     paths: ["damage to both databases"],
     plan: (plan, { random }) => withFaults(withSpareReplica(plan), random, ["damage to both databases"]),
   },
   {
     name: "deceptive disk",
-    onceIn: 4,
     oldestLevel: 1,
     paths: ["deceptive fault", ...DECEPTIVE, "rollback without witnesses"],
     plan: (plan, { random }) => withFaults(withSpareReplica(plan), random, DECEPTIVE),
   },
   {
     name: "machines",
-    onceIn: 5,
     oldestLevel: MACHINES_LEVEL,
     excludes: { operations: "its random moves and removals may put two replicas on one machine" },
     paths: ["machines with several brokers", ...MACHINE_FAULTS],
@@ -101,7 +94,6 @@ export const clusterFeatures: readonly Feature[] = [
   },
   {
     name: "upgrade",
-    onceIn: 4,
     oldestLevel: 1,
     paths: ["rises of the level", "refusals below a level"],
     plan: withOlderLevel,
@@ -109,14 +101,12 @@ export const clusterFeatures: readonly Feature[] = [
   },
   {
     name: "backups",
-    onceIn: 4,
     oldestLevel: OPERATIONS_LEVEL,
     paths: ["restores", "restores of a grown topic", "groups that continue in a copy"],
     cast: backups,
   },
   {
     name: "mirror",
-    onceIn: 4,
     paths: ["mirrored topics", "restarts of a mirror", "failovers to a mirror"],
     cast: mirror,
   },

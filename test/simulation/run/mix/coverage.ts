@@ -1,7 +1,7 @@
 /** Tells which pairs of features have met in mixed runs, and which of their rare paths have run. */
 import { FAULT_KINDS, isDeceptive } from "../fault-kinds.js";
 import { figureOf, type Tally } from "../tally.js";
-import { canMeet } from "./draw-mix.js";
+import { canMeet } from "./draw-names.js";
 import type { Feature, MixPlan } from "./feature.js";
 import { FEATURES } from "./features.js";
 import { RARE_LOG_LINES } from "./rare-log-lines.js";

@@ -1,10 +1,11 @@
 import type { World } from "../../kernel/world.js";
-import { FAULT_KINDS, type FaultKind, isDeceptive } from "../fault-kinds.js";
+import { FAULT_KINDS, type FaultKind } from "../fault-kinds.js";
 import { drawPlan, type FaultSeconds, type Plan, type PlanOptions, type TopicPlan } from "../plan.js";
 import type { ProtocolPlan } from "../simulated-protocol.js";
 import { drawGrowths } from "../stage/draw-growths.js";
 import { auditor } from "../stage/log-programs.js";
 import { type PlayPlan, TopicClients } from "../stage/topic-clients.js";
+import { drawNames, withNeeds } from "./draw-names.js";
 import { type Feature, type FeatureContext, type MixPlan, SHARED } from "./feature.js";
 import { FEATURES } from "./features.js";
 
@@ -16,7 +17,7 @@ export const MIX_NAMES: readonly string[] = [...FEATURES.map(({ name }) => name)
 
 /** Draws the plan of a run with `--mixed`. */
 export function drawMix(world: World, options: PlanOptions): Plan {
-  const chosen = withNeeds(options.only ?? drawNames(world, options));
+  const chosen = withNeeds(options.only ?? drawNames(world.seed, options.mode));
   const has = (name: string): boolean => chosen.has(name);
   const features = FEATURES.filter(({ name }) => has(name));
   const mix: MixPlan = { features, names: MIX_NAMES.filter(has), has, topicsOf: {} };
@@ -52,40 +53,6 @@ export function drawMix(world: World, options: PlanOptions): Plan {
       options.mode === "within" ? Math.min(plain.damagedDisksMax, DAMAGED_DISKS_MAX) : plain.damagedDisksMax,
   };
   return features.reduce((plan, feature) => feature.plan?.(plan, { ...contextOf(feature), plain }) ?? plan, bare);
-}
-
-/** Each name has a stream of its own, so a new feature does not change which others a seed draws. */
-function drawNames(world: World, { mode }: PlanOptions): string[] {
-  const drawn = FEATURES.flatMap((feature) => {
-    const random = world.random(`draw ${feature.name}`);
-    return random.oneIn(feature.onceIn ?? 3) ? { feature, rank: random.fraction() } : [];
-  });
-  const names: string[] = [];
-  for (const { feature } of drawn.sort((a, b) => a.rank - b.rank))
-    if (canMeet([...names, feature.name])) names.push(feature.name);
-  const chosen = withNeeds(names);
-  if (!FEATURES.some(({ name, writes }) => writes === true && chosen.has(name))) names.push("producer");
-  const faults = FAULT_KINDS.filter(
-    (kind) =>
-      world.random(`draw ${kind}`).oneIn(kind === "leadership transfer" ? 2 : 4) &&
-      (mode === "beyond" || !isDeceptive(kind)),
-  );
-  return [...names, ...faults];
-}
-
-/** Returns the names with those of all features that they need. */
-export function withNeeds(names: readonly string[]): Set<string> {
-  const all = new Set(names);
-  for (const name of all) for (const need of FEATURES.find((each) => each.name === name)?.needs ?? []) all.add(need);
-  return all;
-}
-
-/** Whether none of these features, and of those that they need, excludes another. */
-export function canMeet(names: readonly string[]): boolean {
-  const all = withNeeds(names);
-  return FEATURES.every(
-    ({ name, excludes = {} }) => !all.has(name) || !Object.keys(excludes).some((other) => all.has(other)),
-  );
 }
 
 /** The runs are short, so each of their faults is frequent enough to happen in most of them. */

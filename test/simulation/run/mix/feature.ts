@@ -13,8 +13,8 @@ export const SHARED = "common";
 export interface Feature {
   /** For `--only`, so it has no comma. */
   readonly name: string;
-  /** One seed in this many draws it. Default: 3. */
-  readonly onceIn?: number;
+  /** Of the seeds whose round has not planned it, one in this many has it too: for a feature that affects all others. */
+  readonly alsoOnceIn?: number;
   /** Features that come with it. */
   readonly needs?: readonly string[];
   /** Features that it cannot meet, each with the reason. */

@@ -48,7 +48,6 @@ export const grpcFeatures: readonly Feature[] = [
   },
   {
     name: "compression",
-    onceIn: 4,
     writes: true,
     paths: ["records that compress well"],
     // The other codecs work in threads, so their runs would not repeat.

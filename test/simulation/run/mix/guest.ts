@@ -8,12 +8,8 @@ type GuestOptions = Omit<Feature, "name" | "plan" | "cast"> & {
   readonly keepsClients?: boolean;
 };
 
-/**
- * Returns a feature that runs a whole workload, with its own topics and checks, beside the shared topic. Workloads
- * are expensive, so they are rarer than other features.
- */
+/** Returns a feature that runs a whole workload, with its own topics and checks, beside the shared topic. */
 export const guest = (name: string, withClients: SimulatedProtocol["withClients"], options: GuestOptions): Feature => ({
-  onceIn: 7,
   ...options,
   name,
   plan: (plan, context) => merge(plan, name, planAlone(name, withClients, plan, context), options),

@@ -3,7 +3,8 @@ import { test } from "node:test";
 import { World } from "../../kernel/world.js";
 import { emptyTally } from "../tally.js";
 import { countPairs, coverageOf } from "./coverage.js";
-import { canMeet, drawMix, MIX_NAMES } from "./draw-mix.js";
+import { drawMix, MIX_NAMES } from "./draw-mix.js";
+import { canMeet, drawNames, ROUND_SEEDS } from "./draw-names.js";
 import { FEATURES } from "./features.js";
 import { shrink } from "./shrink.js";
 
@@ -25,6 +26,16 @@ test("the names of a drawn run give the same plan, and have a writer", () => {
     assert.equal(JSON.stringify(planOf(seed, names)), JSON.stringify(drawn));
     assert.ok(canMeet(names) && features.some(({ writes }) => writes), names.join());
   }
+});
+
+test("a round of seeds draws every pair of features", () => {
+  const rounds = Array.from({ length: ROUND_SEEDS }, (_, at) => drawNames(ROUND_SEEDS + 1 + at, "within"));
+  const pairs = coverageOf(emptyTally()).pairs.missed.map((pair) => pair.split(" + "));
+  assert.deepEqual(
+    pairs.filter((pair) => !rounds.some((names) => pair.every((name) => names.includes(name)))),
+    [],
+    "raise SEED_FEATURES",
+  );
 });
 
 test("two features meet only if both have done something", () => {

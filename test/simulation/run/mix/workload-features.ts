@@ -11,7 +11,7 @@ import type { Feature, PlanContext } from "./feature.js";
 import { guest } from "./guest.js";
 
 export const workloadFeatures: readonly Feature[] = [
-  { name: "logs", onceIn: 5, paths: ["acknowledged", "merged", "handled"], plan: withPlainClients },
+  { name: "logs", paths: ["acknowledged", "merged", "handled"], plan: withPlainClients },
   guest("queues", withQueues, { keepsClients: true, paths: ["jobCalls", "lostLeases", "deadLetters", "carried"] }),
   guest("transactions", withTransactions, { keepsClients: true, paths: ["transactions", "abortedRecords"] }),
   guest("compaction", withCompaction, { paths: ["keyedRecords", "compactedRecords", "views"] }),

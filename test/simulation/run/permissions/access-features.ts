@@ -31,7 +31,7 @@ export const accessFeatures: readonly Feature[] = [
       ...EFFECTS.map((effect) => `trials with data that is ${effect}`),
     ],
   }),
-  { name: "quotas", onceIn: 4, writes: true, paths: ["changes of quotas", "throttled bursts"], cast: quotas },
+  { name: "quotas", writes: true, paths: ["changes of quotas", "throttled bursts"], cast: quotas },
 ];
 
 /** A producer whose password is rotated while it sends, and a client that guesses the password. */

@@ -16,7 +16,6 @@ export function rulesFeature(name: string, repertoire: Repertoire, options: Part
   const figure = `trials of ${name}`;
   return {
     name,
-    onceIn: 5,
     needs: ["logins", "rules"],
     ...options,
     paths: [figure, ...(options.paths ?? [])],
