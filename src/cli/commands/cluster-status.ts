@@ -9,7 +9,7 @@ import { jsonOption } from "../options/shared-options.js";
 import { durationOf } from "../options/unit-options.js";
 import { isForPerson, paragraph, plural, print, printJson, printMessage, table } from "../output/print.js";
 import { changesUnderWay } from "../status/changes-under-way.js";
-import { criticalLines, criticalProblems, furtherCriticalLines, isHealthy } from "../status/critical-problems.js";
+import { criticalLines, criticalProblems, furtherCriticalLines, isHealthy, isServing } from "../status/critical-problems.js";
 import { isComplete, isUnreported, metadataNote, missingInCluster } from "../status/incomplete-replicas.js";
 import { internalPartitionsNote } from "../status/internal-partitions.js";
 import { listenerAdvice, servedProtocols } from "../status/listener-status.js";
@@ -61,7 +61,7 @@ export const clusterStatusCommand = command({
   examples: [
     ["$0 cluster status --wait", "before you stop the next broker or replace the next disk"],
     ["$0 cluster status --check || alert", "in a script that monitors the cluster"],
-    ["$0 cluster status --json", "for programs; exit code 3 if there is a critical problem"],
+    ["$0 cluster status --json", "for programs; exit code 3 if a partition accepts no records"],
   ],
   async run(args) {
     const waitMs = args.timeout === undefined ? undefined : durationOf("timeout", args.timeout);
@@ -79,7 +79,8 @@ export const clusterStatusCommand = command({
       return showReport({ ...connection, watch: true, json: args.json }, report);
     }
     const status = args.wait ? await statusAfterWait(connection, waitMs) : await withQuire(connection, statusOf);
-    if (!status.healthy || (args.check && !isComplete(status))) process.exitCode = ExitCode.unavailable;
+    const isWell = args.check ? status.healthy && isComplete(status) : isServing(status);
+    if (!isWell) process.exitCode = ExitCode.unavailable;
     if (args.json) printJson(status);
     else if (args.check) printProblems(status);
     else print(statusText(status));

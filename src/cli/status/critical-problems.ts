@@ -16,6 +16,15 @@ export const criticalProblems = ({ problems }: Pick<ClusterStatus, "problems">):
  */
 const endangersRestart = ({ kind }: Problem): boolean => /^(BROKER|LINK|DISK|CONTROLLER|PARTITIONS)_/.test(kind);
 
+/**
+ * Whether all partitions accept records. Only this decides the exit code without `--check`, because scripts for release
+ * 0.4.0 read the status while a broker is down.
+ */
+export const isServing = ({ leaderlessPartitions, controllerNodeId, brokers }: ClusterStatus): boolean =>
+  leaderlessPartitions === 0 &&
+  controllerNodeId !== 0 &&
+  brokers.every(({ alive, leaders, diskHealth = "healthy" }) => !alive || leaders === 0 || diskHealth === "healthy");
+
 /** Whether the cluster serves all partitions and is known to have no critical problem. Replicas may be catching up. */
 export const isHealthy = (status: ClusterStatus): boolean =>
   status.leaderlessPartitions === 0 && status.controllerNodeId !== 0 && criticalLines(status).length === 0;

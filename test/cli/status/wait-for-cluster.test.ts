@@ -6,6 +6,7 @@ import {
   criticalLines,
   furtherCriticalLines,
   isHealthy,
+  isServing,
 } from "../../../src/cli/status/critical-problems.js";
 import { waitForCluster } from "../../../src/cli/status/wait-for-cluster.js";
 import type { ClusterStatus, Problem, Quire } from "../../../src/client/index.js";
@@ -16,6 +17,16 @@ const HEALTHY: ClusterStatus = { ...viewOf(1, [2, 3]).cluster, answeredBy: [1, 2
 const having = (kind: string, severity: Problem["severity"] = "critical"): ClusterStatus => ({
   ...HEALTHY,
   problems: [{ kind, severity, summary: "S", remedy: "R", sinceMs: 0, nodeId: 2, topic: undefined, group: undefined }],
+});
+
+test("without --check, the exit code is 3 only while a partition accepts no records, as in release 0.4.0", () => {
+  const withFullDisk = (leaders: number): ClusterStatus => ({
+    ...having("DISK_FULL"),
+    brokers: HEALTHY.brokers.map((broker) => (broker.nodeId === 2 ? { ...broker, diskHealth: "full", leaders } : broker)),
+  });
+  const serving = [HEALTHY, having("BROKER_DOWN"), having("CERTIFICATE_EXPIRED"), withFullDisk(0)];
+  const stopped = [{ ...HEALTHY, leaderlessPartitions: 1 }, { ...HEALTHY, controllerNodeId: 0 }, withFullDisk(1)];
+  assert.deepEqual([serving.every(isServing), stopped.some(isServing)], [true, false]);
 });
 
 /** Each step is a failed connection or a status. */
