@@ -39,7 +39,7 @@ export const amqpProtocol: Protocol = {
 };
 
 function createAmqpRouting({ routing: core, config }: Host): AmqpRouting {
-  const { confirmNeeds, passiveDeclareNeeds, suspendedRouteMs, exactPriorities } = amqpConfig(config);
+  const { confirmNeeds, passiveDeclareNeeds, suspendedRouteMs, exactPriorities, keysInOnePartition } = amqpConfig(config);
   const routing: AmqpRouting = {
     ...core,
     get amqp() {
@@ -54,6 +54,7 @@ function createAmqpRouting({ routing: core, config }: Host): AmqpRouting {
     passiveDeclareNeeds,
     suspendedRouteMs,
     hasExactPriorities: exactPriorities,
+    hasKeysInOnePartition: keysInOnePartition,
   };
   const amqp = createAmqpParts(routing);
   return routing;

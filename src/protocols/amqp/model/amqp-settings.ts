@@ -65,6 +65,12 @@ const settings = {
     default: true,
     doc: "Whether quorum queues obey priorities, and stored queues tell more than ten apart.",
   }),
+  keysInOnePartition: yesOrNo({
+    default: false,
+    doc:
+      "Whether the routing key is the record key also while the topic of x-quire-topic has one partition. " +
+      "Ordered queue groups then keep the order of each routing key, also when partitions are added.",
+  }),
 };
 
 export const amqpSettings: ProtocolSettings = {

@@ -21,6 +21,8 @@ export interface AmqpRouting extends Routing {
   readonly suspendedRouteMs: number;
   /** The setting `amqp.exactPriorities`. */
   readonly hasExactPriorities: boolean;
+  /** The setting `amqp.keysInOnePartition`. It is off by default, because release 0.4.0 writes no keys there. */
+  readonly hasKeysInOnePartition: boolean;
 }
 
 /** The services of AMQP. Every broker has them, because any broker may lead a queue or be the controller. */

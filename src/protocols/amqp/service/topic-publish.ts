@@ -111,8 +111,10 @@ export function recordsFor(
   const topic = queue.ownsTopic ? undefined : view.topic(queue.topic);
   // In a topic of MQTT, the key is the name under which devices get the message.
   const isMapped = dataPlane.parts.subscribers?.reads(queue.topic) === true;
-  const isKeyed =
-    isMapped || (topic !== undefined && (topic.partitions > 1 || compactionOf(topic.settings) !== undefined));
+  const needsKeys =
+    topic !== undefined &&
+    (routing.hasKeysInOnePartition || topic.partitions > 1 || compactionOf(topic.settings) !== undefined);
+  const isKeyed = isMapped || needsKeys;
   return messages.map((published) => {
     const { value, headers } = published.record ?? recordOfMessage(published.message);
     const { routingKey } = published.message;

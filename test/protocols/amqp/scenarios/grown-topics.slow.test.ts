@@ -130,11 +130,19 @@ test("a stream consumer that resumes before a fence gets all messages of the chi
     assert.deepEqual(consumer.values, numbers(30).slice(7));
   }));
 
-test("a record has no key while an adopted topic has one partition, as in release 0.4.0", () =>
-  Scenario.run(async (scenario, client) => {
-    const queue = await ScenarioQueue.declare(scenario, "q", ADOPTED);
-    await queue.publish([1]);
-    const keys: unknown[] = [];
-    for await (const record of client.topic.read({ from: "earliest", to: "latest" })) keys.push(record.key);
-    assert.deepEqual(keys, [undefined]);
-  }));
+for (const [flags, key] of [
+  [{}, undefined],
+  [{ "amqp-keys-in-one-partition": "true" }, "q"],
+] as const)
+  test(`with ${JSON.stringify(flags)}, a record in the only partition of an adopted topic has the key ${key}`, () =>
+    Scenario.run(
+      async (scenario, client) => {
+        const queue = await ScenarioQueue.declare(scenario, "q", ADOPTED);
+        await queue.publish([1]);
+        const keys: unknown[] = [];
+        for await (const record of client.topic.read({ from: "earliest", to: "latest" })) keys.push(record.key);
+        assert.deepEqual(keys, [key]);
+      },
+      {},
+      { flags },
+    ));

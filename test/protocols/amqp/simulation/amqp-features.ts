@@ -7,7 +7,14 @@ const listeners = ["amqp"];
 
 /** What AMQP adds to a mixed run. */
 export const amqpFeatures: readonly Feature[] = [
-  { name: "amqp publisher", writes: true, listeners, paths: ["amqp: confirms"], cast: publisher },
+  {
+    name: "amqp publisher",
+    writes: true,
+    listeners,
+    flags: { "amqp-keys-in-one-partition": "true" },
+    paths: ["amqp: confirms"],
+    cast: publisher,
+  },
   {
     name: "amqp consumer",
     listeners,

@@ -76,4 +76,12 @@ export const amqpMutants: readonly Mutant[] = [
       "due.waiting === 0",
     ]),
   ),
+  inMix(
+    ["amqp publisher", "growth", "ordered queue group"],
+    mutant("the records in the only partition of an adopted topic have no keys", [
+      "protocols/amqp/service/topic-publish.js",
+      "routing.hasKeysInOnePartition",
+      "false",
+    ]),
+  ),
 ];
