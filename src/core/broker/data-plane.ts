@@ -171,7 +171,7 @@ export class LocalDataPlane implements DataPlane {
       leaderships: this.leaderships,
       traffic: this.traffic,
     };
-    this.#groupOffsets = new LocalGroupOffsets({ ...shared, groups });
+    this.#groupOffsets = new LocalGroupOffsets({ ...shared, groups, time: options.time });
     this.transactions = new LocalTransactions({
       ...options,
       ...this.#confirm,

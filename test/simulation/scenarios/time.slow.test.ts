@@ -148,3 +148,13 @@ test("events() fails after its timeout while a broker is silent, and names that 
 
     assertBetween(scenario.nowMs - askedMs, 300, 600);
   }));
+
+test("a leader with a wrong clock reports the true age of a group's lag", () =>
+  Scenario.run(async (scenario, { quire, topic }) => {
+    await topic.send(0);
+    await (await topic.consume("billing", () => {})).close();
+    await topic.send(1);
+    scenario.leader?.machine.adjustWallClock(9 * DAY_MS);
+    await scenario.sleep(20 * SECOND_MS);
+    assertBetween((await quire.groups().describe("billing")).partitions[0]?.lagMs ?? 0, 19 * SECOND_MS, MINUTE_MS);
+  }));

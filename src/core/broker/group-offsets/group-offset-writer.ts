@@ -120,7 +120,7 @@ export class GroupOffsetWriter implements ModuleLeadership {
   #propose(together: readonly Waiting[]): void {
     this.#proposed = together;
     const body = encodeGroupOffsetsEntry({
-      nowMs: this.#services.clock.wallMs(),
+      nowMs: this.#services.time.now().latestMs,
       changes: together.flatMap(({ changes }) => changes),
     });
     this.#partition.replica.propose({ kind: EntryKind.groupOffsets, body }, (outcome) => {

@@ -1,6 +1,6 @@
 import { QuireError } from "../../../base/errors.js";
 import { type Offset, offset } from "../../../base/ids.js";
-import type { Clock } from "../../../base/ports.js";
+import type { ClusterTime } from "../../../base/ports.js";
 import type { GroupsView } from "../../cluster/group-info.js";
 import type { TopicPartition } from "../../cluster/view.js";
 import type { Replica } from "../../replica/replica-ports.js";
@@ -16,7 +16,7 @@ import type { CommittedOffset, CommittedOffsetQuery, GroupOffsets, OffsetCommit 
 import { GroupOwners, isDeletedGroup, staleGeneration } from "./group-owners.js";
 
 export interface GroupOffsetsOptions extends ConfirmOptions {
-  readonly clock: Clock;
+  readonly time: ClusterTime;
   readonly groups: GroupsView;
   readonly leaderships: ModuleLeaderships;
 }
@@ -169,7 +169,7 @@ export class LocalGroupOffsets implements GroupOffsets {
       readableOffset: end,
       nextOffset: oldest?.offset ?? next,
       abortedRecords: first < end ? countAbsent(replica, first, end) : 0,
-      lagMs: oldest === undefined ? 0 : Math.max(0, this.#options.clock.wallMs() - oldest[time]),
+      lagMs: oldest === undefined ? 0 : Math.max(0, this.#options.time.now().latestMs - oldest[time]),
       recordsPerSecond: writer.rateOf(group),
       term,
     };

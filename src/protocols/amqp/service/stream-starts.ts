@@ -44,7 +44,7 @@ export async function startsOf(
   if (text === "first") return at({ kind: "earliest" });
   if (text === "next") return at({ kind: "latest" });
   if (field?.type === "T") return since(Number(field.value) * 1_000);
-  if (ageMs !== undefined) return since(routing.clock.wallMs() - ageMs);
+  if (ageMs !== undefined) return since(routing.time.now().latestMs - ageMs);
   if (text !== "last" && given === undefined) {
     const expected = "expected first, last, next, an offset, a timestamp, or an interval such as 7D";
     throw preconditionFailed(

@@ -146,3 +146,19 @@ for (const [flags, key] of [
       {},
       { flags },
     ));
+
+test("a stream consumer that starts an hour ago gets the last hour from a broker with a wrong clock", () =>
+  Scenario.run(async (scenario, { topic }) => {
+    const stream = await ScenarioQueue.declare(scenario, "s", { ...ADOPTED, "x-queue-type": "stream" });
+    await topic.send(1);
+    const [broker = assert.fail()] = scenario.brokers;
+    broker.machine.adjustWallClock(9 * DAY_MS);
+    await scenario.sleep(20 * SECOND_MS);
+    const consumer = Object.assign(new ScenarioConsumer({ handle: async () => "ack" }), {
+      arguments: tableOfJson({ "x-stream-offset": "1h" }),
+    });
+    consumer.subscription = await stream.on(broker).consume(consumer, call);
+    consumer.subscription.offer();
+    await scenario.sleep(SECOND_MS);
+    assert.deepEqual(consumer.values, [1]);
+  }));

@@ -152,7 +152,7 @@ export async function startOffsetsOf(routing: Routing, { topic, name }: QueueNam
   const position: OffsetQuery["position"] =
     ageMs === undefined
       ? { kind: start === "latest" ? "latest" : "earliest" }
-      : { kind: "timestamp", timestampMs: Math.max(0, Math.floor(routing.clock.wallMs() - ageMs)) };
+      : { kind: "timestamp", timestampMs: Math.max(0, Math.floor(routing.time.now().latestMs - ageMs)) };
   const queries = (routing.view.topic(topic)?.assignments ?? []).map(({ partition }) => ({
     topic,
     partition,
