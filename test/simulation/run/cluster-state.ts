@@ -45,14 +45,14 @@ export function hasRecovered(managers: readonly LocalReplicaManager[]): boolean 
 }
 
 /**
- * Whether all unsettled replica sets may have halted for good, which is safe. A halted cluster metadata explains every
- * other unsettled set, because brokers no longer learn which replicas to run.
+ * Whether all replica sets without a leader may have halted for good, which is safe. A halted cluster metadata explains
+ * every other set, because brokers no longer learn which replicas to run.
  */
 export function mayHaveHalted(managers: readonly LocalReplicaManager[]): boolean {
   const sets = replicasBySet(managers);
   const metadata = sets.get(METADATA_REPLICA_SET) ?? [];
-  const unsettled = [...sets.values()].filter((replicas) => whyUnsettled(replicas.map(settlingReplica)) !== undefined);
-  return hasHalted(metadata) || (unsettled.length > 0 && unsettled.every(hasHalted));
+  const leaderless = [...sets.values()].filter((replicas) => !replicas.some(({ serving }) => serving));
+  return hasHalted(metadata) || (leaderless.length > 0 && leaderless.every(hasHalted));
 }
 
 /** Whether these voters can elect a leader and commit. */

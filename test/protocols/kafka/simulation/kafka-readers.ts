@@ -10,7 +10,7 @@ import { historyOf, type Seen } from "./kafka-history.js";
 import { SimKafka } from "./sim-kafka.js";
 import { Transactor } from "./transactor.js";
 
-export const EFFECTS = "kafka-effects";
+export const EFFECTS = "kafka-output";
 /** `--timeout-ms` of the console consumer. */
 const SILENCE_MS_MAX = 10_000;
 const IN_ORDER = { order: "key", delivery: "at least once" } as const;

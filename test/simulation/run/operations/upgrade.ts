@@ -8,6 +8,7 @@ import {
 } from "../../../../src/base/feature-level.js";
 import { type Quire, QuireError } from "../../../../src/client/index.js";
 import { violation } from "../../checkers/violation.js";
+import type { FeatureContext } from "../mix/feature.js";
 import type { SimBroker } from "../sim-broker.js";
 import type { Cast, Life, Stage } from "../stage/stage.js";
 
@@ -42,7 +43,7 @@ const RISE: Call = { name: "the rise", level: NEWEST_FEATURE_LEVEL, run: (quire)
  * All brokers run today's code, and those of the earlier release only announce a lower level. The cluster thus uses the
  * formats and requests of that level, and brokers treat each other as older.
  */
-export function upgrade(stage: Stage): Cast {
+export function upgrade(stage: Stage, { has }: FeatureContext): Cast {
   const firstLevel = stage.brokers[0]?.featureLevel ?? NEWEST_FEATURE_LEVEL;
   const newer = CALLS.filter(({ level }) => level > firstLevel);
   /** The steps outlast a crash of the client, and each is repeated until it succeeds. */
@@ -50,7 +51,9 @@ export function upgrade(stage: Stage): Cast {
     ["a topic", ({ quire }) => quire.topic(TOPIC).create({ partitions: 1, replicas: 3, ifNotExists: true })],
     ["a pause", ({ pause, random }) => pause(random.between(0, 3_000))],
     ...newer.map((call) => [`the refusal of ${call.name}`, (life: Life) => expectRefusal(life, call)] as const),
-    ...stage.brokers.map((broker) => [`broker ${broker.nodeId}`, (life: Life) => upgradeBroker(life, broker)] as const),
+    ...stage.brokers.map(
+      (broker) => [`broker ${broker.nodeId}`, (life: Life) => upgradeBroker(life, broker, has("operations"))] as const,
+    ),
     ...[RISE, ...newer].map(({ name, run }) => [name, ({ quire }: Life) => run(quire)] as const),
     ["the end", async () => stage.count("rises of the level")],
   ];
@@ -83,11 +86,13 @@ async function expectRefusal({ quire, stage }: Life, { name, level, run }: Call)
   throw violation("a feature of a higher level gets a clear refusal", name, expected, String(outcome));
 }
 
-async function upgradeBroker(life: Life, broker: SimBroker): Promise<void> {
+/** @param mayLeave whether the broker may be no member, so that the level can rise without it */
+async function upgradeBroker(life: Life, broker: SimBroker, mayLeave: boolean): Promise<void> {
   const { stage, pause } = life;
   // An earlier attempt that arrives late would raise the level after the last broker, which is no harm.
   const isLast = stage.brokers.findLast(({ isOff }) => !isOff) === broker;
-  if (isLast && broker.featureLevel < NEWEST_FEATURE_LEVEL && broker.isRunning) await expectRefusal(life, RISE);
+  if (isLast && !mayLeave && broker.featureLevel < NEWEST_FEATURE_LEVEL && broker.isRunning)
+    await expectRefusal(life, RISE);
   const { process } = broker;
   broker.featureLevel = NEWEST_FEATURE_LEVEL;
   // A broker that is starting may miss the signal.
