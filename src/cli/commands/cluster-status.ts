@@ -9,7 +9,13 @@ import { jsonOption } from "../options/shared-options.js";
 import { durationOf } from "../options/unit-options.js";
 import { isForPerson, paragraph, plural, print, printJson, printMessage, table } from "../output/print.js";
 import { changesUnderWay } from "../status/changes-under-way.js";
-import { criticalLines, criticalProblems, furtherCriticalLines, isHealthy, isServing } from "../status/critical-problems.js";
+import {
+  criticalLines,
+  criticalProblems,
+  furtherCriticalLines,
+  isHealthy,
+  isServing,
+} from "../status/critical-problems.js";
 import { isComplete, isUnreported, metadataNote, missingInCluster } from "../status/incomplete-replicas.js";
 import { internalPartitionsNote } from "../status/internal-partitions.js";
 import { listenerAdvice, servedProtocols } from "../status/listener-status.js";

@@ -39,7 +39,8 @@ export const amqpProtocol: Protocol = {
 };
 
 function createAmqpRouting({ routing: core, config }: Host): AmqpRouting {
-  const { confirmNeeds, passiveDeclareNeeds, suspendedRouteMs, exactPriorities, keysInOnePartition } = amqpConfig(config);
+  const { confirmNeeds, passiveDeclareNeeds, suspendedRouteMs, exactPriorities, keysInOnePartition } =
+    amqpConfig(config);
   const routing: AmqpRouting = {
     ...core,
     get amqp() {

@@ -22,7 +22,9 @@ const having = (kind: string, severity: Problem["severity"] = "critical"): Clust
 test("without --check, the exit code is 3 only while a partition accepts no records, as in release 0.4.0", () => {
   const withFullDisk = (leaders: number): ClusterStatus => ({
     ...having("DISK_FULL"),
-    brokers: HEALTHY.brokers.map((broker) => (broker.nodeId === 2 ? { ...broker, diskHealth: "full", leaders } : broker)),
+    brokers: HEALTHY.brokers.map((broker) =>
+      broker.nodeId === 2 ? { ...broker, diskHealth: "full", leaders } : broker,
+    ),
   });
   const serving = [HEALTHY, having("BROKER_DOWN"), having("CERTIFICATE_EXPIRED"), withFullDisk(0)];
   const stopped = [{ ...HEALTHY, leaderlessPartitions: 1 }, { ...HEALTHY, controllerNodeId: 0 }, withFullDisk(1)];

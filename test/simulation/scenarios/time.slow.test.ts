@@ -150,11 +150,18 @@ test("events() fails after its timeout while a broker is silent, and names that 
   }));
 
 test("a leader with a wrong clock reports the true age of a group's lag", () =>
-  Scenario.run(async (scenario, { quire, topic }) => {
-    await topic.send(0);
-    await (await topic.consume("billing", () => {})).close();
-    await topic.send(1);
-    scenario.leader?.machine.adjustWallClock(9 * DAY_MS);
-    await scenario.sleep(20 * SECOND_MS);
-    assertBetween((await quire.groups().describe("billing")).partitions[0]?.lagMs ?? 0, 19 * SECOND_MS, MINUTE_MS);
-  }));
+  Scenario.run(
+    async (scenario, { quire, topic }) => {
+      await topic.send(0);
+      let isHandled = false;
+      const consumer = await topic.consume("billing", () => (isHandled = true), { from: "earliest" });
+      await scenario.until(() => isHandled);
+      await consumer.close();
+      await topic.send(1);
+      scenario.leader?.machine.adjustWallClock(9 * DAY_MS);
+      await scenario.sleep(20 * SECOND_MS);
+      assertBetween((await quire.groups().describe("billing")).partitions[0]?.lagMs ?? 0, 19 * SECOND_MS, MINUTE_MS);
+    },
+    {},
+    { flags: { "groups-expire-ms": "3600000" } },
+  ));

@@ -1,6 +1,7 @@
 /** Lets each user fail once from an address without delaying the other users behind it. */
-import type { Clock } from "../../../base/ports.js";
+
 import { RecentMap } from "../../../base/algorithms/recent-map.js";
+import type { Clock } from "../../../base/ports.js";
 
 const SOURCES_KEPT = 10_000;
 const PAIRS_KEPT = 50_000;

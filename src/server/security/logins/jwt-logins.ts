@@ -1,4 +1,5 @@
 import type { JWK } from "jose";
+import { RecentMap } from "../../../base/algorithms/recent-map.js";
 import { QuireError } from "../../../base/errors.js";
 import type { Clock, Logger } from "../../../base/ports.js";
 import { hashOfToken } from "./api-token.js";
@@ -8,7 +9,6 @@ import { type ClaimNames, identityOf } from "./jwt-claims.js";
 import { JwtVerifier, jwtExpired, type VerifiedJwt } from "./jwt-verifier.js";
 import { credentialsRefused, type Login } from "./login.js";
 import { KNOWN_KEYS_WAIT_MS, ProviderKeys } from "./provider-keys.js";
-import { RecentMap } from "../../../base/algorithms/recent-map.js";
 
 const JWTS_KEPT = 5_000;
 /** A login waits this long for a key that is not known, and is then told to try again. */

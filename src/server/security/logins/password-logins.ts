@@ -1,4 +1,5 @@
 import { createHmac } from "node:crypto";
+import { RecentMap } from "../../../base/algorithms/recent-map.js";
 import { QuireError } from "../../../base/errors.js";
 import { accessLimits } from "../../../base/limits.js";
 import { onAbort } from "../../../base/on-abort.js";
@@ -11,7 +12,6 @@ import { deriveImported } from "./imported-password.js";
 import { keyDerivations } from "./key-derivations.js";
 import type { Login, LoginConnection, PasswordCredentials, ScramCredentials } from "./login.js";
 import { type LoginThrottle, quickQueueOf } from "./login-throttle.js";
-import { RecentMap } from "../../../base/algorithms/recent-map.js";
 import { isSameSecret } from "./same-secret.js";
 import { deriveVerifier, newParameters, parametersOf, type ScramParameters } from "./scram.js";
 import { sourceOf } from "./source-of.js";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { FairQueue } from "../../../../src/server/security/logins/fair-queue.js";
 import { RecentMap } from "../../../../src/base/algorithms/recent-map.js";
+import { FairQueue } from "../../../../src/server/security/logins/fair-queue.js";
 import { sourceOf } from "../../../../src/server/security/logins/source-of.js";
 import { settle } from "../../../support/fake-clock.js";
 import { refusal } from "../../../support/refusals.js";
