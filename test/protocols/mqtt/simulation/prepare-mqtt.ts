@@ -1,5 +1,5 @@
-import assert from "node:assert/strict";
 import { countdown, ownCall } from "../../../../src/base/call-context.js";
+import { QuireError } from "../../../../src/base/errors.js";
 import { METADATA_REPLICA_SET } from "../../../../src/base/ids.js";
 import { MQTT_TOPIC } from "../../../../src/base/topics/coordinator-topic.js";
 import { setMappings } from "../../../../src/protocols/mqtt/service/mappings/change-mappings.js";
@@ -7,19 +7,29 @@ import type { MappingsChange } from "../../../../src/protocols/mqtt/state/mappin
 import { mqttOf } from "../../../../src/protocols/mqtt/state/mappings/mqtt-mappings.js";
 import type { SimBroker } from "../../../simulation/run/sim-broker.js";
 
+type Mapping = MappingsChange["mappings"][number];
+
 /**
  * Adds a mapping, and creates the coordinators. Fewer than the usual number save much of the time of a run.
  *
  * @throws QuireError
  */
-export async function prepareMqtt(
-  brokers: readonly SimBroker[],
-  mapping: MappingsChange["mappings"][number],
+export function prepareMqtt(brokers: readonly SimBroker[], mapping: Mapping, coordinators: number | "usual"): Promise<void> {
+  const { routing, process } = brokers.find(({ replicas }) => replicas?.get(METADATA_REPLICA_SET)?.serving) ?? {};
+  return new Promise((resolve, reject) => {
+    // An upgrade restarts the brokers meanwhile.
+    const refuse = (): void => reject(new QuireError("NOT_READY", "the controller has stopped"));
+    if (routing === undefined || process === undefined) return refuse();
+    process.onDeath(refuse);
+    prepareAt(routing, mapping, coordinators).then(resolve, reject);
+  });
+}
+
+async function prepareAt(
+  routing: NonNullable<SimBroker["routing"]>,
+  mapping: Mapping,
   coordinators: number | "usual",
 ): Promise<void> {
-  const routing =
-    brokers.find(({ replicas }) => replicas?.get(METADATA_REPLICA_SET)?.serving)?.routing ??
-    assert.fail("the cluster has a controller");
   const { version, mappings } = mqttOf(routing.view);
   const others = mappings.filter(({ filter }) => filter !== mapping.filter);
   await setMappings(

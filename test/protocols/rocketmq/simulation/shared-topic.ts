@@ -50,7 +50,7 @@ export function producer(stage: Stage): Cast {
     const kind = life.random.pick(["FIFO", "FIFO", "FIFO", "NORMAL", "DELAY"] as const) ?? "FIFO";
     const delayMs = kind === "DELAY" ? life.random.below(4_000) : undefined;
     const key = kind === "FIFO" ? drawKey(life, 6) : notForMqtt(newKey(life));
-    const terms = { mayRepeat: true, followsFences: kind === "FIFO", delayMs };
+    const terms = { mayRepeat: true, followsFences: kind === "FIFO", delayMs, mayDelayAll: kind === "DELAY" };
     const sent = stage.ledger.begin(key, kind === "DELAY" ? "delayed" : "plain", terms);
     const nowMs = EPOCH_MS + Math.ceil(sent.sentMs);
     const systemProperties = {

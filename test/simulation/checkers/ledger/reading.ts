@@ -13,6 +13,8 @@ export interface Guarantee {
   /** Whether it gets a delayed record only when that is due, and an expired one not at all. */
   readonly hasDelays?: boolean;
   readonly hasExpiry?: boolean;
+  /** Its protocol rounds the time to live up to a multiple of this. */
+  readonly expiryUnitMs?: number;
   /** Whether a delayed record that becomes due may overtake the waiting records of its key in another partition. */
   readonly lateMayOvertake?: boolean;
   /** Its filter, in the words of the test. */
@@ -135,12 +137,13 @@ export class Reading {
   }
 
   #checkDelivery(value: string, { atMs, askedMs, count }: Start): void {
-    const { delivery, hasDelays, hasExpiry, wants } = this.#guarantee;
+    const { delivery, hasDelays, hasExpiry, expiryUnitMs = 1, wants } = this.#guarantee;
     const { byValue, slackMs } = this.#records;
     const sent = byValue.get(value);
     if (sent === undefined || sent.outcome === "failed")
       throw this.#violation("a refused record is not delivered", `no ${value}`, "it was delivered");
-    const { delayMs, expiresMs = Number.POSITIVE_INFINITY, mayRepeat, delaysAll } = sent.terms;
+    const { delayMs, expiresMs: statedMs = Number.POSITIVE_INFINITY, mayRepeat, delaysAll } = sent.terms;
+    const expiresMs = Math.max(1, Math.ceil(statedMs / expiryUnitMs)) * expiryUnitMs;
     const unwanted = (invariant: string, why: string): Violation =>
       this.#violation(invariant, `no ${nameOf(sent)}, ${why}`, `it was delivered at ${Math.round(atMs)} ms`);
     if (wants?.(sent) === false) throw unwanted("a filter holds", "which it does not match");

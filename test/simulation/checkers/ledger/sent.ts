@@ -19,6 +19,8 @@ export interface Terms {
   readonly expiresMs?: number | undefined;
   /** Whether the delay holds for every reader, because the record enters the log only when it is due. */
   readonly delaysAll?: boolean;
+  /** Whether that depends on the readers of the topic. */
+  readonly mayDelayAll?: boolean;
 }
 
 /** One record that a writer has tried to send. */

@@ -90,7 +90,9 @@ export async function readRange(life: ClientLife, context: KeyedContext): Promis
   await life.pause(random.between(0, PAUSE_MS_MAX));
   const partition = random.below(plan.topic.partitions);
   const end = observer.acknowledgedEnds[partition] ?? 0;
-  const from = random.oneIn(3) ? 0 : random.below(end + 1);
+  const starts = await life.quire.topic(KEYED).offsets("earliest", { partitions: [partition] });
+  const start = Math.min(end, starts.get(partition) ?? 0);
+  const from = random.oneIn(3) ? start : start + random.below(end - start + 1);
   await readPartition(life, context, {
     partition,
     from,

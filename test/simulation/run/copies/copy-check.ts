@@ -97,7 +97,8 @@ export class CopyCheck {
     const transactions = new Set(copied.flatMap(({ terms }) => terms.transaction ?? []));
     for (const sent of ledger.byValue.values()) {
       if (span.beganMs === undefined || reading.started.has(sent.value)) continue;
-      const isEarlier = sent.acknowledgedMs < span.beganMs && sent.terms.delaysAll !== true;
+      const mayWaitElsewhere = sent.terms.delaysAll === true || sent.terms.mayDelayAll === true;
+      const isEarlier = sent.acknowledgedMs < span.beganMs && !mayWaitElsewhere;
       if (isEarlier) throw this.#lacks("a copy has every earlier record", sent);
       if (transactions.has(sent.terms.transaction ?? {})) throw this.#lacks("a copy has whole transactions", sent);
     }
