@@ -68,11 +68,11 @@ export type ReceiveHandler = (
 /** Drops the command and returns false if the client lags or the stream has ended. */
 export type SendCommand = (command: Init<TelemetryCommand>) => boolean;
 
-/** The returned function gets the client's commands one at a time. A rejection ends the stream with its status. */
+/** The returned function gets the client's commands one at a time. A rejection ends the stream, like `fail`. */
 export type TelemetryHandler = (
   edge: RocketmqEdge,
   call: RocketmqCall,
-  send: SendCommand,
+  stream: { readonly send: SendCommand; fail(error: unknown): void },
 ) => (command: TelemetryCommand) => Promise<void>;
 
 export type RocketmqHandlers = { readonly [Name in UnaryName]?: UnaryHandler<Name> } & {

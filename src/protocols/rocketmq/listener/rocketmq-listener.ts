@@ -14,7 +14,14 @@ import type { RocketmqRouting } from "../service/rocketmq-routing.js";
 import { clientIdIn, languageIn, sentAtIn, withNamespace } from "./call-headers.js";
 import { createConsumers } from "./consume/consumers.js";
 import { LOGIN_MESSAGES, secretOf } from "./credentials.js";
-import type { ReceiveHandler, RocketmqCall, RocketmqEdge, RocketmqSettings, TelemetryHandler } from "./edge.js";
+import type {
+  ReceiveHandler,
+  RocketmqCall,
+  RocketmqEdge,
+  RocketmqSettings,
+  SendCommand,
+  TelemetryHandler,
+} from "./edge.js";
 import {
   type Init,
   type Message,
@@ -191,7 +198,7 @@ function serveTelemetry(
         proceed();
       };
       stream.serve({ receive, halfClosed, writable: proceed, closed() {} }, UNSENT_COMMAND_BYTES_MAX);
-      const handle = open(edge, { ...stream.session, clientId: clientIdIn(metadata) }, (command) => {
+      const send: SendCommand = (command) => {
         if (!stream.writable) return false;
         stream.write(
           command,
@@ -202,7 +209,9 @@ function serveTelemetry(
           ),
         );
         return true;
-      });
+      };
+      const call = { ...stream.session, clientId: clientIdIn(metadata) };
+      const handle = open(edge, call, { send, fail: (error) => stream.fail(error) });
     })(grpcCall);
 }
 

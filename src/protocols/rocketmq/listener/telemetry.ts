@@ -1,5 +1,7 @@
 /** Telemetry, the stream on which a client gets its settings and shows that it lives. */
 import { onAbort } from "../../../base/on-abort.js";
+import type { Timer } from "../../../base/ports.js";
+import { stranded } from "../../../base/refusals.js";
 import { consumerSettings } from "./consume/consumer-settings.js";
 import { workerOf } from "./consume/worker-of.js";
 import type { RocketmqEdge, TelemetryHandler, UnaryHandler } from "./edge.js";
@@ -14,12 +16,16 @@ const SEND_BACKOFF = {
 } as const;
 /** The broker keeps the topics of a producer while its stream lasts. */
 const TOPICS_MAX = 10_000;
+const STRANDED_CHECK_MS = 2_000;
 
-export const telemetry: TelemetryHandler = (edge, call, send) => {
+export const telemetry: TelemetryHandler = (edge, call, { send, fail }) => {
+  const { view, clock } = edge.routing;
+  let strandedCheck: Timer | undefined;
   let detachProducer = (): void => {};
   call.signal.throwIfAborted();
   onAbort(call.signal, edge.routing.queues.pollers.connect(workerOf(call)));
   onAbort(call.signal, () => detachProducer());
+  onAbort(call.signal, () => strandedCheck?.cancel());
   return async (command) => {
     await call.turn({ requestsPerSecond: 1 });
     // A client's other commands answer questions that Quire never asks.
@@ -43,6 +49,8 @@ export const telemetry: TelemetryHandler = (edge, call, send) => {
     const detachFormer = detachProducer;
     detachProducer = attachProducer(edge, settings, call, send);
     detachFormer();
+    // The checks of half messages cannot reach a producer through a stranded broker. Its next stream may find another.
+    strandedCheck ??= clock.every(STRANDED_CHECK_MS, () => view.endsWaits && fail(stranded(view.self)));
     answer(producerSettings(edge, settings.publishing));
   };
 };
