@@ -40,7 +40,7 @@ export class LinkCalls<Request, Answer> {
         throw new QuireError("BROKER_UNREACHABLE", `broker ${to} is not connected`, { details: { nodeId: to } });
       const timer = clock.after(timeoutMs, () => {
         this.#waiting.delete(id);
-        reject(new QuireError("DEADLINE", `broker ${to} did not answer within ${timeoutMs} ms`));
+        reject(new QuireError("DEADLINE", `broker ${to} did not answer within ${Math.round(timeoutMs)} ms`));
       });
       this.#waiting.set(id, (answer) => {
         this.#waiting.delete(id);

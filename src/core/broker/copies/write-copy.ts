@@ -167,7 +167,7 @@ function append(options: WriteCopyOptions, at: CopyWrite, { replica, entries, ti
     );
   return options.deadlines.within<void>(
     timeoutMs,
-    () => unknown(`was not confirmed within ${timeoutMs} ms`),
+    () => unknown(`was not confirmed within ${Math.round(timeoutMs)} ms`),
     (resolve, reject) =>
       proposeInRow(options, replica, entries, (failure, isPartial) => {
         options.inflight.give(bytes);

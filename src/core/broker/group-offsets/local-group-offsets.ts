@@ -221,7 +221,7 @@ function notConfirmed(
   if (isWithdrawn) {
     return new QuireError(
       "QUORUM_UNAVAILABLE",
-      `too few replicas of ${topic}/${partition} answered within ${ms} ms; nothing was committed`,
+      `too few replicas of ${topic}/${partition} answered within ${Math.round(ms)} ms; nothing was committed`,
       {
         details,
         retryAfterMs: 500,
@@ -230,7 +230,7 @@ function notConfirmed(
   }
   return new QuireError(
     "WRITE_OUTCOME_UNKNOWN",
-    `the commit for ${topic}/${partition} was not confirmed within ${ms} ms; sending it again does no harm`,
+    `the commit for ${topic}/${partition} was not confirmed within ${Math.round(ms)} ms; sending it again does no harm`,
     {
       details,
     },

@@ -111,7 +111,7 @@ export function proposeTrim(
 const late = ({ topic, partition }: TopicPartition, timeoutMs: number): QuireError =>
   new QuireError(
     "WRITE_OUTCOME_UNKNOWN",
-    `the trim of ${topic}/${partition} was not confirmed within ${timeoutMs} ms; repeating it does no harm`,
+    `the trim of ${topic}/${partition} was not confirmed within ${Math.round(timeoutMs)} ms; repeating it does no harm`,
     {
       details: { topic, partition },
     },

@@ -135,7 +135,7 @@ export class PendingProduce implements Expiring, AdmittedBatch {
     this.#answer(
       new QuireError(
         "WRITE_OUTCOME_UNKNOWN",
-        `the batch for ${topic}/${partition} was not confirmed within ${timeoutMs} ms; ` +
+        `the batch for ${topic}/${partition} was not confirmed within ${Math.round(timeoutMs)} ms; ` +
           `the batch may or may not have been written, ${remedy}`,
         {
           details: { topic, partition, timeoutMs },

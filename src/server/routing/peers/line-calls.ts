@@ -49,7 +49,7 @@ export function askOverLine(
       ended: giveUp,
     });
     const timer = clock.after(timeoutMs, () =>
-      giveUp(new QuireError("DEADLINE", `broker ${to} has not answered within ${timeoutMs} ms; try again`)),
+      giveUp(new QuireError("DEADLINE", `broker ${to} has not answered within ${Math.round(timeoutMs)} ms; try again`)),
     );
     const unwatch = onAbort(signal, () => giveUp(cancelled()));
   });
