@@ -60,8 +60,8 @@ export const hasQuorum = (configuration: Configuration, counts: (voter: Member) 
   quorumSetsOf(configuration).every(({ voters, w, r }) => voters.filter(counts).length >= Math.max(w, r));
 
 /**
- * Whether a replica set has no leader on these brokers, and too few voters there to elect one. A replica that does not
- * run counts as a voter, unless a fault has damaged its disk.
+ * Whether a replica set has too few voters on these brokers to elect a leader and commit. A replica that does not run
+ * counts as a voter, unless a fault has damaged its disk.
  */
 export function lacksSoundQuorum(core: readonly SimBroker[], damaged: ReadonlySet<SimBroker>): boolean {
   return [...replicasBySet(managersOf(core)).values()].some((replicas) => {
@@ -70,7 +70,7 @@ export function lacksSoundQuorum(core: readonly SimBroker[], damaged: ReadonlySe
       const replica = replicas.find((each) => each.replicaId === replicaId);
       return broker !== undefined && (replica === undefined ? !damaged.has(broker) : !isInDoubt(replica));
     };
-    return !replicas.some(({ serving }) => serving) && !hasQuorum(newestOf(replicas).configuration, isSound);
+    return !hasQuorum(newestOf(replicas).configuration, isSound);
   });
 }
 

@@ -7,6 +7,8 @@ import type { ClusterSimulation } from "./cluster-simulation.js";
 import type { SimBroker } from "./sim-broker.js";
 
 const STEP_MS_MAX = 6_000;
+/** Mixed runs are short. */
+const MIXED_STEP_MS_MAX = 1_000;
 const NEW_RUN = -1;
 
 export interface Snapshot {
@@ -46,7 +48,8 @@ export class Rollbacks {
 
   #stepLater(): void {
     const { world, plan } = this.#simulation;
-    world.after(this.#random.between(1, STEP_MS_MAX) * plan.pace, "rollback", () => {
+    const stepMsMax = plan.mix === undefined ? STEP_MS_MAX : MIXED_STEP_MS_MAX;
+    world.after(this.#random.between(1, stepMsMax) * plan.pace, "rollback", () => {
       if (this.#isOver) return;
       if (this.#snapshot === undefined) this.#takeSnapshot();
       else this.#restore(this.#snapshot);

@@ -27,6 +27,7 @@ interface CallsOptions {
 /** The default of the official clients, and a time within which the broker gives up first. */
 const CALL_MS = [3_000, 8_000];
 const RECONNECT_MS = 500;
+const DRAIN_MS = 10_000;
 /** Besides these, faults explain only the codes of server errors. */
 const USUAL_CODES: readonly number[] = [Code.OK, Code.MESSAGE_NOT_FOUND, Code.TOO_MANY_REQUESTS];
 
@@ -38,21 +39,19 @@ const CHANNEL = {
 
 const brokerOf = new WeakMap<Channel, Surroundings["brokers"][number]>();
 
-/** The health check of a load balancer takes out a broker that stays silent for good. */
+/** The health check of a load balancer takes out a broker that stays silent for good, or is no member. */
 function isSilent(channel: Channel): boolean {
-  const fault = brokerOf.get(channel)?.lastingFault;
-  return fault === "paused" || fault === "without power";
+  const { isOff = false, lastingFault } = brokerOf.get(channel) ?? {};
+  return isOff || lastingFault === "paused" || lastingFault === "without power";
 }
 
-/** Returns a channel to each broker that has started. */
+/** Returns a channel to each broker. */
 export const dialAll = ({ network, brokers }: Surroundings, process: SimProcess): Channel[] =>
-  brokers
-    .filter(({ isOff }) => !isOff)
-    .map((broker) => {
-      const channel = network.portsOf(process).dial(`${broker.machine.name}:8081`, CHANNEL);
-      brokerOf.set(channel, broker);
-      return channel;
-    });
+  brokers.map((broker) => {
+    const channel = network.portsOf(process).dial(`${broker.machine.name}:8081`, CHANNEL);
+    brokerOf.set(channel, broker);
+    return channel;
+  });
 
 /** The calls of one client process. Each goes to any broker, like behind a load balancer. */
 export class RocketmqCalls {
@@ -95,7 +94,14 @@ export class RocketmqCalls {
 
   /** Keeps a telemetry stream open for the life of the process. */
   announce(settings: Init<Proto<"Settings">>, onCommand: (command: Proto<"TelemetryCommand">) => void): void {
-    const stream = openBidi(this.#channel(), messagingService.Telemetry, { metadata: this.#metadata });
+    const channel = this.#channel();
+    const stream = openBidi(channel, messagingService.Telemetry, { metadata: this.#metadata });
+    // Without `clients.failFast`, a load balancer has to end the streams of a broker that stays cut off.
+    const { config } = brokerOf.get(channel) ?? {};
+    const drain = this.#options.process.clock.every(DRAIN_MS, () => {
+      if (brokerOf.get(channel)?.lastingFault !== undefined && config?.clients.failFast === false) stream.cancel();
+    });
+    stream.on("status", () => drain.cancel());
     stream.on("data", (command: Proto<"TelemetryCommand">) => {
       if ((command.status?.code ?? Code.OK) === Code.OK) onCommand(command);
       else stream.cancel();

@@ -5,7 +5,7 @@ import type { BrokenLink } from "../broken-link.js";
 import type { ClusterSimulation } from "../cluster-simulation.js";
 import { hasQuorum, lacksSoundQuorum } from "../cluster-state.js";
 import type { FaultInjector } from "../fault-injector.js";
-import { machinesOf, racksOf } from "../machines.js";
+import { besideOf, machinesOf, racksOf } from "../machines.js";
 import type { SimBroker } from "../sim-broker.js";
 
 /** What the brokers outside the core stay. */
@@ -46,7 +46,7 @@ export class LastingFaults {
   readonly #random: RandomStream;
   #outside: readonly SimBroker[] = [];
   readonly #repairs: (() => void)[] = [];
-  /** The last time at which the core had a leader, or the voters to elect one, for every replica set. */
+  /** The last time at which the core had a quorum of every replica set. */
   #ableMs: number;
 
   constructor(simulation: ClusterSimulation, parts: LastingFaultsParts) {
@@ -101,7 +101,7 @@ export class LastingFaults {
     this.#outside = [];
   }
 
-  /** Takes racks, machines and single brokers in a random order, as long as the rest has all quorums. */
+  /** Takes racks, machines and single brokers in a random order, as long as the rest has all quorums and the time. */
   #chooseOutside(): SimBroker[] {
     const { brokers, observer } = this.#simulation;
     const members = brokers.filter(({ isOff }) => !isOff);
@@ -111,9 +111,18 @@ export class LastingFaults {
     for (const { group } of ranked.sort((a, b) => a.rank - b.rank)) {
       const rest = core.filter((broker) => !group.includes(broker));
       const isInRest = ({ nodeId }: { readonly nodeId: number }): boolean => rest.some((one) => one.nodeId === nodeId);
-      if (observer.configurations().every((configuration) => hasQuorum(configuration, isInRest))) core = rest;
+      const hasQuorums = observer.configurations().every((configuration) => hasQuorum(configuration, isInRest));
+      if (hasQuorums && this.#knowsTime(rest, members)) core = rest;
     }
     return members.filter((broker) => !core.includes(broker));
+  }
+
+  /** Delays and retries wait while most machines are away or have a wrong clock. */
+  #knowsTime(core: readonly SimBroker[], members: readonly SimBroker[]): boolean {
+    const { brokers, plan } = this.#simulation;
+    const wrong = plan.wrongClock && brokers[plan.wrongClock.broker];
+    const right = machinesOf(core).filter((machine) => wrong === undefined || !besideOf(wrong, machine).length);
+    return 2 * right.length > machinesOf(members).length;
   }
 
   #inject(broker: SimBroker, fault: LastingFault): void {

@@ -25,7 +25,7 @@ export const clusterFeatures: readonly Feature[] = [
   },
   {
     name: "operations",
-    paths: ["movedReplicas", "removedBrokers", "rebuiltBrokers"],
+    paths: ["changes to the cluster", "movedReplicas", "removedBrokers", "rebuiltBrokers"],
     plan: (plan, { random }) => ({ ...plan, operations: drawOperations(random) }),
   },
   { name: "sick disks", oldestLevel: 1, paths: ["sick disk", "hung disk", "failing disk", "filled disk"] },
@@ -39,6 +39,7 @@ export const clusterFeatures: readonly Feature[] = [
   { name: "wrong clock", paths: ["wrong clock"] },
   {
     name: "lasting faults",
+    alsoOnceIn: 5,
     oldestLevel: 1,
     paths: ["cores that served", "cores in doubt", ...LASTING_FAULTS.map((fault) => `stays ${fault}`)],
     plan: withSpareReplica,

@@ -13,7 +13,7 @@ export const SHARED = "common";
 export interface Feature {
   /** For `--only`, so it has no comma. */
   readonly name: string;
-  /** Of the seeds whose round has not planned it, one in this many has it too: for a feature that affects all others. */
+  /** Of the seeds whose round has not planned it, one in this many has it too: for one that affects all others. */
   readonly alsoOnceIn?: number;
   /** Features that come with it. */
   readonly needs?: readonly string[];

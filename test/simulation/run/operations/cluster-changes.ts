@@ -42,9 +42,11 @@ export class ClusterChanges {
     this.#random = world.random("cluster changes");
     const work = async (life: ClientLife): Promise<void> => {
       const operations = life.quire.admin;
+      const figures = simulation.tally.protocol;
       await this.#join();
       while (!this.#areFaultsOver) {
-        await this.#hasSucceeded(() => this.#random.pick(this.#choices(operations))?.());
+        if (await this.#hasSucceeded(() => this.#random.pick(this.#choices(operations))?.()))
+          figures["changes to the cluster"] = (figures["changes to the cluster"] ?? 0) + 1;
         await life.pause(2 * this.#random.fraction() * pauseMs * plan.pace);
       }
       // A request to resume a broker may have arrived late.
