@@ -1,3 +1,4 @@
+import { limits } from "../../base/limits.js";
 import { targetOf } from "../../base/topics/companion-topic.js";
 import { directSourcesOf } from "../../base/topics/source-topics.js";
 import type { MetadataChange } from "./metadata/metadata-change.js";
@@ -39,6 +40,8 @@ export class SourceTopics {
   /** The name counts even if this broker does not know the topic yet. */
   #directOf(name: string): readonly string[] {
     const topic = targetOf(name);
+    // A name is not checked yet. One as long as a request could show a chain of sources that takes minutes to follow.
+    if (topic.length > limits.topicNameLength) return NO_SOURCES;
     return this.#direct.get(topic) ?? directSourcesOf(topic);
   }
 }
