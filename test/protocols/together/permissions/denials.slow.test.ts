@@ -103,6 +103,14 @@ test("a policy that removes messages must not match a denied queue that is decla
   await shop.policy(".*", { "consumer-timeout": 1 });
 });
 
+test("a policy that removes messages must not hide behind another one, which its user could delete", async () => {
+  await using stage = await startStage(["alter vhost /", "deny read queue /:payroll"]);
+  const { shop } = stage;
+  const cover = { name: "cover", pattern: "^payroll$", priority: 9, definition: { "consumer-timeout": 1 } };
+  await shop.quire.amqp().declare("policy", cover);
+  await assert.rejects(shop.policy("^payroll$", { "message-ttl": 1 }), { message: /narrow its pattern/ });
+});
+
 test("a pattern may match a prefix unless its form excludes that", () => {
   for (const pattern of ["", "x", "^h", "^hr\\.\\d+", "^x?hr", "^x|hr", "^(x|hr.*)$", "(?i)^HR", "^(?!hr\\.x)"])
     assert.equal(mayMatchPrefix(pattern, "hr."), true, pattern);

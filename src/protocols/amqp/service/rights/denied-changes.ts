@@ -58,7 +58,7 @@ export function checkPolicyChange(
     const policy = given && revised(given, routing.view.featureLevel);
     const table = new PolicyTable();
     yield* visitEach(amqp.policies(vhost), (other) => other.name !== name && table.set(other));
-    if (policy !== undefined) table.set(policy);
+    const matches = policy && table.set(policy);
     yield* visitEach(amqp.queues(vhost), (queue) => {
       const { type } = queue.rules;
       const before = amqp.policyFor(type, queue);
@@ -66,9 +66,9 @@ export function checkPolicyChange(
       const rulesWith = (each: PolicySpec | undefined): string => JSON.stringify(queueRulesOf(queue.arguments, each));
       if (before !== after && rulesWith(before) !== rulesWith(after)) needed.push(...toGovern(routing, queue, after));
     });
-    if (policy === undefined) return;
+    if (policy === undefined || matches === undefined) return;
     yield* visitEach(call.permissions?.rules ?? [], (rule) =>
-      needed.push(...toGovernLater(routing, policy, table, rule)),
+      needed.push(...toGovernLater(routing, policy, matches, rule)),
     );
   });
 }
@@ -110,9 +110,15 @@ function toGovern(routing: AmqpRouting, queue: StoredQueueInfo, policy: PolicySp
 
 /**
  * A policy also governs temporary queues, and those that are declared later. Nobody can check its user then without
- * refusing the declaration of another, so the names in its denials are checked now.
+ * refusing the declaration of another, so the names in its denials are checked now. A policy of higher priority is no
+ * protection, because it can be deleted.
  */
-function toGovernLater(routing: AmqpRouting, policy: PolicySpec, table: PolicyTable, rule: AccessRule): Permission[] {
+function toGovernLater(
+  routing: AmqpRouting,
+  policy: PolicySpec,
+  matches: (type: QueueType, name: string) => boolean,
+  rule: AccessRule,
+): Permission[] {
   if (!rule.deny) return [];
   const { vhost, pattern } = policy;
   const types = targetsOf(policy).filter((target) => target !== "exchange");
@@ -123,8 +129,7 @@ function toGovernLater(routing: AmqpRouting, policy: PolicySpec, table: PolicyTa
   const isGoverned = (name: string): boolean =>
     name.endsWith("*")
       ? mayMatchPrefix(pattern, name.slice(0, -1))
-      : amqpOf(routing.view).queue({ vhost, name }) === undefined &&
-        types.some((type) => table.policyFor(type, name) === policy);
+      : amqpOf(routing.view).queue({ vhost, name }) === undefined && types.some((type) => matches(type, name));
   if (!queueNamesIn(routing, vhost, rule).some(isGoverned)) return [];
   const why = `policy '${policy.name}' could remove the messages of such a queue; narrow its pattern, as in ^orders\\.`;
   return [{ operation, resource: rule.resource, name: rule.name, why }];
