@@ -26,6 +26,8 @@ interface Puller {
   readonly kind: Consumer["kind"] | undefined;
   /** Whether it is sure to pull every queue of the topic, so that a wait for its own pulls ends. */
   readonly pullsAll: boolean;
+  /** Whether its first heartbeat has yet to arrive. Push consumers and lite pull consumers are sure to send one. */
+  readonly isAwaited?: boolean;
 }
 
 /** Returns `held` if the queue still waits when the time of the pull is over. A cursor is released only once. */
@@ -43,7 +45,10 @@ function pullerOf({ edge, request, peer }: HeldPull): Puller {
   const members = consumersOf(edge.routing.groups.group(request.group));
   const consumer = groupConnectionOf(edge, peer).consumerIn(request.group) ?? members[0];
   // The next heartbeat of a lite pull consumer shows whether it is an exception.
-  if (consumer === undefined) return { kind: request.isLite ? "pull" : undefined, pullsAll: request.isLite };
+  if (consumer === undefined) {
+    const isAwaited = request.waitMs > 0 && (request.isLite || request.expression === undefined);
+    return { kind: request.isLite ? "pull" : undefined, pullsAll: request.isLite, isAwaited };
+  }
   const { kind, subscriptions } = consumer;
   const getsAllQueues = kind === "broadcast" || (request.isLite && members.length <= 1);
   const subscribes = subscriptions.some(({ topic }) => topic === request.topic);
@@ -58,6 +63,7 @@ function pullerOf({ edge, request, peer }: HeldPull): Puller {
 function judgeStart({ edge, request, peer }: HeldPull, puller: Puller, cursor: QueueCursor): Verdict | undefined {
   const positions = queuePositionsOf(edge, peer);
   if (!positions.isStarting(request)) return undefined;
+  if (puller.isAwaited === true && request.offset > cursor.earliest) return "held";
   if (puller.kind === "broadcast" && puller.pullsAll && request.offset > cursor.earliest) {
     const ancestors = ancestorsOf(edge.routing.view.topic(request.topic) ?? {}, request.partition);
     const areNew = ancestors.map(({ partition }) => positions.beginsWith(request, partition));

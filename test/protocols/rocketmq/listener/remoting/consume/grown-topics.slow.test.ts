@@ -67,6 +67,20 @@ test("a broadcasting consumer begins a child at its first message, unless it beg
   assert.deepEqual([await nextAfterAsking("Resumed", [1]), await nextAfterAsking("Fresh", [1, 0])], [0, 1]);
 });
 
+test("a broadcasting consumer begins a child at its first message also if its first heartbeat is late", async () => {
+  const group = "Late";
+  const consumer = new GroupConsumer(mq.remoting, "a", { group, data: BROADCASTING });
+  const pullChild = async () => {
+    const options = { group, filter: null, fields: { queueId: 1, subVersion: 1 }, waitMs: 1_000 };
+    return (await Promise.all([pullFrom(consumer.client, "jobs", 1, options), mq.cluster.clock.advance(1_500)]))[0].next;
+  };
+  await consumer.client.request(RequestCode.GET_MAX_OFFSET, { topic: "jobs", queueId: 1 });
+  await pullFrom(consumer.client, "jobs", 2, { group });
+  await pullChild();
+  await consumer.join();
+  assert.equal(await pullChild(), 0);
+});
+
 test("a pull consumer that stores only its start gets the child after the time for a first commit", async () => {
   const { consumer, codeAfter } = await join("Pull", PULLING);
   await consumer.commit(0, 0);
