@@ -1,4 +1,5 @@
 /** The requests with which brokers find out whether a fetch may begin a child of a growth. */
+import { SharedCalls } from "../../../base/algorithms/shared-calls.js";
 import { countdown, ownCall } from "../../../base/call-context.js";
 import { QuireError, toRefusal } from "../../../base/errors.js";
 import { HELD_FETCHES_LEVEL } from "../../../base/feature-level.js";
@@ -53,9 +54,7 @@ export function defineFetchCalls(routing: Routing): FetchCalls {
     kind: "kafka-fetches",
     answer: ({ queries }) => fetchesHere(routing, positions, queries),
   });
-  return {
-    positions,
-    async findClaims(clientId, children) {
+  const askCoordinators: FetchCalls["findClaims"] = async (clientId, children) => {
       const call = ownCall(countdown(clock, CLAIMS_MS_MAX));
       const hasGroups = (): boolean => view.topic(KAFKA_GROUPS_TOPIC) !== undefined;
       const failure = hasGroups() ? undefined : await confirmTopic(routing, KAFKA_GROUPS_TOPIC, call).catch(toRefusal);
@@ -70,7 +69,13 @@ export function defineFetchCalls(routing: Routing): FetchCalls {
       if (outcomes instanceof QuireError) return { claims: [], isComplete: false };
       const answers = outcomes.filter((outcome): outcome is Claim[] => !(outcome instanceof QuireError));
       return { claims: answers.flat(), isComplete: answers.length === requests.length };
-    },
+    };
+  // Hundreds of groups may have the default client id. Each question then concerns all of them.
+  const claimCalls = new SharedCalls<FoundClaims>();
+  return {
+    positions,
+    findClaims: (clientId, children) =>
+      claimCalls.run(JSON.stringify([clientId, children]), () => askCoordinators(clientId, children)),
     async findFetches(queries) {
       const call = ownCall(countdown(clock, FETCHES_MS_MAX));
       const connected = view.brokers().filter(({ nodeId }) => view.isAlive(nodeId));
