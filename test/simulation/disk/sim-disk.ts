@@ -196,10 +196,12 @@ export class SimDisk {
       this.#count("database-damage", `${path}: ${database.damage(this.random)}`);
   }
 
-  /** Kills the child processes of the open databases for which `isChosen` is true. */
+  /** Kills the child processes of the open databases for which `isChosen` is true, unless the other copy is damaged. */
   endDatabaseProcesses(isChosen: Where = () => this.#processRandom.oneIn(2)): void {
     for (const [path, database] of this.#databases) {
       if (database.holder?.isAlive !== true || !isChosen(path)) continue;
+      const other = this.#databases.get(path.endsWith("-copy") ? path.slice(0, -"-copy".length) : `${path}-copy`);
+      if (other?.isDamaged === true) continue;
       this.#count("database-process-ended", path);
       database.endProcess?.();
     }

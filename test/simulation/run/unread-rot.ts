@@ -40,7 +40,8 @@ export class UnreadRot {
     const { world, brokers, observer, tally } = this.#simulation;
     const random = world.random("unread rot");
     const running = brokers.filter(({ isRunning }) => isRunning);
-    const only = random.pick(running);
+    // The cycle may find that both databases of a broker are damaged. That broker then loses all its replicas.
+    const only = running.find(({ machine }) => observer.areDatabasesDamaged(machine)) ?? random.pick(running);
     // Earlier damage that no read has found could be in the same entry as the new one.
     const isDamaged = ({ broker, replica }: Copy): boolean => damagedFilesOf(broker.disk, replica).length > 0;
     const taken = new Set<string>();
