@@ -19,6 +19,7 @@ import type { GrowthOutlook } from "./messages.js";
 const GROUPS_MAX = 100;
 const CONNECTIONS_MAX = 1_000;
 const NAMES_MAX = 5;
+const LINES_MAX = 10;
 /** Releases before 0.4.0 have no version in their user agent. */
 const ORDERLY_READER = /^quiremq\//;
 
@@ -31,11 +32,11 @@ export async function growthOutlook(quire: Quire, topic: string): Promise<Growth
       return [];
     });
   const groups = await unless("Consumer groups", groupsOf(quire, topic, unknown));
-  const describe = ({ group, kafka }: GroupStatistics) => quire.groups().describe(group, { kafka: kafka === true });
-  const [described, connections, queues, ...notes] = await Promise.all([
-    unless("The members of groups", Promise.all(groups.filter(({ members }) => members > 0).map(describe))),
+  const [described, connections, queues, partitions, ...notes] = await Promise.all([
+    unless("The members of groups", activeGroupsOf(quire, topic, groups)),
     unless("Writers and readers", connectionsOf(quire, topic, unknown)),
     unless("Queue groups", quire.queues({ topic })),
+    unless("Partitions", quire.topic(topic).partitions()),
     ...protocolGrowthNotes.map(({ subject, find }) => unless(subject, find(quire, topic))),
   ]);
   const streams = described.filter(({ kafka }) => kafka?.assignor === "stream").map(({ name }) => name);
@@ -51,11 +52,54 @@ export async function growthOutlook(quire: Quire, topic: string): Promise<Growth
       ...unorderedClients(having(connections, "keyedWrites", topic), loners),
       ...streams.map((name) => `Kafka Streams application ${printable(name)}: its state stays in the old partitions`),
     ],
-    notes: [...queues.flatMap(unorderedQueue), ...notes.flat(), ...unknown],
-    waiting: [...waitingGroups, ...queues.flatMap(waitingQueue)],
+    notes: [
+      ...shortened(described.flatMap((group) => withoutOffsets(group, topic))),
+      ...keylessMessages(queues, partitions),
+      ...shortened(queues.flatMap(unorderedQueue)),
+      ...notes.flat(),
+      ...unknown,
+    ],
+    waiting: shortened([...waitingGroups, ...queues.flatMap(waitingQueue)]),
     isComplete: unknown.length === 0,
   };
 }
+
+const shortened = (lines: readonly string[]): readonly string[] =>
+  lines.length <= LINES_MAX + 1
+    ? lines
+    : [...lines.slice(0, LINES_MAX), `and ${formatCount(lines.length - LINES_MAX)} more groups`];
+
+/** The statistics lack a Kafka group until it has committed, and until their next measurement. */
+async function activeGroupsOf(
+  quire: Quire,
+  topic: string,
+  measured: readonly GroupStatistics[],
+): Promise<GroupDescription[]> {
+  const own = measured.filter(({ members, kafka }) => members > 0 && kafka !== true);
+  const ofKafka = (await quire.groups().list({ withKafka: true }))
+    .filter(({ members, kafka, topics }) => members > 0 && kafka !== undefined && topics.includes(topic))
+    .slice(0, GROUPS_MAX);
+  return await Promise.all([
+    ...own.map(({ group }) => quire.groups().describe(group)),
+    ...ofKafka.map(({ name }) => quire.groups().describe(name, { kafka: true })),
+  ]);
+}
+
+/** New partitions cause a rebalance, in which most clients forget their positions. */
+const withoutOffsets = ({ name, kafka, partitions }: GroupDescription, topic: string): string[] =>
+  kafka === undefined || partitions.some((each) => each.topic === topic && each.committed !== undefined)
+    ? []
+    : [
+        `Kafka group ${printable(name)} has committed no offset. It will rebalance, and may then begin again ` +
+          "at auto.offset.reset, which skips or repeats records.",
+      ];
+
+const keylessMessages = (queues: readonly QueueDescription[], partitions: readonly unknown[]): string[] =>
+  partitions.length === 1 &&
+  queues.some(({ amqpQueue }) => amqpQueue !== undefined) &&
+  queues.some(({ amqpQueue, order }) => amqpQueue === undefined && order === "key")
+    ? ["Unless amqp.keysInOnePartition is on, AMQP messages have no key yet, so ordered queue groups do not order them."]
+    : [];
 
 /** RocketMQ's FIFO groups are queue groups with order by key. */
 const keepsOrder = ({ order, amqpQueue }: QueueDescription): boolean => order === "key" || amqpQueue !== undefined;

@@ -74,6 +74,9 @@ test("new groups get all partitions at once: one without commits reads in order,
   await until(() => dump.seen.count >= 5 * KEYS.length && listener.seen.count >= KEYS.length, "all is read");
   assert.deepEqual(dump.seen.rounds, Array(KEYS.length).fill([0, 1, 2, 3, 4]));
   assert.deepEqual(listener.seen.rounds, Array(KEYS.length).fill([4]));
+  const { unordered, notes } = await growthOutlook(cluster.quire, "orders");
+  assert.deepEqual(unordered, []);
+  assert.match(notes.join("\n"), /^Kafka group dump has committed no offset.*\nKafka group listener has/);
 });
 
 test("a Streams application and a consumer without a group are named, and a new group is not sent back", async () => {
