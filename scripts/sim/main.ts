@@ -2,6 +2,7 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import yargs, { type Options } from "yargs";
 import { hideBin } from "yargs/helpers";
+import { suggestions } from "../../src/base/text/suggest.js";
 import type { Violation } from "../../test/simulation/checkers/violation.js";
 import { BUG_SEEDS } from "../../test/simulation/run/bug-seeds.js";
 import { ClusterSimulation } from "../../test/simulation/run/cluster-simulation.js";
@@ -235,9 +236,17 @@ function namesOf(text: string): string[] {
     .map((name) => name.trim())
     .filter((name) => name !== "");
   const unknown = names.find((name) => !MIX_NAMES.includes(name));
-  if (unknown !== undefined) throw new Error(`--only contains ${JSON.stringify(unknown)}; use ${MIX_NAMES.join(", ")}`);
-  if (!canMeet(names)) throw new Error("--only contains features that exclude each other");
+  if (unknown !== undefined) {
+    const similar = suggestions(unknown, MIX_NAMES);
+    refuse(`--only contains ${JSON.stringify(unknown)}; use ${(similar.length > 0 ? similar : MIX_NAMES).join(", ")}`);
+  }
+  if (!canMeet(names)) refuse("--only contains features that exclude each other");
   return names;
+}
+
+function refuse(message: string): never {
+  console.error(message);
+  process.exit(2);
 }
 
 function newSeed(): number {
@@ -256,9 +265,7 @@ function seedsOf(text: string): readonly number[] {
   if (random !== null) return seedsFrom(newSeed(), Number(random[1]));
   const range = /^(\d+)\.\.(\d+)$/.exec(text);
   const [first, last] = [Number(range?.[1] ?? text), Number(range?.[2] ?? text)];
-  if (!Number.isSafeInteger(first) || !Number.isSafeInteger(last) || last < first) {
-    console.error(`--seeds contains ${JSON.stringify(text)}; use FIRST..LAST, random:COUNT or found`);
-    process.exit(2);
-  }
+  if (!Number.isSafeInteger(first) || !Number.isSafeInteger(last) || last < first)
+    refuse(`--seeds contains ${JSON.stringify(text)}; use FIRST..LAST, random:COUNT or found`);
   return seedsFrom(first, last - first + 1);
 }

@@ -1,3 +1,4 @@
+import { plural } from "../../src/base/text/format.js";
 import { coverageOf, type Reach } from "../../test/simulation/run/mix/coverage.js";
 import type { Mode, PlanOptions } from "../../test/simulation/run/plan.js";
 import { simulatedClients } from "../../test/simulation/run/simulated-clients.js";
@@ -23,6 +24,9 @@ export function summaryOf({ seeds, violations, tally, realMs }: Total): string {
   const hours = tally.simulatedMs / HOUR_MS;
   const pace = realMs === undefined ? "" : ` in ${figure(realMs / 1_000)} s`;
   const { jobCalls, repeatedCalls, lostLeases, deadLetters, carried } = tally;
+  const logs =
+    `${figure(tally.acknowledged)} acknowledgements checked, ${figure(tally.merged)} merged entries, ` +
+    `${figure(tally.read)} records read, ${figure(tally.handled)} handled in groups with ${figure(tally.commits)} commits, `;
   const jobs =
     `${figure(jobCalls)} calls for jobs (${figure(repeatedCalls)} repeated, ${figure(lostLeases)} lost leases, ` +
     `${figure(deadLetters)} dead letters, ${figure(carried)} entries carried forward), `;
@@ -37,14 +41,12 @@ export function summaryOf({ seeds, violations, tally, realMs }: Total): string {
     `${figure(tally.views)} views compared), `;
   const workloads = (["protocol", "jobs", "tiers"] as const).map((workload) => {
     const counts = Object.entries(tally[workload]).map(([what, count]) => `${figure(count)} ${what}`);
-    return counts.length === 0 ? "" : `${workload.toUpperCase()} (${counts.join(", ")}), `;
+    return counts.length === 0 ? "" : `${workload === "protocol" ? "clients" : workload} (${counts.join(", ")}), `;
   });
   return (
-    `${figure(seeds)} seeds, ${hours.toFixed(2)} simulated hours${pace}, ${figure(tally.events)} events, ` +
+    `${plural(seeds, "seed")}, ${hours.toFixed(2)} simulated hours${pace}, ${figure(tally.events)} events, ` +
     `${figure(tally.elections)} elections, ` +
-    `${figure(injected)} faults (${byKind}), ${figure(tally.acknowledged)} acknowledgements checked, ` +
-    `${figure(tally.merged)} merged entries, ${figure(tally.read)} records read, ` +
-    `${figure(tally.handled)} handled in groups with ${figure(tally.commits)} commits, ` +
+    `${figure(injected)} faults (${byKind}), ${tally.acknowledged === 0 ? "" : logs}` +
     `${jobCalls === 0 ? "" : jobs}${tally.transactions === 0 ? "" : transactions}${tally.keyedRecords === 0 ? "" : compaction}${workloads.join("")}${tally.movedReplicas === 0 ? "" : moves}${figure(tally.halted)} ` +
     `halted in doubt, ${figure(violations)} violations`
   );
