@@ -45,4 +45,6 @@ export interface BrokerContext {
   readonly durations: SharedDurations;
   /** Reports that this broker cannot continue, for example because a broker with another disk has replaced it. */
   readonly fatal: (why: Error) => void;
+  /** Asks for a new start of all parts, because the metadata is lost. Returns false while they are still starting. */
+  readonly startAgain: () => boolean;
 }

@@ -96,6 +96,15 @@ async function startRun(config: Config, options: StartOptions & RunOptions): Pro
   const failed = new Promise<Error>((resolve) => {
     fail = resolve;
   });
+  let hasStarted = false;
+  let reportLostMetadata = (): void => undefined;
+  const lostMetadata = new Promise<void>((resolve) => {
+    reportLostMetadata = resolve;
+  });
+  const startAgain = (): boolean => {
+    if (hasStarted) reportLostMetadata();
+    return hasStarted;
+  };
   try {
     const transport = await openBrokerTransport({ config, ports, logger, metrics });
     undo.push(async () => transport.close());
@@ -169,12 +178,14 @@ async function startRun(config: Config, options: StartOptions & RunOptions): Pro
       httpAddress,
       listeners: addresses.listeners,
       fatal: fail,
+      startAgain,
     };
     const created = new BrokerNode(context, options.protocols ?? protocols, options.observer);
     node = created;
     created.parts.clientServer.addForwardedServices(peerServer);
     undo.push(() => created.stop());
     await created.start();
+    hasStarted = true;
     const notReady = (): string | undefined => (stopping === undefined ? created.notReady : "the broker stops");
     const ownCompleteness = new OwnCompleteness({
       self: self.nodeId,
@@ -191,6 +202,7 @@ async function startRun(config: Config, options: StartOptions & RunOptions): Pro
       notCaughtUp: () => ownCompleteness.notCaughtUp(),
       addresses,
       monitor: disk.monitor,
+      lostMetadata,
       audit,
       failed,
       stop,

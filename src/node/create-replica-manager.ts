@@ -89,6 +89,8 @@ export function createReplicaManager(context: BrokerContext, parts: ReplicaManag
       context.scheduler,
     ),
     leadershipChanged: leadershipListener(context, parts),
+    // An empty log would take the view back in time, and all that is running would take its topics for deleted.
+    staysClosed: (id) => id === METADATA_REPLICA_SET && context.startAgain(),
   };
   const replicas = new LocalReplicaManager(observer?.decorate(options) ?? options);
   parts.view.onLeaderSought((id) => replicas.seekLeader(id));

@@ -13,6 +13,8 @@ import type { RunningBroker } from "./running-broker.js";
 export interface BrokerRun extends Omit<RunningBroker, "notLive"> {
   readonly addresses: Addresses;
   readonly monitor: Pick<DiskMonitor, "health" | "recoveryMs" | "failure" | "canReopen" | "isBroken" | "watch">;
+  /** Resolves when a damaged log of the cluster metadata has been set aside. */
+  readonly lostMetadata: Promise<void>;
 }
 
 export interface RunOptions {
@@ -45,9 +47,10 @@ const DISK_REASONS: ReadonlySet<string> = new Set(["DISK_FULL", "REPLICA_FAILED"
 const OTHER_ERRORS_MAX = 5;
 
 /**
- * A broker that reopens its data folder after a failed write, as soon as the disk writes again. It stops all its parts
- * and starts them again in the same process. The logs, the journal and the databases are recovered as at any start,
- * and no state in memory outlives the data that it described. Clients reconnect as after a restart.
+ * A broker that reopens its data folder after a failed write, as soon as the disk writes again, and after the loss of
+ * its metadata. It stops all its parts and starts them again in the same process. The logs, the journal and the
+ * databases are recovered as at any start, and no state in memory outlives the data that it described. Clients
+ * reconnect as after a restart.
  */
 export class ReopeningBroker implements RunningBroker {
   readonly nodeId: number;
@@ -90,7 +93,7 @@ export class ReopeningBroker implements RunningBroker {
   }
 
   get notReady(): string | undefined {
-    return this.#isReopening ? "the broker reopens its data folder after a failed write" : this.#run.notReady;
+    return this.#isReopening ? "the broker reopens its data folder after a disk error" : this.#run.notReady;
   }
 
   get notLive(): string | undefined {
@@ -119,24 +122,30 @@ export class ReopeningBroker implements RunningBroker {
     const { clock, hungAfterMs } = this.#options;
     const startedMs = clock.monotonicMs();
     void run.failed.then(this.#fail);
-    const check = (): void => {
-      if (!run.monitor.canReopen) return;
+    let isReplaced = false;
+    const reopen = (message: string): void => {
+      if (isReplaced || this.#stopRequest.signal.aborted) return;
+      isReplaced = true;
       unwatch();
       if (clock.monotonicMs() - startedMs >= TIMES.steadyRun * hungAfterMs) this.#pauseMs = 0;
-      this.#reopening = this.#reopen(run).catch(this.#fail);
+      this.#reopening = this.#reopen(run, message).catch(this.#fail);
+    };
+    const check = (): void => {
+      if (run.monitor.canReopen) reopen("the disk writes again: this broker reopens its data folder");
     };
     const unwatch = run.monitor.watch(check);
+    void run.lostMetadata.then(() => reopen("this broker reopens its data folder, and copies the cluster metadata"));
     check();
   }
 
   /** @throws Error that would also end a start, if it repeats and its cause is not a full or failing disk */
-  async #reopen(former: BrokerRun): Promise<void> {
+  async #reopen(former: BrokerRun, message: string): Promise<void> {
     const { startRun, logger } = this.#options;
     const { signal } = this.#stopRequest;
     // A disk may accept the probe and refuse other writes. Each reopening disconnects this broker's clients.
     await this.#pause();
     if (signal.aborted) return;
-    logger.warn({ why: former.monitor.failure?.message }, "the disk writes again: this broker reopens its data folder");
+    logger.warn({ why: former.monitor.failure?.message }, message);
     this.#isReopening = true;
     await this.#stopFormer(former);
     let otherErrors = 0;

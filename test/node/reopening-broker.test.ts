@@ -32,7 +32,12 @@ async function setUp() {
       await disk.closing;
       counts.stops += 1;
     };
-    return { monitor, stop, failed: new Promise(() => {}) } as unknown as BrokerRun;
+    return {
+      monitor,
+      stop,
+      failed: new Promise(() => {}),
+      lostMetadata: new Promise(() => {}),
+    } as unknown as BrokerRun;
   };
   const options = { startRun, hungAfterMs: 2_000, clock, logger: silentLogger };
   const broker = await ReopeningBroker.start(options, { metrics, signal: new AbortController().signal });

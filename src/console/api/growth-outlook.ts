@@ -98,7 +98,9 @@ const keylessMessages = (queues: readonly QueueDescription[], partitions: readon
   partitions.length === 1 &&
   queues.some(({ amqpQueue }) => amqpQueue !== undefined) &&
   queues.some(({ amqpQueue, order }) => amqpQueue === undefined && order === "key")
-    ? ["Unless amqp.keysInOnePartition is on, AMQP messages have no key yet, so ordered queue groups do not order them."]
+    ? [
+        "Unless amqp.keysInOnePartition is on, AMQP messages have no key yet, so ordered queue groups do not order them.",
+      ]
     : [];
 
 /** RocketMQ's FIFO groups are queue groups with order by key. */

@@ -57,6 +57,8 @@ export interface ReplicaManagerOptions extends FrameOptions, MessageDeliveryOpti
    * for the first time.
    */
   readonly leadershipChanged: (replica: Replica) => void;
+  /** Called when a damaged log has been set aside. Returns true if the replica must not begin again in this manager. */
+  readonly staysClosed?: (id: ReplicaSetId) => boolean;
 }
 
 const STOPS_MAX = 16;
@@ -398,7 +400,10 @@ export class LocalReplicaManager implements ReplicaManager, WatchedReplicas {
     const id = spec.replicaSetId;
     // The other replicas have the entries of the damaged log.
     const replaceLog = async (): Promise<void> => {
-      if (this.#replicas.get(id) === replica) await this.#reopen(id, () => setAside(this.#options, spec));
+      if (this.#replicas.get(id) !== replica) return;
+      await this.#close(id);
+      await setAside(this.#options, spec);
+      if (this.#options.staysClosed?.(id) !== true) await this.#open(spec);
     };
     this.#enqueue(id, replaceLog).catch((error: unknown) =>
       this.#options.logger.error(
@@ -411,12 +416,16 @@ export class LocalReplicaManager implements ReplicaManager, WatchedReplicas {
   async #reopen(id: ReplicaSetId, whileClosed: (() => Promise<void>) | undefined): Promise<void> {
     const spec = this.#specs.get(id);
     if (spec === undefined) return;
+    await this.#close(id);
+    await whileClosed?.();
+    await this.#open(spec);
+  }
+
+  async #close(id: ReplicaSetId): Promise<void> {
     const replica = this.#forget(id);
     const stopped = replica?.stop();
     if (replica !== undefined && replica.failure === undefined) this.#options.leadershipChanged(replica);
     await stopped;
-    await whileClosed?.();
-    await this.#open(spec);
   }
 
   /** Starts or stops the ticks of a replica. Does nothing if the replica was replaced or removed. */

@@ -1,3 +1,5 @@
+import { QuireError } from "../../../src/base/errors.js";
+import { METADATA_REPLICA_SET } from "../../../src/base/ids.js";
 import { MIB } from "../../../src/base/limits.js";
 import type { Machine } from "../../../src/testing/kernel/machine.js";
 import type { RandomStream } from "../../../src/testing/kernel/random-stream.js";
@@ -275,6 +277,15 @@ function diskDamage({ simulation, random, keeper }: FaultContext, targets: Targe
         mayKill(broker);
       }),
     "wiped disk": () => targets.withDamagedDisk((broker) => keeper.replaceDisk(broker)),
+    // Rot seldom hits this log before a read, but the broker's view of the cluster then goes back in time.
+    "metadata damage": () =>
+      targets.withDamagedDisk(({ process, replicas }) =>
+        process?.deliver(() =>
+          replicas
+            ?.get(METADATA_REPLICA_SET)
+            ?.fail(new QuireError("LOG_CORRUPT", "a log cannot be read: simulated"), { isLogDamaged: true }),
+        ),
+      ),
     "journal damage": () =>
       targets.withDamagedDisk((broker) => {
         broker.disk.media[random.pick(["rot", "rot", "loseFile", "makeUnreadable"] as const) ?? "rot"](isJournal);

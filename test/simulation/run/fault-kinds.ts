@@ -47,7 +47,13 @@ export const MACHINE_FAULTS = ["machine without power", "paused machine", "isola
 export const RACK_FAULTS = ["rack without power", "paused rack", "isolated rack"] as const;
 
 /** Also has the faults that a mixed run gets only with their features. */
-export const ALL_FAULT_KINDS = [...FAULT_KINDS, ...FOLDER_DAMAGE, ...MACHINE_FAULTS, ...RACK_FAULTS] as const;
+export const ALL_FAULT_KINDS = [
+  ...FAULT_KINDS,
+  ...FOLDER_DAMAGE,
+  ...MACHINE_FAULTS,
+  ...RACK_FAULTS,
+  "metadata damage",
+] as const;
 export type FaultKind = (typeof ALL_FAULT_KINDS)[number];
 
 const isOneOf = (kinds: readonly FaultKind[], kind: FaultKind): boolean => kinds.includes(kind);

@@ -79,7 +79,9 @@ export class UnreadRot {
     for (const copy of copiesOf(this.#simulation.brokers)) {
       const { broker, replica, sharedAfter } = copy;
       // Entries that the others have dropped cannot be repaired, and neither can a file that stays unreadable.
-      const isDroppedSince = this.#copies.some((former) => former.replica === replica && former.sharedAfter < sharedAfter);
+      const isDroppedSince = this.#copies.some(
+        (former) => former.replica === replica && former.sharedAfter < sharedAfter,
+      );
       const mayBeDropped = isDroppedSince || this.#wasDamagedBefore(broker);
       const isBeyondRepair = (path: string): boolean =>
         (path.endsWith(".log") && Number(path.slice(-24, -4)) <= sharedAfter && mayBeDropped) ||

@@ -55,21 +55,21 @@ export function defineFetchCalls(routing: Routing): FetchCalls {
     answer: ({ queries }) => fetchesHere(routing, positions, queries),
   });
   const askCoordinators: FetchCalls["findClaims"] = async (clientId, children) => {
-      const call = ownCall(countdown(clock, CLAIMS_MS_MAX));
-      const hasGroups = (): boolean => view.topic(KAFKA_GROUPS_TOPIC) !== undefined;
-      const failure = hasGroups() ? undefined : await confirmTopic(routing, KAFKA_GROUPS_TOPIC, call).catch(toRefusal);
-      if (!hasGroups()) return { claims: [], isComplete: failure === undefined };
-      const requests = Array.from({ length: KAFKA_GROUPS_PARTITIONS }, (_, partition) => ({
-        topic: KAFKA_GROUPS_TOPIC,
-        partition,
-        clientId,
-        children,
-      }));
-      const outcomes = await askClaims.each(requests, call).catch(toRefusal);
-      if (outcomes instanceof QuireError) return { claims: [], isComplete: false };
-      const answers = outcomes.filter((outcome): outcome is Claim[] => !(outcome instanceof QuireError));
-      return { claims: answers.flat(), isComplete: answers.length === requests.length };
-    };
+    const call = ownCall(countdown(clock, CLAIMS_MS_MAX));
+    const hasGroups = (): boolean => view.topic(KAFKA_GROUPS_TOPIC) !== undefined;
+    const failure = hasGroups() ? undefined : await confirmTopic(routing, KAFKA_GROUPS_TOPIC, call).catch(toRefusal);
+    if (!hasGroups()) return { claims: [], isComplete: failure === undefined };
+    const requests = Array.from({ length: KAFKA_GROUPS_PARTITIONS }, (_, partition) => ({
+      topic: KAFKA_GROUPS_TOPIC,
+      partition,
+      clientId,
+      children,
+    }));
+    const outcomes = await askClaims.each(requests, call).catch(toRefusal);
+    if (outcomes instanceof QuireError) return { claims: [], isComplete: false };
+    const answers = outcomes.filter((outcome): outcome is Claim[] => !(outcome instanceof QuireError));
+    return { claims: answers.flat(), isComplete: answers.length === requests.length };
+  };
   // Hundreds of groups may have the default client id. Each question then concerns all of them.
   const claimCalls = new SharedCalls<FoundClaims>();
   return {

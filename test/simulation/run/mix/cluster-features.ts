@@ -67,6 +67,12 @@ export const clusterFeatures: readonly Feature[] = [
     plan: (plan, { random }) => withFaults(withSpareReplica(plan), random, ["damage to both databases"]),
   },
   {
+    name: "damaged metadata",
+    oldestLevel: 1,
+    paths: ["metadata damage"],
+    plan: (plan, { random }) => withFaults(withSpareReplica(plan), random, ["metadata damage"]),
+  },
+  {
     name: "deceptive disk",
     oldestLevel: 1,
     paths: ["deceptive fault", ...DECEPTIVE, "rollback without witnesses"],

@@ -9,6 +9,7 @@ export const RARE_LOG_LINES: readonly string[] = [
     "the replicas of this broker do not count until the other brokers have repaired them",
   "could not reconcile a replica set yet; trying again",
   "the disk writes again: this broker reopens its data folder",
+  "this broker reopens its data folder, and copies the cluster metadata",
   "this broker could not reopen its data folder, and tries again",
   "the disk is nearly full: records from producers are refused",
   "the disk is nearly full: records from leaders are refused too",

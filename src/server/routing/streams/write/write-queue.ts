@@ -189,7 +189,8 @@ export class WriteQueue {
     const { view, dataPlane } = this.#services;
     if (this.#attempt !== undefined || this.#pause !== undefined || this.isEmpty) return;
     const topic = view.partitionOf(this.#replicaSetId)?.topic;
-    if (topic === undefined) return this.failAll(topicDeleted(this.#at));
+    // The metadata lacks topics while its log is applied again after a rollback.
+    if (topic === undefined) return view.ready ? this.failAll(topicDeleted(this.#at)) : this.#awaitLeader();
     // A batch in doubt may be before the fence, so it must get its answer first.
     if (this.#batch === undefined && isFencedOff(topic, this.#at.partition, this.#routedBy ?? topic.partitions))
       return this.#crossFence();

@@ -72,7 +72,8 @@ test("a broadcasting consumer begins a child at its first message also if its fi
   const consumer = new GroupConsumer(mq.remoting, "a", { group, data: BROADCASTING });
   const pullChild = async () => {
     const options = { group, filter: null, fields: { queueId: 1, subVersion: 1 }, waitMs: 1_000 };
-    return (await Promise.all([pullFrom(consumer.client, "jobs", 1, options), mq.cluster.clock.advance(1_500)]))[0].next;
+    return (await Promise.all([pullFrom(consumer.client, "jobs", 1, options), mq.cluster.clock.advance(1_500)]))[0]
+      .next;
   };
   await consumer.client.request(RequestCode.GET_MAX_OFFSET, { topic: "jobs", queueId: 1 });
   await pullFrom(consumer.client, "jobs", 2, { group });
