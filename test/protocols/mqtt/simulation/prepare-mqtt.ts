@@ -14,7 +14,11 @@ type Mapping = MappingsChange["mappings"][number];
  *
  * @throws QuireError
  */
-export function prepareMqtt(brokers: readonly SimBroker[], mapping: Mapping, coordinators: number | "usual"): Promise<void> {
+export function prepareMqtt(
+  brokers: readonly SimBroker[],
+  mapping: Mapping,
+  coordinators: number | "usual",
+): Promise<void> {
   const { routing, process } = brokers.find(({ replicas }) => replicas?.get(METADATA_REPLICA_SET)?.serving) ?? {};
   return new Promise((resolve, reject) => {
     // An upgrade restarts the brokers meanwhile.

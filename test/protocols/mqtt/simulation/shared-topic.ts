@@ -22,7 +22,11 @@ import { prepareMqtt } from "./prepare-mqtt.js";
 export const MAPPED_KEYS = "+";
 const POLL_MS = 100;
 
-const SUBSCRIBER = { hasExpiry: true, expiryUnitMs: 1_000, wants: ({ key }) => !key.includes("/") } satisfies Partial<Guarantee>;
+const SUBSCRIBER = {
+  hasExpiry: true,
+  expiryUnitMs: 1_000,
+  wants: ({ key }) => !key.includes("/"),
+} satisfies Partial<Guarantee>;
 
 interface Listener {
   subscribing?(): void;

@@ -19,7 +19,10 @@ import { listenerScene } from "./listener-scene.js";
 
 const simple: RocketmqHandlers = {
   Heartbeat: async () => ({}),
-  Telemetry: (_edge, _call, send) => async (command) => void send(command),
+  Telemetry:
+    (_edge, _call, { send }) =>
+    async (command) =>
+      void send(command),
 };
 const headers = signedHeaders({ id: "key", secret: "secret" }, Date.now());
 
@@ -150,11 +153,13 @@ test("commands are handled one at a time, also after the client's last one, and 
   const events: unknown[] = [];
   const large = { recoverOrphanedTransactionCommand: { message: { body: Buffer.alloc(MIB) } } };
   await using scene = await listenerScene({
-    Telemetry: (_edge, _call, send) => async () => {
-      events.push("begin");
-      await new Promise(setImmediate);
-      events.push(send(large), send(large));
-    },
+    Telemetry:
+      (_edge, _call, { send }) =>
+      async () => {
+        events.push("begin");
+        await new Promise(setImmediate);
+        events.push(send(large), send(large));
+      },
   });
   const telemetry = scene.raw().telemetry();
   telemetry.send({});
@@ -168,7 +173,7 @@ test("commands are handled one at a time, also after the client's last one, and 
 test("a client that answers no ping loses its connection and its stream, and an idle one that answers keeps them", async (t) => {
   const ended: string[] = [];
   await using scene = await listenerScene({
-    Telemetry(_edge, { clientId, signal }, send) {
+    Telemetry(_edge, { clientId, signal }, { send }) {
       signal.addEventListener("abort", () => ended.push(clientId));
       send({});
       return async () => {};
