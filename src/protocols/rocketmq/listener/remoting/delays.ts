@@ -3,6 +3,8 @@ import { crc32 } from "../../../../base/algorithms/crc32.js";
 import { QuireError } from "../../../../base/errors.js";
 import { queueLimits } from "../../../../base/limits.js";
 import { shown } from "../../../../base/shown.js";
+import { queueTime } from "../../../../core/broker/queues/queue-services.js";
+import { awaitTime } from "../../../../server/routing/await-time.js";
 import { delayOfLevel } from "../../model/delay-levels.js";
 import { appendLater, dueTimeOf, recallHeld } from "../../service/delays/hold.js";
 import { recallRecordOf } from "../recall.js";
@@ -28,8 +30,13 @@ function numberIn({ properties }: SentMessage, name: string): number | undefined
   throw new RemotingRefusal(ResponseCode.MESSAGE_ILLEGAL, `the property ${name} is ${shown(text)}; use a whole number`);
 }
 
+interface Delay {
+  readonly dueMs: number;
+  readonly isTimer: boolean;
+}
+
 /** As in RocketMQ, a level comes first, and then the timers in this order. Only a timer can be recalled. */
-function delayOf({ settings }: RemotingEdge, message: SentMessage, nowMs: number) {
+function delayOf({ settings }: RemotingEdge, message: SentMessage, nowMs: number): Delay | undefined {
   const level = numberIn(message, Property.delayLevel) ?? 0;
   if (level > 0) return { dueMs: nowMs + delayOfLevel(settings.delayLevels, level), isTimer: false };
   const seconds = numberIn(message, Property.delaySeconds);
@@ -37,16 +44,26 @@ function delayOf({ settings }: RemotingEdge, message: SentMessage, nowMs: number
   if (delayMs !== undefined) return delayMs > 0 ? { dueMs: nowMs + delayMs, isTimer: true } : undefined;
   const dueMs = numberIn(message, Property.deliveryMs) ?? 0;
   // The retry of a send may arrive after the time.
-  return dueMs > nowMs - RETRIES_MS ? { dueMs, isTimer: true } : undefined;
+  return dueMs > Math.max(0, nowMs - RETRIES_MS) ? { dueMs, isTimer: true } : undefined;
 }
 
 /** Returns undefined for a message without a delay. @throws RemotingRefusal MESSAGE_ILLEGAL */
 export function delayedSendOf(edge: RemotingEdge, message: SentMessage): SpecialSend | undefined {
   const { routing } = edge;
-  const nowMs = Math.ceil(routing.time.now().latestMs);
-  const delay = delayOf(edge, message, nowMs);
+  const now = (): number => Math.ceil(routing.time.now().latestMs);
+  const isTimeKnown = queueTime(routing) > 0;
+  const delay = delayOf(edge, message, isTimeKnown ? now() : 0);
   if (delay === undefined) return undefined;
-  const { dueMs, isTimer } = delay;
+  if (isTimeKnown) return sendWhenDue(edge, message, delay, now());
+  return async (_edge, send, call, peer) => {
+    await awaitTime(routing, call);
+    return await sendWhenDue(edge, message, delayOf(edge, message, now()) ?? delay, now())(edge, send, call, peer);
+  };
+}
+
+/** @throws RemotingRefusal MESSAGE_ILLEGAL */
+function sendWhenDue(edge: RemotingEdge, message: SentMessage, { dueMs, isTimer }: Delay, nowMs: number): SpecialSend {
+  const { routing } = edge;
   if (dueMs > nowMs + queueLimits.delayMs)
     throw new RemotingRefusal(ResponseCode.MESSAGE_ILLEGAL, "the delivery time must be at most 366 days from now");
   return async (_edge, { topic, clientTopic, partition }, call) => {

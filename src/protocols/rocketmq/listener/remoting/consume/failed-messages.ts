@@ -1,6 +1,7 @@
 /** Takes back the messages that consumers have failed to handle, for a later attempt or as dead letters. */
 import { QuireError } from "../../../../../base/errors.js";
 import { shown } from "../../../../../base/shown.js";
+import { awaitTime } from "../../../../../server/routing/await-time.js";
 import { onTopic } from "../../../../../server/routing/needs.js";
 import { noteSource } from "../../../../../server/routing/note-source.js";
 import type { PlainRecord } from "../../../../../server/routing/plain-record.js";
@@ -134,6 +135,7 @@ async function retryLater(
   await noteSourceOf(edge, topic, failure);
   if (level <= 0) return await writeOne(edge, topic, record, asGroup);
   const delayMs = delayOfLevel(settings.delayLevels, level);
+  await awaitTime(routing, call);
   const dueMs = routing.time.now().latestMs + delayMs;
   return await appendLater(routing, { topic, record, dueMs, id, deduplicateMs: delayMs / 2 }, asGroup);
 }
