@@ -69,6 +69,10 @@ export const peerServerOptions = {
   [USUAL_REQUEST_BYTES]: limits.peerMessageBytes + MIB,
   "grpc.max_receive_message_length": limits.largeMessageBytes,
   "grpc.max_send_message_length": PEER_RESPONSE_BYTES,
+  // A machine that loses power closes nothing. Its idle streams would stay for ever, and keep their consumers' places.
+  // After its restart, it answers a ping with a reset. The timeout is long, because an answer waits behind records.
+  "grpc.keepalive_time_ms": 10_000,
+  "grpc.keepalive_timeout_ms": 120_000,
 } as const satisfies ChannelOptions;
 
 /** The five bytes that precede each gRPC message on the wire. */

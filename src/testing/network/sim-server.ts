@@ -108,6 +108,7 @@ export class SimServer implements Acceptor, RpcServer {
     this.#acceptedCount += 1;
     const connection = new SimServerConnection(endpoint, this.#acceptedCount);
     this.#endpoints.set(endpoint, connection);
+    this.#keepAlive(endpoint, connection);
     this.#accepted?.(connection);
   }
 
@@ -149,6 +150,16 @@ export class SimServer implements Acceptor, RpcServer {
     this.#endpoints.get(endpoint)?.closed();
     this.#endpoints.delete(endpoint);
     this.#doneIfEmpty();
+  }
+
+  /** Only the reset that answers a ping ends a connection. Its timeout is not simulated. */
+  #keepAlive(endpoint: Endpoint, connection: SimServerConnection): void {
+    const periodMs = this.#options["grpc.keepalive_time_ms"];
+    if (periodMs === undefined) return;
+    const timer = this.process.clock.every(periodMs, () => {
+      if (endpoint.streams.size > 0) endpoint.send({ kind: "ping" });
+    });
+    connection.onClose(() => timer.cancel());
   }
 
   #doneIfEmpty(): void {
