@@ -94,7 +94,8 @@ async function work(life: Life, group: string, options: WorkOptions, ran: Readin
   const askedMs = stage.world.nowMs;
   const handler = async (value: string, job: Job<string>): Promise<void> => {
     const startMs = stage.world.nowMs;
-    ran.start(value, askedMs);
+    // A job has started when its first lease was lost, even if no handler got it.
+    ran.start(value, job.attempt > 1 ? 0 : askedMs);
     stage.count(`calls of the group ${group}`);
     await life.pause(random.between(0, stage.areFaultsOver ? 20 : 300));
     const call = { sent: stage.ledger.byValue.get(value) as Sent, startMs, endMs: stage.world.nowMs };
