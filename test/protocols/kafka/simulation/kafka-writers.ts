@@ -54,7 +54,7 @@ export async function transact(life: SocketRoleLife): Promise<void> {
   await kafka.untilMetadata();
   const transactor = await Transactor.init(kafka, "writer");
   for (; transactor !== undefined && life.isOn(); await pace(life, 300)) {
-    const batches = draw(kafka, 4);
+    const batches = draw(kafka, 4, { transaction: {} });
     const all = [...batches.values()].flat();
     for (const { value } of all) history.undecided.add(value);
     const written = (await Promise.all(Array.from(batches, (batch) => transactor.send(...batch)))).flat();
