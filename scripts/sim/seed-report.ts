@@ -26,7 +26,8 @@ export function summaryOf({ seeds, violations, tally, realMs }: Total): string {
   const { jobCalls, repeatedCalls, lostLeases, deadLetters, carried } = tally;
   const logs =
     `${figure(tally.acknowledged)} acknowledgements checked, ${figure(tally.merged)} merged entries, ` +
-    `${figure(tally.read)} records read, ${figure(tally.handled)} handled in groups with ${figure(tally.commits)} commits, `;
+    `${figure(tally.read)} records read, ` +
+    `${figure(tally.handled)} handled in groups with ${figure(tally.commits)} commits, `;
   const jobs =
     `${figure(jobCalls)} calls for jobs (${figure(repeatedCalls)} repeated, ${figure(lostLeases)} lost leases, ` +
     `${figure(deadLetters)} dead letters, ${figure(carried)} entries carried forward), `;

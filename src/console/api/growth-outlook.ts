@@ -99,7 +99,8 @@ const keylessMessages = (queues: readonly QueueDescription[], partitions: readon
   queues.some(({ amqpQueue }) => amqpQueue !== undefined) &&
   queues.some(({ amqpQueue, order }) => amqpQueue === undefined && order === "key")
     ? [
-        "Unless amqp.keysInOnePartition is on, AMQP messages have no key yet, so ordered queue groups do not order them.",
+        "Unless amqp.keysInOnePartition is on, AMQP messages have no key yet, " +
+          "so ordered queue groups do not order them.",
       ]
     : [];
 
