@@ -103,10 +103,12 @@ export class LastingFaults {
 
   /** Takes racks, machines and single brokers in a random order, as long as the rest has all quorums and the time. */
   #chooseOutside(): SimBroker[] {
-    const { brokers, observer } = this.#simulation;
+    const { brokers, observer, damagedBrokers } = this.#simulation;
     const members = brokers.filter(({ isOff }) => !isOff);
     const groups = [...racksOf(members), ...machinesOf(members), ...members.map((broker) => [broker])];
-    const ranked = groups.map((group) => ({ group, rank: this.#random.fraction() }));
+    // A core that needs a damaged broker often cannot serve, and then shows nothing.
+    const isDamaged = (group: readonly SimBroker[]): boolean => group.some((broker) => damagedBrokers.has(broker));
+    const ranked = groups.map((group) => ({ group, rank: this.#random.fraction() - (isDamaged(group) ? 0.5 : 0) }));
     let core = members;
     for (const { group } of ranked.sort((a, b) => a.rank - b.rank)) {
       const rest = core.filter((broker) => !group.includes(broker));
