@@ -19,7 +19,6 @@ import type { GrowthOutlook } from "./messages.js";
 const GROUPS_MAX = 100;
 const CONNECTIONS_MAX = 1_000;
 const NAMES_MAX = 5;
-const LINES_MAX = 10;
 /** Releases before 0.4.0 have no version in their user agent. */
 const ORDERLY_READER = /^quiremq\//;
 
@@ -53,21 +52,16 @@ export async function growthOutlook(quire: Quire, topic: string): Promise<Growth
       ...streams.map((name) => `Kafka Streams application ${printable(name)}: its state stays in the old partitions`),
     ],
     notes: [
-      ...shortened(described.flatMap((group) => withoutOffsets(group, topic))),
+      ...described.flatMap((group) => withoutOffsets(group, topic)),
       ...keylessMessages(queues, partitions),
-      ...shortened(queues.flatMap(unorderedQueue)),
+      ...queues.flatMap(unorderedQueue),
       ...notes.flat(),
       ...unknown,
     ],
-    waiting: shortened([...waitingGroups, ...queues.flatMap(waitingQueue)]),
+    waiting: [...waitingGroups, ...queues.flatMap(waitingQueue)],
     isComplete: unknown.length === 0,
   };
 }
-
-const shortened = (lines: readonly string[]): readonly string[] =>
-  lines.length <= LINES_MAX + 1
-    ? lines
-    : [...lines.slice(0, LINES_MAX), `and ${formatCount(lines.length - LINES_MAX)} more groups`];
 
 /** The statistics lack a Kafka group until it has committed, and until their next measurement. */
 async function activeGroupsOf(

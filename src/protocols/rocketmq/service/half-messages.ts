@@ -9,7 +9,6 @@ import { checkTopicName } from "../../../base/names.js";
 import { checkJobFeaturesEnabled, topicNotFound } from "../../../base/refusals.js";
 import { compactionOf } from "../../../base/topics/cleanup.js";
 import type { TopicInfo } from "../../../core/cluster/view.js";
-import { awaitTime } from "../../../server/routing/await-time.js";
 import { checkRecords, encodeBatch, invalidField, sizeLimitsFor } from "../../../server/routing/encode-batch.js";
 import type { PlainRecord } from "../../../server/routing/plain-record.js";
 import { checkReady } from "../../../server/routing/topics.js";
@@ -78,7 +77,6 @@ export async function storeHalfMessage(
     .digest();
   const partition = hash.readUInt32BE(0) % (info.originalPartitions ?? info.partitions);
   const transactionId = `${partition}-${hash.toString("hex", 0, 16)}`;
-  await awaitTime(routing, context);
   const storedMs = Math.ceil(routing.time.now().latestMs);
   const body = encode(routing, topic, record);
   const message: HalfMessage = {
