@@ -98,7 +98,7 @@ export class ClusterSimulation {
       if (!this.observer.isDeceived) world.fail(violation);
     };
     const names = new PartitionNames();
-    const groupObserver = new GroupObserver(now, onViolation);
+    const groupObserver = new GroupObserver(now, onViolation, { isMixed: plan.mix !== undefined });
     const queueObserver = plan.queues && new QueueObserver({ world, plan, names, recorder, onViolation });
     const transactionObserver =
       plan.transactions && new TransactionObserver({ world, plan: plan.transactions, names, recorder, onViolation });

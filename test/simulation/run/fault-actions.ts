@@ -277,7 +277,7 @@ function diskDamage({ simulation, random, keeper }: FaultContext, targets: Targe
         mayKill(broker);
       }),
     "wiped disk": () => targets.withDamagedDisk((broker) => keeper.replaceDisk(broker)),
-    // Rot seldom hits this log before a read, but the broker's view of the cluster then goes back in time.
+    // Rot seldom hits this log before a read, which makes the broker reopen its folder.
     "metadata damage": () =>
       targets.withDamagedDisk(({ process, replicas }) =>
         process?.deliver(() =>

@@ -27,7 +27,7 @@ const EVENTS_MAX = 40;
 
 /**
  * Reports to the checkers of consumer groups what replicas apply, what members own, and which records their handlers
- * get. It ignores the groups of other workloads, whose transactions, growths and protocols have further rules.
+ * get. In a mixed run, it ignores the groups of other workloads, which have further rules.
  */
 export class GroupObserver {
   readonly owned = new OwnedPartitions((event) => this.note(event));
@@ -47,10 +47,12 @@ export class GroupObserver {
   readonly #machines = new WeakSet<MetadataMachine>();
   readonly #events = new RingBuffer<{ readonly atMs: number; readonly text: string }>(EVENTS_MAX);
   readonly #now: () => number;
+  readonly #isMixed: boolean;
   readonly #onViolation: (violation: Violation) => void;
 
   /** `now` returns simulated milliseconds, for reports. */
-  constructor(now: () => number, onViolation: (violation: Violation) => void) {
+  constructor(now: () => number, onViolation: (violation: Violation) => void, { isMixed = false } = {}) {
+    this.#isMixed = isMixed;
     this.#now = now;
     this.#onViolation = onViolation;
     this.assignments = new GroupAssignments(
@@ -129,7 +131,7 @@ export class GroupObserver {
       const isFirst = frame.index > this.#namesIndex;
       const command = frame.kind === EntryKind.command ? decodeCommand(frame.body) : undefined;
       this.#updatePartitions(frame.index, machine);
-      const isOwn = command?.kind === "change-group" && this.#rules.has(command.change.group);
+      const isOwn = command?.kind === "change-group" && this.#isOwn(command.change.group);
       if (isOwn && isFirst) this.note(`${subject}: ${describe(command.change)}`);
       this.report(
         subject,
@@ -147,7 +149,12 @@ export class GroupObserver {
       restore(state);
       isRestored = true;
     };
-    const table = { get: (group: string) => machine.stateOf(GroupOffsetTable).get(group) };
+    const table = {
+      get: (group: string) => machine.stateOf(GroupOffsetTable).get(group),
+      get size() {
+        return machine.stateOf(GroupOffsetTable).size;
+      },
+    };
     machine.apply = (frame) => {
       const { index, kind } = frame;
       const subject = `${this.nameOf(id)} at index ${index}`;
@@ -164,7 +171,7 @@ export class GroupObserver {
         return;
       }
       const whole = decodeGroupOffsetsEntry(frame.body);
-      const entry = { ...whole, changes: whole.changes.filter(({ group }) => this.#rules.has(group)) };
+      const entry = { ...whole, changes: whole.changes.filter(({ group }) => this.#isOwn(group)) };
       const names = new Set(entry.changes.map(({ group }) => group));
       const before = new Map([...names].map((group) => [group, table.get(group)]));
       for (const applied of offsets.applied(index, machine.nextOffset, entry))
@@ -175,7 +182,12 @@ export class GroupObserver {
     };
   }
 
-  #ownOf<State>(byGroup: Pick<ReadonlyMap<string, State>, "get">): Map<string, State> {
+  #isOwn(group: string): boolean {
+    return !this.#isMixed || this.#rules.has(group);
+  }
+
+  #ownOf<State, All>(byGroup: All & Pick<ReadonlyMap<string, State>, "get">): All | Map<string, State> {
+    if (!this.#isMixed) return byGroup;
     const own = new Map<string, State>();
     for (const group of this.#rules.keys()) {
       const state = byGroup.get(group);
