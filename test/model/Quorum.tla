@@ -421,10 +421,11 @@ EndDoubt(d) ==
 -----------------------------------------------------------------------------
 (* Rule 13: a forgetful replica learns the terms that it may have forgotten *)
 
-(* Any replica v tells d its term, the end of its log, and its configuration. *)
+(* Any replica v tells d its term, the end of its log, its configuration, and whether it leads with d as a learner. *)
 AskTerm(d, v) ==
   /\ d # v /\ v \notin wiped /\ Forgetful(d)
-  /\ doubt' = [doubt EXCEPT ![d].answers[v] = [kind |-> Kind(v), term |-> term[v], last |-> LastOf(log[v]), config |-> Config(log[v])]]
+  /\ doubt' = [doubt EXCEPT ![d].answers[v] = [kind |-> Kind(v), term |-> term[v], last |-> LastOf(log[v]), config |-> Config(log[v]),
+                                             teaches |-> v \in leaders /\ d \notin Voters(Config(log[v]))]]
   /\ UNCHANGED <<term, vote, saved, votes, leaders, log, disk, match, commit, sent, elected, committed, wiped, acknowledged, faults>>
 
 LearnTerms(d) ==
@@ -438,9 +439,12 @@ LearnTerms(d) ==
          terms == {term[d]} \cup {answer[v].term : v \in answered}
          highest == CHOOSE t \in terms : \A u \in terms : u <= t
      IN  /\ answered # {}
-         /\ \A s \in SetsOf(newest.config) :
-              /\ Keeps("13 all voters answer") => Sets[s].voters \subseteq answered \cup {d}
-              /\ Cardinality(damaged \cap Sets[s].voters) < Sets[s].r
+         /\ \/ \A s \in SetsOf(newest.config) :
+                 /\ Keeps("13 all voters answer") => Sets[s].voters \subseteq answered \cup {d}
+                 /\ Cardinality(damaged \cap Sets[s].voters) < Sets[s].r
+            \/ \E l \in answered :
+                 /\ answer[l].teaches /\ answer[l].term = highest
+                 /\ ElectionQuorum(answer[l].config, answered \ damaged)
          /\ Enter(d, highest, d)
          /\ doubt' = With(doubt, d, Doubt("damaged", highest))
   /\ UNCHANGED <<saved, log, disk, sent, elected, committed, wiped, acknowledged, faults>>

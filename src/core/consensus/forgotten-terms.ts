@@ -16,12 +16,18 @@
  * **Reconfigurations.** D may have forgotten its voters too. It needs the replies of all voters in the configuration of
  * the most up-to-date log that it knows. By the argument of `doubt.ts`, one of these voters has any later joint
  * configuration that has committed, and its reply then names further voters. (`test/model` checks this.)
+ *
+ * **Learners.** A learner often replaces a voter that is gone, so it cannot wait for all voters. It needs the reply of
+ * the leader of T, in whose configuration it is no voter, and the replies of R undamaged voters of that configuration.
+ * These show that no later leader was elected. D's votes and acknowledgements count again only after a joint
+ * configuration has added D. That configuration commits on W of these voters, in T or later, and they then refuse every
+ * candidate for which D has voted before.
  */
 import type { ReplicaId } from "../../base/ids.js";
 import { adoptTerm } from "./become-follower.js";
 import { isVoterOf, membersOf } from "./configuration.js";
 import { compareLogs } from "./log-view.js";
-import { countVoters, everySet } from "./quorum.js";
+import { countVoters, everySet, hasQuorum } from "./quorum.js";
 import { createDoubt, type DoubtState, type State, send, type TailReply, termOf } from "./state.js";
 import type { Configuration, Member } from "./types.js";
 
@@ -48,13 +54,13 @@ export function onTermReply<P>(state: State<P>, doubt: DoubtState, from: Member,
   adoptTerm(state, reply.term, from.replicaId);
   if (reply.nonce !== doubt.nonce) return;
   doubt.answers.set(from.replicaId, reply);
-  if (!areTermsKnown(state.self, ownTail(state), doubt.answers)) return;
+  if (!areTermsKnown(state.self, ownTail(state), doubt.answers) && !isKnownLearner(state, doubt.answers)) return;
   state.hardState = { term: termOf(state), votedFor: state.hardState.votedFor ?? state.self };
   state.doubt = createDoubt({ kind: "damaged", from: doubt.from }, termOf(state));
 }
 
 /** Whether the replies contain the highest term in which the forgetful replica `self` has promised anything. */
-export function areTermsKnown(self: ReplicaId, own: Omit<Tail, "log">, replies: ReadonlyMap<ReplicaId, Tail>): boolean {
+function areTermsKnown(self: ReplicaId, own: Omit<Tail, "log">, replies: ReadonlyMap<ReplicaId, Tail>): boolean {
   const conditionOf = (id: ReplicaId): Tail["log"] | undefined => (id === self ? "damaged" : replies.get(id)?.log);
   return everySet(
     newestConfiguration(own, replies),
@@ -63,6 +69,13 @@ export function areTermsKnown(self: ReplicaId, own: Omit<Tail, "log">, replies: 
       set.voters.every(({ replicaId }) => conditionOf(replicaId) !== undefined) &&
       countVoters(set, (id) => conditionOf(id) === "damaged") < set.r,
   );
+}
+
+/** Whether the replies show the present leader, and this replica is no voter in that leader's configuration. */
+function isKnownLearner<P>(state: State<P>, replies: ReadonlyMap<ReplicaId, TailReply>): boolean {
+  const leader = [...replies.values()].find(({ leads, term }) => leads && term === termOf(state));
+  if (leader === undefined || isVoterOf(leader.configuration, state.self)) return false;
+  return hasQuorum(leader.configuration, "election", (id) => (replies.get(id)?.log ?? "damaged") !== "damaged");
 }
 
 /** Returns the configuration in the most up-to-date log. Of equal logs, another replica's counts. */

@@ -17,14 +17,23 @@ export function loseUnsynced(random: SeededRandom, node: ModelNode): void {
   disk.entries = node.entries.slice(0, common + random.below(node.entries.length - common + 1));
 }
 
-/** Whether fewer than W logs are damaged if this node's is. */
-export function mayLose(cluster: ModelCluster, node: ModelNode): boolean {
-  const quorums = cluster.nodes.flatMap(({ core }) =>
+const quorumSetsOf = (cluster: ModelCluster) =>
+  cluster.nodes.flatMap(({ core }) =>
     core ? [core.configuration, ...(core.configuration.incoming ? [core.configuration.incoming] : [])] : [],
   );
-  const covered = Math.min(...quorums.map(({ w }) => w), 5) - 1;
+
+/** Whether fewer than W logs are damaged if this node's is. */
+export function mayLose(cluster: ModelCluster, node: ModelNode): boolean {
+  const covered = Math.min(...quorumSetsOf(cluster).map(({ w }) => w), 5) - 1;
   return cluster.damaged.has(node.id) || cluster.damaged.size < covered;
 }
+
+/** Whether a damaged replica votes in a set that cannot elect a leader without it. */
+export const needsDoubtingVoter = (cluster: ModelCluster): boolean =>
+  quorumSetsOf(cluster).some(
+    ({ voters, w, r }) =>
+      Math.max(w, r) === voters.length && voters.some(({ replicaId }) => cluster.damaged.has(replicaId)),
+  );
 
 /**
  * Tears the unacknowledged end of the log, or removes acknowledged entries if fewer than W logs are damaged already.

@@ -51,3 +51,35 @@ test("a forgetful replica learns voters that it has never known from their leade
     restart 2 from=copy
     tick 120
     > n2 is whole again`));
+
+test("a forgetful learner replaces a voter that is gone", () =>
+  scenario(`
+    nodes 4 voters=1,2,3
+    elect 1
+    crash 3
+    copy 4
+    crash 4
+    restart 4 from=copy
+    reconfigure 1 voters=1,2,3 learners=4 w=2 r=2
+    tick 20
+    > n4 is whole again`));
+
+test("a forgetful voter does not trust a former leader, in whose log it is still a learner", () =>
+  scenario(`
+    nodes 4 voters=1,2,3
+    elect 1
+    reconfigure 1 voters=1,2,3 learners=4 w=2 r=2
+    copy 4
+    cut 1
+    down 2 1
+    down 3 1
+    elect 2
+    reconfigure 2 voters=2,3,4 w=2 r=2
+    crash 2 3 4
+    heal
+    restart 4 from=copy
+    propose 1 "a"
+    tick 8 4
+    tick 2 1
+    tick 8 4
+    ! n4 is whole again`));

@@ -49,3 +49,8 @@ test("a disk that goes back in time breaks no invariant", () => {
   const total = runAll({ steps: 4_000, damage: false, reconfigure: false, rollBack: true });
   if (RUNS >= 60) assert.ok(total.doubts > 30 && total.committed > 1_000, JSON.stringify(total));
 });
+
+test("a disk that goes back in time during changes of voters breaks no invariant", () => {
+  const total = runAll({ steps: 4_000, damage: false, reconfigure: true, rollBack: true });
+  if (RUNS >= 60) assert.ok(total.doubts > 30 && total.changes > 20, JSON.stringify(total));
+});

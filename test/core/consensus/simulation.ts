@@ -3,7 +3,7 @@ import { assert } from "../../../src/base/assert.js";
 import { logIndex, replicaId } from "../../../src/base/ids.js";
 import { quorumProblem } from "../../../src/base/topics/quorum-settings.js";
 import type { Configuration, CoreOptions } from "../../../src/core/consensus/types.js";
-import { damage, loseUnsynced, mayLose } from "./disk-faults.js";
+import { damage, loseUnsynced, mayLose, needsDoubtingVoter } from "./disk-faults.js";
 import { configurationOf, type Envelope, ModelCluster } from "./model-cluster.js";
 import { type Disk, type ModelNode, member } from "./model-node.js";
 import { SeededRandom } from "./seeded-random.js";
@@ -371,6 +371,8 @@ export class Simulation {
         proposed.id = cluster.propose(leader, "last");
       if (proposed.id !== 0 && this.#agree()) break;
     }
+    // A change can make a replica indispensable after its disk has gone back. The set then waits for an operator.
+    if (!this.#agree() && this.#options.reconfigure && needsDoubtingVoter(cluster)) return;
     assert(this.#agree(), () => `no agreement: ${this.describe()}`);
     this.#restAll();
     const { reads, transfers } = cluster.answers;
