@@ -29,6 +29,8 @@ export class LinkMonitor {
   readonly #options: LinkMonitorOptions;
   readonly #reported = new Map<NodeId, readonly number[]>();
   #connected: readonly NodeId[] = [];
+  /** Whether the view had a broker that is not connected, at its last change. */
+  #lacksBroker = false;
   /** The latest judgement. It becomes the health if it lasts. */
   #judged: LinkHealth = "intact";
   /** The brokers that were out of reach when the links last stopped being intact. */
@@ -63,12 +65,15 @@ export class LinkMonitor {
 
   #viewChanged(): void {
     const { view } = this.#options;
-    const connected = view
-      .brokers()
-      .flatMap(({ nodeId }) => (nodeId !== view.self && view.isAlive(nodeId) ? nodeId : []));
-    if (connected.join() === this.#connected.join()) return;
+    const others = view.brokers().filter(({ nodeId }) => nodeId !== view.self);
+    const connected = others.flatMap(({ nodeId }) => (view.isAlive(nodeId) ? nodeId : []));
+    const lacksBroker = connected.length < others.length;
+    const haveLinksChanged = connected.join() !== this.#connected.join();
+    // The view can learn of a broker after the reports that name it, and without a link to it.
+    if (!haveLinksChanged && lacksBroker === this.#lacksBroker) return;
     this.#connected = connected;
-    this.#announce();
+    this.#lacksBroker = lacksBroker;
+    if (haveLinksChanged) this.#announce();
     this.#judge();
   }
 
@@ -87,7 +92,7 @@ export class LinkMonitor {
 
   #judgeNow(): LinkHealth {
     const { view } = this.#options;
-    if (view.brokers().every(({ nodeId }) => view.isAlive(nodeId))) return "intact";
+    if (!this.#lacksBroker) return "intact";
     const connected = new Map<number, readonly number[]>([[view.self, this.#connected]]);
     for (const [nodeId, nodeIds] of this.#reported)
       if (this.#connected.includes(nodeId)) connected.set(nodeId, nodeIds);
