@@ -6,6 +6,8 @@ import { queueLimits } from "../../../../base/limits.js";
 import { onAbort } from "../../../../base/on-abort.js";
 import type { LeaseDelivery, ReceiptTerms } from "../../../../core/broker/queues/queues-port.js";
 import type { QueueGroupInfo } from "../../../../core/cluster/queue-info.js";
+import { awaitView } from "../../../../server/routing/await-view.js";
+import { leadersOf } from "../../../../server/routing/queues/queue-groups.js";
 import { type TakeRequest, take } from "../../../../server/routing/queues/take.js";
 import { RecordsCursor } from "../../../../wire/codecs/records-codec.js";
 import type { ReceiveHandler, RocketmqCall, RocketmqEdge, UnaryHandler } from "../edge.js";
@@ -29,6 +31,8 @@ import { workerOf } from "./worker-of.js";
 
 const NO_MESSAGE = { status: { code: Code.MESSAGE_NOT_FOUND, message: "no new message" } } as const;
 const ALL_PARTITIONS = -1;
+/** The time in which a client notices that its deadline has passed. */
+const DEADLINE_LAG_MS = 1_000;
 
 /** Every receive takes from all partitions, so nothing needs rebalancing. */
 export const queryAssignment: UnaryHandler<"QueryAssignment"> = async (edge, { topic, group, endpoints }, call) => {
@@ -72,6 +76,7 @@ export const receiveMessage: ReceiveHandler = async (edge, request, call) => {
     backlogCountMax,
     { ...call, signal: ended.signal },
   );
+  if (leases.length === 0 && receipts.attempt !== undefined) await awaitLeader(edge, topic, call, ended.signal);
   const places = leases.map(({ partition, leaseId, offsets }) => ({
     topic,
     group: group.id,
@@ -110,6 +115,20 @@ export const receiveMessage: ReceiveHandler = async (edge, request, call) => {
     undelivered,
   };
 };
+
+/**
+ * Waits until this broker reaches a leader of the topic, or the client's deadline has passed. A broker that is cut off
+ * cannot pass on a repeated attempt, and a push consumer keeps the id of its attempt only after a missed deadline.
+ */
+async function awaitLeader(
+  { routing }: RocketmqEdge,
+  topic: string,
+  call: RocketmqCall,
+  signal: AbortSignal,
+): Promise<void> {
+  const hasLeader = (): boolean => leadersOf(routing, [topic]).length > 0;
+  if (!hasLeader()) await awaitView(routing, call.remainingMs() + DEADLINE_LAG_MS, signal, hasLeader);
+}
 
 /** @throws Refusal ILLEGAL_INVISIBLE_TIME */
 export function invisibleMsOf(duration: ProtoTime | null | undefined, min: number): number {

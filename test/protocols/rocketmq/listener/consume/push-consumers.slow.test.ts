@@ -50,6 +50,25 @@ it("a lost answer returns after a repetition that has missed both the leader and
     assert.deepEqual(await receive(renewing?.nodeId, "120004", "y", 20_000), ["1#1"]);
   }));
 
+it("a broker that is cut off lets the deadline of a push consumer pass, so that it repeats its attempt elsewhere", () =>
+  onStage(async ({ scenario, topic, consumer }) => {
+    await topic.send(1);
+    const other = scenario.brokers.find((broker) => broker !== scenario.leader) ?? assert.fail();
+    const { client, receive } = consumer(other.nodeId);
+    await receive({ ...PUSHED, attemptId: "x" });
+    scenario.network.faults.isolate(other.machine.name, ["b1", "b2", "b3"]);
+    await scenario.sleep(3_000);
+    const request = {
+      group: { name: "Billing" },
+      messageQueue: { topic: { name: topic.name } },
+      batchSize: 1,
+      autoRenew: true,
+      attemptId: "x",
+    };
+    await assert.rejects(client.receive(request, { timeoutMs: 3_000 }), /DEADLINE_EXCEEDED/);
+    scenario.network.faults.heal();
+  }));
+
 describe("a push consumer", () => {
   it("keeps its messages while its stream to another broker lives, and loses them soon after its end", () =>
     onStage(async ({ topic, queue, consumer }) => {
