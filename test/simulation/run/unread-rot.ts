@@ -108,9 +108,11 @@ export class UnreadRot {
   }
 }
 
+/** Leaves out small logs. After a rollback of their database, they may have a folder that is no longer in use. */
 function copiesOf(brokers: readonly SimBroker[]): Copy[] {
+  const hasFiles = ({ log }: LocalReplica): boolean => log.verifier?.() !== undefined;
   return brokers.flatMap((broker) =>
-    Array.from(broker.replicas?.all() ?? [], (replica) => {
+    [...(broker.replicas?.all() ?? [])].filter(hasFiles).map((replica) => {
       const starts = brokers.map(({ replicas }) => replicas?.get(replica.replicaSetId)?.log.logStart.index ?? 0);
       return { broker, replica, sharedAfter: Math.max(...starts) };
     }),

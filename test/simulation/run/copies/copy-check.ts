@@ -47,6 +47,9 @@ const GROUPS: readonly Group[] = [
   },
 ];
 
+/** Whether the record may wait in the topic's companion, from which the copy's cluster moves it when it is due. */
+const mayWaitElsewhere = ({ terms }: Sent): boolean => terms.delaysAll === true || terms.mayDelayAll === true;
+
 /** Reads a copy of the shared topic, lets its groups continue there, and compares both with the ledger. */
 export class CopyCheck {
   /** What has not happened yet. */
@@ -97,8 +100,7 @@ export class CopyCheck {
     const transactions = new Set(copied.flatMap(({ terms }) => terms.transaction ?? []));
     for (const sent of ledger.byValue.values()) {
       if (span.beganMs === undefined || reading.started.has(sent.value)) continue;
-      const mayWaitElsewhere = sent.terms.delaysAll === true || sent.terms.mayDelayAll === true;
-      const isEarlier = sent.acknowledgedMs < span.beganMs && !mayWaitElsewhere;
+      const isEarlier = sent.acknowledgedMs < span.beganMs && !mayWaitElsewhere(sent);
       if (isEarlier) throw this.#lacks("a copy has every earlier record", sent);
       if (transactions.has(sent.terms.transaction ?? {})) throw this.#lacks("a copy has whole transactions", sent);
     }
@@ -115,8 +117,9 @@ export class CopyCheck {
     const source = ledger.findReading(group.reading);
     if (source === undefined || this.#groups.has(group)) return this.#groups.get(group);
     const earlier = new Map([...source.started].filter(([, { atMs }]) => atMs <= endedMs));
-    const wants = ({ value }: Sent): boolean => copied.has(value) || earlier.has(value);
-    const reading = new Reading(`${group.reading} in ${this.#name}`, { ...group.guarantee, wants }, ledger);
+    const mayMiss = ({ value }: Sent): boolean => !copied.has(value) && !earlier.has(value);
+    const wants = (sent: Sent): boolean => !mayMiss(sent) || mayWaitElsewhere(sent);
+    const reading = new Reading(`${group.reading} in ${this.#name}`, { ...group.guarantee, wants, mayMiss }, ledger);
     // Negative numbers put these events before all others.
     let event = -2 * earlier.size;
     for (const [value, start] of earlier) {
