@@ -164,6 +164,11 @@ export class GroupConsumer implements Owner, Disposable {
       const offset = committedOffset >= 0 ? committedOffset : await fetcher.lookUp(partitionIndex, reset);
       if (offset === undefined) return;
       const isForgotten = this.#wasLost && !this.#hasCommitted;
+      const { name, stage } = this.#kafka.life;
+      stage.world.log(
+        name,
+        () => `starts at ${partitionIndex}:${offset}, with the committed offset ${committedOffset}`,
+      );
       onPosition?.({ partition: partitionIndex, offset }, { isReset: committedOffset < 0, isForgotten });
       fetcher.seek(partitionIndex, offset);
     });

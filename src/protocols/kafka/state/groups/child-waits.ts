@@ -73,6 +73,11 @@ interface Child extends TopicPartition {
   readonly seenMs: number;
   /** Whether its first offset has yet to be committed. */
   needsStart: boolean;
+  /**
+   * Whether it is newer than the members of a group without offsets. It needs its first offset as soon as the group
+   * commits, or the feature level allows provisional offsets.
+   */
+  mayNeedStart: boolean;
   /** Whether a member has asked for its offset since it was released. */
   isStarted?: boolean;
   /** Since when its owner has been waiting for a commit. */
@@ -246,7 +251,7 @@ export class ChildWaits {
   }
 
   #childrenIn(topics: Iterable<string>, members: WaitingMembers, assigned: readonly TopicPartition[] = []): Found {
-    const { view, clock, offsetOf, requests } = this.#options;
+    const { view, clock, offsetOf } = this.#options;
     const children: Child[] = [];
     let owned: ReadonlySet<ReplicaSetId | undefined> | undefined;
     for (const topic of topics) {
@@ -262,13 +267,14 @@ export class ChildWaits {
             hasBegun ??= this.#hasBegun(topic);
             highestKnown ??= highestIn(topic, members.owned()) ?? highestIn(topic, assigned) ?? info.partitions;
             // The members were reading before they knew of this growth.
-            const isNewer = requests.canHoldFetches && highestKnown < from;
+            const isNewer = highestKnown < from;
             const seenMs = clock.monotonicMs();
             const releasedMs = owned.has(id) ? seenMs : undefined;
             // The commit of an owner may be on its way, and must not be overwritten.
             if (!hasBegun && !isNewer && releasedMs === undefined) this.#older.add(id);
-            const needsStart = (hasBegun || isNewer) && offsetOf(id) === undefined;
-            child = { topic, partition, id, seenMs, needsStart, wait: undefined, releasedMs };
+            const needsStart = hasBegun && offsetOf(id) === undefined;
+            const mayNeedStart = isNewer && !hasBegun && offsetOf(id) === undefined;
+            child = { topic, partition, id, seenMs, needsStart, mayNeedStart, wait: undefined, releasedMs };
             this.#children.set(id, child);
           }
           children.push(child);
@@ -281,15 +287,26 @@ export class ChildWaits {
   async #release(children: readonly Child[], members: WaitingMembers): Promise<void> {
     const { clock, requests } = this.#options;
     const held = children.filter(({ releasedMs }) => releasedMs === undefined);
-    for (const child of held) child.needsStart ||= !this.#hasOffset(child.id) && this.#isBeforeFence(child);
+    this.#noteDueStarts(held);
     await this.#commitStarts(held.filter(({ needsStart }) => needsStart));
     const seenMs = held.reduce((latest, child) => Math.max(latest, child.seenMs), 0);
     const waits = await requests.findWaits(held, (ancestor) => this.#positionIn(ancestor, seenMs));
+    // The group's first commit may have arrived meanwhile.
+    this.#noteDueStarts(held.filter(({ mayNeedStart }) => mayNeedStart));
     for (const [at, child] of held.entries()) {
       child.wait = waits[at];
       if (child.wait === undefined && !child.needsStart) child.releasedMs = clock.monotonicMs();
     }
     if (held.some(({ releasedMs }) => releasedMs !== undefined)) members.released?.();
+  }
+
+  #noteDueStarts(children: readonly Child[]): void {
+    const begun = this.#begunTopicsOf(children.filter(({ mayNeedStart }) => mayNeedStart));
+    for (const child of children) {
+      const isDue = child.mayNeedStart && (this.#options.requests.canHoldFetches || begun.has(child.topic));
+      if (isDue) child.mayNeedStart = false;
+      child.needsStart ||= isDue || (!this.#hasOffset(child.id) && this.#isBeforeFence(child));
+    }
   }
 
   #noteWait(at: TopicPartition, wait: PartitionWait | undefined, members: ClaimingMembers): void {

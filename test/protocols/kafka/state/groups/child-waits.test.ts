@@ -69,6 +69,7 @@ function setUp(growths: readonly Growth[], committed: Readonly<Record<number, nu
     beat,
     host,
     clock,
+    requests,
     commit(partition: number, offset: number): void {
       membership.waits.beforeCommit();
       offsets[partition] = offset;
@@ -153,6 +154,23 @@ test("a group whose first commit is before the fence begins at the child's first
   commit(0, 9);
   assert.deepEqual([await after(2), offsets[2]], [[0, 1], FIRST_OFFSET]);
 });
+
+for (const event of ["its first commit", "a rise of the level"])
+  test(`below level 11, a group that is older than a child begins at its first record after ${event}`, async () => {
+    const { offsets, host, clock, requests } = setUp(DOUBLED, {});
+    const { waits } = host();
+    const members = { owned: () => [0, 1].map((partition) => ({ topic: "t", partition })) };
+    await waits.check(["t"], members);
+    assert.deepEqual([waits.isHeld({ topic: "t", partition: 2 }), offsets[2]], [true, undefined]);
+    if (event === "its first commit") {
+      waits.beforeCommit();
+      offsets[0] = 15;
+    } else Object.assign(requests, { canHoldFetches: true });
+    clock.advance(1_000);
+    await waits.check(["t"], members);
+    await setImmediate();
+    assert.deepEqual([waits.isHeld({ topic: "t", partition: 2 }), offsets[2]], [false, FIRST_OFFSET]);
+  });
 
 test("a group that has found nothing to commit in an idle parent begins at the child's first record", async () => {
   const { offsets, beat, after } = setUp(DOUBLED, { 0: 10 });
