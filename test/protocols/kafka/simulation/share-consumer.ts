@@ -110,7 +110,9 @@ async function runSession(member: Member, nodeId: number): Promise<void> {
       for (const record of decode(records, partitionIndex).records) {
         if ((acceptedMs.get(keyOf(record)) ?? sentMs) < sentMs)
           historyOf(life.stage).complain("an accepted record is not delivered again", life.name, record.value);
-        reading.start(record.value, sentMs);
+        const acquired = acquiredRecords.find(({ lastOffset }) => record.offset <= lastOffset);
+        // An earlier delivery may have begun before the expiry, and lost its answer.
+        reading.start(record.value, (acquired?.deliveryCount ?? 0) > 1 ? 0 : sentMs);
         const type = happens(life, 10) ? Type.release : Type.accept;
         if (type === Type.accept) reading.finish(record.value);
         handled.push({ ...record, type });

@@ -110,8 +110,9 @@ function group(stage: Stage, context: FeatureContext, name: string, order: "key"
     while (life.isOn()) {
       const askedMs = stage.world.nowMs;
       const messages = await calls.receive(request, WAIT_MS);
-      for (const { body } of messages ?? []) {
-        reading.start(String(body), askedMs);
+      for (const { body, systemProperties } of messages ?? []) {
+        // An earlier attempt may have begun before the expiry, and lost its answer.
+        reading.start(String(body), (systemProperties?.deliveryAttempt ?? 0) > 1 ? 0 : askedMs);
         stage.count(`rocketmq: messages of ${name}`);
       }
       await life.pause(messages === undefined ? 500 : life.random.between(0, stage.areFaultsOver ? 0 : 300));
