@@ -81,8 +81,7 @@ export class PartitionObserver {
       isRestored = false;
       apply(frame);
       const state = queueStateOf(machine);
-      const isChange =
-        jobIndexOf(frame) !== undefined || kind === EntryKind.queueSteps || kind === EntryKind.carriedRecords;
+      const isChange = kind !== EntryKind.records || jobIndexOf(frame) !== undefined;
       if (state !== undefined && isChange) this.#report(`at index ${index}`, this.#sameState.applied(index, state));
       if (index > this.#index) this.#committed(frame, machine, state);
     };
