@@ -39,10 +39,11 @@ const CHANNEL = {
 
 const brokerOf = new WeakMap<Channel, Surroundings["brokers"][number]>();
 
-/** The health check of a load balancer takes out a broker that stays silent for good, or is no member. */
-function isSilent(channel: Channel): boolean {
-  const { isOff = false, lastingFault } = brokerOf.get(channel) ?? {};
-  return isOff || lastingFault === "paused" || lastingFault === "without power";
+/** The health check of a load balancer takes out a broker that stays silent or unready for good, or is no member. */
+function isTakenOut(channel: Channel): boolean {
+  const { isOff = false, lastingFault, running } = brokerOf.get(channel) ?? {};
+  if (lastingFault === undefined) return isOff;
+  return isOff || lastingFault === "paused" || lastingFault === "without power" || running?.notReady !== undefined;
 }
 
 /** Returns a channel to each broker. */
@@ -115,7 +116,7 @@ export class RocketmqCalls {
   }
 
   #channel(): Channel {
-    return this.#options.random.pick(this.#options.channels.filter((channel) => !isSilent(channel))) as Channel;
+    return this.#options.random.pick(this.#options.channels.filter((channel) => !isTakenOut(channel))) as Channel;
   }
 
   #limits(waitMs: number) {
