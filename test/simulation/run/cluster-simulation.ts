@@ -10,7 +10,7 @@ import { Aftermath, SETTLE_MS, timeoutOf } from "./aftermath/aftermath.js";
 import { Waits } from "./aftermath/waits.js";
 import { BrokenLink } from "./broken-link.js";
 import { ClusterObserver } from "./cluster-observer.js";
-import { hasRecovered, managersOf } from "./cluster-state.js";
+import { areAllLinked, hasRecovered, managersOf } from "./cluster-state.js";
 import { CompactionClients } from "./compaction/compaction-clients.js";
 import { CompactionObserver } from "./compaction/compaction-observer.js";
 import { createBrokers } from "./create-brokers.js";
@@ -167,6 +167,7 @@ export class ClusterSimulation {
       brokers: this.brokers,
       isReady,
       isTimeCertain: isTimeCertain(plan),
+      isTimeInDoubt: () => plan.wrongClock !== undefined && !areAllLinked(this.brokers),
       onViolation,
     };
     this.protocols = plan.protocols.map(({ createClients }) => createClients(surroundings));

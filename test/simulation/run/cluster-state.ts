@@ -1,5 +1,5 @@
 /** The state of all replicas in running brokers, for deciding whether a cluster has settled. */
-import { METADATA_REPLICA_SET, type ReplicaId, type ReplicaSetId } from "../../../src/base/ids.js";
+import { METADATA_REPLICA_SET, type NodeId, type ReplicaId, type ReplicaSetId } from "../../../src/base/ids.js";
 import type { Configuration, Member, QuorumSet } from "../../../src/core/consensus/types.js";
 import type { LocalReplica } from "../../../src/core/replica/replica.js";
 import type { LocalReplicaManager } from "../../../src/core/replica/replica-manager.js";
@@ -154,4 +154,9 @@ const newestOf = (replicas: readonly LocalReplica[]): LocalReplica =>
 function compareLength(a: LocalReplica, b: LocalReplica): number {
   const lastTerm = ({ log }: LocalReplica): number => log.termAt(log.lastIndex) ?? 0;
   return a.commitIndex - b.commitIndex || lastTerm(a) - lastTerm(b) || a.log.lastIndex - b.log.lastIndex;
+}
+
+export function areAllLinked(brokers: readonly SimBroker[]): boolean {
+  const members = brokers.filter(({ isOff }) => !isOff);
+  return members.every(({ routing }) => members.every(({ nodeId }) => routing?.view.isAlive(nodeId as NodeId)));
 }

@@ -39,6 +39,8 @@ export interface Surroundings {
   readonly isReady: () => boolean;
   /** Whether at most one clock is wrong, so that cluster time is right. */
   readonly isTimeCertain: boolean;
+  /** Whether a clock is wrong while a broker is out of reach. A restarted broker then lets nothing expire. */
+  readonly isTimeInDoubt: () => boolean;
   readonly onViolation: (violation: Violation) => void;
 }
 

@@ -9,7 +9,7 @@ export interface Stored extends Place {
   readonly value: string;
 }
 
-type LedgerOptions = Partial<Pick<SentRecords, "now" | "slackMs" | "log">>;
+type LedgerOptions = Partial<Pick<SentRecords, "now" | "slackMs" | "isTimeInDoubt" | "log">>;
 
 /** What the writers of all protocols have sent to one topic, and what its readers have got. */
 export class KeyLedger implements SentRecords {
@@ -18,12 +18,14 @@ export class KeyLedger implements SentRecords {
   readonly byValue = new Map<string, Sent>();
   readonly now: () => number;
   readonly slackMs: number;
+  readonly isTimeInDoubt: () => boolean;
   readonly log: (text: () => string) => void;
   readonly #readings: Reading[] = [];
 
-  constructor({ now = () => 0, slackMs = 0, log = () => undefined }: LedgerOptions = {}) {
+  constructor({ now = () => 0, slackMs = 0, isTimeInDoubt = () => false, log = () => undefined }: LedgerOptions = {}) {
     this.now = now;
     this.slackMs = slackMs;
+    this.isTimeInDoubt = isTimeInDoubt;
     this.log = log;
   }
 

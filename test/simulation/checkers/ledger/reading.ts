@@ -30,6 +30,8 @@ export interface SentRecords {
   now(): number;
   /** By how much a delay or an expiry may differ from the true time. Infinite if several clocks are wrong. */
   readonly slackMs: number;
+  /** Whether a broker may distrust its clock now, so that nothing expires there. */
+  isTimeInDoubt(): boolean;
   log(text: () => string): void;
 }
 
@@ -74,7 +76,12 @@ export class Reading {
   /** @param askedMs the earliest time at which a broker may have sent it. A record may expire on its way */
   start(value: string, askedMs = this.#records.now()): void {
     this.#records.log(() => `${this.name} gets ${value}`);
-    const start = this.started.get(value) ?? { event: this.#events++, atMs: this.#records.now(), askedMs, count: 0 };
+    const start = this.started.get(value) ?? {
+      event: this.#events++,
+      atMs: this.#records.now(),
+      askedMs: this.#guarantee.hasExpiry === true && this.#records.isTimeInDoubt() ? 0 : askedMs,
+      count: 0,
+    };
     start.count += 1;
     this.started.set(value, start);
   }

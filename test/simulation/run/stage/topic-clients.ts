@@ -102,13 +102,14 @@ export class TopicClients implements ProtocolClients {
       this.#figures[what] = (this.#figures[what] ?? 0) + 1;
     };
     const { topic } = plan.workload;
-    const { world, isTimeCertain } = this.#surroundings;
+    const { world, isTimeCertain, isTimeInDoubt } = this.#surroundings;
     const stage: Stage = {
       ...this.#surroundings,
       topic,
       ledger: new KeyLedger({
         now: () => world.nowMs,
         slackMs: isTimeCertain ? SLACK_MS : Number.POSITIVE_INFINITY,
+        isTimeInDoubt,
         log: (text) => world.log(topic, text),
       }),
       areFaultsOver: false,
