@@ -2,6 +2,7 @@
 import { hostOf } from "../../base/address.js";
 import { groupBy } from "../../base/algorithms/group-by.js";
 import { toRefusal } from "../../base/errors.js";
+import { HELD_FETCHES_LEVEL, MQTT_FENCES_LEVEL } from "../../base/feature-level.js";
 import { describeQueue } from "../../base/queues/served-queue.js";
 import { printable } from "../../base/text/fit-text.js";
 import { formatCount, plural } from "../../base/text/format.js";
@@ -36,6 +37,7 @@ export async function growthOutlook(quire: Quire, topic: string): Promise<Growth
     unless("Writers and readers", connectionsOf(quire, topic, unknown)),
     unless("Queue groups", quire.queues({ topic })),
     unless("Partitions", quire.topic(topic).partitions()),
+    levelNotes(quire),
     ...protocolGrowthNotes.map(({ subject, find }) => unless(subject, find(quire, topic))),
   ]);
   const streams = described.filter(({ kafka }) => kafka?.assignor === "stream").map(({ name }) => name);
@@ -77,6 +79,17 @@ async function activeGroupsOf(
     ...own.map(({ group }) => quire.groups().describe(group)),
     ...ofKafka.map(({ name }) => quire.groups().describe(name, { kafka: true })),
   ]);
+}
+
+/** Says nothing to a caller who may not see the cluster, because the level is low only during an upgrade. */
+async function levelNotes(quire: Quire): Promise<string[]> {
+  const needed = Math.max(HELD_FETCHES_LEVEL, MQTT_FENCES_LEVEL);
+  const cluster = await quire.cluster().catch(toRefusal);
+  if (cluster instanceof Error || cluster.featureLevel >= needed) return [];
+  return [
+    `The cluster has feature level ${cluster.featureLevel}. Below level ${needed}, offline MQTT devices may get ` +
+      "messages out of order, and Kafka groups without offsets may skip records; finish the upgrade first.",
+  ];
 }
 
 /** New partitions cause a rebalance, in which most clients forget their positions. */
