@@ -62,6 +62,8 @@ export class HalfLeader {
    * must not remove one.
    */
   readonly #deciding = new Map<string, Promise<void>>();
+  /** When this leader first saw that the next check of a message lies too far ahead, on the monotonic clock. */
+  #misdatedSinceMs = new Map<string, number>();
   #isTending = false;
 
   constructor({ topic, partition }: TopicPartition, replica: Replica, services: LeaderServices, broker: LeadingBroker) {
@@ -176,9 +178,7 @@ export class HalfLeader {
 
   async #check(ask: AskProducers): Promise<void> {
     const { time, logger } = this.#services;
-    const { earliestMs } = time.now();
-    const due = [...this.state.messages.values()]
-      .filter(({ state, dueMs }) => state === "undecided" && dueMs <= earliestMs)
+    const due = this.#dueMessages()
       .sort((a, b) => a.dueMs - b.dueMs)
       .slice(0, halfLimits.checksAtOnce);
     if (due.length === 0) return;
@@ -194,6 +194,24 @@ export class HalfLeader {
     this.#count("dead", dying.length);
     if (dying.length > 0)
       logger.warn({ ...this.at, count: dying.length }, "no producer has decided half messages; commit or discard them");
+  }
+
+  /** A broker that has just started may date a check by its wrong clock. The delay then counts from its discovery. */
+  #dueMessages(): HalfMessage[] {
+    const { time, clock } = this.#services;
+    const { earliestMs, latestMs, isCertain } = time.now();
+    const nowMs = clock.monotonicMs();
+    const known = this.#misdatedSinceMs;
+    this.#misdatedSinceMs = new Map();
+    return [...this.state.messages.values()].filter((message) => {
+      const { transactionId, state, storedMs, dueMs, checks, checkIntervalMs } = message;
+      if (state !== "undecided") return false;
+      const delayMs = checks === 0 ? dueMs - storedMs : checkIntervalMs;
+      if (!isCertain || dueMs <= latestMs + delayMs) return dueMs <= earliestMs;
+      const sinceMs = known.get(transactionId) ?? nowMs;
+      this.#misdatedSinceMs.set(transactionId, sinceMs);
+      return nowMs >= sinceMs + delayMs;
+    });
   }
 
   async #add(messages: readonly HalfMessage[], step: HalfStep): Promise<void> {

@@ -158,3 +158,13 @@ test("a restore refuses a page that is invalid or out of order", async (context)
   }
   await assert.rejects(setUp(context).half.at(AT).restore(1, []), { reason: "PRECONDITION_FAILED" });
 });
+
+test("a message that a wrong clock has dated in the future is checked after its usual delay", async (context) => {
+  const { clock, asked, store, pass } = setUp(context);
+  const storedMs = clock.wallMs() + 9 * 86_400_000;
+  await store(1, { storedMs, dueMs: storedMs + 10_000 });
+  await pass(9);
+  assert.deepEqual(asked, []);
+  await pass(4);
+  assert.deepEqual(asked, [halfMessage(1).messageId]);
+});
