@@ -170,6 +170,12 @@ export class Aftermath {
     // it.
     if (isPlain) await world.run(world.nowMs + LAST_TIME_ENTRY_MS * plan.pace);
     await this.#reach([["sick brokers return by themselves", () => this.#parts.faults.sickDisks.stillSick()]]);
+    // Partitions can be read although the cluster metadata has halted.
+    const unsettled = obstacleOf(() => whyClusterUnsettled(this.#managers()));
+    if (!(await this.#reach([["all replicas have the same entries", unsettled]]))) {
+      simulation.tally.halted += 1;
+      return;
+    }
     while (this.#mustServe && !(await this.#compareReplicas()));
     if (!this.#mustServe) return;
     const rot = new UnreadRot(simulation, { isQuiet: isPlain });
