@@ -17,9 +17,15 @@ const DIRECTLY = "write exchange VHOST:amq.default";
 const OWN_QUEUE = ["create", "read", "write"].map((operation) => `${operation} queue VHOST:OWN`);
 const OWN_EXCHANGE = ["create", "read", "write"].map((operation) => `${operation} exchange VHOST:OWN`);
 
+const sockets = new WeakMap<Visitor, ReturnType<typeof socketOf>>();
+
+/** Closes the connection of the user's earlier attempt, because it may have an exclusive queue. */
 function connect(user: Visitor, { vhost }: Data): Promise<RawClient> {
   return user.keep("amqp", async () => {
-    const client = new RawClient(socketOf(user.trial, 5672));
+    const socket = socketOf(user.trial, 5672);
+    sockets.get(user)?.destroy();
+    sockets.set(user, socket);
+    const client = new RawClient(socket);
     client.onMethod = ({ kind, content }) => {
       if (content !== undefined && kind !== "basic.return") user.see(content.body);
       return kind === "basic.deliver";
