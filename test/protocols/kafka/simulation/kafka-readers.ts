@@ -1,5 +1,6 @@
 /** Programs that read with Kafka consumers. */
 import { groupBy } from "../../../../src/base/algorithms/group-by.js";
+import { HELD_FETCHES_LEVEL } from "../../../../src/base/feature-level.js";
 import type { Stored } from "../../../simulation/checkers/ledger/key-ledger.js";
 import type { Reading } from "../../../simulation/checkers/ledger/reading.js";
 import type { Place, Sent } from "../../../simulation/checkers/ledger/sent.js";
@@ -95,8 +96,12 @@ export function groupAtLatest(stage: Stage, plan: GroupPlan): Cast {
     const known = new Set<number>();
     // As in Kafka, a member that gets a partition again before its first commit there skips to the end once more.
     const skips: Place[] = [];
+    // Below its feature level, a new group gets a child later than its parent, and so begins later there.
+    const isEarly = stage.brokers.some(
+      ({ routing }) => routing?.view.ready && routing.view.featureLevel < HELD_FETCHES_LEVEL,
+    );
     const onPosition: NonNullable<GroupOptions["onPosition"]> = (place, { isReset, isForgotten }) => {
-      if (isReset && (isForgotten || known.has(place.partition))) skips.push(place);
+      if (isReset && (isEarly || isForgotten || known.has(place.partition))) skips.push(place);
       if (isReset) resets.add(place.partition);
       known.add(place.partition);
     };
