@@ -59,10 +59,13 @@ export async function findJobs(
   // A success is final, and the caller asks again for an unfinished job. Every other answer may be outdated.
   const first = jobs.every(({ offset }) => offset !== undefined) ? findAll(jobs) : undefined;
   if (first?.every((job) => job !== null && (job.outcome ?? "done") === "done") === true) return first;
-  const names: JobName[] = [];
-  for (const name of jobs) names.push(await withIdOfDuplicate(dispatcher, name));
   await confirmLeader(dispatcher);
-  return findAll(names);
+  const completed = new Map<JobName, JobName>();
+  const incomplete = (): JobName[] => jobs.filter((name) => !completed.has(name) && isBareDuplicate(dispatcher, name));
+  // Further jobs can become duplicates while a record is read.
+  for (let names = incomplete(); names.length > 0; names = incomplete())
+    for (const name of names) completed.set(name, await withId(dispatcher, name));
+  return findAll(jobs.map((name) => completed.get(name) ?? name));
 }
 
 /** Adds what the caller needs to choose between this job and those of related partitions. */
@@ -105,13 +108,12 @@ function newestWith(
   return open === undefined ? (finished ?? known[0]) : Math.max(open, finished ?? 0);
 }
 
-/**
- * Adds the id to the name of a duplicate, which then leads to its original. The result of `send` names the original
- * only if it is one for all groups.
- */
-async function withIdOfDuplicate({ state, partition }: Dispatcher, name: JobName): Promise<JobName> {
-  const { offset, jobId } = name;
-  if (offset === undefined || jobId !== undefined || state.finished?.get(offset)?.outcome !== "duplicate") return name;
+/** Whether a duplicate is named without its id. `send` names the original only if it is one for all groups. */
+const isBareDuplicate = ({ state }: Dispatcher, { offset, jobId }: JobName): boolean =>
+  offset !== undefined && jobId === undefined && state.finished?.get(offset)?.outcome === "duplicate";
+
+/** Adds the id to the name of a duplicate, which then leads to its original. */
+async function withId({ partition }: Dispatcher, { offset = 0 }: JobName): Promise<JobName> {
   const batch = await partition.batches.load(offset);
   return { offset, jobId: batch?.job(batch.positionOf(offset))?.jobId };
 }

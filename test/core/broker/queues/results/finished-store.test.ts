@@ -156,6 +156,21 @@ test("different stack traces displace the oldest, and equal ones count once", ()
   assert.deepEqual([stacks.get(0), stacks.get(399)?.trim()], [undefined, "199"]);
 });
 
+test("a job that becomes a duplicate while the leader is confirmed leads to its original", async () => {
+  const partition = running(1);
+  partition.append(1, [{ position: 0, jobId: "id-0" }]);
+  const { led } = leaderOf(partition);
+  Object.assign(led.replica, {
+    log: { endOffset: 2 },
+    readIndex: async () => partition.step({ kind: "skip", group: 1, offsets: [1], why: "duplicate" }),
+  });
+  Object.assign(led.services, { deadlines: new Deadlines(new FakeClock()) });
+  Object.assign(led, { batches: { load: async () => ({ positionOf: () => 0, job: () => ({ jobId: "id-0" }) }) } });
+  const request = { ...AT, kind: "find", jobs: [{ offset: 1 }, { jobId: "unknown" }], bytesMax: MIB } as const;
+  const found = await findJobs({ partition: led, state: partition.group() } as Dispatcher, request);
+  assert.deepEqual(found, [{ offset: 0 }, null]);
+});
+
 test("a replaced leader reports a success, but denies no job", async () => {
   const partition = done(1);
   const { led } = leaderOf(partition);
