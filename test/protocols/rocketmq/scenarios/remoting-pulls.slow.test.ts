@@ -3,8 +3,10 @@ import { test } from "node:test";
 import { KIB, MIB } from "../../../../src/base/limits.js";
 import { text } from "../../../../src/client/index.js";
 import { RequestCode, ResponseCode } from "../../../../src/protocols/rocketmq/listener/remoting/command.js";
+import { callUnary } from "../../../../src/wire/call.js";
+import { produceService, transactionService } from "../../../../src/wire/services.js";
 import { assertBetween, MINUTE_MS } from "../../../simulation/scenarios/scenario.js";
-import { pullFrom, pullMessages, subscribe } from "../support/remoting-pulls.js";
+import { pullFrom, pullMessages, sendBack, subscribe } from "../support/remoting-pulls.js";
 import { type GroupScene, runGroupScenario } from "./group-scenario.js";
 
 const { SUCCESS, PULL_NOT_FOUND, PULL_RETRY_IMMEDIATELY, PULL_OFFSET_MOVED } = ResponseCode;
@@ -284,3 +286,25 @@ sceneTest("a leader that is cut off moves no consumer that is ahead of it", asyn
   const late = pullFrom(remoting(leader), "stale", 4);
   for (const { code } of await Promise.all([early, late])) assert.equal(code, ResponseCode.SERVICE_NOT_AVAILABLE);
 });
+
+test("a failed message behind an open transaction is not called gone, because a new leader may lack the outcome", () =>
+  runGroupScenario(async ({ scenario, process, topic, controller, consumer }) => {
+    const { client } = consumer("a");
+    await topic.send(0, { partition: 0 });
+    await subscribe(client, "Billing", { topic: topic.name, subString: "*" });
+    const [message] = (await pullFrom(client, topic.name, 0, { group: "Billing" })).messages;
+    const channel = scenario.network.portsOf(process).dial(controller.address, {});
+    await channel.ready(process.clock.wallMs() + 1_000);
+    const { producerId } = await callUnary(channel, transactionService.RegisterProducer, {});
+    const records = [{ value: Buffer.from("1") }];
+    await callUnary(channel, produceService.Append, {
+      topic: topic.name,
+      partition: 0,
+      records,
+      producerId,
+      transactional: true,
+    });
+    await topic.send(2, { partition: 0 });
+    const { remark } = await sendBack(client, "Billing", message, { offset: (message?.position ?? 0n) + 2n });
+    assert.match(remark, /offset 2 of jobs\/0 lies behind an open transaction; try again/);
+  }));

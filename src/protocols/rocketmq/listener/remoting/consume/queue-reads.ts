@@ -77,15 +77,27 @@ export async function offsetAt(
  */
 export async function findRecord(
   routing: Routing,
+  at: TopicPartition & { readonly offset: number },
+  call: CallContext,
+  isWanted?: (record: QueueRecord) => boolean,
+): Promise<QueueRecord | undefined> {
+  const record = await readRecord(routing, at, call, isWanted);
+  return record === "unreadable" ? undefined : record;
+}
+
+/** Like `findRecord`. `unreadable`: the offset lies at the end of the log, or behind an open transaction. */
+async function readRecord(
+  routing: Routing,
   { topic, partition, offset: start }: TopicPartition & { readonly offset: number },
   call: CallContext,
   isWanted: (record: QueueRecord) => boolean = () => true,
-): Promise<QueueRecord | undefined> {
+): Promise<QueueRecord | "unreadable" | undefined> {
   const { topicId, assignments, settings } = await findQueue(routing, { topic, partition }, call);
   const request = { topic, partition, offset: offset(start), bytesMax: 1, bytesMin: 0, waitMsMax: 0 };
   const fetched = await fetch(routing, { ...request, kafkaCompressions: 0 }, ownCallFor(call));
   const replicaSetId = assignments[partition]?.replicaSetId;
   if (replicaSetId === undefined || routing.view.topic(topic)?.topicId !== topicId) throw topicNotFound(topic);
+  if (fetched.nextOffset <= start) return "unreadable";
   const selection = { replicaSetId, matcher: EVERYTHING, recordBytesMax: servedBytesMaxOf(settings), lane: call.lane };
   // The first record is usually the wanted one, so it is copied alone.
   for (let from = request.offset, bytesMax = 1; from < fetched.nextOffset; bytesMax = pullLimits.portionBytesMax) {
@@ -104,20 +116,27 @@ export async function findKnownRecord(
   call: CallContext,
   isMeant: (record: QueueRecord) => boolean,
 ): Promise<QueueRecord | undefined> {
-  const find = async (): Promise<QueueRecord | undefined> => {
-    const record = await findRecord(routing, at, call).catch((thrown: unknown) => {
+  const find = async (): Promise<QueueRecord | "unreadable" | undefined> => {
+    const record = await readRecord(routing, at, call).catch((thrown: unknown) => {
       if (isMissing(thrown) || toQuireError(thrown).reason === "OFFSET_OUT_OF_RANGE") return undefined;
       throw thrown;
     });
-    return record?.offset === at.offset && isMeant(record) ? record : undefined;
+    return record === "unreadable" || (record?.offset === at.offset && isMeant(record)) ? record : undefined;
   };
   const found = await find();
-  if (found !== undefined) return found;
+  if (typeof found === "object") return found;
   // The first read may have reached a deposed leader, which lacks the newest records.
   const topic = routing.view.topic(at.topic);
   const hasQueue = topic?.assignments[at.partition] !== undefined;
   const hasOffset = hasQueue && at.offset < (await offsetAt(routing, at, { kind: "latest" }, call));
   const record = hasOffset ? await find() : undefined;
+  // A new leader may not know yet that a transaction before the record has ended.
+  if (record === "unreadable")
+    throw new QuireError(
+      "NOT_READY",
+      `offset ${at.offset} of ${at.topic}/${at.partition} lies behind an open transaction; try again in a moment`,
+      { retryAfterMs: 100 },
+    );
   if (record === undefined) await confirmTopic(routing, { topic: at.topic, topicId: topic?.topicId }, call);
   return record;
 }
