@@ -182,7 +182,10 @@ export class Renewer {
       if (isClosed && !isLive) await setDeadline(0);
       return;
     }
-    const outcome = isLive ? await setDeadline(consumeLimits.renewedMs) : undefined;
+    const { view } = this.#parts.routing;
+    // The consumer's stream may end at a broker beyond a broken link. Its connection to this broker must suffice then.
+    const mayBeLive = isLive || view.linkHealthOf(view.self) !== "intact";
+    const outcome = mayBeLive ? await setDeadline(consumeLimits.renewedMs) : undefined;
     held.renewMs = nowMs;
     if (outcome === undefined || outcome instanceof QuireError) return;
     held.renewedMs = nowMs;

@@ -70,6 +70,17 @@ it("a broker that is cut off lets the deadline of a push consumer pass, so that 
   }));
 
 describe("a push consumer", () => {
+  it("keeps its messages while its stream ends beyond a broken link", () =>
+    onStage(async ({ scenario, topic, consumer }) => {
+      await topic.send(1);
+      const [near, far] = scenario.brokers.filter((broker) => broker !== scenario.leader);
+      await consumer(far?.nodeId, { clientId: "slow" }).connect();
+      assert.deepEqual(textsOf(await consumer(near?.nodeId, { clientId: "slow" }).receive(PUSHED)), ["1#1"]);
+      scenario.network.faults.breakLink(near?.machine.name ?? "", far?.machine.name ?? "", { isOneWay: false });
+      await scenario.sleep(45_000);
+      assert.deepEqual(await consumer(scenario.leader?.nodeId).receive(), []);
+    }));
+
   it("keeps its messages while its stream to another broker lives, and loses them soon after its end", () =>
     onStage(async ({ topic, queue, consumer }) => {
       await topic.send(1);
