@@ -66,8 +66,11 @@ export function publisher(stage: Stage): Cast {
   const [queue, exchange] = ["common-inlet", "common-fanout"];
   const publish = async (session: AmqpSession, life: RoleLife): Promise<void> => {
     const unconfirmed = new Map<number, Sent>();
+    // A broker that stays cut off keeps its connections, and nacks everything.
+    let triesAnotherBroker = false;
     session.onMethod = (method) => {
       if (method.kind !== "basic.ack" && method.kind !== "basic.nack") return;
+      triesAnotherBroker ||= method.kind === "basic.nack" && stage.areFaultsOver;
       for (const [tag, sent] of unconfirmed) {
         if (method.multiple ? tag > method.deliveryTag : tag !== method.deliveryTag) continue;
         unconfirmed.delete(tag);
@@ -79,7 +82,7 @@ export function publisher(stage: Stage): Cast {
     await session.call("exchange.declare", { exchange, type: "fanout", durable: true });
     await session.call("queue.bind", { queue, exchange });
     await session.call("confirm.select");
-    for (let tag = 1; goesOn(session, life); await pace(life, 300)) {
+    for (let tag = 1; goesOn(session, life) && !triesAnotherBroker; await pace(life, 300)) {
       for (let left = 1 + life.random.below(3); left > 0 && unconfirmed.size < UNCONFIRMED_MAX; left--) {
         const expiresMs = life.random.oneIn(8) ? life.random.below(2_000) : undefined;
         const sent = stage.ledger.begin(expiresMs === undefined ? drawKey(life) : newKey(life), "plain", { expiresMs });
