@@ -75,7 +75,7 @@ function judgeStart({ edge, request, peer }: HeldPull, puller: Puller, cursor: Q
 }
 
 /** The offsets of the group decide. If these do not move, the consumer's own pulls of the ancestors do. */
-async function mayRead(pull: HeldPull, { kind, pullsAll }: Puller, cursor: QueueCursor): Promise<boolean> {
+async function mayRead(pull: HeldPull, { kind, pullsAll, isAwaited }: Puller, cursor: QueueCursor): Promise<boolean> {
   const { edge, request } = pull;
   const { clock, groups, view } = edge.routing;
   if (ancestorsOf(view.topic(request.topic) ?? {}, request.partition).length === 0) return true;
@@ -83,6 +83,8 @@ async function mayRead(pull: HeldPull, { kind, pullsAll }: Puller, cursor: Queue
   const begunAfter = groups.group(request.group)?.begunAfter ?? groups.newestGeneration;
   const wait = await waitOf(pull, { group: { name: request.group, begunAfter } });
   if (wait === undefined) return true;
+  // A consumer that has changed its broker may be broadcasting, and still be busy with an ancestor.
+  if (isAwaited === true && kind === undefined) return await hasPulledAncestors(pull, "all");
   // Only push consumers are sure to commit. A consumer of an unknown kind with an offset may be one.
   if (kind === "push" || wait.remaining === undefined || (kind === undefined && wait.hasOffset === true)) return false;
   if (cursor.progress.remaining !== undefined && cursor.progress.remaining !== wait.remaining)

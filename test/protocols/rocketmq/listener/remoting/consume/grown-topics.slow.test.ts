@@ -82,6 +82,19 @@ test("a broadcasting consumer begins a child at its first message also if its fi
   assert.equal(await pullChild(), 0);
 });
 
+test("a consumer that has changed its broker gets no child before its parent, even before its heartbeat", async () => {
+  const group = "Moved";
+  const client = mq.remoting();
+  const bodiesOfChild = async () => {
+    const options = { group, filter: null, fields: { queueId: 1, subVersion: 1 }, waitMs: 20_000 };
+    const [answer] = await Promise.all([pullFrom(client, "jobs", 0, options), mq.cluster.clock.advance(21_000)]);
+    return answer.bodies.length;
+  };
+  assert.equal(await bodiesOfChild(), 0);
+  await pullFrom(client, "jobs", 2, { group });
+  assert.equal(await bodiesOfChild(), 1);
+});
+
 test("a pull consumer that stores only its start gets the child after the time for a first commit", async () => {
   const { consumer, codeAfter } = await join("Pull", PULLING);
   await consumer.commit(0, 0);
