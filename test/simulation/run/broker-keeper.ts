@@ -76,6 +76,7 @@ export class BrokerKeeper {
   logged(broker: SimBroker, message: string): void {
     const { world, observer } = this.#simulation;
     const { process, machine } = broker;
+    if (message.includes("has continued without some of this broker's entries")) observer.historyGivenUp();
     if (!observer.areDatabasesDamaged(machine) || !message.includes("remove this broker's data folder")) return;
     world.after(0, "replace disk", () => process?.isAlive && this.replaceDisk(broker));
   }

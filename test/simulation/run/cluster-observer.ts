@@ -61,6 +61,7 @@ export class ClusterObserver {
   readonly #deceivers = new Map<Machine, string | undefined>();
   readonly #withoutDatabase = new Set<Machine>();
   readonly #replicasOnDisk = new Map<Machine, Map<ReplicaId, ReplicaRecord>>();
+  #mayHaveForked = false;
 
   constructor(options: ClusterObserverOptions) {
     this.options = options;
@@ -196,8 +197,14 @@ export class ClusterObserver {
 
   /** A disk was put back to an older state, with its terms and votes. */
   diskWentBack(machine: Machine, rollback: { readonly isWitnessed: boolean }): void {
+    this.#mayHaveForked ||= !rollback.isWitnessed;
     for (const { replicaSetId, replicaId } of this.#replicasOnDisk.get(machine)?.values() ?? [])
       this.#checkers.get(replicaSetId)?.wentBack(replicaId, rollback);
+  }
+
+  /** A broker gives up its entries, because the others have continued from a disk that went back in time. */
+  historyGivenUp(): void {
+    this.isDeceived ||= this.#mayHaveForked;
   }
 
   /** A disk was wiped or replaced. */
