@@ -115,7 +115,8 @@ export class Reading {
     const hasOrder = (sent: Sent): boolean =>
       (sent.kind === "plain" || (sent.kind === "delayed" && hasDelays !== true)) &&
       !this.#unordered.has(sent.value) &&
-      (this.#isOwed(sent) || this.started.has(sent.value));
+      // A reader that begins after the first copy of a record may get only a late one.
+      (this.#isOwed(sent) || (this.started.has(sent.value) && sent.terms.mayRepeat !== true));
     for (const all of this.#records.byKey.values())
       for (const [earlier, later] of neighboursOf(all.filter(hasOrder)))
         if (order === "key" || (later.place !== undefined && earlier.place?.partition === later.place.partition))
