@@ -41,7 +41,7 @@ export function createBrokers(
           ...Object.fromEntries(plan.protocols.flatMap(({ flags = {} }) => Object.entries(flags))),
           ...plan.tiers?.flags,
         },
-        openTierStore: store && ((process) => store.open(process)),
+        openTierStore: store && ((process, stopped) => store.open(process, stopped)),
         observer,
         onLog: (broker, message) => {
           tally.logged[message] = (tally.logged[message] ?? 0) + 1;

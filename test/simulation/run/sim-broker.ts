@@ -71,7 +71,7 @@ export interface SimBrokerOptions {
   /** Further settings, by the names of their flags. */
   readonly flags?: Readonly<Record<string, string>>;
   /** Used if the flags name a store. */
-  readonly openTierStore?: ((process: SimProcess) => TierStore) | undefined;
+  readonly openTierStore?: ((process: SimProcess, stopped: AbortSignal) => TierStore) | undefined;
   readonly observer: { observe(...parts: Parameters<ClusterObserver["observe"]>): ReplicaManagerObserver };
   readonly onLog?: (broker: SimBroker, message: string) => void;
   /** Called after the process has died, for any reason. */
@@ -177,7 +177,7 @@ export class SimBroker {
       });
       const decorate = observed.decorate.bind(observed);
       const running = await startBroker(this.#config, {
-        ports: { ...ports, openTierStore: openTierStore && (() => openTierStore(process)) },
+        ports: { ...ports, openTierStore: openTierStore && ((_, { stopped }) => openTierStore(process, stopped)) },
         logger: traceLogger(process.world, process.name, onLog && ((message) => onLog(this, message))),
         signal: stopping.signal,
         featureLevel,

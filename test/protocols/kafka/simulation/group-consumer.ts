@@ -1,10 +1,12 @@
+import { HELD_FETCHES_LEVEL } from "../../../../src/base/feature-level.js";
 import { ErrorCode } from "../../../../src/protocols/kafka/protocol/error-codes.js";
 import { OffsetCommitClient } from "../../../../src/protocols/kafka/tools/wire-client/generated/offset-commit.js";
 import { OffsetFetchClient } from "../../../../src/protocols/kafka/tools/wire-client/generated/offset-fetch.js";
 import { TxnOffsetCommitClient } from "../../../../src/protocols/kafka/tools/wire-client/generated/txn-offset-commit.js";
 import type { Place } from "../../../simulation/checkers/ledger/sent.js";
-import type { SocketRoleLife } from "../../../simulation/run/stage/stage.js";
+import type { SocketRoleLife, Stage } from "../../../simulation/run/stage/stage.js";
 import { Fetcher, type FetchOptions, type Polled } from "./fetcher.js";
+import { historyOf } from "./kafka-history.js";
 import { type ClassicHabits, ClassicMembership, type Membership, NewMembership, type Owner } from "./memberships.js";
 import { firstErrorOf, SimKafka } from "./sim-kafka.js";
 import type { Transactor } from "./transactor.js";
@@ -88,7 +90,10 @@ export class GroupConsumer implements Owner, Disposable {
     await this.#membership.settle();
     await this.#resolvePositions();
     const polled = this.#membership.hasLapsed ? undefined : await this.#fetcher.poll();
-    if (polled !== undefined) this.#advanced.add(polled.position.partition);
+    if (polled === undefined) return undefined;
+    this.#advanced.add(polled.position.partition);
+    const { stage } = this.#kafka.life;
+    if (polled.position.partition > 0 && isLevelRising(stage)) historyOf(stage).mayHaveMissedHold = true;
     return polled;
   }
 
@@ -174,4 +179,10 @@ export class GroupConsumer implements Owner, Disposable {
     });
     await Promise.all(resolving ?? []);
   }
+}
+
+/** Whether a coordinator may rely on held fetches, although a broker has not learned of their feature level yet. */
+function isLevelRising({ brokers }: Stage): boolean {
+  const levels = brokers.flatMap(({ routing }) => (routing?.view.ready ? routing.view.featureLevel : []));
+  return Math.min(...levels) < HELD_FETCHES_LEVEL && Math.max(...levels) >= HELD_FETCHES_LEVEL;
 }

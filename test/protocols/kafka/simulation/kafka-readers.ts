@@ -2,7 +2,7 @@
 import { groupBy } from "../../../../src/base/algorithms/group-by.js";
 import { HELD_FETCHES_LEVEL } from "../../../../src/base/feature-level.js";
 import type { Stored } from "../../../simulation/checkers/ledger/key-ledger.js";
-import type { Reading } from "../../../simulation/checkers/ledger/reading.js";
+import type { Guarantee, Reading } from "../../../simulation/checkers/ledger/reading.js";
 import type { Place, Sent } from "../../../simulation/checkers/ledger/sent.js";
 import { type Cast, happens, type Role, type SocketRoleLife, type Stage } from "../../../simulation/run/stage/stage.js";
 import { EARLIEST, Fetcher, type FetchOptions, LATEST } from "./fetcher.js";
@@ -14,7 +14,15 @@ import { Transactor } from "./transactor.js";
 export const EFFECTS = "kafka-output";
 /** `--timeout-ms` of the console consumer. */
 const SILENCE_MS_MAX = 10_000;
-const IN_ORDER = { order: "key", delivery: "at least once" } as const;
+
+/** The order by key holds unless a group has read a child while the feature level rose. */
+const inOrder = (stage: Stage, more: Partial<Guarantee> = {}): Guarantee => ({
+  delivery: "at least once",
+  ...more,
+  get order() {
+    return historyOf(stage).mayHaveMissedHold ? "partition" : "key";
+  },
+});
 
 export type GroupPlan = Omit<GroupOptions, "reset"> & {
   /** The name under which its records are counted. */
@@ -48,8 +56,8 @@ async function handle(life: SocketRoleLife, reading: Reading, records: readonly 
 }
 
 /** Two members that begin at the first record. They leave now and then, and some vanish without a word. */
-export function group({ ledger }: Stage, plan: GroupPlan): Cast {
-  const reading = ledger.reading(plan.groupId, IN_ORDER);
+export function group(stage: Stage, plan: GroupPlan): Cast {
+  const reading = stage.ledger.reading(plan.groupId, inOrder(stage));
   const begin = beginning(plan);
   const member = async (life: SocketRoleLife): Promise<void> => {
     await begin(life);
@@ -66,7 +74,7 @@ export function consoleConsumer(stage: Stage, plan: GroupPlan): Cast {
   let hasLastRun = false;
   const withoutQuire = async (life: SocketRoleLife): Promise<void> => {
     const isLast = stage.stored !== undefined;
-    const reading = stage.ledger.reading(plan.groupId, IN_ORDER);
+    const reading = stage.ledger.reading(plan.groupId, inOrder(stage));
     hasLastRun = isLast;
     using consumer = await GroupConsumer.start(life, { ...plan, groupId: life.name, reset: EARLIEST });
     let lastMs = Number.POSITIVE_INFINITY;
@@ -105,10 +113,10 @@ export function groupAtLatest(stage: Stage, plan: GroupPlan): Cast {
       if (isReset) resets.add(place.partition);
       known.add(place.partition);
     };
-    const reading = stage.ledger.reading(plan.groupId, {
-      ...IN_ORDER,
-      mayMiss: (sent) => isBefore(stage, sent, skips),
-    });
+    const reading = stage.ledger.reading(
+      plan.groupId,
+      inOrder(stage, { mayMiss: (sent) => isBefore(stage, sent, skips) }),
+    );
     reading.beginsAtEnd();
     let begunMs = Number.POSITIVE_INFINITY;
     // The partitions begin at slightly different times, and before an open transaction.
@@ -212,10 +220,10 @@ export function processors(stage: Stage, plan: GroupPlan): Cast {
     await consumer.leave();
   };
   const auditor = async (life: SocketRoleLife): Promise<void> => {
-    const reading = stage.ledger.reading("the effects of Kafka transactions", {
-      order: "key",
-      delivery: "exactly once",
-    });
+    const reading = stage.ledger.reading(
+      "the effects of Kafka transactions",
+      inOrder(stage, { delivery: "exactly once" }),
+    );
     using kafka = new SimKafka(life, { clientId: "auditor", metadataAgeMs: 300_000, topic: EFFECTS });
     const fetcher = new Fetcher(kafka, { readAhead: "none", isCommitted: true });
     fetcher.seek(0, 0);

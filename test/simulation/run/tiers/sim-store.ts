@@ -20,6 +20,11 @@ interface SimStoreOptions {
   readonly changed: (key: string) => void;
 }
 
+interface Caller {
+  readonly process: SimProcess;
+  readonly stopped: AbortSignal | undefined;
+}
+
 /** An object store with all the faults that `TierStore` allows. A request takes effect also if its sender has died. */
 export class SimStore {
   /** The contents as they were written, without damage. */
@@ -53,31 +58,33 @@ export class SimStore {
     this.#damaged.clear();
   }
 
-  open(process: SimProcess): TierStore {
+  /** Like the real stores, it sends no request after `stopped`, when its broker reopens the data folder. */
+  open(process: SimProcess, stopped?: AbortSignal): TierStore {
+    const caller = { process, stopped };
     return {
       put: (key, content) => {
         const sent = Buffer.from(content);
-        return this.#request(process, "put", key, () => this.#change(key, sent));
+        return this.#request(caller, "put", key, () => this.#change(key, sent));
       },
       get: (key, range) =>
-        this.#request(process, "get", key, () => {
+        this.#request(caller, "get", key, () => {
           const content = (this.#damaged.has(key) ? this.#damaged : this.objects).get(key);
           if (range !== undefined) this.#options.count("reads of history");
           else if (key.endsWith(".page")) this.#options.count("reads of pages");
           return content && Buffer.from(content.subarray(range?.from, range?.to));
         }),
-      delete: (key) => this.#request(process, "delete", key, () => this.#change(key, undefined)),
-      pages: (folder) => this.#list(process, folder),
+      delete: (key) => this.#request(caller, "delete", key, () => this.#change(key, undefined)),
+      pages: (folder) => this.#list(caller, folder),
     };
   }
 
-  async *#list(process: SimProcess, folder: string): AsyncIterable<{ key: string }[]> {
-    const keys = await this.#request(process, "list", folder, () =>
+  async *#list(caller: Caller, folder: string): AsyncIterable<{ key: string }[]> {
+    const keys = await this.#request(caller, "list", folder, () =>
       [...this.objects.keys()].filter((key) => folder === "" || key.startsWith(`${folder}/`)),
     );
     const files = keys.map((key) => ({ key, place: this.#random.fraction() })).sort((a, b) => a.place - b.place);
     yield files.splice(0, KEYS_PER_PAGE);
-    while (files.length > 0) yield await this.#request(process, "list", folder, () => files.splice(0, KEYS_PER_PAGE));
+    while (files.length > 0) yield await this.#request(caller, "list", folder, () => files.splice(0, KEYS_PER_PAGE));
   }
 
   #change(key: string, content: Buffer | undefined): void {
@@ -87,7 +94,8 @@ export class SimStore {
     this.#options.changed(key);
   }
 
-  #request<Result>(process: SimProcess, verb: Verb, key: string, carryOut: () => Result): Promise<Result> {
+  #request<Result>({ process, stopped }: Caller, verb: Verb, key: string, carryOut: () => Result): Promise<Result> {
+    if (stopped?.aborted) return Promise.reject(new QuireError("STORE_UNAVAILABLE", "the broker is stopping"));
     const { world, plan, count } = this.#options;
     const fault = this.#drawFault();
     const isChange = verb === "put" || verb === "delete";

@@ -96,7 +96,8 @@ export class ClientInstance {
       return answer;
     const describe = (): string => `request ${request.code} to ${address} gets ${answer?.code}: ${answer?.remark}`;
     process.world.log(process.name, describe);
-    if (answer !== undefined && !TRANSIENT.includes(answer.code))
+    const isStoreDamaged = answer?.remark.includes("a broker that still has them repairs it") === true;
+    if (answer !== undefined && !TRANSIENT.includes(answer.code) && !isStoreDamaged)
       run.ledger.complain("a fault explains each refusal", describe());
     return undefined;
   }
