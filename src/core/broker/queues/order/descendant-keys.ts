@@ -69,6 +69,7 @@ export class DescendantKeys {
   readonly #dispatcher: Dispatcher;
   readonly #changed: () => void;
   readonly #isStuck: DescendantKeysParts["isStuck"];
+  readonly #times: ReadyTimes;
   readonly #turns: LateTurns;
   /** Distinguishes the versions of this object from those of earlier leaders. */
   readonly #id: string;
@@ -88,6 +89,7 @@ export class DescendantKeys {
 
   constructor(descendant: Descendant, { dispatcher, times, isStuck, changed }: DescendantKeysParts) {
     this.#isStuck = isStuck;
+    this.#times = times;
     this.#turns = new LateTurns({ dispatcher, times, changed });
     this.#changed = changed;
     this.descendant = descendant;
@@ -209,7 +211,27 @@ export class DescendantKeys {
     });
     this.#turns.update(hashes && next);
     const stuck = hashes?.filter((hash) => this.#isStuck(next.get(hash) as number, hash));
-    this.#hold(toldOf(hashes, this.#turns.waiting, stuck));
+    const late = new Map(this.#turns.waiting);
+    if (late.size > 0) visits += this.#lowerToEarliest(late, keys);
+    this.#hold(toldOf(hashes, [...late], stuck));
+    return visits;
+  }
+
+  /**
+   * Lowers the time of each late key to that of the earliest job in its line. A job that an open transaction has hidden
+   * can stand behind a late job, and the descendant must not overtake it. Returns the number of visited keys and jobs.
+   */
+  #lowerToEarliest(late: Map<number, number>, keys: KeyOrder): number {
+    let visits = keys.size;
+    const isEarliest = (offset: number, hash: number): boolean => {
+      visits += 1;
+      if (offset >= this.descendant.fence || !needsKey(this.#dispatcher, offset)) return false;
+      const { ms, isLate } = this.#times.of(offset);
+      // A job that is not late precedes every job after the fence.
+      late.set(hash, isLate ? Math.min(ms, late.get(hash) as number) : 0);
+      return !isLate;
+    };
+    keys.hashesWith((hash) => late.has(hash), isEarliest, { countMax: late.size, areHolders: false });
     return visits;
   }
 

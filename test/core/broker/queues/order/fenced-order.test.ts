@@ -119,6 +119,18 @@ test("a late job gets no key from a child's leader that may have been replaced",
   assert.deepEqual(parent.take(), [0]);
 });
 
+for (const hasFollower of [false, true])
+  test(`a child overtakes a late job ${hasFollower ? "only if no earlier job waits behind it" : "that became due later"}`, async () => {
+    const { parent, child, settle } = family(hasFollower ? 2 : 1);
+    parent.state.tried.set(0, { ...UNTRIED, key: KEY, dueMs: 1 });
+    parent.add(0, KEY);
+    if (hasFollower) parent.add(1, KEY);
+    child.order.onAccepted?.(0, 0);
+    child.add(0, KEY);
+    await settle();
+    assert.deepEqual([child.take(), parent.take()], hasFollower ? [[], [0]] : [[0], []]);
+  });
+
 test("a key that the parent has given back must be confirmed again, although the child has not answered since", async () => {
   const { parent, child, link, settle } = family(2);
   parent.add(0, KEY);
