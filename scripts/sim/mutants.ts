@@ -22,6 +22,8 @@ const options = await yargs(hideBin(process.argv))
       requiresArg: true,
       describe: `Only mistakes with this text in their name, or in this part: ${PARTS.join(", ")}`,
     },
+    mixed: { type: "boolean", default: false, describe: "Only mistakes that mixed runs must find" },
+    except: { type: "string", requiresArg: true, describe: "Leave out the mistakes in this part" },
     seeds: {
       type: "number",
       requiresArg: true,
@@ -44,8 +46,10 @@ interface Finding {
   readonly seed?: number;
 }
 
-const { only, seeds, minutes, processes } = options;
-const chosen = ALL_MUTANTS.filter(({ part, name }) => only === undefined || part === only || name.includes(only));
+const { only, mixed, except, seeds, minutes, processes } = options;
+const chosen = ALL_MUTANTS.filter(({ part, name }) => only === undefined || part === only || name.includes(only))
+  .filter(({ part }) => part !== except)
+  .filter(({ mix }) => !mixed || mix !== undefined);
 if (chosen.length === 0) {
   console.error(`no mistake and no part has the name ${JSON.stringify(only)}; the parts are ${PARTS.join(", ")}`);
   process.exit(2);
