@@ -64,6 +64,8 @@ export type ArrivingCall = Pick<ServerUnaryCall<unknown, unknown>, "getPath" | "
 export interface RpcServer extends Pick<Server, "addService" | "bindAsync" | "tryShutdown" | "forceShutdown"> {
   /** The number of open connections. */
   readonly connections: number;
+  /** Answers calls of methods that have no handler with `error`. With undefined, they get UNIMPLEMENTED again. */
+  refuseUnknownMethods?(error: QuireError | undefined): void;
   /** Sets the function that receives each new connection, before its first call. */
   onConnection(accepted: (connection: ServerConnection) => void): void;
   /**

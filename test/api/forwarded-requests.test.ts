@@ -64,18 +64,19 @@ test("a client cannot mark its request as forwarded once the feature level is 2"
   assert.equal((await answer()).error, null, "the leader answered");
 });
 
-test("other brokers reach the unary methods at the peer address, and their requests end before the broker stops", async (context) => {
+test("other brokers reach the unary methods at the peer address once it has started, and their requests end before the broker stops", async (context) => {
   const { server, admin, view } = await startEdge(context);
   view.addTopic("orders");
   const peerServer = new PeerServer({} as PeerHandlersOptions, createServer, systemClock);
   const [port] = await freePorts(1);
   await peerServer.start(`127.0.0.1:${port}`);
-  server.addForwardedServices(peerServer);
   const peer = new Stubs(`127.0.0.1:${port}`);
   context.after(async () => {
     peer.close();
     await peerServer.stop(0);
   });
+  await refusal("NOT_READY", () => peer.ask("AdminService.DeleteTopic", { name: "orders" }, forwarded));
+  server.addForwardedServices(peerServer);
   let finish = (): void => {};
   admin.answer = () => new Promise<void>((resolve) => (finish = resolve));
   const deletion = peer.ask("AdminService.DeleteTopic", { name: "orders" }, forwarded);

@@ -1,4 +1,5 @@
 import type { ServiceDefinition, UntypedServiceImplementation } from "@grpc/grpc-js";
+import { QuireError } from "../../base/errors.js";
 import type { Clock } from "../../base/ports.js";
 import { peerServerOptions } from "../../wire/channel-options.js";
 import { bindServer, stopServer } from "../../wire/server/grpc-server.js";
@@ -18,6 +19,10 @@ export class PeerServer {
   constructor(options: PeerHandlersOptions, createServer: CreateServer, clock: Clock) {
     this.#server = createServer(peerServerOptions);
     this.#clock = clock;
+    // gRPC would answer UNIMPLEMENTED, which callers take for an older release and do not retry.
+    this.#server.refuseUnknownMethods?.(
+      new QuireError("NOT_READY", "the broker is starting; try again", { retryAfterMs: 200 }),
+    );
     this.#server.addService(
       loadedService(peerService),
       createPeerHandlers(options) as unknown as UntypedServiceImplementation,
@@ -29,9 +34,10 @@ export class PeerServer {
     await bindServer(this.#server, listen, "peerListen");
   }
 
-  /** Serves a public service for the requests and streams that other brokers forward. */
+  /** Serves a public service for the requests and streams that other brokers forward. Add all in one turn. */
   addService(service: ServiceDefinition, handlers: UntypedServiceImplementation): void {
     this.#server.addService(service, handlers);
+    this.#server.refuseUnknownMethods?.(undefined);
   }
 
   stop(graceMs: number): Promise<void> {

@@ -1,5 +1,7 @@
 import type { ChannelOptions, ServerCredentials, ServiceDefinition, UntypedServiceImplementation } from "@grpc/grpc-js";
 import { status as StatusCode } from "@grpc/grpc-js";
+import type { QuireError } from "../../base/errors.js";
+import { toStatusObject } from "../../wire/status.js";
 import type { RpcServer, ServerConnection } from "../../wire/transport.js";
 import type { SimProcess } from "../kernel/sim-process.js";
 import type { Endpoint, EndpointOwner, HeadersFrame } from "./endpoint.js";
@@ -43,6 +45,7 @@ export class SimServer implements Acceptor, RpcServer {
   readonly #endpoints = new Map<Endpoint, SimServerConnection>();
   readonly #whenEmpty: (() => void)[] = [];
   #shutdown = false;
+  #unknownMethodError: QuireError | undefined;
   #acceptedCount = 0;
   #accepted: ((connection: ServerConnection) => void) | undefined;
 
@@ -54,6 +57,10 @@ export class SimServer implements Acceptor, RpcServer {
 
   get connections(): number {
     return this.#endpoints.size;
+  }
+
+  refuseUnknownMethods(error: QuireError | undefined): void {
+    this.#unknownMethodError = error;
   }
 
   onConnection(accepted: (connection: ServerConnection) => void): void {
@@ -120,7 +127,10 @@ export class SimServer implements Acceptor, RpcServer {
     }
     const found = this.#methods.get(path);
     if (found === undefined) {
-      const status = statusOf(StatusCode.UNIMPLEMENTED, `The server does not implement the method ${path}`);
+      const status =
+        this.#unknownMethodError === undefined
+          ? statusOf(StatusCode.UNIMPLEMENTED, `The server does not implement the method ${path}`)
+          : toStatusObject(this.#unknownMethodError);
       endpoint.send({ kind: "trailers", stream, status }, HEADERS_BYTES);
       return false;
     }

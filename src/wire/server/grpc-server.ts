@@ -126,6 +126,10 @@ export class GrpcServer extends Server implements RpcServer {
     };
   }
 
+  refuseUnknownMethods(error: QuireError | undefined): void {
+    this.#guard.unknownMethodError = error;
+  }
+
   onConnection(accepted: (connection: ServerConnection) => void): void {
     this.#accepted = accepted;
   }

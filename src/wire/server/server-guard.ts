@@ -27,6 +27,8 @@ const HEADER_OVERHEAD_BYTES = 32;
  * servers of one gRPC server. Each is optional.
  */
 export class ServerGuard {
+  /** The answer to calls of methods that have no handler. Default: gRPC's UNIMPLEMENTED. */
+  unknownMethodError: QuireError | undefined;
   readonly #security: ServerSecurity;
   readonly #gate: TlsGate | undefined;
   readonly #unfinished: UnfinishedRequests | undefined;
@@ -92,11 +94,10 @@ export class ServerGuard {
    * one would get each socket before its handshake, and handshakes end in any order.
    */
   guard(server: Http2Server): void {
-    const { tls, strangers, protocolGate, proxyGate } = this.#security;
+    const { protocolGate, proxyGate } = this.#security;
     protocolGate?.guard(server);
     this.#gate?.guard(server);
     proxyGate?.guard(server);
-    if (tls === undefined && strangers === undefined && protocolGate === undefined) return;
     const listeners = server.listeners("stream");
     server
       .removeAllListeners("stream")
@@ -105,13 +106,7 @@ export class ServerGuard {
         (stream: ServerHttp2Stream, headers: IncomingHttpHeaders, flags: number, rawHeaders: string[] = []) => {
           const path = headers[":path"] ?? "";
           if (!this.#admits(stream, path, rawHeaders)) return;
-          // A starting broker gets forwarded calls before it has added their services.
-          if (
-            !this.#finishes.has(path) &&
-            headers[FORWARDED_KEY] === undefined &&
-            protocolGate?.refusesStream(stream, headers)
-          )
-            return;
+          if (!this.#finishes.has(path) && this.#refusesUnknown(stream, headers)) return;
           this.#arriving = (stream.session && this.#sessions.get(stream.session)) ?? PLAINTEXT;
           for (const listener of listeners) listener.call(server, stream, headers, flags);
         },
@@ -126,6 +121,16 @@ export class ServerGuard {
     this.#security.proxyGate?.close();
     this.#gate?.close();
     this.#security.protocolGate?.close();
+  }
+
+  #refusesUnknown(stream: ServerHttp2Stream, headers: IncomingHttpHeaders): boolean {
+    // Another broker forwards calls of public methods, and is not on the wrong port.
+    const isForwarded = headers[FORWARDED_KEY] !== undefined;
+    if (!isForwarded && this.#security.protocolGate?.refusesStream(stream, headers)) return true;
+    if (this.unknownMethodError === undefined) return false;
+    stream.on("error", ignore);
+    refuseStream(stream, this.unknownMethodError);
+    return true;
   }
 
   #admits(stream: ServerHttp2Stream, path: string, rawHeaders: readonly string[]): boolean {
