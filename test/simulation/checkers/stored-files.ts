@@ -24,8 +24,15 @@ export const filesOf = (disk: SimDisk, replica: ReplicaRecord): string[] =>
 export const storedEntriesOf = (disk: SimDisk, replica: ReplicaRecord): StoredEntry[] =>
   filesOf(disk, replica).flatMap((path) => (path.endsWith(".log") ? entriesIn(path, disk.content(path)) : []));
 
-export const damagedFilesOf = (disk: SimDisk, replica: ReplicaRecord): string[] =>
-  filesOf(disk, replica).filter((path) => !isIntact(path, disk.content(path)));
+export function damagedFilesOf(disk: SimDisk, replica: ReplicaRecord): string[] {
+  const files = filesOf(disk, replica);
+  const newest = files
+    .filter((path) => path.endsWith(".log"))
+    .sort()
+    .at(-1);
+  const isBeingCreated = (path: string): boolean => path === newest && disk.content(path).length === 0;
+  return files.filter((path) => !isBeingCreated(path) && !isIntact(path, disk.content(path)));
+}
 
 function isIntact(path: string, bytes: Buffer): boolean {
   if (!path.endsWith(".log")) return decodeCheckedJson(bytes) !== undefined;
