@@ -86,4 +86,5 @@ export interface Ending {
   /** Whether a disk has lost data that no broker could miss. The guarantees then no longer hold. */
   isDeceived(): boolean;
   readonly areClocksSteady: boolean;
+  readonly hasClockJumped: boolean;
 }

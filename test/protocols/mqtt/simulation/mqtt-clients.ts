@@ -80,6 +80,7 @@ export class MqttClients implements ProtocolClients {
   }
 
   settle(ending: Ending): Promise<boolean> {
+    this.#rebooting.areBootsOrdered = ending.areClocksSteady && !ending.hasClockJumped;
     return ending.reach(this.#goals());
   }
 

@@ -19,6 +19,8 @@ export class RebootingDevice {
   readonly #accepted = new Set<number>();
   #boots = 0;
   isChecked = false;
+  /** Brokers order the boots by cluster time, which differs between them for a while after a clock has changed. */
+  areBootsOrdered = true;
 
   constructor(ledger: MessageLedger) {
     this.#ledger = ledger;
@@ -55,7 +57,7 @@ export class RebootingDevice {
       if (Number.isNaN(boot)) continue;
       this.#ledger.count(`states "${payload}" of a rebooting device`);
       if (payload === "online") online = Math.max(online, boot);
-      else if (boot < online && this.#accepted.has(boot))
+      else if (this.areBootsOrdered && boot < online && this.#accepted.has(boot))
         this.#ledger.complain("no will follows the online of a later connection", `${clientId} after boot-${online}`);
     }
     this.isChecked = true;

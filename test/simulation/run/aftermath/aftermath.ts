@@ -60,6 +60,7 @@ export class Aftermath {
       mayBeHalted: () => this.#mayBeHalted(),
       isDeceived: () => simulation.observer.isDeceived,
       areClocksSteady: simulation.tally.faults["clock rate"] === undefined,
+      hasClockJumped: simulation.tally.faults["clock jump"] !== undefined,
     };
   }
 
