@@ -58,16 +58,16 @@ export class QueueClients implements Workload {
   }
 
   settle(ending: Ending): Promise<boolean> {
-    return ending.reach(this.#goals());
+    return ending.reach(this.#goals(ending));
   }
 
-  *#goals(): Iterable<Goal> {
+  *#goals(ending: Ending): Iterable<Goal> {
     const names = this.#options.plan.groups.map(({ name }) => name);
     const unsettled = (): ReturnType<QueueObserver["whyUnsettled"]> => this.observer.whyUnsettled(names);
     yield ["queue groups finish their jobs", obstacleOf(() => unsettled()?.why), () => unsettled()?.events ?? []];
     for (const client of this.clients) client.end();
     yield ["all workers close", () => stillWorking(this.clients.filter(({ process }) => process !== undefined))];
-    this.observer.checkAtEnd();
+    this.observer.checkAtEnd({ mayBeHalted: ending.mayBeHalted() });
   }
 
   #createWorker(name: string, group: QueueGroupPlan, plan: WorkerPlan): SimClient {

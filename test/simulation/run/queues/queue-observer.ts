@@ -178,9 +178,10 @@ export class QueueObserver implements QueueFacts {
     return undefined;
   }
 
-  /** Runs the checks that need all commits. */
-  checkAtEnd(): void {
-    for (const { name, groups, term } of this.#partitions.values()) {
+  /** Runs the checks that need all commits. A halted partition has lost its leader without beginning another term. */
+  checkAtEnd({ mayBeHalted } = { mayBeHalted: false }): void {
+    for (const { name, groups, term: lastTerm } of this.#partitions.values()) {
+      const term = mayBeHalted ? Number.POSITIVE_INFINITY : lastTerm;
       for (const { info, calls, hasEnded } of groups.values())
         if (!hasEnded) this.report(name, `group ${info.name}`, calls.finalProblem(term));
     }
