@@ -180,8 +180,9 @@ export class SegmentedVerifier implements LogVerifier {
   }
 
   #open(name: string, end: number, host: VerifierHost): UncachedFile {
-    const { files, folder } = this.#options;
-    const pace = (bytes: number): Promise<void> => host.pace({ bytes, entries: 0 });
+    const { files, folder, assertUsable } = this.#options;
+    // Stops when the log closes. Each read of an unreadable file takes a second, and a repair reads every entry.
+    const pace = (bytes: number): Promise<void> => host.pace({ bytes, entries: 0 }).then(assertUsable);
     return new UncachedFile({ files, path: `${folder}/${name}`, end, pace });
   }
 }

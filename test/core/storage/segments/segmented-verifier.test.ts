@@ -175,6 +175,23 @@ for (const [what, { bodyBytes, count, unreadable }] of Object.entries({
   });
 }
 
+test("the repair of an unreadable file ends at the next read after its log has closed", async () => {
+  const log = await written(entries(1, 40, 300), 10_000_000);
+  makeUnreadable(log.files, new Set([0, 1, 2, 3]));
+  let closed: Promise<void> | undefined;
+  let lateReads = 0;
+  const copies: VerifierHost["copies"] = async ({ from }) => {
+    closed ??= log.log.close();
+    await closed;
+    return log.all.slice(from - 1);
+  };
+  const pace = async (): Promise<void> => {
+    if (closed !== undefined) lateReads += 1;
+  };
+  await assert.rejects(verify(log, { copies, pace }), /closed/);
+  assert.equal(lateReads, 1);
+});
+
 test("the entries before one that no replica has are repaired", async () => {
   const log = await written();
   for (const next of [3, 4]) log.files.damage(FIRST, flip(positionOf(next) - 1));
