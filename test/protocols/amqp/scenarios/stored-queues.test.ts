@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { tableOfJson } from "../../../../src/protocols/amqp/model/table-json.js";
+import { QueueLeaders } from "../../../../src/protocols/amqp/service/stored/queue-leaders.js";
 import type { SimBroker } from "../../../simulation/run/sim-broker.js";
 import { numbers, Scenario, SECOND_MS } from "../../../simulation/scenarios/scenario.js";
 import { call, type ScenarioConsumer, ScenarioQueue } from "./stored-queue-support.js";
@@ -36,6 +37,22 @@ test("requeued messages return to their places as redelivered, and counts, gets 
     void queue.publish([6, 7], { through: broker });
     assert.equal(await queue.on(broker).purge(call), 2);
     assert.deepEqual(await queue.getAll(), []);
+  }));
+
+test("a get does not overtake the message that a repeated request has fetched in vain", (t) =>
+  Scenario.run(async (scenario) => {
+    const queue = await ScenarioQueue.declare(scenario, "q");
+    await queue.publish(numbers(4));
+    const ask = t.mock.method(QueueLeaders.prototype, "ask");
+    const getter = queue.on(queue.leader).getter({ lost: assert.fail }, call);
+    const next = async () => String((await getter.get())?.delivery.message.body);
+    assert.equal(await next(), "0");
+
+    const [request = assert.fail()] = ask.mock.calls;
+    await (request.this as QueueLeaders).ask(...request.arguments);
+
+    assert.deepEqual([await next(), await next(), await next()], ["1", "2", "3"]);
+    await getter.close();
   }));
 
 test("priorities are strict, delayed messages join the end, and a quorum queue counts deliveries up to its limit", () =>

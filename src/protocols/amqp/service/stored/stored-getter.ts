@@ -29,8 +29,10 @@ export class StoredGetter implements Getter, WorkerUser {
   readonly #events: DeliveryEvents;
   readonly #call: SessionCall;
   #worker: StoredWorker | undefined;
-  /** The get that is under way. A surplus lease, after a repeated request, finds no room and is released. */
+  /** The get that is under way. */
   #wanted: Wanted | undefined;
+  /** Present while messages that no get has taken return to the queue. A get would overtake them. */
+  #returning: Promise<void> | undefined;
   #last: Promise<unknown> = Promise.resolve();
   #wasUsed = false;
   #turn = 0;
@@ -75,9 +77,11 @@ export class StoredGetter implements Getter, WorkerUser {
     return this.#closed;
   }
 
+  /** Releases the messages if they find no room. That happens after a repeated request. */
   deliver(deliveries: readonly Delivery[]): void {
-    if (this.#wanted !== undefined) this.#wanted.deliveries = deliveries;
-    this.#wanted?.wake?.();
+    if (this.#wanted === undefined || deliveries.length > this.room) return this.#giveBack(deliveries);
+    this.#wanted.deliveries = deliveries;
+    this.#wanted.wake?.();
   }
 
   /** A message that was on the former link has not arrived, and is asked for again. */
@@ -103,11 +107,19 @@ export class StoredGetter implements Getter, WorkerUser {
     this.#wanted?.wake?.();
   }
 
+  #giveBack(deliveries: readonly Delivery[]): void {
+    const returning = Promise.all([this.#returning, this.settle(deliveries, "release")]).then(() => {
+      if (this.#returning === returning) this.#returning = undefined;
+    });
+    this.#returning = returning;
+  }
+
   async #get(countMax: number): Promise<Got[]> {
     const queue = this.#queue;
     const { topic, name } = queue.group;
     await topicCall(this.#call, queue.info).require(toWork(topic, name));
     await queue.earlier("addingReady");
+    while (this.#returning !== undefined) await this.#returning;
     this.#wasUsed = true;
     this.#wanted = { countMax: queue.routing.view.featureLevel >= BATCHED_GETS_LEVEL ? countMax : 1 };
     try {

@@ -35,11 +35,9 @@ interface UnsentResults {
 export interface WorkerUser {
   readonly description: string;
   readonly room: number;
-  /**
-   * If true, the leaders get no credit, and send only the messages that are asked for. Otherwise `deliver` may exceed a
-   * room that has shrunk.
-   */
+  /** If true, the leaders get no credit, and send only the messages that are asked for. */
   readonly asksForEach: boolean;
+  /** The deliveries may exceed a room that has shrunk. */
   deliver(deliveries: readonly Delivery[]): void;
   /** A leader or a link has changed. */
   relinked(): void;
@@ -58,6 +56,7 @@ export class StoredWorker implements WorkTaker, Omit<DeliverySource, "close"> {
   readonly workerId: string;
   readonly leaseMs: number;
   readonly countsUnreceived = true;
+  readonly takesSurplus = true;
   readonly work: Work;
   readonly #queue: QueueLeaders;
   readonly #user: WorkerUser;
@@ -111,10 +110,6 @@ export class StoredWorker implements WorkTaker, Omit<DeliverySource, "close"> {
 
   get isCongested(): boolean {
     return this.#user.asksForEach || this.#user.room === 0;
-  }
-
-  get takesSurplus(): boolean {
-    return !this.#user.asksForEach;
   }
 
   get isHoldingResults(): boolean {
