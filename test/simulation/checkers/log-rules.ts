@@ -57,8 +57,10 @@ function restarted(
   const isComplete = replica.hasOnDisk(former.synced);
   replica.heldBeforeDamage = isComplete ? former.heldBeforeDamage : former.synced.index;
   replica.isUnaware = former.isUnaware;
-  const rollback = record.wentBack.get(id);
+  // A replica whose term went back to 0 takes an empty log for a new one, also after it has set its old log aside.
+  const rollback = record.wentBack.get(id) ?? (former.hardState?.term === 0 ? former.rollback : undefined);
   record.wentBack.delete(id);
+  replica.rollback = rollback;
   const isLossHidden = !found.isInDoubt && !isComplete;
   if (rollback !== undefined) {
     replica.hardState = found.hardState;

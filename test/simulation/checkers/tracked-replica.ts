@@ -39,6 +39,8 @@ export class TrackedReplica {
   heldBeforeDamage: LogIndex | undefined;
   /** Its disk has lost votes or entries without a trace, and it has not learned that yet. */
   isUnaware = false;
+  /** The rollback of its disk from which this life has started. */
+  rollback: { readonly isWitnessed: boolean } | undefined;
   /** Undefined while the replica is down, and until it is observed. */
   state: ReplicaState | undefined;
   /** The highest acknowledged entry, with the term of the acknowledgement. */
