@@ -71,6 +71,8 @@ export function sent(record: ReplicaSetRecord, id: ReplicaId, to: ReplicaId, mes
       `entry ${match} on disk`,
       `replica ${id} acknowledges it to ${to}, and its disk has entries up to ${show(synced)}`,
     );
+  const key = `${id} ${term}`;
+  record.acknowledgedInTerm.set(key, Math.max(match, record.acknowledgedInTerm.get(key) ?? 0));
   const { acknowledged } = replica;
   if (term > acknowledged.term || (term === acknowledged.term && match > acknowledged.index))
     replica.acknowledged = { index: match, term };

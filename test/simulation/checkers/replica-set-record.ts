@@ -44,6 +44,8 @@ export class ReplicaSetRecord {
    * learn of the loss.
    */
   readonly lost = new Map<ReplicaId, LogPosition>();
+  /** By replica id and term. A paused leader gets an acknowledgement after its sender has moved on to a later term. */
+  readonly acknowledgedInTerm = new Map<string, number>();
   /** Replicas whose disks went back in time, until their next start. */
   readonly wentBack = new Map<ReplicaId, { readonly isWitnessed: boolean }>();
   /** A replica has taken part although it was unaware of a loss. No protocol can keep the invariants then. */

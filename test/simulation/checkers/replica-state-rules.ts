@@ -184,7 +184,7 @@ function checkCounted(record: ReplicaSetRecord, view: ReplicaView): void {
   for (const { replicaId: id } of [...voters, ...(incoming?.voters ?? [])]) {
     const counted: LogIndex = view.matchOf(id) ?? logIndex(0);
     const acknowledged = record.replicas.get(id)?.acknowledged ?? record.lost.get(id);
-    const most = acknowledged?.term === view.term ? acknowledged.index : 0;
+    const most = record.acknowledgedInTerm.get(`${id} ${view.term}`) ?? 0;
     if (id === view.replicaId || counted <= most) continue;
     const last = acknowledged === undefined ? "unknown" : show(acknowledged);
     record.violated(
