@@ -132,7 +132,7 @@ export class CopyCheck {
 
   #checkPlace({ value, partition, offset }: Stored): void {
     const sent = this.#stage.ledger.byValue.get(value);
-    if (sent?.place === undefined || sent.terms.mayRepeat === true) return;
+    if (sent?.place === undefined || sent.terms.mayRepeat === true || mayWaitElsewhere(sent)) return;
     if (sent.place.partition === partition && sent.place.offset === offset) return;
     const actual = nameOf({ value, place: { partition, offset } });
     throw violation("a copied record keeps its place", this.#name, nameOf(sent), actual);
