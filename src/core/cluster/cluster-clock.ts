@@ -73,6 +73,11 @@ export class ClusterClock implements ClusterTime {
    * that, the time is uncertain, because the broker may have been off for any length of time.
    */
   #isConfirmed = false;
+  /**
+   * Whether the clock of another machine agrees with cluster time. A system clock that is ahead is then wrong, even
+   * without a majority. Otherwise it may be right, because the monotonic clock stops while a machine is suspended.
+   */
+  #isWitnessed = false;
 
   /** Creates a clock that continues from the last saved time. */
   static async open(options: ClusterClockOptions): Promise<ClusterClock> {
@@ -140,7 +145,7 @@ export class ClusterClock implements ClusterTime {
     // still be corrected, or be outvoted when the other brokers announce their clocks.
     return {
       earliestMs,
-      latestMs: Math.max(earliestMs, clock.wallMs()),
+      latestMs: basis === "monotonic clock" && this.#isWitnessed ? earliestMs : Math.max(earliestMs, clock.wallMs()),
       isCertain: clock.monotonicMs() - this.#startedMs >= STEADY_MS,
     };
   }
@@ -161,13 +166,16 @@ export class ClusterClock implements ClusterTime {
     const announcing = [...peers.peers].filter(
       (peer) => this.#machines.has(peer) && !this.#isMute(peer, peers.isUp(peer), monotonicMs),
     );
+    const peerOffsetsMs = this.#offsetsOfOtherMachines();
     this.#state = timeAfter(this.#state, {
       monotonicMs,
       ownOffsetMs,
-      peerOffsetsMs: this.#offsetsOfOtherMachines(),
+      peerOffsetsMs,
       machines: new Set([this.#ownMachine, ...announcing.map((peer) => this.#machines.get(peer))]).size,
     });
     this.#isConfirmed ||= this.#state.basis !== "monotonic clock";
+    const { offsetMs } = this.#state;
+    this.#isWitnessed = offsetMs !== undefined && peerOffsetsMs.some((peerMs) => agrees(peerMs, offsetMs));
     this.#report();
   }
 

@@ -77,7 +77,10 @@ test("if the clock of one of three brokers jumps by a week, cluster time stays a
   assert.match(broker.reports.join(), /^the system clock differs from the clocks of the other brokers/);
   broker.telling = [2];
   broker.clock.advance(DAY_MS);
-  assert.equal(broker.offMs.earliest, 0, "the wrong clock does not count while another broker is gone");
+  assert.deepEqual(broker.offMs, { earliest: 0, latest: 0 }, "the wrong clock does not count while one broker is gone");
+  broker.telling = [];
+  broker.clock.advance(60_000);
+  assert.deepEqual(broker.offMs, { earliest: 0, latest: WEEK_MS }, "alone, the broker may have been suspended");
 });
 
 const onMachine = (machine: string, ...ids: number[]) => ids.map((id) => ({ nodeId: nodeId(id), machine }));
