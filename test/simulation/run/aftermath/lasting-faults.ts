@@ -84,8 +84,15 @@ export class LastingFaults {
     const { world, brokers, damagedBrokers } = this.#simulation;
     const absences = this.isOn ? [this.#outside] : this.#parts.brokenLink.ends.map((end) => [end]);
     const coreWithout = (absent: readonly SimBroker[]): SimBroker[] => brokers.filter((one) => !absent.includes(one));
-    if (!absences.every((absent) => lacksSoundQuorum(coreWithout(absent), damagedBrokers))) this.#ableMs = world.nowMs;
+    const hasQuorums = !absences.every((absent) => lacksSoundQuorum(coreWithout(absent), damagedBrokers));
+    if (hasQuorums && !this.#lacksTimeAtLink()) this.#ableMs = world.nowMs;
     return world.nowMs - this.#ableMs > DOUBT_MS;
+  }
+
+  /** An end of a broken link that has just started may see only two clocks. If one is wrong, its delays must wait. */
+  #lacksTimeAtLink(): boolean {
+    const lacksTime = ({ routing }: SimBroker): boolean => routing?.time.now().earliestMs === 0;
+    return this.#simulation.plan.wrongClock !== undefined && this.#parts.brokenLink.ends.some(lacksTime);
   }
 
   /** @param hasServed false if the faults end early, because the core lacks a quorum */
