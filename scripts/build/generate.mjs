@@ -73,20 +73,10 @@ export function writeGoogleFiles() {
   return [write(dist("client/registry/google-files.js"), `/*!\n${read("LICENSE")}*/\n${lines.join("")}`)];
 }
 
+/** Writes the module that `src/client/consume/member-thread-program.d.ts` declares. */
 export async function writeMemberThread() {
-  return [
-    write(dist("client/consume/member-thread-program.js"), await memberThreadModule({ containsLibraries: false })),
-  ];
-}
-
-/**
- * Returns the module that `src/client/consume/member-thread-program.d.ts` declares.
- *
- * @param {{ containsLibraries: boolean }} options
- */
-export async function memberThreadModule({ containsLibraries }) {
   const { build } = await import("esbuild");
-  const { outputFiles } = await build({
+  const { outputFiles, metafile } = await build({
     absWorkingDir: root,
     entryPoints: [dist("client/consume/member-thread.js")],
     bundle: true,
@@ -96,17 +86,16 @@ export async function memberThreadModule({ containsLibraries }) {
     keepNames: true,
     legalComments: "none",
     write: false,
-    packages: containsLibraries ? "bundle" : "external",
-    // grpc-js loads it for two services of its own that this thread does not use.
-    external: ["@grpc/proto-loader"],
-    // The `require` of evaluated code would search from the working directory.
-    banner: { js: "((require) => {" },
-    footer: { js: '})(require("node:module").createRequire(require("node:worker_threads").workerData));' },
+    metafile: true,
+    alias: { "@grpc/grpc-js": dist("wire/http2/call-metadata.js") },
+    logOverride: { "import-is-undefined": "error" },
   });
-  return (
-    `export const program = ${JSON.stringify(outputFiles[0].text)};\n` +
-    "export const location = () => import.meta.url;\n"
-  );
+  // The text is part of the program, so that the bundle of a user keeps it.
+  const licences = licencesOf(Object.keys(metafile.inputs)).replaceAll("*/", "* /");
+  const program = `/*\n${licences}*/\n${outputFiles[0].text}`;
+  return [
+    write(dist("client/consume/member-thread-program.js"), `export const program = ${JSON.stringify(program)};\n`),
+  ];
 }
 
 /**

@@ -22,9 +22,8 @@ const PROGRAMS = [
  * @param {{ exports: object, bin?: object, dependencies: object, peerDependencies: object }} manifest
  * @param {object} contents
  * @param {readonly string[]} contents.libraries the libraries that the package contains
- * @param {string} [contents.memberThread] replaces the text of member-thread-program.js
  */
-export async function packageCode(manifest, { libraries, memberThread }) {
+export async function packageCode(manifest, { libraries }) {
   const { asCommonJs, asModule, withSpecifiers } = await import("./chunk-formats.mjs");
   const entries = Object.values(manifest.exports).flatMap(({ types, require }) =>
     require === undefined ? [] : [{ in: `${types.slice(0, -".d.ts".length)}.js`, out: basename(require, ".cjs") }],
@@ -33,7 +32,7 @@ export async function packageCode(manifest, { libraries, memberThread }) {
     manifest.bin === undefined
       ? []
       : PROGRAMS.map((module) => ({ in: `dist/src/${module}.js`, out: basename(module) }));
-  const chunks = await split([...entries, ...programs], memberThread);
+  const chunks = await split([...entries, ...programs]);
 
   const commonJs = new Set(entries.map(({ out }) => `./${out}.js`));
   // Iterating a set includes the elements that are added meanwhile.
@@ -84,9 +83,8 @@ const packageOf = (specifier) => specifier.split("/", specifier.startsWith("@") 
  * Returns the chunks as ES modules, by the specifiers with which they import each other.
  *
  * @param {{ in: string, out: string }[]} entryPoints
- * @param {string | undefined} memberThread
  */
-async function split(entryPoints, memberThread) {
+async function split(entryPoints) {
   const { build } = await import("esbuild");
   const { outputFiles, metafile } = await build({
     absWorkingDir: root,
@@ -100,13 +98,6 @@ async function split(entryPoints, memberThread) {
     packages: "external",
     write: false,
     metafile: true,
-    plugins: [
-      {
-        name: "member thread",
-        setup: (bundler) =>
-          bundler.onLoad({ filter: /member-thread-program\.js$/ }, () => ({ contents: memberThread })),
-      },
-    ],
   });
   const chunks = outputFiles.map(({ path, text }) => {
     const { imports, exports } = metafile.outputs[pathOf(path)];

@@ -3,7 +3,6 @@ import { cpSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { write } from "../build/files.mjs";
-import { memberThreadModule } from "../build/generate.mjs";
 import { libraryFiles } from "../build/libraries.mjs";
 import { packageCode } from "../build/package-code.mjs";
 import { publicDeclarations } from "../build/public-declarations.mjs";
@@ -12,7 +11,6 @@ import { readManifest, root, run } from "../lib/project.mjs";
 
 const CLIENT_NAME = "quiremq-client";
 const CLIENT_EXPORTS = [".", "./outbox", "./fastify", "./nestjs", "./package.json"];
-/** The thread for group members contains a part of the same libraries, so their licences cover it too. */
 const CLIENT_LIBRARIES = ["grpc"];
 /** The client hides this import from bundlers. Its other hidden imports are native, and only make it faster. */
 const ZSTD = "@bokuweb/zstd-wasm";
@@ -26,10 +24,9 @@ export async function packClient(destination) {
   const { version, license, type, engines, main, types, typesVersions, dependencies, peerDependencies, ...whole } =
     readManifest();
   const exports = pick(whole.exports, (path) => CLIENT_EXPORTS.includes(path));
-  const memberThread = await memberThreadModule({ containsLibraries: true });
   const { files, packages } = await packageCode(
     { exports, dependencies, peerDependencies },
-    { libraries: CLIENT_LIBRARIES, memberThread },
+    { libraries: CLIENT_LIBRARIES },
   );
   // Strict package managers let the client import an accelerator only if it is a peer.
   const peers = { ...peerDependencies, ...pick(dependencies, (name) => ACCELERATORS.includes(name)) };

@@ -39,7 +39,7 @@ const FORMATS: Readonly<Record<string, BuildOptions>> = {
 };
 
 for (const [extension, options] of Object.entries(FORMATS)) {
-  test(`a client that is bundled into one .${extension} file can consume in a group without any other file, and in a thread beside gRPC`, async (context) => {
+  test(`a client that is bundled into one .${extension} file can consume in a group without any other file, with its heartbeats in a thread`, async (context) => {
     const folder = await temporaryFolder(context);
     const { cluster, stop } = await startFakeCluster();
     context.after(stop);
@@ -61,11 +61,8 @@ for (const [extension, options] of Object.entries(FORMATS)) {
       Object.keys(metafile.inputs).filter((file) => file.includes("opentelemetry/")),
       [],
     );
-    // A busy machine can cause the warning about a blocked event loop.
-    const args = ["--disable-warning=QuireWarning", outfile, ...cluster.addresses];
+    const args = [outfile, ...cluster.addresses];
     const run = () => promisify(execFile)(process.execPath, args, { env: { COUNT_THREADS: "1" }, timeout: 60_000 });
-    assert.deepEqual({ ...(await run()) }, { stdout: "consumed\n0\n", stderr: "" });
-    await symlink(resolve("node_modules"), join(folder, "node_modules"), "junction");
     assert.deepEqual({ ...(await run()) }, { stdout: "consumed\n1\n", stderr: "" });
   });
 }

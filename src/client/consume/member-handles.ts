@@ -1,4 +1,3 @@
-import type { Timer } from "../../base/ports.js";
 import type { OwnedPartitionMessage } from "../../wire/generated/messages.js";
 import type { Connections } from "../connection/connections.js";
 import type { Metadata } from "../connection/metadata.js";
@@ -14,7 +13,6 @@ import type {
   RenewalPlan,
   StartMemberHost,
 } from "./member-messages.js";
-import { warnWhenBlocked } from "./warn-when-blocked.js";
 
 interface Member {
   readonly plan: MemberPlan;
@@ -43,7 +41,6 @@ export class MemberHandles {
   readonly #renewals = new Map<string, { readonly plan: RenewalPlan; readonly onStarted: () => void }>();
   #nextId = 1;
   #host: MemberHost | undefined;
-  #blockWatch: Timer | undefined;
   #stopWatching: () => void = () => {};
   /** The addresses that were last sent to the host, separated by spaces. */
   #sentAddresses = "";
@@ -92,7 +89,6 @@ export class MemberHandles {
 
   close(): void {
     this.#stopWatching();
-    this.#blockWatch?.cancel();
     this.#renewals.clear();
     this.#members.clear();
     this.#host?.close();
@@ -145,14 +141,11 @@ export class MemberHandles {
    * timeout.
    */
   #continueLocally(error: unknown): void {
-    if ((error as NodeJS.ErrnoException | undefined)?.code === "MODULE_NOT_FOUND")
-      this.#blockWatch = warnWhenBlocked(this.#ports.clock);
-    else
-      this.#options.logger.warn(
-        { error },
-        "the thread for consumer group members has failed; " +
-          "a handler that blocks the event loop may now lose its partitions or jobs",
-      );
+    this.#options.logger.warn(
+      { error },
+      "the thread for consumer group members has failed; " +
+        "a handler that blocks the event loop may now lose its partitions or jobs",
+    );
     if (this.#host === undefined && this.#members.size === 0) return;
     this.#start(startLocalMemberHost(this.#ports));
   }

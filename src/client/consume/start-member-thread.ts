@@ -1,5 +1,3 @@
-import { createRequire } from "node:module";
-import { resolve } from "node:path";
 import { Worker } from "node:worker_threads";
 import type { StartMemberHost } from "./member-messages.js";
 
@@ -31,31 +29,17 @@ export const startMemberThread: StartMemberHost = (onEvent, onFailure) => {
 
 /** Starts the thread. Its program is large and is imported dynamically, so that only clients with consumers load it. */
 async function startWorker(): Promise<Worker> {
-  const { program, location } = await import("./member-thread-program.js");
+  const { program } = await import("./member-thread-program.js");
   // Without NODE_OPTIONS, because it often preloads modules that are too large for this thread, such as an
   // OpenTelemetry SDK.
   const env = { ...process.env, NODE_OPTIONS: "" };
-  const workerData = fileOfClient(location);
-  // Yarn's Plug'n'Play finds packages through a preloaded module.
-  const execArgv =
-    process.versions["pnp"] === undefined ? [] : ["--require", createRequire(workerData).resolve("pnpapi")];
   const worker = new Worker(program, {
     eval: true,
     name: "quire group members",
-    workerData,
-    execArgv,
+    execArgv: [],
     env,
     resourceLimits: RESOURCE_LIMITS,
   });
   worker.unref();
   return worker;
-}
-
-function fileOfClient(location: () => string): string {
-  try {
-    return location();
-  } catch {
-    // The client is part of a bundle, which is usually the main program.
-    return resolve(process.argv[1] ?? "main.js");
-  }
 }

@@ -1,45 +1,16 @@
-import { isIP, type Socket } from "node:net";
-import { connect, type TLSSocket } from "node:tls";
 import { CallCredentials, ChannelCredentials, type experimental } from "@grpc/grpc-js";
-import type { QuireError } from "../../base/errors.js";
-import type { ChannelTls } from "../transport.js";
-import { type ClientTls, loadClientTls } from "./client-tls.js";
-import { certificateRefused, explainTlsError } from "./tls-failure.js";
-
-const HANDSHAKE_MS = 10_000;
+import type { ClientHandshakes } from "./client-handshakes.js";
 
 /**
- * Establishes TLS for one channel of a client. Unlike the credentials of grpc-js, these read their files for each
- * connection, and keep the cause of a failed handshake.
+ * Lets grpc-js use `ClientHandshakes`. Its own credentials would not read their files for each connection, and would
+ * lose the cause of a failed handshake.
  */
-export class ClientTlsCredentials extends ChannelCredentials implements ChannelTls {
-  readonly #address: string;
-  readonly #tls: ClientTls;
-  /** The failure of the last attempt, for each IP address of the host. */
-  readonly #failures = new Map<experimental.SecureConnector, QuireError>();
-  /** The open sockets, each with the client certificate that it has presented. */
-  readonly #sockets = new Map<TLSSocket, string | undefined>();
-  #lastCert: string | undefined;
+export class ClientTlsCredentials extends ChannelCredentials {
+  readonly handshakes: ClientHandshakes;
 
-  constructor(address: string, tls: ClientTls) {
+  constructor(handshakes: ClientHandshakes) {
     super();
-    this.#address = address;
-    this.#tls = tls;
-  }
-
-  /** Why the last attempt to connect has failed, if TLS was the cause. */
-  get failure(): QuireError | undefined {
-    return this.#failures.values().next().value;
-  }
-
-  renewCertificate(): boolean {
-    const { cert } = loadClientTls(this.#tls);
-    for (const [socket, presented] of this.#sockets) if (presented !== cert) socket.destroy();
-    return cert !== this.#lastCert;
-  }
-
-  certificateRefusal(): QuireError | undefined {
-    return this.#lastCert === undefined ? undefined : certificateRefused(this.#address, this.#lastCert);
+    this.handshakes = handshakes;
   }
 
   _isSecure(): boolean {
@@ -52,56 +23,21 @@ export class ClientTlsCredentials extends ChannelCredentials implements ChannelT
   }
 
   _createSecureConnector(): experimental.SecureConnector {
+    const { handshakes } = this;
     let hasReachedPort = false;
     const connector: experimental.SecureConnector = {
       // Each attempt begins here. One that fails before TLS does not call `connect`.
       waitForReady: async () => {
-        if (!hasReachedPort) this.#failures.delete(connector);
+        if (!hasReachedPort) handshakes.forget(connector);
         hasReachedPort = false;
       },
       connect: async (socket) => {
         hasReachedPort = true;
-        return { socket: await this.#handshake(socket, connector), secure: true };
+        return { socket: await handshakes.handshake(socket, connector), secure: true };
       },
       getCallCredentials: () => CallCredentials.createEmpty(),
-      destroy: () => void this.#failures.delete(connector),
+      destroy: () => handshakes.forget(connector),
     };
     return connector;
-  }
-
-  #handshake(plain: Socket, connector: experimental.SecureConnector): Promise<TLSSocket> {
-    const { context, cert } = loadClientTls(this.#tls);
-    const host = this.#tls.serverName ?? this.#address.replace(/:\d+$/, "").replace(/^\[|\]$/g, "");
-    // RFC 6066 allows no IP address as a server name.
-    const name = isIP(host) === 0 ? { host, servername: host } : { host };
-    const socket = connect({
-      ...name,
-      socket: plain,
-      secureContext: context,
-      ALPNProtocols: ["h2"],
-      rejectUnauthorized: true,
-    });
-    this.#sockets.set(socket, cert);
-    this.#lastCert = cert;
-    return new Promise((resolve, reject) => {
-      // Without a limit, a broker that accepts the connection and then hangs would block the channel for ever.
-      socket.setTimeout(HANDSHAKE_MS, () => socket.destroy());
-      socket.once("secureConnect", () => {
-        socket.setTimeout(0);
-        this.#failures.delete(connector);
-        resolve(socket);
-      });
-      // In TLS 1.3, the refusal of a client certificate arrives after `secureConnect`.
-      socket.on("error", (error) => {
-        const failure = explainTlsError(this.#address, error, cert);
-        if (failure === undefined) this.#failures.delete(connector);
-        else this.#failures.set(connector, failure);
-        reject(error);
-      });
-      socket.once("close", () => {
-        this.#sockets.delete(socket);
-        reject(new Error("the connection was closed during the TLS handshake"));
-      });
-    });
   }
 }

@@ -1,16 +1,17 @@
 import * as grpc from "@grpc/grpc-js";
-import { QuireError } from "../../base/errors.js";
 import { systemClock } from "../../base/system-ports.js";
 import { DESTROY_SOCKETS_MS } from "../channel-options.js";
 import { channelCredentials } from "../credentials.js";
 import type { Channel, Dial } from "../transport.js";
 import { abortableSockets } from "./abortable-sockets.js";
+import { ClientHandshakes } from "./client-handshakes.js";
 import { ClientTlsCredentials } from "./client-tls-credentials.js";
+import { channelClosed, unreachable } from "./connect-errors.js";
 
 const { READY, SHUTDOWN, TRANSIENT_FAILURE } = grpc.connectivityState;
 
 class GrpcChannel extends grpc.Client implements Channel {
-  readonly tls: ClientTlsCredentials | undefined;
+  readonly tls: ClientHandshakes | undefined;
   readonly #address: string;
   readonly #destroySockets: () => void;
 
@@ -21,7 +22,7 @@ class GrpcChannel extends grpc.Client implements Channel {
       delayMs === undefined ? { target: address, options } : abortableSockets(address, options, sockets.signal);
     super(channel.target, credentials, channel.options);
     this.#destroySockets = () => delayMs !== undefined && systemClock.after(delayMs, () => sockets.abort());
-    this.tls = credentials instanceof ClientTlsCredentials ? credentials : undefined;
+    this.tls = credentials instanceof ClientTlsCredentials ? credentials.handshakes : undefined;
     this.#address = address;
   }
 
@@ -37,7 +38,7 @@ class GrpcChannel extends grpc.Client implements Channel {
     const channel = this.getChannel();
     for (;;) {
       // With `true`, grpc-js would begin to connect even a closed channel, and never stop trying.
-      if (channel.getConnectivityState(false) === SHUTDOWN) throw new QuireError("CANCELLED", "the channel was closed");
+      if (channel.getConnectivityState(false) === SHUTDOWN) throw channelClosed();
       const state = channel.getConnectivityState(true);
       if (state === READY) return;
       if (state === TRANSIENT_FAILURE)
@@ -53,10 +54,11 @@ class GrpcChannel extends grpc.Client implements Channel {
 }
 
 export const dial: Dial = (address, options, tls) =>
-  new GrpcChannel(address, options, tls === undefined ? channelCredentials() : new ClientTlsCredentials(address, tls));
-
-const unreachable = (address: string, why: string): QuireError =>
-  new QuireError("BROKER_UNREACHABLE", `broker at ${address} cannot be reached: ${why}`, { details: { address } });
+  new GrpcChannel(
+    address,
+    options,
+    tls === undefined ? channelCredentials() : new ClientTlsCredentials(new ClientHandshakes(address, tls)),
+  );
 
 /** Returns a `Dial` whose channels all use `credentials`. */
 export const dialWith =
