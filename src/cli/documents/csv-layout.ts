@@ -18,6 +18,10 @@ export interface Layout extends Dialect {
   readonly header: Row;
   readonly hasTitle: boolean;
   readonly doubt: HeaderDoubt | undefined;
+  /** Whether the header passes the test of release 0.3.0. Its scripts must keep working, so a doubt only warns. */
+  readonly mayBeNames: boolean;
+  /** The line of another row that may be the header. */
+  readonly otherHeaderLine?: number | undefined;
 }
 
 interface Reading {
@@ -51,9 +55,10 @@ export async function findLayout(
   if (header === undefined) return undefined;
   const isSpaced =
     delimiter !== "\t" && header.cells.length > 1 && header.cells.slice(1).every((cell) => cell.startsWith(" "));
-  const layout = { delimiter, isSpaced, header, hasTitle: headerAt > 0, doubt: undefined };
+  const layout = { delimiter, isSpaced, header, hasTitle: headerAt > 0, doubt: undefined, mayBeNames: true };
   if (choices.headerLine !== undefined) return layout;
-  if (next !== undefined && further !== undefined && mayBeHeader(next, { above: header, below: further })) {
+  const hasThree = next !== undefined && further !== undefined;
+  if (hasThree && followsBlankRow(next, further)) {
     throw refusal(
       `the header may be in line ${header.line} or in line ${next.line}; ` +
         `choose one, such as --header-line ${next.line}`,
@@ -62,11 +67,16 @@ export async function findLayout(
   const others = rows.slice(headerAt + 1).filter((row) => !repeats(row, header));
   const isExpected =
     (choices.hasHeader === true && headerAt === 0) || header.cells.some((cell) => knownNames.includes(cell.trim()));
-  return {
-    ...layout,
-    doubt: headerDoubt(header, others, isExpected) ?? (isExpected ? undefined : titleDoubt(rows[headerAt - 1], header)),
-  };
+  const doubt =
+    headerDoubt(header, others, isExpected) ?? (isExpected ? undefined : titleDoubt(rows[headerAt - 1], header));
+  const otherHeaderLine = hasThree && fillsGaps(next, { above: header, below: further }) ? next.line : undefined;
+  return { ...layout, doubt, otherHeaderLine, mayBeNames: !hasValueOrRepetition(header, others) };
 }
+
+/** Whether a row has a number, a date or the like, or a cell that its column repeats. */
+const hasValueOrRepetition = (row: Row, below: readonly Row[]): boolean =>
+  valueIn(row) !== undefined ||
+  row.cells.some((cell, at) => isFilled(cell) && below.some(({ cells }) => cells[at] === cell));
 
 /**
  * A title is not sent, so it needs evidence too: `Ann,,` right above `Bob,absent,absent` may be a record with empty
@@ -84,18 +94,15 @@ function titleDoubt(above: Row | undefined, header: Row): HeaderDoubt | undefine
   return isShown ? undefined : { problem: "may be a header below a title, or a record", isRecord: false };
 }
 
-/**
- * A row of words may be the real header if a blank row precedes it, or if it fills the gaps of a row that names groups
- * of columns.
- */
-function mayBeHeader(row: Row, { above, below }: Readonly<Record<"above" | "below", Row>>): boolean {
-  if (valueIn(row) !== undefined) return false;
-  if (row.followsBlank && !below.followsBlank && row.cells.every(isFilled)) return true;
-  return (
-    valueIn(below) !== undefined &&
-    above.cells.some((cell, at) => at > 0 && !isFilled(cell) && isFilled(row.cells[at] ?? ""))
-  );
-}
+/** A row of words may be the real header if a blank row precedes it. */
+const followsBlankRow = (row: Row, below: Row): boolean =>
+  valueIn(row) === undefined && row.followsBlank && !below.followsBlank && row.cells.every(isFilled);
+
+/** A row of words may be the real header if it fills the gaps of a row that names groups of columns. */
+const fillsGaps = (row: Row, { above, below }: Readonly<Record<"above" | "below", Row>>): boolean =>
+  valueIn(row) === undefined &&
+  valueIn(below) !== undefined &&
+  above.cells.some((cell, at) => at > 0 && !isFilled(cell) && isFilled(row.cells[at] ?? ""));
 
 export const repeats = (row: Row, header: Row): boolean =>
   header.cells.every((cell, at) => cell.trim() === row.cells[at]?.trim());

@@ -35,6 +35,23 @@ async function read(
   return values;
 }
 
+async function warningOf(text: string): Promise<string> {
+  const said: string[] = [];
+  await read(text, { say: (line) => said.push(line) });
+  return said.filter((line) => line.startsWith("Warning")).join();
+}
+
+test("a header of words above words is read as in release 0.3.0, with a warning that names the other reading", async () => {
+  const text = "article,colour\nchair,red\ntable,oak";
+  assert.deepEqual(await read(text), ['{"article":"chair","colour":"red"}', '{"article":"table","colour":"oak"}']);
+  assert.match(
+    await warningOf(text),
+    /line 1 is read as the header, and is not sent.* --format lines .* --header-line 1/,
+  );
+  assert.match(await warningOf("Who,Scores,\nname,first,second\nAnn,1,2"), /add --header-line 2/);
+  assert.equal(await warningOf("article,price\nchair,12"), "");
+});
+
 test("a table gives the same records however it is saved", async () => {
   for (const text of [
     'a,b\n"x, ü",1.5\ny,1234\n',
@@ -106,7 +123,7 @@ test("a first row is a header only if something shows it", async () => {
     "name\nLee, Ann\nRay, Bob",
     "name,Ann\ncity,Oslo",
   ])
-    await assert.rejects(read(text), /may be a header or a record; .* --header-line .* --format lines/, text);
+    assert.match(await warningOf(text), /may be a header or a record: --format lines .* --header-line/, text);
   for (const text of [
     "firstName,home\nAnn,Oslo",
     "order\nA-1\nA-2",
@@ -119,11 +136,11 @@ test("a first row is a header only if something shows it", async () => {
     assert.deepEqual(await read("a\nx", options), ['{"a":"x"}']);
 });
 
-test("a row with empty cells is skipped as a title only if something shows it", async () => {
+test("a row with empty cells is skipped as a title with a warning, unless something shows that it is one", async () => {
   for (const first of ["Ann,,\nBob,,", "name,,"])
-    await assert.rejects(
-      read(`${first}\nCid,absent,absent\nDan,71,80\nEve,65,90`),
-      /may be a header below a title, or a record; .* --header-line/,
+    assert.match(
+      await warningOf(`${first}\nCid,absent,absent\nDan,71,80\nEve,65,90`),
+      /may be a header below a title, or a record: .* --header-line/,
     );
   for (const text of ["Scores,,\n,,\na,b,c", "Scores\na,b,c", "Scores,,\nname,b,c"])
     assert.equal((await read(`${text}\nDan,71,80\nEve,65,90`)).length, 2);
@@ -154,7 +171,6 @@ test("a mistake or an ambiguity is named before the first record", async () => {
     ["a,b\n612 345 678,1.5", /"612 345 678" in line 2 may be/],
     ["a;b\nx;1.5", /is no number with --decimal comma/, { decimal: "comma" }],
     ["a,b;c\nx,y;z", /--delimiter ';'/],
-    ["Place,,Sales\ncity,street,amount\nOslo,x,5", /--header-line 2/],
     ["Sales, March\n\na,b\nx,1", /--header-line 3/],
     ['a,b\r\n"x\r\ny",1\r\nz,1,5', /has 2 cells, but line 4 has 3/],
     ["a,b\nx,1\ny", /line 3 has 1/],
