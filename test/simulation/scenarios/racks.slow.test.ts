@@ -226,16 +226,11 @@ test("a Kafka leader refers a consumer to the follower in its rack, and serves i
     const { connectSocket } = scenario.network.portsOf(client.process);
     const access = { clientId: "test", timeoutMs: 5_000, tls: undefined, login: undefined };
     const { brokers } = new KafkaCluster({ ...access, brokers: [], clock: client.process.clock, connectSocket });
-    const fetch = async ({ machine }: SimBroker, fetchOffset: number, currentLeaderEpoch = -1) => {
+    const fetch = async ({ machine }: SimBroker, fetchOffset: number, currentLeaderEpoch = -1, maxVersion = 12) => {
       const partitions = [{ partition: 0, fetchOffset, currentLeaderEpoch, partitionMaxBytes: 1_000 }];
       const request = { replicaId: -1, maxWaitMs: 0, minBytes: 1, maxBytes: 1_000, rackId: rackOf(near) };
       const topics = [{ topic: AT.topic, partitions }];
-      const answer = await brokers.send(
-        `${machine.name}:9092`,
-        FetchClient,
-        { ...request, topics },
-        { maxVersion: 12 },
-      );
+      const answer = await brokers.send(`${machine.name}:9092`, FetchClient, { ...request, topics }, { maxVersion });
       const { errorCode, preferredReadReplica, records } = answer.responses[0]?.partitions[0] ?? assert.fail();
       if (errorCode !== 0) return errorCode;
       return records?.length ? "records" : `broker ${preferredReadReplica}`;
@@ -243,6 +238,7 @@ test("a Kafka leader refers a consumer to the follower in its rack, and serves i
     const referral = `broker ${near.nodeId}`;
     await stage.send(2);
     assert.equal(await fetch(leader, 9), ErrorCode.OFFSET_OUT_OF_RANGE);
+    assert.equal(await fetch(leader, 0, -1, 11), "records", "a client like KafkaJS would not come back");
     assert.equal(await fetch(leader, 0), referral);
     assert.equal(await fetch(near, 0), "records");
     assert.equal(await fetch(near, 9), ErrorCode.NOT_LEADER_OR_FOLLOWER);

@@ -26,7 +26,7 @@ import { KafkaBatches, SLICE_BYTES } from "../records/kafka-batches.js";
 import type { KafkaCall, KafkaEdge } from "../server/api.js";
 import { type GrownTarget, HeldFetches } from "./held-fetches.js";
 import { readErrorCode } from "./read-error-code.js";
-import { Referrals } from "./referrals.js";
+import { Referrals, returnsToLeader } from "./referrals.js";
 import { topicRefusal } from "./topic-refusal.js";
 
 /** Clients ask for 50 MiB. A response stays in memory until its client has read it, and larger ones are not faster. */
@@ -96,7 +96,8 @@ export class FetchHandler {
     const { topics, wanted: asked, isRefused } = await this.#lookUp(request, call);
     const consumer = this.#consumerOf(call);
     const isOld = call.version < FETCH_BATCHES_FROM;
-    const kept = request.rack === undefined ? asked : asked.filter((partition) => !this.#refer(partition, consumer));
+    const mayBeReferred = request.rack !== undefined && returnsToLeader(call);
+    const kept = mayBeReferred ? asked.filter((partition) => !this.#refer(partition, consumer)) : asked;
     if (asked.some(({ grown }) => grown !== undefined)) consumer.held ??= new HeldFetches(this.#edge.routing, call);
     const { held } = consumer;
     held?.begin(asked);

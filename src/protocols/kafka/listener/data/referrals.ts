@@ -1,10 +1,20 @@
 import { FollowerPause } from "../../../../base/follower-pause.js";
 import type { ReplicaSetId } from "../../../../base/ids.js";
 import type { DataPlane, FetchTarget } from "../../../../core/broker/data-plane-port.js";
-import type { KafkaEdge } from "../server/api.js";
+import type { KafkaCall, KafkaEdge } from "../server/api.js";
 
 /** A connection that has met more partitions forgets them all, which costs each consumer one more referral. */
 const PARTITIONS_MAX = 100_000;
+
+const KAFKAJS_FETCH_VERSION_MAX = 11;
+
+/**
+ * Whether a consumer leaves a follower that fails. KafkaJS 2.2 keeps a referral for five minutes after any error, and
+ * its check of offline replicas compares the leader's id, so it gets none. Its client id can be anything. It is the
+ * common client that has an old Fetch and does not name its software.
+ */
+export const returnsToLeader = ({ version, namesSoftware }: KafkaCall): boolean =>
+  namesSoftware || version > KAFKAJS_FETCH_VERSION_MAX;
 
 interface Referred {
   readonly pause: FollowerPause;

@@ -80,6 +80,8 @@ export interface KafkaCall extends SessionCall {
   readonly interrupt: AbortSignal;
   /** Empty if the client names none. */
   readonly clientId: string;
+  /** Whether the client has named its software on this connection, as most do since Kafka 2.4. */
+  readonly namesSoftware: boolean;
   /** Whether the request may contain a password. */
   readonly acceptsSecrets: boolean;
 }

@@ -29,6 +29,8 @@ const LIMITED_PRODUCES_MAX = 5;
 const TLS_START = 0x1603;
 /** "PRI ", with which every connection of HTTP/2 begins, as a length. */
 const HTTP2_START = 0x50_52_49_20;
+/** The version of ApiVersions that has `clientSoftwareName`. */
+const SOFTWARE_NAME_FROM = 3;
 const INT32_MAX = 2 ** 31 - 1;
 const NO_REPLY: Reply = { parts: [] };
 
@@ -50,6 +52,7 @@ export class Session implements RequestHandler {
   #interrupt = new AbortController();
   /** Each signal has a hidden class of its own, so reading `aborted` for each request would be slow. */
   #isInterrupted = false;
+  #namesSoftware = false;
 
   constructor(apis: ApiTable, client: ClientSession, stopped: AbortSignal) {
     this.#apis = apis;
@@ -95,6 +98,7 @@ export class Session implements RequestHandler {
     const reader = new KafkaReader(bytes);
     const header = readRequestHeader(reader);
     const api = apis.find(header);
+    if (header.apiKey === ApiVersions.key && header.apiVersion >= SOFTWARE_NAME_FROM) this.#namesSoftware = true;
     if (api === undefined)
       return {
         run: async () =>
@@ -170,6 +174,7 @@ export class Session implements RequestHandler {
       interrupt: this.#interrupt.signal,
       clientId,
       acceptsSecrets,
+      namesSoftware: this.#namesSoftware,
     });
   }
 }
