@@ -1,5 +1,6 @@
 import type { QuireError } from "../base/errors.js";
 import type { Logger } from "../base/ports.js";
+import type { ClusterCompatibility } from "../base/settings/compatibility.js";
 import type { DiskLimits } from "../core/cluster/balance/disk-limits.js";
 import type { CompletenessSurvey } from "../core/cluster/completeness-survey.js";
 import type { ClusterView, PartitionLeader, TopicPartition } from "../core/cluster/view.js";
@@ -33,6 +34,8 @@ export interface Edge extends Routing {
   /** Returns the brokers that accept this broker's connections, but do not connect to it. */
   readonly oneWayPeers?: (() => readonly number[]) | undefined;
   readonly diskLimits: DiskLimits;
+  /** This broker's part of the answer to GetCompatibility. */
+  readonly ownDefaults: Pick<ClusterCompatibility, "brokerRelease" | "defaults">;
   readonly connections: LocalConnections;
   readonly load: LocalLoad;
   readonly requestVerification: RequestVerification;

@@ -39,6 +39,7 @@ export interface PublicServerOptions
     | "oneWayPeers"
     | "load"
     | "requestVerification"
+    | "ownDefaults"
     | "diskLimits"
     | "kafkaGroups"
     | "logger"
@@ -90,6 +91,7 @@ export class PublicServer {
       statistics,
       load,
       requestVerification,
+      ownDefaults,
       diskLimits,
       kafkaGroups,
       connections,
@@ -108,6 +110,7 @@ export class PublicServer {
       statistics,
       load,
       requestVerification,
+      ownDefaults,
       diskLimits,
       kafkaGroups,
       connections,

@@ -315,3 +315,9 @@ export const MQTT_FENCES_LEVEL = 11;
 
 /** Brokers can ask which Kafka groups wait for a child of a growth, and at which offsets their members fetch. */
 export const HELD_FETCHES_LEVEL = 11;
+
+/** The cluster stores the release whose defaults it uses. */
+export const COMPATIBILITY_LEVEL = 11;
+
+/** Authors have the ids of their users, and the metadata keeps the last rules of deleted users. */
+export const FORMER_AUTHORS_LEVEL = 11;

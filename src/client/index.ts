@@ -23,6 +23,7 @@ export type { ClusterLoad, LoadClient, LoadSource } from "../base/load/load-sour
 export type { OnChildFailure } from "../base/queues/flow-link.js";
 export type { MissedOccurrences, ScheduleHolder, ScheduleOverlap } from "../base/queues/schedule-rules.js";
 export type { AcksName, CompressionName } from "../base/records/record-batch.js";
+export type { ChangedDefault, ClusterCompatibility } from "../base/settings/compatibility.js";
 export type { DisplayName } from "../base/topics/display-name.js";
 export type { Growth } from "../base/topics/growth.js";
 export type { PartitionWait } from "../base/topics/partition-wait.js";

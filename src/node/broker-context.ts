@@ -5,6 +5,7 @@ import type { ClusterMembership } from "../core/cluster/formation/cluster-member
 import type { BrokerInfo } from "../core/cluster/view.js";
 import type { GrpcFormationPeers } from "../core/links/grpc-formation-peers.js";
 import type { PeerClient } from "../core/links/peer-client.js";
+import type { EffectiveConfig } from "../server/config/effective-config.js";
 import type { Config } from "../server/config/settings.js";
 import type { Audit } from "../server/security/audit.js";
 import type { ListenerAddresses } from "./addresses.js";
@@ -16,7 +17,9 @@ import type { SharedDurations } from "./record-durations.js";
 
 /** The objects that all parts of a `BrokerNode` can use. */
 export interface BrokerContext {
+  /** Settings with a former default change while the broker runs: see `EffectiveConfig.config`. */
   readonly config: Config;
+  readonly effective: EffectiveConfig;
   readonly membership: ClusterMembership;
   readonly self: BrokerInfo;
   /** The newest feature level that this broker announces. */

@@ -40,6 +40,7 @@ import { createTiers } from "./create-tiers.js";
 import { createVerification } from "./create-verification.js";
 import { endAll } from "./end-all.js";
 import { followBrokers } from "./follow-brokers.js";
+import { followCompatibility, logCompatibility } from "./follow-compatibility.js";
 import { handOverAll } from "./hand-over.js";
 import { Listeners } from "./listeners.js";
 import { addMoveGauges, addRebuildGauges } from "./move-gauges.js";
@@ -90,6 +91,7 @@ function createParts(
     (broker === self.nodeId ? disk.space.room : network.diskRoomOf(broker)) === "enough";
 
   const metadata = createMetadata(membership.founding, context.scheduler);
+  followCompatibility(context.effective, metadata);
   const view = createView(context, metadata);
   const rollback: RollbackGuard = new RollbackGuard(context, {
     metadata,
@@ -266,6 +268,7 @@ export class BrokerNode {
     await rollback.start();
     announceDisk(this.#context, view, network);
     this.parts.linkMonitor.start();
+    logCompatibility(view, config.compatibility, logger);
     raiseDataFormat(disk.folder, metadata, logger);
     const addLoggedBrokers = followBrokers(this.#context, this.parts);
     const spec = {

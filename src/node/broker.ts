@@ -2,6 +2,7 @@ import { NEWEST_FEATURE_LEVEL } from "../base/feature-level.js";
 import { nodeId } from "../base/ids.js";
 import { type Logger, type Metrics, noOpMetrics, silentLogger } from "../base/ports.js";
 import { Scheduler } from "../base/scheduler/scheduler.js";
+import { deferred } from "../base/waiting.js";
 import { Formation } from "../core/cluster/formation/formation.js";
 import { OwnCompleteness } from "../core/cluster/own-completeness.js";
 import { Callers } from "../core/links/callers.js";
@@ -12,6 +13,7 @@ import { PeerServer } from "../core/links/peer-server.js";
 import { peerTimingOf } from "../core/links/peer-timing.js";
 import { protocols } from "../installed/broker.js";
 import type { Protocol } from "../protocols/protocol.js";
+import { EffectiveConfig } from "../server/config/effective-config.js";
 import type { Config } from "../server/config/settings.js";
 import { brokerInfoOf, resolveAddresses } from "./addresses.js";
 import { BrokerNode } from "./broker-node.js";
@@ -66,10 +68,11 @@ const PEER_GRACE_MS = 500;
  *   the disk fails
  */
 export function startBroker(config: Config, options: StartOptions = {}): Promise<RunningBroker> {
+  const effective = new EffectiveConfig(config);
   const { logger = silentLogger, ports = systemPorts, metrics = noOpMetrics } = options;
   return ReopeningBroker.start(
     {
-      startRun: (run) => startRun(config, { ...options, ...run }),
+      startRun: (run) => startRun(effective, { ...options, ...run }),
       hungAfterMs: config.disk.hungAfterMs,
       clock: ports.clock,
       logger,
@@ -78,7 +81,8 @@ export function startBroker(config: Config, options: StartOptions = {}): Promise
   );
 }
 
-async function startRun(config: Config, options: StartOptions & RunOptions): Promise<BrokerRun> {
+async function startRun(effective: EffectiveConfig, options: StartOptions & RunOptions): Promise<BrokerRun> {
+  const { config } = effective;
   const { logger = silentLogger, httpAddress = "", ports = systemPorts, signal, former } = options;
   const { featureLevel = NEWEST_FEATURE_LEVEL } = options;
   const { clock, random } = ports;
@@ -92,15 +96,9 @@ async function startRun(config: Config, options: StartOptions & RunOptions): Pro
     stopping ??= endAll(undo.reverse());
     return stopping;
   };
-  let fail: (why: Error) => void = () => undefined;
-  const failed = new Promise<Error>((resolve) => {
-    fail = resolve;
-  });
+  const { promise: failed, resolve: fail } = deferred<Error>();
   let hasStarted = false;
-  let reportLostMetadata = (): void => undefined;
-  const lostMetadata = new Promise<void>((resolve) => {
-    reportLostMetadata = resolve;
-  });
+  const { promise: lostMetadata, resolve: reportLostMetadata } = deferred<void>();
   const startAgain = (): boolean => {
     if (hasStarted) reportLostMetadata();
     return hasStarted;
@@ -125,6 +123,7 @@ async function startRun(config: Config, options: StartOptions & RunOptions): Pro
       featureLevel,
       peers: addresses.founders,
       join: config.join,
+      compatibility: config.compatibility,
       foundingObstacle: await foundingObstacle(config, ports.files),
       listenMs,
       store: disk.membership,
@@ -154,7 +153,7 @@ async function startRun(config: Config, options: StartOptions & RunOptions): Pro
     await disk.folder.joinCluster(membership.founding.clusterId);
     await disk.stamps.start(membership.founding.clusterId);
     const place = await notePlace({ config, ports, folder: disk.folder, founding: membership.founding, self });
-    const shared = {
+    const context = {
       disk,
       place,
       transport,
@@ -167,10 +166,8 @@ async function startRun(config: Config, options: StartOptions & RunOptions): Pro
       metrics,
       durations,
       audit,
-    };
-    const context = {
-      ...shared,
       config,
+      effective,
       membership,
       self,
       featureLevel,
@@ -193,6 +190,7 @@ async function startRun(config: Config, options: StartOptions & RunOptions): Pro
       notReady,
     });
     return {
+      config,
       nodeId: self.nodeId,
       address: self.address,
       peerAddress: self.peerAddress,

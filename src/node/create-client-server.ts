@@ -6,6 +6,7 @@ import { limits } from "../base/limits.js";
 import { isAvoided } from "../core/cluster/is-avoided.js";
 import { ForwardedCalls } from "../core/links/forwarded-calls.js";
 import type { PeerStreams } from "../core/links/peer-streams.js";
+import { changedDefaults } from "../server/config/effective-config.js";
 import type { ClientGuards } from "../server/listener/client-guards.js";
 import { auditChanges } from "../server/listener/grpc/audit-changes.js";
 import { authenticate } from "../server/listener/grpc/authenticate.js";
@@ -67,6 +68,7 @@ export function createClientServer(context: BrokerContext, parts: ClientServerPa
     oneWayPeers: statistics.oneWayPeers,
     requestVerification: parts.verification.request,
     diskLimits: diskLimitsOf(config),
+    ownDefaults: { brokerRelease: config.compatibility, defaults: changedDefaults(config) },
     kafkaGroups: parts.protocols.only("kafkaGroups"),
     logger: logger.child({ part: "rpc" }),
     audit,

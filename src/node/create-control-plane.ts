@@ -91,6 +91,7 @@ export function createControlPlane(
     topicDefaults,
     hasStore: config.tiering.store !== "",
     localRetentionMs: config.topics.localRetentionMs,
+    compatibility: config.compatibility,
     random,
   });
   const measure = async (statistics: Statistics): Promise<Sizes> => {

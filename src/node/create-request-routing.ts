@@ -61,7 +61,7 @@ export function createRequestRouting(
       brokerMetrics: metrics,
       audit,
       toDeleteTopic: (topic) => parts.protocols().flatMap((protocol) => protocol.toDeleteTopic?.(topic) ?? []),
-      waivers: config.auth.strictRules ? undefined : new RuleWaivers(audit, logger.child({ part: "rules" })),
+      waivers: new RuleWaivers(audit, logger.child({ part: "rules" }), config.auth),
     },
     {
       connect: (broker, context) => new GrpcRemoteBroker(calls, broker, context),

@@ -72,7 +72,13 @@ export async function notePlace(options: PlaceOptions): Promise<FolderPlace | un
     config.tiering.detectCopies &&
     (noted === undefined ? await seemsMoved(place, options) : differs(place, JSON.parse(noted.toString())));
   await note(hasMoved);
-  return { hasMoved, settle: () => note(false) };
+  return {
+    // The default of the setting is known only when the cluster metadata is current.
+    get hasMoved() {
+      return hasMoved && config.tiering.detectCopies;
+    },
+    settle: () => note(false),
+  };
 }
 
 function differs(place: Place, noted: NotedPlace): boolean {

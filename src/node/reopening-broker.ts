@@ -4,6 +4,7 @@ import { QuireError } from "../base/errors.js";
 import type { Clock, Logger, Metrics } from "../base/ports.js";
 import { pause } from "../base/waiting.js";
 import type { DiskMonitor } from "../core/storage/health/disk-monitor.js";
+import type { Config } from "../server/config/settings.js";
 import type { Audit } from "../server/security/audit.js";
 import type { Addresses } from "./addresses.js";
 import { RunMetrics } from "./run-metrics.js";
@@ -53,6 +54,7 @@ const OTHER_ERRORS_MAX = 5;
  * reconnect as after a restart.
  */
 export class ReopeningBroker implements RunningBroker {
+  readonly config: Config;
   readonly nodeId: number;
   readonly address: string;
   readonly peerAddress: string;
@@ -83,6 +85,7 @@ export class ReopeningBroker implements RunningBroker {
     this.#options = options;
     this.#metrics = metrics;
     this.#run = run;
+    this.config = run.config;
     this.nodeId = run.nodeId;
     this.address = run.address;
     this.peerAddress = run.peerAddress;

@@ -1,6 +1,9 @@
+import type { Config } from "../server/config/settings.js";
 import type { Audit } from "../server/security/audit.js";
 
 export interface RunningBroker {
+  /** The settings, with the defaults that are in effect now. */
+  readonly config: Config;
   readonly nodeId: number;
   /** The address for clients (`host:port`). */
   readonly address: string;

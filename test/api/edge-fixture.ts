@@ -114,6 +114,7 @@ export async function startEdge(
   });
   const server = new PublicServer({
     requestVerification: async () => [],
+    ownDefaults: { brokerRelease: "", defaults: [] },
     methods,
     routing,
     connections,

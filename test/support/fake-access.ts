@@ -2,7 +2,7 @@ import type { AccessAdmin, AccessChange, AccessCommand } from "../../src/core/cl
 import { LocalAccess } from "../../src/core/cluster/local-access.js";
 import { Access } from "../../src/core/cluster/metadata/access.js";
 import type { MetadataChange } from "../../src/core/cluster/metadata/metadata-change.js";
-import { NO_CHANGE } from "../../src/core/cluster/metadata/metadata-section.js";
+import { type ApplyContext, NO_CHANGE } from "../../src/core/cluster/metadata/metadata-section.js";
 
 /** Users, rules and quotas that a test changes with `apply`, without a replicated log. Watchers are called at once. */
 export class FakeAccess extends LocalAccess implements AccessAdmin {
@@ -18,7 +18,9 @@ export class FakeAccess extends LocalAccess implements AccessAdmin {
   }
 
   apply(command: AccessCommand, acceptedTimeMs = 0): AccessChange {
-    const { result } = this.#access.commands[command.kind](command as never, { acceptedTimeMs });
+    // At this level, nothing is kept of a deleted user.
+    const context = { acceptedTimeMs, sections: { featureLevel: { level: 10 } } } as ApplyContext;
+    const { result } = this.#access.commands[command.kind](command as never, context);
     for (const changed of this.#listeners) changed(NO_CHANGE);
     return result;
   }

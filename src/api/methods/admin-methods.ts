@@ -4,6 +4,7 @@ import { adminService, clusterService, operationsService } from "../../wire/serv
 import * as admin from "../admin-service.js";
 import { getClusterDescription, getMetadata, watchMetadata } from "../cluster-service.js";
 import { ADMIN_MS, LOOKUP_MS, type MethodRow, onlyFor, serverStream, unary } from "../method-row.js";
+import { getCompatibility, setCompatibility } from "../operations/compatibility.js";
 import * as operations from "../operations/operations-service.js";
 import { planMoves } from "../operations/plan-moves.js";
 import * as store from "../operations/store-calls.js";
@@ -168,5 +169,18 @@ export const operationsMethods: readonly MethodRow[] = onlyFor("clients", [
     needs: altersCluster,
     change: whole,
     handle: async (edge, { nodeIds }, context) => ({ brokers: await edge.requestVerification(nodeIds, context) }),
+  }),
+  unary(operationsService.GetCompatibility, {
+    deadlineMs: ADMIN_MS,
+    writes: false,
+    needs: describesCluster,
+    handle: async (edge) => getCompatibility(edge),
+  }),
+  unary(operationsService.SetCompatibility, {
+    deadlineMs: ADMIN_MS,
+    writes: true,
+    needs: altersCluster,
+    change: whole,
+    handle: setCompatibility,
   }),
 ]);

@@ -81,7 +81,7 @@ export async function listQueues(
   const { items, nextPageToken } = page.ofNames(
     selected,
     (info) => `${info.topic} ${info.name}`,
-    (info) => (hasAuthors ? authorsBytes(info.deadLetterRoute) : 0),
+    (info) => (hasAuthors ? authorsBytes(edge, info.deadLetterRoute) : 0),
   );
   return { queues: await withStatus(edge, items, context, hasAuthors), nextPageToken };
 }

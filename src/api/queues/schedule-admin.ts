@@ -68,7 +68,7 @@ export async function listSchedules(
   const { items, nextPageToken } = page.ofNames(
     sorted,
     fullName,
-    (schedule) => KIB + JSON.stringify(schedule.record).length + authorsBytes(schedule),
+    (schedule) => KIB + JSON.stringify(schedule.record).length + authorsBytes(edge, schedule),
   );
   const held = items.some(({ cron, overlap, authors }) => cron !== "" || authors !== undefined || overlap !== undefined)
     ? await heldByLeaders(edge, context)

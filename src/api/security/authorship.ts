@@ -1,4 +1,5 @@
 /** Shows the authors of routes to a backup, and takes them from a restore. */
+
 import type { CredentialKind, Permission } from "../../base/access/access.js";
 import {
   AUTHORS_MAX,
@@ -10,12 +11,14 @@ import {
 import { checkPermissions } from "../../base/access/check-permissions.js";
 import type { CallContext } from "../../base/call-context.js";
 import { checkExactCopies } from "../../base/check-exact-copies.js";
+import { FORMER_AUTHORS_LEVEL } from "../../base/feature-level.js";
 import { KIB } from "../../base/limits.js";
 import { shown } from "../../base/shown.js";
 import { onCluster } from "../../server/routing/needs.js";
 import { checkReady } from "../../server/routing/topics.js";
 import type { Edge } from "../edge.js";
 import { count, refuseField } from "../validate.js";
+import { ruleField } from "./access-fields.js";
 
 const CREDENTIALS: readonly CredentialKind[] = ["password", "token", "certificate", "jwt"];
 const AUTHORS_BYTES_MAX = 128 * KIB;
@@ -27,8 +30,10 @@ export const showsAuthors = (
 ): boolean => withAuthors === true && (permissions?.allows(onCluster("describe")) ?? true);
 
 /** At least the size of the field in a message. */
-export const authorsBytes = ({ authors }: Authored = {}): number =>
-  authors === undefined ? 0 : Buffer.byteLength(JSON.stringify(authors));
+export const authorsBytes = ({ authorRights }: Pick<Edge, "authorRights">, { authors }: Authored = {}): number =>
+  authors === undefined ? 0 : jsonBytes(authors.map((author) => authorRights.portable(author)));
+
+const jsonBytes = (authors: readonly Author[]): number => Buffer.byteLength(JSON.stringify(authors));
 
 export function authorshipField(
   { authorRights }: Edge,
@@ -37,10 +42,24 @@ export function authorshipField(
   isImplied = false,
 ): WithAuthorship {
   if (authors === undefined) return {};
-  const messages = authors.map(({ user, credential = "", roles, hasUnknownRoles = false }) => ({
-    ...{ user, credential, hasUnknownRoles },
-    ...{ hasOwnRoles: roles !== undefined, roles: roles ?? [] },
-  }));
+  const messages = authors.map((author) => {
+    const {
+      user,
+      credential = "",
+      roles,
+      hasUnknownRoles = false,
+      formerRules,
+    } = authorRights.portable(author, needed);
+    return {
+      user,
+      credential,
+      hasUnknownRoles,
+      hasOwnRoles: roles !== undefined,
+      roles: roles ?? [],
+      isDeleted: formerRules !== undefined,
+      formerRules: (formerRules ?? []).map(({ principal: _principal, ...rule }) => rule),
+    };
+  });
   return { authorship: { authors: messages, isImplied, isSuspended: !authorRights.works(authors, needed) } };
 }
 
@@ -54,19 +73,27 @@ export function parseAuthors({ view }: Edge, { authors }: Authorship, { permissi
   checkReady(view);
   checkExactCopies(view, "the authors of routes");
   count(authors, "authorship.authors", 1, AUTHORS_MAX);
-  const parsed = authors.map(({ user, credential: given, hasOwnRoles, roles, hasUnknownRoles }): Author => {
-    const credential = CREDENTIALS.find((kind) => kind === given);
-    if (user === "") refuseField("authorship.authors.user", "is empty", "name a user");
-    if (credential === undefined && given !== "")
-      refuseField("authorship.authors.credential", `is ${shown(given)}`, `use one of ${CREDENTIALS.join(", ")}`);
-    return {
-      user,
-      ...(credential && { credential }),
-      ...(hasOwnRoles && { roles }),
-      ...(hasUnknownRoles && { hasUnknownRoles }),
-    };
-  });
-  const bytes = authorsBytes({ authors: parsed });
+  const parsed = authors.map(
+    ({ user, credential: given, hasOwnRoles, roles, hasUnknownRoles, isDeleted, formerRules = [] }): Author => {
+      const credential = CREDENTIALS.find((kind) => kind === given);
+      if (user === "") refuseField("authorship.authors.user", "is empty", "name a user");
+      if (credential === undefined && given !== "")
+        refuseField("authorship.authors.credential", `is ${shown(given)}`, `use one of ${CREDENTIALS.join(", ")}`);
+      return {
+        user,
+        ...(credential && { credential }),
+        ...(hasOwnRoles && { roles }),
+        ...(hasUnknownRoles && { hasUnknownRoles }),
+        ...(isDeleted === true &&
+          view.featureLevel >= FORMER_AUTHORS_LEVEL && {
+            formerRules: formerRules.map((rule) =>
+              ruleField({ ...rule, principal: `user:${user}` }, "authorship.authors.former_rules"),
+            ),
+          }),
+      };
+    },
+  );
+  const bytes = jsonBytes(parsed);
   return bytes <= AUTHORS_BYTES_MAX
     ? parsed
     : refuseField("authorship.authors", `has ${bytes} bytes`, `the limit is ${AUTHORS_BYTES_MAX}`);

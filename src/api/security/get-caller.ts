@@ -15,6 +15,6 @@ export async function getCaller(
     credential,
     unrestricted: permissions === undefined,
     rules: permissions?.rules ?? [],
-    waivesRules: waivers !== undefined,
+    waivesRules: waivers?.areOn === true,
   };
 }

@@ -1,9 +1,14 @@
 /** The users on whose behalf brokers move records after the request has ended. Pure. */
 import type { Caller } from "../call-context.js";
+import type { AccessRule } from "./access.js";
 
 /** Stored as JSON. It has the roles of a JWT or a device, because the cluster metadata does not. */
 export interface Author extends Pick<Caller, "credential" | "roles" | "hasUnknownRoles"> {
   readonly user: string;
+  /** Tells a stored user from a later one with its name. From feature level 11 on. */
+  readonly userId?: number;
+  /** The last rules of a user that was deleted before a backup. Only a restore sets them, from feature level 11 on. */
+  readonly formerRules?: readonly AccessRule[];
 }
 
 /**
@@ -26,6 +31,14 @@ export interface Authorship {
     readonly hasOwnRoles: boolean;
     readonly roles: readonly string[];
     readonly hasUnknownRoles: boolean;
+    /** Both are absent in the backups of release 0.4.0. */
+    readonly isDeleted?: boolean;
+    readonly formerRules?: readonly {
+      readonly deny: boolean;
+      readonly operation: string;
+      readonly resource: string;
+      readonly name: string;
+    }[];
   }[];
   readonly isImplied: boolean;
   readonly isSuspended: boolean;
@@ -44,8 +57,8 @@ export const authorOf = ({ principal: user, credential, roles, hasUnknownRoles }
     ? undefined
     : { user, ...(credential && { credential }), ...(roles && { roles }), ...(hasUnknownRoles && { hasUnknownRoles }) };
 
-const identityOf = ({ user, roles = [], hasUnknownRoles }: Author): string =>
-  JSON.stringify([user, [...roles].sort(), hasUnknownRoles]);
+const identityOf = ({ user, userId, formerRules, roles = [], hasUnknownRoles }: Author): string =>
+  JSON.stringify([user, userId, formerRules, [...roles].sort(), hasUnknownRoles]);
 
 /** Returns the authors after a further declaration: `known` itself if they stay the same. */
 export function joinAuthors(known: Authors, added: Authors): Authors {

@@ -85,6 +85,7 @@ const clusterCommands: Commands = {
   status: async () => (await import("../commands/cluster-status.js")).clusterStatusCommand,
   rebalance: async () => (await import("../commands/cluster-rebalance.js")).clusterRebalanceCommand,
   upgrade: async () => (await import("../commands/cluster-upgrade.js")).clusterUpgradeCommand,
+  compatibility: async () => (await import("../commands/cluster-compatibility.js")).clusterCompatibilityCommand,
 };
 
 const brokerCommands: Commands = {

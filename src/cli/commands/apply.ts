@@ -1,5 +1,6 @@
 import { command } from "../command-line/command.js";
 import { ExitCode } from "../command-line/exit-codes.js";
+import { behavesAsBefore } from "../options/compatibility.js";
 import { connectionOptions, withQuire } from "../options/connection.js";
 import { dryRunOption, jsonOption, yesOption } from "../options/shared-options.js";
 import { planJson, planLines } from "../output/cluster-plan-text.js";
@@ -43,7 +44,7 @@ export const applyCommand = command({
     const { planChanges } = await import("../../tools/cluster-file/plan-changes.js");
     const { checkPlan } = await import("../../tools/cluster-file/apply-plan.js");
     const { stateKinds } = await import("../../installed/state-kinds.js");
-    const file = readClusterFile(args.file, stateKinds);
+    const file = readClusterFile(args.file, stateKinds, { readsNullAsText: behavesAsBefore("0.4") });
     await withQuire(args, async (quire) => {
       const plan = await planChanges(quire, file, { prunes: args.prune, environment: process.env });
       if (plan.warning !== undefined && !args.json) printMessage(`quire: ${plan.warning}`);

@@ -14,6 +14,7 @@ import { interruption, onStopSignal, surviveClosedOutput } from "../command-line
 import { endedOrAborted } from "../live/ended-or-aborted.js";
 import { sideConnection, withSide } from "../mirror/mirror-connection.js";
 import { runMirror } from "../mirror/run-mirror.js";
+import { behavesAsBefore } from "../options/compatibility.js";
 import { timeoutMs } from "../options/connection.js";
 import { durationOf } from "../options/unit-options.js";
 import { printMessage } from "../output/print.js";
@@ -146,7 +147,8 @@ export const mirrorCommand = command({
     const fromKafka = async (): Promise<void> => {
       const { withKafkaSource } = await loadKafkaSource();
       const listeners = targetKafka === undefined ? undefined : { ...to.cluster, brokers: splitAddresses(targetKafka) };
-      const { "source-sasl": mechanism, "drop-job-options": dropsJobOptions } = args;
+      const { "source-sasl": mechanism, "drop-job-options": isAllowed } = args;
+      const dropsJobOptions = isAllowed || behavesAsBefore("0.4");
       const sides = {
         source: from.cluster,
         mechanism,

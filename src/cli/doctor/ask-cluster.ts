@@ -2,9 +2,10 @@
 
 import { splitAddresses } from "../../base/broker-address.js";
 import { toQuireError } from "../../base/errors.js";
+import { defaultsBetween } from "../../base/settings/compatibility.js";
 import { printable } from "../../base/text/fit-text.js";
 import { plural } from "../../base/text/format.js";
-import type { ClusterDescription, ClusterStatus, Problem, Quire } from "../../client/index.js";
+import type { ClusterCompatibility, ClusterDescription, ClusterStatus, Problem, Quire } from "../../client/index.js";
 import type { Config } from "../../server/config/settings.js";
 import { IF_DOUBT_HALTS } from "../../tools/doctor/check-quorums.js";
 import type { ClusterReport } from "../../tools/doctor/examine.js";
@@ -89,8 +90,25 @@ export async function clusterReport(quire: Quire, config: Pick<Config, "peers">)
         remedy: "Run this command again. If the brokers are overloaded, give it a longer --timeout.",
       }),
     );
+  // Brokers of earlier releases do not know the request.
+  findings.push(...(await quire.admin.compatibility().then(defaultsFindings, () => [])));
   const topics = leaderlessPartitions > 0 ? await quire.topics().catch(() => []) : [];
   return { findings, brokers, leaderless: leaderlessSets(status, topics, config.peers.length) };
+}
+
+/** Names the safer defaults that an older compatibility keeps from the broker. A value that is set is a decision. */
+function defaultsFindings({ release, brokerRelease, newestRelease, defaults }: ClusterCompatibility): Finding[] {
+  const used = brokerRelease || release;
+  const safer = defaultsBetween(defaults, used, newestRelease).filter(({ isSafer, isSet }) => isSafer && !isSet);
+  if (safer.length === 0) return [];
+  const names = safer.map(({ setting }) => setting).join(", ");
+  return [
+    warning("settings", `compatibility is ${used}, so the safer defaults of ${names} are not in effect`, {
+      meaning: `The broker behaves like release ${used}, so that its programs keep working.`,
+      remedy: "Check what a newer value would change for your programs. Then raise it, or set these settings.",
+      command: "quire cluster compatibility",
+    }),
+  ];
 }
 
 function replicasFinding(status: ClusterStatus): Finding {

@@ -4,6 +4,7 @@ import { stateKinds } from "../../installed/state-kinds.js";
 import { checkPlan } from "../../tools/cluster-file/apply-plan.js";
 import { type ClusterFile, readClusterFile } from "../../tools/cluster-file/cluster-file.js";
 import { planChanges } from "../../tools/cluster-file/plan-changes.js";
+import { behavesAsBefore } from "../options/compatibility.js";
 import { planLines } from "../output/cluster-plan-text.js";
 import { printMessage } from "../output/print.js";
 
@@ -13,7 +14,7 @@ import { printMessage } from "../output/print.js";
  * @throws QuireError INVALID_FIELD
  */
 export function devFile(path: string): (brokers: readonly string[], signal: AbortSignal) => Promise<void> {
-  const file = readClusterFile(path, stateKinds);
+  const file = readClusterFile(path, stateKinds, { readsNullAsText: behavesAsBefore("0.4") });
   return async (brokers, signal) => {
     const quire = await connect({ brokers, signal });
     try {

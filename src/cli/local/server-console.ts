@@ -54,6 +54,7 @@ export async function startServerConsole({ config, origins }: Resolved, logger: 
     notLive: broker?.notLive,
     address: broker?.address ?? "",
     nodeId: broker?.nodeId,
+    loginParameters: broker?.config.jwt.loginParameters,
   });
   try {
     const server = await BrokerConsole.start({

@@ -6,7 +6,7 @@ import { systemClock, systemRandom } from "../../base/system-ports.js";
 import { type ConnectOptions, connect, type Quire } from "../../client/index.js";
 import { protocolRoutes } from "../../installed/console.js";
 import type { AuditChange } from "../console-change.js";
-import { type ConsoleSecurity, NO_SECURITY } from "../console-security.js";
+import { type ConsoleSecurity, type LoginParameters, NO_SECURITY } from "../console-security.js";
 import type { Playground } from "../playground.js";
 import { accessRoutes } from "./access-routes.js";
 import { errorAnswer, HttpError } from "./api-error.js";
@@ -38,6 +38,7 @@ export interface ConsoleApiOptions {
   readonly brokers: readonly string[];
   /** The node id of the broker in which the console runs, if any. */
   readonly servedBy?: number | undefined;
+  readonly loginParameters?: LoginParameters;
   readonly readOnly: boolean;
   /** Default: no TLS and no logins. */
   readonly security?: ConsoleSecurity;
@@ -93,7 +94,13 @@ class ClusterConsoleApi implements ConsoleApi {
     this.#options = options;
     const { brokers, readOnly, security = NO_SECURITY, logger = silentLogger } = options;
     const common = { security, clock, connect: (login?: Login) => connect(clientOptions(brokers, security, login)) };
-    this.#visitors = new Visitors({ ...common, readOnly, random: systemRandom, logger });
+    this.#visitors = new Visitors({
+      ...common,
+      readOnly,
+      loginParameters: options.loginParameters,
+      random: systemRandom,
+      logger,
+    });
     this.#scrapers = new Scrapers({ ...common, logger: logger.child({ path: "/metrics" }) });
     this.#routes = [
       ...readRoutes({ playground: options.playground !== undefined, servedBy: options.servedBy }),

@@ -218,6 +218,7 @@ class LazyApi {
     return createConsoleApi({
       brokers,
       servedBy: (await broker?.state())?.nodeId,
+      loginParameters: async () => (await broker?.state())?.loginParameters,
       readOnly,
       security,
       logger,

@@ -1,4 +1,5 @@
 import type { AccessRule, Quota } from "../../base/access/access.js";
+import type { Author } from "../../base/access/authors.js";
 
 /** The users, rules and quotas in this broker's copy of the cluster metadata. */
 export interface AccessView {
@@ -68,9 +69,16 @@ export interface IdentityView extends AccessView {
   readonly sources: { readonly version: number; of(topic: string): readonly string[] };
   user(name: string): StoredUser | undefined;
   userOfToken(id: string): StoredUser | undefined;
+  /** Returns what the metadata has kept of an author whose user was deleted. */
+  formerUser(author: Author): FormerUser | undefined;
   users(): Iterable<StoredUser>;
   rules(): Iterable<AccessRule>;
   quotas(): Iterable<Quota>;
+}
+
+/** The roles and the own rules that a user had when it was deleted. */
+export interface FormerUser extends Pick<StoredUser, "id" | "name" | "roles"> {
+  readonly rules: readonly AccessRule[];
 }
 
 export interface SetUser {

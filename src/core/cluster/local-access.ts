@@ -1,5 +1,6 @@
 import type { AccessRule, Quota } from "../../base/access/access.js";
-import type { IdentityView, StoredUser } from "./access-info.js";
+import type { Author } from "../../base/access/authors.js";
+import type { FormerUser, IdentityView, StoredUser } from "./access-info.js";
 import type { Access } from "./metadata/access.js";
 import type { MetadataChange } from "./metadata/metadata-change.js";
 import type { Topics } from "./metadata/topics.js";
@@ -51,6 +52,11 @@ export class LocalAccess implements IdentityView {
 
   userOfToken(id: string): StoredUser | undefined {
     return this.#section.users.ofToken(id);
+  }
+
+  formerUser(author: Author): FormerUser | undefined {
+    const isNamesake = author.userId === undefined && this.user(author.user) !== undefined;
+    return isNamesake ? undefined : this.#section.formerUsers.of(author);
   }
 
   users(): Iterable<StoredUser> {

@@ -39,8 +39,6 @@ export const amqpProtocol: Protocol = {
 };
 
 function createAmqpRouting({ routing: core, config }: Host): AmqpRouting {
-  const { confirmNeeds, passiveDeclareNeeds, suspendedRouteMs, exactPriorities, keysInOnePartition } =
-    amqpConfig(config);
   const routing: AmqpRouting = {
     ...core,
     get amqp() {
@@ -51,11 +49,7 @@ function createAmqpRouting({ routing: core, config }: Host): AmqpRouting {
       pipeTo: core.peers.pipe("Relay", (pipe) => amqp.temporary.accept(pipe)),
       electionTimeoutMs: config.timing.electionTimeoutMs,
     },
-    amqpConfirmNeeds: confirmNeeds,
-    passiveDeclareNeeds,
-    suspendedRouteMs,
-    hasExactPriorities: exactPriorities,
-    hasKeysInOnePartition: keysInOnePartition,
+    amqpConfig: amqpConfig(config),
   };
   const amqp = createAmqpParts(routing);
   return routing;

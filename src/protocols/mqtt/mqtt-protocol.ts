@@ -20,7 +20,7 @@ export const mqttProtocol: Protocol = {
   name: "mqtt",
   start(host) {
     const routing = createMqttRouting(host);
-    routing.dataPlane.parts.subscribers = new MqttSubscribers(host.leaderServices, routing.mqttBroker.strictMessages);
+    routing.dataPlane.parts.subscribers = new MqttSubscribers(host.leaderServices, routing.mqttBroker.config);
     addMqttMetrics(host.metrics, routing);
     return {
       routing,
@@ -44,20 +44,13 @@ function createMqttRouting({
   replicas,
   logger,
 }: Host): MqttRouting<MqttParts> {
-  const { strictSubscriptions, deniedPublish, strictMessages, splitOverlaps, orderWills, emojiNames } =
-    mqttConfig(config);
   const routing: MqttRouting<MqttParts> = {
     ...core,
     get mqtt() {
       return mqtt;
     },
     mqttBroker: {
-      strictMessages,
-      splitOverlaps,
-      orderWills,
-      emojiNames,
-      strictSubscriptions,
-      deniedPublish,
+      config: mqttConfig(config),
       partitions: leaderServices.partitions,
       records,
       retained: leaderServices,

@@ -4,6 +4,7 @@
  */
 
 import { QuireError } from "../../base/errors.js";
+import { isBefore } from "../../base/settings/compatibility.js";
 import type { Setting } from "../../base/settings/kinds.js";
 import type { SettingsByName } from "../../base/settings/protocol-settings.js";
 import { shortened, shown } from "../../base/shown.js";
@@ -62,7 +63,7 @@ interface Given {
 
 /**
  * Returns the value and the source of each setting. Flags override the environment, the environment overrides the file,
- * and the file overrides defaults.
+ * and the file overrides defaults. The setting `compatibility` selects the defaults.
  *
  * @throws QuireError INVALID_SETTING with one line for each problem
  */
@@ -87,7 +88,15 @@ export function resolveSettings({ settings, protocols }: SettingTable, sources: 
     if ("doubt" in parsed) warnings.push(`${name} is ${shown(raw)} (${origin}), which ${parsed.doubt}`);
     origins[name] = origin;
   }
-  const resolved = { config: nest({ ...values, protocols }), origins: origins as Resolved["origins"], warnings };
+  const release = String(values["compatibility"]);
+  for (const [name, { former }] of Object.entries(settings)) {
+    if (release === "" || former === undefined || origins[name] !== "default") continue;
+    if (!isBefore(release, former.changedIn)) continue;
+    values[name] = former.value;
+    origins[name] = `compatibility ${release}`;
+  }
+  const config = nest({ ...values, protocols, given: given.map(({ name }) => name) });
+  const resolved = { config, origins: origins as Resolved["origins"], warnings };
   if (problems.length === 0) problems.push(...contradictions(resolved));
   if (problems.length > 0)
     throw new QuireError("INVALID_SETTING", listed(problems), { details: { problems: problems.length } });

@@ -5,6 +5,7 @@
  */
 
 import { KIB, limits, MIB, REBUILD_AFTER_MS, timing } from "../../base/limits.js";
+import { release } from "../../base/settings/compatibility.js";
 import {
   address,
   addresses,
@@ -79,6 +80,11 @@ const settingsBeforeProtocols = {
     doc:
       "Lets founders with empty data folders create a cluster at once, even if a running cluster contacts them. " +
       "Set it for one start only.",
+  }),
+  compatibility: release({
+    doc:
+      "Release whose defaults apply to the settings that are not set. A new cluster stores it. " +
+      "Without it, the broker follows the value of its cluster, which an upgrade keeps.",
   }),
   rack: text({
     default: "",
@@ -387,13 +393,18 @@ type Section<S extends string> = {
 };
 
 /** The checked values of all settings. Settings with a dot in their name are nested: `config.produce.batchBytesMax`. */
-export type Config = TopLevel & HasProtocols & { readonly [S in SectionName]: Section<S> };
+export type Config = TopLevel & HasProtocols & HasGiven & { readonly [S in SectionName]: Section<S> };
+
+interface HasGiven {
+  /** The full names of the settings that somebody has set. */
+  readonly given: readonly string[];
+}
 
 export interface Resolved {
   readonly config: Config;
   /**
    * The source of each value as text for users: `default`, `file quire.yaml`, `environment QUIRE_NODE_ID`,
-   * `flag --node-id`.
+   * `flag --node-id`, `compatibility 0.3`.
    */
   readonly origins: Readonly<Record<SettingName, string> & Record<string, string>>;
   /** One line for each value that was accepted although it is ambiguous. */

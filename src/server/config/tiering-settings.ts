@@ -1,5 +1,6 @@
 /** The part of the table in settings.ts for tiered storage. */
 import { MIB } from "../../base/limits.js";
+import { formerly } from "../../base/settings/compatibility.js";
 import { bytes, choice, duration, text, yesOrNo } from "../../base/settings/kinds.js";
 
 const SECOND_MS = 1000;
@@ -40,10 +41,20 @@ export const tieringSettings = {
     max: 7 * DAY_MS,
     doc: "Time after a failed upload or an election at which unused objects are deleted from the store.",
   }),
-  "tiering.detectCopies": yesOrNo({
-    default: true,
-    doc: "Whether a copied data folder or a changed address stops deletions from the store until a takeover.",
-  }),
+  "tiering.detectCopies": formerly(
+    yesOrNo({
+      default: true,
+      doc: "Whether a copied data folder or a changed address stops deletions from the store until a takeover.",
+    }),
+    {
+      changedIn: "0.4",
+      value: false,
+      change:
+        "After a data folder was copied or an address has changed, nothing is deleted from the store " +
+        "until `quire restore --attach --take-over`.",
+      isSafer: true,
+    },
+  ),
   "tiering.cacheBytes": bytes({
     default: 128 * MIB,
     min: MIB,

@@ -51,7 +51,6 @@ export interface LocalBroker {
   readonly administrators?: readonly string[];
   readonly brokerMetrics?: Metrics;
   readonly audit?: Audit | undefined;
-  /** Present unless `auth.strictRules` is set. */
   readonly waivers?: RuleWaivers | undefined;
   /** See `RunningProtocol.toDeleteTopic`. */
   readonly toDeleteTopic?: ((topic: string) => readonly Permission[]) | undefined;

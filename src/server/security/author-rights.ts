@@ -1,10 +1,10 @@
-import { implied, type Permission, type RuleLists } from "../../base/access/access.js";
+import { type AccessRule, allows, implied, type Permission, type RuleLists } from "../../base/access/access.js";
 import { isStoredName } from "../../base/access/access-names.js";
 import { type Author, type Authors, authorOf } from "../../base/access/authors.js";
 import { hasDenials } from "../../base/access/check-permissions.js";
 import type { Caller } from "../../base/call-context.js";
 import { QuireError } from "../../base/errors.js";
-import { AUTHORS_LEVEL } from "../../base/feature-level.js";
+import { AUTHORS_LEVEL, FORMER_AUTHORS_LEVEL } from "../../base/feature-level.js";
 import type { Clock, Metrics } from "../../base/ports.js";
 import type { IdentityView } from "../../core/cluster/access-info.js";
 import type { ClusterView } from "../../core/cluster/view.js";
@@ -56,6 +56,24 @@ export const isRemoved = (access: IdentityView, { user, credential }: Author): b
 export const rulesOfAuthor = (access: IdentityView, author: Author): RuleLists =>
   ruleListsOf(access, { ...author, principal: author.user });
 
+/**
+ * Returns a deleted author with the roles and rules that it had last. Undefined if the user exists, or was deleted below
+ * `FORMER_AUTHORS_LEVEL`. The denials of such a user are unknown, so its routes stop.
+ */
+function asFormer(access: IdentityView, author: Author): Author | undefined {
+  if (author.formerRules !== undefined) return author;
+  const former = author.credential === undefined ? undefined : access.formerUser(author);
+  return former && { ...author, roles: former.roles, formerRules: former.rules };
+}
+
+/** A route outlives its author. The present rules for its name and its roles still apply, so they can stop the route. */
+function standingOf(access: IdentityView, author: Author): { readonly lists: RuleLists; readonly isGone: boolean } {
+  const former = asFormer(access, author);
+  return former === undefined
+    ? { lists: rulesOfAuthor(access, author), isGone: isRemoved(access, author) }
+    : { lists: [former.formerRules ?? [], ...rulesOfAuthor(access, former)], isGone: false };
+}
+
 /** Decides by the present rules whether the authors of a route may still use it, and reports the refusals. */
 export class AuthorRights {
   readonly #options: AuthorRightsOptions;
@@ -80,9 +98,18 @@ export class AuthorRights {
   authorsFor(caller: Caller): Authors {
     const { view, administrators } = this.#options;
     const author = authorOf(caller);
-    return author === undefined || administrators.includes(author.user) || view.featureLevel < AUTHORS_LEVEL
-      ? undefined
-      : [author];
+    if (author === undefined || administrators.includes(author.user) || view.featureLevel < AUTHORS_LEVEL)
+      return undefined;
+    const userId = view.featureLevel < FORMER_AUTHORS_LEVEL ? undefined : view.access.user(author.user)?.id;
+    return [userId === undefined ? author : { ...author, userId }];
+  }
+
+  /** Returns an author for a backup. A deleted one takes along its denials, and the rules that the route needs, or else all. */
+  portable(author: Author, needed?: readonly Permission[]): Author {
+    const former = asFormer(this.#options.view.access, author);
+    const isKept = (rule: AccessRule): boolean =>
+      rule.deny || (needed?.some((permission) => permission.isImplied !== true && allows([rule], permission)) ?? true);
+    return former === undefined ? author : { ...former, formerRules: former.formerRules?.filter(isKept) ?? [] };
   }
 
   /** Whether one author has all the permissions. Reports nothing. */
@@ -92,13 +119,13 @@ export class AuthorRights {
 
   /** Like `allows`, but applies waivers. */
   works(authors: Authors, needed: readonly Permission[]): boolean {
-    return this.allows(authors, needed) || (this.#options.waivers !== undefined && this.#isWaivable(authors, needed));
+    return this.allows(authors, needed) || (this.#options.waivers?.areOn === true && this.#isWaivable(authors, needed));
   }
 
   /** Whether an implied permission can make a difference for these authors. */
   hasDenials(authors: Authors): boolean {
     return (
-      authors?.some((author) => hasDenials({ ruleLists: rulesOfAuthor(this.#options.view.access, author) })) === true
+      authors?.some((author) => hasDenials({ ruleLists: standingOf(this.#options.view.access, author).lists })) === true
     );
   }
 
@@ -117,17 +144,15 @@ export class AuthorRights {
     if (author === undefined || lacking === undefined || this.allows(authors, needed)) return undefined;
     const { view, audit, waivers } = this.#options;
     const { user } = author;
-    const [caller, use] = [
-      { principal: user, address: "" },
-      { method: kind, route: title },
-    ];
+    const caller = { principal: user, address: "" };
+    const use = { method: kind, route: title };
     const isWaivable = this.#isWaivable(authors, needed);
-    if (isWaivable && waivers !== undefined) return void waivers.report(caller, use, lacking);
+    if (isWaivable && waivers?.areOn === true) return void waivers.report(caller, use, lacking);
     if (this.#version !== view.access.version || this.#reported.size >= REPORTED_MAX) this.#reported.clear();
     this.#version = view.access.version;
     // A denial comes first, because no other change would resume the route.
     const { operation, resource, name } = this.#missing(author, needed.map(implied)) ?? lacking;
-    const cause = isRemoved(view.access, author)
+    const cause = standingOf(view.access, author).isGone
       ? "is deleted or locked out"
       : `may not ${operation} ${resource} ${JSON.stringify(name)}`;
     const message = `${title} is suspended, because its author ${user} ${cause}`;
@@ -188,7 +213,7 @@ export class AuthorRights {
   #missing(author: Author, needed: readonly Permission[]): Permission | undefined {
     const { view, administrators } = this.#options;
     if (administrators.includes(author.user)) return undefined;
-    const [lists, isGone] = [rulesOfAuthor(view.access, author), isRemoved(view.access, author)];
+    const { lists, isGone } = standingOf(view.access, author);
     return needed.find((permission) => {
       const { operation, resource, name, isImplied } = permission;
       // A route needs no rule that allows an MQTT topic.

@@ -110,8 +110,9 @@ export class Restriction implements UserPermissionsOptions {
 
   waive(permission: Permission): boolean {
     const { waivers } = this.#options;
-    waivers?.report(this.caller, { method: this.#method }, permission);
-    return waivers !== undefined;
+    if (waivers?.areOn !== true) return false;
+    waivers.report(this.caller, { method: this.#method }, permission);
+    return true;
   }
 
   granted(): GrantedAccess {

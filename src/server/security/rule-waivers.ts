@@ -9,17 +9,21 @@ export const WAIVER_HINT = "release 0.3.0 needed no rule for this, and auth.stri
 /** The number of waivers that are remembered, so that a repeated one adds no line. */
 const REPORTED_MAX = 10_000;
 
-/**
- * Reports the missing rules that `auth.strictRules: false` tolerates. A broker with strict rules has no such object.
- */
+/** Reports the missing rules that `auth.strictRules: false` tolerates. */
 export class RuleWaivers {
   readonly #audit: Audit;
   readonly #logger: Logger;
+  readonly #settings: { readonly strictRules: boolean };
   readonly #reported = new Set<string>();
 
-  constructor(audit: Audit, logger: Logger) {
+  constructor(audit: Audit, logger: Logger, settings: { readonly strictRules: boolean }) {
+    this.#settings = settings;
     this.#audit = audit;
     this.#logger = logger;
+  }
+
+  get areOn(): boolean {
+    return !this.#settings.strictRules;
   }
 
   /** @param use names the call or the route that lacks the permission */

@@ -79,6 +79,7 @@ async function obstacleIn(quire: Quire): Promise<string | undefined> {
 async function knownTo({ security }: Quire): Promise<(author: Authorship["authors"][number]) => boolean> {
   const [users, rules] = await Promise.all([security.users(), security.rules()]);
   const known = new Set([...users.map(({ name }) => `user:${name}`), ...rules.map(({ principal }) => principal)]);
-  return ({ user, roles, hasOwnRoles }) =>
+  return ({ user, roles, hasOwnRoles, isDeleted = false, formerRules = [] }) =>
+    (isDeleted && formerRules.length > 0) ||
     (hasOwnRoles ? principalsOf(user, roles) : [`user:${user}`]).some((principal) => known.has(principal));
 }

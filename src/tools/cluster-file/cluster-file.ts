@@ -7,7 +7,7 @@ import { unicodeText } from "../../server/config/read-file.js";
 import { readSmallFile, YamlLimitError } from "../../server/config/yaml-file.js";
 import type { StateKind } from "../state-kinds/state-kind.js";
 import { collecting, flag, itemsOf, list, text, unknownName } from "./format/shapes.js";
-import { LineError, type Problem, type Tree, yamlTree } from "./format/yaml-tree.js";
+import { LineError, type Problem, type Tree, type YamlOptions, yamlTree } from "./format/yaml-tree.js";
 import type { Section } from "./sections/section.js";
 import { sectionsOf } from "./sections/sections.js";
 
@@ -43,7 +43,7 @@ export const clusterFileSchema = (kinds: readonly StateKind[]): object => ({
 });
 
 /** @throws QuireError INVALID_FIELD */
-export function readClusterFile(path: string, kinds: readonly StateKind[]): ClusterFile {
+export function readClusterFile(path: string, kinds: readonly StateKind[], options: YamlOptions = {}): ClusterFile {
   // The argument parser turns a positional "-" into an empty text.
   if (path === "") throw new QuireError("INVALID_FIELD", "give the path of a cluster file, or /dev/stdin for a pipe");
   let content: string;
@@ -55,13 +55,14 @@ export function readClusterFile(path: string, kinds: readonly StateKind[]): Clus
       `cannot read ${path}: ${thrown instanceof YamlLimitError ? "it " : ""}${(thrown as Error).message}`,
     );
   }
-  return parseClusterFile({ path, content }, kinds);
+  return parseClusterFile({ path, content }, kinds, options);
 }
 
 /** @throws QuireError INVALID_FIELD with a line for each problem */
 export function parseClusterFile(
   { path, content }: Record<"path" | "content", string>,
   kinds: readonly StateKind[],
+  options: YamlOptions = {},
 ): ClusterFile {
   const known = sectionsOf(kinds);
   const top = topOf(known);
@@ -76,7 +77,7 @@ export function parseClusterFile(
   // Text from a web page is indented with no-break spaces. Those within values stay.
   const spaced = content.replace(/^[ \u00A0-]*(\w+:\u00A0+)?/gm, (start) => start.replaceAll("\u00A0", " "));
   collecting(problems, () => {
-    const root = yamlTree(spaced);
+    const root = yamlTree(spaced, options);
     if (root.kind !== "map")
       throw new LineError(1, "the file has no sections, such as topics; to see an example, run: quire export");
     for (const [key, tree] of root.fields) {

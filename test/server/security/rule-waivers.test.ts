@@ -19,7 +19,11 @@ function scene() {
   const lines: string[] = [];
   const audit = ({ event, caller, fields }: AuditEvent): void =>
     void lines.push(`${event} ${caller.principal} ${fields["name"]}`);
-  const waivers = new RuleWaivers(audit, { ...silentLogger, warn: () => void lines.push("warning") });
+  const waivers = new RuleWaivers(
+    audit,
+    { ...silentLogger, warn: () => void lines.push("warning") },
+    { strictRules: false },
+  );
   const view = {
     access: new FakeAccess(),
     featureLevel: AUTHORS_LEVEL,

@@ -2,6 +2,7 @@ import type { DiskHealth } from "../../../src/base/cluster/disk-health.js";
 import { NEWEST_FEATURE_LEVEL } from "../../../src/base/feature-level.js";
 import { KIB } from "../../../src/base/limits.js";
 import type { ProcessUsage } from "../../../src/base/ports.js";
+import { NEWEST_RELEASE } from "../../../src/base/settings/compatibility.js";
 import type { TierStore } from "../../../src/core/broker/tiers/tiers-port.js";
 import type { ReplicaManagerOptions } from "../../../src/core/replica/replica-manager.js";
 import { type RunningBroker, startBroker } from "../../../src/node/broker.js";
@@ -241,6 +242,8 @@ function configOf(options: SimBrokerOptions, { isFounder }: { readonly isFounder
     flags: {
       "node-id": String(nodeId),
       "data-folder": FOLDER,
+      // The checks expect today's defaults, also of brokers that announce an earlier level.
+      ...(options.featureLevel !== undefined && { compatibility: NEWEST_RELEASE }),
       listen: `b${nodeId}:${CLIENT_PORT}`,
       "peer-listen": `b${nodeId}:${PEER_PORT}`,
       ...listenerFlags(`b${nodeId}`, options.listeners ?? []),

@@ -2,7 +2,7 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import { KIB } from "../../../base/limits.js";
 import type { Clock, Logger, Random } from "../../../base/ports.js";
 import type { Quire } from "../../../client/index.js";
-import type { ConsoleSecurity } from "../../console-security.js";
+import type { ConsoleSecurity, LoginParameters } from "../../console-security.js";
 import { HttpError } from "../api-error.js";
 import type { Login } from "../client-options.js";
 import type { RedirectAnswer, SessionAnswer } from "../messages.js";
@@ -24,6 +24,7 @@ const CLIENT_IDLE_MS = 60_000;
 export interface VisitorsOptions {
   readonly security: ConsoleSecurity;
   readonly readOnly: boolean;
+  readonly loginParameters?: LoginParameters;
   /** Connects with the credentials of `login`, or anonymously. */
   readonly connect: (login?: Login) => Promise<Quire>;
   readonly clock: Clock;

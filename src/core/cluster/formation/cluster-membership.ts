@@ -1,5 +1,10 @@
 import { QuireError } from "../../../base/errors.js";
-import { MACHINES_LEVEL, NEWEST_FEATURE_LEVEL, OLDEST_FEATURE_LEVEL } from "../../../base/feature-level.js";
+import {
+  COMPATIBILITY_LEVEL,
+  MACHINES_LEVEL,
+  NEWEST_FEATURE_LEVEL,
+  OLDEST_FEATURE_LEVEL,
+} from "../../../base/feature-level.js";
 import type { NodeId, ReplicaId } from "../../../base/ids.js";
 import { limits } from "../../../base/limits.js";
 import { majority } from "../../../base/topics/quorum-settings.js";
@@ -28,6 +33,8 @@ export interface FoundingRecord {
    * release 0.1.0.
    */
   readonly featureLevel?: number;
+  /** The setting `compatibility` of the first founder. Absent without it, and below `COMPATIBILITY_LEVEL`. */
+  readonly compatibility?: string;
   /**
    * The former ids of a cluster that was recovered after the loss of a quorum, oldest first. A recovery copies the
    * record, and gives it a new id.
@@ -60,6 +67,7 @@ export function makeFoundingRecord(
   peerList: string,
   brokers: readonly BrokerInfo[],
   featureLevel: number = OLDEST_FEATURE_LEVEL,
+  compatibility = "",
 ): FoundingRecord {
   const founders = [...brokers]
     .sort((a, b) => a.nodeId - b.nodeId)
@@ -76,6 +84,7 @@ export function makeFoundingRecord(
     r: quorum,
     peerList,
     ...(featureLevel > OLDEST_FEATURE_LEVEL && { featureLevel }),
+    ...(compatibility !== "" && featureLevel >= COMPATIBILITY_LEVEL && { compatibility }),
   };
 }
 

@@ -1,5 +1,6 @@
 import type { AccessRule, Quota } from "../../../base/access/access.js";
 import { QuireError } from "../../../base/errors.js";
+import { FORMER_AUTHORS_LEVEL } from "../../../base/feature-level.js";
 import {
   type AccessChange,
   type ChangeRules,
@@ -12,6 +13,7 @@ import {
   type StoredUser,
 } from "../access-info.js";
 import { userDigest } from "../user-digest.js";
+import { FormerUsers, type SavedFormerUsers } from "./former-users.js";
 import { type Applied, type ApplyContext, type MetadataSection, NO_CHANGE } from "./metadata-section.js";
 import { QuotaTable } from "./quota-table.js";
 import { RuleTable } from "./rule-table.js";
@@ -24,6 +26,8 @@ interface SavedAccess {
     readonly users: StoredUser[];
     readonly rules: AccessRule[];
     readonly quotas: Quota[];
+    /** Absent below `FORMER_AUTHORS_LEVEL`. */
+    readonly formerUsers?: SavedFormerUsers | undefined;
   };
 }
 
@@ -49,13 +53,19 @@ export class Access implements MetadataSection {
   readonly users = new UserTable();
   readonly rules = new RuleTable();
   readonly quotas = new QuotaTable();
+  readonly formerUsers = new FormerUsers();
   #version = 0;
 
   readonly commands = {
     "set-user": (command: SetUser, { acceptedTimeMs: nowMs = 0 }: Dated): Applied<AccessChange> =>
       this.#store(userAfter(command, this.users.all.get(command.user), { nextId: this.#version + 1, nowMs })),
-    "delete-user": ({ user }: DeleteUser): Applied<AccessChange> => {
-      this.users.delete(this.users.find(user));
+    "delete-user": ({ user }: DeleteUser, { sections }: ApplyContext): Applied<AccessChange> => {
+      const stored = this.users.find(user);
+      if (sections.featureLevel.level >= FORMER_AUTHORS_LEVEL) {
+        const former = { id: stored.id, name: user, roles: stored.roles, rules: this.rules.of(`user:${user}`) };
+        this.formerUsers.add(former, () => [...sections.queues.authors(), ...sections.protocols.authors()]);
+      }
+      this.users.delete(stored);
       this.rules.deleteAllOf(`user:${user}`);
       this.quotas.deleteAllOf(user);
       return this.#changed({});
@@ -77,6 +87,12 @@ export class Access implements MetadataSection {
     return this.#version;
   }
 
+  /** Makes brokers decide on all permissions again. Returns the new version. */
+  raiseVersion(): number {
+    this.#version += 1;
+    return this.#version;
+  }
+
   /** Leaves the field out until the first command, so that snapshots stay the same below feature level 5. */
   save(): SavedAccess {
     if (this.#version === 0) return {};
@@ -86,6 +102,7 @@ export class Access implements MetadataSection {
         users: [...this.users.all.values()],
         rules: this.rules.all(),
         quotas: this.quotas.all(),
+        formerUsers: this.formerUsers.save(),
       },
     };
   }
@@ -96,6 +113,7 @@ export class Access implements MetadataSection {
     for (const user of access.users) this.users.restore(user);
     this.rules.change({ add: access.rules, remove: [] });
     for (const quota of access.quotas) this.quotas.set(quota);
+    if (access.formerUsers !== undefined) this.formerUsers.restore(access.formerUsers);
   }
 
   #changeRules(command: ChangeRules): Pick<AccessChange, "added" | "removed"> {
@@ -121,7 +139,6 @@ export class Access implements MetadataSection {
   }
 
   #changed(result: Omit<AccessChange, "version">): Applied<AccessChange> {
-    this.#version += 1;
-    return { result: { ...result, version: this.#version }, change: NO_CHANGE };
+    return { result: { ...result, version: this.raiseVersion() }, change: NO_CHANGE };
   }
 }

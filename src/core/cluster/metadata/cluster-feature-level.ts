@@ -1,5 +1,6 @@
 import { QuireError } from "../../../base/errors.js";
-import { NEWEST_FEATURE_LEVEL, OLDEST_FEATURE_LEVEL } from "../../../base/feature-level.js";
+import { COMPATIBILITY_LEVEL, NEWEST_FEATURE_LEVEL, OLDEST_FEATURE_LEVEL } from "../../../base/feature-level.js";
+import { releaseAtLevel } from "../../../base/settings/compatibility.js";
 import type { FoundingRecord } from "../formation/cluster-membership.js";
 import { type Applied, type ApplyContext, type MetadataSection, NO_CHANGE } from "./metadata-section.js";
 
@@ -11,41 +12,71 @@ interface RaiseFeatureLevel {
    * broker with another incarnation has registered since.
    */
   readonly incarnations: readonly string[];
+  /** The controller's setting `compatibility`, if it has one. It counts only while the cluster has stored none. */
+  readonly compatibility?: string;
 }
 
-/** The cluster's feature level, which every registered broker supports. It never decreases. */
+interface SetCompatibility {
+  readonly kind: "set-compatibility";
+  readonly release: string;
+}
+
+type Saved = Pick<FoundingRecord, "featureLevel" | "compatibility">;
+
+/**
+ * The cluster's feature level, which every registered broker supports and which never decreases, and the release whose
+ * defaults the cluster uses.
+ */
 export class ClusterFeatureLevel implements MetadataSection {
   #level: number;
+  /** Undefined while the level tells the release. */
+  #compatibility: string | undefined;
 
-  constructor({ featureLevel = OLDEST_FEATURE_LEVEL }: FoundingRecord) {
+  constructor({ featureLevel = OLDEST_FEATURE_LEVEL, compatibility }: FoundingRecord) {
     this.#level = featureLevel;
+    this.#compatibility = compatibility;
   }
 
   readonly commands = {
     "raise-feature-level": (
-      { featureLevel, incarnations }: RaiseFeatureLevel,
+      { featureLevel, incarnations, compatibility }: RaiseFeatureLevel,
       { sections }: ApplyContext,
     ): Applied<undefined> => {
       checkSupported(featureLevel);
       for (const { nodeId, incarnation } of sections.brokers.all.values())
         if (!incarnations.includes(incarnation)) throw raisedMeanwhile(nodeId);
+      // An upgrade keeps the defaults.
+      if (featureLevel >= COMPATIBILITY_LEVEL) this.#compatibility ??= compatibility ?? this.compatibility;
       this.#level = Math.max(this.#level, featureLevel);
       // Brokers register the addresses that the former level has not stored.
       return { result: undefined, change: { ...NO_CHANGE, brokers: true } };
     },
+    "set-compatibility": ({ release }: SetCompatibility, { sections }: ApplyContext): Applied<number> => {
+      this.#compatibility = release;
+      // The defaults decide on permissions, which brokers remember for each version of the rules.
+      return { result: sections.access.raiseVersion(), change: { ...NO_CHANGE, brokers: true } };
+    },
   };
+
+  get compatibility(): string {
+    return this.#compatibility ?? releaseAtLevel(this.#level);
+  }
 
   get level(): number {
     return this.#level;
   }
 
   /** Leaves `featureLevel` out at level 1, so that a snapshot has the same bytes as in release 0.1.0. */
-  save(): { readonly featureLevel?: number } {
-    return this.#level > OLDEST_FEATURE_LEVEL ? { featureLevel: this.#level } : {};
+  save(): Saved {
+    return {
+      ...(this.#level > OLDEST_FEATURE_LEVEL && { featureLevel: this.#level }),
+      ...(this.#compatibility !== undefined && { compatibility: this.#compatibility }),
+    };
   }
 
-  restore({ featureLevel = OLDEST_FEATURE_LEVEL }: { readonly featureLevel?: number }): void {
+  restore({ featureLevel = OLDEST_FEATURE_LEVEL, compatibility }: Saved): void {
     checkSupported(featureLevel);
+    this.#compatibility = compatibility;
     this.#level = featureLevel;
   }
 }

@@ -1,5 +1,6 @@
 /** The sections of the cluster metadata that belong to protocols. `installed/state.ts` lists them. */
 
+import type { Author } from "../../../base/access/authors.js";
 import { assert } from "../../../base/assert.js";
 import { QuireError } from "../../../base/errors.js";
 import { finish, type Sliced } from "../../../base/scheduler/sliced.js";
@@ -18,6 +19,8 @@ export interface ProtocolSection extends MetadataSection {
   /** Rises with every change for which other brokers may wait. */
   readonly version: number;
   queuesOfTopic?(topic: string): readonly TopicQueue[];
+  /** Returns the authors of all its routes, in any order. */
+  authors?(): Iterable<Author>;
   topicCreated?(topic: TopicInfo): void;
   /** Returns the reason why a topic must not be deleted. */
   deletionRefusal?(topic: string): QuireError | undefined;
@@ -56,6 +59,10 @@ export class ProtocolSections implements MetadataSection {
 
   queuesOfTopic(topic: string): readonly TopicQueue[] {
     return this.#all.flatMap((section) => section.queuesOfTopic?.(topic) ?? []);
+  }
+
+  authors(): Author[] {
+    return this.#all.flatMap((section) => [...(section.authors?.() ?? [])]);
   }
 
   topicCreated(topic: TopicInfo): void {

@@ -1,4 +1,4 @@
-import { authorsIn, joinAuthors } from "../../../base/access/authors.js";
+import { type Author, authorsIn, joinAuthors } from "../../../base/access/authors.js";
 import { assert } from "../../../base/assert.js";
 import { QuireError } from "../../../base/errors.js";
 import { describeFilter, type Filter, isSameFilter, normalFilter } from "../../../base/filters/filter.js";
@@ -256,6 +256,11 @@ export class Queues implements MetadataSection, QueuesView {
   }
 
   /** Like `configured`, for a schedule. */
+  *authors(): Iterable<Author> {
+    for (const { deadLetterRoute } of this.#groups.byId.values()) yield* deadLetterRoute?.authors ?? [];
+    for (const { authors = [] } of this.#schedules.byId.values()) yield* authors;
+  }
+
   scheduled({ schedule: spec, nowMs, authors }: SetSchedule, sections: MetadataSections): ScheduleInfo {
     const place = placeOf(spec, topicOf(spec.topic, sections));
     const known = this.#schedules.find(spec.topic, spec.name);

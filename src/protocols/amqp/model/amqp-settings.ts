@@ -1,5 +1,6 @@
 /** The listener and the settings of AMQP. */
 import { AMQP_LEVEL } from "../../../base/feature-level.js";
+import { formerly } from "../../../base/settings/compatibility.js";
 import { address, choice, duration, text, yesOrNo } from "../../../base/settings/kinds.js";
 import {
   type HasProtocols,
@@ -26,21 +27,36 @@ const settings = {
     canBeOff: true,
     doc: "Address on which this broker serves RabbitMQ's management API, usually with port 15672. off: disabled.",
   }),
-  confirmNeeds: choice({
-    default: "controller",
-    of: ["nothing", "controller", "all-brokers"],
-    doc:
-      "The brokers that must be in reach before an AMQP message is confirmed. " +
-      "controller: it misses no binding of a stored queue. all-brokers: it misses no temporary queue either, " +
-      "but confirms fail while any broker is down. nothing: this broker routes with the bindings that it knows.",
-  }),
-  passiveDeclareNeeds: choice({
-    default: "nothing",
-    of: ["nothing", "describe"],
-    doc:
-      "The rule that a passive declaration needs for its exchange or queue. nothing: only a denial refuses it, " +
-      "as RabbitMQ up to 4.2.5 checks no permission. describe: any rule that allows something on the object.",
-  }),
+  confirmNeeds: formerly(
+    choice({
+      default: "controller",
+      of: ["nothing", "controller", "all-brokers"],
+      doc:
+        "The brokers that must be in reach before an AMQP message is confirmed. " +
+        "controller: it misses no binding of a stored queue. all-brokers: it misses no temporary queue either, " +
+        "but confirms fail while any broker is down. nothing: this broker routes with the bindings that it knows.",
+    }),
+    {
+      changedIn: "0.4",
+      value: "nothing",
+      change: "Without a controller, a confirmed publish to a named exchange waits, and is nacked after 10 s.",
+      isSafer: true,
+    },
+  ),
+  passiveDeclareNeeds: formerly(
+    choice({
+      default: "nothing",
+      of: ["nothing", "describe"],
+      doc:
+        "The rule that a passive declaration needs for its exchange or queue. nothing: only a denial refuses it, " +
+        "as RabbitMQ up to 4.2.5 checks no permission. describe: any rule that allows something on the object.",
+    }),
+    {
+      changedIn: "0.4",
+      value: "describe",
+      change: "A passive declaration needs no rule, so each user of a virtual host sees the counts of its queues.",
+    },
+  ),
   product: text({
     default: "Quire",
     lengthMin: 1,
@@ -53,6 +69,17 @@ const settings = {
     lengthMax: 255,
     doc: "Version that this broker reports to AMQP clients, which read it as a RabbitMQ version.",
   }),
+  livePrefetch: formerly(
+    yesOrNo({
+      default: true,
+      doc: "Whether `basic.qos` from kombu also changes its running consumers, as Celery expects.",
+    }),
+    {
+      changedIn: "0.4",
+      value: false,
+      change: "Celery's changes of its prefetch limit apply to its running consumers, for each queue.",
+    },
+  ),
   suspendedRouteMs: duration({
     default: 300_000,
     min: 0,
@@ -61,10 +88,18 @@ const settings = {
       "How long messages are refused for a binding or alternate exchange whose author has lost a permission. " +
       "Later ones skip it.",
   }),
-  exactPriorities: yesOrNo({
-    default: true,
-    doc: "Whether quorum queues obey priorities, and stored queues tell more than ten apart.",
-  }),
+  exactPriorities: formerly(
+    yesOrNo({
+      default: true,
+      doc: "Whether quorum queues obey priorities, and stored queues tell more than ten apart.",
+    }),
+    {
+      changedIn: "0.4",
+      value: false,
+      change: "Quorum queues obey priorities, and stored queues tell all 255 of them apart.",
+    },
+  ),
+  // Off by default, because release 0.4.0 writes no keys there.
   keysInOnePartition: yesOrNo({
     default: false,
     doc:
@@ -84,5 +119,7 @@ export const amqpSettings: ProtocolSettings = {
   settings,
 };
 
-export const amqpConfig = (config: HasProtocols): SectionOf<typeof settings> =>
+export type AmqpConfig = SectionOf<typeof settings>;
+
+export const amqpConfig = (config: HasProtocols): AmqpConfig =>
   sectionOf(config, { name: amqpSettings.name, settings });

@@ -215,7 +215,7 @@ export async function listAmqpObjects(
   const routeOf = ({ object }: Row) => (hasAuthors ? storedRoute(edge, object) : undefined);
   const bytesOf = (entry: Entry): number => {
     const row = entry.row();
-    return row.bytes() + authorsBytes(routeOf(row));
+    return row.bytes() + authorsBytes(edge, routeOf(row));
   };
   const lane = edge.scheduler.of(context);
   const keyOf = ({ key }: Entry): string => key;

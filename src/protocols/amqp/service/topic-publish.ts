@@ -113,7 +113,7 @@ export function recordsFor(
   const isMapped = dataPlane.parts.subscribers?.reads(queue.topic) === true;
   const needsKeys =
     topic !== undefined &&
-    (routing.hasKeysInOnePartition || topic.partitions > 1 || compactionOf(topic.settings) !== undefined);
+    (routing.amqpConfig.keysInOnePartition || topic.partitions > 1 || compactionOf(topic.settings) !== undefined);
   const isKeyed = isMapped || needsKeys;
   return messages.map((published) => {
     const { value, headers } = published.record ?? recordOfMessage(published.message);
@@ -149,13 +149,13 @@ function jobOf(routing: AmqpRouting, queue: StoredQueueInfo, { message, delayMs 
 }
 
 function priorityOptions(
-  { view, dataPlane, hasExactPriorities }: AmqpRouting,
+  { view, dataPlane, amqpConfig }: AmqpRouting,
   { rules, topic }: StoredQueueInfo,
   priority: number,
 ): Pick<JobOptions, "priority" | "demotion"> {
   // A topic with MQTT subscribers refuses priorities, and the declaration of a quorum queue has not asked for them.
   const wouldRefuse = rules.type === "quorum" && dataPlane.parts.subscribers?.guards(topic) === true;
-  return hasExactPriorities && view.featureLevel >= FINE_PRIORITIES_LEVEL && !wouldRefuse
+  return amqpConfig.exactPriorities && view.featureLevel >= FINE_PRIORITIES_LEVEL && !wouldRefuse
     ? exactLevelOf(priority, rules)
     : { priority: levelOf(priority, rules.priorityMax) };
 }

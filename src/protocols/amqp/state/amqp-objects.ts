@@ -1,4 +1,4 @@
-import { authorsIn } from "../../../base/access/authors.js";
+import { type Author, authorsIn } from "../../../base/access/authors.js";
 import { ADOPTED_TOPICS_LEVEL, AMQP_RULES_LEVEL } from "../../../base/feature-level.js";
 import { finish, type Sliced, visitEach } from "../../../base/scheduler/sliced.js";
 import type { MetadataChange } from "../../../core/cluster/metadata/metadata-change.js";
@@ -224,6 +224,12 @@ export class AmqpObjects implements ProtocolSection {
   }
 
   /** Leaves the field out until the first change, so that snapshots stay the same below feature level 9. */
+  *authors(): Iterable<Author> {
+    for (const { exchanges, queues, bindings, policies } of this.vhosts.values())
+      for (const objects of [exchanges.values(), queues.values(), bindings.all, policies.all])
+        for (const { authors = [] } of objects) yield* authors;
+  }
+
   save(): { readonly amqp?: Saving<Required<SavedAmqp>["amqp"]> } {
     if (this.#version === 0) return {};
     const all = [...this.vhosts.values()];

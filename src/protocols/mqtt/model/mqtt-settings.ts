@@ -2,6 +2,7 @@
 import { isStoredName, STORED_NAMES } from "../../../base/access/access-names.js";
 import { MQTT_LEVEL } from "../../../base/feature-level.js";
 import { KIB, MIB } from "../../../base/limits.js";
+import { formerly } from "../../../base/settings/compatibility.js";
 import { bytes, choice, duration, integer, origins, text, yesOrNo } from "../../../base/settings/kinds.js";
 import {
   type CheckedConfig,
@@ -30,24 +31,61 @@ const settings = {
       "Maximum number of messages that wait in memory for a slow MQTT client. " +
       "The backlog of a persistent session does not count.",
   }),
-  strictMessages: yesOrNo({
-    default: true,
-    doc: "Whether MQTT keeps control characters from subscribers, and obeys or refuses job options.",
-  }),
+  strictMessages: formerly(
+    yesOrNo({
+      default: true,
+      doc: "Whether MQTT keeps control characters from subscribers, and obeys or refuses job options.",
+    }),
+    {
+      changedIn: "0.4",
+      value: false,
+      change:
+        "MQTT topics with control characters are refused, and so is a delay or priority on a record for MQTT " +
+        "subscribers. The expiry of MQTT messages also applies in queue groups.",
+    },
+  ),
   emojiNames: yesOrNo({
     default: true,
     doc: "Whether MQTT 3.1.1 subscribers get MQTT topics with emoji or other characters from U+FDD0 on.",
   }),
-  splitOverlaps: yesOrNo({
-    default: true,
-    doc:
-      "Whether overlapping MQTT 5 subscriptions get one packet for each Subscription Identifier, " +
-      "instead of one for all.",
-  }),
-  orderWills: yesOrNo({
-    default: true,
-    doc: "Whether a message on the MQTT topic of a client's will cancels identical wills of earlier connections.",
-  }),
+  splitOverlaps: formerly(
+    yesOrNo({
+      default: true,
+      doc:
+        "Whether overlapping MQTT 5 subscriptions get one packet for each Subscription Identifier, " +
+        "instead of one for all.",
+    }),
+    {
+      changedIn: "0.4",
+      value: false,
+      change: "Overlapping MQTT 5 subscriptions get one packet for each Subscription Identifier, as Node-RED needs.",
+    },
+  ),
+  orderWills: formerly(
+    yesOrNo({
+      default: true,
+      doc: "Whether a message on the MQTT topic of a client's will cancels identical wills of earlier connections.",
+    }),
+    {
+      changedIn: "0.4",
+      value: false,
+      change:
+        "A client's first message on the MQTT topic of its will waits for all coordinators, " +
+        "and cancels identical wills of earlier connections.",
+      isSafer: true,
+    },
+  ),
+  privateBridges: formerly(
+    yesOrNo({
+      default: true,
+      doc: "Whether a Mosquitto bridge with `try_private` is treated as a bridge, and not as an ordinary client.",
+    }),
+    {
+      changedIn: "0.4",
+      value: false,
+      change: "A Mosquitto bridge receives retain flags, and does not get its own messages back.",
+    },
+  ),
   receiveMax: integer({
     default: 1_024,
     min: 1,
@@ -60,14 +98,28 @@ const settings = {
     max: 17 * MIB,
     doc: "Maximum size of a packet from an MQTT client. A message must also fit into a record of its topic.",
   }),
-  announceRecordLimit: yesOrNo({
-    default: true,
-    doc: "Whether CONNACK announces a smaller size than `mqtt.packetBytesMax` if a mapped topic takes no such records.",
-  }),
-  connackWhenUnavailable: yesOrNo({
-    default: false,
-    doc: "Whether a CONNECT that fails for a transient reason gets a CONNACK, at which some MQTT clients give up.",
-  }),
+  announceRecordLimit: formerly(
+    yesOrNo({
+      default: true,
+      doc: "Whether CONNACK announces a smaller size than `mqtt.packetBytesMax` if a mapped topic takes no such records.",
+    }),
+    {
+      changedIn: "0.4",
+      value: false,
+      change: "CONNACK announces the packet size that fits into a record of every mapped topic, usually 1 MiB.",
+    },
+  ),
+  connackWhenUnavailable: formerly(
+    yesOrNo({
+      default: false,
+      doc: "Whether a CONNECT that fails for a transient reason gets a CONNACK, at which some MQTT clients give up.",
+    }),
+    {
+      changedIn: "0.4",
+      value: true,
+      change: "A CONNECT that fails for a transient reason is closed without a CONNACK, so that MQTT.js retries.",
+    },
+  ),
   sessionExpiryMsMax: duration({
     default: 30 * DAY_MS,
     min: 0,
@@ -96,10 +148,17 @@ const settings = {
       "Maximum number of MQTT connections of this broker. " +
       "They get at most three quarters of its limit of open files.",
   }),
-  strictSubscriptions: yesOrNo({
-    default: false,
-    doc: "Whether an MQTT subscription needs one rule for all its MQTT topics. Otherwise it gets the allowed ones.",
-  }),
+  strictSubscriptions: formerly(
+    yesOrNo({
+      default: false,
+      doc: "Whether an MQTT subscription needs one rule for all its MQTT topics. Otherwise it gets the allowed ones.",
+    }),
+    {
+      changedIn: "0.4",
+      value: true,
+      change: "A subscription that is wider than its rules, such as `#`, is granted and gets the allowed messages.",
+    },
+  ),
   // Closing is the default, because MQTT 3.1.1 cannot tell a client that an acknowledged message was not stored.
   deniedPublish: choice({
     default: "auto",
@@ -144,7 +203,9 @@ export const mqttSettings: ProtocolSettings = {
   settings,
 };
 
-export const mqttConfig = (config: HasProtocols): SectionOf<typeof settings> =>
+export type MqttConfig = SectionOf<typeof settings>;
+
+export const mqttConfig = (config: HasProtocols): MqttConfig =>
   sectionOf(config, { name: mqttSettings.name, settings });
 
 function anonymousContradictions(config: CheckedConfig): string[] {

@@ -70,8 +70,8 @@ export async function importUsers(
   return {
     users: decided.map(({ outcome, reason, formerRoles }) => ({ outcome, reason, formerRoles })),
     droppedDenied,
-    closesDenied: mqttBroker.deniedPublish === "close",
-    strictSubscriptions: mqttBroker.strictSubscriptions,
+    closesDenied: mqttBroker.config.deniedPublish === "close",
+    strictSubscriptions: mqttBroker.config.strictSubscriptions,
     exchange: mqtt.exchange?.needs("write", "", "").find(({ resource }) => resource === "exchange")?.name ?? "",
   };
 }

@@ -36,7 +36,7 @@ const isReserved = (name: string): boolean =>
   name.startsWith("$share/") || (name.startsWith("$SYS/") && !name.startsWith(BRIDGE_STATES));
 
 export function nameRefusal({ mqttBroker }: MqttRouting, name: string): QuireError | undefined {
-  if (mqttBroker.strictMessages && UNWANTED_CHARACTER.test(name)) {
+  if (mqttBroker.config.strictMessages && UNWANTED_CHARACTER.test(name)) {
     return new QuireError(
       "INVALID_NAME",
       `the MQTT topic ${shown(name)} has a control character or noncharacter, ` +

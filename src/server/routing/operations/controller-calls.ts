@@ -5,13 +5,14 @@
 import type { Permission } from "../../../base/access/access.js";
 import {
   ATOMIC_EDITS_LEVEL,
+  COMPATIBILITY_LEVEL,
   DESCRIBE_QUORUM_LEVEL,
   ISSUED_IDS_LEVEL,
   OPERATIONS_LEVEL,
   TIERS_LEVEL,
 } from "../../../base/feature-level.js";
 import type { NodeId } from "../../../base/ids.js";
-import { operationsNotEnabled } from "../../../base/refusals.js";
+import { levelNotReached, operationsNotEnabled } from "../../../base/refusals.js";
 import { runSliced } from "../../../base/scheduler/sliced.js";
 import type { AttachRequest } from "../../../base/topics/stored-topics.js";
 import type { BrokerState, RemovalOptions } from "../../../core/cluster/broker-info.js";
@@ -57,6 +58,15 @@ function brokerCalls(routing: Routing) {
       ...alters,
       answer: (request: { readonly nodeId: NodeId; readonly state: BrokerState } & RemovalOptions) =>
         setBrokerState(routing, request),
+    }),
+    setCompatibility: peers.define({
+      kind: "set-compatibility",
+      to: "controller",
+      featureLevel: COMPATIBILITY_LEVEL,
+      notEnabled: (featureLevel) =>
+        levelNotReached("a stored compatibility", { needed: COMPATIBILITY_LEVEL, featureLevel }),
+      ...alters,
+      answer: ({ release }: { readonly release: string }) => admin.setCompatibility(release),
     }),
     checkRemoval: peers.define({
       kind: "check-removal",

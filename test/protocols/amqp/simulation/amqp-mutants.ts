@@ -80,7 +80,7 @@ export const amqpMutants: readonly Mutant[] = [
     ["amqp publisher", "growth", "ordered queue group"],
     mutant("the records in the only partition of an adopted topic have no keys", [
       "protocols/amqp/service/topic-publish.js",
-      "routing.hasKeysInOnePartition",
+      "routing.amqpConfig.keysInOnePartition",
       "false",
     ]),
   ),

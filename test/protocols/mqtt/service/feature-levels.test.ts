@@ -76,7 +76,7 @@ test("the messages of one read share a step of limited size, and only from featu
       view: { featureLevel },
       time: { now: () => ({ latestMs: 0 }) },
       writer: {},
-      mqttBroker: {},
+      mqttBroker: { config: {} },
       mqtt: { mappings: { targetOf: () => ({ topic: "a" }) } },
     };
     const publisher = new Publisher({

@@ -158,25 +158,39 @@ async function declareChain(user: Stage["shop"]): Promise<void> {
   await user.from.schedule("s", SECRET, { everyMs: 1_000 });
 }
 
-test("routes outlast their first author if another user has declared them too, and end with the last", async () => {
+test("routes work while one of their authors has the rules, even after its deletion, until a denial stops them", async () => {
   await using stage = await startStage(BROAD, 3);
   const { admin, shop } = stage;
   await declareChain(shop);
-  await declareChain(await stage.addUser("next", BROAD, 2));
-  const useWithout = async (user: string): Promise<void> => {
-    await admin.quire.security.deleteUser(user);
+  const next = await stage.addUser("next", BROAD, 2);
+  await declareChain(next);
+  const use = async (): Promise<void> => {
     for (const [exchange, key] of [["x"], ["amq.fanout"], ["", "first"], ["", "second"]] as const)
       await admin.publish(exchange, key);
     await admin.sendExpiring();
     await stage.settle();
   };
-  await useWithout("shop");
+  await shop.removeRules(...BROAD);
+  for (const user of ["shop", "next"]) await admin.quire.security.deleteUser(user);
+  // A deployment script creates its user again, at first without rules.
+  await admin.quire.security.createUser("next");
+  await use();
   assert.deepEqual([await stage.suspended(), await admin.takes("last"), await stage.hasRecord("to")], [[], true, true]);
-  await useWithout("next");
-  assert.equal(
-    (await stage.suspended()).filter((text) => text.endsWith("its author next is deleted or locked out")).length,
-    6,
-  );
+  await next.addRules(...BROAD.slice(0, 3).map((rule) => `deny ${rule}`));
+  await use();
+  assert.equal((await stage.suspended()).filter((text) => text.includes("its author next may not")).length, 6);
+});
+
+test("a route keeps the denials of its deleted author, and stays suspended if a rule was taken away before", async () => {
+  for (const revoke of [
+    (shop: Stage["shop"]) => shop.addRules(DENIAL),
+    (shop: Stage["shop"]) => shop.removeRules("all exchange /:*"),
+  ]) {
+    await using stage = await startFanout();
+    await revoke(stage.shop);
+    await stage.admin.quire.security.deleteUser("shop");
+    assert.equal(await stage.admin.publish("amq.fanout"), false);
+  }
 });
 
 test("a route without an author gets none from a later declaration", async () => {

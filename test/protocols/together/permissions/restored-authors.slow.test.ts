@@ -33,7 +33,7 @@ async function routesOf(quire: Quire) {
 }
 
 /** Eve has a route of each kind. Only the binding of `open` works. */
-async function backUpRoutes() {
+async function backUpRoutes({ deletesAuthor = false } = {}) {
   await using source = await startStage([]);
   const { admin } = source;
   const eve = await source.addUser("eve", EVERYTHING);
@@ -57,6 +57,7 @@ async function backUpRoutes() {
     tenant: "",
   });
   await eve.addRules("deny read exchange /:payroll", "deny write exchange /:sink", "deny write topic to");
+  if (deletesAuthor) await admin.quire.security.deleteUser("eve");
   const destination = new Destination(new MemoryStore());
   const { manifest } = await createBackup(admin.quire, destination, { topics: [], full: false, stateKinds, signal });
   assert.match(String(await destination.store.get(`backups/${manifest.id}.jsonl`)), /^{"format":6,/);
@@ -69,17 +70,12 @@ async function backUpRoutes() {
 
 const saved = await backUpRoutes();
 
-async function plan(quire: Quire, access: boolean) {
+async function plan(quire: Quire, access: boolean, destination = saved.destination) {
   const choices = { topics: [], renames: new Map(), stateKinds, replicasMax: 1, groups: true, access };
-  const planned = await planRestore(
-    quire,
-    saved.destination,
-    await pointAt(saved.destination, Number.POSITIVE_INFINITY),
-    choices,
-  );
+  const planned = await planRestore(quire, destination, await pointAt(destination, Number.POSITIVE_INFINITY), choices);
   return {
     leftOut: (await leftOutOfRestore(quire, planned, choices)).join("\n"),
-    run: () => runRestore(quire, saved.destination, planned, { signal }),
+    run: () => runRestore(quire, destination, planned, { signal }),
   };
 }
 
@@ -131,6 +127,8 @@ test("a dead-letter topic that needed no rule needs none after a restore", async
     user: "oidc:eve",
     credential: "jwt",
     hasOwnRoles: true,
+    isDeleted: false,
+    formerRules: [],
     roles: ["oidc:staff"],
     hasUnknownRoles: false,
   };
@@ -187,4 +185,17 @@ test("an export names the suspended routes, which would work in a copy", () => {
     saved.exportLacks.join("\n"),
     /the authors of 6 suspended routes \(alternate exchange of first in \/, binding of eves to payroll in \//,
   );
+});
+
+test("the routes of a deleted user work after a restore if they worked before, and no others", async () => {
+  const { destination, routes } = await backUpRoutes({ deletesAuthor: true });
+  assert.deepEqual(routes, saved.routes);
+  for (const hasAccess of [true, false]) {
+    await using target = await startStage([]);
+    const { admin } = target;
+    await (await plan(admin.quire, hasAccess, destination)).run();
+    assert.deepEqual(await routesOf(admin.quire), routes);
+    for (const exchange of ["payroll", "news"]) await admin.publish(exchange);
+    assert.deepEqual([await admin.takes("eves"), await admin.takes("open")], [false, true]);
+  }
 });

@@ -1,5 +1,6 @@
 /** A rolling upgrade under load and faults, and the rise of the feature level after it. */
 import {
+  COMPATIBILITY_LEVEL,
   GROWTH_LEVEL,
   NEWEST_FEATURE_LEVEL,
   QUEUES_LEVEL,
@@ -35,6 +36,7 @@ const CALLS: readonly Call[] = [
     run: (quire) => quire.topic(TOPIC).update({ partitions: 2, keepOrder: true }),
   },
   { name: "a verification", level: VERIFICATION_LEVEL, run: (quire) => quire.admin.startVerification() },
+  { name: "a compatibility", level: COMPATIBILITY_LEVEL, run: (quire) => quire.admin.setCompatibility("0.4") },
 ];
 
 const RISE: Call = { name: "the rise", level: NEWEST_FEATURE_LEVEL, run: (quire) => quire.raiseFeatureLevel() };

@@ -40,7 +40,6 @@ export class HeldClaim implements StoreClaim {
   constructor(services: OwnerServices) {
     this.#services = services;
     this.#rollCall = new RollCall(services);
-    this.#unmarked = services.place?.hasMoved ? services.place : undefined;
     this.#marking = new RetriedTask(services.clock, ({ message: why }) =>
       services.logger.warn({ why }, "could not tell the store of a moved data folder"),
     );
@@ -52,7 +51,11 @@ export class HeldClaim implements StoreClaim {
   /** Call this from the moment at which the view is ready. */
   tick(): void {
     const { claim } = this.#services.metadata.notes();
-    this.#first ??= { token: claim?.token };
+    if (this.#first === undefined) {
+      const { place } = this.#services;
+      this.#first = { token: claim?.token };
+      this.#unmarked = place?.hasMoved ? place : undefined;
+    }
     if (this.#unmarked !== undefined) void this.#marking.run(() => this.#markMove());
     if (claim?.clusterId === this.#services.view.clusterId) this.#rollCall.listen();
   }

@@ -40,7 +40,7 @@ const keyOf = (link: Link): object => ("source" in link ? link : link.of);
 
 /** Checks bindings and alternate exchanges. Each costs a message one lookup, until the rules change. */
 export class RouteRights implements RouteGuard {
-  readonly #parts: Parts & Pick<AmqpRouting, "time" | "suspendedRouteMs">;
+  readonly #parts: Parts & Pick<AmqpRouting, "time" | "amqpConfig">;
   /** For one version of the rules. */
   #verdicts = new WeakMap<Link, Verdict>();
   #version = -1;
@@ -48,7 +48,7 @@ export class RouteRights implements RouteGuard {
   readonly #suspended = new Map<object, { readonly link: Link; readonly sinceMs: number }>();
   #isWatching = false;
 
-  constructor(parts: Parts & Pick<AmqpRouting, "time" | "suspendedRouteMs">) {
+  constructor(parts: Parts & Pick<AmqpRouting, "time" | "amqpConfig">) {
     this.#parts = parts;
   }
 
@@ -75,7 +75,7 @@ export class RouteRights implements RouteGuard {
   }
 
   holdsBack(link: Link): boolean {
-    const { view, time, suspendedRouteMs } = this.#parts;
+    const { view, time, amqpConfig } = this.#parts;
     // A user who is only denied the origin of a dead letter may bind again and again, and must not delay it each time.
     if (this.#verdictOn(link).suspension === undefined) return false;
     if (!this.#isWatching) view.access.watch(() => this.#forgetResumed());
@@ -83,7 +83,7 @@ export class RouteRights implements RouteGuard {
     const nowMs = time.now().latestMs;
     const sinceMs = this.#suspended.get(keyOf(link))?.sinceMs;
     if (sinceMs === undefined) this.#suspended.set(keyOf(link), { link, sinceMs: nowMs });
-    return nowMs - (sinceMs ?? nowMs) < suspendedRouteMs;
+    return nowMs - (sinceMs ?? nowMs) < amqpConfig.suspendedRouteMs;
   }
 
   #verdictOn(link: Link): Verdict {

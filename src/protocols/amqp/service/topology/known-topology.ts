@@ -142,7 +142,7 @@ export class KnownTopology implements TopologyView {
   }
 
   catchUp(context: CallContext, isConfirmed = false): Promise<void> | undefined {
-    const needsAll = isConfirmed && this.routing.amqpConfirmNeeds === "all-brokers";
+    const needsAll = isConfirmed && this.routing.amqpConfig.confirmNeeds === "all-brokers";
     return both(
       this.#lease.catchUp(context),
       needsAll ? this.temporary.catchUpWithAll(context) : this.temporary.catchUp(context),
@@ -154,7 +154,7 @@ export class KnownTopology implements TopologyView {
   }
 
   catchUpToConfirm(context: CallContext): Promise<void> | undefined {
-    const needs = this.routing.amqpConfirmNeeds;
+    const needs = this.routing.amqpConfig.confirmNeeds;
     if (needs === "nothing") return this.catchUpIfPossible(context);
     const temporary =
       needs === "all-brokers"

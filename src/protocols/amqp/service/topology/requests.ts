@@ -76,4 +76,4 @@ export async function change(known: KnownTopology, command: AmqpCommand, { call 
 
 /** The permission of a passive declaration. A denial refuses it with either setting. */
 export const toInspect = ({ routing }: KnownTopology, describe: Permission): Permission =>
-  routing.passiveDeclareNeeds === "nothing" ? implied(describe) : describe;
+  routing.amqpConfig.passiveDeclareNeeds === "nothing" ? implied(describe) : describe;

@@ -11,6 +11,7 @@ export interface MqttSettings {
   readonly packetBytesMax: number;
   readonly announceRecordLimit: boolean;
   readonly connackWhenUnavailable: boolean;
+  readonly privateBridges: boolean;
   readonly sessionExpiryMsMax: number;
   /** 0: no limit. */
   readonly keepAliveMsMax: number;

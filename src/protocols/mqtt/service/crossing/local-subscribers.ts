@@ -102,7 +102,7 @@ export class LocalSubscribers implements JoinedSubscribers {
     const nowMs = time.now().latestMs;
     for (const [position, message] of messages.entries()) {
       const home = homes[position];
-      const job = mqttBroker.strictMessages ? jobOfExpiry(secondsOf(message)) : null;
+      const job = mqttBroker.config.strictMessages ? jobOfExpiry(secondsOf(message)) : null;
       const record = { ...recordOf(message, nowMs), job, position };
       if (home === undefined) refusals.set(position, metadataNotRead(view.self));
       else if (bySource.get(home)?.push(record) === undefined) bySource.set(home, [record]);

@@ -130,7 +130,7 @@ export class MessageCache {
     const { baseOffset, recordCount, baseTimestampMs, body } = batch;
     const recordBytesMax = servedBytesMaxOf(view.partitionOf(source)?.topic.settings);
     const messages: (StoredMessage | undefined)[] = [];
-    const expiries = mqttBroker.strictMessages ? decodeExpiries(batch.expiries) : undefined;
+    const expiries = mqttBroker.config.strictMessages ? decodeExpiries(batch.expiries) : undefined;
     let [bytes, pausedAt] = [recordCount * MESSAGE_BYTES, 0];
     try {
       // A slice would keep the whole read in memory.

@@ -87,7 +87,7 @@ export class Host implements Sessions, HostParts {
     const line = this.lineOf(clientId);
     const { mqttBroker, view } = this.routing;
     const splitsOverlaps =
-      mqttBroker.splitOverlaps && client.takesProperties && view.featureLevel >= SPLIT_OVERLAPS_LEVEL;
+      mqttBroker.config.splitOverlaps && client.takesProperties && view.featureLevel >= SPLIT_OVERLAPS_LEVEL;
     const unsettledWill = will?.device && { name: will.name, device: will.device };
     let state: Connected | undefined;
     const accepted = (connectionId: number, connected: Connected): HostedSession => {
@@ -165,7 +165,8 @@ export class Host implements Sessions, HostParts {
       this.routing.mqtt.dropped.count("denied_publish", 1, { clientId, why: thrown.message });
       return undefined;
     }
-    const namesDevice = this.routing.mqttBroker.orderWills && this.routing.view.featureLevel >= DEVICE_WILLS_LEVEL;
+    const namesDevice =
+      this.routing.mqttBroker.config.orderWills && this.routing.view.featureLevel >= DEVICE_WILLS_LEVEL;
     const device = namesDevice && {
       device: deviceOf(call.caller.principal ?? "", will.message, arrivedMs),
     };

@@ -88,7 +88,7 @@ export class Publisher implements LaneWriter {
     this.#waiting.push({
       record,
       bytes,
-      job: host.routing.mqttBroker.strictMessages ? jobOfExpiry(message.properties.expirySeconds) : null,
+      job: host.routing.mqttBroker.config.strictMessages ? jobOfExpiry(message.properties.expirySeconds) : null,
       writer: this,
       isAnswered: message.qos > 0,
       isPrompt: false,

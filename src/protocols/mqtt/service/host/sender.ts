@@ -48,7 +48,7 @@ export class Sender implements LiveSubscriber {
   offer(source: ReplicaSetId, message: StoredMessage, grants: readonly Grant[]): void {
     const { isStored, client, host } = this.#session;
     if (isStored && message.qos > 0) return;
-    if (grants.length > 1 && client.takesProperties && host.routing.mqttBroker.splitOverlaps)
+    if (grants.length > 1 && client.takesProperties && host.routing.mqttBroker.config.splitOverlaps)
       for (const copy of splitByIdentifier(grants)) this.#offerCopy(source, message, copy);
     else this.#offerCopy(source, message, grants);
   }
@@ -183,7 +183,7 @@ export class Sender implements LiveSubscriber {
     const { window } = this;
     // A retained message is only gone if a newer one has replaced it.
     if (message === null) return this.#skip(outgoing, 2, outgoing.isRetained ? undefined : "retention");
-    const readable = host.routing.mqttBroker.strictMessages ? deliverable(message) : message;
+    const readable = host.routing.mqttBroker.config.strictMessages ? deliverable(message) : message;
     const delivery = deliveryOf(readable ?? message, outgoing.grants, clientId);
     const isRepeated = window.isRepeated(outgoing);
     if (delivery === undefined || (isRepeated && delivery.qos === 0)) return this.#skip(outgoing, 0, undefined);
@@ -214,7 +214,7 @@ export class Sender implements LiveSubscriber {
   #isTooWide(outgoing: Outgoing, { name }: StoredMessage): boolean {
     const { client, clientId, host } = this.#session;
     if (client.takesProperties || !WIDE_CHARACTER.test(name)) return false;
-    return !host.routing.mqttBroker.emojiNames || host.stalls.blocks(clientId, outgoing);
+    return !host.routing.mqttBroker.config.emojiNames || host.stalls.blocks(clientId, outgoing);
   }
 
   /**

@@ -164,7 +164,7 @@ export class Subscriptions {
   }
 
   async #denial(filter: string): Promise<QuireError | undefined> {
-    const isPartial = !this.#session.host.routing.mqttBroker.strictSubscriptions;
+    const isPartial = !this.#session.host.routing.mqttBroker.config.strictSubscriptions;
     const error = await this.#session.access.require("read", filter, { isPartial })?.catch(expected);
     if (error instanceof QuireError && error.reason !== "PERMISSION_DENIED") throw error;
     return error ?? undefined;

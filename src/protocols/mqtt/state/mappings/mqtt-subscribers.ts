@@ -16,6 +16,7 @@ import {
 } from "../../../../core/broker/write/subscribers.js";
 import { DEFAULT_MQTT_TOPIC, mappingLimits } from "../../model/mapping.js";
 import { nameOfKey } from "../../model/message-record.js";
+import type { MqttConfig } from "../../model/mqtt-settings.js";
 import { covers } from "../../model/names.js";
 import type { MqttInfo } from "./mqtt-info.js";
 import { mqttOf } from "./mqtt-mappings.js";
@@ -26,12 +27,11 @@ const PROBE = Buffer.alloc(256);
 
 export class MqttSubscribers implements Subscribers {
   readonly #services: Pick<LeaderServices, "view" | "records">;
-  readonly #isStrict: boolean;
+  readonly #config: Pick<MqttConfig, "strictMessages">;
 
-  /** @param isStrict the setting `mqtt.strictMessages` */
-  constructor(services: Pick<LeaderServices, "view" | "records">, isStrict: boolean) {
+  constructor(services: Pick<LeaderServices, "view" | "records">, config: Pick<MqttConfig, "strictMessages">) {
     this.#services = services;
-    this.#isStrict = isStrict;
+    this.#config = config;
   }
 
   reads(topic: string): boolean {
@@ -39,7 +39,7 @@ export class MqttSubscribers implements Subscribers {
   }
 
   guards(topic: string): boolean {
-    return this.#isStrict && this.reads(topic);
+    return this.#config.strictMessages && this.reads(topic);
   }
 
   orderRefusal(record: KeyedRecord, options: JobOptions): QuireError | undefined {

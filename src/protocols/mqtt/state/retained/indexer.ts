@@ -20,7 +20,7 @@ export interface IndexerOptions {
   /** Updates the mappings that `admits` uses. */
   readonly catchUp: () => Promise<void>;
   readonly dropped: CountDropped;
-  readonly ignoresJobOptions?: boolean;
+  readonly ignoresJobOptions?: () => boolean;
 }
 
 interface Found {
@@ -118,7 +118,7 @@ export class Indexer {
     const { body, ends } = await this.#unpack(frame);
     const { records } = this.#store.local;
     const expiries =
-      ends.length === 0 || this.#options.ignoresJobOptions ? undefined : decodeExpiries(encodeExpiries(frame));
+      ends.length === 0 || this.#options.ignoresJobOptions?.() ? undefined : decodeExpiries(encodeExpiries(frame));
     for (let at = Math.max(0, from - frame.baseOffset), hit = -1, decoded = 0; at < ends.length; at++) {
       const [start, end] = [ends[at - 1] ?? 0, ends[at] as number];
       if (hit < start) hit = body.indexOf(RETAIN, start);

@@ -110,7 +110,13 @@ export class ListenerScene {
       openSession: (options) => new ClientSession(guards, clock, options),
     });
     this.listener = new AmqpListener({
-      ...{ routing, logger, metrics, sockets: this.sockets, settings: { product: "Quire", version: "4.2.0" } },
+      ...{
+        routing,
+        logger,
+        metrics,
+        sockets: this.sockets,
+        settings: { product: "Quire", version: "4.2.0", livePrefetch: true },
+      },
       port: { name: "amqp", title: "AMQP", featureLevel: 9, listen: "server:5672", advertise: "" },
       createParts: (port) => this.#partsOf(port),
     });

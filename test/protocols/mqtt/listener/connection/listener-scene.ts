@@ -43,6 +43,7 @@ const SETTINGS: MqttSettings = {
   receiveMax: 1_024,
   packetBytesMax: MIB,
   announceRecordLimit: true,
+  privateBridges: true,
   connackWhenUnavailable: false,
   sessionExpiryMsMax: 60_000,
   keepAliveMsMax: 0,

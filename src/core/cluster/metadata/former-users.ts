@@ -1,0 +1,51 @@
+import type { Author } from "../../../base/access/authors.js";
+import type { FormerUser } from "../access-info.js";
+
+/** So many of the newest stay even if no stored route names them. Their routes may be in memory, or on their way. */
+const NEWEST_KEPT = 1_000;
+
+export interface SavedFormerUsers {
+  readonly users: readonly FormerUser[];
+  readonly sweepAt: number;
+}
+
+/** The last roles and rules of deleted users, with which their routes go on working. */
+export class FormerUsers {
+  /** In the order of their deletion. */
+  readonly #byId = new Map<number, FormerUser>();
+  readonly #newestByName = new Map<string, FormerUser>();
+  /** The size at which unused entries are dropped. It doubles, so a deletion rarely has to visit the routes. */
+  #sweepAt = 2 * NEWEST_KEPT;
+
+  /** An author without an id is from below `FORMER_AUTHORS_LEVEL`, or from a backup. */
+  of({ user, userId }: Author): FormerUser | undefined {
+    return userId === undefined ? this.#newestByName.get(user) : this.#byId.get(userId);
+  }
+
+  /** @param authors returns the authors of all stored routes */
+  add(user: FormerUser, authors: () => Iterable<Author>): void {
+    this.#store(user);
+    if (this.#byId.size < this.#sweepAt) return;
+    const all = [...this.#byId.values()];
+    const used = new Set<FormerUser | undefined>(all.slice(-NEWEST_KEPT));
+    for (const author of authors()) used.add(this.of(author));
+    const users = all.filter((each) => used.has(each));
+    this.restore({ users, sweepAt: 2 * users.length });
+  }
+
+  save(): SavedFormerUsers | undefined {
+    return this.#byId.size === 0 ? undefined : { users: [...this.#byId.values()], sweepAt: this.#sweepAt };
+  }
+
+  restore({ users, sweepAt }: SavedFormerUsers): void {
+    this.#byId.clear();
+    this.#newestByName.clear();
+    for (const user of users) this.#store(user);
+    this.#sweepAt = sweepAt;
+  }
+
+  #store(user: FormerUser): void {
+    this.#byId.set(user.id, user);
+    this.#newestByName.set(user.name, user);
+  }
+}

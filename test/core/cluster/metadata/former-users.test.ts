@@ -1,0 +1,27 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { FormerUsers } from "../../../../src/core/cluster/metadata/former-users.js";
+
+const userOf = (id: number) => ({ id, name: `u${id}`, roles: [], rules: [] });
+
+test("deleted users are dropped unless a route names them, with few visits of the routes, and alike after a snapshot", () => {
+  const authors = [{ user: "u1", userId: 1 }, { user: "u2" }];
+  const [kept, restored] = [new FormerUsers(), new FormerUsers()];
+  let visits = 0;
+  for (let id = 1; id <= 10_000; id++) {
+    kept.add(userOf(id), () => {
+      visits += 1;
+      return authors;
+    });
+    if (id === 2_500) restored.restore(JSON.parse(JSON.stringify(kept.save())));
+    else if (id > 2_500) restored.add(userOf(id), () => authors);
+  }
+  assert.deepEqual(
+    [...authors, { user: "u3" }].map((author) => kept.of(author)?.id),
+    [1, 2, undefined],
+  );
+  assert.equal(kept.of({ user: "u10000" })?.id, 10_000);
+  assert.ok((kept.save()?.users.length ?? 0) <= 2_004);
+  assert.ok(visits < 10, `${visits}`);
+  assert.deepEqual(restored.save(), kept.save());
+});
