@@ -3,8 +3,9 @@
  * protocol omits its settings and metrics.
  */
 import { errorsPage } from "./errors-page.js";
+import { featureLevelsPage } from "./feature-levels-page.js";
 import { metricsPage } from "./metrics-page.js";
 import type { Page } from "./page.js";
 import { settingsPage } from "./settings-page.js";
 
-export const referencePages = (): Page[] => [settingsPage(), metricsPage(), errorsPage()];
+export const referencePages = (): Page[] => [settingsPage(), metricsPage(), errorsPage(), featureLevelsPage()];

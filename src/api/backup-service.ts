@@ -1,9 +1,7 @@
 import { type CallContext, maySee } from "../base/call-context.js";
-import { checkExactCopies } from "../base/check-exact-copies.js";
-import { QuireError } from "../base/errors.js";
-import { OPERATIONS_LEVEL } from "../base/feature-level.js";
+import { features, supports } from "../base/feature-level.js";
 import { backupLimits, limits } from "../base/limits.js";
-import { checkJobFeaturesEnabled, metadataNotRead } from "../base/refusals.js";
+import { featureRefusal, metadataNotRead, requireFeature } from "../base/refusals.js";
 import { decodeDetails } from "../core/broker/backup/details/details-page.js";
 import type { CopyTarget } from "../core/broker/copies/copies-port.js";
 import type { FinishedJobs } from "../core/broker/queues/state/queue-steps.js";
@@ -118,7 +116,7 @@ export async function exportJobDetails(
     cursor: request.cursor,
     endOffset: offsetField(request.endOffset, "end_offset"),
   };
-  checkJobFeaturesEnabled(edge.view, "job details");
+  requireFeature(edge.view, features.jobFeatures, "job details need");
   return await edge.dataPlane.backup.exportDetails(at, read);
 }
 
@@ -126,9 +124,9 @@ export async function importJobDetails(edge: Edge, request: messages.ImportJobDe
   const at = parsePartition(required(request.partition, "partition"), "partition");
   const renames = new Map(request.renames.map(({ topic, copy }, i) => [topic, topicName(copy, `renames[${i}].copy`)]));
   const write = { groups: parseGroups(request.groups), page: decodeDetails(request.details), renames };
-  checkJobFeaturesEnabled(edge.view, "job details");
+  requireFeature(edge.view, features.jobFeatures, "job details need");
   if (write.page.groups.some(({ postponed }) => postponed !== undefined))
-    checkExactCopies(edge.view, "copies of postponed jobs");
+    requireFeature(edge.view, features.exactCopies, "copies of postponed jobs need");
   await edge.dataPlane.backup.importDetails(at, write);
   return {};
 }
@@ -174,10 +172,7 @@ function parseJobs(request: messages.RestoreJobsRequest): FinishedJobs {
 
 /** @throws QuireError FEATURE_LEVEL_UNSUPPORTED, NOT_READY */
 function checkLevel({ view: { featureLevel, ready, self } }: Edge): void {
-  if (featureLevel >= OPERATIONS_LEVEL) return;
+  if (supports(featureLevel, features.operations)) return;
   if (!ready) throw metadataNotRead(self);
-  const message =
-    `backups need feature level ${OPERATIONS_LEVEL}, and the cluster has ${featureLevel}; ` +
-    "upgrade every broker, and run quire cluster upgrade";
-  throw new QuireError("FEATURE_LEVEL_UNSUPPORTED", message, { details: { featureLevel } });
+  throw featureRefusal(features.copies, featureLevel, "backups need");
 }

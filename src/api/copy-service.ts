@@ -1,10 +1,9 @@
 import { type CallContext, maySee } from "../base/call-context.js";
 import { topicSubscription } from "../base/connections/subscription-log.js";
-import { QuireError } from "../base/errors.js";
-import { WHOLE_COPIES_LEVEL } from "../base/feature-level.js";
+import { features, supports } from "../base/feature-level.js";
 import { backupLimits, limits } from "../base/limits.js";
 import { batchEnd, copyLimits, type QueuePosition } from "../base/records/copied-batch.js";
-import { metadataNotRead } from "../base/refusals.js";
+import { featureRefusal, metadataNotRead } from "../base/refusals.js";
 import type { CopyTarget, CopyWrite } from "../core/broker/copies/copies-port.js";
 import * as routing from "../server/routing/copies.js";
 import type {
@@ -104,12 +103,9 @@ function parseLetters(position: Required<QueuePosition>, i: number): QueuePositi
  * @throws QuireError FEATURE_LEVEL_UNSUPPORTED, NOT_READY
  */
 function checkWholeCopies({ view: { featureLevel, ready, self } }: Edge): void {
-  if (featureLevel >= WHOLE_COPIES_LEVEL) return;
+  if (supports(featureLevel, features.wholeCopies)) return;
   if (!ready) throw metadataNotRead(self);
-  const message =
-    `finished ranges, dead letters, hidden batches and milestones need feature level ${WHOLE_COPIES_LEVEL}, ` +
-    `and the cluster has ${featureLevel}; upgrade every broker, and run quire cluster upgrade`;
-  throw new QuireError("FEATURE_LEVEL_UNSUPPORTED", message, { details: { featureLevel: WHOLE_COPIES_LEVEL } });
+  throw featureRefusal(features.wholeCopies, featureLevel);
 }
 
 function parseTarget({ topic, topicId, partition }: CopyTarget): CopyTarget {

@@ -1,4 +1,4 @@
-import { PEER_FORWARDING_LEVEL } from "../base/feature-level.js";
+import { features, supports } from "../base/feature-level.js";
 import type { Clock } from "../base/ports.js";
 import { ANONYMOUS, BROKERS, type ClientLane, type Scheduler } from "../base/scheduler/scheduler.js";
 import type { ClusterView } from "../core/cluster/view.js";
@@ -46,7 +46,7 @@ export function forwardedLanes(scheduler: Scheduler): CallStep {
 export const acceptForwardedFromOldBrokers =
   (view: Pick<ClusterView, "featureLevel">): CallStep =>
   (call) => {
-    if (call.isStream || view.featureLevel >= PEER_FORWARDING_LEVEL || !isForwarded(call.headers)) return;
+    if (call.isStream || supports(view, features.peerForwarding) || !isForwarded(call.headers)) return;
     call.context = { ...call.context, forwarded: true };
   };
 

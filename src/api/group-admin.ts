@@ -1,10 +1,10 @@
 /** Lists and deletes consumer groups, and resets their offsets. */
 
 import { type CallContext, maySee } from "../base/call-context.js";
-import { checkExactCopies } from "../base/check-exact-copies.js";
+import { features } from "../base/feature-level.js";
 import { filterBytes } from "../base/filters/filter.js";
 import { kafkaGroupLimits, limits, MIB } from "../base/limits.js";
-import { partitionNotFound, topicNotFound } from "../base/refusals.js";
+import { partitionNotFound, requireFeature, topicNotFound } from "../base/refusals.js";
 import type { Position } from "../core/broker/data-plane-port.js";
 import type { GroupInfo } from "../core/cluster/group-info.js";
 import type { ClusterView, TopicPartition } from "../core/cluster/view.js";
@@ -102,7 +102,7 @@ export async function resetOffsets(
   const positionOf = parsePositions(request);
   checkReady(edge.view);
   const metadata = parseMetadata(request);
-  if (metadata.size > 0) checkExactCopies(edge.view, "resets with kafka_metadata");
+  if (metadata.size > 0) requireFeature(edge.view, features.exactCopies, "resets with kafka_metadata need");
   const topics = request.topics.map(({ topic }, i) => topicName(topic, `topics[${i}].topic`));
   // A topic without partition numbers also selects the partitions that were just added.
   await edge.topicLookup.catchUp(topics, context);

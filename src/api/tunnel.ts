@@ -4,8 +4,8 @@
  * direct connection, also if this broker dies.
  */
 
-import { RELAY_LEVEL } from "../base/feature-level.js";
-import { notConnected, relayNotEnabled } from "../base/refusals.js";
+import { features } from "../base/feature-level.js";
+import { notConnected, requireFeature } from "../base/refusals.js";
 import { isLarge } from "../base/topics/size-limits.js";
 import type { LocalQueues } from "../core/broker/queues/local-queues.js";
 import type { BrokerInfo, ClusterView } from "../core/cluster/view.js";
@@ -118,7 +118,7 @@ export class Tunnel {
     if (!view.isAlive(to.nodeId)) throw notConnected(to.nodeId);
     const row = this.#options.methods.get(path);
     if (row?.isTunnelled !== true) return undefined;
-    if (view.featureLevel < RELAY_LEVEL) throw relayNotEnabled(view.featureLevel);
+    requireFeature(view, features.relay);
     return { to, method: row.method as Method };
   }
 }

@@ -4,14 +4,14 @@
  */
 
 import { QuireError, type Reason } from "../base/errors.js";
-import { FILTERS_LEVEL } from "../base/feature-level.js";
+import { features } from "../base/feature-level.js";
 import { compileFilter, type RecordMatcher } from "../base/filters/compile-filter.js";
 import { normalFilter } from "../base/filters/filter.js";
 import { type NodeId, nodeId, type Offset, offset } from "../base/ids.js";
 import { limits } from "../base/limits.js";
 import { checkGroupName, checkProducerName, checkQueueGroupName, checkTopicName } from "../base/names.js";
 import { Acks, type AcksName } from "../base/records/record-batch.js";
-import { filtersNotEnabled } from "../base/refusals.js";
+import { requireFeature } from "../base/refusals.js";
 import type { Position } from "../core/broker/data-plane-port.js";
 import type { FilterMessage } from "../wire/messages/messages.js";
 import { NamedPosition, type PositionMessage } from "../wire/messages/messages.js";
@@ -148,7 +148,7 @@ export function filterField(
 ): RecordMatcher | undefined {
   const filter = normalFilter(message);
   if (filter === undefined) return undefined;
-  if (featureLevel < FILTERS_LEVEL) throw filtersNotEnabled(featureLevel);
+  requireFeature(featureLevel, features.filters);
   return compileFilter(filter, field);
 }
 

@@ -1,6 +1,7 @@
 import { QuireError } from "./errors.js";
-import { KAFKA_LEVEL, PROTOCOL_GROUPS_LEVEL, ROCKETMQ_LEVEL } from "./feature-level.js";
+import { type Feature, features } from "./feature-level.js";
 import { limits } from "./limits.js";
+import { requireFeature } from "./refusals.js";
 
 const SMALL_LETTERS = { pattern: /^[a-z0-9._-]+$/, text: "a-z 0-9 . _ -" };
 const BOTH_CASES = { pattern: /^[A-Za-z0-9._-]+$/, text: "A-Z a-z 0-9 . _ -" };
@@ -18,28 +19,22 @@ export const isTopicName = (name: string): boolean =>
   name.length <= limits.topicNameLength && BOTH_CASES.pattern.test(name) && name !== "." && name !== "..";
 
 /**
- * Brokers of earlier releases refuse capitals, so the metadata may contain them only from `KAFKA_LEVEL` on.
+ * Brokers of earlier releases refuse capitals, so the metadata may contain them only from `features.kafka` on.
  *
  * @throws QuireError FEATURE_LEVEL_UNSUPPORTED
  */
 export const checkTopicNameAtLevel = (name: string, featureLevel: number): void =>
-  checkCapitals("topic", name, featureLevel, KAFKA_LEVEL);
+  checkCapitals("topic", name, featureLevel, features.kafka);
 
 /** Checks the name of a queue group like a topic name. @throws QuireError INVALID_NAME */
 export const checkQueueGroupName = (name: string): void => checkName("group", name, BOTH_CASES);
 
 /** Like `checkTopicNameAtLevel`. @throws QuireError FEATURE_LEVEL_UNSUPPORTED */
 export const checkQueueGroupNameAtLevel = (name: string, featureLevel: number): void =>
-  checkCapitals("group", name, featureLevel, ROCKETMQ_LEVEL);
+  checkCapitals("group", name, featureLevel, features.rocketmq);
 
-function checkCapitals(what: string, name: string, featureLevel: number, neededLevel: number): void {
-  if (featureLevel >= neededLevel || !/[A-Z]/.test(name)) return;
-  throw new QuireError(
-    "FEATURE_LEVEL_UNSUPPORTED",
-    `capitals in the ${what} name ${name} need feature level ${neededLevel}, ` +
-      `and the cluster has level ${featureLevel}; upgrade all brokers, then run: quire cluster upgrade`,
-    { details: { featureLevel: neededLevel } },
-  );
+function checkCapitals(what: string, name: string, featureLevel: number, feature: Feature): void {
+  if (/[A-Z]/.test(name)) requireFeature(featureLevel, feature, `capitals in the ${what} name ${name} need`);
 }
 
 /** Checks the name of a producer like a topic name without capitals. @throws QuireError INVALID_NAME */
@@ -50,7 +45,7 @@ export const checkGroupName = (name: string): void => checkName("group", name, B
 
 /** Like `checkTopicNameAtLevel`. @throws QuireError FEATURE_LEVEL_UNSUPPORTED */
 export const checkGroupNameAtLevel = (name: string, featureLevel: number): void =>
-  checkCapitals("group", name, featureLevel, PROTOCOL_GROUPS_LEVEL);
+  checkCapitals("group", name, featureLevel, features.protocolGroups);
 
 /** Checks the name of a schedule like a topic name without capitals. @throws QuireError INVALID_NAME */
 export const checkScheduleName = (name: string): void => checkName("schedule", name);

@@ -1,20 +1,7 @@
 /** Errors that several parts of a broker throw, with the same message and details everywhere. */
 
 import { QuireError } from "./errors.js";
-import {
-  APPEND_TIME_LEVEL,
-  FILTERS_LEVEL,
-  GROWTH_LEVEL,
-  JOB_FEATURES_LEVEL,
-  LARGE_RECORDS_LEVEL,
-  OPERATIONS_LEVEL,
-  QUEUES_LEVEL,
-  RELAY_LEVEL,
-  ROCKETMQ_LEVEL,
-  SECURITY_LEVEL,
-  TIERS_LEVEL,
-  TRANSACTIONS_LEVEL,
-} from "./feature-level.js";
+import { type Feature, features, OLDEST_FEATURE_LEVEL, supports } from "./feature-level.js";
 import type { NodeId, Term } from "./ids.js";
 
 export const topicNotFound = (topic: string): QuireError =>
@@ -97,125 +84,44 @@ export const leaderUnknown = (
     },
   );
 
-export const levelNotReached = (
-  feature: string,
-  { needed, featureLevel }: { readonly needed: number; readonly featureLevel: number },
-): QuireError =>
-  new QuireError(
-    "FEATURE_LEVEL_UNSUPPORTED",
-    `${feature} needs feature level ${needed}, and the cluster has level ${featureLevel}; ` +
-      "upgrade all brokers, then run: quire cluster upgrade",
-    { details: { featureLevel: needed } },
-  );
+const UPGRADE = "upgrade all brokers, then run: quire cluster upgrade";
 
-export const queuesNotEnabled = (featureLevel: number): QuireError =>
-  new QuireError(
-    "FEATURE_LEVEL_UNSUPPORTED",
-    `queue groups, schedules and the options of jobs need feature level ${QUEUES_LEVEL}, ` +
-      `and the cluster has level ${featureLevel}; upgrade all brokers, then run: quire cluster upgrade`,
-    { details: { featureLevel: QUEUES_LEVEL } },
-  );
+/**
+ * Returns the refusal of a feature that the cluster lacks.
+ *
+ * @param found the level of the cluster, or a clause about a broker that lacks the feature
+ * @param subject begins the message, up to the words "feature level", such as "flows need"
+ */
+export function featureRefusal(
+  feature: Feature,
+  found: number | string,
+  subject = feature.subject ?? "this request needs",
+  remedy = UPGRADE,
+): QuireError {
+  // A broker of release 0.1.0 reports no level.
+  const state = typeof found === "number" ? `the cluster has level ${Math.max(OLDEST_FEATURE_LEVEL, found)}` : found;
+  const message = `${subject} feature level ${feature.level}, and ${state}; ${remedy}`;
+  return new QuireError("FEATURE_LEVEL_UNSUPPORTED", message, { details: { featureLevel: feature.level } });
+}
 
-/** @param what the subject of the message, in the plural */
-export const jobFeaturesNotEnabled = (
-  featureLevel: number,
-  what = "flows, unique and replacing jobs, and the retries of a single job",
-): QuireError =>
-  new QuireError(
-    "FEATURE_LEVEL_UNSUPPORTED",
-    `${what} need feature level ${JOB_FEATURES_LEVEL}, and the cluster has level ${featureLevel}; ` +
-      "upgrade all brokers, then run: quire cluster upgrade",
-    { details: { featureLevel: JOB_FEATURES_LEVEL } },
-  );
+/** A cluster view, or anything else that knows the level. */
+type Levelled = { readonly featureLevel: number; readonly ready?: boolean; readonly self?: NodeId };
 
-export const transactionsNotEnabled = (featureLevel: number): QuireError =>
-  new QuireError(
-    "FEATURE_LEVEL_UNSUPPORTED",
-    `transactions need feature level ${TRANSACTIONS_LEVEL}, and the cluster has level ${featureLevel}; ` +
-      "upgrade all brokers, then run: quire cluster upgrade",
-    { details: { featureLevel: TRANSACTIONS_LEVEL } },
-  );
-
-export const compactionNotEnabled = (featureLevel: number): QuireError =>
-  new QuireError(
-    "FEATURE_LEVEL_UNSUPPORTED",
-    `compaction needs feature level ${OPERATIONS_LEVEL}, and the cluster has level ${featureLevel}; ` +
-      "upgrade all brokers, then run: quire cluster upgrade",
-    { details: { featureLevel: OPERATIONS_LEVEL } },
-  );
-
-export const largeRecordsNotEnabled = (featureLevel: number): QuireError =>
-  new QuireError(
-    "FEATURE_LEVEL_UNSUPPORTED",
-    `recordBytesMax needs feature level ${LARGE_RECORDS_LEVEL}, and the cluster has level ${featureLevel}; ` +
-      "upgrade all brokers, then run: quire cluster upgrade",
-    { details: { featureLevel: LARGE_RECORDS_LEVEL } },
-  );
-
-export const appendTimeNotEnabled = (featureLevel: number): QuireError =>
-  new QuireError(
-    "FEATURE_LEVEL_UNSUPPORTED",
-    `timestamps of the append need feature level ${APPEND_TIME_LEVEL}, ` +
-      `and the cluster has level ${featureLevel}; upgrade all brokers, then run: quire cluster upgrade`,
-    { details: { featureLevel: APPEND_TIME_LEVEL } },
-  );
-
-export const growthNotEnabled = (featureLevel: number): QuireError =>
-  new QuireError(
-    "FEATURE_LEVEL_UNSUPPORTED",
-    `adding partitions with keepOrder needs feature level ${GROWTH_LEVEL}, and the cluster has level ${featureLevel}; ` +
-      "upgrade all brokers, then run: quire cluster upgrade",
-    { details: { featureLevel: GROWTH_LEVEL } },
-  );
-
-export const tiersNotEnabled = (featureLevel: number): QuireError =>
-  new QuireError(
-    "FEATURE_LEVEL_UNSUPPORTED",
-    `tiered storage needs feature level ${TIERS_LEVEL}, and the cluster has level ${featureLevel}; ` +
-      "upgrade all brokers, then run: quire cluster upgrade",
-    { details: { featureLevel: TIERS_LEVEL } },
-  );
-
-export const filtersNotEnabled = (featureLevel: number): QuireError =>
-  new QuireError(
-    "FEATURE_LEVEL_UNSUPPORTED",
-    `filters need feature level ${FILTERS_LEVEL}, and the cluster has level ${featureLevel}; ` +
-      "upgrade all brokers, then run: quire cluster upgrade",
-    { details: { featureLevel: FILTERS_LEVEL } },
-  );
+/**
+ * Refuses a request unless the cluster has the feature. See `featureRefusal` for the other arguments.
+ *
+ * @throws QuireError FEATURE_LEVEL_UNSUPPORTED; NOT_READY instead if a view that is not ready lacks the feature
+ */
+export function requireFeature(cluster: number | Levelled, feature: Feature, subject?: string, remedy?: string): void {
+  if (supports(cluster, feature)) return;
+  const { featureLevel, ready, self } = typeof cluster === "number" ? ({ featureLevel: cluster } as Levelled) : cluster;
+  if (ready === false && self !== undefined) throw metadataNotRead(self);
+  throw featureRefusal(feature, featureLevel, subject, remedy);
+}
 
 /** The error for an answer that does not confirm the filter of its request. */
 export const filterIgnored = (broker: string): QuireError =>
-  new QuireError(
-    "FEATURE_LEVEL_UNSUPPORTED",
-    `filters need feature level ${FILTERS_LEVEL}, and ${broker} runs a release without them; ` +
-      "upgrade all brokers, then run: quire cluster upgrade",
-    { details: { featureLevel: FILTERS_LEVEL } },
-  );
-
-export const relayNotEnabled = (featureLevel: number): QuireError =>
-  new QuireError(
-    "FEATURE_LEVEL_UNSUPPORTED",
-    `streams through any broker need feature level ${RELAY_LEVEL}, and the cluster has level ${featureLevel}; ` +
-      "upgrade all brokers, then run: quire cluster upgrade",
-    { details: { featureLevel: RELAY_LEVEL } },
-  );
-
-export const accessKeysNotEnabled = (obstacle: string): QuireError =>
-  new QuireError(
-    "FEATURE_LEVEL_UNSUPPORTED",
-    `access keys need feature level ${ROCKETMQ_LEVEL}, and ${obstacle}; ` +
-      "upgrade all brokers, then run: quire cluster upgrade",
-    { details: { featureLevel: ROCKETMQ_LEVEL } },
-  );
-
-export const usersNotEnabled = (featureLevel: number): QuireError =>
-  new QuireError(
-    "FEATURE_LEVEL_UNSUPPORTED",
-    `users, tokens, rules and quotas need feature level ${SECURITY_LEVEL}, ` +
-      `and the cluster has level ${featureLevel}; upgrade all brokers, then run: quire cluster upgrade`,
-    { details: { featureLevel: SECURITY_LEVEL } },
-  );
+  featureRefusal(features.filters, `${broker} runs a release without them`);
 
 export const brokerNotFound = (nodeId: NodeId): QuireError =>
   new QuireError("BROKER_NOT_FOUND", `the cluster has no broker ${nodeId}; "quire cluster status" shows its brokers`, {
@@ -231,14 +137,6 @@ export const brokerRemoved = (nodeId: number): QuireError =>
     { details: { nodeId } },
   );
 
-export const operationsNotEnabled = (featureLevel: number): QuireError =>
-  new QuireError(
-    "FEATURE_LEVEL_UNSUPPORTED",
-    `moving replicas and removing brokers need feature level ${OPERATIONS_LEVEL}, ` +
-      `and the cluster has level ${featureLevel}; upgrade all brokers, then run: quire cluster upgrade`,
-    { details: { featureLevel: OPERATIONS_LEVEL } },
-  );
-
 export const notConnected = (nodeId: number): QuireError =>
   new QuireError("BROKER_UNREACHABLE", `broker ${nodeId} is not connected`, { details: { nodeId } });
 
@@ -250,15 +148,6 @@ export const queueNotFound = (topic: string, group: string): QuireError =>
       details: { topic, group },
     },
   );
-
-/** @throws QuireError FEATURE_LEVEL_UNSUPPORTED, NOT_READY */
-export function checkJobFeaturesEnabled(
-  view: { readonly featureLevel: number; readonly ready: boolean; readonly self: NodeId },
-  what?: string,
-): void {
-  if (view.featureLevel < JOB_FEATURES_LEVEL)
-    throw view.ready ? jobFeaturesNotEnabled(view.featureLevel, what) : metadataNotRead(view.self);
-}
 
 /** @param sequences those of the refused records */
 export const jobAlreadyExists = (

@@ -1,4 +1,6 @@
+import { features } from "../base/feature-level.js";
 import { checkTopicName } from "../base/names.js";
+import { requireFeature } from "../base/refusals.js";
 import { aborted, pause } from "../base/waiting.js";
 import { type ClassOf, type ProtocolMethods, protocolClasses } from "../installed/client.js";
 import { ClientConnections } from "./admin/client-connections.js";
@@ -38,7 +40,6 @@ import { TopicSchema } from "./schema/topic-schema.js";
 import type { ClientPorts } from "./shared/client-ports.js";
 import { json, type Serializer } from "./shared/serializers.js";
 import { Topic } from "./topic.js";
-import { checkTransactionsEnabled } from "./transaction/check-transactions-enabled.js";
 import type { Flow, FlowResult } from "./transaction/flow-plan.js";
 import type { Transaction } from "./transaction/transaction.js";
 import type { TransactionOptions, TransactionResult } from "./transaction/transaction-runner.js";
@@ -250,7 +251,7 @@ export class Quire implements AsyncDisposable {
     run: (tx: Transaction) => Returned | PromiseLike<Returned>,
     options: TransactionOptions = {},
   ): Promise<TransactionResult<Returned>> {
-    checkTransactionsEnabled(this.#parts.metadata);
+    requireFeature(this.#parts.metadata.cache, features.transactions);
     return await this.#parts.transactionRunner.run(run, options);
   }
 

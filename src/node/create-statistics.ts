@@ -1,6 +1,6 @@
 import type { PublicServer } from "../api/server.js";
 import { QuireError } from "../base/errors.js";
-import { CHANGED_ROWS_LEVEL } from "../base/feature-level.js";
+import { features, supports } from "../base/feature-level.js";
 import type { NodeId } from "../base/ids.js";
 import type { Clock } from "../base/ports.js";
 import type { LocalDataPlane } from "../core/broker/data-plane.js";
@@ -139,7 +139,7 @@ export function createStatistics(
   const to = (nodeId: NodeId) => ({ nodeId, timeoutMs: REPORT_MS_MAX });
   const mirrors = new Map<NodeId, RowMirror>();
   const askOther = (broker: NodeId): Promise<BrokerReport> => {
-    if (view.featureLevel < CHANGED_ROWS_LEVEL)
+    if (!supports(view, features.changedRows))
       return peerClient.call(addressOf(broker), peerService.ReportStatistics, {}, to(broker));
     for (const known of mirrors.keys()) if (view.broker(known) === undefined) mirrors.delete(known);
     const mirror = mirrors.get(broker) ?? new RowMirror(clock, lane);

@@ -1,4 +1,4 @@
-import { SMALL_LOGS_LEVEL } from "../base/feature-level.js";
+import { features, supports } from "../base/feature-level.js";
 import type { Logger } from "../base/ports.js";
 import type { MetadataMachine } from "../core/cluster/metadata/metadata-machine.js";
 import type { DataFolder } from "../core/storage/data-folder.js";
@@ -28,6 +28,6 @@ export function raiseDataFormat(
 }
 
 function formatAt(level: number): 1 | 2 | 3 {
-  if (level >= SMALL_LOGS_LEVEL) return SMALL_LOGS_FORMAT;
+  if (supports(level, features.smallLogs)) return SMALL_LOGS_FORMAT;
   return level >= 2 ? 2 : OLDEST_DATA_FORMAT;
 }

@@ -1,4 +1,4 @@
-/** The port for streams of the public API between brokers. Both brokers need `RELAY_LEVEL`. */
+/** The port for streams of the public API between brokers. Both brokers need `features.relay`. */
 import type { Metadata } from "@grpc/grpc-js";
 import type { Caller } from "../base/call-context.js";
 import type { QuireError } from "../base/errors.js";

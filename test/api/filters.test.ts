@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { StreamFilters } from "../../src/api/stream-filters.js";
-import { FILTERS_LEVEL } from "../../src/base/feature-level.js";
+import { features } from "../../src/base/feature-level.js";
 import { compileFilter } from "../../src/base/filters/compile-filter.js";
 import { fromStatus } from "../../src/wire/status.js";
 import { startEdge, startPair } from "./edge-fixture.js";
@@ -10,7 +10,7 @@ const filter = { where: "region = 'eu'" };
 
 test("a forwarded fetch keeps its filter, and the answer confirms it", async (context) => {
   const { asked, leader, replicas } = await startPair(context);
-  for (const { view } of [asked, leader]) view.featureLevel = FILTERS_LEVEL;
+  for (const { view } of [asked, leader]) view.featureLevel = features.filters.level;
   replicas[0]?.add(["a", "b"]);
   const { batches, nextOffset, isFiltered } = await asked.stubs.ask("FetchService.Fetch", { topic: "orders", filter });
   assert.deepEqual([batches, nextOffset, isFiltered], [[], 2, true]);
@@ -33,7 +33,7 @@ test("a filter is refused below its feature level, and an invalid one ends only 
     return stream.next();
   };
   assert.equal(fromStatus((await add("a = 1")).end.error).reason, "FEATURE_LEVEL_UNSUPPORTED");
-  view.featureLevel = FILTERS_LEVEL;
+  view.featureLevel = features.filters.level;
   assert.match(fromStatus((await add("a = ")).end.error).message, /^add.filter.where "a = " is incomplete/);
   assert.equal((await add("a = 1")).started.isFiltered, true);
 });
@@ -42,7 +42,7 @@ test("the subscriptions of a stream share equal filters, and only those in use c
   let inUse = [compileFilter({ key: "none" })];
   const filters = new StreamFilters(() => inUse);
   const compile = (key: number) =>
-    filters.compile({ key: String(key), separator: "", where: "" }, "filter", FILTERS_LEVEL) ?? assert.fail();
+    filters.compile({ key: String(key), separator: "", where: "" }, "filter", features.filters.level) ?? assert.fail();
   inUse = Array.from({ length: 100 }, (_, key) => compile(key));
   assert.equal(compile(7), inUse[7]);
   assert.throws(() => compile(100), { message: /limit of 100 different filters/ });

@@ -4,7 +4,7 @@ import { type TestContext, test } from "node:test";
 import { gzipSync } from "node:zlib";
 import { crc32 } from "../../src/base/algorithms/crc32.js";
 import type { QuireError } from "../../src/base/errors.js";
-import { RELAY_LEVEL } from "../../src/base/feature-level.js";
+import { features } from "../../src/base/feature-level.js";
 import { KIB, MIB } from "../../src/base/limits.js";
 import { BodyFormat, type Frame } from "../../src/base/records/frame.js";
 import { Compression } from "../../src/base/records/record-batch.js";
@@ -23,7 +23,7 @@ const EARLIEST = { named: 1 };
 
 async function started(context: TestContext, partitions = 1, options: EdgeOptions = {}) {
   const edge = await startEdge(context, options);
-  edge.view.featureLevel = RELAY_LEVEL;
+  edge.view.featureLevel = features.relay.level;
   edge.view.addTopic("orders", partitions);
   const replicas = Array.from({ length: partitions }, (_, partition) => edge.lead("orders", partition));
   const follow = (request: Message = {}): Stream => {

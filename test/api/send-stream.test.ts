@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { createMethodTable } from "../../src/api/method-table.js";
-import { RELAY_LEVEL } from "../../src/base/feature-level.js";
+import { features } from "../../src/base/feature-level.js";
 import { enforceQuotas } from "../../src/server/listener/grpc/enforce-quotas.js";
 import { fromStatus } from "../../src/wire/status.js";
 import { createQuotas } from "../support/quotas.js";
@@ -13,7 +13,7 @@ async function start(context: TestContext) {
   const { quotas, ...quotaParts } = createQuotas();
   const edge = await startEdge(context, { steps: [enforceQuotas(quotas, createMethodTable(), () => {})] });
   context.after(() => edge.routing.writer.close());
-  edge.view.featureLevel = RELAY_LEVEL;
+  edge.view.featureLevel = features.relay.level;
   edge.view.addTopic("orders", 2);
   edge.admin.answer = () => ({ producerId: 1, epoch: 0, epochs: 1 });
   return {

@@ -45,10 +45,10 @@ class RecordingPeers extends Peers {
   }
 
   #record(
-    { rpc = "operations", kind, featureLevel }: Pick<BrokerCall<never, unknown>, "rpc" | "kind" | "featureLevel">,
+    { rpc = "operations", kind, feature }: Pick<BrokerCall<never, unknown>, "rpc" | "kind" | "feature">,
     send: Sender,
   ): void {
-    this.kinds.set(`${rpc}/${kind}`, { featureLevel, send });
+    this.kinds.set(`${rpc}/${kind}`, { featureLevel: feature.level, send });
   }
 }
 

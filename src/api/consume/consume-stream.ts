@@ -1,8 +1,9 @@
 import { groupSubscription } from "../../base/connections/subscription-log.js";
 import { QuireError, toQuireError } from "../../base/errors.js";
-import { CONSUME_LEVEL } from "../../base/feature-level.js";
+import { features } from "../../base/feature-level.js";
 import { limits } from "../../base/limits.js";
 import { onAbort } from "../../base/on-abort.js";
+import { requireFeature } from "../../base/refusals.js";
 import type { BidiHandler, BidiStream } from "../../server/listener/grpc/server-stream.js";
 import { consumeLimits } from "../../server/routing/streams/consume/consume-limits.js";
 import { GroupConsumer, type StopOptions } from "../../server/routing/streams/consume/group-consumer.js";
@@ -88,7 +89,7 @@ export class ConsumeStream implements BidiHandler<ConsumeRequest> {
     if (stream.hasEnded) return;
     authorizeStream(stream, toEnter, open, edge);
     checkReady(edge.view);
-    if (edge.view.featureLevel < CONSUME_LEVEL) throw notEnabled(edge.view.featureLevel);
+    requireFeature(edge.view, features.consume);
     stream.list(groupSubscription(plan.entry.group));
     memory.streams.add(stream);
     const sender = new RecordSender({ ...this.#shared, plan, stream, output, advanced: (at) => consumer.advanced(at) });
@@ -183,12 +184,4 @@ const hangingHandler = (group: string, { progressTimeoutMs }: ConsumePlan): Quir
     `the client has reported no progress for ${progressTimeoutMs} ms, and has left group ${group}; ` +
       "report each record when it is processed, or use a longer progress_timeout_ms",
     { details: { group, progressTimeoutMs } },
-  );
-
-const notEnabled = (featureLevel: number): QuireError =>
-  new QuireError(
-    "FEATURE_LEVEL_UNSUPPORTED",
-    `Consume needs feature level ${CONSUME_LEVEL}, and the cluster has level ${featureLevel}; ` +
-      "upgrade all brokers, then run: quire cluster upgrade",
-    { details: { featureLevel: CONSUME_LEVEL } },
   );

@@ -3,10 +3,10 @@
 import { waivable } from "../../base/access/access.js";
 import { checkPermissions } from "../../base/access/check-permissions.js";
 import type { CallContext } from "../../base/call-context.js";
-import { JOB_FEATURES_LEVEL } from "../../base/feature-level.js";
+import { features } from "../../base/feature-level.js";
 import { queueLimits } from "../../base/limits.js";
 import { flowLimits } from "../../base/queues/flow-link.js";
-import { jobFeaturesNotEnabled } from "../../base/refusals.js";
+import { requireFeature } from "../../base/refusals.js";
 import type { TopicPartition } from "../../core/cluster/view.js";
 import { onTopic } from "../../server/routing/needs.js";
 import { askFlows, listFlow } from "../../server/routing/queues/flows.js";
@@ -19,7 +19,7 @@ import { count, integer, offsetField, partitionNumber, topicName } from "../vali
 function partitionOf({ view }: Edge, { topic, partition }: TopicPartition): TopicPartition {
   const at = { topic: topicName(topic, "topic"), partition: partitionNumber(partition, "partition") };
   checkReady(view);
-  if (view.featureLevel < JOB_FEATURES_LEVEL) throw jobFeaturesNotEnabled(view.featureLevel, "flows");
+  requireFeature(view, features.jobFeatures, "flows need");
   return at;
 }
 

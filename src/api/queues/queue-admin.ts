@@ -2,7 +2,7 @@
 
 import { type CallContext, maySee } from "../../base/call-context.js";
 import { QuireError } from "../../base/errors.js";
-import { ROCKETMQ_LEVEL, SHARE_GROUPS_LEVEL } from "../../base/feature-level.js";
+import { features, supports } from "../../base/feature-level.js";
 import { checkQueueNumbers } from "../../base/queues/queue-settings.js";
 import type { QueueGroupInfo } from "../../core/cluster/queue-info.js";
 import { allAnswered, askPartitions } from "../../server/routing/queues/ask-partitions.js";
@@ -41,7 +41,7 @@ export async function configureQueue(
       name: queueGroupName(request.group, "group"),
       create: request.mustExist ? undefined : request.fromLatest ? "latest" : "earliest",
       settings,
-      ...(request.shareGroup === true && edge.view.featureLevel >= SHARE_GROUPS_LEVEL && { isShare: true }),
+      ...(request.shareGroup === true && supports(edge.view, features.shareGroups) && { isShare: true }),
       ...(authorship && { by: { authors: parseAuthors(edge, authorship, context), isChosen: !authorship.isImplied } }),
     },
     context,
@@ -93,7 +93,7 @@ export async function deleteQueue(
 ): Promise<Empty> {
   const known = edge.queues.view.groupsOf(topic).find(({ name }) => name === group);
   if (known?.isShare === true) await checkNoConsumers(edge, known, context);
-  if (known?.settings.orderByKey === true && edge.view.featureLevel >= ROCKETMQ_LEVEL)
+  if (known?.settings.orderByKey === true && supports(edge.view, features.rocketmq))
     await checkNoFifoConsumers(edge, known);
   await routing.changeQueues(
     edge,

@@ -1,8 +1,8 @@
 import type { CallContext } from "../../base/call-context.js";
-import { JOB_FEATURES_LEVEL } from "../../base/feature-level.js";
+import { features } from "../../base/feature-level.js";
 import { queueLimits } from "../../base/limits.js";
 import { CLOCK_TOLERANCE_MS, checkJobOptions, NO_JOB_OPTIONS, PROTOCOL_NAMES } from "../../base/queues/job-options.js";
-import { jobFeaturesNotEnabled } from "../../base/refusals.js";
+import { requireFeature } from "../../base/refusals.js";
 import { allAnswered, askPartitions } from "../../server/routing/queues/ask-partitions.js";
 import { forJobId } from "../../server/routing/queues/results/find-jobs.js";
 import type { RescheduleJobRequest, RescheduleJobResponse } from "../../wire/generated/messages.js";
@@ -23,8 +23,7 @@ export async function rescheduleJob(
   const time = { delayMs: request.delayMs, deliverAtMs: request.deliverAtMs };
   checkJobOptions({ ...NO_JOB_OPTIONS, ...time }, edge.time.now().latestMs + CLOCK_TOLERANCE_MS, PROTOCOL_NAMES);
   const group = await newestQueueNamed(edge, request, context);
-  if (edge.view.featureLevel < JOB_FEATURES_LEVEL)
-    throw jobFeaturesNotEnabled(edge.view.featureLevel, "rescheduled jobs");
+  requireFeature(edge.view, features.jobFeatures, "rescheduled jobs need");
   if (group.amqp !== undefined)
     refuseField("group", "serves an AMQP queue, whose messages keep their order", "publish the message again");
   const asked =

@@ -3,7 +3,7 @@
 import { implied } from "../../base/access/access.js";
 import { type CallContext, maySee } from "../../base/call-context.js";
 import { QuireError } from "../../base/errors.js";
-import { JOB_FEATURES_LEVEL } from "../../base/feature-level.js";
+import { features } from "../../base/feature-level.js";
 import { KIB, limits, queueLimits } from "../../base/limits.js";
 import { checkScheduleName } from "../../base/names.js";
 import { checkJobOptions, NO_JOB_OPTIONS, PROTOCOL_NAMES } from "../../base/queues/job-options.js";
@@ -15,7 +15,7 @@ import {
   SCHEDULE_RULES,
   type ScheduleHolder,
 } from "../../base/queues/schedule-rules.js";
-import { jobFeaturesNotEnabled, metadataBehind } from "../../base/refusals.js";
+import { metadataBehind, requireFeature } from "../../base/refusals.js";
 import { queueTime, timeUnknown } from "../../core/broker/queues/queue-services.js";
 import type { HeldSchedule } from "../../core/broker/queues/queues-port.js";
 import type { ScheduleInfo, ScheduleSpec } from "../../core/cluster/queue-info.js";
@@ -39,8 +39,8 @@ export async function setSchedule(
   if (nowMs === 0) throw timeUnknown();
   checkReady(edge.view);
   const { featureLevel } = edge.view;
-  if ((schedule.overlap ?? schedule.missed) !== undefined && featureLevel < JOB_FEATURES_LEVEL)
-    throw jobFeaturesNotEnabled(featureLevel, SCHEDULE_RULES);
+  if ((schedule.overlap ?? schedule.missed) !== undefined)
+    requireFeature(featureLevel, features.jobFeatures, `${SCHEDULE_RULES} need`);
   const refusal = edge.dataPlane.parts.subscribers?.orderRefusal(
     { topic: schedule.topic, key: request.schedule?.key, nowMs },
     { ...NO_JOB_OPTIONS, priority: request.schedule?.priority ?? 0 },

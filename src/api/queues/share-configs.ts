@@ -1,9 +1,11 @@
 /** The methods of BackupService for Kafka's share groups. */
+
 import { type CallContext, maySee } from "../../base/call-context.js";
-import { checkExactCopies } from "../../base/check-exact-copies.js";
+import { features } from "../../base/feature-level.js";
 import { limits } from "../../base/limits.js";
 import { checkQueueGroupName } from "../../base/names.js";
 import { SHARE_CONFIGS } from "../../base/queues/share-configs.js";
+import { requireFeature } from "../../base/refusals.js";
 import { addShareSettings, checkShareLevel, replaceShareSettings } from "../../server/routing/queues/share-settings.js";
 import type {
   ListShareConfigsRequest,
@@ -52,7 +54,7 @@ export async function restoreShareConfigs(
       refuseField(`configs[${at}].name`, "is unknown", `use ${SHARE_CONFIGS.map((config) => config.name).join(", ")}`);
     return [setting, parse(value) ?? refuseField(`configs[${at}].value`, `is not valid for ${name}`, `use ${allowed}`)];
   });
-  if (replace) checkExactCopies(edge.view, "replaced share configurations");
+  if (replace) requireFeature(edge.view, features.exactCopies, "replaced share configurations need");
   await (replace ? replaceShareSettings : addShareSettings)(edge, group, Object.fromEntries(settings), context);
   return {};
 }

@@ -10,9 +10,9 @@ import {
 } from "../../base/access/authors.js";
 import { checkPermissions } from "../../base/access/check-permissions.js";
 import type { CallContext } from "../../base/call-context.js";
-import { checkExactCopies } from "../../base/check-exact-copies.js";
-import { FORMER_AUTHORS_LEVEL } from "../../base/feature-level.js";
+import { features, supports } from "../../base/feature-level.js";
 import { KIB } from "../../base/limits.js";
+import { requireFeature } from "../../base/refusals.js";
 import { shown } from "../../base/shown.js";
 import { onCluster } from "../../server/routing/needs.js";
 import { checkReady } from "../../server/routing/topics.js";
@@ -71,7 +71,7 @@ export function authorshipField(
 export function parseAuthors({ view }: Edge, { authors }: Authorship, { permissions }: CallContext): Author[] {
   if (permissions !== undefined) checkPermissions(permissions, [onCluster("alter")]);
   checkReady(view);
-  checkExactCopies(view, "the authors of routes");
+  requireFeature(view, features.exactCopies, "the authors of routes need");
   count(authors, "authorship.authors", 1, AUTHORS_MAX);
   const parsed = authors.map(
     ({ user, credential: given, hasOwnRoles, roles, hasUnknownRoles, isDeleted, formerRules = [] }): Author => {
@@ -85,7 +85,7 @@ export function parseAuthors({ view }: Edge, { authors }: Authorship, { permissi
         ...(hasOwnRoles && { roles }),
         ...(hasUnknownRoles && { hasUnknownRoles }),
         ...(isDeleted === true &&
-          view.featureLevel >= FORMER_AUTHORS_LEVEL && {
+          supports(view, features.formerAuthors) && {
             formerRules: formerRules.map((rule) =>
               ruleField({ ...rule, principal: `user:${user}` }, "authorship.authors.former_rules"),
             ),

@@ -2,9 +2,10 @@
  * The names of users and roles. A stored name never has the prefix of the names that come from JWTs or from the
  * authorities of fleets.
  */
-import { USER_NAMES_LEVEL } from "../feature-level.js";
+
+import { features, supports } from "../feature-level.js";
 import { accessLimits } from "../limits.js";
-import { levelNotReached } from "../refusals.js";
+import { featureRefusal } from "../refusals.js";
 
 /** The beginning of the names of users and roles that come from JWTs. */
 export const JWT_PREFIX = "oidc:";
@@ -35,14 +36,14 @@ export const STORED_NAMES =
   `1 to ${accessLimits.nameLength} bytes of letters, digits, inner spaces and ASCII punctuation except * and %, ` +
   'not beginning with ":", "(", "oidc:", "device:", "role:" or "user:"';
 
-/** Whether a stored role or a fleet can have this name. Below `USER_NAMES_LEVEL`, users need such a name too. */
+/** Whether a stored role or a fleet can have this name. Below `features.userNames`, users need such a name too. */
 export const isPlainName = (name: string): boolean => name.length <= accessLimits.nameLength && PLAIN_NAME.test(name);
 
 /** Whether a stored user can have this name. Names are compared exactly, including their case. */
 export const isStoredName = (name: string): boolean =>
   Buffer.byteLength(name) <= accessLimits.nameLength && USER_NAME.test(name) && !RESERVED_START.test(name);
 
-/** Whether a stored user can have this name only from `USER_NAMES_LEVEL` on. */
+/** Whether a stored user can have this name only from `features.userNames` on. */
 export const isWideName = (name: string): boolean => !isPlainName(name) && isStoredName(name);
 
 /**
@@ -51,11 +52,12 @@ export const isWideName = (name: string): boolean => !isPlainName(name) && isSto
  * @throws QuireError FEATURE_LEVEL_UNSUPPORTED
  */
 export function checkUserNameAtLevel(name: string, featureLevel: number): void {
-  if (featureLevel >= USER_NAMES_LEVEL || !isWideName(name)) return;
-  throw levelNotReached(`the user name ${JSON.stringify(name)}, with characters besides a-z 0-9 . _ - @,`, {
-    needed: USER_NAMES_LEVEL,
+  if (supports(featureLevel, features.userNames) || !isWideName(name)) return;
+  throw featureRefusal(
+    features.userNames,
     featureLevel,
-  });
+    `the user name ${JSON.stringify(name)}, with characters besides a-z 0-9 . _ - @, needs`,
+  );
 }
 
 /** Whether `name` is `JWT_PREFIX` and a valid name of an OpenID Connect provider. */

@@ -3,10 +3,9 @@
  * look like a pattern, and be none.
  */
 
-import { QuireError } from "../errors.js";
-import { AMQP_LEVEL, IMPERSONATE_LEVEL, KAFKA_LEVEL, MQTT_IMPORT_LEVEL, MQTT_LEVEL } from "../feature-level.js";
+import { features, supports } from "../feature-level.js";
 import { limits } from "../limits.js";
-import { levelNotReached } from "../refusals.js";
+import { featureRefusal, requireFeature } from "../refusals.js";
 import { type AccessRule, isCoreResource, type Resource } from "./access.js";
 import { checkUserNameAtLevel, isDeviceName } from "./access-names.js";
 import { filterProblem, isShared, levelsProblem } from "./level-filters.js";
@@ -58,25 +57,20 @@ export const hasPartialPlaceholder = ({ resource, name }: Pick<AccessRule, "reso
 export function checkRuleNamesAtLevel(rules: readonly AccessRule[], featureLevel: number): void {
   for (const { principal } of rules) checkUserNameAtLevel(principal.slice("user:".length), featureLevel);
   if (
-    featureLevel < MQTT_LEVEL &&
+    !supports(featureLevel, features.mqtt) &&
     rules.some(({ resource, principal }) => resource === "mqtt" || isDeviceName(principal.slice("user:".length)))
   ) {
-    throw levelNotReached("a rule for MQTT topics or for devices", { needed: MQTT_LEVEL, featureLevel });
+    throw featureRefusal(features.mqtt, featureLevel, "a rule for MQTT topics or for devices needs");
   }
-  if (featureLevel < MQTT_IMPORT_LEVEL && rules.some(hasPartialPlaceholder)) {
-    throw levelNotReached("a rule with %u or %c in a part of a level", { needed: MQTT_IMPORT_LEVEL, featureLevel });
+  if (!supports(featureLevel, features.mqttImport) && rules.some(hasPartialPlaceholder)) {
+    throw featureRefusal(features.mqttImport, featureLevel, "a rule with %u or %c in a part of a level needs");
   }
-  if (featureLevel < IMPERSONATE_LEVEL && rules.some(({ operation }) => operation === "impersonate"))
-    throw levelNotReached("the operation impersonate", { needed: IMPERSONATE_LEVEL, featureLevel });
-  if (featureLevel < AMQP_LEVEL && !rules.every(({ resource }) => isCoreResource(resource)))
-    throw levelNotReached("AMQP", { needed: AMQP_LEVEL, featureLevel });
-  const rule = featureLevel < KAFKA_LEVEL ? rules.find(({ name }) => !BEFORE_KAFKA_LEVEL.test(name)) : undefined;
+  if (rules.some(({ operation }) => operation === "impersonate")) requireFeature(featureLevel, features.impersonate);
+  if (!rules.every(({ resource }) => isCoreResource(resource))) requireFeature(featureLevel, features.amqp);
+  const rule = !supports(featureLevel, features.kafka)
+    ? rules.find(({ name }) => !BEFORE_KAFKA_LEVEL.test(name))
+    : undefined;
   if (rule === undefined) return;
-  throw new QuireError(
-    "FEATURE_LEVEL_UNSUPPORTED",
-    `a rule for ${JSON.stringify(rule.name)} needs feature level ${KAFKA_LEVEL}, ` +
-      `because the name has characters besides a-z 0-9 . _ -, and the cluster has level ${featureLevel}; ` +
-      "upgrade all brokers, then run: quire cluster upgrade",
-    { details: { featureLevel: KAFKA_LEVEL } },
-  );
+  const subject = `a rule for ${JSON.stringify(rule.name)}, with characters besides a-z 0-9 . _ -, needs`;
+  throw featureRefusal(features.kafka, featureLevel, subject);
 }

@@ -1,5 +1,5 @@
 /** The addresses of a broker's listeners, and their form in messages and in the stored metadata. */
-import { KAFKA_LEVEL, LISTENERS_LEVEL } from "../feature-level.js";
+import { features } from "../feature-level.js";
 
 /** The `host:port` at which clients reach each listener of a broker, by the name of its protocol. */
 export type AddressByProtocol = Readonly<Record<string, string>>;
@@ -12,7 +12,7 @@ export interface HasListeners {
   readonly listeners?: AddressByProtocol;
 }
 
-/** Releases before `LISTENERS_LEVEL` know only `kafkaAddress`, so the address of Kafka keeps that field. */
+/** Releases before `features.listeners` know only `kafkaAddress`, so the address of Kafka keeps that field. */
 export interface EncodedListeners extends HasListeners {
   readonly kafkaAddress?: string;
 }
@@ -43,7 +43,9 @@ export function decodeListeners<Broker extends EncodedListeners>(
 /** Returns the addresses that the metadata stores at this feature level. */
 export const storedListeners = (listeners: AddressByProtocol, featureLevel: number): AddressByProtocol =>
   Object.fromEntries(
-    Object.entries(listeners).filter(([name]) => featureLevel >= (name === "kafka" ? KAFKA_LEVEL : LISTENERS_LEVEL)),
+    Object.entries(listeners).filter(
+      ([name]) => featureLevel >= (name === "kafka" ? features.kafka.level : features.listeners.level),
+    ),
   );
 
 /** Returns a field for each listener, such as `kafkaAddress`, for logs and for the JSON of `quire dev`. */

@@ -5,7 +5,7 @@
  * It counts downwards so that a job without one, such as a job from before feature level 10, is not overtaken by a
  * later job of its priority.
  */
-import { FINE_PRIORITIES_LEVEL } from "../feature-level.js";
+import { features, supports } from "../feature-level.js";
 import type { NodeId } from "../ids.js";
 import { metadataNotRead } from "../refusals.js";
 
@@ -29,7 +29,7 @@ export function finePriorityOf(
   view: { readonly ready: boolean; readonly featureLevel: number },
 ): FinePriority {
   // A broker that has just started may still see an old level, which must not change the order of stored jobs.
-  if (job?.demotion === undefined || (view.ready && view.featureLevel < FINE_PRIORITIES_LEVEL))
+  if (job?.demotion === undefined || (view.ready && !supports(view, features.finePriorities)))
     return job?.priority ?? 0;
   return finePriority(job.priority, job.demotion);
 }
@@ -45,7 +45,7 @@ export function storesDemotions(view: {
   readonly featureLevel: number;
   readonly self: NodeId;
 }): boolean {
-  if (view.featureLevel >= FINE_PRIORITIES_LEVEL) return true;
+  if (supports(view, features.finePriorities)) return true;
   if (!view.ready) throw metadataNotRead(view.self);
   return false;
 }

@@ -27,7 +27,7 @@ export interface JobOptions {
   readonly ttlMs?: number;
   /** See fine-priority.ts. Ignored below feature level 10. */
   readonly demotion?: number;
-  /** A value of `IdMode`. This option and the following ones need `JOB_FEATURES_LEVEL`. */
+  /** A value of `IdMode`. This option and the following ones need `features.jobFeatures`. */
   readonly idMode?: number;
   readonly failuresMax?: number;
   readonly retryDelayMsMin?: number;
@@ -35,7 +35,7 @@ export interface JobOptions {
   readonly flow?: FlowLink | null;
 }
 
-/** Whether the options need `JOB_FEATURES_LEVEL`. */
+/** Whether the options need `features.jobFeatures`. */
 export const hasJobFeatures = ({ idMode, failuresMax, retryDelayMsMin, retryDelayMsMax, flow }: JobOptions): boolean =>
   Boolean(idMode || failuresMax || retryDelayMsMin || retryDelayMsMax || flow);
 
@@ -44,7 +44,7 @@ export const CLOCK_TOLERANCE_MS = 3_600_000;
 
 const FEATURE_NUMBERS_BYTES = 24;
 
-/** Returns an upper bound for the size of the options that need `JOB_FEATURES_LEVEL`. */
+/** Returns an upper bound for the size of the options that need `features.jobFeatures`. */
 export const jobFeaturesBytes = (options: JobOptions): number =>
   hasJobFeatures(options) ? FEATURE_NUMBERS_BYTES + (options.flow == null ? 0 : flowLinkBytes(options.flow)) : 0;
 

@@ -1,19 +1,7 @@
 import { QuireError } from "../../base/errors.js";
-import {
-  APPEND_TIME_LEVEL,
-  GROWTH_LEVEL,
-  LARGE_RECORDS_LEVEL,
-  OPERATIONS_LEVEL,
-  TIERS_LEVEL,
-} from "../../base/feature-level.js";
+import { features, supports } from "../../base/feature-level.js";
 import { checkTopicName } from "../../base/names.js";
-import {
-  appendTimeNotEnabled,
-  compactionNotEnabled,
-  growthNotEnabled,
-  largeRecordsNotEnabled,
-  tiersNotEnabled,
-} from "../../base/refusals.js";
+import { featureRefusal } from "../../base/refusals.js";
 import { shown } from "../../base/shown.js";
 import { CLEANUPS, usesCompaction } from "../../base/topics/cleanup.js";
 import { NUMBER_SETTINGS } from "../../base/topics/number-settings.js";
@@ -199,12 +187,15 @@ export class Admin {
   async #checkFeatureLevel(options: UpdateTopicOptions): Promise<void> {
     const { settings } = options;
     const refusalAt = (level: number): QuireError | undefined => {
-      if (options.keepOrder === true && level < GROWTH_LEVEL) return growthNotEnabled(level);
-      if (usesCompaction(settings) && level < OPERATIONS_LEVEL) return compactionNotEnabled(level);
-      if (usesAppendTime(settings) && level < APPEND_TIME_LEVEL) return appendTimeNotEnabled(level);
-      if (turnsTieringOn(settings) && level < TIERS_LEVEL) return tiersNotEnabled(level);
-      return settings?.recordBytesMax !== undefined && level < LARGE_RECORDS_LEVEL
-        ? largeRecordsNotEnabled(level)
+      if (options.keepOrder === true && !supports(level, features.growth))
+        return featureRefusal(features.growth, level);
+      if (usesCompaction(settings) && !supports(level, features.compaction))
+        return featureRefusal(features.compaction, level);
+      if (usesAppendTime(settings) && !supports(level, features.appendTime))
+        return featureRefusal(features.appendTime, level);
+      if (turnsTieringOn(settings) && !supports(level, features.tiers)) return featureRefusal(features.tiers, level);
+      return settings?.recordBytesMax !== undefined && !supports(level, features.largeRecords)
+        ? featureRefusal(features.largeRecords, level)
         : undefined;
     };
     if (refusalAt(this.#metadata.cache.featureLevel) === undefined) return;

@@ -2,7 +2,7 @@
 
 import { linkProblems } from "../../base/cluster/broken-links.js";
 import { toQuireError } from "../../base/errors.js";
-import { DISK_HEALTH_LEVEL } from "../../base/feature-level.js";
+import { features, supports } from "../../base/feature-level.js";
 import { notConnected } from "../../base/refusals.js";
 import { abortable, pause, withAnySignal } from "../../base/waiting.js";
 import { callUnary } from "../../wire/call.js";
@@ -202,7 +202,7 @@ async function completed(
 ): Promise<Omit<Reported, "unreported">> {
   const missingIn = (unreported: readonly number[]): number[] =>
     brokers.flatMap(({ nodeId, alive, featureLevel = 0 }) =>
-      alive && featureLevel >= DISK_HEALTH_LEVEL && unreported.includes(nodeId) ? nodeId : [],
+      alive && supports(featureLevel, features.diskHealth) && unreported.includes(nodeId) ? nodeId : [],
     );
   const { unreported, ...reported } = missingIn(first.unreported).length === 0 ? first : await askAgain();
   const missing = missingIn(unreported);

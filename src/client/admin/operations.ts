@@ -1,10 +1,10 @@
 import { type BrokerStateName, brokerStateNumber } from "../../base/cluster/broker-state.js";
 import type { RequestedVerification, VerificationStatus } from "../../base/cluster/verification-status.js";
 import { QuireError, toQuireError } from "../../base/errors.js";
-import { OPERATIONS_LEVEL } from "../../base/feature-level.js";
+import { features, supports } from "../../base/feature-level.js";
 import { limits as bounds } from "../../base/limits.js";
 import type { Clock } from "../../base/ports.js";
-import { operationsNotEnabled } from "../../base/refusals.js";
+import { featureRefusal } from "../../base/refusals.js";
 import type { ClusterCompatibility } from "../../base/settings/compatibility.js";
 import { shown } from "../../base/shown.js";
 import { pause } from "../../base/waiting.js";
@@ -338,8 +338,9 @@ export class Operations {
     } catch (error) {
       const { featureLevel } = this.#metadata.cache;
       // A broker of an older release does not know the service.
-      const isOld = error instanceof QuireError && error.reason === "UNSUPPORTED" && featureLevel < OPERATIONS_LEVEL;
-      throw isOld ? operationsNotEnabled(Math.max(1, featureLevel)) : error;
+      const isOld =
+        error instanceof QuireError && error.reason === "UNSUPPORTED" && !supports(featureLevel, features.operations);
+      throw isOld ? featureRefusal(features.operations, featureLevel) : error;
     }
   }
 

@@ -1,6 +1,7 @@
 import type { AccessRule, CredentialKind, Quota } from "../../base/access/access.js";
 import { QuireError, type Reason } from "../../base/errors.js";
-import { accessKeysNotEnabled } from "../../base/refusals.js";
+import { features } from "../../base/feature-level.js";
+import { featureRefusal } from "../../base/refusals.js";
 import type { SetUserRequest } from "../../wire/generated/messages.js";
 import type { Init } from "../../wire/messages/messages.js";
 import type { UnaryMethod } from "../../wire/method.js";
@@ -179,7 +180,7 @@ export class Security {
     if (accessKey && !present(token).accessKey) {
       // An older broker has ignored the field, and created an API token.
       await this.deleteToken(present(token).id, { user, ...this.#limits(options) });
-      throw accessKeysNotEnabled("a broker runs a release without them");
+      throw featureRefusal(features.accessKeys, "a broker runs a release without them");
     }
     return Object.defineProperty(tokenDescription(present(token)), "secret", { value: secret }) as CreatedToken;
   }

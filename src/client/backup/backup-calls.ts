@@ -1,7 +1,7 @@
 import { authorshipIn, type WithAuthorship } from "../../base/access/authors.js";
 import { groupBy } from "../../base/algorithms/group-by.js";
 import { QuireError } from "../../base/errors.js";
-import { EXACT_COPIES_LEVEL, SHARE_GROUPS_LEVEL } from "../../base/feature-level.js";
+import { features, supports } from "../../base/feature-level.js";
 import { normalFilter } from "../../base/filters/filter.js";
 import { backupLimits, kafkaGroupLimits, limits } from "../../base/limits.js";
 import type { RenameTopic } from "../../base/queues/flow-link.js";
@@ -320,7 +320,7 @@ export class BackupCalls {
   async setKafkaOffsets(kafkaGroup: string, positions: readonly KafkaPosition[]): Promise<QuireError[]> {
     const errors: QuireError[] = [];
     for (const [topic, rest] of groupBy(positions, (position) => position.topic)) {
-      const hasMetadata = this.featureLevel >= EXACT_COPIES_LEVEL && rest.some(({ metadata }) => metadata);
+      const hasMetadata = supports(this.featureLevel, features.exactCopies) && rest.some(({ metadata }) => metadata);
       while (rest.length > 0) {
         const own = rest.splice(0, hasMetadata ? kafkaGroupLimits.offsetMetadataAtOnce : rest.length);
         const kafkaMetadata = hasMetadata ? own.map(({ metadata = "" }) => metadata) : [];
@@ -345,7 +345,7 @@ export class BackupCalls {
 
   /** Asks the controller first, like `topics`. Empty below feature level 9. */
   async shareConfigs(): Promise<ShareGroupConfigs[]> {
-    if ((await this.currentLevel()) < SHARE_GROUPS_LEVEL) return [];
+    if (!supports(await this.currentLevel(), features.shareGroups)) return [];
     const { calls, cache } = this.#client.metadata;
     const pages = await allPages((pageToken) =>
       calls.callAt(

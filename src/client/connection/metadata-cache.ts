@@ -1,4 +1,4 @@
-import { FOLLOWER_READS_LEVEL } from "../../base/feature-level.js";
+import { features, supports } from "../../base/feature-level.js";
 import type { Clock } from "../../base/ports.js";
 import { type Growth, mergeGrowths } from "../../base/topics/growth.js";
 import type {
@@ -182,7 +182,8 @@ export class MetadataCache {
   nearFollower(topic: string, partition: number): string | undefined {
     const leader = this.#topics.get(topic)?.partitions[partition];
     const isNear = (nodeId: number): boolean => this.#brokers.get(nodeId)?.rack === this.#rack;
-    if (this.featureLevel < FOLLOWER_READS_LEVEL || leader === undefined || isNear(leader.nodeId)) return undefined;
+    if (!supports(this.featureLevel, features.followerReads) || leader === undefined || isNear(leader.nodeId))
+      return undefined;
     const replicas = this.#replicas.get(topic)?.[partition];
     const near = replicas?.find((nodeId) => isNear(nodeId) && this.#brokers.get(nodeId)?.alive);
     return near === undefined ? undefined : this.address(near);

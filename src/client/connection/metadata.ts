@@ -1,7 +1,7 @@
 import { QuireError, toQuireError } from "../../base/errors.js";
-import { RELAY_LEVEL } from "../../base/feature-level.js";
+import { features } from "../../base/feature-level.js";
 import { WRONG_PORT } from "../../base/port-directory.js";
-import { relayNotEnabled, topicNotFound } from "../../base/refusals.js";
+import { requireFeature, topicNotFound } from "../../base/refusals.js";
 import { abortable, pause } from "../../base/waiting.js";
 import type { TopicMetadataMessage } from "../../wire/generated/messages.js";
 import type { Init, PartitionLeaderMessage } from "../../wire/messages/messages.js";
@@ -105,8 +105,7 @@ export class Metadata {
         signal ?? this.#closing,
       );
       // A broker of an earlier release would ignore the destination of a call, and refuse it for ever.
-      if (isConnected && !this.#options.direct && this.cache.featureLevel < RELAY_LEVEL)
-        throw relayNotEnabled(this.cache.featureLevel);
+      if (isConnected && !this.#options.direct) requireFeature(this.cache, features.relay);
       if (isConnected) return;
       // A broker of an earlier release does not explain its ports.
       const isPeerPort = failure?.reason === "UNSUPPORTED";

@@ -1,4 +1,6 @@
 import { QuireError } from "../../base/errors.js";
+import { features } from "../../base/feature-level.js";
+import { requireFeature } from "../../base/refusals.js";
 import { closedError } from "../connection/connections.js";
 import { sendDeadLetter } from "../handlers/dead-letters.js";
 import type { Handler, TransactionalContext } from "../handlers/handler.js";
@@ -6,7 +8,6 @@ import { checkedHandler } from "../schema/checked-reading.js";
 import { schemaOf } from "../schema/topic-schema.js";
 import type { Serializer } from "../shared/serializers.js";
 import type { Topic } from "../topic.js";
-import { checkTransactionsEnabled } from "../transaction/check-transactions-enabled.js";
 import type { TransactionRunner } from "../transaction/transaction-runner.js";
 import type { ResolvedConsumeOptions } from "./consume-options.js";
 import { Consumer, type ConsumerParts } from "./consumer.js";
@@ -48,7 +49,7 @@ export class Consumers {
     // Rejects if a topic does not exist. Otherwise, a missing dead-letter topic would be noticed only after a record
     // has failed in every attempt.
     await Promise.all(needed.map((topic) => this.#parts.metadata.topic(topic, signal === undefined ? {} : { signal })));
-    if (options.isTransactional) checkTransactionsEnabled(this.#parts.metadata);
+    if (options.isTransactional) requireFeature(this.#parts.metadata.cache, features.transactions);
     if (this.#isClosed || this.#parts.closing.aborted) throw closedError();
     const parts: ConsumerParts = {
       ...this.#parts,

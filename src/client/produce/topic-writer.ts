@@ -1,8 +1,8 @@
 import { QuireError } from "../../base/errors.js";
-import { JOB_FEATURES_LEVEL, QUEUES_LEVEL } from "../../base/feature-level.js";
+import { features, supports } from "../../base/feature-level.js";
 import { limits } from "../../base/limits.js";
 import { hasJobFeatures, type JobOptions } from "../../base/queues/job-options.js";
-import { jobFeaturesNotEnabled, partitionNotFound, queuesNotEnabled } from "../../base/refusals.js";
+import { featureRefusal, partitionNotFound } from "../../base/refusals.js";
 import { openPartitionsOf, routedByFor, routingKeyOf } from "../../base/topics/key-routing.js";
 import { LARGE_RECORD_REMEDY } from "../../base/topics/size-limits.js";
 import { closedError } from "../connection/connections.js";
@@ -158,7 +158,7 @@ export class TopicWriter {
 
   /** A job id chooses the partition, and `#check` refuses options that the cluster does not know. */
   #mayJoinRun(job: JobOptions): boolean {
-    return job.jobId === "" && this.#metadata.cache.featureLevel >= JOB_FEATURES_LEVEL;
+    return job.jobId === "" && supports(this.#metadata.cache, features.jobFeatures);
   }
 
   /**
@@ -398,9 +398,10 @@ export class TopicWriter {
     }
     // A leader with an older release would ignore the options, and deliver a delayed job immediately.
     const { featureLevel } = this.#metadata.cache;
-    if (request.job !== undefined && featureLevel < QUEUES_LEVEL) return queuesNotEnabled(Math.max(1, featureLevel));
-    if (request.job !== undefined && featureLevel < JOB_FEATURES_LEVEL && hasJobFeatures(request.job))
-      return jobFeaturesNotEnabled(featureLevel);
+    if (request.job !== undefined && !supports(featureLevel, features.queues))
+      return featureRefusal(features.queues, featureLevel);
+    if (request.job !== undefined && !supports(featureLevel, features.jobFeatures) && hasJobFeatures(request.job))
+      return featureRefusal(features.jobFeatures, featureLevel);
     const { partition } = request;
     if (
       partition !== undefined &&

@@ -1,8 +1,8 @@
 import type { WithAuthorship } from "../../base/access/authors.js";
-import { FILTERS_LEVEL } from "../../base/feature-level.js";
+import { features } from "../../base/feature-level.js";
 import { normalFilter } from "../../base/filters/filter.js";
 import { changesKeeping, hasTenantLimits, type QueueSettings } from "../../base/queues/queue-settings.js";
-import { filtersNotEnabled } from "../../base/refusals.js";
+import { requireFeature } from "../../base/refusals.js";
 import type { QueueMessage } from "../../wire/generated/messages.js";
 import { queueService } from "../../wire/services.js";
 import type { CallLimits } from "../connection/calls.js";
@@ -34,8 +34,8 @@ export async function configureQueue(
   if (changesKeeping(request.settings)) await checkResultsLevel(client, limits);
   // A broker of an earlier release would ignore the filter, and create a group that gets all records.
   if (normalFilter(request.settings.filter) !== undefined) {
-    const featureLevel = await levelFor(client, FILTERS_LEVEL, limits);
-    if (featureLevel < FILTERS_LEVEL) throw filtersNotEnabled(featureLevel);
+    const featureLevel = await levelFor(client, features.filters, limits);
+    requireFeature(featureLevel, features.filters);
   }
   if (hasTenantLimits(request.settings)) await checkJobFeatures(client, "limits for each tenant", limits);
   return (await client.calls.call(queueService.ConfigureQueue, request, limits)).queue as QueueMessage;

@@ -1,5 +1,5 @@
 import { InFlightMap } from "../../base/algorithms/in-flight-map.js";
-import { DELAYED_RELEASE_LEVEL } from "../../base/feature-level.js";
+import { features, supports } from "../../base/feature-level.js";
 import { queueLimits } from "../../base/limits.js";
 import { resultLimits } from "../../base/queues/job-results.js";
 import { PackedResults } from "../../base/queues/packed-results.js";
@@ -193,7 +193,9 @@ export class ResultSender {
 
   /** An older cluster delays only retries. An attempt too many is better than a job that returns in a loop. */
   #outcomeOf({ outcome, delayMs }: JobResult): JobResult["outcome"] {
-    return outcome === "release" && delayMs !== undefined && this.#parts.featureLevel() < DELAYED_RELEASE_LEVEL
+    return outcome === "release" &&
+      delayMs !== undefined &&
+      !supports(this.#parts.featureLevel(), features.delayedRelease)
       ? "retry"
       : outcome;
   }

@@ -1,6 +1,8 @@
 import { types } from "node:util";
 import { QuireError } from "../../base/errors.js";
+import { features } from "../../base/feature-level.js";
 import type { Timer } from "../../base/ports.js";
+import { requireFeature } from "../../base/refusals.js";
 import { abortable } from "../../base/waiting.js";
 import { closedError } from "../connection/connections.js";
 import type { MemberHandles } from "../consume/member-handles.js";
@@ -8,7 +10,6 @@ import { checkedJobs } from "../schema/checked-reading.js";
 import { schemaOf } from "../schema/topic-schema.js";
 import type { Serializer } from "../shared/serializers.js";
 import type { Tracing } from "../tracing/tracing.js";
-import { checkTransactionsEnabled } from "../transaction/check-transactions-enabled.js";
 import type { TransactionRunner } from "../transaction/transaction-runner.js";
 import type { BatchHandler } from "./batch-call.js";
 import type { BatchShape } from "./batch-options.js";
@@ -71,7 +72,7 @@ export class Workers {
     const { topic, group, settings, fromLatest, leaseMs, blockedMsMax, signal } = options;
     const { metadata, ports, members, tracing, closing } = this.#parts;
     const limits = { timeoutMs: this.#parts.options.adminTimeoutMs, ...(signal && { signal }) };
-    if (options.isTransactional) checkTransactionsEnabled(metadata);
+    if (options.isTransactional) requireFeature(metadata.cache, features.transactions);
     await metadata.topic(topic, limits);
     const schema = schemaOf(serializer);
     for (const needed of schema?.deadLetterTopics ?? []) await metadata.topic(needed, limits);

@@ -1,11 +1,11 @@
 import { partitionOfKey } from "../../base/algorithms/murmur2.js";
 import { QuireError } from "../../base/errors.js";
-import { JOB_FEATURES_LEVEL } from "../../base/feature-level.js";
+import { features, supports } from "../../base/feature-level.js";
 import { transactionLimits } from "../../base/limits.js";
 import type { Random } from "../../base/ports.js";
 import { flowLimits } from "../../base/queues/flow-link.js";
 import { hasJobFeatures, type JobOptions } from "../../base/queues/job-options.js";
-import { jobFeaturesNotEnabled, partitionNotFound } from "../../base/refusals.js";
+import { featureRefusal, partitionNotFound, requireFeature } from "../../base/refusals.js";
 import { openPartitionsOf, routedByFor, routingKeyOf } from "../../base/topics/key-routing.js";
 import type { Metadata } from "../connection/metadata.js";
 import type { TopicRoute } from "../connection/metadata-cache.js";
@@ -83,8 +83,7 @@ export class RecordPlacer {
     }
     if (participants.size > transactionLimits.participants) throw tooManyPartitions(participants.size);
     for (const { flow } of records) {
-      if (flow !== undefined && cache.featureLevel < JOB_FEATURES_LEVEL)
-        throw jobFeaturesNotEnabled(cache.featureLevel, "flows");
+      if (flow !== undefined) requireFeature(cache, features.jobFeatures, "flows need");
       flow?.link(this.#random.uuid());
     }
     if (!isReady) return "leaderless";
@@ -124,9 +123,9 @@ export class RecordPlacer {
 }
 
 function checkLevel(job: JobOptions, featureLevel: number): void {
-  if (featureLevel >= JOB_FEATURES_LEVEL) return;
-  if (hasJobFeatures(job)) throw jobFeaturesNotEnabled(featureLevel);
-  if (job.jobId !== "") throw jobFeaturesNotEnabled(featureLevel, "job ids in transactions");
+  if (supports(featureLevel, features.jobFeatures)) return;
+  if (hasJobFeatures(job)) throw featureRefusal(features.jobFeatures, featureLevel);
+  if (job.jobId !== "") throw featureRefusal(features.jobFeatures, featureLevel, "job ids in transactions need");
 }
 
 const otherCluster = ({ topic, clusterId }: StagedRecord, ownId: string): QuireError =>

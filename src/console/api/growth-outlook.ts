@@ -1,8 +1,9 @@
 /** What a growth would mean for the present users of a topic. The console and `quire topic update` show it. */
+
 import { hostOf } from "../../base/address.js";
 import { groupBy } from "../../base/algorithms/group-by.js";
 import { toRefusal } from "../../base/errors.js";
-import { HELD_FETCHES_LEVEL, MQTT_FENCES_LEVEL } from "../../base/feature-level.js";
+import { features } from "../../base/feature-level.js";
 import { describeQueue } from "../../base/queues/served-queue.js";
 import { printable } from "../../base/text/fit-text.js";
 import { formatCount, plural } from "../../base/text/format.js";
@@ -83,7 +84,7 @@ async function activeGroupsOf(
 
 /** Says nothing to a caller who may not see the cluster, because the level is low only during an upgrade. */
 async function levelNotes(quire: Quire): Promise<string[]> {
-  const needed = Math.max(HELD_FETCHES_LEVEL, MQTT_FENCES_LEVEL);
+  const needed = Math.max(features.heldFetches.level, features.mqttFences.level);
   const cluster = await quire.cluster().catch(toRefusal);
   if (cluster instanceof Error || cluster.featureLevel >= needed) return [];
   return [

@@ -28,7 +28,7 @@ export interface BalanceAdmin {
   /** Returns the notes as this broker knows them. */
   balanceNotes(): BalanceNotes;
   /**
-   * Only the controller accepts this request, like those of `ClusterAdmin`. Requires `OPERATIONS_LEVEL`. Idempotent.
+   * Only the controller accepts this request, like those of `ClusterAdmin`. Requires `features.operations`. Idempotent.
    */
   changeBalanceNotes(change: BalanceChange): Promise<void>;
 }

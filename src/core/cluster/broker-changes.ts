@@ -1,5 +1,5 @@
 import { toQuireError } from "../../base/errors.js";
-import { OPERATIONS_LEVEL } from "../../base/feature-level.js";
+import { features, supports } from "../../base/feature-level.js";
 import type { NodeId } from "../../base/ids.js";
 import type { Configuration } from "../replica/replica-ports.js";
 import type { ControllerOptions } from "./controller/controller.js";
@@ -46,7 +46,7 @@ export class BrokerChanges {
 
   async #run(): Promise<"done" | "again"> {
     const { view, logger } = this.#options;
-    if (view.controller !== view.self || view.featureLevel < OPERATIONS_LEVEL) return "done";
+    if (view.controller !== view.self || !supports(view, features.operations)) return "done";
     try {
       await this.#chooseVoters();
       for (const { nodeId, state } of view.brokers()) if (state === "leaving") await this.#removeIfUnused(nodeId);

@@ -54,7 +54,7 @@ export interface GroupInfo {
   readonly filter?: Filter;
   /**
    * The protocol that coordinates the members and owners, in place of the `GroupCoordinator`. It stays while the group
-   * is empty, until members of another kind enter. From `PROTOCOL_GROUPS_LEVEL` on.
+   * is empty, until members of another kind enter. From `features.protocolGroups` on.
    */
   readonly protocol?: string;
   readonly members: ReadonlyMap<string, GroupMemberInfo>;

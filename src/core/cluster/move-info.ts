@@ -27,7 +27,7 @@ export interface MoveProgress extends MoveRequest {
 
 /**
  * Only the controller accepts these requests, like those of `ClusterAdmin`. Changes fail with FEATURE_LEVEL_UNSUPPORTED
- * below `OPERATIONS_LEVEL`.
+ * below `features.operations`.
  */
 export interface MovesAdmin {
   /**

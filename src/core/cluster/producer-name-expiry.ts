@@ -1,5 +1,5 @@
 import { toQuireError } from "../../base/errors.js";
-import { TRANSACTIONS_LEVEL } from "../../base/feature-level.js";
+import { features, supports } from "../../base/feature-level.js";
 import type { Clock, ClusterTime, Logger, Moment, Timer } from "../../base/ports.js";
 import type { Replica } from "../replica/replica-ports.js";
 import type { ProducerNamesAdmin } from "./controller/producers-admin.js";
@@ -71,7 +71,7 @@ export class ProducerNameExpiry {
     const { sections, time, logger } = this.#options;
     const now = time.now();
     const isTimeKnown = now.earliestMs > 0;
-    if (this.#busy || !isTimeKnown || sections().featureLevel.level < TRANSACTIONS_LEVEL) return;
+    if (this.#busy || !isTimeKnown || !supports(sections().featureLevel.level, features.transactions)) return;
     this.#busy = true;
     try {
       await this.#reportUses(now);

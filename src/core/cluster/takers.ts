@@ -1,6 +1,7 @@
 /** Decides which brokers may take a leadership from a broker that is drained, or has a sick disk or a broken link. */
+
 import { isWritable } from "../../base/cluster/disk-health.js";
-import { DISK_HEALTH_LEVEL } from "../../base/feature-level.js";
+import { features, supports } from "../../base/feature-level.js";
 import type { NodeId } from "../../base/ids.js";
 import type { Configuration, QuorumSet } from "../replica/replica-ports.js";
 import { isFit } from "./is-avoided.js";
@@ -31,7 +32,9 @@ export const takersFromDrained = (view: View, configuration: Configuration): Nod
 export const takersFromPartlyLinked = (view: View, configuration: Configuration): NodeId[] =>
   votersOf(configuration).filter(
     (to) =>
-      isFit(view, to) && view.broker(to)?.state === undefined && (view.featureLevelOf(to) ?? 0) >= DISK_HEALTH_LEVEL,
+      isFit(view, to) &&
+      view.broker(to)?.state === undefined &&
+      supports(view.featureLevelOf(to) ?? 0, features.diskHealth),
   );
 
 /**
@@ -52,6 +55,6 @@ export function takersFromSick(
   if (!hasQuorum(configuration) || !hasQuorum(configuration.incoming ?? configuration)) return [];
   const isHealthy = (nodeId: NodeId): boolean => view.isAlive(nodeId) && view.diskHealthOf(nodeId) === "healthy";
   const keepsIt = (nodeId: NodeId): boolean =>
-    view.broker(nodeId)?.state === undefined || (view.featureLevelOf(nodeId) ?? 0) >= DISK_HEALTH_LEVEL;
+    view.broker(nodeId)?.state === undefined || supports(view.featureLevelOf(nodeId) ?? 0, features.diskHealth);
   return votersOf(configuration).filter((nodeId) => isHealthy(nodeId) && keepsIt(nodeId));
 }

@@ -31,7 +31,7 @@ export interface BrokerInfo {
   readonly listeners?: AddressByProtocol;
   /** Empty if the broker has no rack. */
   readonly rack: string;
-  /** Absent if the broker names no machine, and below `MACHINES_LEVEL`. `machineOf` supplies the default. */
+  /** Absent if the broker names no machine, and below `features.machines`. `machineOf` supplies the default. */
   readonly machine?: string;
   /**
    * Absent for a broker in normal service. A `drained` broker keeps its replicas, and leads a partition only if no

@@ -1,6 +1,6 @@
 import type { CallContext } from "../../base/call-context.js";
 import { QuireError, toQuireError } from "../../base/errors.js";
-import { PEER_FORWARDING_LEVEL } from "../../base/feature-level.js";
+import { features, supports } from "../../base/feature-level.js";
 import { NoAnswerError } from "../../base/no-answer-error.js";
 import type { Metrics } from "../../base/ports.js";
 import { wasNeverSent } from "../../wire/describe-failure.js";
@@ -43,7 +43,7 @@ export class ForwardedCalls {
     // Without the feature level, this broker cannot know which address accepts forwarded requests.
     if (featureLevel === undefined)
       throw new NoAnswerError(new QuireError("BROKER_UNREACHABLE", `broker ${to.nodeId} is not connected`), false);
-    const address = featureLevel >= PEER_FORWARDING_LEVEL ? to.peerAddress : to.address;
+    const address = supports(featureLevel, features.peerForwarding) ? to.peerAddress : to.address;
     const options = {
       nodeId: to.nodeId,
       timeoutMs: context.remainingMs(),

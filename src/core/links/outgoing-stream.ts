@@ -1,6 +1,6 @@
 import type * as grpc from "@grpc/grpc-js";
 import { QuireError } from "../../base/errors.js";
-import { LARGE_RECORDS_LEVEL } from "../../base/feature-level.js";
+import { features, supports } from "../../base/feature-level.js";
 import { limits, MIB } from "../../base/limits.js";
 import type { Clock, Timer } from "../../base/ports.js";
 import { isLarge } from "../../base/topics/size-limits.js";
@@ -128,7 +128,7 @@ export class OutgoingStream {
     const isCut =
       first !== undefined &&
       isLarge(frameOf(first.payload).body.length) &&
-      (this.#peer?.featureLevel ?? 0) >= LARGE_RECORDS_LEVEL;
+      supports(this.#peer?.featureLevel ?? 0, features.largeRecords);
     return isCut
       ? this.#pieces.push(partsOf(envelope)[0] as EnvelopePart, this.sendQueue.pushedBytes)
       : this.sendQueue.push(envelope);

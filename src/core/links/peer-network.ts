@@ -3,7 +3,7 @@ import type { DiskHealth } from "../../base/cluster/disk-health.js";
 import type { DiskRoom } from "../../base/cluster/disk-room.js";
 import type { LinkReport } from "../../base/cluster/link-health.js";
 import { QuireError } from "../../base/errors.js";
-import { OPERATIONS_LEVEL } from "../../base/feature-level.js";
+import { features, supports } from "../../base/feature-level.js";
 import { type NodeId, nodeId, type ReplicaSetId, type Term } from "../../base/ids.js";
 import { limits } from "../../base/limits.js";
 import type { Clock, Logger, Random, Timer } from "../../base/ports.js";
@@ -309,7 +309,7 @@ export class PeerNetwork implements Peers, IncomingStreamOwner {
       id <= limits.nodeIdMax &&
       id !== self.nodeId &&
       addressProblem(peerAddress, { portMin: 1 }) === undefined;
-    if (!isValid || featureLevel < OPERATIONS_LEVEL || this.#provisional.size >= limits.brokersPerCluster)
+    if (!isValid || !supports(featureLevel, features.operations) || this.#provisional.size >= limits.brokersPerCluster)
       return undefined;
     if (!admission.admitsUnknown(incarnation)) return undefined;
     const link = this.#link(nodeId(id), [peerAddress]);

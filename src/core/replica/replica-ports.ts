@@ -202,7 +202,7 @@ export interface Replica {
   notifyWatchers(): void;
   /**
    * Notes that a client reads from this follower. For some time, the replica then learns of commits at once, and keeps
-   * new records in memory. `watch` reports the end of that time, and of `isInStep`. Requires `FOLLOWER_READS_LEVEL`.
+   * new records in memory. `watch` reports the end of that time, and of `isInStep`. Requires `features.followerReads`.
    */
   noteReader(): void;
 }

@@ -1,5 +1,5 @@
 import { type CallContext, countdown } from "../../base/call-context.js";
-import { SECURITY_LEVEL } from "../../base/feature-level.js";
+import { features, supports } from "../../base/feature-level.js";
 import type { Clock } from "../../base/ports.js";
 import type { AccessAdmin } from "../../core/cluster/access-info.js";
 import type { ClusterView } from "../../core/cluster/view.js";
@@ -47,7 +47,7 @@ export class AccessCatchUp {
   async #catchUp(): Promise<boolean> {
     const { view, clock, accessAdmin, forwarder } = this.#options;
     // Below this level there are no users, and the controller may not know the request.
-    if (view.featureLevel < SECURITY_LEVEL) return view.ready;
+    if (!supports(view, features.security)) return view.ready;
     const { signal } = new AbortController();
     const context: CallContext = {
       caller: { principal: undefined, address: "" },

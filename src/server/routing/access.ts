@@ -3,8 +3,8 @@
 import { checkUserNameAtLevel } from "../../base/access/access-names.js";
 import { checkRuleNamesAtLevel } from "../../base/access/rule-names.js";
 import type { CallContext } from "../../base/call-context.js";
-import { ROCKETMQ_LEVEL, SECURITY_LEVEL, USER_NOTES_LEVEL } from "../../base/feature-level.js";
-import { accessKeysNotEnabled, levelNotReached, usersNotEnabled } from "../../base/refusals.js";
+import { features, supports } from "../../base/feature-level.js";
+import { featureRefusal, requireFeature } from "../../base/refusals.js";
 import type { AccessChange, AccessCommand, IdentityView } from "../../core/cluster/access-info.js";
 import type { ClusterView } from "../../core/cluster/view.js";
 import { awaitBrokers } from "./await-brokers.js";
@@ -18,7 +18,7 @@ const VISIBLE_MS_MAX = 10_000;
 /** @throws QuireError NOT_READY, FEATURE_LEVEL_UNSUPPORTED */
 export function checkUsersEnabled(view: ClusterView): void {
   checkReady(view);
-  if (view.featureLevel < SECURITY_LEVEL) throw usersNotEnabled(view.featureLevel);
+  requireFeature(view, features.security);
 }
 
 /**
@@ -34,12 +34,11 @@ export async function changeAccess(
   const { view, accessAdmin, forwarder } = routing;
   checkUsersEnabled(view);
   if (command.kind === "set-user") checkUserNameAtLevel(command.user, view.featureLevel);
-  if (command.kind === "set-user" && command.notes !== undefined && view.featureLevel < USER_NOTES_LEVEL)
-    throw levelNotReached("a note of a user", { needed: USER_NOTES_LEVEL, featureLevel: view.featureLevel });
+  if (command.kind === "set-user" && command.notes !== undefined) requireFeature(view, features.userNotes);
   if (command.kind === "set-quota") checkUserNameAtLevel(command.quota.user, view.featureLevel);
   if (command.kind === "change-rules") checkRuleNamesAtLevel(command.add, view.featureLevel);
-  if (command.kind === "create-token" && command.secret !== undefined && view.featureLevel < ROCKETMQ_LEVEL) {
-    throw accessKeysNotEnabled(`the cluster has level ${view.featureLevel}`);
+  if (command.kind === "create-token" && command.secret !== undefined && !supports(view, features.rocketmq)) {
+    throw featureRefusal(features.accessKeys, view.featureLevel);
   }
   const change = await forwarder.run(context, {
     to: "controller",

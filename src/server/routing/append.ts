@@ -1,8 +1,8 @@
 import { partitionOfKey } from "../../base/algorithms/murmur2.js";
 import type { CallContext } from "../../base/call-context.js";
-import { QUEUES_LEVEL } from "../../base/feature-level.js";
+import { features, supports } from "../../base/feature-level.js";
 import { hasJobFeatures } from "../../base/queues/job-options.js";
-import { checkJobFeaturesEnabled, metadataNotRead, queuesNotEnabled } from "../../base/refusals.js";
+import { featureRefusal, metadataNotRead, requireFeature } from "../../base/refusals.js";
 import type { GrownTopic } from "../../base/topics/growth.js";
 import { openPartitionsOf, routedByFor, routingKeyOf } from "../../base/topics/key-routing.js";
 import { mapSome } from "./map-some.js";
@@ -112,9 +112,10 @@ export async function append(
   const { topic, topicId, partition, routedBy, acks, batch, records, isTransactional } = request;
   const hasJobs = records.some(({ job }) => job != null);
   // A leader with an older release would ignore the options.
-  if (hasJobs && view.featureLevel < QUEUES_LEVEL)
-    throw view.ready ? queuesNotEnabled(view.featureLevel) : metadataNotRead(view.self);
-  if (hasJobs && records.some(({ job }) => job != null && hasJobFeatures(job))) checkJobFeaturesEnabled(view);
+  if (hasJobs && !supports(view, features.queues))
+    throw view.ready ? featureRefusal(features.queues, view.featureLevel) : metadataNotRead(view.self);
+  if (hasJobs && records.some(({ job }) => job != null && hasJobFeatures(job)))
+    requireFeature(view, features.jobFeatures);
   // A leader with an older release would make the records visible immediately.
   if (isTransactional === true) transactions.checkEnabled();
   const jobs = hasJobs ? jobsOf(records) : undefined;

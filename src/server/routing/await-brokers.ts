@@ -4,7 +4,7 @@
  */
 
 import { type CallContext, countdown, ownCall } from "../../base/call-context.js";
-import { TRANSACTIONS_LEVEL } from "../../base/feature-level.js";
+import { features, supports } from "../../base/feature-level.js";
 import type { NodeId } from "../../base/ids.js";
 import type { ClusterView } from "../../core/cluster/view.js";
 import { awaitGroups, awaitView } from "./await-view.js";
@@ -35,7 +35,7 @@ export async function awaitBrokers(
   context: CallContext,
 ): Promise<NodeId[]> {
   // Below this level there are neither users nor transactions, and a broker may not know the request.
-  if (view.featureLevel < TRANSACTIONS_LEVEL) return [];
+  if (!supports(view, features.transactions)) return [];
   // The change may have deleted the caller.
   const own = ownCall(countdown(clock, Math.min(BROKER_WAIT_MS_MAX, context.remainingMs() * 0.5)), context.signal);
   const others = view.brokers().flatMap(({ nodeId }) => (nodeId === view.self ? [] : nodeId));

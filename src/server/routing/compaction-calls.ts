@@ -1,5 +1,5 @@
 import { countdown, ownCall } from "../../base/call-context.js";
-import { GROWTH_LEVEL } from "../../base/feature-level.js";
+import { features } from "../../base/feature-level.js";
 import type {
   Progress,
   ProgressRequest,
@@ -19,7 +19,7 @@ export function defineCompactionCalls(
   { peers, clock }: Pick<Routing, "peers" | "clock">,
   local: Pick<Relatives, "progress" | "successors">,
 ): RelativeCalls {
-  const shared = { featureLevel: GROWTH_LEVEL, writes: false, needs: () => [onCluster("alter")] };
+  const shared = { feature: features.growth, writes: false, needs: () => [onCluster("alter")] };
   const progress = peers.defineForPartitions<ProgressRequest, Progress>({
     kind: "compaction-progress",
     ...shared,

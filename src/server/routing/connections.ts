@@ -1,4 +1,5 @@
 /** Lists and closes the connections of clients through any broker. */
+
 import type { CallContext } from "../../base/call-context.js";
 import type { ConnectionDescription } from "../../base/connections/connection-description.js";
 import { connectionNotFound, parseConnectionId } from "../../base/connections/connection-id.js";
@@ -9,7 +10,7 @@ import {
   type SelectedConnections,
 } from "../../base/connections/connection-query.js";
 import { QuireError, toQuireError } from "../../base/errors.js";
-import { CONNECTIONS_LEVEL } from "../../base/feature-level.js";
+import { features, supports } from "../../base/feature-level.js";
 import type { NodeId } from "../../base/ids.js";
 import { connectionLimits } from "../../base/limits.js";
 import { NoAnswerError } from "../../base/no-answer-error.js";
@@ -132,7 +133,7 @@ export async function closeConnection(
 }
 
 const isOutdated = (view: ClusterView, nodeId: NodeId): boolean =>
-  (view.featureLevelOf(nodeId) ?? CONNECTIONS_LEVEL) < CONNECTIONS_LEVEL;
+  !supports(view.featureLevelOf(nodeId) ?? features.connections.level, features.connections);
 
 const notConnected = (nodeId: NodeId, id: string): QuireError =>
   new QuireError(

@@ -1,7 +1,8 @@
 /** Finds the children of a growth that a reader may not get yet, because it has not passed the fences before them. */
+
 import { type CallContext, ownCall } from "../../base/call-context.js";
 import { QuireError, toRefusal } from "../../base/errors.js";
-import { GROWTH_LEVEL } from "../../base/feature-level.js";
+import { features } from "../../base/feature-level.js";
 import { ancestorsOf } from "../../base/topics/growth.js";
 import type { PartitionWait } from "../../base/topics/partition-wait.js";
 import type { FenceDistance, FenceQuery } from "../../core/broker/data-plane-port.js";
@@ -18,7 +19,7 @@ export type AskFenceDistances = AskPartitions<FenceQuery, FenceDistance>;
 export const defineFenceDistances = (routing: Routing): AskFenceDistances =>
   routing.peers.defineForPartitions<FenceQuery, FenceDistance>({
     kind: "fence-distances",
-    featureLevel: GROWTH_LEVEL,
+    feature: features.growth,
     writes: false,
     needs: brokersOnly,
     requestsPerCall: () => QUERIES_PER_CALL,

@@ -2,6 +2,7 @@
 
 import type { CallContext } from "../../base/call-context.js";
 import { QuireError } from "../../base/errors.js";
+import { type Feature } from "../../base/feature-level.js";
 import { MIB } from "../../base/limits.js";
 import { metadataBehind } from "../../base/refusals.js";
 import { countMachines } from "../../core/cluster/failure-domains.js";
@@ -29,14 +30,14 @@ export type EnsureTopic = (context: CallContext) => Promise<void>;
 /** `kind` names the request that asks the controller to create the topic. */
 export function defineInternalTopic(
   routing: Routing,
-  { kind, featureLevel, ...topic }: InternalTopic & { readonly kind: string; readonly featureLevel: number },
+  { kind, feature, ...topic }: InternalTopic & { readonly kind: string; readonly feature: Feature },
 ): EnsureTopic {
   const { view, peers } = routing;
   const answer = (): Promise<void> => createInternalTopic(routing, topic);
   const create = peers.define({
     kind,
     rpc: "transactions",
-    featureLevel,
+    feature,
     to: "controller",
     writes: false,
     needs: () => [],

@@ -1,6 +1,7 @@
 /** Lets a broker accept the ids that another broker has just given to a client. */
+
 import { type CallContext, countdown } from "../../base/call-context.js";
-import { ISSUED_IDS_LEVEL } from "../../base/feature-level.js";
+import { features, supports } from "../../base/feature-level.js";
 import { onAbort } from "../../base/on-abort.js";
 import { awaitView } from "./await-view.js";
 import { CATCH_UP_MS_MAX } from "./operations/ask-version.js";
@@ -24,7 +25,7 @@ async function catchUp(routing: Routing, ids: IssuedIds, context: CallContext): 
   if (context.signal.aborted) return;
   const unwatch = onAbort(context.signal, () => ended.abort(context.signal.reason));
   // The broker that has forwarded a request knows its ids.
-  if (!context.forwarded && routing.view.featureLevel >= ISSUED_IDS_LEVEL) {
+  if (!context.forwarded && supports(routing.view, features.issuedIds)) {
     // Without an answer, only the time limit ends the wait.
     const asked = routing.controllerCalls.hasIssued(ids, { ...context, remainingMs, signal }).catch(() => true);
     void asked.then((mayBeIssued) => mayBeIssued || ended.abort());

@@ -1,9 +1,10 @@
 /** Finds who causes the load of the cluster, through any broker. */
+
 import { groupBy } from "../../base/algorithms/group-by.js";
 import { sumOf } from "../../base/algorithms/sum-of.js";
 import type { CallContext } from "../../base/call-context.js";
 import { toQuireError } from "../../base/errors.js";
-import { LOAD_LEVEL } from "../../base/feature-level.js";
+import { features, supports } from "../../base/feature-level.js";
 import type { NodeId } from "../../base/ids.js";
 import { busiestFirst, SOURCES_MAX } from "../../base/load/busiest.js";
 import type { ClusterLoad, LoadSource } from "../../base/load/load-source.js";
@@ -40,7 +41,7 @@ export async function clusterLoad(routing: LoadRouting, context: CallContext): P
 
 async function reportOf({ view, forwarder, load }: LoadRouting, nodeId: NodeId, context: CallContext): Promise<Report> {
   if (nodeId === view.self) return await load.report();
-  if ((view.featureLevelOf(nodeId) ?? LOAD_LEVEL) < LOAD_LEVEL) return "outdated";
+  if (!supports(view.featureLevelOf(nodeId) ?? features.load.level, features.load)) return "outdated";
   try {
     return (await forwarder.broker(nodeId, context)?.getLoad()) ?? "unreported";
   } catch (thrown) {

@@ -1,6 +1,6 @@
 import { type CallContext, countdown } from "../../base/call-context.js";
 import { QuireError, toQuireError } from "../../base/errors.js";
-import { OPERATIONS_LEVEL } from "../../base/feature-level.js";
+import { features, supports } from "../../base/feature-level.js";
 import { metadataBehind } from "../../base/refusals.js";
 import type { TopicInfo } from "../../core/cluster/view.js";
 import { awaitView } from "./await-view.js";
@@ -39,7 +39,7 @@ export async function catchUpWithTopic(routing: Routing, name: string, context: 
  */
 export async function confirmTopic(routing: Routing, name: string, context: CallContext): Promise<void> {
   const { view, clock } = routing;
-  if (view.featureLevel < OPERATIONS_LEVEL) return;
+  if (!supports(view, features.operations)) return;
   const remainingMs = countdown(clock, Math.min(CATCH_UP_MS_MAX, context.remainingMs() * 0.5));
   const newest = await routing.controllerCalls
     .topicVersion({ name, confirmed: true }, { ...context, remainingMs })

@@ -1,5 +1,5 @@
 import { countdown, ownCall } from "../../base/call-context.js";
-import { KAFKA_CONFIGS_LEVEL } from "../../base/feature-level.js";
+import { features, supports } from "../../base/feature-level.js";
 import { ANY_SOURCE, sourceMarks } from "../../base/topics/source-topics.js";
 import type { Routing } from "./routing.js";
 import { updateTopic } from "./topics.js";
@@ -19,7 +19,7 @@ export async function noteSource(routing: Routing, topic: string, source: string
   const { view, clock } = routing;
   const known = view.access.sources.of(topic);
   const isKnown = source === topic || known.includes(source) || known.includes(ANY_SOURCE);
-  if (isKnown || view.featureLevel < KAFKA_CONFIGS_LEVEL) return;
+  if (isKnown || !supports(view, features.kafkaConfigs)) return;
   const running = updates.get(view) ?? new Map<string, Promise<unknown>>();
   updates.set(view, running);
   const key = `${topic} ${source}`;

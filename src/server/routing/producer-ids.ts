@@ -1,7 +1,7 @@
 import { ownedId, SERIAL_NUMBERS } from "../../base/access/producer-owner.js";
 import { type CallContext, countdown, ownCall } from "../../base/call-context.js";
 import { QuireError } from "../../base/errors.js";
-import { PRODUCER_SHARES_LEVEL } from "../../base/feature-level.js";
+import { features, supports } from "../../base/feature-level.js";
 import { limits } from "../../base/limits.js";
 import { COORDINATOR_PARTITIONS, coordinatorOf } from "../../base/topics/coordinator-topic.js";
 import type { ProducerInfo } from "../../core/cluster/view.js";
@@ -80,7 +80,7 @@ export class ProducerIds {
       local: async () => {
         const instance = await admin.initProducer(
           name,
-          view.featureLevel >= PRODUCER_SHARES_LEVEL ? context.caller.principal : undefined,
+          supports(view, features.producerShares) ? context.caller.principal : undefined,
         );
         await fenceEarlier(this.#routing, instance, context);
         return instance;

@@ -1,23 +1,9 @@
 import { checkPermissions } from "../../base/access/check-permissions.js";
 import type { CallContext } from "../../base/call-context.js";
 import { QuireError } from "../../base/errors.js";
-import {
-  APPEND_TIME_LEVEL,
-  GROWTH_LEVEL,
-  LARGE_RECORDS_LEVEL,
-  OPERATIONS_LEVEL,
-  TIERS_LEVEL,
-} from "../../base/feature-level.js";
+import { type Feature, features, supports } from "../../base/feature-level.js";
 import type { NodeId, Offset } from "../../base/ids.js";
-import {
-  appendTimeNotEnabled,
-  compactionNotEnabled,
-  growthNotEnabled,
-  largeRecordsNotEnabled,
-  metadataNotRead,
-  tiersNotEnabled,
-  topicNotFound,
-} from "../../base/refusals.js";
+import { featureRefusal, metadataNotRead, topicNotFound } from "../../base/refusals.js";
 import { usesCompaction } from "../../base/topics/cleanup.js";
 import { growthInProgress } from "../../base/topics/growth.js";
 import { checkSchemasTrim } from "../../base/topics/schemas-topic.js";
@@ -88,7 +74,7 @@ export async function updateTopic(
 ): Promise<TopicDescription> {
   const { view, admin, forwarder } = routing;
   checkControllerKnows(view, change.settings);
-  if (change.keepOrder === true && !allSupport(view, GROWTH_LEVEL)) throw growthNotEnabled(view.featureLevel);
+  if (change.keepOrder === true) requireOfAll(view, features.growth);
   if (context.permissions !== undefined) checkPermissions(context.permissions, toUpdateOwnedTopic(view, name, change));
   const before = view.topic(name);
   const choosesBrokers = (change.placements ?? change.targets) !== undefined;
@@ -218,18 +204,18 @@ export function checkReady(view: ClusterView): void {
  * @throws QuireError FEATURE_LEVEL_UNSUPPORTED
  */
 function checkControllerKnows(view: ClusterView, settings: TopicRequest["settings"]): void {
-  if (usesCompaction(settings) && !allSupport(view, OPERATIONS_LEVEL)) throw compactionNotEnabled(view.featureLevel);
-  if (usesAppendTime(settings) && !allSupport(view, APPEND_TIME_LEVEL)) throw appendTimeNotEnabled(view.featureLevel);
-  if (turnsTieringOn(settings) && !allSupport(view, TIERS_LEVEL)) throw tiersNotEnabled(view.featureLevel);
-  if (settings?.recordBytesMax !== undefined && !allSupport(view, LARGE_RECORDS_LEVEL))
-    throw largeRecordsNotEnabled(view.featureLevel);
+  if (usesCompaction(settings)) requireOfAll(view, features.compaction);
+  if (usesAppendTime(settings)) requireOfAll(view, features.appendTime);
+  if (turnsTieringOn(settings)) requireOfAll(view, features.tiers);
+  if (settings?.recordBytesMax !== undefined) requireOfAll(view, features.largeRecords);
 }
 
-function allSupport(view: ClusterView, level: number): boolean {
-  if (view.featureLevel >= level) return true;
+function requireOfAll(view: ClusterView, feature: Feature): void {
+  if (supports(view, feature)) return;
   checkReady(view);
-  // A cluster view can be behind. If all brokers know the settings, the controller decides.
-  return view.brokers().every(({ nodeId }) => (view.featureLevelOf(nodeId) ?? 0) >= level);
+  // A cluster view can be behind. If all brokers know the feature, the controller decides.
+  const isKnown = view.brokers().every(({ nodeId }) => supports(view.featureLevelOf(nodeId) ?? 0, feature));
+  if (!isKnown) throw featureRefusal(feature, view.featureLevel);
 }
 
 /**

@@ -4,7 +4,7 @@ import { type Author, type Authors, authorOf } from "../../base/access/authors.j
 import { hasDenials } from "../../base/access/check-permissions.js";
 import type { Caller } from "../../base/call-context.js";
 import { QuireError } from "../../base/errors.js";
-import { AUTHORS_LEVEL, FORMER_AUTHORS_LEVEL } from "../../base/feature-level.js";
+import { features, supports } from "../../base/feature-level.js";
 import type { Clock, Metrics } from "../../base/ports.js";
 import type { IdentityView } from "../../core/cluster/access-info.js";
 import type { ClusterView } from "../../core/cluster/view.js";
@@ -58,7 +58,7 @@ export const rulesOfAuthor = (access: IdentityView, author: Author): RuleLists =
 
 /**
  * Returns a deleted author with the roles and rules that it had last. Undefined if the user exists, or was deleted below
- * `FORMER_AUTHORS_LEVEL`. The denials of such a user are unknown, so its routes stop.
+ * `features.formerAuthors`. The denials of such a user are unknown, so its routes stop.
  */
 function asFormer(access: IdentityView, author: Author): Author | undefined {
   if (author.formerRules !== undefined) return author;
@@ -98,9 +98,9 @@ export class AuthorRights {
   authorsFor(caller: Caller): Authors {
     const { view, administrators } = this.#options;
     const author = authorOf(caller);
-    if (author === undefined || administrators.includes(author.user) || view.featureLevel < AUTHORS_LEVEL)
+    if (author === undefined || administrators.includes(author.user) || !supports(view, features.authors))
       return undefined;
-    const userId = view.featureLevel < FORMER_AUTHORS_LEVEL ? undefined : view.access.user(author.user)?.id;
+    const userId = !supports(view, features.formerAuthors) ? undefined : view.access.user(author.user)?.id;
     return [userId === undefined ? author : { ...author, userId }];
   }
 

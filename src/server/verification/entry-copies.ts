@@ -1,7 +1,8 @@
 /** The request by which a replica gets copies of its damaged entries from the other replicas. */
+
 import { countdown, ownCall } from "../../base/call-context.js";
 import { toQuireError } from "../../base/errors.js";
-import { VERIFICATION_LEVEL } from "../../base/feature-level.js";
+import { features, supports } from "../../base/feature-level.js";
 import type { NodeId, ReplicaSetId } from "../../base/ids.js";
 import { KIB, MIB } from "../../base/limits.js";
 import type { Frame } from "../../base/records/frame.js";
@@ -50,7 +51,7 @@ export class EntryCopies {
     this.#routing = routing;
     this.#ask = routing.peers.defineForBrokers<CopyRequest, CopyAnswer>({
       kind: "copy-entries",
-      featureLevel: VERIFICATION_LEVEL,
+      feature: features.verification,
       writes: false,
       needs: () => [onCluster("alter")],
       answer: (request) => answer(replicas.get(request.replicaSetId), request),
@@ -64,8 +65,8 @@ export class EntryCopies {
     const others = new Set([...voters, ...(incoming?.voters ?? []), ...learners].map(({ nodeId }) => nodeId));
     others.delete(view.self);
     if (others.size === 0) return { obstacle: "there is no other replica", droppedThrough: 0 };
-    if (view.featureLevel < VERIFICATION_LEVEL)
-      return { obstacle: `repairs need feature level ${VERIFICATION_LEVEL}`, droppedThrough: 0 };
+    if (!supports(view, features.verification))
+      return { obstacle: `repairs need feature level ${features.verification.level}`, droppedThrough: 0 };
     const failures: NoCopy[] = [];
     // A broker with a hung disk would use up the time limit of every request.
     const sickness = (nodeId: NodeId): number => Number(view.diskHealthOf(nodeId) !== "healthy");

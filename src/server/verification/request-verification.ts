@@ -1,8 +1,9 @@
 /** The request by which any broker asks the others for a verification cycle. */
+
 import type { CallContext } from "../../base/call-context.js";
 import type { RequestedVerification } from "../../base/cluster/verification-status.js";
 import { QuireError, toQuireError } from "../../base/errors.js";
-import { VERIFICATION_LEVEL } from "../../base/feature-level.js";
+import { features } from "../../base/feature-level.js";
 import { onCluster } from "../routing/needs.js";
 import type { Routing } from "../routing/routing.js";
 import { checkReady } from "../routing/topics.js";
@@ -26,7 +27,7 @@ export function defineVerificationRequest(
 ): RequestVerification {
   const ask = peers.defineForBrokers<object, number>({
     kind: "start-verification",
-    featureLevel: VERIFICATION_LEVEL,
+    feature: features.verification,
     // A repetition at worst causes one more cycle.
     writes: false,
     needs: () => [onCluster("alter")],

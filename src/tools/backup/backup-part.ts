@@ -2,6 +2,7 @@
  * The interface through which a protocol adds its state to a backup. The engine itself captures records, offsets and
  * jobs.
  */
+import type { Feature } from "../../base/feature-level.js";
 import type { BackupCalls } from "../../client/backup/backup-calls.js";
 import type { Quire } from "../../client/index.js";
 import type { NamedRoute } from "../state-kinds/authored-routes.js";
@@ -62,7 +63,7 @@ export interface RestoreTarget {
   /** @throws QuireError BACKUP_DAMAGED if the file is missing or has another size */
   checkFile(key: string, file: SavedFile): void;
   /** `subject` ends with the verb of which the level is the object. @throws QuireError FEATURE_LEVEL_UNSUPPORTED */
-  checkLevel(level: number, subject: string): Promise<void>;
+  checkLevel(feature: Feature, subject: string): Promise<void>;
 }
 
 /**

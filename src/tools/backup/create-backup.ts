@@ -2,7 +2,7 @@
 
 import { sumOf } from "../../base/algorithms/sum-of.js";
 import { QuireError } from "../../base/errors.js";
-import { KAFKA_CONFIGS_LEVEL } from "../../base/feature-level.js";
+import { features, supports } from "../../base/feature-level.js";
 import { MIB } from "../../base/limits.js";
 import type { Clock } from "../../base/ports.js";
 import { systemClock } from "../../base/system-ports.js";
@@ -329,7 +329,7 @@ async function readKafkaConfigs(
 ): Promise<Map<string, Record<string, string>>> {
   const found = new Map<string, Record<string, string>>();
   await forEachLimited(
-    calls.featureLevel < KAFKA_CONFIGS_LEVEL ? [] : topics,
+    !supports(calls, features.kafkaConfigs) ? [] : topics,
     CALLS_AT_ONCE,
     async ({ description: { name } }) => {
       const configs = await calls.kafkaConfigs(name);

@@ -1,6 +1,6 @@
 import { sumOf } from "../../base/algorithms/sum-of.js";
 import { QuireError } from "../../base/errors.js";
-import { WHOLE_COPIES_LEVEL } from "../../base/feature-level.js";
+import { features, supports } from "../../base/feature-level.js";
 import type { Clock } from "../../base/ports.js";
 import { batchEnd, type Range } from "../../base/records/copied-batch.js";
 import { formatCount } from "../../base/text/format.js";
@@ -76,7 +76,7 @@ export class PartitionCopy {
     this.#name = chainName(topic.topicId, partition);
     this.settledOffset = captured.open[0]?.from ?? captured.endOffset;
     this.#startOffset = captured.startOffset;
-    this.#withHidden = run.calls.featureLevel >= WHOLE_COPIES_LEVEL;
+    this.#withHidden = supports(run.calls, features.wholeCopies);
   }
 
   get name(): string {

@@ -1,7 +1,8 @@
 /** Decides which routes of a restore get their authors again. The others become routes of the user who restores. */
+
 import { allows, principalsOf } from "../../base/access/access.js";
 import type { Authorship, WithAuthorship } from "../../base/access/authors.js";
-import { AUTHORS_LEVEL } from "../../base/feature-level.js";
+import { features, supports } from "../../base/feature-level.js";
 import type { Quire } from "../../client/index.js";
 import {
   deadLetterRoutes,
@@ -67,8 +68,8 @@ const leftOut = (routes: readonly NamedRoute[], reason: string): string[] =>
   );
 
 async function obstacleIn(quire: Quire): Promise<string | undefined> {
-  if ((await quire.backupCalls()).featureLevel < AUTHORS_LEVEL)
-    return `the cluster is below feature level ${AUTHORS_LEVEL}`;
+  if (!supports(await quire.backupCalls(), features.authors))
+    return `the cluster is below feature level ${features.authors.level}`;
   const { unrestricted, rules, user } = await quire.security.caller();
   return unrestricted || allows(rules, { operation: "alter", resource: "cluster", name: "" })
     ? undefined

@@ -3,7 +3,7 @@ import { isWideName } from "../../base/access/access-names.js";
 import type { Authorship } from "../../base/access/authors.js";
 import { checkRuleNamesAtLevel } from "../../base/access/rule-names.js";
 import { QuireError } from "../../base/errors.js";
-import { USER_NAMES_LEVEL } from "../../base/feature-level.js";
+import { features } from "../../base/feature-level.js";
 import type { Security } from "../../client/index.js";
 import { forEachLimited } from "./for-each-limited.js";
 import type { AccessBackup } from "./manifest.js";
@@ -19,7 +19,7 @@ export const accessNeedsLevel10 = ({ users, rules, quotas }: AccessBackup): bool
 
 function rulesNeedLevel10(rules: AccessBackup["rules"]): boolean {
   try {
-    checkRuleNamesAtLevel(rules, USER_NAMES_LEVEL - 1);
+    checkRuleNamesAtLevel(rules, features.userNames.level - 1);
     return false;
   } catch (thrown) {
     if (thrown instanceof QuireError && thrown.reason === "FEATURE_LEVEL_UNSUPPORTED") return true;

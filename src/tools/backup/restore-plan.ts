@@ -2,18 +2,11 @@
 
 import { sumOf } from "../../base/algorithms/sum-of.js";
 import { QuireError } from "../../base/errors.js";
-import {
-  FILTERS_LEVEL,
-  JOB_FEATURES_LEVEL,
-  KAFKA_LEVEL,
-  SHARE_GROUPS_LEVEL,
-  USER_NAMES_LEVEL,
-  WHOLE_COPIES_LEVEL,
-} from "../../base/feature-level.js";
+import { type Feature, features, supports } from "../../base/feature-level.js";
 import { checkTopicName } from "../../base/names.js";
 import { settingsForCopy } from "../../base/queues/copy-settings.js";
 import { RESTORE_ORIGIN_PREFIX } from "../../base/records/copied-batch.js";
-import { jobFeaturesNotEnabled } from "../../base/refusals.js";
+import { featureRefusal, requireFeature } from "../../base/refusals.js";
 import { isCompanion } from "../../base/topics/companion-topic.js";
 import { isTieringRefused, withActiveTiering, withoutTiering } from "../../base/topics/tiering.js";
 import type { CreateTopicOptions, Quire, TopicDescription } from "../../client/index.js";
@@ -188,7 +181,7 @@ export async function planRestore(
     choices,
     topics,
     checkFile,
-    checkLevel: (level: number, subject: string) => checkLevel(quire, level, subject),
+    checkLevel: (feature: Feature, subject: string) => checkLevel(quire, feature, subject),
   };
   const parts = [];
   for (const part of partsOf(choices.stateKinds)) parts.push({ field: part.field, ...(await part.plan(target)) });
@@ -197,7 +190,7 @@ export async function planRestore(
   if (access !== undefined && accessNeedsLevel10(access))
     await checkLevel(
       quire,
-      USER_NAMES_LEVEL,
+      features.userNames,
       "the backup has users or rules that --no-access leaves out, and that need",
     );
   const restored = topics.map(({ name, source }) => ({ ...source, name }));
@@ -230,7 +223,7 @@ async function shareGroupsToRestore(
   const sources = topics.map(({ source }) => source);
   const wanted = isWhole ? shareGroups : shareGroupsOf(shareGroups, sources);
   if (wanted.length > 0)
-    await checkLevel(quire, SHARE_GROUPS_LEVEL, "the backup has configurations of share groups, which need");
+    await checkLevel(quire, features.shareGroups, "the backup has configurations of share groups, which need");
   return wanted;
 }
 
@@ -398,13 +391,13 @@ async function checkGroups(quire: Quire, topics: readonly PlannedTopic[]): Promi
 async function checkKafkaGroups(quire: Quire, topics: readonly PlannedTopic[]): Promise<void> {
   if (topics.every(({ source }) => kafkaGroupsOf(source).length === 0)) return;
   const calls = await quire.backupCalls();
-  if (calls.featureLevel < KAFKA_LEVEL) {
-    const problem =
-      `the backup has Kafka's groups, which need feature level ${KAFKA_LEVEL}, ` +
-      `and the cluster has level ${calls.featureLevel}`;
-    throw new QuireError("FEATURE_LEVEL_UNSUPPORTED", `${problem}; run quire cluster upgrade, or use --no-groups`, {
-      details: { featureLevel: KAFKA_LEVEL },
-    });
+  if (!supports(calls, features.kafka)) {
+    throw featureRefusal(
+      features.kafka,
+      calls.featureLevel,
+      "the backup has Kafka's groups, which need",
+      WITHOUT_GROUPS,
+    );
   }
   const wanted = new Set(
     topics.filter(({ action }) => action !== "continue").flatMap(({ source }) => kafkaGroupsOf(source)),
@@ -421,23 +414,24 @@ async function checkKafkaGroups(quire: Quire, topics: readonly PlannedTopic[]): 
 async function checkSchedules(quire: Quire, topics: readonly PlannedTopic[]): Promise<void> {
   const found = topics.flatMap(({ source }) => source.schedules).find(({ overlap, missed }) => overlap || missed);
   if (found !== undefined)
-    await checkLevel(quire, JOB_FEATURES_LEVEL, `schedule ${found.name} has the option overlap or missed, which needs`);
+    await checkLevel(
+      quire,
+      features.jobFeatures,
+      `schedule ${found.name} has the option overlap or missed, which needs`,
+    );
 }
 
 async function checkFilters(quire: Quire, topics: readonly PlannedTopic[]): Promise<void> {
   const found = topics.flatMap(({ source }) => source.queues).find(({ settings }) => settings.filter !== undefined);
   if (found !== undefined)
-    await checkLevel(quire, FILTERS_LEVEL, `queue group ${found.group} has a filter, which needs`);
+    await checkLevel(quire, features.filters, `queue group ${found.group} has a filter, which needs`);
 }
 
+const WITHOUT_GROUPS = "run quire cluster upgrade, or use --no-groups";
+
 /** `subject` ends with the verb of which the level is the object. */
-async function checkLevel(quire: Quire, level: number, subject: string): Promise<void> {
-  const { featureLevel } = await quire.backupCalls();
-  if (featureLevel >= level) return;
-  const problem = `${subject} feature level ${level}, and the cluster has level ${featureLevel}`;
-  throw new QuireError("FEATURE_LEVEL_UNSUPPORTED", `${problem}; run quire cluster upgrade, or use --no-groups`, {
-    details: { featureLevel: level },
-  });
+async function checkLevel(quire: Quire, feature: Feature, subject: string): Promise<void> {
+  requireFeature(await quire.backupCalls(), feature, subject, WITHOUT_GROUPS);
 }
 
 async function checkHiddenJobs(quire: Quire, topics: readonly PlannedTopic[]): Promise<void> {
@@ -448,7 +442,7 @@ async function checkHiddenJobs(quire: Quire, topics: readonly PlannedTopic[]): P
   if (found !== undefined)
     await checkLevel(
       quire,
-      WHOLE_COPIES_LEVEL,
+      features.wholeCopies,
       `${found.source.name} has jobs whose records compaction has replaced, which need`,
     );
 }
@@ -457,16 +451,17 @@ async function checkJobFeatures(quire: Quire, topics: readonly PlannedTopic[]): 
   const sources = topics.map(({ source }) => source);
   const [inRecords, inGroups] = [sources.find(hasFeaturesInRecords), sources.find(hasFeaturesInGroups)];
   const { featureLevel } = await quire.backupCalls();
-  if (inRecords !== undefined && featureLevel < JOB_FEATURES_LEVEL) {
-    throw jobFeaturesNotEnabled(
+  if (inRecords !== undefined && !supports(featureLevel, features.jobFeatures)) {
+    throw featureRefusal(
+      features.jobFeatures,
       featureLevel,
-      `${inRecords.name} has flows, unique or replacing jobs, or jobs with their own retries, which`,
+      `${inRecords.name} has flows, unique or replacing jobs, or jobs with their own retries, which need`,
     );
   }
   if (inGroups !== undefined)
     await checkLevel(
       quire,
-      JOB_FEATURES_LEVEL,
+      features.jobFeatures,
       `${inGroups.name} has kept results, rescheduled jobs or limits for each tenant, which need`,
     );
 }

@@ -1,5 +1,6 @@
 import { QuireError } from "../../base/errors.js";
-import { GROWTH_LEVEL } from "../../base/feature-level.js";
+import { features, supports } from "../../base/feature-level.js";
+import { featureRefusal } from "../../base/refusals.js";
 import { plural } from "../../base/text/format.js";
 import { compactionOf } from "../../base/topics/cleanup.js";
 import {
@@ -19,12 +20,12 @@ export const restoreSteps = ({ partitions, growths }: TopicPoint): [GrowthStep, 
 /** @throws QuireError FEATURE_LEVEL_UNSUPPORTED if a compacted topic would lose its fences */
 export function checkFenceLevel(topics: readonly TopicPoint[], featureLevel: number): void {
   const found = topics.find(({ growths, settings }) => growths !== undefined && compactionOf(settings) !== undefined);
-  if (found === undefined || featureLevel >= GROWTH_LEVEL) return;
-  throw new QuireError(
-    "FEATURE_LEVEL_UNSUPPORTED",
-    `topic ${found.name} ${COMPACTED_WITHOUT_FENCES}; fences need feature level ${GROWTH_LEVEL}, and the cluster has ` +
-      `level ${featureLevel}; run quire cluster upgrade, or choose other topics with --topic`,
-    { details: { featureLevel: GROWTH_LEVEL } },
+  if (found === undefined || supports(featureLevel, features.growth)) return;
+  throw featureRefusal(
+    features.growth,
+    featureLevel,
+    `topic ${found.name} ${COMPACTED_WITHOUT_FENCES}; fences need`,
+    "run quire cluster upgrade, or choose other topics with --topic",
   );
 }
 

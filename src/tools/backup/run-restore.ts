@@ -5,7 +5,7 @@
 
 import { sumOf } from "../../base/algorithms/sum-of.js";
 import { QuireError } from "../../base/errors.js";
-import { WHOLE_COPIES_LEVEL } from "../../base/feature-level.js";
+import { features, supports } from "../../base/feature-level.js";
 import type { RenameTopic } from "../../base/queues/flow-link.js";
 import { QUEUE_NUMBERS } from "../../base/queues/queue-settings.js";
 import type { GrowthStep } from "../../base/topics/growth-steps.js";
@@ -49,7 +49,7 @@ export async function runRestore(
 ): Promise<string[]> {
   const { signal, onProgress, onWarning } = options;
   const calls = await quire.backupCalls();
-  const isWhole = calls.featureLevel >= WHOLE_COPIES_LEVEL;
+  const isWhole = supports(calls, features.wholeCopies);
   const totalBytes = sumOf(plan.topics, ({ bytes }) => bytes);
   let doneBytes = 0;
   let begunTopics = 0;

@@ -1,4 +1,4 @@
-import { EXACT_COPIES_LEVEL, GROWTH_LEVEL, KAFKA_CONFIGS_LEVEL } from "../../base/feature-level.js";
+import { features, supports } from "../../base/feature-level.js";
 import { namedThings } from "../../base/text/named-things.js";
 import { detailsFilesOf } from "./manifest.js";
 import type { TopicPoint } from "./restore-point.js";
@@ -6,11 +6,11 @@ import { ownerTitle } from "./saved-title.js";
 
 /** Leaves out the state that an older cluster cannot store, and without which no record or job is lost. */
 export function topicAtLevel(topic: TopicPoint, featureLevel: number): TopicPoint {
-  if (featureLevel >= EXACT_COPIES_LEVEL) return topic;
+  if (supports(featureLevel, features.exactCopies)) return topic;
   const { growths: _, ...others } = topic;
   return {
     ...others,
-    kafkaConfigs: featureLevel < KAFKA_CONFIGS_LEVEL ? undefined : topic.kafkaConfigs,
+    kafkaConfigs: !supports(featureLevel, features.kafkaConfigs) ? undefined : topic.kafkaConfigs,
     partitions: topic.partitions.map(({ details = [], ...rest }) => ({
       ...rest,
       details: details.filter(({ hasPostponements }) => !hasPostponements),
@@ -28,13 +28,13 @@ export function levelWarnings(topics: readonly TopicPoint[], featureLevel: numbe
   const hasMetadata = ({ partitions }: TopicPoint): boolean =>
     partitions.some(({ kafkaGroups = [] }) => kafkaGroups.some(({ metadata }) => metadata));
   return [
-    ...lacking(EXACT_COPIES_LEVEL, "the due times and attempts of postponed jobs", (topic) =>
+    ...lacking(features.exactCopies.level, "the due times and attempts of postponed jobs", (topic) =>
       detailsFilesOf(topic).some((file) => file.hasPostponements),
     ),
-    ...lacking(GROWTH_LEVEL, "the fences that keep the order of keys", ({ growths }) => growths !== undefined),
-    ...lacking(EXACT_COPIES_LEVEL, "the metadata of Kafka offsets", hasMetadata),
+    ...lacking(features.growth.level, "the fences that keep the order of keys", ({ growths }) => growths !== undefined),
+    ...lacking(features.exactCopies.level, "the metadata of Kafka offsets", hasMetadata),
     ...lacking(
-      KAFKA_CONFIGS_LEVEL,
+      features.kafkaConfigs.level,
       "the texts of Kafka configurations",
       ({ kafkaConfigs }) => kafkaConfigs !== undefined,
     ),

@@ -4,7 +4,7 @@
  */
 
 import { QuireError } from "../../base/errors.js";
-import { WHOLE_COPIES_LEVEL } from "../../base/feature-level.js";
+import { features, supports } from "../../base/feature-level.js";
 import { backupLimits } from "../../base/limits.js";
 import type { Range } from "../../base/records/copied-batch.js";
 import { isCompanionGroup } from "../../base/topics/companion-topic.js";
@@ -23,9 +23,9 @@ const SKIPPED_MESSAGES =
 const REPLACED_JOBS =
   "has unfinished jobs that workers in the target would not get, and whose records compaction has replaced; " +
   "finish them in the source before you switch, " +
-  `or bring both clusters to feature level ${WHOLE_COPIES_LEVEL} and delete the copy of the topic`;
+  `or bring both clusters to feature level ${features.wholeCopies.level} and delete the copy of the topic`;
 const REPEATED_JOBS =
-  `has done jobs that would run again in the target, because it lacks feature level ${WHOLE_COPIES_LEVEL}; ` +
+  `has done jobs that would run again in the target, because it lacks feature level ${features.wholeCopies.level}; ` +
   "run quire cluster upgrade there";
 /** Each costs a read in every round. Only a compacted topic can have ranges that are no jobs. */
 const CHECKED_RANGES_MAX = 16;
@@ -124,7 +124,7 @@ async function finishInCopy(
   { subject, group, from }: { readonly subject: string; readonly group: string; readonly from: number },
   missing: readonly Range[],
 ): Promise<void> {
-  if ((await target.backupCalls()).featureLevel < WHOLE_COPIES_LEVEL) {
+  if (!supports(await target.backupCalls(), features.wholeCopies)) {
     // A range at the position was finished just now, and the next position passes it.
     if (missing.some((range) => range.from > from)) findings.notice(subject, REPEATED_JOBS);
     return;

@@ -3,7 +3,7 @@
  * wait behind them.
  */
 
-import { WHOLE_COPIES_LEVEL } from "../../base/feature-level.js";
+import { features, supports } from "../../base/feature-level.js";
 import { backupLimits } from "../../base/limits.js";
 import type { HeldDeadLetter, Range } from "../../base/records/copied-batch.js";
 import { queueSubject } from "./findings.js";
@@ -43,7 +43,7 @@ export async function copyHeldLetters(
   const original = await at("source", source.finishedJobs({ ...place, group }, 0, { withHeld: true }));
   let lacking: Letters = except(original.held, copy.held).filter(({ offset }) => offset < end);
   const gone = except(copy.held, original.held);
-  if (lacking.length + gone.length > 0 && (await target.backupCalls()).featureLevel >= WHOLE_COPIES_LEVEL) {
+  if (lacking.length + gone.length > 0 && supports(await target.backupCalls(), features.wholeCopies)) {
     const retried = unfinished(gone, original);
     const change = { group, offset: 0 };
     for (const some of pages(except(gone, retried)))

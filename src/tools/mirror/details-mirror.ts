@@ -1,4 +1,4 @@
-import { EXACT_COPIES_LEVEL, JOB_FEATURES_LEVEL } from "../../base/feature-level.js";
+import { features, supports } from "../../base/feature-level.js";
 import { cutFlowsText, prefixedTopic } from "../../base/queues/flow-link.js";
 import type { Range } from "../../base/records/copied-batch.js";
 import type { ProgressBound } from "./copy-finished-jobs.js";
@@ -7,10 +7,10 @@ import type { PartitionMirror } from "./partition-mirror.js";
 
 const OLD_TARGET =
   "has kept results, rescheduled or postponed jobs, or flows that are not copied, " +
-  `because the target lacks feature level ${JOB_FEATURES_LEVEL}; run quire cluster upgrade there`;
+  `because the target lacks feature level ${features.jobFeatures.level}; run quire cluster upgrade there`;
 
 const EARLY_JOBS =
-  `has postponed jobs that would run at once in the target, because it lacks feature level ${EXACT_COPIES_LEVEL}; ` +
+  `has postponed jobs that would run at once in the target, because it lacks feature level ${features.exactCopies.level}; ` +
   "run quire cluster upgrade there";
 
 type Pages = (readonly [PartitionMirror, Buffer])[];
@@ -48,7 +48,7 @@ export class DetailsMirror {
     groups: readonly string[],
   ): Promise<Map<PartitionMirror, ProgressBound>> {
     const isUpgraded =
-      this.#hasSkippedPostponements && (await this.#context.target.backupCalls()).featureLevel >= EXACT_COPIES_LEVEL;
+      this.#hasSkippedPostponements && supports(await this.#context.target.backupCalls(), features.exactCopies);
     // The pages of failed rounds would pile up.
     if (isUpgraded || this.#postponements.covered.length > 0 || groups.some((group) => !this.#groups.includes(group)))
       this.reset();
@@ -113,7 +113,7 @@ export class DetailsMirror {
     for (const [{ source }, details] of this.#postponements.covered) {
       const calls = await target.backupCalls();
       const copy = { ...this.#copy, partition: source.partition };
-      this.#hasSkippedPostponements ||= calls.featureLevel < EXACT_COPIES_LEVEL;
+      this.#hasSkippedPostponements ||= !supports(calls, features.exactCopies);
       if (this.#hasSkippedPostponements) findings.notice(source.topic, EARLY_JOBS);
       else await at("target", calls.importDetails(copy, { details, linkedTopics: [] }, this.#groups, String));
     }
@@ -125,7 +125,7 @@ export class DetailsMirror {
     if (source.details === undefined || partitions.length === 0) return;
     const found = await at("source", source.details.exist(partitions.map((partition) => partition.source)));
     for (const partition of partitions.filter((_, i) => found[i])) {
-      if ((await target.backupCalls()).featureLevel < JOB_FEATURES_LEVEL)
+      if (!supports(await target.backupCalls(), features.jobFeatures))
         findings.notice(partition.source.topic, OLD_TARGET);
       else this.#cursors.set(partition, Buffer.alloc(0));
     }

@@ -2,8 +2,9 @@
  * Hidden batches are jobs whose records compaction has replaced. Only the queue groups that have begun in a copy before
  * such a batch get its jobs.
  */
+
 import { QuireError } from "../../base/errors.js";
-import { WHOLE_COPIES_LEVEL } from "../../base/feature-level.js";
+import { features, supports } from "../../base/feature-level.js";
 import type { CopiedPartition, CopiedRange } from "../../client/copy/copier.js";
 import type { CopyWriter } from "../../client/copy/copy-writer.js";
 import { configureQueue } from "./configure-queue.js";
@@ -24,7 +25,7 @@ export async function prepareHiddenJobs(
 ): Promise<CopiedRange> {
   const visible = range.batches.filter(({ hidden }) => hidden !== true);
   if (visible.length === range.batches.length) return range;
-  if ((await context.target.backupCalls()).featureLevel < WHOLE_COPIES_LEVEL) return { ...range, batches: visible };
+  if (!supports(await context.target.backupCalls(), features.wholeCopies)) return { ...range, batches: visible };
   await beginGroups(context, partitions).catch(ignoreRefusal);
   return range;
 }

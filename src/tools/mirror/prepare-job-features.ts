@@ -1,6 +1,6 @@
-import { JOB_FEATURES_LEVEL } from "../../base/feature-level.js";
+import { features, supports } from "../../base/feature-level.js";
 import { prefixedTopic } from "../../base/queues/flow-link.js";
-import { jobFeaturesNotEnabled } from "../../base/refusals.js";
+import { featureRefusal } from "../../base/refusals.js";
 import type { CopiedRange } from "../../client/copy/copier.js";
 import { jobsOf, usesJobFeatures, withRenamedLinks } from "../../core/broker/formats/copied-jobs.js";
 import { at, type MirrorContext, sideError } from "./mirror-context.js";
@@ -16,9 +16,10 @@ export async function prepareJobFeatures(
 ): Promise<CopiedRange> {
   if (range.batches.every(({ jobs }) => jobs.length === 0)) return range;
   const calls = await target.backupCalls();
-  if (calls.featureLevel < JOB_FEATURES_LEVEL && range.batches.some((batch) => jobsOf(batch).some(usesJobFeatures))) {
+  if (!supports(calls, features.jobFeatures) && range.batches.some((batch) => jobsOf(batch).some(usesJobFeatures))) {
     const featureLevel = await at("target", calls.currentLevel());
-    if (featureLevel < JOB_FEATURES_LEVEL) throw sideError("target", jobFeaturesNotEnabled(featureLevel));
+    if (!supports(featureLevel, features.jobFeatures))
+      throw sideError("target", featureRefusal(features.jobFeatures, featureLevel));
   }
   return prefix === ""
     ? range

@@ -1,5 +1,5 @@
 import { QuireError } from "../../base/errors.js";
-import { KAFKA_LEVEL } from "../../base/feature-level.js";
+import { features } from "../../base/feature-level.js";
 import { settingsForCopy } from "../../base/queues/copy-settings.js";
 import type { Quire } from "../../client/index.js";
 import { leftOutOfMirror } from "../state-kinds/left-out.js";
@@ -68,7 +68,7 @@ export function quireSource({
     kafkaGroups: {
       async list() {
         const [from, to] = await Promise.all([source.backupCalls(), target.backupCalls()]);
-        return Math.min(from.featureLevel, to.featureLevel) < KAFKA_LEVEL
+        return Math.min(from.featureLevel, to.featureLevel) < features.kafka.level
           ? []
           : (await from.kafkaGroups()).map(({ name }) => name);
       },

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
 import { QuireError } from "../../base/errors.js";
-import { EXACT_COPIES_LEVEL, SHARE_GROUPS_LEVEL } from "../../base/feature-level.js";
+import { features } from "../../base/feature-level.js";
 import type { ShareGroupConfigs } from "../../client/backup/backup-calls.js";
 import { at, attempt, attemptWaivable, type MirrorContext } from "./mirror-context.js";
 
@@ -74,7 +74,7 @@ export class ShareMirror {
 
   async #obstacle({ group, replace }: Pick<Change, "group" | "replace">): Promise<string | undefined> {
     const { target, choice, followsSettings } = this.#context;
-    const level = replace ? EXACT_COPIES_LEVEL : SHARE_GROUPS_LEVEL;
+    const level = replace ? features.exactCopies.level : features.shareGroups.level;
     if ((await target.backupCalls()).featureLevel < level)
       return `the target lacks feature level ${level}; run quire cluster upgrade there`;
     // With a prefix, the name may also serve the target's own topics, or those of another source.

@@ -1,7 +1,7 @@
 /** Creates the copy of a topic, and keeps its partitions and settings like those of the source. */
 
 import { QuireError } from "../../base/errors.js";
-import { APPEND_TIME_LEVEL, GROWTH_LEVEL } from "../../base/feature-level.js";
+import { features, supports } from "../../base/feature-level.js";
 import { plural } from "../../base/text/format.js";
 import { compactionOf } from "../../base/topics/cleanup.js";
 import { type GrowthStep, growthSteps, lacksFences } from "../../base/topics/growth-steps.js";
@@ -21,12 +21,12 @@ export function settingsAtLevel(
   { featureLevel }: { readonly featureLevel: number },
 ): TopicSettings {
   const { timestampType: _type, recordBytesMax: _bytes, ...known } = settings;
-  return featureLevel < APPEND_TIME_LEVEL ? known : settings;
+  return !supports(featureLevel, features.appendTime) ? known : settings;
 }
 
 /** Returns the steps in which the copy gets its partitions. An older target gets them at once, without fences. */
 export async function stepsOfCopy({ target }: MirrorContext, source: SourceTopic): Promise<GrowthStep[]> {
-  const keepsFences = source.growths !== undefined && (await target.backupCalls()).featureLevel >= GROWTH_LEVEL;
+  const keepsFences = source.growths !== undefined && supports(await target.backupCalls(), features.growth);
   return growthSteps(keepsFences ? source : { partitions: source.partitions });
 }
 
@@ -37,7 +37,7 @@ export async function checkPrepared(
   copy: TopicDescription,
 ): Promise<void> {
   if (!lacksFences(copy, source)) return;
-  const isOld = (await target.backupCalls()).featureLevel < GROWTH_LEVEL;
+  const isOld = !supports(await target.backupCalls(), features.growth);
   if (isOld && compactionOf(source.settings) === undefined) return;
   if ([...(await at("target", target.topic(copy.name).offsets("latest"))).values()].some((end) => end > 0)) return;
   throw new QuireError(

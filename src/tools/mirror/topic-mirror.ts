@@ -1,5 +1,5 @@
 import { QuireError } from "../../base/errors.js";
-import { GROWTH_LEVEL, KAFKA_CONFIGS_LEVEL } from "../../base/feature-level.js";
+import { features, supports } from "../../base/feature-level.js";
 import { compactionOf } from "../../base/topics/cleanup.js";
 import {
   COMPACTED_WITHOUT_FENCES,
@@ -17,7 +17,7 @@ import { changedSettings, checkPrepared, NOT_TIERED, settingsAtLevel, stepsOfCop
 
 /** The number of partitions that are opened at the same time. */
 const OPENED_AT_ONCE = 32;
-const KEEP_FENCES = `the target needs feature level ${GROWTH_LEVEL}, and must get the copy's partitions from the mirror`;
+const KEEP_FENCES = `the target needs feature level ${features.growth.level}, and must get the copy's partitions from the mirror`;
 const NO_FENCES = `the copy has new partitions without their fences, ${WITHOUT_FENCES}; to keep them, ${KEEP_FENCES}`;
 
 /** Copies one topic into one other. If either is deleted and created again, a new object takes over. */
@@ -140,11 +140,11 @@ export class TopicMirror {
     const changes = Object.keys({ ...present, ...wanted }).flatMap((config) =>
       wanted[config] === present[config] ? [] : [[config, wanted[config]]],
     );
-    if (changes.length > 0 && calls.featureLevel < KAFKA_CONFIGS_LEVEL)
+    if (changes.length > 0 && !supports(calls, features.kafkaConfigs))
       return findings.notice(
         name,
         "the texts of its Kafka configurations are not copied, " +
-          `because the target lacks feature level ${KAFKA_CONFIGS_LEVEL}`,
+          `because the target lacks feature level ${features.kafkaConfigs.level}`,
       );
     if (changes.length > 0) await at("target", calls.setKafkaConfigs(this.copy.name, Object.fromEntries(changes)));
     this.#configsVersion = version;

@@ -1,8 +1,9 @@
 /** The kinds of state that decide who may do what. */
+
 import { isDeepStrictEqual } from "node:util";
 import type { Quota } from "../../base/access/access.js";
 import { QuireError } from "../../base/errors.js";
-import { SECURITY_LEVEL } from "../../base/feature-level.js";
+import { features, supports } from "../../base/feature-level.js";
 import { namedThings } from "../../base/text/named-things.js";
 import type { UserDescription } from "../../client/index.js";
 import { quotas, rules, users } from "../cluster-file/sections/access.js";
@@ -49,7 +50,7 @@ const hasSecret = ({ hasPassword, tokens }: UserDescription): boolean => hasPass
  * denied list.
  */
 async function lackingSecrets({ source, target, featureLevel }: MirrorView): Promise<string[]> {
-  if (featureLevel < SECURITY_LEVEL) return [];
+  if (!supports(featureLevel, features.security)) return [];
   try {
     const [own, copies] = await Promise.all([source.security.users(), target.security.users()]);
     const withoutSecret = new Set(copies.flatMap((user) => (hasSecret(user) ? [] : user.name)));

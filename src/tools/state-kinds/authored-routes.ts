@@ -1,7 +1,8 @@
 /** Names the routes that have authors, for the commands that copy them. */
+
 import { allows } from "../../base/access/access.js";
 import type { Authorship, WithAuthorship } from "../../base/access/authors.js";
-import { AUTHORS_LEVEL } from "../../base/feature-level.js";
+import { features, supports } from "../../base/feature-level.js";
 import { namedThings } from "../../base/text/named-things.js";
 import type { Quire } from "../../client/index.js";
 
@@ -40,7 +41,7 @@ export function liftedSuspensions(routes: readonly NamedRoute[]): string[] {
 
 /** Lists have no authors for a user who may not describe the cluster. */
 export async function hiddenAuthors(quire: Quire): Promise<string[]> {
-  if ((await quire.backupCalls()).featureLevel < AUTHORS_LEVEL) return [];
+  if (!supports(await quire.backupCalls(), features.authors)) return [];
   const { unrestricted, rules, user } = await quire.security.caller();
   if (unrestricted || allows(rules, { operation: "describe", resource: "cluster", name: "" })) return [];
   return [`any authors of routes, because user ${user} may not describe the cluster`];
@@ -48,6 +49,6 @@ export async function hiddenAuthors(quire: Quire): Promise<string[]> {
 
 /** For a command that copies the listed routes without their authors. */
 export async function suspendedIn(quire: Quire, list: () => Promise<readonly NamedRoute[]>): Promise<string[]> {
-  if ((await quire.backupCalls()).featureLevel < AUTHORS_LEVEL) return [];
+  if (!supports(await quire.backupCalls(), features.authors)) return [];
   return [...(await hiddenAuthors(quire)), ...liftedSuspensions(await list())];
 }

@@ -1,6 +1,7 @@
 /** The kinds of state of queue groups, share groups and schedules. */
+
 import { isDeepStrictEqual } from "node:util";
-import { EXACT_COPIES_LEVEL } from "../../base/feature-level.js";
+import { features, supports } from "../../base/feature-level.js";
 import { ifGiven } from "../../base/if-given.js";
 import { namedThings } from "../../base/text/named-things.js";
 import type { TopicPoint } from "../backup/restore-point.js";
@@ -94,10 +95,10 @@ export const abandonment: StateKind = {
 
 async function findRetrying({ queues, featureLevel }: BackupView | MirrorView): Promise<string[]> {
   const retrying = (await queues()).filter((queue) => queue.retrying > 0);
-  if (featureLevel < EXACT_COPIES_LEVEL)
+  if (!supports(featureLevel, features.exactCopies))
     return namedQueues(
       retrying,
-      `below feature level ${EXACT_COPIES_LEVEL}, the due times and attempts of postponed jobs in`,
+      `below feature level ${features.exactCopies.level}, the due times and attempts of postponed jobs in`,
     );
   const failing = retrying.filter(({ totals }) => totals.failedAttempts > 0);
   return namedQueues(failing, "the last errors of retrying jobs in");

@@ -1,7 +1,8 @@
 /** The searches that several kinds of state, or several commands, share. */
+
 import { allows } from "../../base/access/access.js";
 import { QuireError } from "../../base/errors.js";
-import { SECURITY_LEVEL } from "../../base/feature-level.js";
+import { features, supports } from "../../base/feature-level.js";
 import { namedThings } from "../../base/text/named-things.js";
 import { scopedTitle } from "../../base/topics/display-name.js";
 import type { QueueDescription, Quire } from "../../client/index.js";
@@ -27,7 +28,7 @@ export async function findLeftOut(searches: Searches): Promise<string[]> {
 
 /** Lists hide what the user may not describe. @param topics names and patterns */
 export async function hiddenFromUser(quire: Quire, topics: readonly string[]): Promise<string[]> {
-  if ((await quire.backupCalls()).featureLevel < SECURITY_LEVEL) return [];
+  if (!supports(await quire.backupCalls(), features.security)) return [];
   const { unrestricted, rules, user } = await quire.security.caller();
   const hides = (resource: "topic" | "group", pattern: string): boolean =>
     !unrestricted && !allows(rules, { operation: "describe", resource, name: pattern.replace(/\*.*/s, "*") });
@@ -41,7 +42,7 @@ export async function hiddenFromUser(quire: Quire, topics: readonly string[]): P
 /** Names the users, rules and quotas of a cluster, except those that its copy has too. */
 export async function accessOf(source: Quire, copy?: Quire): Promise<string[]> {
   const read = async (quire: Quire | undefined) => {
-    if (quire === undefined || (await quire.backupCalls()).featureLevel < SECURITY_LEVEL)
+    if (quire === undefined || !supports(await quire.backupCalls(), features.security))
       return { users: [], rules: [], quotas: [] };
     const [users, rules, quotas] = await Promise.all([
       quire.security.users(),

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { SECURITY_LEVEL } from "../../../src/base/feature-level.js";
+import { features } from "../../../src/base/feature-level.js";
 import type { AccessCommand } from "../../../src/core/cluster/access-info.js";
 import type { CallStep } from "../../../src/server/listener/grpc/active-call.js";
 import { refusal } from "../../support/refusals.js";
@@ -13,7 +13,7 @@ const asAlice: CallStep = (call) => {
 test("a user's change of its own password does not undo a reset or a deletion that happens during the call", async (context) => {
   const { view, stubs } = await startEdge(context, { login: asAlice });
   const { access } = view;
-  view.featureLevel = SECURITY_LEVEL;
+  view.featureLevel = features.security.level;
   const setOwn = (): Promise<unknown> =>
     stubs.ask("SecurityService.SetUser", { name: "alice", password: "her own choice" });
   // The first call creates the user, like an administrator's.

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { KAFKA_LEVEL } from "../../../src/base/feature-level.js";
+import { features } from "../../../src/base/feature-level.js";
 import { listenerAdvice } from "../../../src/cli/status/listener-status.js";
 
 const adviceFor = (...addresses: (string | undefined)[]) =>
   listenerAdvice({
-    featureLevel: KAFKA_LEVEL,
+    featureLevel: features.kafka.level,
     brokers: addresses.map((kafka, at) => ({ nodeId: at + 1, ...(kafka !== undefined && { listeners: { kafka } }) })),
   });
 
@@ -25,7 +25,10 @@ test("a broker that may still be starting is not said to lack the setting", () =
     { nodeId: 2, alive: false },
     { nodeId: 3, alive: true, incompleteReplicas: 1 },
   ];
-  assert.deepEqual(listenerAdvice({ featureLevel: KAFKA_LEVEL, brokers }), []);
+  assert.deepEqual(listenerAdvice({ featureLevel: features.kafka.level, brokers }), []);
   const started = { nodeId: 4, alive: true, incompleteReplicas: 0 };
-  assert.match(listenerAdvice({ featureLevel: KAFKA_LEVEL, brokers: [...brokers, started] }).join(), /lead: 4\. Set/);
+  assert.match(
+    listenerAdvice({ featureLevel: features.kafka.level, brokers: [...brokers, started] }).join(),
+    /lead: 4\. Set/,
+  );
 });

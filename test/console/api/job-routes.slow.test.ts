@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { jobFeaturesNotEnabled } from "../../../src/base/refusals.js";
+import { features } from "../../../src/base/feature-level.js";
+import { featureRefusal } from "../../../src/base/refusals.js";
 import { bytes, type ListJobsOptions, type Queue } from "../../../src/client/index.js";
 import type { FlowAnswer, JobAnswer, JobsAnswer, WholeSchedule } from "../../../src/console/api/messages.js";
 import { editable, newDataOf } from "../../../src/console/web/model/content.js";
@@ -66,7 +67,7 @@ test("dead letters come newest first, and only the chosen ones are discarded", a
 
   const list = queue.jobs.bind(queue);
   t.mock.method(Object.getPrototypeOf(queue) as Queue, "jobs", (state: "dead", options: ListJobsOptions) =>
-    options.order ? Promise.reject(jobFeaturesNotEnabled(8)) : list(state, options),
+    options.order ? Promise.reject(featureRefusal(features.jobFeatures, 8)) : list(state, options),
   );
   assert.deepEqual(await ids("state=dead"), ["b", "d"], "a cluster that cannot sort them still lists them");
 });

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { QuireError } from "../../../src/base/errors.js";
-import { QUEUES_LEVEL, TRANSACTIONS_LEVEL } from "../../../src/base/feature-level.js";
+import { features } from "../../../src/base/feature-level.js";
 import { silentLogger } from "../../../src/base/ports.js";
 import type { MetadataCommand } from "../../../src/core/cluster/metadata/metadata-sections.js";
 import { MetadataState } from "../../../src/core/cluster/metadata/metadata-state.js";
@@ -25,7 +25,7 @@ class Fixture {
   isReachable = true;
   isTimeKnown = true;
 
-  constructor(featureLevel = TRANSACTIONS_LEVEL) {
+  constructor(featureLevel = features.transactions.level) {
     this.state = new MetadataState({ ...founding(1), featureLevel });
     const { clock, uses } = this;
     const admin = {
@@ -141,14 +141,14 @@ test("while the time is unknown, no name is forgotten and no use is lost", async
 });
 
 test("below feature level 4, commands and snapshots stay the same, and the time of a name begins when the level is raised", async () => {
-  const cluster = new Fixture(QUEUES_LEVEL);
+  const cluster = new Fixture(features.queues.level);
   cluster.init("idle");
   cluster.uses.note(cluster.init("writes").producerId);
   await cluster.pass(2 * EXPIRE_MS);
   assert.deepEqual(cluster.commands, ["init-producer", "init-producer"]);
   assert.ok(cluster.state.snapshot().includes('"producers":[3,[["idle",1,0],["writes",2,0]]]'));
 
-  cluster.apply({ kind: "raise-feature-level", featureLevel: TRANSACTIONS_LEVEL, incarnations: ["disk-1"] });
+  cluster.apply({ kind: "raise-feature-level", featureLevel: features.transactions.level, incarnations: ["disk-1"] });
   assert.deepEqual(cluster.apply({ kind: "forget-producer-names", usedBeforeMs: cluster.clock.wallMs() }), []);
   await cluster.pass(EXPIRE_MS);
   assert.deepEqual(cluster.names, ["idle", "writes"]);

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { DOMAIN_CHECK_LEVEL } from "../../../src/base/feature-level.js";
+import { features } from "../../../src/base/feature-level.js";
 import type { BrokerInfo } from "../../../src/core/cluster/view.js";
 import { broker, founding, node } from "./examples.js";
 import { clusterOfThree } from "./fake-cluster.js";
@@ -8,7 +8,7 @@ import { clusterOfThree } from "./fake-cluster.js";
 /** Returns the controller of the founders 1 to 3, each on a machine of its own, and of the further brokers. */
 async function controllerWith(
   further: readonly BrokerInfo[],
-  { replicas = 3, featureLevel = DOMAIN_CHECK_LEVEL } = {},
+  { replicas = 3, featureLevel = features.domainCheck.level } = {},
 ) {
   const cluster = await clusterOfThree({ ...founding(1, 2, 3), featureLevel });
   const { controller } = cluster.brokers.get(node(1)) ?? assert.fail();
@@ -55,7 +55,7 @@ test("the voters of the metadata need their machines too", async () => {
 });
 
 test("a cluster that may have brokers of an earlier release refuses no such removal", async () => {
-  const controller = await controllerWith([beside(1)], { featureLevel: DOMAIN_CHECK_LEVEL - 1 });
+  const controller = await controllerWith([beside(1)], { featureLevel: features.domainCheck.level - 1 });
   await controller.setBrokerState(node(3), "leaving");
   assert.match((await controller.evacuationObstacle(node(3))) ?? "", /needs broker 1001/);
 });

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import type { CallContext } from "../../../src/base/call-context.js";
-import { SECURITY_LEVEL, TRANSACTIONS_LEVEL } from "../../../src/base/feature-level.js";
+import { features } from "../../../src/base/feature-level.js";
 import { leaderUnknown } from "../../../src/base/refusals.js";
 import { holdProcess } from "../../../src/base/system-ports.js";
 import type { AccessCommand } from "../../../src/core/cluster/access-info.js";
@@ -20,7 +20,7 @@ const call: CallContext = {
 
 function start(context: TestContext) {
   const { asked, leader, unanswered } = linkBrokers(context);
-  for (const { view } of [asked, leader]) view.featureLevel = SECURITY_LEVEL;
+  for (const { view } of [asked, leader]) view.featureLevel = features.security.level;
   const notController = async (): Promise<never> => {
     throw leaderUnknown(asked.view.self, "the cluster's metadata");
   };
@@ -86,7 +86,7 @@ test("below feature level 9, an access key is refused, because older brokers wou
 
 test("below feature level 5, a controller of an older release gets no request that it does not know", async (context) => {
   const { asked, unanswered } = start(context);
-  asked.view.featureLevel = TRANSACTIONS_LEVEL;
+  asked.view.featureLevel = features.transactions.level;
   unanswered.add("changeAccess").add("newestAccessVersion");
   await refusal("FEATURE_LEVEL_UNSUPPORTED", () => changeAccess(asked.routing, command, call));
   assert.equal(await asked.routing.accessCatchUp.run(), true);

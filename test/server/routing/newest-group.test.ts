@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { ownCall } from "../../../src/base/call-context.js";
 import { QuireError } from "../../../src/base/errors.js";
-import { OPERATIONS_LEVEL } from "../../../src/base/feature-level.js";
+import { features } from "../../../src/base/feature-level.js";
 import { offset, replicaSetId } from "../../../src/base/ids.js";
 import { holdProcess } from "../../../src/base/system-ports.js";
 import { describeGroup, firstPlace } from "../../../src/server/routing/describe-group.js";
@@ -24,7 +24,7 @@ const reset = {
 function brokers(testContext: TestContext) {
   const linked = linkBrokers(testContext);
   const { groups } = linked.asked;
-  for (const { view } of [linked.asked, linked.leader]) view.featureLevel = OPERATIONS_LEVEL;
+  for (const { view } of [linked.asked, linked.leader]) view.featureLevel = features.operations.level;
   const watchers = new Set(groups.watchers);
   return { ...linked, isWaiting: () => [...groups.watchers].some((watcher) => !watchers.has(watcher)) };
 }

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ownCall } from "../../../src/base/call-context.js";
 import { QuireError } from "../../../src/base/errors.js";
-import { OPERATIONS_LEVEL } from "../../../src/base/feature-level.js";
+import { features } from "../../../src/base/feature-level.js";
 import { nodeId, offset } from "../../../src/base/ids.js";
 import { append, partitionRecords } from "../../../src/server/routing/append.js";
 import { readCopy } from "../../../src/server/routing/copies.js";
@@ -69,13 +69,13 @@ test("while a group coordinator gives no answer, the state of its groups is unkn
 
 test("a new feature level is answered when the other brokers have it too", async (testContext) => {
   const { asked, leader } = linkBrokers(testContext);
-  leader.admin.answer = () => OPERATIONS_LEVEL;
-  leader.view.featureLevel = OPERATIONS_LEVEL;
+  leader.admin.answer = () => features.operations.level;
+  leader.view.featureLevel = features.operations.level;
   const raising = raiseClusterFeatureLevel(leader.routing, context());
   assert.equal(await Promise.race([raising, settle().then(() => "waits")]), "waits");
-  asked.view.featureLevel = OPERATIONS_LEVEL;
+  asked.view.featureLevel = features.operations.level;
   asked.view.addTopic("wakes-the-watchers");
-  assert.equal(await raising, OPERATIONS_LEVEL);
+  assert.equal(await raising, features.operations.level);
 });
 
 test("the controller raises the feature level, whichever broker is asked", async (testContext) => {
@@ -146,7 +146,7 @@ for (const [name, change] of [
 
 test("a read of a copy that has waited long follows its partition to a new leader, and waits there only for the rest of its time", async (testContext) => {
   const { asked, leader, replicas } = linkBrokers(testContext);
-  for (const { view } of [asked, leader]) view.featureLevel = OPERATIONS_LEVEL;
+  for (const { view } of [asked, leader]) view.featureLevel = features.operations.level;
   const localRead = testContext.mock.method(asked.dataPlane, "readCopy");
   const longCall = ownCall(() => 60_000);
   const reading = readCopy(

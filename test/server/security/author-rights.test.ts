@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type Authors, joinAuthors } from "../../../src/base/access/authors.js";
-import { AUTHORS_LEVEL } from "../../../src/base/feature-level.js";
+import { features } from "../../../src/base/feature-level.js";
 import type { AuditEvent } from "../../../src/server/security/audit.js";
 import { AuthorRights } from "../../../src/server/security/author-rights.js";
 import { FakeAccess } from "../../support/fake-access.js";
@@ -11,7 +11,7 @@ import { MemoryMetrics } from "../../support/memory-metrics.js";
 const WRITE = { operation: "write", resource: "topic", name: "orders" } as const;
 const ADA = { principal: "oidc:ada", credential: "jwt", roles: ["oidc:shop"], address: "" } as const;
 
-function scene(featureLevel = AUTHORS_LEVEL) {
+function scene(featureLevel = features.authors.level) {
   const access = new FakeAccess();
   const audited: AuditEvent[] = [];
   const audit = (event: AuditEvent): void => void audited.push(event);
@@ -29,7 +29,7 @@ function scene(featureLevel = AUTHORS_LEVEL) {
 }
 
 test("no author is recorded while a broker of an earlier release may be in the cluster", () => {
-  assert.equal(scene(AUTHORS_LEVEL - 1).rights.authorsFor(ADA), undefined);
+  assert.equal(scene(features.authors.level - 1).rights.authorsFor(ADA), undefined);
 });
 
 test("an author keeps the roles of its JWT, and a repeated refusal is audited once", () => {

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { waivable } from "../../../src/base/access/access.js";
 import { ownCall } from "../../../src/base/call-context.js";
-import { AUTHORS_LEVEL } from "../../../src/base/feature-level.js";
+import { features } from "../../../src/base/feature-level.js";
 import { nodeId } from "../../../src/base/ids.js";
 import { silentLogger } from "../../../src/base/ports.js";
 import type { AuditEvent } from "../../../src/server/security/audit.js";
@@ -26,7 +26,7 @@ function scene() {
   );
   const view = {
     access: new FakeAccess(),
-    featureLevel: AUTHORS_LEVEL,
+    featureLevel: features.authors.level,
     ready: true,
     self: nodeId(1),
     controller: undefined,

@@ -147,8 +147,8 @@ export const smallLogMutants: readonly Mutant[] = [
     "test/node/raise-data-format.test.ts",
     mutant("the data folder allows small logs below feature level 10", [
       "node/raise-data-format.js",
-      "level >= SMALL_LOGS_LEVEL",
-      "level >= SMALL_LOGS_LEVEL - 1",
+      "supports(level, features.smallLogs)",
+      "level >= features.smallLogs.level - 1",
     ]),
   ),
 ];

@@ -1,5 +1,5 @@
 import { QuireError } from "../../../base/errors.js";
-import { JOB_FEATURES_LEVEL } from "../../../base/feature-level.js";
+import { features, supports } from "../../../base/feature-level.js";
 import { backupLimits } from "../../../base/limits.js";
 import { COORDINATOR_TOPIC } from "../../../base/topics/coordinator-topic.js";
 import type { GroupsView } from "../../cluster/group-info.js";
@@ -80,7 +80,7 @@ export class LocalBackup implements Backup {
       hasCarriedRecords: isNeeded({ from: 0, to: startOffset }),
       hasHiddenJobs:
         findState(replica, ChunkDirectory)?.chunks.some((chunk) => chunk.hiddenBytes > 0 && isNeeded(chunk)) === true,
-      ...(this.#options.view.featureLevel >= JOB_FEATURES_LEVEL && {
+      ...(supports(this.#options.view, features.jobFeatures) && {
         hasJobDetails: hasJobs && hasJobDetails(this.#options.queues.led(at)),
       }),
     };

@@ -1,5 +1,6 @@
 import { QuireError } from "../../../base/errors.js";
-import { OPERATIONS_LEVEL } from "../../../base/feature-level.js";
+import { features } from "../../../base/feature-level.js";
+import { requireFeature } from "../../../base/refusals.js";
 import type { ClusterView } from "../../cluster/view.js";
 import type { Replica } from "../../replica/replica-ports.js";
 import type { ServedPartitions } from "../partition/served-partitions.js";
@@ -14,14 +15,7 @@ export function copiedPartition(
   { partitions, view }: { readonly partitions: ServedPartitions; readonly view: ClusterView },
   at: CopyTarget,
 ): Replica {
-  if (view.ready && view.featureLevel < OPERATIONS_LEVEL) {
-    throw new QuireError(
-      "FEATURE_LEVEL_UNSUPPORTED",
-      `copies of partitions need feature level ${OPERATIONS_LEVEL}, ` +
-        `and the cluster has level ${view.featureLevel}; upgrade all brokers, then run: quire cluster upgrade`,
-      { details: { featureLevel: OPERATIONS_LEVEL } },
-    );
-  }
+  if (view.ready) requireFeature(view, features.copies);
   const { topic, replica } = partitions.serving(at);
   if (at.topicId === "" || at.topicId === topic.topicId) return replica;
   throw new QuireError(

@@ -2,6 +2,7 @@
 
 import { crc32 } from "../../../base/algorithms/crc32.js";
 import { QuireError } from "../../../base/errors.js";
+import { features } from "../../../base/feature-level.js";
 import { offset } from "../../../base/ids.js";
 import { limits, queueLimits } from "../../../base/limits.js";
 import { storesDemotions } from "../../../base/queues/fine-priority.js";
@@ -11,7 +12,7 @@ import { batchEnd, type CopiedBatch } from "../../../base/records/copied-batch.j
 import { EntryKind } from "../../../base/records/entry-kind.js";
 import { BodyFormat } from "../../../base/records/frame.js";
 import type { RecordBatchHeader, RecordIndex } from "../../../base/records/record-batch.js";
-import { checkJobFeaturesEnabled } from "../../../base/refusals.js";
+import { requireFeature } from "../../../base/refusals.js";
 import { ancestorsOf } from "../../../base/topics/growth.js";
 import type { ClusterView, TopicPartition } from "../../cluster/view.js";
 import type { Proposal, Replica } from "../../replica/replica-ports.js";
@@ -129,7 +130,7 @@ export function recordIndexOf(
     .map((job) => (job.idMode ? { ...job, skippedBy: undefined, rivals: undefined } : job))
     .map((job) => (job.demotion && !storesDemotions(view) ? { ...job, demotion: undefined } : job));
   if (given.length === 0) return undefined;
-  if (given.some(usesJobFeatures)) checkJobFeaturesEnabled(view);
+  if (given.some(usesJobFeatures)) requireFeature(view, features.jobFeatures);
   const state = findState(replica, QueueState);
   if (
     (state?.marks.offsets.size ?? 0) - (state?.flowEntries.backloggedJobs ?? 0) >= queueLimits.marksPerPartition &&

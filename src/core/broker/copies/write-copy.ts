@@ -1,5 +1,5 @@
 import { QuireError } from "../../../base/errors.js";
-import { WHOLE_FLOWS_LEVEL } from "../../../base/feature-level.js";
+import { features, supports } from "../../../base/feature-level.js";
 import { logIndex, offset, term } from "../../../base/ids.js";
 import { limits } from "../../../base/limits.js";
 import { RESTORE_ORIGIN_PREFIX } from "../../../base/records/copied-batch.js";
@@ -83,7 +83,7 @@ export async function writeCopy(
 
 /** A mirror needs no backlog of flows, because it imports every job that its source still needs. */
 function backlogEntries({ view }: WriteCopyOptions, { batches }: CopyWrite, replica: Replica): Proposal[] {
-  if (view.featureLevel < WHOLE_FLOWS_LEVEL || findState(replica, QueueState)?.flowEntries.backlog !== undefined)
+  if (!supports(view, features.wholeFlows) || findState(replica, QueueState)?.flowEntries.backlog !== undefined)
     return [];
   const isRestore = findState(replica, CopyState)?.origins[0]?.startsWith(RESTORE_ORIGIN_PREFIX) === true;
   return isRestore && batches.some(({ jobs }) => jobs.length > 0)

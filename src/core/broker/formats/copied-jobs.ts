@@ -7,7 +7,7 @@ import { type RenameTopic, renamedLink } from "../../../base/queues/flow-link.js
 import type { CopiedBatch } from "../../../base/records/copied-batch.js";
 import { decodeJobIndex, encodeJobIndex, type IndexedJob } from "./job-index.js";
 
-/** Whether the job needs `JOB_FEATURES_LEVEL`. */
+/** Whether the job needs `features.jobFeatures`. */
 export const usesJobFeatures = ({ idMode, retries, flow }: IndexedJob): boolean => Boolean(idMode || retries || flow);
 
 /** @throws QuireError UNSUPPORTED for the index of a newer release */

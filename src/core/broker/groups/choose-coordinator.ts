@@ -1,5 +1,5 @@
 import { murmur2 } from "../../../base/algorithms/murmur2.js";
-import { DISK_HEALTH_LEVEL } from "../../../base/feature-level.js";
+import { features, supports } from "../../../base/feature-level.js";
 import type { NodeId } from "../../../base/ids.js";
 import type { GroupInfo } from "../../cluster/group-info.js";
 import { type HealthView, isAvoided, isFit } from "../../cluster/is-avoided.js";
@@ -14,7 +14,8 @@ export type CoordinatorView = HealthView & Pick<ClusterView, "featureLevelOf">;
  */
 export function mayCoordinate(view: CoordinatorView, id: NodeId): boolean {
   if (!view.isAlive(id)) return false;
-  const isOlder = ({ nodeId }: BrokerInfo): boolean => (view.featureLevelOf(nodeId) ?? Infinity) < DISK_HEALTH_LEVEL;
+  const isOlder = ({ nodeId }: BrokerInfo): boolean =>
+    !supports(view.featureLevelOf(nodeId) ?? Infinity, features.diskHealth);
   if (isFit(view, id) || view.brokers().some(isOlder)) return true;
   if (isAvoided(view, id)) return false;
   return view.linkHealthOf(id) === "intact" || !view.brokers().some(({ nodeId }) => isFit(view, nodeId));

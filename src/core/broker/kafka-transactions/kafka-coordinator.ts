@@ -1,6 +1,6 @@
 import { assert } from "../../../base/assert.js";
 import { QuireError } from "../../../base/errors.js";
-import { PRODUCER_SHARES_LEVEL } from "../../../base/feature-level.js";
+import { features, supports } from "../../../base/feature-level.js";
 import { EntryKind } from "../../../base/records/entry-kind.js";
 import { type TransactionId, transactionName } from "../../../base/transaction-id.js";
 import type { TopicPartition } from "../../cluster/view.js";
@@ -73,7 +73,7 @@ export class KafkaCoordinator {
    * @throws QuireError PRODUCER_FENCED, CONFLICT, QUOTA_EXCEEDED
    */
   async init(instance: NewInstance): Promise<KafkaInstance> {
-    const isFair = this.#services.view.featureLevel >= PRODUCER_SHARES_LEVEL || undefined;
+    const isFair = supports(this.#services.view, features.producerShares) || undefined;
     const result = await this.#request({ kind: "init", ...instance, isFair });
     assert(typeof result === "object", "an accepted init step returns the instance");
     if (result.hasAborted) this.#count("aborted");

@@ -1,4 +1,4 @@
-import { MERGED_BATCHES_LEVEL, MERGED_KINDS_LEVEL } from "../../../base/feature-level.js";
+import { features } from "../../../base/feature-level.js";
 import { limits } from "../../../base/limits.js";
 import {
   KafkaAttribute,
@@ -45,7 +45,7 @@ export class Part implements EncodedBatch {
     const isPlain =
       kafka === undefined && batch.compression === Compression.none && jobs === undefined && onStampUsed === undefined;
     if (
-      featureLevel < (isPlain ? MERGED_BATCHES_LEVEL : MERGED_KINDS_LEVEL) ||
+      featureLevel < (isPlain ? features.mergedBatches.level : features.mergedKinds.level) ||
       (jobs?.length ?? 0) > limits.mergedPartJobs
     )
       return undefined;

@@ -1,5 +1,5 @@
 import { QuireError } from "../../../base/errors.js";
-import { FOLLOWER_READS_LEVEL } from "../../../base/feature-level.js";
+import { features, supports } from "../../../base/feature-level.js";
 import type { NodeId, ReplicaSetId } from "../../../base/ids.js";
 import { leaderUnknown, metadataNotRead, notLeader, partitionNotFound, topicNotFound } from "../../../base/refusals.js";
 import type { ClusterView, PartitionInfo, TopicInfo, TopicPartition } from "../../cluster/view.js";
@@ -95,7 +95,7 @@ export class ServedPartitions {
   /** Returns the partition if this broker is in `rack`, and its replica may serve readers as a follower. */
   following(at: TopicPartition, rack: string): ServedPartition | undefined {
     const view = this.#view;
-    if (this.#closed !== undefined || view.featureLevel < FOLLOWER_READS_LEVEL) return undefined;
+    if (this.#closed !== undefined || !supports(view, features.followerReads)) return undefined;
     // Without a controller, this broker would not learn that a permission was withdrawn or the topic deleted.
     if (!view.ready || view.controller === undefined || view.broker(view.self)?.rack !== rack) return undefined;
     if (view.diskHealthOf(view.self) === "hung") return undefined;

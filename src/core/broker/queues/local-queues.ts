@@ -1,5 +1,5 @@
 import { QuireError } from "../../../base/errors.js";
-import { QUEUES_LEVEL } from "../../../base/feature-level.js";
+import { features, supports } from "../../../base/feature-level.js";
 import { METADATA_REPLICA_SET, type NodeId, type Offset, offset, type ReplicaSetId } from "../../../base/ids.js";
 import { MIB } from "../../../base/limits.js";
 import { periodically } from "../../../base/periodically.js";
@@ -7,7 +7,7 @@ import type { Timer } from "../../../base/ports.js";
 import { hasTenantLimits, isLimited } from "../../../base/queues/queue-settings.js";
 import { describeQueue, describeQueueGroup, type ServedQueue } from "../../../base/queues/served-queue.js";
 import { tenantLimitsOf } from "../../../base/queues/tenant-limits.js";
-import { metadataNotRead, queuesNotEnabled } from "../../../base/refusals.js";
+import { featureRefusal, metadataNotRead } from "../../../base/refusals.js";
 import type { Lane } from "../../../base/scheduler/scheduler.js";
 import type { Sliced } from "../../../base/scheduler/sliced.js";
 import { isCompanionGroup } from "../../../base/topics/companion-topic.js";
@@ -166,9 +166,9 @@ export class LocalQueues implements QueuePartitionOwner {
   /** The replica must be serving. @throws QuireError FEATURE_LEVEL_UNSUPPORTED, NOT_READY */
   intake(replica: Replica): JobIntake {
     const { featureLevel, ready } = this.#options.view;
-    if (featureLevel >= QUEUES_LEVEL) return this.#partitionOf(replica).intake;
+    if (supports(featureLevel, features.queues)) return this.#partitionOf(replica).intake;
     throw ready
-      ? queuesNotEnabled(featureLevel)
+      ? featureRefusal(features.queues, featureLevel)
       : new QuireError("NOT_READY", "this broker is catching up with the cluster metadata", { retryAfterMs: 100 });
   }
 
@@ -328,7 +328,7 @@ export class LocalQueues implements QueuePartitionOwner {
       this.#tenantAllocators.clear();
     this.#noteBrokers();
     // A broker that has just started may know groups and schedules that were deleted long ago.
-    if (!view.ready || view.featureLevel < QUEUES_LEVEL) {
+    if (!view.ready || !supports(view, features.queues)) {
       this.#version = -1;
       this.#visited = undefined;
       return;

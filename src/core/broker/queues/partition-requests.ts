@@ -2,7 +2,7 @@
 
 import { unreachable } from "../../../base/assert.js";
 import { QuireError } from "../../../base/errors.js";
-import { ATTACHED_JOBS_LEVEL } from "../../../base/feature-level.js";
+import { features, supports } from "../../../base/feature-level.js";
 import { queueLimits } from "../../../base/limits.js";
 import { finePriorityOf } from "../../../base/queues/fine-priority.js";
 import { describeQueueGroup } from "../../../base/queues/served-queue.js";
@@ -93,7 +93,7 @@ function keptName({ partition: { services, topic }, group }: Pick<Dispatcher, "p
   keptAs?: string;
 } {
   const { view } = services;
-  return view.featureLevel >= ATTACHED_JOBS_LEVEL && view.topic(topic)?.settings.tiered !== undefined
+  return supports(view, features.attachedJobs) && view.topic(topic)?.settings.tiered !== undefined
     ? { keptAs: group.info.name }
     : {};
 }

@@ -1,5 +1,5 @@
 import { QuireError } from "../../../base/errors.js";
-import { FETCHED_JOBS_LEVEL } from "../../../base/feature-level.js";
+import { features, supports } from "../../../base/feature-level.js";
 import { queueLimits } from "../../../base/limits.js";
 import { finePriorityOf } from "../../../base/queues/fine-priority.js";
 import { readableOffset } from "../readable-range.js";
@@ -64,7 +64,7 @@ export async function rescheduleJob(
     dueMs,
     priority: finePriorityOf(job, partition.services.view),
     key,
-    ...(partition.services.view.featureLevel >= FETCHED_JOBS_LEVEL && { forgetsRelease: true }),
+    ...(supports(partition.services.view, features.fetchedJobs) && { forgetsRelease: true }),
   });
   counter.recount(offset);
   return count > 0;

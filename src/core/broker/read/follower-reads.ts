@@ -1,5 +1,5 @@
 /** Decides which replica serves a reader that names its rack. The data plane's README has the rules. */
-import { FOLLOWER_READS_LEVEL } from "../../../base/feature-level.js";
+import { features, supports } from "../../../base/feature-level.js";
 import type { NodeId, Offset, ReplicaSetId } from "../../../base/ids.js";
 import type { ClusterView, PartitionInfo } from "../../cluster/view.js";
 import type { Replica } from "../../replica/replica-ports.js";
@@ -35,7 +35,7 @@ export function nearFollower(
 ): NodeId | undefined {
   const isNear = (nodeId: NodeId | undefined): boolean =>
     nodeId !== undefined && view.broker(nodeId)?.rack === rack && view.isAlive(nodeId);
-  if (view.featureLevel < FOLLOWER_READS_LEVEL) return undefined;
+  if (!supports(view, features.followerReads)) return undefined;
   if (isNear(leader === undefined ? view.leader(replicaSetId)?.nodeId : view.self)) return undefined;
   const near = replicas.filter(({ nodeId, replicaId }) => {
     if (view.diskHealthOf(nodeId) === "hung") return false;

@@ -1,8 +1,8 @@
 import { unreachable } from "../../../base/assert.js";
 import { QuireError } from "../../../base/errors.js";
-import { TRANSACTIONS_LEVEL } from "../../../base/feature-level.js";
+import { features, supports } from "../../../base/feature-level.js";
 import type { ReplicaSetId } from "../../../base/ids.js";
-import { metadataBehind, metadataNotRead, transactionsNotEnabled } from "../../../base/refusals.js";
+import { featureRefusal, metadataBehind, metadataNotRead } from "../../../base/refusals.js";
 import type { Scheduler } from "../../../base/scheduler/scheduler.js";
 import { COORDINATOR_TOPIC, coordinatorOf } from "../../../base/topics/coordinator-topic.js";
 import type { TopicPartition } from "../../cluster/view.js";
@@ -87,7 +87,8 @@ export class LocalTransactions {
   /** @throws QuireError FEATURE_LEVEL_UNSUPPORTED, NOT_READY */
   checkEnabled(): void {
     const { featureLevel, ready, self } = this.#services.view;
-    if (featureLevel < TRANSACTIONS_LEVEL) throw ready ? transactionsNotEnabled(featureLevel) : metadataNotRead(self);
+    if (!supports(featureLevel, features.transactions))
+      throw ready ? featureRefusal(features.transactions, featureLevel) : metadataNotRead(self);
   }
 
   /** @throws QuireError the refusal of the request, and the errors of a partition that this broker does not serve */

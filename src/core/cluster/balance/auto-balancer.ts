@@ -1,5 +1,5 @@
 import { toQuireError } from "../../../base/errors.js";
-import { OPERATIONS_LEVEL } from "../../../base/feature-level.js";
+import { features, supports } from "../../../base/feature-level.js";
 import type { NodeId, ReplicaSetId } from "../../../base/ids.js";
 import { limits } from "../../../base/limits.js";
 import type { Clock, Logger, Timer } from "../../../base/ports.js";
@@ -93,7 +93,7 @@ export class AutoBalancer {
 
   get #isInCharge(): boolean {
     const { view } = this.#options;
-    return !this.#isStopped && view.ready && view.controller === view.self && view.featureLevel >= OPERATIONS_LEVEL;
+    return !this.#isStopped && view.ready && view.controller === view.self && supports(view, features.operations);
   }
 
   #newcomers(): NodeId[] {

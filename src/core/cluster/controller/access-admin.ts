@@ -1,5 +1,5 @@
-import { SECURITY_LEVEL, USER_NOTES_LEVEL } from "../../../base/feature-level.js";
-import { levelNotReached, usersNotEnabled } from "../../../base/refusals.js";
+import { features } from "../../../base/feature-level.js";
+import { requireFeature } from "../../../base/refusals.js";
 import type { AccessAdmin } from "../access-info.js";
 import type { ControllerOptions } from "./controller.js";
 import type { MetadataLeader } from "./metadata-leader.js";
@@ -7,11 +7,10 @@ import type { MetadataLeader } from "./metadata-leader.js";
 export const accessAdmin = (leader: MetadataLeader, { view }: Pick<ControllerOptions, "view">): AccessAdmin => ({
   changeAccess: (command) =>
     leader.confirmRefusals(() => {
-      if (view.featureLevel < SECURITY_LEVEL) throw usersNotEnabled(view.featureLevel);
+      requireFeature(view, features.security);
       const notes =
         command.kind === "set-user" ? command.notes : command.kind === "change-rules" ? command.of : undefined;
-      if (notes !== undefined && view.featureLevel < USER_NOTES_LEVEL)
-        throw levelNotReached("a note of a user", { needed: USER_NOTES_LEVEL, featureLevel: view.featureLevel });
+      if (notes !== undefined) requireFeature(view, features.userNotes);
       return leader.propose(command);
     }),
   async newestAccessVersion() {

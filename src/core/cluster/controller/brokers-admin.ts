@@ -6,16 +6,10 @@ import {
   storedListeners,
 } from "../../../base/cluster/listener-addresses.js";
 import { QuireError } from "../../../base/errors.js";
-import {
-  DOMAIN_CHECK_LEVEL,
-  MACHINES_LEVEL,
-  NEWEST_FEATURE_LEVEL,
-  OLDEST_FEATURE_LEVEL,
-  OPERATIONS_LEVEL,
-} from "../../../base/feature-level.js";
+import { features, NEWEST_FEATURE_LEVEL, OLDEST_FEATURE_LEVEL, supports } from "../../../base/feature-level.js";
 import type { NodeId } from "../../../base/ids.js";
 import { limits } from "../../../base/limits.js";
-import { operationsNotEnabled } from "../../../base/refusals.js";
+import { requireFeature } from "../../../base/refusals.js";
 import type { Sliced } from "../../../base/scheduler/sliced.js";
 import type { BrokerState, BrokersAdmin, RemovalOptions } from "../broker-info.js";
 import { checkDomainsStay, checkEnoughStay, checkSuccessor, unfitSuccessor } from "../metadata/check-leaving.js";
@@ -82,7 +76,7 @@ async function startMoves(leader: MetadataLeader, options: Options, moves: reado
 }
 
 const keepsDomains = ({ featureLevel }: ClusterView, { allowFewerDomains }: RemovalOptions): boolean =>
-  featureLevel >= DOMAIN_CHECK_LEVEL && allowFewerDomains !== true;
+  supports(featureLevel, features.domainCheck) && allowFewerDomains !== true;
 
 function checkRemoval({ view, machine }: Options, nodeId: NodeId, removal: RemovalOptions): void {
   const { brokers, topics } = machine.state.sections;
@@ -105,7 +99,7 @@ interface StateRequest extends RemovalOptions {
 async function setState(leader: MetadataLeader, options: Options, request: StateRequest): Promise<void> {
   const { nodeId, state, successor } = request;
   const { view, hasRoom, logger } = options;
-  if (view.featureLevel < OPERATIONS_LEVEL) throw operationsNotEnabled(view.featureLevel);
+  requireFeature(view, features.operations);
   if (successor !== undefined && successor !== view.broker(nodeId)?.successor) {
     if (state !== "leaving") throw unfitSuccessor(nodeId, successor, "only a leaving broker has a successor");
     if (successor !== nodeId && view.broker(successor) !== undefined && !view.isAlive(successor))
@@ -146,8 +140,8 @@ async function register(
     );
   }
   // Without its machine, a new broker would get replicas of the same partitions as the other brokers there.
-  if (former === undefined && broker.machine !== undefined && view.featureLevel < MACHINES_LEVEL)
-    throw machinesNotEnabled(broker.nodeId, view.featureLevel);
+  if (former === undefined && broker.machine !== undefined)
+    requireFeature(view, features.machines, `broker ${broker.nodeId} names a machine, which needs`);
   const registration = await leader.propose({
     kind: "register-broker",
     broker: encodeListeners(atLevel(broker, view.featureLevel)),
@@ -164,16 +158,8 @@ async function register(
 const atLevel = ({ listeners = {}, machine, ...broker }: BrokerInfo, featureLevel: number): BrokerInfo => ({
   ...broker,
   ...hasListeners(storedListeners(listeners, featureLevel)),
-  ...(machine !== undefined && featureLevel >= MACHINES_LEVEL && { machine }),
+  ...(machine !== undefined && supports(featureLevel, features.machines) && { machine }),
 });
-
-const machinesNotEnabled = (nodeId: NodeId, featureLevel: number): QuireError =>
-  new QuireError(
-    "FEATURE_LEVEL_UNSUPPORTED",
-    `broker ${nodeId} names a machine, which needs feature level ${MACHINES_LEVEL}; ` +
-      `the cluster has level ${featureLevel}: upgrade all brokers, then run \`quire cluster upgrade\``,
-    { details: { featureLevel: MACHINES_LEVEL, brokers: nodeId } },
-  );
 
 const isRunning = ({ nodeId, incarnation }: BrokerInfo, view: Options["view"]): boolean =>
   nodeId === view.self || view.linkedIncarnation(nodeId) === incarnation;

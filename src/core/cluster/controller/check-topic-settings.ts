@@ -1,17 +1,6 @@
 import { QuireError } from "../../../base/errors.js";
-import {
-  APPEND_TIME_LEVEL,
-  KAFKA_CONFIGS_LEVEL,
-  LARGE_RECORDS_LEVEL,
-  OPERATIONS_LEVEL,
-  TIERS_LEVEL,
-} from "../../../base/feature-level.js";
-import {
-  appendTimeNotEnabled,
-  compactionNotEnabled,
-  largeRecordsNotEnabled,
-  tiersNotEnabled,
-} from "../../../base/refusals.js";
+import { features, supports } from "../../../base/feature-level.js";
+import { requireFeature } from "../../../base/refusals.js";
 import { CLEANUPS, usesCompaction } from "../../../base/topics/cleanup.js";
 import { checkKafkaConfigs } from "../../../base/topics/kafka-configs.js";
 import { describeBounds, isWithin, topicBounds } from "../../../base/topics/number-bounds.js";
@@ -20,9 +9,9 @@ import { TIMESTAMP_TYPES, usesAppendTime } from "../../../base/topics/timestamp-
 import type { TopicSettings } from "../view.js";
 
 const STORED_FROM_LEVEL: Readonly<Record<string, number>> = {
-  cleanup: OPERATIONS_LEVEL,
-  timestampType: APPEND_TIME_LEVEL,
-  kafkaConfigs: KAFKA_CONFIGS_LEVEL,
+  cleanup: features.compaction.level,
+  timestampType: features.appendTime.level,
+  kafkaConfigs: features.kafkaConfigs.level,
 };
 
 /** @throws QuireError INVALID_SETTING for an invalid value or an unknown setting */
@@ -58,12 +47,11 @@ export function checkTopicSettings(settings: Partial<TopicSettings>): void {
  * @throws QuireError FEATURE_LEVEL_UNSUPPORTED
  */
 export function settingsAtLevel(settings: Partial<TopicSettings>, featureLevel: number): Partial<TopicSettings> {
-  if (featureLevel < OPERATIONS_LEVEL && usesCompaction(settings)) throw compactionNotEnabled(featureLevel);
-  if (featureLevel < LARGE_RECORDS_LEVEL && settings.recordBytesMax !== undefined)
-    throw largeRecordsNotEnabled(featureLevel);
-  if (featureLevel < TIERS_LEVEL && turnsTieringOn(settings)) throw tiersNotEnabled(featureLevel);
-  if (featureLevel < APPEND_TIME_LEVEL && usesAppendTime(settings)) throw appendTimeNotEnabled(featureLevel);
-  const known = featureLevel < TIERS_LEVEL ? withoutTiering(settings) : settings;
+  if (usesCompaction(settings)) requireFeature(featureLevel, features.compaction);
+  if (settings.recordBytesMax !== undefined) requireFeature(featureLevel, features.largeRecords);
+  if (turnsTieringOn(settings)) requireFeature(featureLevel, features.tiers);
+  if (usesAppendTime(settings)) requireFeature(featureLevel, features.appendTime);
+  const known = !supports(featureLevel, features.tiers) ? withoutTiering(settings) : settings;
   return Object.fromEntries(
     Object.entries(known).filter(
       ([name, value]) => value !== undefined && featureLevel >= (STORED_FROM_LEVEL[name] ?? 0),

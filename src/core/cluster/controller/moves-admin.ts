@@ -1,8 +1,8 @@
 import { QuireError } from "../../../base/errors.js";
-import { OPERATIONS_LEVEL } from "../../../base/feature-level.js";
+import { features } from "../../../base/feature-level.js";
 import type { ReplicaSetId } from "../../../base/ids.js";
 import { KIB } from "../../../base/limits.js";
-import { operationsNotEnabled, partitionNotFound } from "../../../base/refusals.js";
+import { partitionNotFound, requireFeature } from "../../../base/refusals.js";
 import { runSliced } from "../../../base/scheduler/sliced.js";
 import type { MoveTarget } from "../metadata/moves.js";
 import type { MoveRequest, MovesAdmin } from "../move-info.js";
@@ -26,7 +26,7 @@ export function movesAdmin(leader: MetadataLeader, options: Options): MovesAdmin
   const { view, machine, logger } = options;
   const change = <Result>(decide: () => Promise<Result>): Promise<Result> =>
     leader.confirmRefusals(async () => {
-      if (view.featureLevel < OPERATIONS_LEVEL) throw operationsNotEnabled(view.featureLevel);
+      requireFeature(view, features.operations);
       return await decide();
     });
   return {

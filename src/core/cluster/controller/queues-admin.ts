@@ -1,7 +1,7 @@
-import { QUEUES_LEVEL } from "../../../base/feature-level.js";
+import { features } from "../../../base/feature-level.js";
 import { checkQueueGroupNameAtLevel } from "../../../base/names.js";
 import { checkOwnedGroupChange, partInUse } from "../../../base/queues/served-queue-guards.js";
-import { queuesNotEnabled } from "../../../base/refusals.js";
+import { requireFeature } from "../../../base/refusals.js";
 import { checkNotCompanion } from "../../../base/topics/companion-topic.js";
 import type { MetadataSections } from "../metadata/metadata-sections.js";
 import type { QueueCommand, QueuesAdmin } from "../queue-info.js";
@@ -17,7 +17,7 @@ export const queuesAdmin = (
     // metadata.
     await leader.check().readIndex();
     const { sections } = machine.state;
-    if (sections.featureLevel.level < QUEUES_LEVEL) throw queuesNotEnabled(sections.featureLevel.level);
+    requireFeature(sections.featureLevel.level, features.queues);
     // Not checked when the command is applied, because replicas of all releases must reach the same result.
     if (command.kind === "configure-queue") {
       checkQueueGroupNameAtLevel(command.name, sections.featureLevel.level);

@@ -1,10 +1,10 @@
 import { QuireError } from "../../../base/errors.js";
-import { GROWTH_LEVEL, OPERATIONS_LEVEL, TIERS_LEVEL } from "../../../base/feature-level.js";
+import { features, supports } from "../../../base/feature-level.js";
 import { METADATA_REPLICA_SET, type NodeId, replicaId } from "../../../base/ids.js";
 import { limits } from "../../../base/limits.js";
 import { checkTopicName, checkTopicNameAtLevel } from "../../../base/names.js";
 import { checkOwnedTopicChange, partInUse } from "../../../base/queues/served-queue-guards.js";
-import { growthNotEnabled, metadataNotRead, operationsNotEnabled, topicNotFound } from "../../../base/refusals.js";
+import { metadataNotRead, requireFeature, topicNotFound } from "../../../base/refusals.js";
 import { runSliced, type Sliced, visitEach } from "../../../base/scheduler/sliced.js";
 import { isInternalTopic } from "../../../base/topics/coordinator-topic.js";
 import { checkQuorum, majority } from "../../../base/topics/quorum-settings.js";
@@ -93,7 +93,7 @@ async function update(leader: MetadataLeader, options: Options, name: string, ch
   } = change;
   checkPartitions(partitions);
   const { featureLevel } = options.view;
-  if (change.keepOrder === true && featureLevel < GROWTH_LEVEL) throw growthNotEnabled(featureLevel);
+  if (change.keepOrder === true) requireFeature(featureLevel, features.growth);
   if (partitions < topic.partitions) {
     const description =
       `topic ${name} has ${topic.partitions} partitions and cannot be reduced to ${partitions}, ` +
@@ -147,7 +147,7 @@ function* resizedPlacements(
   replicas: number,
   chosen: TopicChange["targets"],
 ): Sliced<readonly (readonly NodeId[])[]> {
-  if (view.featureLevel < OPERATIONS_LEVEL) throw operationsNotEnabled(view.featureLevel);
+  requireFeature(view, features.operations);
   if (chosen !== undefined) {
     checkChosenPlacements(chosen, { partitions: topic.partitions, replicas }, view);
     return chosen;
@@ -187,7 +187,7 @@ function specOf(
   const isTieredByDefault =
     localRetentionMs > 0 &&
     hasStore &&
-    view.featureLevel >= TIERS_LEVEL &&
+    supports(view, features.tiers) &&
     given.tiered !== false &&
     !isInternalTopic(request.name);
   return {

@@ -1,10 +1,5 @@
 import { QuireError } from "../../../base/errors.js";
-import {
-  COMPATIBILITY_LEVEL,
-  MACHINES_LEVEL,
-  NEWEST_FEATURE_LEVEL,
-  OLDEST_FEATURE_LEVEL,
-} from "../../../base/feature-level.js";
+import { features, NEWEST_FEATURE_LEVEL, OLDEST_FEATURE_LEVEL, supports } from "../../../base/feature-level.js";
 import type { NodeId, ReplicaId } from "../../../base/ids.js";
 import { limits } from "../../../base/limits.js";
 import { majority } from "../../../base/topics/quorum-settings.js";
@@ -33,7 +28,7 @@ export interface FoundingRecord {
    * release 0.1.0.
    */
   readonly featureLevel?: number;
-  /** The setting `compatibility` of the first founder. Absent without it, and below `COMPATIBILITY_LEVEL`. */
+  /** The setting `compatibility` of the first founder. Absent without it, and below `features.compatibility`. */
   readonly compatibility?: string;
   /**
    * The former ids of a cluster that was recovered after the loss of a quorum, oldest first. A recovery copies the
@@ -73,7 +68,7 @@ export function makeFoundingRecord(
     .sort((a, b) => a.nodeId - b.nodeId)
     .map(({ machine, ...broker }, index) => ({
       ...broker,
-      ...(machine !== undefined && featureLevel >= MACHINES_LEVEL && { machine }),
+      ...(machine !== undefined && supports(featureLevel, features.machines) && { machine }),
       replicaId: (index + 1) as ReplicaId,
     }));
   const quorum = majority(founders.length);
@@ -84,7 +79,7 @@ export function makeFoundingRecord(
     r: quorum,
     peerList,
     ...(featureLevel > OLDEST_FEATURE_LEVEL && { featureLevel }),
-    ...(compatibility !== "" && featureLevel >= COMPATIBILITY_LEVEL && { compatibility }),
+    ...(compatibility !== "" && supports(featureLevel, features.compatibility) && { compatibility }),
   };
 }
 

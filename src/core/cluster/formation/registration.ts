@@ -1,6 +1,6 @@
 import { type AddressByProtocol, addressFields, storedListeners } from "../../../base/cluster/listener-addresses.js";
 import { type QuireError, toQuireError } from "../../../base/errors.js";
-import { MACHINES_LEVEL } from "../../../base/feature-level.js";
+import { features, supports } from "../../../base/feature-level.js";
 import type { Clock, Logger, Timer } from "../../../base/ports.js";
 import type { BrokerInfo, ClusterView } from "../view.js";
 
@@ -72,7 +72,7 @@ export class Registration {
     const known = view.broker(self.nodeId);
     if (known === undefined || known.incarnation !== self.incarnation) return;
     const hasListeners = areEqual(known.listeners ?? {}, storedListeners(self.listeners ?? {}, view.featureLevel));
-    const hasMachine = view.featureLevel < MACHINES_LEVEL || known.machine === self.machine;
+    const hasMachine = !supports(view, features.machines) || known.machine === self.machine;
     if (
       known.address === self.address &&
       known.peerAddress === self.peerAddress &&

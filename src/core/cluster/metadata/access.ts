@@ -1,6 +1,6 @@
 import type { AccessRule, Quota } from "../../../base/access/access.js";
 import { QuireError } from "../../../base/errors.js";
-import { FORMER_AUTHORS_LEVEL } from "../../../base/feature-level.js";
+import { features, supports } from "../../../base/feature-level.js";
 import {
   type AccessChange,
   type ChangeRules,
@@ -26,7 +26,7 @@ interface SavedAccess {
     readonly users: StoredUser[];
     readonly rules: AccessRule[];
     readonly quotas: Quota[];
-    /** Absent below `FORMER_AUTHORS_LEVEL`. */
+    /** Absent below `features.formerAuthors`. */
     readonly formerUsers?: SavedFormerUsers | undefined;
   };
 }
@@ -61,7 +61,7 @@ export class Access implements MetadataSection {
       this.#store(userAfter(command, this.users.all.get(command.user), { nextId: this.#version + 1, nowMs })),
     "delete-user": ({ user }: DeleteUser, { sections }: ApplyContext): Applied<AccessChange> => {
       const stored = this.users.find(user);
-      if (sections.featureLevel.level >= FORMER_AUTHORS_LEVEL) {
+      if (supports(sections.featureLevel.level, features.formerAuthors)) {
         const former = { id: stored.id, name: user, roles: stored.roles, rules: this.rules.of(`user:${user}`) };
         this.formerUsers.add(former, () => [...sections.queues.authors(), ...sections.protocols.authors()]);
       }

@@ -1,4 +1,4 @@
-import { OPERATIONS_LEVEL } from "../../../base/feature-level.js";
+import { features, supports } from "../../../base/feature-level.js";
 import type { NodeId, ReplicaSetId } from "../../../base/ids.js";
 import type { BalanceChange, BalanceNotes } from "../balance-info.js";
 import { type Applied, type ApplyContext, type MetadataSection, NO_CHANGE } from "./metadata-section.js";
@@ -35,14 +35,14 @@ export class Balance implements MetadataSection, BalanceNotes {
   };
 
   /**
-   * Notes a new broker. One that joins below `OPERATIONS_LEVEL` is no newcomer, so that an upgrade moves no data by
+   * Notes a new broker. One that joins below `features.operations` is no newcomer, so that an upgrade moves no data by
    * itself.
    */
   joined(nodeId: NodeId, featureLevel: number): void {
-    if (featureLevel >= OPERATIONS_LEVEL) this.newcomers.add(nodeId);
+    if (supports(featureLevel, features.operations)) this.newcomers.add(nodeId);
   }
 
-  /** Leaves an empty section out, so that snapshots below `OPERATIONS_LEVEL` keep their bytes. */
+  /** Leaves an empty section out, so that snapshots below `features.operations` keep their bytes. */
   save(): Saved {
     const balance = {
       newcomers: [...this.newcomers],

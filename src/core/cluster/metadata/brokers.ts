@@ -1,6 +1,6 @@
 import { decodeListeners, type EncodedListeners, encodeListeners } from "../../../base/cluster/listener-addresses.js";
 import { QuireError } from "../../../base/errors.js";
-import { FORMER_FOUNDERS_LEVEL, OLDEST_FEATURE_LEVEL } from "../../../base/feature-level.js";
+import { features, OLDEST_FEATURE_LEVEL, supports } from "../../../base/feature-level.js";
 import { METADATA_REPLICA_SET, type NodeId, type ReplicaId } from "../../../base/ids.js";
 import { limits } from "../../../base/limits.js";
 import { brokerNotFound, brokerRemoved } from "../../../base/refusals.js";
@@ -35,7 +35,7 @@ interface SetBrokerState {
   readonly nodeId: NodeId;
   readonly state: BrokerState;
   readonly successor?: NodeId;
-  /** Refuses a removal that leaves too few machines or racks. Absent below `DOMAIN_CHECK_LEVEL`. */
+  /** Refuses a removal that leaves too few machines or racks. Absent below `features.domainCheck`. */
   readonly keepsDomains?: true;
 }
 
@@ -57,11 +57,11 @@ interface RemoveBroker {
 interface SavedBrokers {
   readonly brokers: readonly (StoredBroker & EncodedListeners)[];
   readonly retired: readonly (readonly [string, NodeId])[];
-  /** Absent while the founders are the voters. This is always so below `OPERATIONS_LEVEL`. */
+  /** Absent while the founders are the voters. This is always so below `features.operations`. */
   readonly voters?: readonly NodeId[];
   /** Absent until a broker is removed. */
   readonly removed?: readonly string[];
-  /** Absent until a founder is removed, and below `FORMER_FOUNDERS_LEVEL`. */
+  /** Absent until a founder is removed, and below `features.formerFounders`. */
   readonly formerFounders?: readonly (readonly [NodeId, string])[];
 }
 
@@ -196,7 +196,7 @@ export class Brokers implements MetadataSection {
       throw changedMeanwhile(nodeId);
     this.#brokers.delete(nodeId);
     const isFounder = this.#founders.some((founder) => founder.nodeId === nodeId) && !this.#formerFounders.has(nodeId);
-    if (isFounder && sections.featureLevel.level >= FORMER_FOUNDERS_LEVEL)
+    if (isFounder && supports(sections.featureLevel.level, features.formerFounders))
       this.#formerFounders.set(nodeId, peerAddress);
     this.#removed.add(incarnation);
     for (const [former, owner] of this.#retired) {

@@ -1,5 +1,5 @@
 import { QuireError } from "../../../base/errors.js";
-import { COMPATIBILITY_LEVEL, NEWEST_FEATURE_LEVEL, OLDEST_FEATURE_LEVEL } from "../../../base/feature-level.js";
+import { features, NEWEST_FEATURE_LEVEL, OLDEST_FEATURE_LEVEL, supports } from "../../../base/feature-level.js";
 import { releaseAtLevel } from "../../../base/settings/compatibility.js";
 import type { FoundingRecord } from "../formation/cluster-membership.js";
 import { type Applied, type ApplyContext, type MetadataSection, NO_CHANGE } from "./metadata-section.js";
@@ -46,7 +46,7 @@ export class ClusterFeatureLevel implements MetadataSection {
       for (const { nodeId, incarnation } of sections.brokers.all.values())
         if (!incarnations.includes(incarnation)) throw raisedMeanwhile(nodeId);
       // An upgrade keeps the defaults.
-      if (featureLevel >= COMPATIBILITY_LEVEL) this.#compatibility ??= compatibility ?? this.compatibility;
+      if (supports(featureLevel, features.compatibility)) this.#compatibility ??= compatibility ?? this.compatibility;
       this.#level = Math.max(this.#level, featureLevel);
       // Brokers register the addresses that the former level has not stored.
       return { result: undefined, change: { ...NO_CHANGE, brokers: true } };

@@ -1,7 +1,7 @@
 import { hasReserve } from "../../../base/access/producer-owner.js";
 import { assert } from "../../../base/assert.js";
 import { QuireError } from "../../../base/errors.js";
-import { TRANSACTIONS_LEVEL } from "../../../base/feature-level.js";
+import { features, supports } from "../../../base/feature-level.js";
 import { limits } from "../../../base/limits.js";
 import type { ProducerInfo } from "../view.js";
 import { type Applied, type ApplyContext, type MetadataSection, NO_CHANGE } from "./metadata-section.js";
@@ -77,7 +77,10 @@ export class Producers implements MetadataSection {
       change: NO_CHANGE,
     }),
     "init-producer": (command: InitProducer, { sections, acceptedTimeMs }: ApplyContext): Applied<ProducerInfo> => ({
-      result: this.#init(command, sections.featureLevel.level >= TRANSACTIONS_LEVEL ? acceptedTimeMs : undefined),
+      result: this.#init(
+        command,
+        supports(sections.featureLevel.level, features.transactions) ? acceptedTimeMs : undefined,
+      ),
       change: NO_CHANGE,
     }),
     "record-producer-use": (
@@ -144,7 +147,7 @@ export class Producers implements MetadataSection {
         "QUOTA_EXCEEDED",
         `the cluster has ${this.#byName.size} named producers; ` +
           `the limit is ${limits.namedProducers}: use the same producer name in each run, or no name; ` +
-          `from feature level ${TRANSACTIONS_LEVEL} on, ` +
+          `from feature level ${features.transactions.level} on, ` +
           "the cluster forgets names that are unused for producers.expireMs",
         { details: { limit: limits.namedProducers } },
       );

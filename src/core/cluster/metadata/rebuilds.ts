@@ -37,7 +37,7 @@ interface Saved {
   };
 }
 
-/** The notes on absent brokers, and the commands of their rebuild. From `REBUILD_LEVEL` on. */
+/** The notes on absent brokers, and the commands of their rebuild. From `features.rebuild` on. */
 export class Rebuilds implements MetadataSection {
   #absences: readonly Absence[] = [];
   /** The absent brokers off which a rebuild has started moves. */
@@ -97,7 +97,7 @@ export class Rebuilds implements MetadataSection {
     if (isRebuilding(partition)) for (const nodeId of replacedBrokers(partition)) this.#declined.add(nodeId);
   }
 
-  /** Leaves an empty section out, so that snapshots below `REBUILD_LEVEL` keep their bytes. */
+  /** Leaves an empty section out, so that snapshots below `features.rebuild` keep their bytes. */
   save(): Saved {
     const rebuilds = { absences: this.#absences, begun: [...this.#begun], declined: [...this.#declined] };
     return Object.values(rebuilds).some((list) => list.length > 0) ? { rebuilds } : {};

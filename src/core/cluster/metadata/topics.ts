@@ -1,6 +1,6 @@
 import { assert } from "../../../base/assert.js";
 import { QuireError } from "../../../base/errors.js";
-import { REMOTING_LEVEL, ROCKETMQ_LEVEL } from "../../../base/feature-level.js";
+import { features, supports } from "../../../base/feature-level.js";
 import type { NodeId, ReplicaSetId } from "../../../base/ids.js";
 import { limits } from "../../../base/limits.js";
 import { topicNotFound } from "../../../base/refusals.js";
@@ -254,7 +254,7 @@ export class Topics implements MetadataSection {
     const assignments = [...existing, ...added];
     const settings = { ...topic.settings, ...command.settings, ...(kafkaConfigs && { kafkaConfigs }) };
     const grown = added.length > 0 &&
-      sections.featureLevel.level >= ROCKETMQ_LEVEL && {
+      supports(sections.featureLevel.level, features.rocketmq) && {
         originalPartitions: topic.originalPartitions ?? topic.partitions,
       };
     const updated: StoredTopic = {
@@ -286,7 +286,7 @@ export class Topics implements MetadataSection {
   #deleteWithCompanion(command: DeleteTopic, sections: MetadataSections): Applied<undefined> {
     const deleted = this.#delete(command, sections);
     const name = companionOf(command.name);
-    if (!this.#topics.has(name) || sections.featureLevel.level < REMOTING_LEVEL) return deleted;
+    if (!this.#topics.has(name) || !supports(sections.featureLevel.level, features.remoting)) return deleted;
     // A queue or a mapping from an earlier feature level can have such a name by chance.
     const { protocols } = sections;
     if (protocols.queuesOfTopic(name).some(({ ownsTopic }) => ownsTopic) || protocols.deletionRefusal(name))

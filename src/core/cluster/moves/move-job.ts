@@ -1,5 +1,5 @@
 import { toQuireError } from "../../../base/errors.js";
-import { OPERATIONS_LEVEL } from "../../../base/feature-level.js";
+import { features, supports } from "../../../base/feature-level.js";
 import type { NodeId, ReplicaSetId } from "../../../base/ids.js";
 import type { Timer } from "../../../base/ports.js";
 import { COORDINATOR_REPLICAS, INTERNAL_TOPICS } from "../../../base/topics/coordinator-topic.js";
@@ -70,7 +70,7 @@ export class MoveJob {
 
   #hasWork(): boolean {
     const { view, machine } = this.#options;
-    if (view.controller !== view.self || view.featureLevel < OPERATIONS_LEVEL) return false;
+    if (view.controller !== view.self || !supports(view, features.operations)) return false;
     return (
       machine.state.sections.topics.moving.size > 0 ||
       view.brokers().some(({ state }) => state === "leaving") ||

@@ -1,5 +1,5 @@
 import { unreachable } from "../../../base/assert.js";
-import { REBUILD_LEVEL } from "../../../base/feature-level.js";
+import { features, supports } from "../../../base/feature-level.js";
 import { formatDuration, plural } from "../../../base/text/format.js";
 import type { ClusterView } from "../view.js";
 import type { Absence } from "./absence.js";
@@ -40,7 +40,7 @@ export function describeAbsence(absence: Absence): { readonly summary: string; r
 }
 
 /**
- * Returns the absences to show. Below `REBUILD_LEVEL` the metadata has none, so they are derived from this broker's
+ * Returns the absences to show. Below `features.rebuild` the metadata has none, so they are derived from this broker's
  * links and its own `delayMs`. Without a controller the notes are out of date, and no rebuild can happen.
  */
 export function shownAbsences(
@@ -49,7 +49,7 @@ export function shownAbsences(
   delayMs: number,
 ): readonly Absence[] {
   if (view.controller === undefined) return [];
-  if (view.featureLevel >= REBUILD_LEVEL || delayMs === 0) return noted;
+  if (supports(view, features.rebuild) || delayMs === 0) return noted;
   const obstacles = [lowFeatureLevel(view.featureLevel)];
   return downBrokers(view)
     .filter(({ state }) => state === undefined)

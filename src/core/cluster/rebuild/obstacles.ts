@@ -1,5 +1,5 @@
 /** The texts of the obstacles to a rebuild. */
-import { REBUILD_LEVEL } from "../../../base/feature-level.js";
+import { features } from "../../../base/feature-level.js";
 import type { NodeId } from "../../../base/ids.js";
 import { plural } from "../../../base/text/format.js";
 import type { Obstacle } from "./absence.js";
@@ -33,7 +33,7 @@ export const cancelled = (nodeId: NodeId): Obstacle => ({
 
 export const lowFeatureLevel = (featureLevel: number): Obstacle => ({
   reason: "feature-level",
-  why: `a rebuild needs feature level ${REBUILD_LEVEL}, and the cluster has level ${featureLevel}`,
+  why: `a rebuild needs feature level ${features.rebuild.level}, and the cluster has level ${featureLevel}`,
   remedy: "Start or remove the broker, upgrade all brokers, and run `quire cluster upgrade`",
 });
 

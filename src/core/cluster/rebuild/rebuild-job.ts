@@ -1,5 +1,5 @@
 import { QuireError, toQuireError } from "../../../base/errors.js";
-import { REBUILD_LEVEL } from "../../../base/feature-level.js";
+import { features, supports } from "../../../base/feature-level.js";
 import type { NodeId, Term } from "../../../base/ids.js";
 import type { Timer } from "../../../base/ports.js";
 import { runSliced } from "../../../base/scheduler/sliced.js";
@@ -147,7 +147,7 @@ export class RebuildJob {
   async #check(): Promise<void> {
     const { view, delayMs } = this.#options;
     this.#leader.check();
-    if (view.featureLevel < REBUILD_LEVEL) return this.#log(shownAbsences(view, [], delayMs));
+    if (!supports(view, features.rebuild)) return this.#log(shownAbsences(view, [], delayMs));
     const situation = this.#situation();
     const counts = await this.#count();
     const due = [...counts].flatMap(([nodeId, count]) => (isDue({ ...count, delayMs }) ? nodeId : []));

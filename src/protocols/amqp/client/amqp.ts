@@ -1,8 +1,9 @@
 import { authorshipIn, type WithAuthorship } from "../../../base/access/authors.js";
 import { QuireError } from "../../../base/errors.js";
-import { AMQP_LIMITS_LEVEL, AMQP_RULES_LEVEL, USER_NOTES_LEVEL } from "../../../base/feature-level.js";
+import { type Feature, features } from "../../../base/feature-level.js";
 import type { ImportEntry, ImportOutcome } from "../../../base/import-entry.js";
 import { limits } from "../../../base/limits.js";
+import { requireFeature } from "../../../base/refusals.js";
 import { finish } from "../../../base/scheduler/sliced.js";
 import type { StatisticsPage } from "../../../client/admin/statistics-page.js";
 import { type CallLimits, type Calls, LIMIT_NAMES } from "../../../client/connection/calls.js";
@@ -13,7 +14,6 @@ import type { Init } from "../../../wire/messages/messages.js";
 import type { UnaryMethod } from "../../../wire/method.js";
 import { clusterService } from "../../../wire/services.js";
 import { amqpLimits } from "../model/amqp-limits.js";
-import { amqpNotEnabled } from "../model/amqp-refusals.js";
 import { amqpService } from "../model/amqp-rpcs.js";
 import { countOf, readDefinitions } from "../model/definitions-file.js";
 import { definitionsJson, lastingObjects, type ObjectLists } from "../model/definitions-json.js";
@@ -255,7 +255,7 @@ export class AmqpAdmin {
     if (!this.#options.maySendSecrets && file.users.some((user) => user.password !== "" || user.password_hash !== ""))
       throw plaintextError("a password hash");
     // An older broker would ignore the field, and create the users.
-    if (passwordsOnly) await this.#checkLevel("an import of only passwords", USER_NOTES_LEVEL, options);
+    if (passwordsOnly) await this.#checkLevel(features.userNotes, "an import of only passwords needs", options);
     const entries = new Map<string, ImportEntry>();
     let done = 0;
     for (const part of definitionsParts(file)) {
@@ -309,9 +309,9 @@ export class AmqpAdmin {
     restored: WithAuthorship = {},
   ): Promise<void> {
     if (object.kind === "vhost" && (object.spec.defaultQueueType ?? "classic") !== "classic")
-      await this.#checkLevel("a default queue type", AMQP_RULES_LEVEL, callLimits);
+      await this.#checkLevel(features.amqpRules, "a default queue type needs", callLimits);
     if (object.kind === "vhost" && hasDetails(object.spec))
-      await this.#checkLevel("a limit or description of a virtual host", AMQP_LIMITS_LEVEL, callLimits);
+      await this.#checkLevel(features.amqpLimits, "a limit or description of a virtual host needs", callLimits);
     await this.#change(
       amqpService.DeclareAmqpObject,
       { object: objectMessage(object), ...(attach && { attach }), ...restored },
@@ -321,8 +321,8 @@ export class AmqpAdmin {
 
   /** A broker of release 0.3.0 would ignore the newer fields of a virtual host. */
   async #checkLevel(
-    feature: string,
-    needed: number,
+    feature: Feature,
+    subject: string,
     { timeoutMs = this.#options.adminTimeoutMs, signal }: CallLimits,
   ): Promise<void> {
     const { metadata } = await this.#calls.call(
@@ -330,8 +330,7 @@ export class AmqpAdmin {
       { pageSize: 1 },
       { timeoutMs, ...(signal && { signal }) },
     );
-    const level = Math.max(1, metadata?.featureLevel ?? 0);
-    if (level < needed) throw amqpNotEnabled(level, feature, needed);
+    requireFeature(metadata?.featureLevel ?? 0, feature, subject);
   }
 
   async #all<Kind extends AmqpKind>(

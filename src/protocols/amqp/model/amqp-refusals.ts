@@ -1,16 +1,11 @@
 /** The refusals of AMQP requests. Their texts begin like those of RabbitMQ, because some clients search them. */
 import { QuireError } from "../../../base/errors.js";
-import { AMQP_LEVEL } from "../../../base/feature-level.js";
-import { levelNotReached } from "../../../base/refusals.js";
 import type { AmqpName } from "./topology.js";
 
 export const describeObject = (kind: "queue" | "exchange" | "policy", { vhost, name }: AmqpName): string =>
   `${kind} '${name}' in vhost '${vhost}'`;
 
 const detailsOf = ({ vhost, name }: AmqpName) => ({ details: { vhost, name } });
-
-export const amqpNotEnabled = (featureLevel: number, feature = "AMQP", needed = AMQP_LEVEL): QuireError =>
-  levelNotReached(feature, { needed, featureLevel });
 
 export const vhostNotFound = (vhost: string): QuireError =>
   new QuireError("VHOST_NOT_FOUND", `vhost ${vhost} not found`, { details: { vhost } });

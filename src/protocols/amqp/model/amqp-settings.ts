@@ -1,5 +1,5 @@
 /** The listener and the settings of AMQP. */
-import { AMQP_LEVEL } from "../../../base/feature-level.js";
+import { features } from "../../../base/feature-level.js";
 import { formerly } from "../../../base/settings/compatibility.js";
 import { address, choice, duration, text, yesOrNo } from "../../../base/settings/kinds.js";
 import {
@@ -17,7 +17,7 @@ export const AMQP_MANAGEMENT: ManagementPort = {
   key: "managementListen",
   path: "/api/",
   usualPort: 15_672,
-  featureLevel: AMQP_LEVEL,
+  featureLevel: features.amqp.level,
 };
 
 const settings = {
@@ -112,7 +112,7 @@ export const amqpSettings: ProtocolSettings = {
   name: "amqp",
   title: "AMQP",
   usualPort: 5672,
-  featureLevel: AMQP_LEVEL,
+  featureLevel: features.amqp.level,
   clientsFindLeaders: false,
   connectWith: (addresses) => addresses.map((address) => `amqp://${address}`).join(" "),
   management: AMQP_MANAGEMENT,

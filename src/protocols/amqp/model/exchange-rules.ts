@@ -1,6 +1,8 @@
 /** Checks the declarations of exchanges and their bindings. */
-import { HASH_EXCHANGES_LEVEL } from "../../../base/feature-level.js";
-import { amqpNotEnabled, describeObject, preconditionFailed } from "./amqp-refusals.js";
+
+import { features } from "../../../base/feature-level.js";
+import { requireFeature } from "../../../base/refusals.js";
+import { describeObject, preconditionFailed } from "./amqp-refusals.js";
 import { checkWeight, hashedBytesOf } from "./consistent-hash.js";
 import { checkSameArguments, checkSameProperty, shownField, typeNameOf } from "./equivalence.js";
 import { fieldOf, stringOf } from "./field-table.js";
@@ -38,8 +40,7 @@ export const isHashing = (spec: ExchangeSpec): boolean => routingTypeOf(spec) ==
 
 /** @throws QuireError FEATURE_LEVEL_UNSUPPORTED */
 export function checkExchangeLevel(spec: ExchangeSpec, featureLevel: number): void {
-  if (featureLevel < HASH_EXCHANGES_LEVEL && isHashing(spec))
-    throw amqpNotEnabled(featureLevel, "a consistent-hash exchange", HASH_EXCHANGES_LEVEL);
+  if (isHashing(spec)) requireFeature(featureLevel, features.hashExchanges);
 }
 
 /** Checks the declaration of an exchange that does not exist yet. @throws QuireError PRECONDITION_FAILED */

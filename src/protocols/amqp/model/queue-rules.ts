@@ -1,5 +1,5 @@
 /** Checks the declarations of queues, and derives their rules. Stored and temporary queues share these functions. */
-import { AMQP_DURABILITY_LEVEL } from "../../../base/feature-level.js";
+import { features, supports } from "../../../base/feature-level.js";
 import { amqpLimits } from "./amqp-limits.js";
 import { describeObject, preconditionFailed, queueLocked } from "./amqp-refusals.js";
 import { checkSameArguments, checkSameProperty, shownField } from "./equivalence.js";
@@ -40,7 +40,7 @@ export const belongsToClient = ({
 
 /** Whether a new queue lives in the memory of one broker. */
 export const isTemporary = (spec: AmqpQueueSpec, featureLevel: number): boolean =>
-  belongsToClient(spec) && (spec.exclusive || !spec.durable || featureLevel < AMQP_DURABILITY_LEVEL);
+  belongsToClient(spec) && (spec.exclusive || !spec.durable || !supports(featureLevel, features.amqpDurability));
 
 /**
  * Adds the default type of a virtual host to a declaration without a type. A queue that cannot have that type stays

@@ -19,7 +19,7 @@ import {
 } from "../../../api/validate.js";
 import { sumOf } from "../../../base/algorithms/sum-of.js";
 import type { CallContext } from "../../../base/call-context.js";
-import { AMQP_RULES_LEVEL } from "../../../base/feature-level.js";
+import { features, supports } from "../../../base/feature-level.js";
 import { limits } from "../../../base/limits.js";
 import { filterInTurns } from "../../../base/scheduler/long-lists.js";
 import type { Lane } from "../../../base/scheduler/scheduler.js";
@@ -130,7 +130,7 @@ const ENTRIES: Readonly<
     const queueRow = (queue: AmqpQueue): Row => {
       const { spec, kind, rules } = queue;
       const ttls =
-        kind === "stored" && edge.view.featureLevel >= AMQP_RULES_LEVEL
+        kind === "stored" && supports(edge.view, features.amqpRules)
           ? ttlPeriodsOf(rules, edge.time.now().latestMs)
           : [];
       const row = rowOf({ kind: "queue", spec }, () => queueMessage(describe(queue), !withoutStatus, ttls));

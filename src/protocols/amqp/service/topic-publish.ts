@@ -1,7 +1,7 @@
 /** Writes messages to the topic of a stored queue or a stream. */
 
 import { QuireError, toQuireError } from "../../../base/errors.js";
-import { FINE_PRIORITIES_LEVEL } from "../../../base/feature-level.js";
+import { features, supports } from "../../../base/feature-level.js";
 import { KIB, queueLimits } from "../../../base/limits.js";
 import { type JobOptions, NO_JOB_OPTIONS } from "../../../base/queues/job-options.js";
 import { compactionOf } from "../../../base/topics/cleanup.js";
@@ -155,7 +155,7 @@ function priorityOptions(
 ): Pick<JobOptions, "priority" | "demotion"> {
   // A topic with MQTT subscribers refuses priorities, and the declaration of a quorum queue has not asked for them.
   const wouldRefuse = rules.type === "quorum" && dataPlane.parts.subscribers?.guards(topic) === true;
-  return amqpConfig.exactPriorities && view.featureLevel >= FINE_PRIORITIES_LEVEL && !wouldRefuse
+  return amqpConfig.exactPriorities && supports(view, features.finePriorities) && !wouldRefuse
     ? exactLevelOf(priority, rules)
     : { priority: levelOf(priority, rules.priorityMax) };
 }

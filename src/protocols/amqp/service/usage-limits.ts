@@ -9,7 +9,7 @@ import { sumOf } from "../../../base/algorithms/sum-of.js";
 import { unreachable } from "../../../base/assert.js";
 import { countdown, ownCall } from "../../../base/call-context.js";
 import { toRefusal } from "../../../base/errors.js";
-import { AMQP_LIMITS_LEVEL } from "../../../base/feature-level.js";
+import { features } from "../../../base/feature-level.js";
 import { onCluster } from "../../../server/routing/needs.js";
 import type { AskBroker } from "../../../server/routing/peers/peer-call.js";
 import { amqpLimits } from "../model/amqp-limits.js";
@@ -42,7 +42,7 @@ export class UsageLimits {
     this.#routing = routing;
     this.#ask = routing.peers.defineForBrokers({
       kind: "amqp-usage",
-      featureLevel: AMQP_LIMITS_LEVEL,
+      feature: features.amqpLimits,
       writes: false,
       isFrequent: true,
       needs: () => [onCluster("describe")],

@@ -1,5 +1,6 @@
-import { AMQP_LEVEL } from "../../../base/feature-level.js";
+import { features } from "../../../base/feature-level.js";
 import type { Clock, Random } from "../../../base/ports.js";
+import { requireFeature } from "../../../base/refusals.js";
 import { majority } from "../../../base/topics/quorum-settings.js";
 import {
   candidatesFor,
@@ -10,7 +11,6 @@ import {
 import { isFit } from "../../../core/cluster/is-avoided.js";
 import type { SectionsAdmin } from "../../../core/cluster/section-info.js";
 import type { ClusterView, TopicSettings } from "../../../core/cluster/view.js";
-import { amqpNotEnabled } from "../model/amqp-refusals.js";
 import type { AmqpAdmin } from "./amqp-info.js";
 import { AmqpObjects } from "./amqp-objects.js";
 import { checkPolicyPattern } from "./policy-table.js";
@@ -30,7 +30,7 @@ export function amqpAdmin(options: Options): AmqpAdmin {
   return {
     changeAmqp: (command) =>
       operationsAdmin.changeSection(AmqpObjects, (topicDefaults) => {
-        if (view.featureLevel < AMQP_LEVEL) throw amqpNotEnabled(view.featureLevel);
+        requireFeature(view, features.amqp);
         // A pattern that does not compile would stop every broker that applies the command.
         if (command.kind === "set-policy") checkPolicyPattern(command.policy);
         if (command.kind !== "declare-amqp-queue") return command;

@@ -1,5 +1,5 @@
 import { type Author, authorsIn } from "../../../base/access/authors.js";
-import { ADOPTED_TOPICS_LEVEL, AMQP_RULES_LEVEL } from "../../../base/feature-level.js";
+import { features, supports } from "../../../base/feature-level.js";
 import { finish, type Sliced, visitEach } from "../../../base/scheduler/sliced.js";
 import type { MetadataChange } from "../../../core/cluster/metadata/metadata-change.js";
 import { type Applied, type ApplyContext, NO_CHANGE } from "../../../core/cluster/metadata/metadata-section.js";
@@ -80,7 +80,8 @@ function backlogTtls(
   topic: CreateAmqpQueue["topic"],
   { sections, acceptedTimeMs = 0 }: ApplyContext,
 ): readonly FormerTtl[] {
-  if ("topicId" in topic || topic.group === undefined || sections.featureLevel.level < AMQP_RULES_LEVEL) return [];
+  if ("topicId" in topic || topic.group === undefined || !supports(sections.featureLevel.level, features.amqpRules))
+    return [];
   return topic.ttls ?? ttlPeriodsOf(queueRulesOf(table), acceptedTimeMs);
 }
 
@@ -97,10 +98,9 @@ function rulesAfterPolicy({ sections, acceptedTimeMs = 0 }: ApplyContext) {
     const known = derived.get(policy)?.get(key);
     if (known !== undefined) return known;
     const after = queueRulesOf(table, policy);
-    const rules =
-      sections.featureLevel.level < AMQP_RULES_LEVEL
-        ? after
-        : withFormerTtls(after, ttlPeriodsOf(before, acceptedTimeMs));
+    const rules = !supports(sections.featureLevel.level, features.amqpRules)
+      ? after
+      : withFormerTtls(after, ttlPeriodsOf(before, acceptedTimeMs));
     derived.get(policy)?.set(key, rules);
     return rules;
   };
@@ -302,7 +302,7 @@ export class AmqpObjects implements ProtocolSection {
     }
     const changes: MetadataChange[] = [];
     this.#store.deleteBindingsOfVhost(name);
-    if (context.sections.featureLevel.level >= ADOPTED_TOPICS_LEVEL) {
+    if (supports(context.sections.featureLevel.level, features.adoptedTopics)) {
       // These come first, because they would keep the topics of the others.
       for (const queue of vhost.queues.values()) if (!queue.ownsTopic) changes.push(this.#deleteQueue(queue, context));
     }

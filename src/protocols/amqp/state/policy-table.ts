@@ -1,4 +1,4 @@
-import { AMQP_RULES_LEVEL } from "../../../base/feature-level.js";
+import { features, supports } from "../../../base/feature-level.js";
 import { describeObject, preconditionFailed } from "../model/amqp-refusals.js";
 import { type PolicyTarget, targetsOf } from "../model/policy-definition.js";
 import type { PolicySpec, RevisedPolicy } from "../model/topology.js";
@@ -16,7 +16,7 @@ export function checkPolicyPattern(policy: PolicySpec): void {
 
 /** Returns a policy as it is stored at a feature level. */
 export const revised = <Policy extends PolicySpec>(policy: Policy, featureLevel: number): Policy & RevisedPolicy =>
-  featureLevel < AMQP_RULES_LEVEL ? policy : { ...policy, followsRabbitMq: true };
+  !supports(featureLevel, features.amqpRules) ? policy : { ...policy, followsRabbitMq: true };
 
 interface Entry {
   readonly policy: PolicySpec;

@@ -1,7 +1,7 @@
 /** Creates, changes and deletes the topic and the queue group of a stored queue. */
 
 import { QuireError } from "../../../base/errors.js";
-import { ADOPTED_TOPICS_LEVEL, REMOTING_LEVEL } from "../../../base/feature-level.js";
+import { features, supports } from "../../../base/feature-level.js";
 import { queueNotFound, topicNotFound } from "../../../base/refusals.js";
 import { isCompanion } from "../../../base/topics/companion-topic.js";
 import type { MetadataChange } from "../../../core/cluster/metadata/metadata-change.js";
@@ -47,7 +47,7 @@ export function createStorage(
 ): Storage & { readonly change: MetadataChange } {
   const { topics, queues, featureLevel } = context.sections;
   const isReserved = (name: string): boolean =>
-    name === RESERVED_TOPIC || (featureLevel.level >= REMOTING_LEVEL && isCompanion(name));
+    name === RESERVED_TOPIC || (supports(featureLevel.level, features.remoting) && isCompanion(name));
   const name = topicNamesFor(queue, topic).find((each) => !topics.all.has(each) && !isReserved(each));
   if (name === undefined)
     throw new QuireError("CONFLICT", `the topic name for ${describeObject("queue", queue)} is taken; try again`, {
@@ -117,7 +117,7 @@ export function updateStorage(queue: StoredQueueInfo, before: QueueRules, contex
 
 export function deleteStorage({ topic, group, ownsTopic }: StoredQueueInfo, context: ApplyContext): MetadataChange {
   const { topics, queues, protocols, featureLevel } = context.sections;
-  const isAdopted = featureLevel.level >= ADOPTED_TOPICS_LEVEL && protocols.queuesOfTopic(topic).length > 0;
+  const isAdopted = supports(featureLevel.level, features.adoptedTopics) && protocols.queuesOfTopic(topic).length > 0;
   // A topic outlives its queue if another protocol needs it, or another queue has adopted it.
   if (ownsTopic && !isAdopted && protocols.deletionRefusal(topic) === undefined)
     return topics.commands["delete-topic"]({ kind: "delete-topic", name: topic }, context).change;

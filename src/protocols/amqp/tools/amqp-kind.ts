@@ -1,4 +1,4 @@
-import { AMQP_LEVEL } from "../../../base/feature-level.js";
+import { features, supports } from "../../../base/feature-level.js";
 import { namedThings } from "../../../base/text/named-things.js";
 import type { Quire } from "../../../client/index.js";
 import type { StateKind } from "../../../tools/state-kinds/state-kind.js";
@@ -33,7 +33,7 @@ export const amqpKind: StateKind = {
 };
 
 async function objectsOf(quire: Quire): Promise<Set<string>> {
-  if ((await quire.backupCalls()).featureLevel < AMQP_LEVEL) return new Set();
+  if (!supports(await quire.backupCalls(), features.amqp)) return new Set();
   const lists = await quire.amqp().storedObjects({});
   return new Set([
     ...lists.vhost.flatMap(({ name }) => (name === "/" ? [] : `virtual host ${name}`)),

@@ -1,6 +1,6 @@
 /** The listener and the settings of Kafka. */
 
-import { KAFKA_LEVEL } from "../../../base/feature-level.js";
+import { features } from "../../../base/feature-level.js";
 import { limits } from "../../../base/limits.js";
 import { duration, integer, yesOrNo } from "../../../base/settings/kinds.js";
 import {
@@ -41,7 +41,7 @@ export const kafkaSettings: ProtocolSettings = {
   name: "kafka",
   title: "Kafka",
   usualPort: 9092,
-  featureLevel: KAFKA_LEVEL,
+  featureLevel: features.kafka.level,
   clientsFindLeaders: true,
   connectWith: (addresses) => `bootstrap.servers=${addresses.join(",")}`,
   // Kafka creates missing topics by default, and its tutorials rely on that.

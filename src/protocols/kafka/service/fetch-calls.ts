@@ -1,8 +1,9 @@
 /** The requests with which brokers find out whether a fetch may begin a child of a growth. */
+
 import { SharedCalls } from "../../../base/algorithms/shared-calls.js";
 import { countdown, ownCall } from "../../../base/call-context.js";
 import { QuireError, toRefusal } from "../../../base/errors.js";
-import { HELD_FETCHES_LEVEL } from "../../../base/feature-level.js";
+import { features } from "../../../base/feature-level.js";
 import { KAFKA_GROUPS_PARTITIONS, KAFKA_GROUPS_TOPIC } from "../../../base/topics/coordinator-topic.js";
 import type { TopicPartition } from "../../../core/cluster/view.js";
 import { brokersOnly } from "../../../server/routing/needs.js";
@@ -42,7 +43,7 @@ const CLAIMS_MS_MAX = 2_500;
 export function defineFetchCalls(routing: Routing): FetchCalls {
   const { peers, view, clock } = routing;
   const positions = new FetchPositions(clock);
-  const row = { featureLevel: HELD_FETCHES_LEVEL, writes: false, needs: brokersOnly };
+  const row = { feature: features.heldFetches, writes: false, needs: brokersOnly };
   const askClaims = peers.defineForPartitions<ClaimsRequest, Claim[]>({
     ...row,
     kind: "kafka-claims",

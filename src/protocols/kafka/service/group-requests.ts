@@ -7,7 +7,7 @@ import type { Permission } from "../../../base/access/access.js";
 import { unreachable } from "../../../base/assert.js";
 import type { CallContext } from "../../../base/call-context.js";
 import { QuireError } from "../../../base/errors.js";
-import { KAFKA_LEVEL } from "../../../base/feature-level.js";
+import { features } from "../../../base/feature-level.js";
 import type { Offset } from "../../../base/ids.js";
 import { limits } from "../../../base/limits.js";
 import { metadataBehind } from "../../../base/refusals.js";
@@ -74,7 +74,7 @@ export const defineKafkaCalls = (routing: Routing): KafkaCalls => ({
   groups: routing.peers.defineForPartitions<KafkaGroupRequest, unknown>({
     kind: "kafka-groups",
     rpc: "transactions",
-    featureLevel: KAFKA_LEVEL,
+    feature: features.kafka,
     writes: ({ kind }) => kind === "delete" || kind === "reset",
     requestsPerCall: () => limits.offsetsPerRequest,
     answersAtATime: ANSWERS_AT_A_TIME,
@@ -83,7 +83,7 @@ export const defineKafkaCalls = (routing: Routing): KafkaCalls => ({
   }),
   ensureCoordinators: defineInternalTopic(routing, {
     kind: "create-group-coordinators",
-    featureLevel: KAFKA_LEVEL,
+    feature: features.kafka,
     name: KAFKA_GROUPS_TOPIC,
     partitions: KAFKA_GROUPS_PARTITIONS,
   }),

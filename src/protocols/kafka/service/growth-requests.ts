@@ -1,6 +1,6 @@
 import { countdown, ownCall } from "../../../base/call-context.js";
 import { QuireError, toRefusal } from "../../../base/errors.js";
-import { GROWTH_LEVEL, HELD_FETCHES_LEVEL } from "../../../base/feature-level.js";
+import { features, supports } from "../../../base/feature-level.js";
 import { isTopicName } from "../../../base/names.js";
 import { findWaits } from "../../../server/routing/find-waits.js";
 import { listOffsets } from "../../../server/routing/list-offsets.js";
@@ -15,7 +15,7 @@ export function growthRequests(routing: KafkaRouting): GrowthRequests {
   const call = () => ownCall(countdown(routing.clock, REQUEST_MS_MAX));
   return {
     get canHoldFetches() {
-      return routing.view.featureLevel >= HELD_FETCHES_LEVEL;
+      return supports(routing.view, features.heldFetches);
     },
     findFetches: routing.fetchCalls.findFetches,
     async findWaits(children, offsetOf) {
@@ -35,7 +35,7 @@ export function growthRequests(routing: KafkaRouting): GrowthRequests {
         : listed.map((each) => (each instanceof QuireError ? undefined : each.offset));
     },
     async catchUp(topic) {
-      if (routing.view.featureLevel < GROWTH_LEVEL || !isTopicName(topic)) return true;
+      if (!supports(routing.view, features.growth) || !isTopicName(topic)) return true;
       return (await confirmTopic(routing, topic, call()).catch(toRefusal)) === undefined;
     },
   };

@@ -2,8 +2,9 @@
 
 import { type CallContext, maySee } from "../../../base/call-context.js";
 import { QuireError } from "../../../base/errors.js";
-import { KAFKA_LEVEL } from "../../../base/feature-level.js";
+import { features, supports } from "../../../base/feature-level.js";
 import type { Offset } from "../../../base/ids.js";
+import { featureRefusal } from "../../../base/refusals.js";
 import { KAFKA_GROUPS_TOPIC } from "../../../base/topics/coordinator-topic.js";
 import { visibleSummary } from "../../../server/routing/describe-group.js";
 import type {
@@ -117,11 +118,8 @@ export async function resetKafkaOffsets(
 ): Promise<ResetResult[]> {
   const { group, partitions, positionOf, validateOnly } = reset;
   const { featureLevel } = routing.view;
-  if (featureLevel < KAFKA_LEVEL) {
-    const message =
-      `Kafka's groups need feature level ${KAFKA_LEVEL}, and the cluster has level ${featureLevel}; ` +
-      "upgrade all brokers, then run: quire cluster upgrade";
-    throw new QuireError("FEATURE_LEVEL_UNSUPPORTED", message, { details: { featureLevel: KAFKA_LEVEL } });
+  if (!supports(featureLevel, features.kafka)) {
+    throw featureRefusal(features.kafka, featureLevel);
   }
   await routing.kafkaCalls.ensureCoordinators(context);
   const queries = partitions.map((at) => ({ ...at, position: positionOf(at) }));

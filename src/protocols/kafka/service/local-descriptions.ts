@@ -1,6 +1,7 @@
 /** What the coordinator of Kafka's groups tells operators, in the shapes of Quire's own groups. */
+
 import { QuireError } from "../../../base/errors.js";
-import { EXACT_COPIES_LEVEL } from "../../../base/feature-level.js";
+import { features, supports } from "../../../base/feature-level.js";
 import { KIB, MIB } from "../../../base/limits.js";
 import type { PartitionWait } from "../../../base/topics/partition-wait.js";
 import type { TopicPartition } from "../../../core/cluster/view.js";
@@ -126,7 +127,7 @@ export function describeLocally(
 
 function metadataOf({ view, dataPlane }: Routing, groupId: string, at: TopicPartition): string {
   const id = view.partition(at)?.replicaSetId;
-  if (id === undefined || view.featureLevel < EXACT_COPIES_LEVEL) return "";
+  if (id === undefined || !supports(view, features.exactCopies)) return "";
   return kafkaGroupsOf(dataPlane).of(groupId).stored.groups.get(groupId)?.offsets.get(id)?.metadata ?? "";
 }
 

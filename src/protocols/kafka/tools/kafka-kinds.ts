@@ -1,4 +1,4 @@
-import { EXACT_COPIES_LEVEL, KAFKA_LEVEL } from "../../../base/feature-level.js";
+import { features, supports } from "../../../base/feature-level.js";
 import { namedThings } from "../../../base/text/named-things.js";
 import type { StateKind } from "../../../tools/state-kinds/state-kind.js";
 
@@ -20,20 +20,25 @@ const offsetMetadata: StateKind = {
   backup: {
     copied: "",
     find({ manifest, featureLevel }) {
-      if (featureLevel >= EXACT_COPIES_LEVEL) return [];
+      if (supports(featureLevel, features.exactCopies)) return [];
       const names = manifest.topics.flatMap(({ partitions }) =>
         partitions.flatMap(({ kafkaGroups = [] }) => kafkaGroups.map(({ group }) => group)),
       );
-      return namedThings(names, "Kafka group", `below feature level ${EXACT_COPIES_LEVEL}, any offset metadata of`);
+      return namedThings(
+        names,
+        "Kafka group",
+        `below feature level ${features.exactCopies.level}, any offset metadata of`,
+      );
     },
   },
   mirror: {
     copied: "",
     async find({ source, featureLevel, hasGroup }) {
-      if (featureLevel >= EXACT_COPIES_LEVEL) return [];
+      if (supports(featureLevel, features.exactCopies)) return [];
       const names = (await (await source.backupCalls()).kafkaGroups()).map(({ name }) => name).filter(hasGroup);
-      const [level, part] =
-        featureLevel < KAFKA_LEVEL ? [KAFKA_LEVEL, "the offsets"] : [EXACT_COPIES_LEVEL, "any offset metadata"];
+      const [level, part] = !supports(featureLevel, features.kafka)
+        ? [features.kafka.level, "the offsets"]
+        : [features.exactCopies.level, "any offset metadata"];
       return namedThings(names, "Kafka group", `below feature level ${level}, ${part} of`);
     },
   },

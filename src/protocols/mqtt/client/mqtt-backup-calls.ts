@@ -1,4 +1,4 @@
-import { MQTT_LEVEL } from "../../../base/feature-level.js";
+import { features, supports } from "../../../base/feature-level.js";
 import { type BackupClient, LeaderCalls } from "../../../client/backup/leader-calls.js";
 import type * as messages from "../../../wire/generated/messages.js";
 import type { Init } from "../../../wire/messages/messages.js";
@@ -23,7 +23,7 @@ export class MqttBackupCalls {
   /** Asks the controller first, because another broker may not know of the first use of MQTT yet. */
   async sources({ withCoordinators = false } = {}): Promise<messages.ListMqttSourcesResponse> {
     const { calls, cache } = this.#client.metadata;
-    if (cache.featureLevel < MQTT_LEVEL) return { version: 0, topics: [], coordinators: [] };
+    if (!supports(cache, features.mqtt)) return { version: 0, topics: [], coordinators: [] };
     return await calls.callAt(
       cache.address(cache.controllerNodeId),
       backupService.ListMqttSources,

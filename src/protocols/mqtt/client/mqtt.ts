@@ -1,5 +1,7 @@
 import { QuireError } from "../../../base/errors.js";
+import { features } from "../../../base/feature-level.js";
 import { limits } from "../../../base/limits.js";
+import { requireFeature } from "../../../base/refusals.js";
 import { shown } from "../../../base/shown.js";
 import { type CallLimits, type Calls, LIMIT_NAMES } from "../../../client/connection/calls.js";
 import type { ClientOptions } from "../../../client/options/connect-options.js";
@@ -18,7 +20,7 @@ import type {
   MqttSharedGroupDetail,
   MqttSummary,
 } from "../model/descriptions.js";
-import { type ChangedMappings, checkLevelsEnabled, type MappingTable, setsLevels } from "../model/mapping.js";
+import { type ChangedMappings, type MappingTable, setsLevels } from "../model/mapping.js";
 import { mqttService } from "../model/mqtt-rpcs.js";
 import { nameProblem } from "../model/names.js";
 import {
@@ -225,7 +227,7 @@ export class MqttAdmin {
     // A broker of release 0.3.0 would ignore the levels.
     if (request.mappings.some(setsLevels)) {
       const { metadata } = await this.#read(clusterService.GetMetadata, { pageSize: 1 }, callLimits);
-      checkLevelsEnabled(metadata?.featureLevel ?? 0);
+      requireFeature(metadata?.featureLevel ?? 0, features.mappingLevels);
     }
     const answer = await this.#change(mqttService.SetMqttMappings, request, callLimits);
     return { ...tableFrom(answer), isMovingRetained: answer.isMovingRetained };

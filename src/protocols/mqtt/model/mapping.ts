@@ -2,7 +2,6 @@
 
 import { partitionOfKey } from "../../../base/algorithms/murmur2.js";
 import { QuireError } from "../../../base/errors.js";
-import { MAPPING_LEVELS_LEVEL } from "../../../base/feature-level.js";
 import { mqttLimits } from "./mqtt-limits.js";
 import { covers, filterProblem, isShared, sizeProblem } from "./names.js";
 
@@ -116,15 +115,6 @@ export function checkLevels(filter: string, levels: readonly number[]): void {
   const last = filter.endsWith("#") ? mqttLimits.nameLevels : filter.split("/").length;
   if (levels.every((level, at) => Number.isInteger(level) && level > (levels[at - 1] ?? 0) && level <= last)) return;
   throw invalidMappings(`the levels of ${JSON.stringify(filter)} must be rising numbers from 1 to ${last}`);
-}
-
-/** @throws QuireError FEATURE_LEVEL_UNSUPPORTED */
-export function checkLevelsEnabled(featureLevel: number): void {
-  if (featureLevel >= MAPPING_LEVELS_LEVEL) return;
-  const message =
-    `the levels of a mapping need feature level ${MAPPING_LEVELS_LEVEL}, and the cluster has level ${featureLevel}; ` +
-    "upgrade all brokers, then run: quire cluster upgrade";
-  throw new QuireError("FEATURE_LEVEL_UNSUPPORTED", message, { details: { featureLevel: MAPPING_LEVELS_LEVEL } });
 }
 
 /** Whether a request gives a mapping levels. */

@@ -1,6 +1,7 @@
 /** The listener and the settings of MQTT. */
+
 import { isStoredName, STORED_NAMES } from "../../../base/access/access-names.js";
-import { MQTT_LEVEL } from "../../../base/feature-level.js";
+import { features } from "../../../base/feature-level.js";
 import { KIB, MIB } from "../../../base/limits.js";
 import { formerly } from "../../../base/settings/compatibility.js";
 import { bytes, choice, duration, integer, origins, text, yesOrNo } from "../../../base/settings/kinds.js";
@@ -196,7 +197,7 @@ export const mqttSettings: ProtocolSettings = {
   name: "mqtt",
   title: "MQTT",
   usualPort: 1883,
-  featureLevel: MQTT_LEVEL,
+  featureLevel: features.mqtt.level,
   clientsFindLeaders: false,
   connectWith: (addresses) => addresses.map((address) => `mqtt://${address}`).join(" "),
   contradictions: anonymousContradictions,

@@ -1,6 +1,7 @@
 /** The requests about MQTT that brokers send the controller. */
+
 import type { CallContext } from "../../../base/call-context.js";
-import { MQTT_LEVEL } from "../../../base/feature-level.js";
+import { features } from "../../../base/feature-level.js";
 import { MQTT_PARTITIONS, MQTT_TOPIC } from "../../../base/topics/coordinator-topic.js";
 import { defineInternalTopic, type EnsureTopic } from "../../../server/routing/internal-topics.js";
 import { onCluster } from "../../../server/routing/needs.js";
@@ -18,7 +19,7 @@ export interface MqttControllerCalls {
 
 export function defineMqttControllerCalls(routing: Routing): MqttControllerCalls {
   const { peers } = routing;
-  const shared = { to: "controller", featureLevel: MQTT_LEVEL } as const;
+  const shared = { to: "controller", feature: features.mqtt } as const;
   return {
     change: peers.define({
       kind: "change-mqtt",
@@ -36,7 +37,7 @@ export function defineMqttControllerCalls(routing: Routing): MqttControllerCalls
     }),
     ensureCoordinators: defineInternalTopic(routing, {
       kind: "create-mqtt-coordinators",
-      featureLevel: MQTT_LEVEL,
+      feature: features.mqtt,
       name: MQTT_TOPIC,
       partitions: MQTT_PARTITIONS,
     }),

@@ -1,11 +1,12 @@
 /** Imports the users of Mosquitto. It changes no password, and removes no role. */
+
 import { rolesField } from "../../../api/security/access-fields.js";
 import { count, refuseField } from "../../../api/validate.js";
 import { isStoredName, STORED_NAMES } from "../../../base/access/access-names.js";
 import type { CallContext } from "../../../base/call-context.js";
-import { MQTT_IMPORT_LEVEL } from "../../../base/feature-level.js";
+import { features } from "../../../base/feature-level.js";
 import type { ImportOutcome } from "../../../base/import-entry.js";
-import { levelNotReached } from "../../../base/refusals.js";
+import { requireFeature } from "../../../base/refusals.js";
 import { neverHadPassword, type SetUser } from "../../../core/cluster/access-info.js";
 import { changeAccess, newestAccess } from "../../../server/routing/access.js";
 import {
@@ -43,8 +44,7 @@ export async function importUsers(
   if (new Set(users.map(({ name }) => name)).size < users.length)
     refuseField("users", "has a name twice", "send each user once");
   const access = await newestAccess(routing);
-  if (view.featureLevel < MQTT_IMPORT_LEVEL)
-    throw levelNotReached("an import from Mosquitto", { needed: MQTT_IMPORT_LEVEL, featureLevel: view.featureLevel });
+  requireFeature(view, features.mqttImport, "an import from Mosquitto needs");
   const decided = await Promise.all(
     users.map(async (user, at) => ({
       formerRoles: [...access.rolesOf(user.name)],

@@ -4,14 +4,14 @@ import type { Edge } from "../../../api/edge.js";
 import { integer, offsetField, partitionNumber, refuseField, topicName } from "../../../api/validate.js";
 import { partitionOfKey } from "../../../base/algorithms/murmur2.js";
 import { type CallContext, maySee } from "../../../base/call-context.js";
-import { checkExactCopies } from "../../../base/check-exact-copies.js";
+import { features } from "../../../base/feature-level.js";
 import { copyLimits } from "../../../base/records/copied-batch.js";
+import { requireFeature } from "../../../base/refusals.js";
 import { MQTT_PARTITIONS } from "../../../base/topics/coordinator-topic.js";
 import type { TopicPartition } from "../../../core/cluster/view.js";
 import { checkReady } from "../../../server/routing/topics.js";
 import type * as messages from "../../../wire/generated/messages.js";
 import type { Empty, Init } from "../../../wire/messages/messages.js";
-import { checkMqttEnabled } from "../model/check-mqtt-enabled.js";
 import { mqttOf } from "../state/mappings/mqtt-mappings.js";
 import { checkPage } from "../state/sessions/backup/saved-rows.js";
 import * as retained from "./backup/retained-backup.js";
@@ -25,7 +25,7 @@ export async function listSources(
   context: CallContext,
 ): Promise<Init<messages.ListMqttSourcesResponse>> {
   checkReady(edge.view);
-  checkMqttEnabled(edge.view.featureLevel);
+  requireFeature(edge.view, features.mqtt);
   const coordinators = request.withCoordinators ? await edge.mqtt.backup.uses() : [];
   const { version, topics } = mqttOf(edge.view);
   return { version, topics: topics.filter(({ topic }) => maySee(context, "topic", topic)), coordinators };
@@ -48,7 +48,8 @@ export async function restoreRetained(
     from: offsetField(request.replay.from, "replay.from"),
     to: offsetField(request.replay.to, "replay.to"),
   };
-  if (request.onlyOffsets) checkExactCopies(edge.view, "the offsets of restored retained messages");
+  if (request.onlyOffsets)
+    requireFeature(edge.view, features.exactCopies, "the offsets of restored retained messages need");
   const skipped = request.records.length > 0 ? await retained.restoreRetained(edge, at, request.records, context) : 0;
   return {
     skipped,

@@ -4,12 +4,12 @@ import { integer, integerOr, refuseField } from "../../../api/validate.js";
 import { implied } from "../../../base/access/access.js";
 import { sumOf } from "../../../base/algorithms/sum-of.js";
 import type { CallContext } from "../../../base/call-context.js";
-import { MQTT_LEVEL } from "../../../base/feature-level.js";
+import { features, supports } from "../../../base/feature-level.js";
 import { limits, MIB } from "../../../base/limits.js";
+import { requireFeature } from "../../../base/refusals.js";
 import { shown } from "../../../base/shown.js";
 import { checkReady } from "../../../server/routing/topics.js";
 import type * as wire from "../../../wire/generated/messages.js";
-import { checkMqttEnabled } from "../model/check-mqtt-enabled.js";
 import { MQTT_ORDERS, MQTT_STATES, type MqttMessage } from "../model/descriptions.js";
 import type { StoredMessage } from "../model/message.js";
 import { bytesOfRecord, recordOfMessage } from "../model/message-record.js";
@@ -76,7 +76,7 @@ export async function listMqttRetained(
   const payloadBytesMax = integer(request.payloadBytesMax, "payload_bytes_max", 0, limits.largeBatchBytes) || undefined;
   let after: string | undefined = readToken(request.pageToken, /^\d+:\d+:/)?.input ?? "";
   checkReady(view);
-  if (view.featureLevel < MQTT_LEVEL) return {};
+  if (!supports(view, features.mqtt)) return {};
   const found: StoredMessage[] = [];
   for (
     let [reads, bytes] = [0, 0];
@@ -107,7 +107,7 @@ export async function deleteMqttRetained(
   { signal }: CallContext,
 ) {
   checkReady(view);
-  checkMqttEnabled(view.featureLevel);
+  requireFeature(view, features.mqtt);
   return { deleted: await mqtt.retained.delete(filter, signal) };
 }
 

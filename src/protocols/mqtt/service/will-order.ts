@@ -1,9 +1,10 @@
 /** Keeps the wills that a device has left under other client ids from following its "online". */
+
 import { hash } from "node:crypto";
 import { groupBy } from "../../../base/algorithms/group-by.js";
 import { type CallContext, countdown, ownCall } from "../../../base/call-context.js";
 import { QuireError } from "../../../base/errors.js";
-import { DEVICE_WILLS_LEVEL } from "../../../base/feature-level.js";
+import { features } from "../../../base/feature-level.js";
 import { metadataNotRead } from "../../../base/refusals.js";
 import { MQTT_TOPIC } from "../../../base/topics/coordinator-topic.js";
 import type { TopicPartition } from "../../../core/cluster/view.js";
@@ -58,7 +59,7 @@ export class WillOrder {
     this.#routing = routing;
     const shared = {
       to: ({ partition }: { readonly partition: number }): TopicPartition => ({ topic: MQTT_TOPIC, partition }),
-      featureLevel: DEVICE_WILLS_LEVEL,
+      feature: features.deviceWills,
       writes: false,
       isFrequent: true,
       needs: () => [onCluster("alter")],

@@ -1,7 +1,8 @@
 /** The choice of an import from Mosquitto to drop denied messages, as a kind of state. */
+
 import { InvariantError } from "../../../base/assert.js";
 import { QuireError } from "../../../base/errors.js";
-import { MQTT_IMPORT_LEVEL } from "../../../base/feature-level.js";
+import { features } from "../../../base/feature-level.js";
 import type { Quire } from "../../../client/index.js";
 import { choice, record, type ValueOf } from "../../../tools/cluster-file/format/shapes.js";
 import { may, type Section } from "../../../tools/cluster-file/sections/section.js";
@@ -28,7 +29,7 @@ const mqttDefaults: Section<ValueOf<typeof shape>> = {
   key: "mqttDefaults",
   description: "The choices that quire mqtt import makes for the cluster. They are never pruned.",
   shape,
-  featureLevel: MQTT_IMPORT_LEVEL,
+  featureLevel: features.mqttImport.level,
   toSeeAll: [may("describe", "cluster")],
   isRare: true,
   label: () => "dropping of denied MQTT messages",

@@ -1,7 +1,8 @@
 import { QuireError } from "../../../base/errors.js";
-import { MQTT_LEVEL } from "../../../base/feature-level.js";
+import { features } from "../../../base/feature-level.js";
 import { limits } from "../../../base/limits.js";
 import { checkTopicName } from "../../../base/names.js";
+import { requireFeature } from "../../../base/refusals.js";
 import type { Quire } from "../../../client/index.js";
 import { inlineYaml } from "../../../tools/cluster-file/format/inline-yaml.js";
 import { count, list, record, text, type ValueOf } from "../../../tools/cluster-file/format/shapes.js";
@@ -13,7 +14,7 @@ import {
   type Section,
 } from "../../../tools/cluster-file/sections/section.js";
 import { topicLabel, topics } from "../../../tools/cluster-file/sections/topics.js";
-import { checkLevels, checkLevelsEnabled, checkMappingFilters, DEFAULT_MQTT_TOPIC } from "../model/mapping.js";
+import { checkLevels, checkMappingFilters, DEFAULT_MQTT_TOPIC } from "../model/mapping.js";
 import { mqttLimits } from "../model/mqtt-limits.js";
 import { covers } from "../model/names.js";
 
@@ -41,7 +42,7 @@ export const mqttMappings: Section<Entry> = {
   key: "mqttMappings",
   description: "The Quire topics that hold MQTT topics. The first match wins.",
   shape,
-  featureLevel: MQTT_LEVEL,
+  featureLevel: features.mqtt.level,
   toSeeAll: [may("describe", "cluster")],
   refersTo: [topics],
   isOrdered: true,
@@ -65,7 +66,7 @@ export const mqttMappings: Section<Entry> = {
     return before === after ? differences : [...differences, { setting: "position", before, after }];
   },
   set({ wanted: { topic, partitions = 1, levels = [] }, found }, planning) {
-    if (levels.length > 0) checkLevelsEnabled(planning.featureLevel);
+    if (levels.length > 0) requireFeature(planning.featureLevel, features.mappingLevels);
     const label = topicLabel(topic);
     const available =
       planning.wanted(topics).get(label)?.partitions ?? planning.found(topics).get(label)?.partitions ?? 1;

@@ -1,5 +1,5 @@
 /** The listeners and the settings of RocketMQ. */
-import { REMOTING_LEVEL, ROCKETMQ_LEVEL } from "../../../base/feature-level.js";
+import { features } from "../../../base/feature-level.js";
 import { duration, integer, yesOrNo } from "../../../base/settings/kinds.js";
 import {
   type FurtherListener,
@@ -18,7 +18,7 @@ export const ROCKETMQ_REMOTING: FurtherListener = {
   name: "remoting",
   title: "RocketMQ Remoting",
   usualPort: 9876,
-  featureLevel: REMOTING_LEVEL,
+  featureLevel: features.remoting.level,
   clientsFindLeaders: false,
   connectWith: (addresses) => `NAMESRV_ADDR="${addresses.join(";")}"`,
 };
@@ -53,7 +53,7 @@ export const rocketmqSettings: ProtocolSettings = {
   name: "rocketmq",
   title: "RocketMQ",
   usualPort: 8081,
-  featureLevel: ROCKETMQ_LEVEL,
+  featureLevel: features.rocketmq.level,
   clientsFindLeaders: false,
   connectWith: (addresses) => `endpoints=${addresses.join(";")}`,
   // RocketMQ's clients have no call that creates a topic.

@@ -5,8 +5,9 @@ import type { Edge } from "../../../api/edge.js";
 import { decodePageToken, encodePageToken } from "../../../api/page-token.js";
 import { integer, integerOr, offsetField, oneOf, refuseField, required, topicName } from "../../../api/validate.js";
 import { type CallContext, maySee } from "../../../base/call-context.js";
+import { features } from "../../../base/feature-level.js";
 import { limits } from "../../../base/limits.js";
-import { checkJobFeaturesEnabled } from "../../../base/refusals.js";
+import { requireFeature } from "../../../base/refusals.js";
 import { checkReady } from "../../../server/routing/topics.js";
 import type * as backup from "../../../wire/generated/messages.js";
 import type * as messages from "../../../wire/generated/messages.js";
@@ -74,7 +75,7 @@ export async function exportHalfMessages(
 ): Promise<Init<backup.ExportHalfMessagesResponse>> {
   const at = parsePartition(required(request.partition, "partition"), "partition");
   const [capture, position] = [offsetField(request.capture, "capture"), offsetField(request.position, "position")];
-  checkJobFeaturesEnabled(edge.view, "half messages");
+  requireFeature(edge.view, features.jobFeatures, "half messages need");
   return await edge.dataPlane.parts.get(LocalHalfMessages).exportPage(at, capture, position);
 }
 
@@ -88,7 +89,7 @@ export async function restoreHalfMessages(
     number: offsetField(request.number, "number"),
     untilMs: integer(request.untilMs, "until_ms", 0, limits.timestampMsMax),
   };
-  checkJobFeaturesEnabled(edge.view, "half messages");
+  requireFeature(edge.view, features.jobFeatures, "half messages need");
   await edge.dataPlane.parts.get(LocalHalfMessages).restorePage(at, write);
   return {};
 }

@@ -2,11 +2,13 @@
  * Stores, decides and lists half messages through any broker. The callers check permissions. state/README.md has the
  * design.
  */
+
 import { createHash } from "node:crypto";
 import type { CallContext } from "../../../base/call-context.js";
 import { QuireError } from "../../../base/errors.js";
+import { features } from "../../../base/feature-level.js";
 import { checkTopicName } from "../../../base/names.js";
-import { checkJobFeaturesEnabled, topicNotFound } from "../../../base/refusals.js";
+import { requireFeature, topicNotFound } from "../../../base/refusals.js";
 import { compactionOf } from "../../../base/topics/cleanup.js";
 import type { TopicInfo } from "../../../core/cluster/view.js";
 import { checkRecords, encodeBatch, invalidField, sizeLimitsFor } from "../../../server/routing/encode-batch.js";
@@ -151,7 +153,7 @@ export async function listHalfMessages(
 function findTopic({ view, topicLookup }: RocketmqRouting, topic: string, context: CallContext): Promise<TopicInfo> {
   checkTopicName(topic);
   checkReady(view);
-  checkJobFeaturesEnabled(view, "half messages");
+  requireFeature(view, features.jobFeatures, "half messages need");
   return topicLookup.withNewest(
     [topic],
     context,

@@ -4,7 +4,7 @@ import type { Permission } from "../../../base/access/access.js";
 import { unreachable } from "../../../base/assert.js";
 import type { CallContext } from "../../../base/call-context.js";
 import { toQuireError } from "../../../base/errors.js";
-import { ROCKETMQ_LEVEL } from "../../../base/feature-level.js";
+import { features } from "../../../base/feature-level.js";
 import type { NodeId } from "../../../base/ids.js";
 import type { TopicPartition } from "../../../core/cluster/view.js";
 import { brokersOnly, onTopic } from "../../../server/routing/needs.js";
@@ -43,7 +43,7 @@ export const defineHalfCalls = (routing: RocketmqRouting): HalfCalls =>
   routing.peers.define({
     kind: "half-messages",
     rpc: "transactions",
-    featureLevel: ROCKETMQ_LEVEL,
+    feature: features.rocketmq,
     to: ({ request }) => request,
     writes: ({ request }) => request.kind !== "list",
     needs: ({ request }) => needs(request),

@@ -1,5 +1,5 @@
 /** Saves and restores half messages. The engine's capture of a partition's end also makes its leader keep them. */
-import { ROCKETMQ_LEVEL } from "../../../base/feature-level.js";
+import { features } from "../../../base/feature-level.js";
 import { namedThings } from "../../../base/text/named-things.js";
 import type { BackupPart, CapturedPart, PartRun, RestoreTarget } from "../../../tools/backup/backup-part.js";
 import { type CapturedTopic, placesOf } from "../../../tools/backup/capture.js";
@@ -27,7 +27,7 @@ export const halfMessagesPart: BackupPart = {
     }
     const files = topics.flatMap(({ source }) => halfFilesOf(source));
     if (files.length === 0) return { leftOut: [] };
-    await checkLevel(ROCKETMQ_LEVEL, "the backup has half messages, which need");
+    await checkLevel(features.rocketmq, "the backup has half messages, which need");
     for (const file of files) checkFile(halfKey(file), file);
     const restore = new HalfRestore(target);
     return {

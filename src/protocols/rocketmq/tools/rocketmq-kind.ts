@@ -1,4 +1,4 @@
-import { ROCKETMQ_LEVEL } from "../../../base/feature-level.js";
+import { features, supports } from "../../../base/feature-level.js";
 import { namedThings } from "../../../base/text/named-things.js";
 import type { Quire } from "../../../client/index.js";
 import type { StateKind } from "../../../tools/state-kinds/state-kind.js";
@@ -14,7 +14,7 @@ export const rocketmqKind: StateKind = {
 };
 
 async function halfMessagesIn(quire: Quire, hasTopic: (name: string) => boolean): Promise<string[]> {
-  if ((await quire.backupCalls()).featureLevel < ROCKETMQ_LEVEL) return [];
+  if (!supports(await quire.backupCalls(), features.rocketmq)) return [];
   const topics = (await quire.halfMessages().count()).topics.map(({ topic }) => topic);
   return namedThings(topics.filter(hasTopic), "topic", "the half messages of");
 }

@@ -1,5 +1,4 @@
-import { GROWTH_LEVEL } from "../../../base/feature-level.js";
-import { growthNotEnabled } from "../../../base/refusals.js";
+import { features } from "../../../base/feature-level.js";
 import type { FenceAnswer, FenceRequest } from "../../../core/broker/growth/fence-writer.js";
 import { onCluster } from "../needs.js";
 import type { Ask } from "../peers/peer-call.js";
@@ -11,8 +10,8 @@ export type AskFence = Ask<FenceRequest, FenceAnswer>;
 export const defineAskFence = ({ peers, dataPlane }: Pick<Routing, "peers" | "dataPlane">): AskFence =>
   peers.define({
     kind: "fence",
-    featureLevel: GROWTH_LEVEL,
-    notEnabled: growthNotEnabled,
+    feature: features.growth,
+    subject: features.growth.subject,
     to: (request: FenceRequest) => request,
     writes: false,
     isFrequent: true,

@@ -1,4 +1,4 @@
-import { REBUILD_LEVEL } from "../../../base/feature-level.js";
+import { features } from "../../../base/feature-level.js";
 import type { NodeId } from "../../../base/ids.js";
 import type { LocalView } from "../../../core/cluster/local-view.js";
 import type { Contact } from "../../../core/cluster/rebuild/count-absence.js";
@@ -17,7 +17,7 @@ export const defineContacts = (
 ): AskBroker<ContactsRequest, readonly Contact[]> =>
   peers.defineForBrokers<ContactsRequest, readonly Contact[]>({
     kind: "contacts",
-    featureLevel: REBUILD_LEVEL,
+    feature: features.rebuild,
     writes: false,
     needs: brokersOnly,
     answer: ({ about }) =>

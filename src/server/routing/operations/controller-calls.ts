@@ -3,16 +3,8 @@
  */
 
 import type { Permission } from "../../../base/access/access.js";
-import {
-  ATOMIC_EDITS_LEVEL,
-  COMPATIBILITY_LEVEL,
-  DESCRIBE_QUORUM_LEVEL,
-  ISSUED_IDS_LEVEL,
-  OPERATIONS_LEVEL,
-  TIERS_LEVEL,
-} from "../../../base/feature-level.js";
+import { features } from "../../../base/feature-level.js";
 import type { NodeId } from "../../../base/ids.js";
-import { levelNotReached, operationsNotEnabled } from "../../../base/refusals.js";
 import { runSliced } from "../../../base/scheduler/sliced.js";
 import type { AttachRequest } from "../../../base/topics/stored-topics.js";
 import type { BrokerState, RemovalOptions } from "../../../core/cluster/broker-info.js";
@@ -36,7 +28,7 @@ export interface TopicVersion {
   readonly queuesVersion: number;
 }
 
-const operation = { to: "controller", featureLevel: OPERATIONS_LEVEL, notEnabled: operationsNotEnabled } as const;
+const operation = { to: "controller", feature: features.operations, subject: features.operations.subject } as const;
 const alters = { writes: true, needs: (): Permission[] => [onCluster("alter")] };
 const describes = { writes: false, needs: (): Permission[] => [onCluster("describe")] };
 /** The asking broker only compares the answer with its cluster view. The caller never sees it. */
@@ -62,9 +54,8 @@ function brokerCalls(routing: Routing) {
     setCompatibility: peers.define({
       kind: "set-compatibility",
       to: "controller",
-      featureLevel: COMPATIBILITY_LEVEL,
-      notEnabled: (featureLevel) =>
-        levelNotReached("a stored compatibility", { needed: COMPATIBILITY_LEVEL, featureLevel }),
+      feature: features.compatibility,
+      subject: features.compatibility.subject,
       ...alters,
       answer: ({ release }: { readonly release: string }) => admin.setCompatibility(release),
     }),
@@ -125,7 +116,7 @@ function moveCalls(routing: Routing) {
 
 function storeCalls(routing: Routing) {
   const { peers } = routing;
-  const store = { to: "controller", featureLevel: TIERS_LEVEL, ...alters } as const;
+  const store = { to: "controller", feature: features.tiers, ...alters } as const;
   return {
     describeStore: peers.define({
       kind: "describe-store",
@@ -149,7 +140,7 @@ function metadataCalls(routing: Routing) {
     editTopic: peers.define({
       kind: "edit-topic",
       to: "controller",
-      featureLevel: ATOMIC_EDITS_LEVEL,
+      feature: features.atomicEdits,
       writes: true,
       needs: ({ name }) => [onTopic("alter", name)],
       answer: async ({
@@ -163,7 +154,7 @@ function metadataCalls(routing: Routing) {
     describeQuorum: peers.define({
       kind: "describe-quorum",
       to: "controller",
-      featureLevel: DESCRIBE_QUORUM_LEVEL,
+      feature: features.describeQuorum,
       ...describes,
       answer: () => operationsAdmin.describeQuorum(),
     }),
@@ -199,7 +190,7 @@ function metadataCalls(routing: Routing) {
     hasIssued: peers.define({
       kind: "issued-ids",
       to: "controller",
-      featureLevel: ISSUED_IDS_LEVEL,
+      feature: features.issuedIds,
       ...compares,
       answer: (ids: IssuedIds): boolean => {
         checkController(routing);

@@ -1,8 +1,8 @@
 /** The controller's part of the requests that start, list and cancel moves. */
 
-import { OPERATIONS_LEVEL } from "../../../base/feature-level.js";
+import { features } from "../../../base/feature-level.js";
 import type { NodeId } from "../../../base/ids.js";
-import { metadataNotRead, operationsNotEnabled } from "../../../base/refusals.js";
+import { metadataNotRead, requireFeature } from "../../../base/refusals.js";
 import type { MoveProgress, MoveRequest, MovesAdmin } from "../../../core/cluster/move-info.js";
 import type { ClusterView, TopicPartition } from "../../../core/cluster/view.js";
 import type { OperationsAdmin } from "./operations-admin.js";
@@ -102,5 +102,5 @@ export async function cancelMoves(
 /** @throws QuireError NOT_READY, FEATURE_LEVEL_UNSUPPORTED */
 export function checkOperationsEnabled(view: ClusterView): void {
   if (!view.ready) throw metadataNotRead(view.self);
-  if (view.featureLevel < OPERATIONS_LEVEL) throw operationsNotEnabled(view.featureLevel);
+  requireFeature(view, features.operations);
 }

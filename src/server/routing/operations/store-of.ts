@@ -1,6 +1,6 @@
 import { QuireError } from "../../../base/errors.js";
-import { TIERS_LEVEL } from "../../../base/feature-level.js";
-import { tiersNotEnabled } from "../../../base/refusals.js";
+import { features } from "../../../base/feature-level.js";
+import { requireFeature } from "../../../base/refusals.js";
 import type { StoreAdmin } from "../../../base/topics/stored-topics.js";
 import type { ClusterView } from "../../../core/cluster/view.js";
 import type { Routing } from "../routing.js";
@@ -9,7 +9,7 @@ import { checkReady } from "../topics.js";
 /** @throws QuireError NOT_READY, FEATURE_LEVEL_UNSUPPORTED */
 export function checkTiersEnabled(view: ClusterView): void {
   checkReady(view);
-  if (view.featureLevel < TIERS_LEVEL) throw tiersNotEnabled(view.featureLevel);
+  requireFeature(view, features.tiers);
 }
 
 /** @throws QuireError PRECONDITION_FAILED */

@@ -1,7 +1,9 @@
 /** The rows that define requests between brokers. Requests and answers are plain data, and travel as JSON. */
+
 import type { Permission } from "../../../base/access/access.js";
 import type { CallContext } from "../../../base/call-context.js";
 import type { QuireError } from "../../../base/errors.js";
+import { type Feature } from "../../../base/feature-level.js";
 import type { NodeId } from "../../../base/ids.js";
 import type { TopicPartition } from "../../../core/cluster/view.js";
 
@@ -21,20 +23,17 @@ export interface BrokerCall<Request, Answer> {
    * Only released kinds name their RPC. Default: `operations`, whose requests also need a cluster view that is ready.
    */
   readonly rpc?: PeerRpc;
-  /**
-   * The level from which all brokers know the kind. Only the sender checks it, because the view of the receiver may
-   * lag.
-   */
-  readonly featureLevel: number;
-  /** Replaces the general refusal below that level. */
-  readonly notEnabled?: (featureLevel: number) => QuireError;
+  /** With it, all brokers know the kind. Only the sender checks it, because the view of the receiver may lag. */
+  readonly feature: Feature;
+  /** Begins the refusal in a cluster without the feature. Default: it names the kind. */
+  readonly subject?: string | undefined;
   /**
    * Whether a repetition can change something. Such a request is sent once, and a lost answer is
    * `WRITE_OUTCOME_UNKNOWN`.
    */
   readonly writes: boolean | ((request: Request) => boolean);
   /**
-   * From `LINE_CALLS_LEVEL` on, a broker's own requests of this kind travel over a line instead of an RPC. Only for
+   * From `features.lineCalls` on, a broker's own requests of this kind travel over a line instead of an RPC. Only for
    * small requests and answers, because all of them share one pipe. A refusal loses its `retryAfterMs` and `fields`.
    */
   readonly isFrequent?: true;

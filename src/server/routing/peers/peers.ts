@@ -3,10 +3,10 @@ import { assert, InvariantError } from "../../../base/assert.js";
 import type { OpenBytePipe, PipeRpc } from "../../../base/byte-pipe.js";
 import type { CallContext } from "../../../base/call-context.js";
 import { QuireError, toRefusal } from "../../../base/errors.js";
-import { LINE_CALLS_LEVEL } from "../../../base/feature-level.js";
+import { features, supports } from "../../../base/feature-level.js";
 import type { NodeId } from "../../../base/ids.js";
 import type { Clock } from "../../../base/ports.js";
-import { metadataNotRead } from "../../../base/refusals.js";
+import { featureRefusal, metadataNotRead } from "../../../base/refusals.js";
 import type { BrokerInfo, ClusterView, TopicPartition } from "../../../core/cluster/view.js";
 import type { Forwarder } from "../forwarder.js";
 import { mapSome } from "../map-some.js";
@@ -37,7 +37,7 @@ export interface PeersOptions {
 
 /** The part of a row that serves other brokers. */
 type Served<Request> = Pick<BrokerCall<Request, unknown>, "needs" | "queueId" | "answer">;
-type Named = Pick<BrokerCall<never, unknown>, "kind" | "rpc" | "featureLevel" | "notEnabled">;
+type Named = Pick<BrokerCall<never, unknown>, "kind" | "rpc" | "feature" | "subject">;
 type Remote = { readonly broker: RemoteBroker; readonly nodeId: NodeId };
 
 /**
@@ -221,7 +221,7 @@ export class Peers {
   ): Promise<unknown> {
     const { view, clock } = this.#options;
     const [rpc, request] = [rpcOf(row), { kind: row.kind, ...fields }];
-    return isFrequent && isOwn(call) && view.featureLevel >= LINE_CALLS_LEVEL
+    return isFrequent && isOwn(call) && supports(view, features.lineCalls)
       ? askOverLine({ dial: this.#dialCall, clock }, nodeId, { rpc, request }, call)
       : broker.ask(rpc, request);
   }
@@ -244,9 +244,9 @@ export class Peers {
 
   #checkEnabled(row: Named): void {
     const { self, ready, featureLevel } = this.#options.view;
-    const isEnabled = featureLevel >= row.featureLevel;
+    const isEnabled = supports(featureLevel, row.feature);
     if (!ready && (!isEnabled || rpcOf(row) === "operations")) throw metadataNotRead(self);
-    if (!isEnabled) throw row.notEnabled?.(featureLevel) ?? notEnabled(row, featureLevel);
+    if (!isEnabled) throw featureRefusal(row.feature, featureLevel, row.subject ?? `the request ${row.kind} needs`);
   }
 }
 
@@ -265,11 +265,4 @@ const isOwn = ({ caller, permissions }: CallContext): boolean =>
 function refusedOutcome(thrown: unknown): Outcome {
   if (toRefusal(thrown).cause instanceof InvariantError) throw thrown;
   return toOutcome(thrown);
-}
-
-function notEnabled({ kind, featureLevel }: Named, present: number): QuireError {
-  const message =
-    `the request ${kind} needs feature level ${featureLevel}, and the cluster has level ${present}; ` +
-    "upgrade all brokers, then run: quire cluster upgrade";
-  return new QuireError("FEATURE_LEVEL_UNSUPPORTED", message, { details: { featureLevel } });
 }

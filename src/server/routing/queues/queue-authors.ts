@@ -1,8 +1,9 @@
 /** Records and checks the users on whose behalf brokers write dead letters and the occurrences of schedules. */
+
 import { implied, type Permission } from "../../../base/access/access.js";
 import type { CallContext } from "../../../base/call-context.js";
 import type { QuireError } from "../../../base/errors.js";
-import { AUTHORS_LEVEL } from "../../../base/feature-level.js";
+import { features, supports } from "../../../base/feature-level.js";
 import { defaultQueueSettings } from "../../../base/queues/queue-settings.js";
 import type { QueueCommand, QueueGroupInfo, ScheduleInfo } from "../../../core/cluster/queue-info.js";
 import type { Routing } from "../routing.js";
@@ -37,7 +38,7 @@ export function withAuthors(
   command: QueueCommand,
   { caller }: CallContext,
 ): QueueCommand {
-  if (view.featureLevel < AUTHORS_LEVEL || namesAuthors(command)) return command;
+  if (!supports(view, features.authors) || namesAuthors(command)) return command;
   const authors = authorRights.authorsFor(caller);
   if (command.kind === "set-schedule") return { ...command, authors };
   if (command.kind !== "configure-queue") return command;

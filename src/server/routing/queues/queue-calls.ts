@@ -3,9 +3,8 @@
 import type { Permission } from "../../../base/access/access.js";
 import { unreachable } from "../../../base/assert.js";
 import type { CallContext } from "../../../base/call-context.js";
-import { GROWTH_LEVEL, JOB_FEATURES_LEVEL, QUEUES_LEVEL, ROCKETMQ_LEVEL } from "../../../base/feature-level.js";
+import { features } from "../../../base/feature-level.js";
 import type { PrioritySet } from "../../../base/queues/priority-share.js";
-import { queuesNotEnabled } from "../../../base/refusals.js";
 import { COMPANION_GROUP } from "../../../base/topics/companion-topic.js";
 import type { FlowRequest } from "../../../core/broker/queues/flows/flows-port.js";
 import { answerRequest } from "../../../core/broker/queues/partition-requests.js";
@@ -55,7 +54,7 @@ interface ReportRequest {
   readonly versionMin?: number;
 }
 
-const QUEUES = { rpc: "queues", featureLevel: QUEUES_LEVEL, notEnabled: queuesNotEnabled } as const;
+const QUEUES = { rpc: "queues", feature: features.queues, subject: features.queues.subject } as const;
 
 /** The requests that change nothing, or nothing more when they are repeated. */
 const REPEATABLE: ReadonlySet<keyof PartitionRequests> = new Set([
@@ -98,7 +97,7 @@ function controllerCalls(routing: Routing) {
     permits: peers.define({
       kind: "permits",
       ...toController,
-      featureLevel: JOB_FEATURES_LEVEL,
+      feature: features.jobFeatures,
       needs: brokersOnly,
       answer: ({ group, reports }: { readonly group: number; readonly reports: readonly TenantReport[] }) =>
         queues.allocatePermits(queuesAdmin.controllerTerm(), group, reports),
@@ -126,7 +125,7 @@ function leaderCalls(routing: Routing) {
     flows: peers.define<{ readonly request: FlowRequest }, unknown>({
       kind: "flows",
       rpc: "queues",
-      featureLevel: JOB_FEATURES_LEVEL,
+      feature: features.jobFeatures,
       // Every request can be repeated.
       writes: false,
       to: ({ request }) => request,
@@ -137,7 +136,7 @@ function leaderCalls(routing: Routing) {
     relatives: peers.define<{ readonly request: RelativeRequest }, unknown>({
       kind: "relatives",
       rpc: "queues",
-      featureLevel: GROWTH_LEVEL,
+      feature: features.growth,
       writes: false,
       to: ({ request }) => request,
       needs: brokersOnly,
@@ -154,7 +153,7 @@ function brokerCalls(routing: Routing) {
     queueId: ({ group }: { readonly group: number }) => group,
     needs: ({ group }: { readonly group: number }) => onJobs("read", queueOf(routing, group), routing),
   };
-  const ofPollers = { rpc: "queues", featureLevel: ROCKETMQ_LEVEL, writes: false, needs: brokersOnly } as const;
+  const ofPollers = { rpc: "queues", feature: features.rocketmq, writes: false, needs: brokersOnly } as const;
   return {
     report: peers.defineForBrokers<ReportRequest, readonly QueueReport[]>({
       kind: "report",
@@ -194,7 +193,7 @@ function brokerCalls(routing: Routing) {
     wait: peers.defineForBrokers({
       kind: "wait",
       rpc: "queues",
-      featureLevel: JOB_FEATURES_LEVEL,
+      feature: features.jobFeatures,
       writes: false,
       needs: ({ group }) => toListJobs(queueOf(routing, group)),
       answer: (request: JobsWait & { readonly group: number }, { signal }: CallContext) =>

@@ -1,25 +1,14 @@
 /** Creates, finds, describes and changes queue groups through any broker. */
+
 import { type CallContext, countdown } from "../../../base/call-context.js";
-import { QuireError } from "../../../base/errors.js";
-import {
-  ABANDONED_QUEUES_LEVEL,
-  FILTERS_LEVEL,
-  JOB_FEATURES_LEVEL,
-  QUEUES_LEVEL,
-} from "../../../base/feature-level.js";
+import { features, supports } from "../../../base/feature-level.js";
 import { compileFilter } from "../../../base/filters/compile-filter.js";
 import { normalFilter } from "../../../base/filters/filter.js";
 import type { NodeId } from "../../../base/ids.js";
 import { queueLimits } from "../../../base/limits.js";
 import { hasTenantLimits } from "../../../base/queues/queue-settings.js";
 import { TENANT_DEFAULTS } from "../../../base/queues/tenant-limits.js";
-import {
-  filtersNotEnabled,
-  jobFeaturesNotEnabled,
-  metadataBehind,
-  queueNotFound,
-  queuesNotEnabled,
-} from "../../../base/refusals.js";
+import { featureRefusal, metadataBehind, queueNotFound, requireFeature } from "../../../base/refusals.js";
 import { sumReports } from "../../../core/broker/queues/queue-report.js";
 import type { QueueReport } from "../../../core/broker/queues/queues-port.js";
 import type { ConfigureQueue, QueueChange, QueueCommand, QueueGroupInfo } from "../../../core/cluster/queue-info.js";
@@ -44,7 +33,7 @@ export async function changeQueues(
 ): Promise<QueueChange> {
   const { view } = routing;
   checkReady(view);
-  if (view.featureLevel < QUEUES_LEVEL) throw queuesNotEnabled(view.featureLevel);
+  requireFeature(view, features.queues);
   const change = await routing.queueCalls.change({ command }, context);
   const isVisible = (): boolean => routing.queues.view.version >= change.version;
   if (!isVisible())
@@ -93,8 +82,8 @@ function withCheckedFilter({ view }: Routing, request: Omit<ConfigureQueue, "kin
   if (given === undefined) return request;
   checkReady(view);
   const filter = normalFilter(given);
-  if (view.featureLevel < FILTERS_LEVEL) {
-    if (filter !== undefined) throw filtersNotEnabled(view.featureLevel);
+  if (!supports(view, features.filters)) {
+    if (filter !== undefined) throw featureRefusal(features.filters, view.featureLevel);
     return { ...request, settings: others };
   }
   if (filter !== undefined) compileFilter(filter, "settings.filter");
@@ -104,8 +93,9 @@ function withCheckedFilter({ view }: Routing, request: Omit<ConfigureQueue, "kin
 /** @throws QuireError FEATURE_LEVEL_UNSUPPORTED, NOT_READY */
 function withTenantLimits({ view }: Routing, request: Omit<ConfigureQueue, "kind">): Omit<ConfigureQueue, "kind"> {
   checkReady(view);
-  if (view.featureLevel >= JOB_FEATURES_LEVEL) return request;
-  if (hasTenantLimits(request.settings)) throw jobFeaturesNotEnabled(view.featureLevel, "limits for each tenant");
+  if (supports(view, features.jobFeatures)) return request;
+  if (hasTenantLimits(request.settings))
+    throw featureRefusal(features.jobFeatures, view.featureLevel, "limits for each tenant need");
   return {
     ...request,
     settings: Object.fromEntries(Object.entries(request.settings).filter(([name]) => !(name in TENANT_DEFAULTS))),
@@ -140,7 +130,7 @@ function withAbandonment(
   { permissions }: CallContext,
 ): Omit<ConfigureQueue, "kind"> {
   checkReady(view);
-  if (view.featureLevel >= ABANDONED_QUEUES_LEVEL) {
+  if (supports(view, features.abandonedQueues)) {
     const mayKeep = permissions?.allows({ operation: "alter", resource: "topic", name: request.topic }) ?? true;
     return mayKeep
       ? request
@@ -148,12 +138,7 @@ function withAbandonment(
   }
   const { abandonAfterMs = 0, ...settings } = request.settings;
   if (abandonAfterMs === 0) return { ...request, settings };
-  throw new QuireError(
-    "FEATURE_LEVEL_UNSUPPORTED",
-    `abandoning a queue group needs feature level ${ABANDONED_QUEUES_LEVEL}, ` +
-      `and the cluster has level ${view.featureLevel}; upgrade all brokers, then run: quire cluster upgrade`,
-    { details: { featureLevel: ABANDONED_QUEUES_LEVEL } },
-  );
+  throw featureRefusal(features.abandonedQueues, view.featureLevel);
 }
 
 /**

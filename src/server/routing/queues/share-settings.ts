@@ -1,9 +1,9 @@
 /** Reads and changes the settings of Kafka's share groups through any broker. */
+
 import { type CallContext, ownCall } from "../../../base/call-context.js";
-import { QuireError } from "../../../base/errors.js";
-import { SHARE_GROUPS_LEVEL } from "../../../base/feature-level.js";
+import { features } from "../../../base/feature-level.js";
 import { SHARE_DEFAULTS, type ShareSettings, type ShareSettingsChange } from "../../../base/queues/share-settings.js";
-import { metadataNotRead } from "../../../base/refusals.js";
+import { metadataNotRead, requireFeature } from "../../../base/refusals.js";
 import type { Routing } from "../routing.js";
 import { checkReady } from "../topics.js";
 import { changeQueues } from "./queue-groups.js";
@@ -11,13 +11,7 @@ import { changeQueues } from "./queue-groups.js";
 /** @throws QuireError FEATURE_LEVEL_UNSUPPORTED, NOT_READY */
 export function checkShareLevel({ view }: Routing): void {
   checkReady(view);
-  if (view.featureLevel >= SHARE_GROUPS_LEVEL) return;
-  throw new QuireError(
-    "FEATURE_LEVEL_UNSUPPORTED",
-    `share groups need feature level ${SHARE_GROUPS_LEVEL}, and the cluster has level ${view.featureLevel}; ` +
-      "upgrade all brokers, then run: quire cluster upgrade",
-    { details: { featureLevel: SHARE_GROUPS_LEVEL } },
-  );
+  requireFeature(view, features.shareGroups);
 }
 
 export const shareSettingsOf = ({ queues }: Routing, name: string): ShareSettings => ({

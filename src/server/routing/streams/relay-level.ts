@@ -1,5 +1,5 @@
-import { RELAY_LEVEL } from "../../../base/feature-level.js";
-import { relayNotEnabled } from "../../../base/refusals.js";
+import { features } from "../../../base/feature-level.js";
+import { requireFeature } from "../../../base/refusals.js";
 import type { ClusterView } from "../../../core/cluster/view.js";
 import { checkReady } from "../topics.js";
 
@@ -10,5 +10,5 @@ import { checkReady } from "../topics.js";
  */
 export function checkRelayLevel(view: ClusterView): void {
   checkReady(view);
-  if (view.featureLevel < RELAY_LEVEL) throw relayNotEnabled(view.featureLevel);
+  requireFeature(view, features.relay);
 }

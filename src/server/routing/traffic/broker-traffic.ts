@@ -1,6 +1,7 @@
 /** Reports the writers and readers of a topic that this broker knows. */
+
 import { murmur2 } from "../../../base/algorithms/murmur2.js";
-import { TOPIC_TRAFFIC_LEVEL } from "../../../base/feature-level.js";
+import { features } from "../../../base/feature-level.js";
 import type { Clock } from "../../../base/ports.js";
 import type { Lane } from "../../../base/scheduler/scheduler.js";
 import { runSliced, type Sliced, scan } from "../../../base/scheduler/sliced.js";
@@ -78,7 +79,7 @@ export class BrokerTraffic {
     this.#options = options;
     this.book = new TrafficBook(options);
     // Brokers ask for themselves, and filter the answers for their caller.
-    const row = { featureLevel: TOPIC_TRAFFIC_LEVEL, writes: false, needs: () => [onCluster("alter")] };
+    const row = { feature: features.topicTraffic, writes: false, needs: () => [onCluster("alter")] };
     this.askMembers = options.peers.defineForBrokers({
       ...row,
       kind: "group-clients",

@@ -1,7 +1,8 @@
 /** Collects the reports of all brokers on the clients of a topic, and selects the parties that an answer names. */
+
 import { groupBy } from "../../../base/algorithms/group-by.js";
 import { type CallContext, countdown, ownCall } from "../../../base/call-context.js";
-import { TOPIC_TRAFFIC_LEVEL } from "../../../base/feature-level.js";
+import { features, supports } from "../../../base/feature-level.js";
 import type { NodeId } from "../../../base/ids.js";
 import { connectionLimits } from "../../../base/limits.js";
 import { type PartyName, partyKey, type TopicParty } from "../../../base/traffic/topic-traffic.js";
@@ -22,7 +23,7 @@ export class TrafficReports {
     const others = view.brokers().flatMap(({ nodeId }) => (nodeId === view.self ? [] : nodeId));
     this.#routing = routing;
     this.#context = context;
-    this.outdated = view.featureLevel < TOPIC_TRAFFIC_LEVEL ? others : [];
+    this.outdated = !supports(view, features.topicTraffic) ? others : [];
     this.unreported = others.filter((nodeId) => silent.includes(nodeId) && !this.outdated.includes(nodeId));
   }
 

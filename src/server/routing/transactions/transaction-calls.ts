@@ -1,8 +1,8 @@
 /** The requests about transactions that brokers send each other. */
+
 import type { Permission } from "../../../base/access/access.js";
 import { unreachable } from "../../../base/assert.js";
-import { TRANSACTIONS_LEVEL } from "../../../base/feature-level.js";
-import { transactionsNotEnabled } from "../../../base/refusals.js";
+import { features } from "../../../base/feature-level.js";
 import { COORDINATOR_PARTITIONS, COORDINATOR_TOPIC } from "../../../base/topics/coordinator-topic.js";
 import type { TransactionRequest } from "../../../core/broker/transactions/transactions-port.js";
 import { defineInternalTopic } from "../internal-topics.js";
@@ -19,8 +19,8 @@ export function defineTransactionCalls(routing: Routing) {
   // Every request can be repeated.
   const shared = {
     rpc: "transactions",
-    featureLevel: TRANSACTIONS_LEVEL,
-    notEnabled: transactionsNotEnabled,
+    feature: features.transactions,
+    subject: features.transactions.subject,
     writes: false,
   } as const;
   return {
@@ -40,7 +40,7 @@ export function defineTransactionCalls(routing: Routing) {
     }),
     ensureCoordinators: defineInternalTopic(routing, {
       kind: "create-coordinators",
-      featureLevel: TRANSACTIONS_LEVEL,
+      feature: features.transactions,
       name: COORDINATOR_TOPIC,
       partitions: COORDINATOR_PARTITIONS,
     }),

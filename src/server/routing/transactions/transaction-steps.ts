@@ -2,7 +2,7 @@
 
 import type { CallContext } from "../../../base/call-context.js";
 import type { QuireError } from "../../../base/errors.js";
-import { SECURITY_LEVEL } from "../../../base/feature-level.js";
+import { features, supports } from "../../../base/feature-level.js";
 import type { Term } from "../../../base/ids.js";
 import { COORDINATOR_TOPIC, coordinatorOf } from "../../../base/topics/coordinator-topic.js";
 import type { Ending, NamedInstance, Registration } from "../../../core/broker/transactions/transactions-port.js";
@@ -86,7 +86,7 @@ export async function endTransaction(
  * differently.
  */
 const recorded = ({ view }: Routing, user: string | undefined): string | undefined =>
-  view.featureLevel >= SECURITY_LEVEL ? user : undefined;
+  supports(view, features.security) ? user : undefined;
 
 /** Whether an error of a commit proves that the transaction is aborted. */
 export const isCommitRefused = ({ reason }: QuireError): boolean =>

@@ -1,6 +1,6 @@
 import { unreachable } from "../../../base/assert.js";
 import { QuireError } from "../../../base/errors.js";
-import { MQTT_LEVEL } from "../../../base/feature-level.js";
+import { features, supports } from "../../../base/feature-level.js";
 import type { Clock, ClusterTime, Logger, Metrics } from "../../../base/ports.js";
 import { metadataNotRead } from "../../../base/refusals.js";
 import type { Lane } from "../../../base/scheduler/scheduler.js";
@@ -136,7 +136,7 @@ export class Logins {
       case "certificate":
         if (credentials.role === undefined) return certificateLogin(this.#identities, credentials);
         // Below this level, no rule can lock a device out.
-        return this.#options.view.featureLevel < MQTT_LEVEL
+        return !supports(this.#options.view, features.mqtt)
           ? undefined
           : new DeviceLogin(this.#identities, credentials, credentials.role);
       case "token":
@@ -260,7 +260,7 @@ function unknownCredentials(credentials: Credentials): QuireError {
   if (credentials.kind !== "certificate") return credentialsRefused("the API token is wrong or was revoked");
   if (credentials.role !== undefined)
     return credentialsRefused(
-      `devices need feature level ${MQTT_LEVEL}; upgrade all brokers, then run: quire cluster upgrade`,
+      `devices need feature level ${features.mqtt.level}; upgrade all brokers, then run: quire cluster upgrade`,
     );
   return credentialsRefused(
     `the certificate names the user ${JSON.stringify(credentials.user)}, which does not exist; create the user first`,

@@ -12,9 +12,9 @@ import {
 import { type AccessRule, allows, OPERATIONS, principalsOf, RESOURCES } from "../../../base/access/access.js";
 import { checkUserNameAtLevel } from "../../../base/access/access-names.js";
 import { checkRuleNamesAtLevel } from "../../../base/access/rule-names.js";
-import { SECURITY_LEVEL, USER_NOTES_LEVEL } from "../../../base/feature-level.js";
+import { features } from "../../../base/feature-level.js";
 import { ifGiven } from "../../../base/if-given.js";
-import { levelNotReached } from "../../../base/refusals.js";
+import { requireFeature } from "../../../base/refusals.js";
 import { plaintextError } from "../../../client/options/security-options.js";
 import { unicodeText } from "../../../server/config/read-file.js";
 import { readSmallFile } from "../../../server/config/yaml-file.js";
@@ -35,7 +35,7 @@ import {
 import { may, type Planning, refuseSetting, type Section } from "./section.js";
 
 const needs = [may("alter", "cluster")];
-const common = { featureLevel: SECURITY_LEVEL, toSeeAll: [may("describe", "cluster")] };
+const common = { featureLevel: features.security.level, toSeeAll: [may("describe", "cluster")] };
 
 const roleList: Shape<readonly string[]> = {
   ...list("All roles of the user.", text("The name of a role.")),
@@ -82,8 +82,7 @@ export const users: Section<User, User & { readonly hasPassword: boolean }> = {
     checkUserNameAtLevel(name, featureLevel);
     const removed = Object.fromEntries(Object.keys(found?.notes ?? {}).map((key) => [key, ""]));
     const notes = wanted.notes && { ...removed, ...wanted.notes };
-    if (Object.keys(notes ?? {}).length > 0 && featureLevel < USER_NOTES_LEVEL)
-      throw levelNotReached("a note of a user", { needed: USER_NOTES_LEVEL, featureLevel });
+    if (Object.keys(notes ?? {}).length > 0) requireFeature(featureLevel, features.userNotes);
     const lost = found?.roles?.filter((role) => roles?.includes(role) === false) ?? [];
     let password: string | undefined;
     return {

@@ -1,4 +1,4 @@
-import { JOB_FEATURES_LEVEL, QUEUES_LEVEL } from "../../../base/feature-level.js";
+import { features, supports } from "../../../base/feature-level.js";
 import { type Filter, normalFilter } from "../../../base/filters/filter.js";
 import { checkQueueGroupName, checkQueueGroupNameAtLevel, checkTopicName } from "../../../base/names.js";
 import {
@@ -8,7 +8,7 @@ import {
   defaultQueueSettings,
   hasTenantLimits,
 } from "../../../base/queues/queue-settings.js";
-import { jobFeaturesNotEnabled } from "../../../base/refusals.js";
+import { featureRefusal } from "../../../base/refusals.js";
 import { isCompanionGroup } from "../../../base/topics/companion-topic.js";
 import type { QueueOptions, QueueSummary, Quire } from "../../../client/index.js";
 import { rethrowWithOptionName, settingsOf } from "../../../client/queue/work-options.js";
@@ -83,7 +83,7 @@ export const queueGroups: Section<Entry, Found> = {
   key: "queueGroups",
   description: "Queue groups and their settings.",
   shape,
-  featureLevel: QUEUES_LEVEL,
+  featureLevel: features.queues.level,
   toSeeAll: [...topics.toSeeAll, may("describe", "group", "*")],
   refersTo: [topics],
   label: ({ name, topic }) => `queue group ${name} of ${topic}`,
@@ -166,10 +166,14 @@ function checkChange(wanted: Entry, found: Found | undefined, featureLevel: numb
   checkQueueGroupNameAtLevel(name, featureLevel);
   const change = settingsOf(optionsOf(wanted));
   if (
-    featureLevel < JOB_FEATURES_LEVEL &&
+    !supports(featureLevel, features.jobFeatures) &&
     (changesKeeping(change) || hasTenantLimits(change) || normalFilter(change.filter) || change.abandonAfterMs)
   ) {
-    throw jobFeaturesNotEnabled(featureLevel, "keepFinished, tenantLimits, abandonAfterMs and filter");
+    throw featureRefusal(
+      features.jobFeatures,
+      featureLevel,
+      "keepFinished, tenantLimits, abandonAfterMs and filter need",
+    );
   }
   try {
     checkQueueSettings(

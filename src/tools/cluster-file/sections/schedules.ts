@@ -1,10 +1,10 @@
-import { JOB_FEATURES_LEVEL, QUEUES_LEVEL } from "../../../base/feature-level.js";
+import { features } from "../../../base/feature-level.js";
 import { ifGiven } from "../../../base/if-given.js";
 import { queueLimits } from "../../../base/limits.js";
 import { checkScheduleName, checkTopicName } from "../../../base/names.js";
 import { checkRecurrence } from "../../../base/queues/recurrence.js";
 import { MISSED_OCCURRENCES, SCHEDULE_OVERLAPS, SCHEDULE_RULES } from "../../../base/queues/schedule-rules.js";
-import { jobFeaturesNotEnabled } from "../../../base/refusals.js";
+import { requireFeature } from "../../../base/refusals.js";
 import { systemClock } from "../../../base/system-ports.js";
 import type { ScheduleDescription } from "../../../client/index.js";
 import { writeRequest } from "../../../client/produce/send-options.js";
@@ -40,7 +40,7 @@ export const schedules: Section<Entry> = {
   key: "schedules",
   description: "Repeating jobs.",
   shape,
-  featureLevel: QUEUES_LEVEL,
+  featureLevel: features.queues.level,
   toSeeAll: [...topics.toSeeAll, may("read", "topic", "*")],
   refersTo: [topics],
   label: ({ name, topic }) => `schedule ${name} of ${topic}`,
@@ -63,7 +63,7 @@ export const schedules: Section<Entry> = {
     checkWhole(whole);
     const { name, topic, value, ...options } = whole;
     const hasRules = (options.overlap ?? "allow") !== "allow" || (options.missed ?? "recent") !== "recent";
-    if (hasRules && featureLevel < JOB_FEATURES_LEVEL) throw jobFeaturesNotEnabled(featureLevel, SCHEDULE_RULES);
+    if (hasRules) requireFeature(featureLevel, features.jobFeatures, `${SCHEDULE_RULES} need`);
     return {
       needs: [may("write", "topic", topic)],
       run: () => quire.topic(topic, { serializer: unconverted }).schedule(name, value, options),

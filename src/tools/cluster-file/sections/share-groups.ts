@@ -1,7 +1,7 @@
-import { checkExactCopies } from "../../../base/check-exact-copies.js";
-import { SHARE_GROUPS_LEVEL } from "../../../base/feature-level.js";
+import { features } from "../../../base/feature-level.js";
 import { checkQueueGroupName } from "../../../base/names.js";
 import { SHARE_CONFIGS } from "../../../base/queues/share-configs.js";
+import { requireFeature } from "../../../base/refusals.js";
 import { shown } from "../../../base/shown.js";
 import { differencesOf, record, table, text, type ValueOf } from "../format/shapes.js";
 import { type Action, type Cluster, may, refuseSetting, type Section } from "./section.js";
@@ -22,7 +22,7 @@ export const shareGroups: Section<Entry> = {
   key: "shareGroups",
   description: "The configurations of Kafka share groups.",
   shape,
-  featureLevel: SHARE_GROUPS_LEVEL,
+  featureLevel: features.shareGroups.level,
   toSeeAll: [may("describe", "group", "*")],
   label: ({ name }) => `share group ${name}`,
   check(entry) {
@@ -47,7 +47,7 @@ function write(
   cluster: Cluster,
   { replace }: { readonly replace: boolean },
 ): Action {
-  if (replace) checkExactCopies(cluster, "changes of share configurations");
+  if (replace) requireFeature(cluster, features.exactCopies, "changes of share configurations need");
   const configs = Object.entries(given).map(([name, value]) => ({ name, value }));
   return {
     needs: [may("alter", "group", group)],

@@ -1,5 +1,5 @@
 import { QuireError } from "../../../base/errors.js";
-import { GROWTH_LEVEL, KAFKA_CONFIGS_LEVEL } from "../../../base/feature-level.js";
+import { features, supports } from "../../../base/feature-level.js";
 import { ifGiven } from "../../../base/if-given.js";
 import { limits } from "../../../base/limits.js";
 import { checkTopicName } from "../../../base/names.js";
@@ -113,8 +113,11 @@ export const topics: Section<Entry, Found> = {
     const { name, kafkaConfigs = {} } = comparison.wanted;
     const action = setTopic(comparison, cluster);
     if (Object.keys(kafkaConfigs).length === 0) return action;
-    if (cluster.featureLevel < KAFKA_CONFIGS_LEVEL)
-      refuseSetting("kafkaConfigs", `need feature level ${KAFKA_CONFIGS_LEVEL}; remove them, or upgrade the cluster`);
+    if (!supports(cluster, features.kafkaConfigs))
+      refuseSetting(
+        "kafkaConfigs",
+        `need feature level ${features.kafkaConfigs.level}; remove them, or upgrade the cluster`,
+      );
     kafkaConfigsAfter(comparison.found?.kafkaConfigs, kafkaConfigs);
     const run = async (): Promise<void> => {
       await action.run();
@@ -129,15 +132,19 @@ export const topics: Section<Entry, Found> = {
 async function listTopics({ quire, featureLevel }: Cluster): Promise<Found[]> {
   const calls = await quire.backupCalls();
   const all = new Map((await calls.topics()).map((topic) => [topic.name, foundOf(topic)]));
-  await forEachLimited(featureLevel < KAFKA_CONFIGS_LEVEL ? [] : [...all], CALLS_AT_ONCE, async ([name, topic]) => {
-    try {
-      const kafkaConfigs = await calls.kafkaConfigs(name);
-      if (Object.keys(kafkaConfigs).length > 0) all.set(name, { ...topic, kafkaConfigs });
-    } catch (thrown) {
-      if (!(thrown instanceof QuireError && thrown.reason === "TOPIC_NOT_FOUND")) throw thrown;
-      all.delete(name);
-    }
-  });
+  await forEachLimited(
+    !supports(featureLevel, features.kafkaConfigs) ? [] : [...all],
+    CALLS_AT_ONCE,
+    async ([name, topic]) => {
+      try {
+        const kafkaConfigs = await calls.kafkaConfigs(name);
+        if (Object.keys(kafkaConfigs).length > 0) all.set(name, { ...topic, kafkaConfigs });
+      } catch (thrown) {
+        if (!(thrown instanceof QuireError && thrown.reason === "TOPIC_NOT_FOUND")) throw thrown;
+        all.delete(name);
+      }
+    },
+  );
   return [...all.values()];
 }
 
@@ -214,8 +221,8 @@ function update(before: TopicDescription, change: UpdateTopicOptions, cluster: C
   const { name, partitions, replicas, writeQuorum, readQuorum, settings } = { ...before, ...change };
   if (partitions < before.partitions)
     refuseSetting("partitions", `is ${partitions}, but partitions cannot be removed; write ${before.partitions}`);
-  if (change.keepOrder && cluster.featureLevel < GROWTH_LEVEL)
-    refuseSetting("keepOrder", `needs feature level ${GROWTH_LEVEL}; remove it, or upgrade the cluster`);
+  if (change.keepOrder && !supports(cluster, features.growth))
+    refuseSetting("keepOrder", `needs feature level ${features.growth.level}; remove it, or upgrade the cluster`);
   if (change.keepOrder && partitions % before.partitions !== 0) {
     const next = Math.ceil(partitions / before.partitions) * before.partitions;
     refuseSetting(

@@ -1,5 +1,5 @@
 /** Computes the sections of the cluster metadata that a recovery changes, except for the topics. Pure. */
-import { QUEUES_LEVEL } from "../../../base/feature-level.js";
+import { features, supports } from "../../../base/feature-level.js";
 import type { NodeId, ReplicaId } from "../../../base/ids.js";
 import { limits } from "../../../base/limits.js";
 import { lostIncarnation } from "../../../core/cluster/lost-broker.js";
@@ -93,7 +93,7 @@ export function advancedCounters(
       first + rows.length,
       rows.map((row, at) => ({ ...row, version: row.version + 1, generation: first + at, owners: [] })),
     ],
-    ...(featureLevel.level >= QUEUES_LEVEL && {
+    ...(supports(featureLevel.level, features.queues) && {
       queues: { ...known, nextId: known.nextId + COUNTER_JUMP, version: known.version + COUNTER_JUMP },
     }),
   };

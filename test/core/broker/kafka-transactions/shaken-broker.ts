@@ -1,5 +1,5 @@
 import { QuireError } from "../../../../src/base/errors.js";
-import { KAFKA_LEVEL } from "../../../../src/base/feature-level.js";
+import { features } from "../../../../src/base/feature-level.js";
 import { logIndex, offset, type ReplicaSetId, term } from "../../../../src/base/ids.js";
 import { MIB } from "../../../../src/base/limits.js";
 import { noOpMetrics } from "../../../../src/base/ports.js";
@@ -107,7 +107,7 @@ export class ShakenBroker {
   constructor(seed = 1) {
     this.random = new SeededRandom(seed);
     this.clock.soon = (run) => void this.#soon.push(run);
-    this.#view.featureLevel = KAFKA_LEVEL;
+    this.#view.featureLevel = features.kafka.level;
     for (const topic of [
       this.#view.addTopic("orders", 2),
       this.#view.addTopic(COORDINATOR_TOPIC),

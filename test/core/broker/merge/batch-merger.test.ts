@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { QuireError } from "../../../../src/base/errors.js";
-import { MERGED_BATCHES_LEVEL } from "../../../../src/base/feature-level.js";
+import { features } from "../../../../src/base/feature-level.js";
 import { term } from "../../../../src/base/ids.js";
 import { limits } from "../../../../src/base/limits.js";
 import { Compression, plainHeader } from "../../../../src/base/records/record-batch.js";
@@ -39,7 +39,7 @@ test("a batch does not wait if no entry is being written, with acks=none, or bel
   send(from(8, 0));
   send(batchOf(["c"]), { acks: "none" });
   assert.deepEqual([entries(), answers[2]], [[[2], [2, 1]], -1]);
-  view.featureLevel = MERGED_BATCHES_LEVEL - 1;
+  view.featureLevel = features.mergedBatches.level - 1;
   send(from(9, 0));
   assert.deepEqual(entries(), [[2], [2, 1], [2]]);
 });

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import type { QuireError } from "../../../../src/base/errors.js";
-import { MERGED_BATCHES_LEVEL } from "../../../../src/base/feature-level.js";
+import { features } from "../../../../src/base/feature-level.js";
 import type { DataPlaneOptions } from "../../../../src/core/broker/data-plane.js";
 import type { OfferedBatch, ProduceRequest, ProduceResult } from "../../../../src/core/broker/data-plane-port.js";
 import { partsOf } from "../../../../src/core/broker/formats/merged-index.js";
@@ -8,7 +8,7 @@ import { batchOf } from "../../../support/batches.js";
 import { AT, fixture } from "../fixture.js";
 
 /** A leader that is writing an entry with the record at offset 0. Its rounds do not wait for the end of the turn. */
-export function busyLeader(change: Partial<DataPlaneOptions> = {}, featureLevel = MERGED_BATCHES_LEVEL) {
+export function busyLeader(change: Partial<DataPlaneOptions> = {}, featureLevel = features.mergedBatches.level) {
   const scene = fixture(change);
   const { dataPlane, replica, view, clock } = scene;
   clock.soon = (run) => run();

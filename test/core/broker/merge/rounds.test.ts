@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { QuireError } from "../../../../src/base/errors.js";
-import { MERGED_BATCHES_LEVEL } from "../../../../src/base/feature-level.js";
+import { features } from "../../../../src/base/feature-level.js";
 import { term } from "../../../../src/base/ids.js";
 import { limits } from "../../../../src/base/limits.js";
 import type { EndAppend } from "../../../../src/base/scheduler/append-window.js";
@@ -18,7 +18,7 @@ import { fixture } from "../fixture.js";
 /** A broker that leads three topics with syncs and one without. Its clock stands still, so no timer fires. */
 function leader() {
   const { clock, view, replicas, dataPlane } = fixture();
-  view.featureLevel = MERGED_BATCHES_LEVEL;
+  view.featureLevel = features.mergedBatches.level;
   const lead = (topic: string, flush = "batch") => {
     const info = view.addTopic(topic);
     Object.assign(info, { settings: { ...info.settings, flush } });

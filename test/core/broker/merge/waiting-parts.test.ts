@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { before, test } from "node:test";
 import { crc32 } from "node:zlib";
 import fc from "fast-check";
-import { MERGED_KINDS_LEVEL } from "../../../../src/base/feature-level.js";
+import { features } from "../../../../src/base/feature-level.js";
 import { term } from "../../../../src/base/ids.js";
 import { limits } from "../../../../src/base/limits.js";
 import { BodyFormat, type Frame, isCompressed } from "../../../../src/base/records/frame.js";
@@ -50,7 +50,7 @@ const KINDS = [
 
 function framesOf(
   batches: readonly OfferedBatch[],
-  { batchBytesMax = limits.batchBytes as number, level = MERGED_KINDS_LEVEL } = {},
+  { batchBytesMax = limits.batchBytes as number, level = features.mergedKinds.level } = {},
 ): Frame[] {
   const { replica, send } = busyLeader({ batchBytesMax }, level);
   for (const batch of batches) send(batch);
@@ -173,11 +173,11 @@ test("records that grow in their conversion stay within the limit for batches", 
 
 test("below their feature level, Kafka batches and compressed batches are not merged", () => {
   for (const part of [ofKafka(TEXT), ofQuire(TEXT, "gzip")])
-    assert.equal(framesOf([part, part], { level: MERGED_KINDS_LEVEL - 1 }).length, 2);
+    assert.equal(framesOf([part, part], { level: features.mergedKinds.level - 1 }).length, 2);
 });
 
 test("a later leader recognises Kafka's retries, also if a sequence wraps or an epoch begins within the entry", () => {
-  const { replica, send, answers, entries } = busyLeader({}, MERGED_KINDS_LEVEL);
+  const { replica, send, answers, entries } = busyLeader({}, features.mergedKinds.level);
   const producers = [
     [8, 0, 0],
     [7, 0, 2 ** 31 - 1],
@@ -197,7 +197,7 @@ test("a later leader recognises Kafka's retries, also if a sequence wraps or an 
 test("batches with append times share the latest one, which their producers are told", async () => {
   const records = [kafkaRecord("a", "b", 5), kafkaRecord("c", "d", 900)];
   for (const other of [ofKafka(records, { packing: "gzip" }), ofQuire(records, "none")]) {
-    const { replica, topic, clock, send, results } = busyLeader({}, MERGED_KINDS_LEVEL);
+    const { replica, topic, clock, send, results } = busyLeader({}, features.mergedKinds.level);
     Object.assign(topic, { settings: { ...topic.settings, timestampType: "append" } });
     send(ofKafka(records));
     await clock.advance(7);

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { QUEUES_LEVEL } from "../../../../src/base/feature-level.js";
+import { features } from "../../../../src/base/feature-level.js";
 import { METADATA_REPLICA_SET } from "../../../../src/base/ids.js";
 import { defaultQueueSettings } from "../../../../src/base/queues/queue-settings.js";
 import { Queues } from "../../../../src/core/cluster/metadata/queues.js";
@@ -27,7 +27,7 @@ function withManyTopics() {
     },
   });
   view.addTopics(Array.from({ length: TOPICS }, (_, at) => `idle-${at}`));
-  view.featureLevel = QUEUES_LEVEL;
+  view.featureLevel = features.queues.level;
   counts.lookups = 0;
   view.changed();
   return { queues: dataPlane.queues, view, counts, replace: (next: Queues) => (queues = next) };
@@ -77,7 +77,7 @@ test("a leader with old metadata starts its schedules when changes of other topi
   queues.restore({ queues: { nextId: 4, version: 4, groups: [other], schedules: [schedule] } });
   // The former leader had one more change when it ended a deleted schedule.
   await dataPlane.queues.led(AT).writer.write({ kind: "end-schedule", schedule: 1, version: 5 });
-  view.featureLevel = QUEUES_LEVEL;
+  view.featureLevel = features.queues.level;
   view.changed();
   await settle();
   assert.equal(dataPlane.queues.led(AT).hasSchedules, false);

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { QuireError } from "../../../../src/base/errors.js";
-import { QUEUES_LEVEL } from "../../../../src/base/feature-level.js";
+import { features } from "../../../../src/base/feature-level.js";
 import { NO_JOB_OPTIONS } from "../../../../src/base/queues/job-options.js";
 import { defaultQueueSettings } from "../../../../src/base/queues/queue-settings.js";
 import { Queues } from "../../../../src/core/cluster/metadata/queues.js";
@@ -25,7 +25,7 @@ function overloaded(hasGroup: boolean): (priority: number) => QuireError | undef
   };
   queues.restore({ queues: { nextId: 2, version: 1, groups: hasGroup ? [group] : [], schedules: [] } });
   const { dataPlane, view, replica } = fixture({ queues: () => queues, inflightBytesMax: 100 * BATCH.body.length });
-  view.featureLevel = QUEUES_LEVEL;
+  view.featureLevel = features.queues.level;
   replica.commitsAtOnce = false;
   return (priority) => {
     let refusal: QuireError | undefined;

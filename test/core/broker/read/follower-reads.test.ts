@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { FOLLOWER_READS_LEVEL } from "../../../../src/base/feature-level.js";
+import { features } from "../../../../src/base/feature-level.js";
 import { offset } from "../../../../src/base/ids.js";
 import { AT, fixture } from "../fixture.js";
 
@@ -11,7 +11,7 @@ function follower() {
   const { view, replica, topic, dataPlane } = fixture();
   const self = view.broker(view.self) ?? assert.fail();
   Object.assign(self, { rack: NEAR.rack });
-  view.featureLevel = FOLLOWER_READS_LEVEL;
+  view.featureLevel = features.followerReads.level;
   const { replicaId } = topic.assignments[0]?.replicas[0] ?? assert.fail();
   Object.assign(replica, { replicaId, role: "follower", serving: false, isInStep: true });
   const open = (): void => dataPlane.reader(NEAR, offset(0)).close();

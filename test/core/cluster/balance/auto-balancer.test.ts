@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { OPERATIONS_LEVEL } from "../../../../src/base/feature-level.js";
+import { features } from "../../../../src/base/feature-level.js";
 import { type NodeId, nodeId, replicaId, replicaSetId } from "../../../../src/base/ids.js";
 import { silentLogger } from "../../../../src/base/ports.js";
 import { topicNotFound } from "../../../../src/base/refusals.js";
@@ -43,7 +43,7 @@ class Scene {
           return scene.controller;
         },
         ready: true,
-        featureLevel: OPERATIONS_LEVEL,
+        featureLevel: features.operations.level,
         brokers: () => [...this.#brokers.values()],
         isAlive: (id) => !this.down.has(id),
         topics: () => [{ name: "t", topicId: this.topicId, assignments: [this.partition] } as unknown as TopicInfo],
@@ -87,7 +87,7 @@ class Scene {
     this.partition = isMoving ? { ...still, move: { target: [TWO], joining: [], leaving: [] } } : still;
   }
 
-  join(id: NodeId, featureLevel = OPERATIONS_LEVEL): void {
+  join(id: NodeId, featureLevel = features.operations.level): void {
     this.#brokers.set(id, { nodeId: id } as BrokerInfo);
     this.notes.joined(id, featureLevel);
     this.changed();
@@ -175,7 +175,7 @@ test("a share is planned again if a topic is deleted and created again during th
 
 test("nothing moves to a broker that joined before the upgrade, or while the setting was off", async () => {
   const scene = new Scene();
-  scene.join(TWO, OPERATIONS_LEVEL - 1);
+  scene.join(TWO, features.operations.level - 1);
   assert.deepEqual(scene.notes.save(), {});
   const off = scene.balancer(ONE, { newBrokers: false });
   scene.join(THREE);

@@ -1,12 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { checkRuleNamesAtLevel, isRuleName } from "../../../../src/base/access/rule-names.js";
-import {
-  KAFKA_LEVEL,
-  OPERATIONS_LEVEL,
-  PROTOCOL_GROUPS_LEVEL,
-  ROCKETMQ_LEVEL,
-} from "../../../../src/base/feature-level.js";
+import { features } from "../../../../src/base/feature-level.js";
 import { founding, node } from "../examples.js";
 import { clusterOfThree } from "../fake-cluster.js";
 import { change } from "../group-examples.js";
@@ -27,13 +22,13 @@ const withDeadLetters = {
 } as const;
 
 test("topics whose names differ only in case are different topics", async () => {
-  const controller = await controllerAt(KAFKA_LEVEL);
+  const controller = await controllerAt(features.kafka.level);
   assert.equal((await controller.createTopic({ name: "Orders" })).name, "Orders");
   await controller.changeQueues(withDeadLetters);
 });
 
 test("below the level of Kafka, no topic name with capitals enters the metadata", async () => {
-  const controller = await controllerAt(OPERATIONS_LEVEL);
+  const controller = await controllerAt(features.operations.level);
   await assert.rejects(controller.createTopic({ name: "Orders" }), { reason: "FEATURE_LEVEL_UNSUPPORTED" });
   await assert.rejects(controller.changeQueues(withDeadLetters), { reason: "FEATURE_LEVEL_UNSUPPORTED" });
 });
@@ -44,17 +39,19 @@ test("a rule names groups and producers by any text, from the level of Kafka on"
   for (const name of ["", "a\nb", "a*b", "**", "\ud800", "ä".repeat(125)]) assert.ok(!isRuleName("group", name), name);
   assert.deepEqual([isRuleName("topic", "Orders-*"), isRuleName("topic", "my orders")], [true, false]);
   const rule = { principal: "user:*", deny: false, operation: "read", resource: "group", name: "Billing" } as const;
-  checkRuleNamesAtLevel([rule], KAFKA_LEVEL);
-  checkRuleNamesAtLevel([{ ...rule, name: "billing.*" }], OPERATIONS_LEVEL);
-  assert.throws(() => checkRuleNamesAtLevel([rule], OPERATIONS_LEVEL), { reason: "FEATURE_LEVEL_UNSUPPORTED" });
+  checkRuleNamesAtLevel([rule], features.kafka.level);
+  checkRuleNamesAtLevel([{ ...rule, name: "billing.*" }], features.operations.level);
+  assert.throws(() => checkRuleNamesAtLevel([rule], features.operations.level), {
+    reason: "FEATURE_LEVEL_UNSUPPORTED",
+  });
 });
 
 test("a queue group may have capitals only from the level of RocketMQ on", async () => {
   const command = { ...withDeadLetters, name: "Mail", settings: {} };
-  await assert.rejects((await controllerAt(ROCKETMQ_LEVEL - 1)).changeQueues(command), {
+  await assert.rejects((await controllerAt(features.rocketmq.level - 1)).changeQueues(command), {
     reason: "FEATURE_LEVEL_UNSUPPORTED",
   });
-  const controller = await controllerAt(ROCKETMQ_LEVEL);
+  const controller = await controllerAt(features.rocketmq.level);
   assert.notEqual(
     (await controller.changeQueues(command)).id,
     (await controller.changeQueues({ ...command, name: "mail" })).id,
@@ -63,8 +60,8 @@ test("a queue group may have capitals only from the level of RocketMQ on", async
 
 test("a consumer group may have capitals only from the level of protocol groups on", async () => {
   const created = change(undefined, { group: "Billing" });
-  await assert.rejects((await controllerAt(PROTOCOL_GROUPS_LEVEL - 1)).changeGroup(created), {
+  await assert.rejects((await controllerAt(features.protocolGroups.level - 1)).changeGroup(created), {
     reason: "FEATURE_LEVEL_UNSUPPORTED",
   });
-  assert.equal((await (await controllerAt(PROTOCOL_GROUPS_LEVEL)).changeGroup(created)).name, "Billing");
+  assert.equal((await (await controllerAt(features.protocolGroups.level)).changeGroup(created)).name, "Billing");
 });

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { FORMER_FOUNDERS_LEVEL } from "../../../../src/base/feature-level.js";
+import { features } from "../../../../src/base/feature-level.js";
 import { silentLogger } from "../../../../src/base/ports.js";
 import { encodeFoundingRecord } from "../../../../src/core/cluster/formation/cluster-membership.js";
 import { decideFormation } from "../../../../src/core/cluster/formation/formation-plan.js";
@@ -70,7 +70,7 @@ test("the metadata keeps the last address of a removed founder, but not for brok
     return restored.sections.brokers.founders[0]?.peerAddress;
   };
   assert.deepEqual(
-    [addressAt(FORMER_FOUNDERS_LEVEL), addressAt(FORMER_FOUNDERS_LEVEL - 1)],
+    [addressAt(features.formerFounders.level), addressAt(features.formerFounders.level - 1)],
     ["moved:9801", "host1:9801"],
   );
 });

@@ -1,7 +1,7 @@
 /** The addresses of listeners on their way from a broker into the metadata. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { KAFKA_LEVEL, LISTENERS_LEVEL, NEWEST_FEATURE_LEVEL } from "../../../../src/base/feature-level.js";
+import { features, NEWEST_FEATURE_LEVEL } from "../../../../src/base/feature-level.js";
 import { METADATA_REPLICA_SET } from "../../../../src/base/ids.js";
 import { limits } from "../../../../src/base/limits.js";
 import { silentLogger } from "../../../../src/base/ports.js";
@@ -23,7 +23,7 @@ async function clusterAt(featureLevel: number) {
 }
 
 test("the address of a listener other than Kafka's is stored when the cluster reaches its feature level, and until then nothing is retried", async () => {
-  const { cluster, one, two } = await clusterAt(LISTENERS_LEVEL - 1);
+  const { cluster, one, two } = await clusterAt(features.listeners.level - 1);
   const registration = new Registration({
     self: { ...broker(2), listeners },
     view: two.view,
@@ -42,7 +42,7 @@ test("the address of a listener other than Kafka's is stored when the cluster re
 });
 
 test("the command that registers a broker has the Kafka address in the field that earlier releases read", async () => {
-  const { cluster, one } = await clusterAt(KAFKA_LEVEL);
+  const { cluster, one } = await clusterAt(features.kafka.level);
   await one.controller.registerBroker({ ...broker(2), listeners }, NEWEST_FEATURE_LEVEL);
   const command = decodeCommand(
     cluster.sets.get(METADATA_REPLICA_SET)?.frames.at(-1)?.body ?? assert.fail("nothing was proposed"),
@@ -77,7 +77,7 @@ test("a message between brokers has the Kafka address in the field that earlier 
 });
 
 test("the controller refuses too many listeners, and wrong names and addresses", async () => {
-  const { one } = await clusterAt(LISTENERS_LEVEL);
+  const { one } = await clusterAt(features.listeners.level);
   const many = Object.fromEntries(
     Array.from({ length: limits.listenersPerBroker + 1 }, (_, at) => [`p${at}`, "two:1"]),
   );

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { KAFKA_LEVEL, MACHINES_LEVEL, NEWEST_FEATURE_LEVEL } from "../../../../src/base/feature-level.js";
+import { features, NEWEST_FEATURE_LEVEL } from "../../../../src/base/feature-level.js";
 import { METADATA_REPLICA_SET } from "../../../../src/base/ids.js";
 import { silentLogger } from "../../../../src/base/ports.js";
 import { Registration } from "../../../../src/core/cluster/formation/registration.js";
@@ -72,7 +72,7 @@ test("a broker without a controller registers through another broker until its m
 });
 
 test("the Kafka address of a broker is stored when the cluster reaches its feature level, and removed when the broker has none", async () => {
-  const cluster = await clusterOfThree({ ...founding(1, 2, 3), featureLevel: KAFKA_LEVEL - 1 });
+  const cluster = await clusterOfThree({ ...founding(1, 2, 3), featureLevel: features.kafka.level - 1 });
   const [one, two] = [cluster.brokers.get(node(1)), cluster.brokers.get(node(2))];
   assert.ok(one && two);
   const registrationOf = (self: BrokerInfo): Registration =>
@@ -101,7 +101,7 @@ test("the Kafka address of a broker is stored when the cluster reaches its featu
 });
 
 test("below the feature level of machines, a new broker with a machine is refused, and the machine of a known one is stored later", async () => {
-  const cluster = await clusterOfThree({ ...founding(1, 2, 3), featureLevel: MACHINES_LEVEL - 1 });
+  const cluster = await clusterOfThree({ ...founding(1, 2, 3), featureLevel: features.machines.level - 1 });
   const one = cluster.brokers.get(node(1));
   assert.ok(one);
   const register = (info: BrokerInfo) => one.controller.registerBroker(info, NEWEST_FEATURE_LEVEL);

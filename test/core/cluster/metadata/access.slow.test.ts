@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import type { AccessRule, Quota } from "../../../../src/base/access/access.js";
-import { TRANSACTIONS_LEVEL, USER_NOTES_LEVEL } from "../../../../src/base/feature-level.js";
+import { features } from "../../../../src/base/feature-level.js";
 import { METADATA_REPLICA_SET } from "../../../../src/base/ids.js";
 import { accessLimits } from "../../../../src/base/limits.js";
 import { secretBytes } from "../../../../src/base/system-ports.js";
@@ -188,7 +188,7 @@ test("10,000 users with a password, a role and a token, and 10,000 rules take le
 });
 
 test("below feature level 5 the controller writes no command, and after the upgrade all brokers apply it", async () => {
-  const cluster = await clusterOfThree({ ...founding(1, 2, 3), featureLevel: TRANSACTIONS_LEVEL });
+  const cluster = await clusterOfThree({ ...founding(1, 2, 3), featureLevel: features.transactions.level });
   const { controller } = cluster.brokers.get(node(1)) ?? assert.fail();
   const { frames } = cluster.set(METADATA_REPLICA_SET);
   const length = frames.length;
@@ -204,7 +204,7 @@ test("below feature level 5 the controller writes no command, and after the upgr
 });
 
 test("notes need feature level 10, and each stays until a command names it", async () => {
-  const cluster = await clusterOfThree({ ...founding(1, 2, 3), featureLevel: USER_NOTES_LEVEL - 1 });
+  const cluster = await clusterOfThree({ ...founding(1, 2, 3), featureLevel: features.userNotes.level - 1 });
   const { controller } = cluster.brokers.get(node(1)) ?? assert.fail();
   const alice = { kind: "set-user", user: "alice" } as const;
   await refusal("FEATURE_LEVEL_UNSUPPORTED", () => controller.changeAccess({ ...alice, notes: { a: "1" } }));

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
 import { QuireError } from "../../../../src/base/errors.js";
-import { PRODUCER_SHARES_LEVEL } from "../../../../src/base/feature-level.js";
+import { features } from "../../../../src/base/feature-level.js";
 import { type LogIndex, METADATA_REPLICA_SET } from "../../../../src/base/ids.js";
 import { limits } from "../../../../src/base/limits.js";
 import { decodeCommand, encodeCommand } from "../../../../src/core/cluster/metadata/metadata-command.js";
@@ -321,7 +321,7 @@ test("a user who has all producer names gets no more, and other users still get 
   const filled = new MetadataState(founding(1, 2, 3));
   filled.apply({
     kind: "raise-feature-level",
-    featureLevel: PRODUCER_SHARES_LEVEL,
+    featureLevel: features.producerShares.level,
     incarnations: ["disk-1", "disk-2", "disk-3"],
   });
   for (let n = 0; n < limits.namedProducers; n++)

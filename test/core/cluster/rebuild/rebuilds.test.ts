@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { REBUILD_LEVEL } from "../../../../src/base/feature-level.js";
+import { features } from "../../../../src/base/feature-level.js";
 import type { NodeId } from "../../../../src/base/ids.js";
 import { MetadataState } from "../../../../src/core/cluster/metadata/metadata-state.js";
 import type { Absence } from "../../../../src/core/cluster/rebuild/absence.js";
@@ -11,7 +11,7 @@ import { broker, founding, id, node, spec } from "../examples.js";
 
 const ABSENT = node(3);
 const NOTE: Absence = { nodeId: ABSENT, countedMs: 9, delayMs: 9, phase: "rebuilding", moves: 0, obstacles: [] };
-const RECORD = { ...founding(1, 2, 3, 4, 5), featureLevel: REBUILD_LEVEL };
+const RECORD = { ...founding(1, 2, 3, 4, 5), featureLevel: features.rebuild.level };
 
 /** Returns metadata in which broker 3 is absent, with a topic on brokers 1 to 3. */
 function metadataWith(partitions: number): MetadataState {
@@ -104,14 +104,22 @@ test("a plan waits for an operator's move, and gives its own move another target
 
 test("a plan puts no second replica on a machine, and fills no disk beyond its room", () => {
   const state = metadataWith(3);
-  state.apply({ kind: "register-broker", broker: { ...broker(5), machine: "broker-1" }, featureLevel: REBUILD_LEVEL });
+  state.apply({
+    kind: "register-broker",
+    broker: { ...broker(5), machine: "broker-1" },
+    featureLevel: features.rebuild.level,
+  });
   const partitions = [0, 1, 2].map((partition) => ({ topic: "orders", partition, bytes: 10 }));
   const sized = plan(state, { sizes: { brokers: [{ nodeId: node(4), roomBytes: 25 }], partitions } });
   assert.deepEqual(
     [sized.targets.map(({ target }) => `${target}`), sized.stranded],
     [["1,2,4", "1,2,4"], [["no-room", 1]]],
   );
-  state.apply({ kind: "register-broker", broker: { ...broker(4), machine: "broker-2" }, featureLevel: REBUILD_LEVEL });
+  state.apply({
+    kind: "register-broker",
+    broker: { ...broker(4), machine: "broker-2" },
+    featureLevel: features.rebuild.level,
+  });
   assert.deepEqual(plan(state).stranded, [["no-machine", 3]]);
 });
 

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { type AccessRule, allows } from "../../../../src/base/access/access.js";
 import { checkRuleNamesAtLevel, isRuleName } from "../../../../src/base/access/rule-names.js";
 import { onQueue, ruleNameOf } from "../../../../src/base/access/scoped-rule-names.js";
-import { AMQP_LEVEL } from "../../../../src/base/feature-level.js";
+import { features } from "../../../../src/base/feature-level.js";
 import { onExchange } from "../../../../src/protocols/amqp/model/amqp-permissions.js";
 import { aclsOf } from "../../../../src/protocols/kafka/listener/admin/access/acl.js";
 
@@ -28,7 +28,9 @@ test("a rule for one virtual host covers no other, and every name has a rule of 
 });
 
 test("rules for AMQP need its feature level, and are no ACLs of Kafka", () => {
-  checkRuleNamesAtLevel([rule("*")], AMQP_LEVEL);
-  assert.throws(() => checkRuleNamesAtLevel([rule("*")], AMQP_LEVEL - 1), { reason: "FEATURE_LEVEL_UNSUPPORTED" });
+  checkRuleNamesAtLevel([rule("*")], features.amqp.level);
+  assert.throws(() => checkRuleNamesAtLevel([rule("*")], features.amqp.level - 1), {
+    reason: "FEATURE_LEVEL_UNSUPPORTED",
+  });
   assert.deepEqual(aclsOf(rule("*")), []);
 });

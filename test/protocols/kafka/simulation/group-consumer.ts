@@ -1,4 +1,4 @@
-import { HELD_FETCHES_LEVEL } from "../../../../src/base/feature-level.js";
+import { features } from "../../../../src/base/feature-level.js";
 import { ErrorCode } from "../../../../src/protocols/kafka/protocol/error-codes.js";
 import { OffsetCommitClient } from "../../../../src/protocols/kafka/tools/wire-client/generated/offset-commit.js";
 import { OffsetFetchClient } from "../../../../src/protocols/kafka/tools/wire-client/generated/offset-fetch.js";
@@ -184,5 +184,5 @@ export class GroupConsumer implements Owner, Disposable {
 /** Whether a coordinator may rely on held fetches, although a broker has not learned of their feature level yet. */
 function isLevelRising({ brokers }: Stage): boolean {
   const levels = brokers.flatMap(({ routing }) => (routing?.view.ready ? routing.view.featureLevel : []));
-  return Math.min(...levels) < HELD_FETCHES_LEVEL && Math.max(...levels) >= HELD_FETCHES_LEVEL;
+  return Math.min(...levels) < features.heldFetches.level && Math.max(...levels) >= features.heldFetches.level;
 }

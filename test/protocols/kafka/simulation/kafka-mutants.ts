@@ -9,7 +9,7 @@ const FETCH_WAITS_TEST = "test/protocols/kafka/state/groups/fetch-waits.test.ts"
 const grown = (...features: string[]): string[] => ["producer", "growth", ...features];
 const HOLDS_NO_FETCHES = [
   "protocols/kafka/service/growth-requests.js",
-  "routing.view.featureLevel >= HELD_FETCHES_LEVEL",
+  "supports(routing.view, features.heldFetches)",
   "false",
 ] as const;
 

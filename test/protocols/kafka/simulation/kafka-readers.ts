@@ -1,6 +1,7 @@
 /** Programs that read with Kafka consumers. */
+
 import { groupBy } from "../../../../src/base/algorithms/group-by.js";
-import { HELD_FETCHES_LEVEL } from "../../../../src/base/feature-level.js";
+import { features, supports } from "../../../../src/base/feature-level.js";
 import type { Stored } from "../../../simulation/checkers/ledger/key-ledger.js";
 import type { Guarantee, Reading } from "../../../simulation/checkers/ledger/reading.js";
 import type { Place, Sent } from "../../../simulation/checkers/ledger/sent.js";
@@ -106,7 +107,7 @@ export function groupAtLatest(stage: Stage, plan: GroupPlan): Cast {
     const skips: Place[] = [];
     // Below its feature level, a new group gets a child later than its parent, and so begins later there.
     const isEarly = stage.brokers.some(
-      ({ routing }) => routing?.view.ready && routing.view.featureLevel < HELD_FETCHES_LEVEL,
+      ({ routing }) => routing?.view.ready && !supports(routing.view, features.heldFetches),
     );
     const onPosition: NonNullable<GroupOptions["onPosition"]> = (place, { isReset, isForgotten }) => {
       if (isReset && (isEarly || isForgotten || known.has(place.partition))) skips.push(place);

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { credentials } from "@grpc/grpc-js";
-import { ROCKETMQ_LEVEL } from "../../../../src/base/feature-level.js";
+import { features } from "../../../../src/base/feature-level.js";
 import { systemPorts } from "../../../../src/node/broker-ports.js";
 import { openBrokerTransport } from "../../../../src/node/broker-transport.js";
 import { resolve } from "../../../../src/node/settings.js";
@@ -33,14 +33,14 @@ export async function listenerScene(handlers: RocketmqHandlers, options: SceneOp
   const { clock, metrics } = fixture;
   clock.wallMs = Date.now;
   const logger = recordingLogger([]);
-  const view = { ready: true, featureLevel: ROCKETMQ_LEVEL };
+  const view = { ready: true, featureLevel: features.rocketmq.level };
   const { config } = resolve({ flags: { "node-id": "1", ...options.flags } });
   const transport = await openBrokerTransport({ config, ports: { ...systemPorts, clock }, logger, metrics });
   const [number = assert.fail()] = await freePorts(1);
   const port = {
     name: "rocketmq",
     title: "RocketMQ",
-    featureLevel: ROCKETMQ_LEVEL,
+    featureLevel: features.rocketmq.level,
     listen: `127.0.0.1:${number}`,
     advertise: "",
   };

@@ -35,7 +35,7 @@ function defineGreeting(
   const define = ({ peers, view, queuesAdmin }: Routing) =>
     peers.define({
       kind: "greet",
-      featureLevel: NEWEST_FEATURE_LEVEL,
+      feature: { level: NEWEST_FEATURE_LEVEL },
       to: "controller",
       writes: true,
       needs: ({ topic }) => [onTopic("alter", topic)],
@@ -80,7 +80,7 @@ test("the receiver refuses a request whose user lacks a permission of the row", 
   const answered: number[] = [];
   const row = {
     kind: "greet",
-    featureLevel: 1,
+    feature: { level: 1 },
     writes: true,
     needs: ({ topic }: typeof NEWS) => [onTopic("alter", topic)],
   };
@@ -96,7 +96,7 @@ test("the receiver refuses a request whose user lacks a permission of the row", 
 test("a request is not sent below its feature level", () =>
   Scenario.run(async (scenario) => {
     const featureLevel = NEWEST_FEATURE_LEVEL + 1;
-    const { ask, answered, controller } = defineGreeting(scenario, { featureLevel });
+    const { ask, answered, controller } = defineGreeting(scenario, { feature: { level: featureLevel } });
     await assert.rejects(ask(NEWS, call), { reason: "FEATURE_LEVEL_UNSUPPORTED", details: { featureLevel } });
     await assert.rejects(ask.at(controller, NEWS, call), { reason: "FEATURE_LEVEL_UNSUPPORTED" });
     assert.deepEqual(answered, []);
@@ -137,7 +137,7 @@ test("requests to partitions travel over a line only if all of a call are freque
     type Request = { readonly topic: string; readonly partition: number; readonly isSmall: boolean };
     const define = ({ peers, view }: Routing) =>
       peers.defineForPartitions<Request, number>({
-        ...{ kind: "locate", featureLevel: NEWEST_FEATURE_LEVEL, writes: false },
+        ...{ kind: "locate", feature: { level: NEWEST_FEATURE_LEVEL }, writes: false },
         isFrequent: ({ isSmall }) => isSmall,
         requestsPerCall: () => 10,
         needs: () => [],
@@ -192,7 +192,7 @@ test("a broker refuses a request and a stream of an unknown kind, and keeps runn
       const ask = one.peers.defineForBrokers({
         kind: "greet",
         rpc,
-        featureLevel: 1,
+        feature: { level: 1 },
         writes: false,
         needs: () => [],
         answer() {},
@@ -230,7 +230,7 @@ test("a broken invariant fails the whole call for several partitions, and a refu
     const broken = toQuireError(new InvariantError("broken"));
     peers.defineForPartitions({
       kind: "fail",
-      featureLevel: 1,
+      feature: { level: 1 },
       writes: false,
       needs: () => [],
       requestsPerCall: () => 1,

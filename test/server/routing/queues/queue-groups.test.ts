@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { ownCall } from "../../../../src/base/call-context.js";
-import { FILTERS_LEVEL } from "../../../../src/base/feature-level.js";
+import { features } from "../../../../src/base/feature-level.js";
 import { configureQueue } from "../../../../src/server/routing/queues/queue-groups.js";
 import { clusterWithTopic } from "../../../testing/support.js";
 import { linkBrokers } from "../linked-brokers.js";
@@ -63,7 +63,7 @@ test("a group can be created while a partition has no leader", async (t) => {
 
 test("a filter is refused while a leader of an earlier release could ignore it", async (t) => {
   const { view, routing } = linkBrokers(t).asked;
-  view.featureLevel = FILTERS_LEVEL - 1;
+  view.featureLevel = features.filters.level - 1;
   const request = { topic: "orders", name: "eu", create: "earliest", settings: { filter: { key: "eu.#" } } } as const;
   const context = ownCall(() => 60_000);
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import type { TestContext } from "node:test";
 import { toQuireError } from "../../../../src/base/errors.js";
-import { RELAY_LEVEL } from "../../../../src/base/feature-level.js";
+import { features } from "../../../../src/base/feature-level.js";
 import { MIB } from "../../../../src/base/limits.js";
 import { createRouting } from "../../../../src/server/routing/create-routing.js";
 import type { FollowedBatches } from "../../../../src/server/routing/streams/follow/feed-reader.js";
@@ -31,7 +31,7 @@ export function startBrokers(context: TestContext, partitions = 1) {
   const clock = new FakeClock();
   const start = (nodeId: number) => {
     const broker = createLocalBroker(context, { nodeId, clock });
-    broker.view.featureLevel = RELAY_LEVEL;
+    broker.view.featureLevel = features.relay.level;
     broker.view.addTopic("orders", partitions);
     return broker;
   };

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { RELAY_LEVEL } from "../../../../src/base/feature-level.js";
+import { features } from "../../../../src/base/feature-level.js";
 import { compileFilter } from "../../../../src/base/filters/compile-filter.js";
 import { offset } from "../../../../src/base/ids.js";
 import { MIB } from "../../../../src/base/limits.js";
@@ -147,7 +147,7 @@ test("a missing topic or partition and a low feature level are refused", async (
   await assert.rejects(follow(routing, { ...ORDERS, partition: 1 }, EARLIEST, call).next(MIB), {
     reason: "PARTITION_NOT_FOUND",
   });
-  view.featureLevel = RELAY_LEVEL - 1;
+  view.featureLevel = features.relay.level - 1;
   await assert.rejects(follow(routing, ORDERS, EARLIEST, call).next(MIB), { reason: "FEATURE_LEVEL_UNSUPPORTED" });
 });
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { QuireError } from "../../../../src/base/errors.js";
-import { RELAY_LEVEL } from "../../../../src/base/feature-level.js";
+import { features } from "../../../../src/base/feature-level.js";
 import { relayedWorkLimits } from "../../../../src/base/limits.js";
 import { Scheduler } from "../../../../src/base/scheduler/scheduler.js";
 import { systemRandom } from "../../../../src/base/system-ports.js";
@@ -120,7 +120,7 @@ async function start(
 ) {
   const clock = new FakeClock(1_000);
   const view = new FakeView(1);
-  view.featureLevel = RELAY_LEVEL;
+  view.featureLevel = features.relay.level;
   view.addTopic("jobs", 2);
   const lead = (partition: number, nodeId: number): void => view.setLeader({ topic: "jobs", partition }, nodeId, 1);
   for (const partition of [0, 1]) lead(partition, partition + 2);
@@ -389,7 +389,8 @@ test("a quota holds back credit, so that the jobs stay free for other workers", 
 });
 
 test("a cluster below the feature level refuses the worker", async () => {
-  const prepare = (_: Session, view: FakeView): void => void Object.assign(view, { featureLevel: RELAY_LEVEL - 1 });
+  const prepare = (_: Session, view: FakeView): void =>
+    void Object.assign(view, { featureLevel: features.relay.level - 1 });
 
   await assert.rejects(start(1, { prepare }), {
     reason: "FEATURE_LEVEL_UNSUPPORTED",

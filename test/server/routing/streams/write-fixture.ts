@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import type { TestContext } from "node:test";
 import { QuireError, toQuireError } from "../../../../src/base/errors.js";
-import { RELAY_LEVEL } from "../../../../src/base/feature-level.js";
+import { features } from "../../../../src/base/feature-level.js";
 import { NoAnswerError } from "../../../../src/base/no-answer-error.js";
 import { EntryKind } from "../../../../src/base/records/entry-kind.js";
 import type { ProduceRequest } from "../../../../src/core/broker/data-plane-port.js";
@@ -37,7 +37,7 @@ export const recordOf = (value: string, more: Partial<PlainRecord> = {}): PlainR
 export function writeFixture(context: TestContext, settings: Partial<WriterSettings> = {}) {
   const { asked, leader, replicas } = linkBrokers(context);
   const { view } = asked;
-  view.featureLevel = RELAY_LEVEL;
+  view.featureLevel = features.relay.level;
   const clock = new FakeClock();
   const attempts: Attempt[] = [];
   const relay: WriteRelay = {

@@ -1,5 +1,5 @@
 /** Settings, operations and faults that concern all clients of a run. ../README.md describes them. */
-import { MACHINES_LEVEL, NEWEST_FEATURE_LEVEL, OPERATIONS_LEVEL } from "../../../../src/base/feature-level.js";
+import { features, NEWEST_FEATURE_LEVEL } from "../../../../src/base/feature-level.js";
 import { KIB } from "../../../../src/base/limits.js";
 import type { RandomStream } from "../../../../src/testing/kernel/random-stream.js";
 import { LASTING_FAULTS } from "../aftermath/lasting-faults.js";
@@ -80,7 +80,7 @@ export const clusterFeatures: readonly Feature[] = [
   },
   {
     name: "machines",
-    oldestLevel: MACHINES_LEVEL,
+    oldestLevel: features.machines.level,
     excludes: { operations: "its random moves and removals may put two replicas on one machine" },
     paths: ["machines with several brokers", ...MACHINE_FAULTS],
     plan: withMachines,
@@ -108,7 +108,7 @@ export const clusterFeatures: readonly Feature[] = [
   },
   {
     name: "backups",
-    oldestLevel: OPERATIONS_LEVEL,
+    oldestLevel: features.operations.level,
     paths: ["restores", "restores of a grown topic", "groups that continue in a copy"],
     cast: backups,
   },

@@ -1,5 +1,5 @@
 /** The gRPC clients of the shared topic. */
-import { JOB_FEATURES_LEVEL } from "../../../../src/base/feature-level.js";
+import { features } from "../../../../src/base/feature-level.js";
 import { orderedGroup, sendExpiring, sendOrdered, unorderedGroup } from "../growth/job-workloads.js";
 import {
   appendRaw,
@@ -69,7 +69,7 @@ export const grpcFeatures: readonly Feature[] = [
   { name: "queue group", oldestLevel: 1, paths: ["calls of the group unordered"], cast: unorderedGroup },
   {
     name: "ordered queue group",
-    oldestLevel: JOB_FEATURES_LEVEL,
+    oldestLevel: features.jobFeatures.level,
     paths: ["calls of the group ordered"],
     cast: orderedGroup,
   },

@@ -1,12 +1,5 @@
 /** A rolling upgrade under load and faults, and the rise of the feature level after it. */
-import {
-  COMPATIBILITY_LEVEL,
-  GROWTH_LEVEL,
-  NEWEST_FEATURE_LEVEL,
-  QUEUES_LEVEL,
-  TRANSACTIONS_LEVEL,
-  VERIFICATION_LEVEL,
-} from "../../../../src/base/feature-level.js";
+import { features, NEWEST_FEATURE_LEVEL } from "../../../../src/base/feature-level.js";
 import { type Quire, QuireError } from "../../../../src/client/index.js";
 import { violation } from "../../checkers/violation.js";
 import type { FeatureContext } from "../mix/feature.js";
@@ -24,19 +17,19 @@ interface Call {
 
 /** Calls that need a feature level. Each may be repeated. */
 const CALLS: readonly Call[] = [
-  { name: "a queue group", level: QUEUES_LEVEL, run: (quire) => quire.topic(TOPIC).queue("late").create() },
+  { name: "a queue group", level: features.queues.level, run: (quire) => quire.topic(TOPIC).queue("late").create() },
   {
     name: "a transaction",
-    level: TRANSACTIONS_LEVEL,
+    level: features.transactions.level,
     run: (quire) => quire.transaction((tx) => void tx.send(quire.topic(TOPIC), 1)),
   },
   {
     name: "a growth",
-    level: GROWTH_LEVEL,
+    level: features.growth.level,
     run: (quire) => quire.topic(TOPIC).update({ partitions: 2, keepOrder: true }),
   },
-  { name: "a verification", level: VERIFICATION_LEVEL, run: (quire) => quire.admin.startVerification() },
-  { name: "a compatibility", level: COMPATIBILITY_LEVEL, run: (quire) => quire.admin.setCompatibility("0.4") },
+  { name: "a verification", level: features.verification.level, run: (quire) => quire.admin.startVerification() },
+  { name: "a compatibility", level: features.compatibility.level, run: (quire) => quire.admin.setCompatibility("0.4") },
 ];
 
 const RISE: Call = { name: "the rise", level: NEWEST_FEATURE_LEVEL, run: (quire) => quire.raiseFeatureLevel() };

@@ -1,5 +1,5 @@
 import { LazyMap } from "../../../../base/algorithms/lazy-map.js";
-import { RATE_MEMORY_LEVEL } from "../../../../base/feature-level.js";
+import { features, supports } from "../../../../base/feature-level.js";
 import { isStrict } from "../../../../base/queues/queue-settings.js";
 import { OffsetSet } from "../../formats/offset-set.js";
 import type { LedQueuePartition } from "../leader/led-partition.js";
@@ -181,7 +181,7 @@ export class GroupLeases {
     else if (!waits) deliver(NONE);
     const { view, nowMs, clock } = partition.services;
     const time = group.info.settings.rateMax > 0 &&
-      view.featureLevel >= RATE_MEMORY_LEVEL && { startMs: nowMs() || clock.wallMs() };
+      supports(view, features.rateMemory) && { startMs: nowMs() || clock.wallMs() };
     const tenantStartMs = draft.tenants.length > 0 ? rememberedStart(this.#parts) : undefined;
     const step = {
       kind: "grant",

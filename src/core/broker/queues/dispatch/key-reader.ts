@@ -1,4 +1,4 @@
-import { DISTINCT_KEYS_LEVEL } from "../../../../base/feature-level.js";
+import { features, supports } from "../../../../base/feature-level.js";
 import { HASH_WORDS, KeyHash, newKeySecret } from "../../compaction/key-hash.js";
 import { readableOffset } from "../../readable-range.js";
 import { type JobBatch, type JobRecords, withRecord } from "../leader/job-batch.js";
@@ -48,7 +48,7 @@ export class KeyReader {
   }
 
   get isEnabled(): boolean {
-    return this.#parts.state.isOrdered && this.#parts.partition.services.view.featureLevel >= DISTINCT_KEYS_LEVEL;
+    return this.#parts.state.isOrdered && supports(this.#parts.partition.services.view, features.distinctKeys);
   }
 
   /** The record must be readable. Returns `UNKNOWN` unless the reader `isEnabled`. */

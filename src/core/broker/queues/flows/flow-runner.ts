@@ -1,4 +1,4 @@
-import { WHOLE_FLOWS_LEVEL } from "../../../../base/feature-level.js";
+import { features, supports } from "../../../../base/feature-level.js";
 import { MIB, queueLimits } from "../../../../base/limits.js";
 import { type FlowRelative, flowLimits } from "../../../../base/queues/flow-link.js";
 import { isUntouchedCopy } from "../../copies/state/is-untouched-copy.js";
@@ -94,7 +94,7 @@ export class FlowRunner implements FlowObserver {
   /** Must be called before the dispatcher of a deleted group is removed. */
   nameGroups(): void {
     const { state, services, writer, isLed } = this.#partition;
-    if (!isLed || services.view.featureLevel < WHOLE_FLOWS_LEVEL) return;
+    if (!isLed || !supports(services.view, features.wholeFlows)) return;
     for (const [group, dispatcher] of this.#dispatchers) {
       if (state.flowEntries.groupNames.present.has(group) || this.#named.has(dispatcher)) continue;
       this.#named.add(dispatcher);

@@ -1,6 +1,6 @@
 import { crc32 } from "../../../../base/algorithms/crc32.js";
 import { QuireError } from "../../../../base/errors.js";
-import { JOB_FEATURES_LEVEL } from "../../../../base/feature-level.js";
+import { features, supports } from "../../../../base/feature-level.js";
 import { limits, queueLimits } from "../../../../base/limits.js";
 import { storesDemotions } from "../../../../base/queues/fine-priority.js";
 import { flowLimits } from "../../../../base/queues/flow-link.js";
@@ -16,7 +16,7 @@ import {
   PROTOCOL_NAMES,
 } from "../../../../base/queues/job-options.js";
 import { Compression, type RecordIndex } from "../../../../base/records/record-batch.js";
-import { checkJobFeaturesEnabled, jobAlreadyExists } from "../../../../base/refusals.js";
+import { jobAlreadyExists, requireFeature } from "../../../../base/refusals.js";
 import { excessBytesOf } from "../../../../base/topics/size-limits.js";
 import type { OfferedBatch, PreparedRequest } from "../../data-plane-port.js";
 import { encodeJobIndex, type IndexedJob, type Occurrence } from "../../formats/job-index.js";
@@ -95,7 +95,7 @@ export class JobIntake {
     const duplicates: Duplicate[] = [];
     const repetitions: Repetition[] = [];
     // Older brokers ignore the check. Leaving it out while the level is unknown would split a tenant in two.
-    const storesChecks = !services.view.ready || services.view.featureLevel >= JOB_FEATURES_LEVEL;
+    const storesChecks = !services.view.ready || supports(services.view, features.jobFeatures);
     const jobs = given.map(({ position, keyHash: hash, options }): IndexedJob => {
       const { priority, delayMs, deliverAtMs, expiresAtMs, jobId, deduplicateMs, tenant, ttlMs } =
         options ?? NO_JOB_OPTIONS;
@@ -119,7 +119,7 @@ export class JobIntake {
       if (options !== null && hasJobFeatures(options)) Object.assign(job, this.#featuresOf(options));
       if (options?.demotion && storesDemotions(services.view)) Object.assign(job, { demotion: options.demotion });
       if (jobId === "") return job;
-      if (isTransactional) checkJobFeaturesEnabled(services.view, "job ids in transactions");
+      if (isTransactional) requireFeature(services.view, features.jobFeatures, "job ids in transactions need");
       const older = this.#inheritedJobs(inherited, jobId);
       if (options?.idMode === IdMode.recall) return ids.recall(job, older);
       const { originalOffset, original, inheritedOriginal, replaces, skippedBy, rivals, replacesInherited } = ids.judge(
@@ -216,7 +216,7 @@ export class JobIntake {
     retryDelayMsMax = 0,
     flow,
   }: JobOptions): Partial<IndexedJob> {
-    checkJobFeaturesEnabled(this.#partition.services.view);
+    requireFeature(this.#partition.services.view, features.jobFeatures);
     const retries =
       failuresMax + retryDelayMsMin + retryDelayMsMax === 0
         ? undefined

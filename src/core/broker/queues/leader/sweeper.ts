@@ -1,4 +1,4 @@
-import { JOB_FEATURES_LEVEL } from "../../../../base/feature-level.js";
+import { features, supports } from "../../../../base/feature-level.js";
 import { queueLimits } from "../../../../base/limits.js";
 import { type MarkPage, readPage } from "../state/marks.js";
 import { UNDELAYED_MARKS_MAX } from "../state/note-jobs.js";
@@ -129,7 +129,7 @@ export class Sweeper {
     const keepsDead =
       !isNearLimit &&
       [...state.groups.values()].some(({ dead }) => dead.offsets.size > 0) &&
-      services.view.featureLevel >= JOB_FEATURES_LEVEL;
+      supports(services.view, features.jobFeatures);
     const part = state.jobIds.removablePart(state.keepsJobId(nowMs, replica.logStartOffset, keepsDead));
     return part >= partMin ? { kind: "sweep-ids", nowMs, ...(keepsDead && { keepsDead }) } : undefined;
   }

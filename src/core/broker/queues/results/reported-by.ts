@@ -1,4 +1,4 @@
-import { JOB_FEATURES_LEVEL } from "../../../../base/feature-level.js";
+import { features, supports } from "../../../../base/feature-level.js";
 import type { Settlement } from "../queues-port.js";
 import type { SettleStep } from "../state/queue-steps.js";
 
@@ -13,7 +13,7 @@ export function reportedBy<Results>(
   featureLevel: number,
 ): Reported<Results> | undefined {
   const { outcome, offsets, results, error, stack } = settlement;
-  if (featureLevel < JOB_FEATURES_LEVEL) return undefined;
+  if (!supports(featureLevel, features.jobFeatures)) return undefined;
   if (outcome === "done") return results !== undefined ? { results } : error ? { error } : undefined;
   // Each failed job becomes a step, so a shared stack trace would be written many times.
   return stack && offsets.length === 1 && (outcome === "fail" || outcome === "deadLetter") ? { stack } : undefined;

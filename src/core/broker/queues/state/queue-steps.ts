@@ -7,7 +7,7 @@
  * (`step-columns.ts`) then follow the JSON, which never contains such a byte.
  */
 
-import { STEP_COLUMNS_LEVEL } from "../../../../base/feature-level.js";
+import { features, supports } from "../../../../base/feature-level.js";
 import type { JobResults } from "../../../../base/queues/job-results.js";
 import { ByteReader, ByteWriter, fromDifferences, toDifferences } from "../../formats/bytes.js";
 import { corruptEntry, readEntrySteps } from "../../formats/corrupt-entry.js";
@@ -299,7 +299,7 @@ const mapOffsets = (step: QueueStep, map: (offsets: readonly number[]) => number
 
 export function encodeSteps(steps: readonly QueueStep[], featureLevel = 0): Buffer {
   const shortened = steps.map((step) => mapOffsets(step, toDifferences));
-  if (featureLevel < STEP_COLUMNS_LEVEL || !steps.some(hasColumn))
+  if (!supports(featureLevel, features.stepColumns) || !steps.some(hasColumn))
     return Buffer.from(String.fromCharCode(VERSION) + JSON.stringify(shortened));
   const columns = new ByteWriter();
   const json = JSON.stringify(shortened.map((step) => writeColumn(step, columns)));

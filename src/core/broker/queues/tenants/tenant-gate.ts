@@ -1,5 +1,5 @@
 import { NO_FLOAT64S } from "../../../../base/empty-arrays.js";
-import { SHORT_CLAIMS_LEVEL } from "../../../../base/feature-level.js";
+import { features, supports } from "../../../../base/feature-level.js";
 import { queueLimits } from "../../../../base/limits.js";
 import { type TenantLimits, tenantLimitsOf } from "../../../../base/queues/tenant-limits.js";
 import type { DispatcherGroup } from "../dispatch/dispatcher-group.js";
@@ -148,7 +148,7 @@ export class TenantGate implements TenantObserver {
       limits: signatureOf(this.#limits),
       isComplete: session.timed.length === 0 && session.owedClaims <= 0,
       times: packRows(times),
-      claims: services.view.featureLevel >= SHORT_CLAIMS_LEVEL ? packShortRows(claims) : packRows(claims),
+      claims: supports(services.view, features.shortClaims) ? packShortRows(claims) : packRows(claims),
     };
     return { report: session.unanswered, rows: timeRows + claimRows };
   }

@@ -1,6 +1,6 @@
 import { Slots, withSlot } from "../../../../base/algorithms/slots.js";
 import { QuireError } from "../../../../base/errors.js";
-import { GROWTH_LEVEL } from "../../../../base/feature-level.js";
+import { features, supports } from "../../../../base/feature-level.js";
 import { StoreFailures } from "../../../../base/store-failures.js";
 import { fencesWithin, WITHOUT_FENCES } from "../../../../base/topics/growth-steps.js";
 import { majority } from "../../../../base/topics/quorum-settings.js";
@@ -122,7 +122,7 @@ async function attach(services: OwnerServices, claimant: Claimant, request: Atta
     Math.max(stored.version, present?.version ?? 0) + 1,
     { tiered: false, ...stored.settings, ...request.retention },
   ];
-  const grown = view.featureLevel < GROWTH_LEVEL ? undefined : fencesWithin({ growths }, partitions);
+  const grown = !supports(view, features.growth) ? undefined : fencesWithin({ growths }, partitions);
   const topic = {
     ...stored,
     ...grown,
@@ -151,8 +151,8 @@ function fenceWarning(
 ): string {
   const fence = growths?.findLast(({ from }) => partition < from)?.fences[partition];
   if (fence === undefined) return "";
-  if (featureLevel < GROWTH_LEVEL)
-    return `its fence needs feature level ${GROWTH_LEVEL} and is left out, ${WITHOUT_FENCES}`;
+  if (!supports(featureLevel, features.growth))
+    return `its fence needs feature level ${features.growth.level} and is left out, ${WITHOUT_FENCES}`;
   return (fence ?? 0) > endOffset ? `it ends before its fence at offset ${fence}, so moved keys may lack records` : "";
 }
 

@@ -5,7 +5,7 @@
 
 import { deflateSync } from "node:zlib";
 import { sumOf } from "../../../../base/algorithms/sum-of.js";
-import { ATTACHED_JOBS_LEVEL } from "../../../../base/feature-level.js";
+import { features, supports } from "../../../../base/feature-level.js";
 import { offset } from "../../../../base/ids.js";
 import type { AttachedPartition, Seed } from "../../../../base/topics/stored-topics.js";
 import { ChunkDirectory } from "../../compaction/chunk-directory.js";
@@ -71,9 +71,9 @@ export function seedOf(
     lineage,
     attachedThrough: index,
   } satisfies Partial<TierState>);
-  const withdrawn = featureLevel >= ATTACHED_JOBS_LEVEL ? manifest.withdrawn : undefined;
+  const withdrawn = supports(featureLevel, features.attachedJobs) ? manifest.withdrawn : undefined;
   if (withdrawn !== undefined) restoreWithdrawn(state.stateOf(QueueState), withdrawn, endOffset);
-  if (featureLevel >= ATTACHED_JOBS_LEVEL)
+  if (supports(featureLevel, features.attachedJobs))
     state.stateOf(TierState).attached = {
       endOffset,
       clusterId: (parseName(parts.at(-1)?.name ?? "") ?? named).clusterId,

@@ -1,5 +1,5 @@
 import { crc32 } from "../../../../base/algorithms/crc32.js";
-import { ATTACHED_JOBS_LEVEL } from "../../../../base/feature-level.js";
+import { features, supports } from "../../../../base/feature-level.js";
 import { offset } from "../../../../base/ids.js";
 import { isStoreFailure, StoreFull } from "../../../../base/store-failures.js";
 import { compactionOf } from "../../../../base/topics/cleanup.js";
@@ -137,7 +137,7 @@ export class Rounds {
       { index: replica.appliedIndex, offset: replica.highWatermark },
       chunks?.oldestNeededIndex() ?? Number.POSITIVE_INFINITY,
     ];
-    const jobs = services.view.featureLevel >= ATTACHED_JOBS_LEVEL ? machine.find(QueueState) : undefined;
+    const jobs = supports(services.view, features.attachedJobs) ? machine.find(QueueState) : undefined;
     const [withdrawn, cancellations] = [captureWithdrawn(jobs, end.offset), jobs?.cancelled.changes || undefined];
     return {
       end,

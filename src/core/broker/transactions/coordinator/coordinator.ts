@@ -1,6 +1,6 @@
 import { assert } from "../../../../base/assert.js";
 import { QuireError } from "../../../../base/errors.js";
-import { PRODUCER_SHARES_LEVEL } from "../../../../base/feature-level.js";
+import { features, supports } from "../../../../base/feature-level.js";
 import { replicaSetId, type Term } from "../../../../base/ids.js";
 import { transactionLimits } from "../../../../base/limits.js";
 import { EntryKind } from "../../../../base/records/entry-kind.js";
@@ -80,7 +80,7 @@ export class Coordinator {
   /** @throws QuireError PRODUCER_FENCED */
   async register({ producerId, timeoutMs, description, named, owner }: Registration): Promise<Term> {
     const isReplaced = named !== undefined && named.epoch < (this.#services.producerEpoch(named.producerId) ?? 0);
-    const isFair = this.#services.view.featureLevel >= PRODUCER_SHARES_LEVEL || undefined;
+    const isFair = supports(this.#services.view, features.producerShares) || undefined;
     if (
       isReplaced ||
       (await this.#writer.write({ kind: "register", producerId, timeoutMs, description, named, owner, isFair })) ===

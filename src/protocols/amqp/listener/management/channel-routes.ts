@@ -1,6 +1,7 @@
 /** Lists the channels of all brokers for RabbitMQ's tools. */
-import { LISTED_CHANNELS_LEVEL } from "../../../../base/feature-level.js";
-import { levelNotReached } from "../../../../base/refusals.js";
+
+import { features } from "../../../../base/feature-level.js";
+import { requireFeature } from "../../../../base/refusals.js";
 import { filterInTurns, mapInTurns } from "../../../../base/scheduler/long-lists.js";
 import { shown } from "../../../../base/shown.js";
 import { onVhost } from "../../model/amqp-permissions.js";
@@ -34,8 +35,7 @@ async function visibleChannels(request: ApiRequest, matches: Selection): Promise
   const { routing, vhost, call } = request;
   const { featureLevel } = routing.view;
   await call.require([DESCRIBE_CLUSTER]);
-  if (featureLevel < LISTED_CHANNELS_LEVEL)
-    throw levelNotReached("the list of channels", { needed: LISTED_CHANNELS_LEVEL, featureLevel });
+  requireFeature(featureLevel, features.listedChannels);
   const all = await routing.amqp.temporary.listChannels(vhost, call);
   return await filterInTurns(
     laneOf(request),

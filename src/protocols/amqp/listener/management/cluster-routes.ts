@@ -9,7 +9,7 @@ import type {
 } from "../../../../base/connections/connection-description.js";
 import { connectionNotFound } from "../../../../base/connections/connection-id.js";
 import { type ConnectionPlace, placeOf } from "../../../../base/connections/connection-query.js";
-import { AMQP_LIMITS_LEVEL } from "../../../../base/feature-level.js";
+import { features, supports } from "../../../../base/feature-level.js";
 import { filterInTurns, mapInTurns } from "../../../../base/scheduler/long-lists.js";
 import { shown } from "../../../../base/shown.js";
 import { audited } from "../../../../server/routing/audited.js";
@@ -102,7 +102,7 @@ async function overview(request: ApiRequest): Promise<Answer> {
   const sums = new QueueSums();
   const [connections, channels] = await Promise.all([
     seesCluster ? connectionsPage(request, {}, undefined, 1) : undefined,
-    seesCluster && routing.view.featureLevel >= AMQP_LIMITS_LEVEL ? routing.amqp.limits.channels() : undefined,
+    seesCluster && supports(routing.view, features.amqpLimits) ? routing.amqp.limits.channels() : undefined,
     visitQueues(request, (queue) => sums.add(queue)),
   ]);
   const exchanges = (await listObjects(routing, "exchange", undefined, call)).length;

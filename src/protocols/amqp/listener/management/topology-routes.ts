@@ -4,7 +4,7 @@
  */
 
 import { createHash } from "node:crypto";
-import { AMQP_LIMITS_LEVEL } from "../../../../base/feature-level.js";
+import { features, supports } from "../../../../base/feature-level.js";
 import { filterInTurns, mapInTurns, sortInTurns } from "../../../../base/scheduler/long-lists.js";
 import { DEFAULT_EXCHANGE_NAME, onExchange } from "../../model/amqp-permissions.js";
 import { describeObject, exchangeNotFound } from "../../model/amqp-refusals.js";
@@ -36,7 +36,7 @@ export const topologyRoutes: Routes = {
     const entry = entryOf("vhosts", { ...body, name });
     // A field that the request lacks stays. Below their level, the texts are ignored, as in release 0.3.0.
     const texts = Object.entries(textsOf(entry)).filter(
-      ([field]) => field in body && routing.view.featureLevel >= AMQP_LIMITS_LEVEL,
+      ([field]) => field in body && supports(routing.view, features.amqpLimits),
     );
     const spec = { name, defaultQueueType: defaultQueueTypeOf(entry), ...Object.fromEntries(texts) };
     await declareObject(routing, { kind: "vhost", spec }, call);

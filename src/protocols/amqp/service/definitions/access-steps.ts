@@ -6,7 +6,7 @@
 import type { Permission } from "../../../../base/access/access.js";
 import { isRuleName } from "../../../../base/access/rule-names.js";
 import { groupBy } from "../../../../base/algorithms/group-by.js";
-import { IMPERSONATE_LEVEL, USER_NOTES_LEVEL } from "../../../../base/feature-level.js";
+import { features, supports } from "../../../../base/feature-level.js";
 import { accessLimits } from "../../../../base/limits.js";
 import { shown } from "../../../../base/shown.js";
 import { neverHadPassword } from "../../../../core/cluster/access-info.js";
@@ -53,7 +53,7 @@ function decideUser(importing: Importing, user: FileEntry<"users">): Decision {
   const notes = { ...tagsNote(tags), ...(hash && { [IMPORTED_PASSWORD_KEY]: "true" }) };
   const fields = known
     ? { ifPasswordIdMin: known.passwordIdMin }
-    : { must: "be-new" as const, ...(routing.view.featureLevel >= USER_NOTES_LEVEL && { notes }) };
+    : { must: "be-new" as const, ...(supports(routing.view, features.userNotes) && { notes }) };
   const verifierOf = (of: SaltedHash): Promise<string> =>
     keyDerivations.run(sourceOf(call.caller.address), () => importedVerifier(of));
   return {
@@ -92,8 +92,8 @@ function decideTag(
     return skipped(
       "the tag applies to the virtual hosts in which the user has permissions, and the definitions have none",
     );
-  if (tag === "impersonator" && importing.routing.view.featureLevel < IMPERSONATE_LEVEL)
-    return skipped(`it needs feature level ${IMPERSONATE_LEVEL}`);
+  if (tag === "impersonator" && !supports(importing.routing.view, features.impersonate))
+    return skipped(`it needs feature level ${features.impersonate.level}`);
   return grant(importing, user, grants, lost);
 }
 
@@ -118,7 +118,7 @@ function decideTopicPermission(importing: Importing, given: TopicPermission): De
   const topic = enforceable(given);
   const isSame = ({ write, read }: TopicPermission): boolean => write === topic.write && read === topic.read;
   // The step of the user's permission adds the denials.
-  if (routing.view.featureLevel < USER_NOTES_LEVEL) return skipped(KEYS_NARROWED);
+  if (!supports(routing.view, features.userNotes)) return skipped(KEYS_NARROWED);
   const reason = isSame(given) ? "" : KEYS_NARROWED;
   const noted = routing.view.access.user(topic.user) && accessOf(routing, topic.user).notedTopics(topic.vhost);
   const present = noted?.find(({ exchange }) => exchange === topic.exchange);
@@ -171,7 +171,7 @@ function decidePermission(
         `the expressions exclude ${[...new Set(spared.map(({ name }) => name))].join(", ")}, which the user may use already`,
     ),
   );
-  if (decision.create === undefined || importing.routing.view.featureLevel < USER_NOTES_LEVEL) return decision;
+  if (decision.create === undefined || !supports(importing.routing.view, features.userNotes)) return decision;
   return {
     ...decision,
     create: () =>

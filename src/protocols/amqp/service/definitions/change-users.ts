@@ -8,9 +8,9 @@ import { isStoredName, STORED_NAMES } from "../../../../base/access/access-names
 import { isRuleName } from "../../../../base/access/rule-names.js";
 import type { CallContext } from "../../../../base/call-context.js";
 import { QuireError } from "../../../../base/errors.js";
-import { USER_NOTES_LEVEL } from "../../../../base/feature-level.js";
+import { features, supports } from "../../../../base/feature-level.js";
 import { accessLimits } from "../../../../base/limits.js";
-import { levelNotReached } from "../../../../base/refusals.js";
+import { requireFeature } from "../../../../base/refusals.js";
 import { shown } from "../../../../base/shown.js";
 import type { AccessCommand, SetUser } from "../../../../core/cluster/access-info.js";
 import { changeAccess, newestAccess } from "../../../../server/routing/access.js";
@@ -138,11 +138,7 @@ async function passwordOf(
 export function checkChangeable(routing: AmqpRouting, name: string): void {
   const [problem, { featureLevel }] = [userNameProblem(routing, name), routing.view];
   if (problem !== undefined) throw invalid(problem);
-  if (featureLevel < USER_NOTES_LEVEL)
-    throw levelNotReached("setting users and permissions in the management API", {
-      needed: USER_NOTES_LEVEL,
-      featureLevel,
-    });
+  requireFeature(featureLevel, features.userNotes, "setting users and permissions in the management API needs");
 }
 
 export interface Replacement {
@@ -189,7 +185,7 @@ async function replaceSome(
   if (add.length + left.length === 0 && access.hasNotes(notes)) return true;
   const isLast = left.length <= max;
   const rules = { add: isLast ? add : [], remove: left.slice(0, max) };
-  const of = changing.routing.view.featureLevel >= USER_NOTES_LEVEL && {
+  const of = supports(changing.routing.view, features.userNotes) && {
     of: { user: access.name, digest: access.digest(), ...(isLast && { notes }) },
   };
   await changeAudited(changing, { kind: "change-rules", ...rules, ...of }, { user: access.name, ...rules });

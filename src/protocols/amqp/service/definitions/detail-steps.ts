@@ -1,5 +1,5 @@
 /** Imports the limits of users and virtual hosts, and the descriptions and tags of virtual hosts. */
-import { AMQP_LIMITS_LEVEL } from "../../../../base/feature-level.js";
+import { features, supports } from "../../../../base/feature-level.js";
 import { shown } from "../../../../base/shown.js";
 import { onVhost } from "../../model/amqp-permissions.js";
 import { textsOf } from "../../model/definitions-file.js";
@@ -62,7 +62,8 @@ function decideAddition(
   { present, wanted }: Record<"present" | "wanted", object>,
   create: () => Promise<unknown>,
 ): Decision {
-  if (routing.view.featureLevel < AMQP_LIMITS_LEVEL) return skipped(`it needs feature level ${AMQP_LIMITS_LEVEL}`);
+  if (!supports(routing.view, features.amqpLimits))
+    return skipped(`it needs feature level ${features.amqpLimits.level}`);
   const has = new Map(Object.entries(present));
   const [other] = Object.entries(wanted).find(([field, value]) => (has.get(field) ?? value) !== value) ?? [];
   if (other !== undefined)

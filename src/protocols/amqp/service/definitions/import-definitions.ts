@@ -1,12 +1,12 @@
 import { QuireError } from "../../../../base/errors.js";
-import { AMQP_LEVEL } from "../../../../base/feature-level.js";
+import { features } from "../../../../base/feature-level.js";
 import type { ImportEntry } from "../../../../base/import-entry.js";
+import { requireFeature } from "../../../../base/refusals.js";
 import { runSliced } from "../../../../base/scheduler/sliced.js";
 import { newestAccess } from "../../../../server/routing/access.js";
 import { mapSome } from "../../../../server/routing/map-some.js";
 import type { SessionCall } from "../../../../server/security/session-call.js";
 import { amqpLimits } from "../../model/amqp-limits.js";
-import { amqpNotEnabled } from "../../model/amqp-refusals.js";
 import { type DefinitionsFile, readInSlices } from "../../model/definitions-file.js";
 import type { AmqpRouting } from "../amqp-routing.js";
 import { permissionSteps, tagSteps, topicPermissionSteps, userSteps } from "./access-steps.js";
@@ -61,7 +61,7 @@ export async function importFile(
   // Even a dry run reveals which users and objects exist.
   await call.require([{ operation: "alter", resource: "cluster", name: "" }]);
   await newestAccess(routing);
-  if (routing.view.featureLevel < AMQP_LEVEL) throw amqpNotEnabled(routing.view.featureLevel);
+  requireFeature(routing.view, features.amqp);
   await routing.amqp.topology.catchUp(call);
   const entries = new Map<string, ImportEntry>();
   const importing: Importing = {

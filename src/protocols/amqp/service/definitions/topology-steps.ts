@@ -6,7 +6,7 @@
 import type { Permission } from "../../../../base/access/access.js";
 import { onQueue } from "../../../../base/access/scoped-rule-names.js";
 import { QuireError } from "../../../../base/errors.js";
-import { AMQP_RULES_LEVEL, HASH_EXCHANGES_LEVEL } from "../../../../base/feature-level.js";
+import { features, supports } from "../../../../base/feature-level.js";
 import { mapInTurns } from "../../../../base/scheduler/long-lists.js";
 import { runSliced, type Sliced, scan } from "../../../../base/scheduler/sliced.js";
 import { shown } from "../../../../base/shown.js";
@@ -79,11 +79,11 @@ async function decideVhost(importing: Importing, entry: FileEntry<"vhosts">): Pr
     return present === (defaultQueueTypeOf(entry) ?? present)
       ? EXISTS
       : { outcome: "conflict", reason: `its default queue type is ${present} in the cluster` };
-  const added = type !== "classic" && importing.routing.view.featureLevel >= AMQP_RULES_LEVEL ? type : undefined;
+  const added = type !== "classic" && supports(importing.routing.view, features.amqpRules) ? type : undefined;
   const reason = joined(
     type !== "classic" &&
       added === undefined &&
-      `its default queue type ${type} needs feature level ${AMQP_RULES_LEVEL}; clients must set x-queue-type`,
+      `its default queue type ${type} needs feature level ${features.amqpRules.level}; clients must set x-queue-type`,
   );
   const exists = topology.hasVhost(name);
   if (exists && added === undefined) return { ...EXISTS, reason };
@@ -160,8 +160,8 @@ async function decideExchange(importing: Importing, entry: FileEntry<"exchanges"
     });
   checkNames({ kind: "exchange", spec });
   checkExchangeSpec(spec);
-  if (isHashing(spec) && importing.routing.view.featureLevel < HASH_EXCHANGES_LEVEL)
-    return skipped(`a consistent-hash exchange needs feature level ${HASH_EXCHANGES_LEVEL}`);
+  if (isHashing(spec) && !supports(importing.routing.view, features.hashExchanges))
+    return skipped(`a consistent-hash exchange needs feature level ${features.hashExchanges.level}`);
   return await creation(importing, [onExchange("create", spec)], (by) => topology.declareExchange(spec, by));
 }
 

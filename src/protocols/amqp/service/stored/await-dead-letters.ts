@@ -1,6 +1,6 @@
 import { type CallContext, countdown } from "../../../../base/call-context.js";
 import { QuireError, toRefusal } from "../../../../base/errors.js";
-import { AMQP_DURABILITY_LEVEL } from "../../../../base/feature-level.js";
+import { features, supports } from "../../../../base/feature-level.js";
 import { delay } from "../../../../base/waiting.js";
 import { amqpLimits } from "../../model/amqp-limits.js";
 import { describeObject } from "../../model/amqp-refusals.js";
@@ -10,7 +10,7 @@ const LOOK_MS = 25;
 
 /** Implements `AmqpQueue.awaitDeadLetters`. It does not wait for the letters of later messages. */
 export async function awaitDeadLetters(queue: QueueLeaders, context: CallContext): Promise<boolean> {
-  if (queue.info.rules.deadLetterExchange === undefined || queue.routing.view.featureLevel < AMQP_DURABILITY_LEVEL)
+  if (queue.info.rules.deadLetterExchange === undefined || !supports(queue.routing.view, features.amqpDurability))
     return true;
   return (await Promise.all(queue.partitions.map((partition) => awaitPartition(queue, partition, context)))).every(
     (haveLeft) => haveLeft,

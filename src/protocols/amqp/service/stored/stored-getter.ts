@@ -1,6 +1,6 @@
 import { countdown } from "../../../../base/call-context.js";
 import { QuireError } from "../../../../base/errors.js";
-import { BATCHED_GETS_LEVEL } from "../../../../base/feature-level.js";
+import { features, supports } from "../../../../base/feature-level.js";
 import { onAbort } from "../../../../base/on-abort.js";
 import { toWork } from "../../../../server/routing/streams/work.js";
 import type { SessionCall } from "../../../../server/security/session-call.js";
@@ -121,7 +121,7 @@ export class StoredGetter implements Getter, WorkerUser {
     await queue.earlier("addingReady");
     while (this.#returning !== undefined) await this.#returning;
     this.#wasUsed = true;
-    this.#wanted = { countMax: queue.routing.view.featureLevel >= BATCHED_GETS_LEVEL ? countMax : 1 };
+    this.#wanted = { countMax: supports(queue.routing.view, features.batchedGets) ? countMax : 1 };
     try {
       return await this.#ask(this.#wanted);
     } finally {

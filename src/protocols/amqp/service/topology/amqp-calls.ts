@@ -1,13 +1,12 @@
 /** The requests between brokers about AMQP's stored objects. */
 
 import { type CallContext, countdown, ownCall } from "../../../../base/call-context.js";
-import { AMQP_LEVEL, LEASE_HOLDERS_LEVEL, LINE_CALLS_LEVEL } from "../../../../base/feature-level.js";
+import { features } from "../../../../base/feature-level.js";
 import type { NodeId } from "../../../../base/ids.js";
 import { BROKER_WAIT_MS_MAX } from "../../../../server/routing/await-brokers.js";
 import { awaitView } from "../../../../server/routing/await-view.js";
 import { onCluster } from "../../../../server/routing/needs.js";
 import type { AskBroker } from "../../../../server/routing/peers/peer-call.js";
-import { amqpNotEnabled } from "../../model/amqp-refusals.js";
 import type { AmqpCommand, AmqpOutcome } from "../../state/amqp-info.js";
 import type { AmqpRouting } from "../amqp-routing.js";
 import { LeaseHolders } from "./lease-holders.js";
@@ -32,8 +31,8 @@ export function defineAmqpCalls(routing: AmqpRouting): AmqpCalls {
     change: peers.define({
       kind: "change-amqp",
       to: "controller",
-      featureLevel: AMQP_LEVEL,
-      notEnabled: amqpNotEnabled,
+      feature: features.amqp,
+      subject: features.amqp.subject,
       writes: true,
       isFrequent: true,
       needs: () => [onCluster("alter")],
@@ -42,19 +41,19 @@ export function defineAmqpCalls(routing: AmqpRouting): AmqpCalls {
     version: peers.define({
       kind: "amqp-version",
       ...describes,
-      featureLevel: AMQP_LEVEL,
+      feature: features.amqp,
       isFrequent: true,
       answer: ({ holder }) => leaseHolders.grant(holder),
     }),
     leases: peers.define({
       kind: "amqp-leases",
       ...describes,
-      featureLevel: LEASE_HOLDERS_LEVEL,
+      feature: features.leaseHolders,
       answer: ({ holders }) => leaseHolders.remainingMs(holders),
     }),
     awaitVersion: peers.defineForBrokers({
       kind: "await-amqp-version",
-      featureLevel: LINE_CALLS_LEVEL,
+      feature: features.lineCalls,
       writes: false,
       isFrequent: true,
       needs: describes.needs,

@@ -1,6 +1,6 @@
 import { type CallContext, countdown, ownCall } from "../../../../base/call-context.js";
 import { QuireError, toRefusal } from "../../../../base/errors.js";
-import { AMQP_LEVEL } from "../../../../base/feature-level.js";
+import { features, supports } from "../../../../base/feature-level.js";
 import type { NodeId } from "../../../../base/ids.js";
 import { BROKER_WAIT_MS_MAX } from "../../../../server/routing/await-brokers.js";
 import { awaitView } from "../../../../server/routing/await-view.js";
@@ -107,7 +107,7 @@ export class MetadataLease {
 
   #use(nowMs: number): boolean {
     const isCovered = this.#covers(nowMs);
-    if (this.#routing.view.featureLevel >= AMQP_LEVEL && (!isCovered || this.#untilMs - nowMs < LEASE_MS / 2))
+    if (supports(this.#routing.view, features.amqp) && (!isCovered || this.#untilMs - nowMs < LEASE_MS / 2))
       void this.#renew();
     return isCovered;
   }
@@ -115,7 +115,7 @@ export class MetadataLease {
   #covers(atMs: number): boolean {
     const { view } = this.#routing;
     if (!view.ready) return false;
-    return view.featureLevel < AMQP_LEVEL || (atMs < this.#untilMs && view.controller === this.#controller);
+    return !supports(view, features.amqp) || (atMs < this.#untilMs && view.controller === this.#controller);
   }
 
   async #await(atMs: number, { signal, remainingMs }: CallContext): Promise<void> {
@@ -177,7 +177,7 @@ export class MetadataLease {
   async #ask(): Promise<Answer | undefined> {
     const { view, clock } = this.#routing;
     // A controller of a lower level does not know the request.
-    if (view.featureLevel < AMQP_LEVEL) return undefined;
+    if (!supports(view, features.amqp)) return undefined;
     const askedMs = clock.monotonicMs();
     const version = await this.#routing.amqp.calls
       .version({ holder: view.self }, ownCall(countdown(clock, ANSWER_MS_MAX)))

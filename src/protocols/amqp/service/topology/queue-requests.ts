@@ -4,7 +4,7 @@ import type { Operation, Permission } from "../../../../base/access/access.js";
 import { onQueue } from "../../../../base/access/scoped-rule-names.js";
 import { countdown } from "../../../../base/call-context.js";
 import { QuireError, toRefusal } from "../../../../base/errors.js";
-import { CLOSED_QUEUES_LEVEL, LOCAL_LEADERS_LEVEL } from "../../../../base/feature-level.js";
+import { features, supports } from "../../../../base/feature-level.js";
 import { queueLimits } from "../../../../base/limits.js";
 import { checkTopicName } from "../../../../base/names.js";
 import { checkNotCompanion } from "../../../../base/topics/companion-topic.js";
@@ -143,7 +143,8 @@ async function createStored(
 ): Promise<DeclaredQueue> {
   const topic = await topicFor(spec, by, existing);
   const { self, featureLevel } = known.routing.view;
-  const isLocal = by.connection !== undefined && featureLevel >= LOCAL_LEADERS_LEVEL && isClientLocal(spec.arguments);
+  const isLocal =
+    by.connection !== undefined && supports(featureLevel, features.localLeaders) && isClientLocal(spec.arguments);
   const command = { kind: "declare-amqp-queue", queue: pack(spec), topic, ...(isLocal && { leader: self }) } as const;
   const { isChanged } = await change(known, command, by);
   if (!isChanged) await joinQueueAuthors(known, spec, by);
@@ -268,7 +269,7 @@ async function decideDeletion(
   by: TopologyCall,
 ): Promise<PartitionAnswer<"close">> {
   const { ifUnused, ifEmpty } = options;
-  if ((ifUnused || ifEmpty) && queue instanceof StoredQueue && known.routing.view.featureLevel >= CLOSED_QUEUES_LEVEL) {
+  if ((ifUnused || ifEmpty) && queue instanceof StoredQueue && supports(known.routing.view, features.closedQueues)) {
     return await queue.close(options, by.call).catch((thrown: unknown) => {
       if (known.storedQueue(queue.spec) === queue) throw thrown;
       return { ifEmpty, ready: 0 };

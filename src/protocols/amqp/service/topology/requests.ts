@@ -1,10 +1,12 @@
 /** The steps that the requests of `TopologyAdmin` share. */
+
 import { implied, type Permission } from "../../../../base/access/access.js";
 import type { CallContext } from "../../../../base/call-context.js";
 import { QuireError, toQuireError } from "../../../../base/errors.js";
-import { AMQP_LEVEL } from "../../../../base/feature-level.js";
+import { features } from "../../../../base/feature-level.js";
+import { requireFeature } from "../../../../base/refusals.js";
 import { amqpLimits } from "../../model/amqp-limits.js";
-import { amqpNotEnabled, preconditionFailed, queueLocked, vhostNotFound } from "../../model/amqp-refusals.js";
+import { preconditionFailed, queueLocked, vhostNotFound } from "../../model/amqp-refusals.js";
 import { byteLengthOf } from "../../model/short-text.js";
 import type { AmqpName } from "../../model/topology.js";
 import type { AmqpCommand, AmqpOutcome } from "../../state/amqp-info.js";
@@ -29,7 +31,7 @@ export async function begin(
 }
 
 export function checkAmqpEnabled({ routing: { view } }: KnownTopology): void {
-  if (view.featureLevel < AMQP_LEVEL) throw amqpNotEnabled(view.featureLevel);
+  requireFeature(view, features.amqp);
 }
 
 export function checkVhost(known: KnownTopology, { vhost }: Pick<AmqpName, "vhost">): void {

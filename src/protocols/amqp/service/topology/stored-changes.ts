@@ -1,6 +1,6 @@
 import { type CallContext, countdown, ownCall } from "../../../../base/call-context.js";
 import { QuireError, toRefusal } from "../../../../base/errors.js";
-import { LEASE_HOLDERS_LEVEL, LINE_CALLS_LEVEL } from "../../../../base/feature-level.js";
+import { features, supports } from "../../../../base/feature-level.js";
 import type { NodeId } from "../../../../base/ids.js";
 import { retryDelayMs } from "../../../../base/retry.js";
 import { delay } from "../../../../base/waiting.js";
@@ -85,7 +85,7 @@ export class StoredChanges {
     const { view, clock } = this.#routing;
     const leftMs = countdown(clock, BROKER_WAIT_MS_MAX);
     const holders = await this.#unanswered(amqpVersion);
-    if (holders.length === 0 || leftMs() === 0 || view.featureLevel < LEASE_HOLDERS_LEVEL) return;
+    if (holders.length === 0 || leftMs() === 0 || !supports(view, features.leaseHolders)) return;
     const leasedMs = await this.#routing.amqp.calls.leases({ holders }, ownCall(leftMs)).catch(toRefusal);
     const waitMs = typeof leasedMs === "number" ? Math.min(leasedMs, leftMs()) : leftMs();
     if (waitMs > 0) await delay(clock, Math.ceil(waitMs));
@@ -97,7 +97,7 @@ export class StoredChanges {
    */
   async #unanswered(version: number): Promise<NodeId[]> {
     const { view, clock, amqp } = this.#routing;
-    if (view.featureLevel < LINE_CALLS_LEVEL) {
+    if (!supports(view, features.lineCalls)) {
       const unhurried = ownCall(() => Number.POSITIVE_INFINITY);
       return await awaitBrokers(this.#routing, { amqpVersion: version }, unhurried);
     }

@@ -1,11 +1,12 @@
 /** The requests about virtual hosts and their policies. */
 
-import { AMQP_LIMITS_LEVEL, AMQP_RULES_LEVEL } from "../../../../base/feature-level.js";
+import { features, supports } from "../../../../base/feature-level.js";
+import { requireFeature } from "../../../../base/refusals.js";
 import { shown } from "../../../../base/shown.js";
 import { onCluster } from "../../../../server/routing/needs.js";
 import { amqpLimits } from "../../model/amqp-limits.js";
 import { onVhost } from "../../model/amqp-permissions.js";
-import { amqpNotEnabled, preconditionFailed } from "../../model/amqp-refusals.js";
+import { preconditionFailed } from "../../model/amqp-refusals.js";
 import { checkPolicyDefinition } from "../../model/policy-definition.js";
 import {
   type AmqpName,
@@ -60,8 +61,7 @@ async function detailsCommand(
   const details = changedDetails(known.vhostDetails(vhost), given);
   if (Object.keys(details).length === 0) return undefined;
   const { featureLevel } = known.routing.view;
-  if (featureLevel < AMQP_LIMITS_LEVEL)
-    throw amqpNotEnabled(featureLevel, "a limit or description of a virtual host", AMQP_LIMITS_LEVEL);
+  requireFeature(featureLevel, features.amqpLimits);
   if ((details.maxConnections ?? details.maxQueues) !== undefined) await call.require([onCluster("alter")]);
   if ((details.description ?? details.tags) !== undefined && known.hasVhost(vhost))
     await call.require([onVhost("alter", vhost)]);
@@ -86,7 +86,7 @@ async function createWithType(
     throw preconditionFailed(
       `the default queue type is ${shown(defaultQueueType)}; use one of ${QUEUE_TYPES.join(", ")}`,
     );
-  if (featureLevel < AMQP_RULES_LEVEL) throw amqpNotEnabled(featureLevel, "a default queue type", AMQP_RULES_LEVEL);
+  requireFeature(featureLevel, features.amqpRules, "a default queue type needs");
   if (known.hasVhost(vhost)) await by.call.require([onVhost("alter", vhost)]);
   await change(known, { kind: "create-vhost", vhost, defaultQueueType }, by);
 }
@@ -97,7 +97,7 @@ export async function deleteVhost(known: KnownTopology, vhost: string, by: Topol
   await checkVhostDeletion(known.routing, vhost, by.call);
   const { view } = known.routing;
   const queuesMax = amqpLimits.deletedQueuesPerCommand;
-  if (view.featureLevel >= AMQP_RULES_LEVEL)
+  if (supports(view, features.amqpRules))
     for (let left = amqpOf(view).queues(vhost).length; left > queuesMax; left -= queuesMax)
       await change(known, { kind: "delete-vhost", vhost, queuesMax }, by);
   await change(known, { kind: "delete-vhost", vhost }, by);

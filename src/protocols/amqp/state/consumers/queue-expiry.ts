@@ -1,5 +1,5 @@
 import { toQuireError } from "../../../../base/errors.js";
-import { CLOSED_QUEUES_LEVEL } from "../../../../base/feature-level.js";
+import { features, supports } from "../../../../base/feature-level.js";
 import type { Timer } from "../../../../base/ports.js";
 import { DELAY_MS_MAX, delay } from "../../../../base/waiting.js";
 import { amqpLimits } from "../../model/amqp-limits.js";
@@ -162,7 +162,7 @@ export class QueueExpiry {
     if (!isStillDue()) return;
     this.isDeleting = true;
     // The next leader must know the decision, because the deletion may reach the controller after a failover.
-    if (services.view.featureLevel >= CLOSED_QUEUES_LEVEL) await closer.close({ ifEmpty: false, ready: 0 });
+    if (supports(services.view, features.closedQueues)) await closer.close({ ifEmpty: false, ready: 0 });
     await services.queueCluster().served?.expireQueue(group.info);
   }
 }

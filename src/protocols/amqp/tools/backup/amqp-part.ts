@@ -1,11 +1,5 @@
 import { sumOf } from "../../../../base/algorithms/sum-of.js";
-import {
-  AMQP_DURABILITY_LEVEL,
-  AMQP_LEVEL,
-  AMQP_LIMITS_LEVEL,
-  AMQP_RULES_LEVEL,
-  HASH_EXCHANGES_LEVEL,
-} from "../../../../base/feature-level.js";
+import { features } from "../../../../base/feature-level.js";
 import { printable } from "../../../../base/text/fit-text.js";
 import { plural } from "../../../../base/text/format.js";
 import { namedThings } from "../../../../base/text/named-things.js";
@@ -82,18 +76,18 @@ async function planChosen(target: RestoreTarget, saved: AmqpBackup): Promise<Amq
     queues[at] = { ...queue, topic: source.name, ttls: await restoredTtls(target, saved, source, queue) };
   });
   if (!isWhole && queues.length === 0) return undefined;
-  await checkLevel(AMQP_LEVEL, "the backup has AMQP objects, which need");
+  await checkLevel(features.amqp, "the backup has AMQP objects, which need");
   if (saved.defaultQueueTypes !== undefined)
-    await checkLevel(AMQP_RULES_LEVEL, "the backup has default queue types, which need");
+    await checkLevel(features.amqpRules, "the backup has default queue types, which need");
   if (queues.some(isOfClient))
-    await checkLevel(AMQP_DURABILITY_LEVEL, "the backup has auto-delete or server-named queues, which need");
+    await checkLevel(features.amqpDurability, "the backup has auto-delete or server-named queues, which need");
   if (queues.some(hasFormerTtls))
-    await checkLevel(AMQP_RULES_LEVEL, "the backup has queues whose TTL has changed, which need");
+    await checkLevel(features.amqpRules, "the backup has queues whose TTL has changed, which need");
   const plan = await planAmqp(quire, saved, queues, isWhole && !topics.some(isDone));
   if ((plan.details ?? []).length > 0)
-    await checkLevel(AMQP_LIMITS_LEVEL, "the backup has limits or descriptions of virtual hosts, which need");
+    await checkLevel(features.amqpLimits, "the backup has limits or descriptions of virtual hosts, which need");
   if (hasHashExchanges(plan))
-    await checkLevel(HASH_EXCHANGES_LEVEL, "the backup has consistent-hash exchanges, which need");
+    await checkLevel(features.hashExchanges, "the backup has consistent-hash exchanges, which need");
   return plan;
 }
 

@@ -5,7 +5,7 @@
 
 import { authorshipIn } from "../../../../base/access/authors.js";
 import { groupBy } from "../../../../base/algorithms/group-by.js";
-import { AMQP_LEVEL } from "../../../../base/feature-level.js";
+import { features, supports } from "../../../../base/feature-level.js";
 import type { CapturedPart, PartRun } from "../../../../tools/backup/backup-part.js";
 import type { CapturedTopic } from "../../../../tools/backup/capture.js";
 import type { TopicBackup } from "../../../../tools/backup/manifest.js";
@@ -26,7 +26,7 @@ export async function captureAmqp(
   { quire, calls, isWhole }: PartRun,
   topics: readonly CapturedTopic[],
 ): Promise<CapturedPart | undefined> {
-  if (calls.featureLevel < AMQP_LEVEL) return undefined;
+  if (!supports(calls, features.amqp)) return undefined;
   const lists = await quire.amqp().storedObjects({ withAuthors: true });
   const bindings = groupBy(lists.binding, ({ vhost, destination: name, destinationType }) =>
     destinationType === "queue" ? keyOfName({ vhost, name }) : "",

@@ -1,8 +1,9 @@
 /** The virtual hosts, policies, exchanges, queues and bindings of AMQP. */
 
 import { onQueue } from "../../../../base/access/scoped-rule-names.js";
-import { AMQP_LEVEL, AMQP_LIMITS_LEVEL, AMQP_RULES_LEVEL } from "../../../../base/feature-level.js";
+import { features } from "../../../../base/feature-level.js";
 import { ifGiven } from "../../../../base/if-given.js";
+import { requireFeature } from "../../../../base/refusals.js";
 import { finish } from "../../../../base/scheduler/sliced.js";
 import { inlineYaml } from "../../../../tools/cluster-file/format/inline-yaml.js";
 import {
@@ -27,7 +28,6 @@ import {
 import { topicLabel, topics } from "../../../../tools/cluster-file/sections/topics.js";
 import { amqpLimits } from "../../model/amqp-limits.js";
 import { onExchange, onVhost } from "../../model/amqp-permissions.js";
-import { amqpNotEnabled } from "../../model/amqp-refusals.js";
 import { lastingObjects } from "../../model/definitions-json.js";
 import { type AmqpQueuePlace, bindingName, isBuiltIn } from "../../model/descriptions.js";
 import { checkBinding, checkExchangeLevel, checkExchangeSpec } from "../../model/exchange-rules.js";
@@ -66,7 +66,7 @@ const withJson = <Spec extends { readonly arguments: FieldTable }>(spec: Spec) =
   arguments: jsonOfTable(spec.arguments),
 });
 const seeing = (...resources: readonly ("exchange" | "queue")[]) => ({
-  featureLevel: AMQP_LEVEL,
+  featureLevel: features.amqp.level,
   toSeeAll: (["vhost", ...resources] as const).map((resource) => may("describe", resource, "*")),
 });
 
@@ -131,10 +131,9 @@ export const virtualHosts: Section<ValueOf<typeof vhostShape>> = {
   interim: ({ maxQueues = -1, ...others }, found) =>
     maxQueues >= 0 && maxQueues < (found?.maxQueues ?? Number.POSITIVE_INFINITY) ? others : undefined,
   set({ wanted, found }, { quire, featureLevel }) {
-    if ((wanted.defaultQueueType ?? "classic") !== "classic" && featureLevel < AMQP_RULES_LEVEL)
-      throw amqpNotEnabled(featureLevel, "defaultQueueType", AMQP_RULES_LEVEL);
-    if (hasDetails(wanted) && featureLevel < AMQP_LIMITS_LEVEL)
-      throw amqpNotEnabled(featureLevel, "a limit or description of a virtual host", AMQP_LIMITS_LEVEL);
+    if ((wanted.defaultQueueType ?? "classic") !== "classic")
+      requireFeature(featureLevel, features.amqpRules, "defaultQueueType needs");
+    if (hasDetails(wanted)) requireFeature(featureLevel, features.amqpLimits);
     const needs = [onVhost("create", wanted.name), ...(found === undefined ? [] : [onVhost("alter", wanted.name)])];
     const { maxConnections, maxQueues } = changedDetails(found ?? {}, wanted);
     if ((maxConnections ?? maxQueues) !== undefined) needs.push({ operation: "alter", resource: "cluster", name: "" });

@@ -1,12 +1,13 @@
 /** The commands that show and set RabbitMQ's limits of users. */
+
 import { QuireError } from "../../../../base/errors.js";
-import { AMQP_LIMITS_LEVEL } from "../../../../base/feature-level.js";
+import { features } from "../../../../base/feature-level.js";
+import { requireFeature } from "../../../../base/refusals.js";
 import { command } from "../../../../cli/command-line/command.js";
 import { connectionOptions, withQuire } from "../../../../cli/options/connection.js";
 import { jsonOption } from "../../../../cli/options/shared-options.js";
 import { print, printJson, table } from "../../../../cli/output/print.js";
 import type { UserDescription } from "../../../../client/index.js";
-import { amqpNotEnabled } from "../../model/amqp-refusals.js";
 import { limitNotes, limitsOfUser } from "../../model/user-limits.js";
 import { USER_LIMITS } from "../../model/vhost-details.js";
 import { limitOption, nameArgument, parseLimit } from "./amqp-options.js";
@@ -47,7 +48,7 @@ const set = command({
     return withQuire(args, async (quire) => {
       // A broker of release 0.3.0 would ignore the notes.
       const { featureLevel } = await quire.backupCalls();
-      if (featureLevel < AMQP_LIMITS_LEVEL) throw amqpNotEnabled(featureLevel, "a limit of a user", AMQP_LIMITS_LEVEL);
+      requireFeature(featureLevel, features.amqpLimits, "a limit of a user needs");
       show([await quire.security.updateUser(name, { notes: Object.fromEntries(notes) })], args.json);
     });
   },

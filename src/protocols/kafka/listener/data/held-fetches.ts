@@ -2,10 +2,11 @@
  * Keeps the first records of a child of a growth from a connection while its group waits for an ancestor. See "Growth"
  * in state/groups/README.md.
  */
+
 import { hostOf } from "../../../../base/address.js";
 import { groupBy } from "../../../../base/algorithms/group-by.js";
 import { QuireError } from "../../../../base/errors.js";
-import { HELD_FETCHES_LEVEL } from "../../../../base/feature-level.js";
+import { features, supports } from "../../../../base/feature-level.js";
 import type { ReplicaSetId } from "../../../../base/ids.js";
 import { ancestorsOf } from "../../../../base/topics/growth.js";
 import type { FetchedPartition, FetchTarget } from "../../../../core/broker/data-plane-port.js";
@@ -95,7 +96,7 @@ export class HeldFetches {
   ): Promise<ReadonlySet<GrownTarget>> {
     const { view, clock } = this.#routing;
     const beginning = new Map<GrownTarget, Held>();
-    for (const [at, outcome] of view.featureLevel < HELD_FETCHES_LEVEL ? [] : outcomes.entries()) {
+    for (const [at, outcome] of !supports(view, features.heldFetches) ? [] : outcomes.entries()) {
       const target = targets[at] as GrownTarget;
       if (outcome instanceof QuireError || !beginsChild(target, outcome)) continue;
       const fresh = { target, range: outcome.range, sinceMs: clock.monotonicMs(), claimedMs: NEVER, isDue: false };

@@ -1,7 +1,7 @@
 import { groupBy } from "../../../../base/algorithms/group-by.js";
 import { type CallContext, countdown, maySee } from "../../../../base/call-context.js";
 import { QuireError } from "../../../../base/errors.js";
-import { QUEUE_POSITIONS_LEVEL } from "../../../../base/feature-level.js";
+import { features, supports } from "../../../../base/feature-level.js";
 import { filterInTurns } from "../../../../base/scheduler/long-lists.js";
 import type { QueueGroupInfo } from "../../../../core/cluster/queue-info.js";
 import type { TopicPartition } from "../../../../core/cluster/view.js";
@@ -144,7 +144,7 @@ export class NativeGroups {
   /** Leaves out the groups of AMQP queues, whose names users have not chosen. */
   get #queuesByName(): ReadonlyMap<string, readonly QueueGroupInfo[]> {
     const { view, queues } = this.#routing;
-    if (view.featureLevel >= QUEUE_POSITIONS_LEVEL && queues.view.version !== this.#queues.version) {
+    if (supports(view, features.queuePositions) && queues.view.version !== this.#queues.version) {
       const shown = queues.view.groups().filter(({ amqp }) => amqp === undefined);
       this.#queues = { version: queues.view.version, byName: groupBy(shown, ({ name }) => name) };
     }

@@ -1,9 +1,4 @@
-import {
-  KAFKA_LEVEL,
-  NEWEST_FEATURE_LEVEL,
-  OLDEST_FEATURE_LEVEL,
-  SHARE_GROUPS_LEVEL,
-} from "../../../../base/feature-level.js";
+import { features, NEWEST_FEATURE_LEVEL, OLDEST_FEATURE_LEVEL } from "../../../../base/feature-level.js";
 import type { ApiVersionsResponse } from "../../protocol/generated/api-versions.js";
 
 /**
@@ -11,7 +6,7 @@ import type { ApiVersionsResponse } from "../../protocol/generated/api-versions.
  * `transaction.version` is absent, because its level 2 would make producers use KIP-890 part 2. `metadata.version` is
  * absent, because it names a release of Kafka.
  */
-const GROUP_FEATURES = { "group.version": KAFKA_LEVEL, "share.version": SHARE_GROUPS_LEVEL };
+const GROUP_FEATURES = { "group.version": features.kafka.level, "share.version": features.shareGroups.level };
 
 /**
  * Returns the features of ApiVersions. Only the feature level changes, and it only rises, so it is also their epoch.

@@ -1,5 +1,5 @@
 import { QuireError } from "../../../../base/errors.js";
-import { MQTT_LEVEL } from "../../../../base/feature-level.js";
+import { features, supports } from "../../../../base/feature-level.js";
 import type { NodeId, ReplicaSetId } from "../../../../base/ids.js";
 import { shortened, shown } from "../../../../base/shown.js";
 import { MQTT_TOPIC } from "../../../../base/topics/coordinator-topic.js";
@@ -161,7 +161,7 @@ export class MqttOperator {
   async #isInUse(): Promise<boolean> {
     const { view, mqtt } = this.#routing;
     checkReady(view);
-    if (view.topic(MQTT_TOPIC) === undefined && view.featureLevel >= MQTT_LEVEL) await mqtt.mappings.catchUp();
+    if (view.topic(MQTT_TOPIC) === undefined && supports(view, features.mqtt)) await mqtt.mappings.catchUp();
     return view.topic(MQTT_TOPIC) !== undefined;
   }
 

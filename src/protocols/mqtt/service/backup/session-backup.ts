@@ -1,5 +1,5 @@
 import { QuireError } from "../../../../base/errors.js";
-import { EXACT_COPIES_LEVEL, RESTORE_DRAFTS_LEVEL } from "../../../../base/feature-level.js";
+import { features, supports } from "../../../../base/feature-level.js";
 import type { ReplicaSetId } from "../../../../base/ids.js";
 import type { Timer } from "../../../../base/ports.js";
 import { topicNotFound } from "../../../../base/refusals.js";
@@ -115,8 +115,8 @@ export class SessionBackup {
       async (id) => [id, (await mqtt.ranges.of(id)).readableOffset] as const,
     );
     const mappings = hasSameMappings &&
-      view.featureLevel >= EXACT_COPIES_LEVEL && { mappingsVersion: mqttOf(view).version };
-    const draft = view.featureLevel >= RESTORE_DRAFTS_LEVEL && { usesDraft: true as const };
+      supports(view, features.exactCopies) && { mappingsVersion: mqttOf(view).version };
+    const draft = supports(view, features.restoreDrafts) && { usesDraft: true as const };
     return await this.#step(coordinator, { kind: "restore", origin, pages, partitions, others, ...mappings, ...draft });
   }
 

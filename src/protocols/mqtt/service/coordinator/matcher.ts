@@ -1,4 +1,4 @@
-import { MQTT_FENCES_LEVEL } from "../../../../base/feature-level.js";
+import { features, supports } from "../../../../base/feature-level.js";
 import type { ReplicaSetId } from "../../../../base/ids.js";
 import { KIB } from "../../../../base/limits.js";
 import { runSliced, type Sliced, scan } from "../../../../base/scheduler/sliced.js";
@@ -140,7 +140,7 @@ export class Matcher implements FeedReceiver {
   #writeFences(): void {
     const { routing, tables, writer } = this.#leadership;
     const { view, mqtt } = routing;
-    if (view.version === this.#fencesVersion || view.featureLevel < MQTT_FENCES_LEVEL) return;
+    if (view.version === this.#fencesVersion || !supports(view, features.mqttFences)) return;
     this.#fencesVersion = view.version;
     for (const source of mqtt.mappings.sources()) {
       const fences = fencesBefore(view, source);

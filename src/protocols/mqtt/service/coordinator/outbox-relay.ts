@@ -2,7 +2,7 @@ import type { Author } from "../../../../base/access/authors.js";
 import { WRITER_OWNER } from "../../../../base/access/producer-owner.js";
 import { Fifo } from "../../../../base/algorithms/fifo.js";
 import type { QuireError, Reason } from "../../../../base/errors.js";
-import { EARLY_BATCHES_LEVEL } from "../../../../base/feature-level.js";
+import { features, supports } from "../../../../base/feature-level.js";
 import type { ReplicaSetId } from "../../../../base/ids.js";
 import { limits } from "../../../../base/limits.js";
 import { withBody } from "../../../../base/records/record-batch.js";
@@ -66,7 +66,7 @@ export class OutboxRelay {
    */
   shipWith(steps: readonly Step[]): void {
     const { view, mqtt } = this.#leadership.routing;
-    if (view.featureLevel < EARLY_BATCHES_LEVEL || this.#unsorted.size > 0) return;
+    if (!supports(view, features.earlyBatches) || this.#unsorted.size > 0) return;
     const early = new Map<ReplicaSetId, { readonly receives: number[]; room: number }>();
     const messages = steps.flatMap((step) => (step.kind === "receive" ? messagesOf(step) : []));
     for (const [at, { parcel }] of messages.entries()) {

@@ -1,6 +1,6 @@
 import { authorOf } from "../../../../base/access/authors.js";
 import { QuireError } from "../../../../base/errors.js";
-import { DEVICE_WILLS_LEVEL, SPLIT_OVERLAPS_LEVEL } from "../../../../base/feature-level.js";
+import { features, supports } from "../../../../base/feature-level.js";
 import type { ReplicaSetId } from "../../../../base/ids.js";
 import type { Counter } from "../../../../base/ports.js";
 import { NameAccess } from "../../../../server/security/name-access.js";
@@ -87,7 +87,7 @@ export class Host implements Sessions, HostParts {
     const line = this.lineOf(clientId);
     const { mqttBroker, view } = this.routing;
     const splitsOverlaps =
-      mqttBroker.config.splitOverlaps && client.takesProperties && view.featureLevel >= SPLIT_OVERLAPS_LEVEL;
+      mqttBroker.config.splitOverlaps && client.takesProperties && supports(view, features.splitOverlaps);
     const unsettledWill = will?.device && { name: will.name, device: will.device };
     let state: Connected | undefined;
     const accepted = (connectionId: number, connected: Connected): HostedSession => {
@@ -165,8 +165,7 @@ export class Host implements Sessions, HostParts {
       this.routing.mqtt.dropped.count("denied_publish", 1, { clientId, why: thrown.message });
       return undefined;
     }
-    const namesDevice =
-      this.routing.mqttBroker.config.orderWills && this.routing.view.featureLevel >= DEVICE_WILLS_LEVEL;
+    const namesDevice = this.routing.mqttBroker.config.orderWills && supports(this.routing.view, features.deviceWills);
     const device = namesDevice && {
       device: deviceOf(call.caller.principal ?? "", will.message, arrivedMs),
     };

@@ -1,6 +1,6 @@
 import { Fifo } from "../../../../base/algorithms/fifo.js";
 import { QuireError } from "../../../../base/errors.js";
-import { JOINED_STEPS_LEVEL } from "../../../../base/feature-level.js";
+import { features, supports } from "../../../../base/feature-level.js";
 import { KIB, limits } from "../../../../base/limits.js";
 import { jobOfExpiry } from "../../model/job-of-expiry.js";
 import type { Message } from "../../model/message.js";
@@ -252,7 +252,7 @@ export class Publisher implements LaneWriter {
     this.#receives ??= { publishes: [], bytes: 0 };
     this.#receives.bytes += bytes;
     const count = this.#receives.publishes.push(publish);
-    if (host.routing.view.featureLevel < JOINED_STEPS_LEVEL) this.#sendReceives();
+    if (!supports(host.routing.view, features.joinedSteps)) this.#sendReceives();
     else if (count === 1) void Promise.resolve().then(() => this.#sendReceives());
   }
 
@@ -280,7 +280,7 @@ export class Publisher implements LaneWriter {
     this.#sendReceives();
     this.#releases ??= [];
     const count = this.#releases.push(release);
-    if (count === RELEASES_PER_STEP || host.routing.view.featureLevel < JOINED_STEPS_LEVEL) this.#sendReleases();
+    if (count === RELEASES_PER_STEP || !supports(host.routing.view, features.joinedSteps)) this.#sendReleases();
     else if (count === 1) void Promise.resolve().then(() => this.#sendReleases());
   }
 

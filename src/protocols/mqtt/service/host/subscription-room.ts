@@ -1,6 +1,7 @@
 /** Decides whether a session and its broker have room for a further subscription. */
+
 import { QuireError } from "../../../../base/errors.js";
-import { LARGE_SESSIONS_LEVEL } from "../../../../base/feature-level.js";
+import { features, supports } from "../../../../base/feature-level.js";
 import { treeBytesOf } from "../../model/filter-tree.js";
 import { mqttLimits } from "../../model/mqtt-limits.js";
 import { isShared } from "../../model/names.js";
@@ -33,8 +34,8 @@ export class SubscriptionRoom {
     const { routing, memory } = this.#session.host;
     const [count, bytes] = [this.#count + 1, this.#filterBytes + sizeOf(filter)];
     if (fits(smallSession, count, bytes)) return undefined;
-    if (routing.view.featureLevel < LARGE_SESSIONS_LEVEL)
-      return tooMany(smallSession, `below feature level ${LARGE_SESSIONS_LEVEL}; run: quire cluster upgrade`);
+    if (!supports(routing.view, features.largeSessions))
+      return tooMany(smallSession, `below feature level ${features.largeSessions.level}; run: quire cluster upgrade`);
     if (!fits(largeSession, count, bytes)) return tooMany(largeSession, "in all; use fewer or shorter filters");
     if (memory.largeSessionBytes >= largeSessionBytesPerBroker)
       return tooMany(smallSession, "while large sessions fill this broker; connect to another one");

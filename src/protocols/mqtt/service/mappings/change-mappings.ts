@@ -2,9 +2,9 @@
 
 import { type CallContext, ownCall } from "../../../../base/call-context.js";
 import { QuireError } from "../../../../base/errors.js";
-import { MQTT_LEVEL } from "../../../../base/feature-level.js";
+import { features, supports } from "../../../../base/feature-level.js";
 import { checkTopicName } from "../../../../base/names.js";
-import { topicNotFound } from "../../../../base/refusals.js";
+import { requireFeature, topicNotFound } from "../../../../base/refusals.js";
 import { checkNotCompanion } from "../../../../base/topics/companion-topic.js";
 import { abortable } from "../../../../base/waiting.js";
 import { awaitBrokers } from "../../../../server/routing/await-brokers.js";
@@ -12,7 +12,6 @@ import { checkReady } from "../../../../server/routing/topics.js";
 import {
   type ChangedMappings,
   checkLevels,
-  checkLevelsEnabled,
   checkMappingFilters,
   DEFAULT_MQTT_TOPIC,
   type MappingTable,
@@ -26,7 +25,7 @@ import { newSources } from "./new-sources.js";
 
 export async function listMappings({ view, mqtt }: MqttRouting): Promise<MappingTable & { dropsDenied: boolean }> {
   checkReady(view);
-  if (view.featureLevel >= MQTT_LEVEL) await mqtt.mappings.catchUp();
+  if (supports(view, features.mqtt)) await mqtt.mappings.catchUp();
   const { version, mappings, defaultPartitions, dropsDenied = false } = mqttOf(view);
   return { version, mappings, defaultPartitions, dropsDenied };
 }
@@ -51,7 +50,7 @@ export async function setMappings(
   await mqtt.mappings.catchUp();
   for (const { filter, levels = [] } of change.mappings.filter(setsLevels)) {
     checkLevels(filter, levels);
-    checkLevelsEnabled(view.featureLevel);
+    requireFeature(view, features.mappingLevels);
   }
   // A request with a misspelt topic must not create the default topic.
   const missing = topics.find((topic) => topic !== DEFAULT_MQTT_TOPIC && view.topic(topic) === undefined);

@@ -1,9 +1,9 @@
 import { type CallContext, countdown, ownCall } from "../../../../base/call-context.js";
 import { QuireError } from "../../../../base/errors.js";
-import { metadataBehind, metadataNotRead } from "../../../../base/refusals.js";
+import { features } from "../../../../base/feature-level.js";
+import { metadataBehind, metadataNotRead, requireFeature } from "../../../../base/refusals.js";
 import { awaitView } from "../../../../server/routing/await-view.js";
 import { checkReady, createTopic } from "../../../../server/routing/topics.js";
-import { checkMqttEnabled } from "../../model/check-mqtt-enabled.js";
 import { DEFAULT_MQTT_TOPIC, mappingLimits } from "../../model/mapping.js";
 import { mqttOf } from "../../state/mappings/mqtt-mappings.js";
 import type { Mappings, Source } from "../mappings-port.js";
@@ -122,7 +122,7 @@ export class LocalMappings implements Mappings {
   async #catchUp(): Promise<void> {
     const { view, operationsAdmin } = this.#routing;
     checkReady(view);
-    checkMqttEnabled(view.featureLevel);
+    requireFeature(view, features.mqtt);
     const call = this.#call(CATCH_UP_MS_MAX);
     const newest = await this.#routing.mqtt.controllerCalls.metadataIndex({}, call);
     while (operationsAdmin.appliedMetadataIndex() < newest) {

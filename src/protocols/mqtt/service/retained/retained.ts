@@ -1,6 +1,6 @@
 import { sumOf } from "../../../../base/algorithms/sum-of.js";
 import { QuireError } from "../../../../base/errors.js";
-import { LARGE_SESSIONS_LEVEL } from "../../../../base/feature-level.js";
+import { features, supports } from "../../../../base/feature-level.js";
 import { limits } from "../../../../base/limits.js";
 import { filterInTurns } from "../../../../base/scheduler/long-lists.js";
 import { shown } from "../../../../base/shown.js";
@@ -226,7 +226,7 @@ export class Retained implements RetainedMessages {
   async #page({ id }: Source, request: PageRequest): Promise<RetainedPage> {
     const { filter = "#", before } = request;
     const isLookup =
-      before !== undefined && !hasWildcard(filter) && this.#routing.view.featureLevel >= LARGE_SESSIONS_LEVEL;
+      before !== undefined && !hasWildcard(filter) && supports(this.#routing.view, features.largeSessions);
     const { copies, next } = await (isLookup ? this.#lookups.page(id, request) : this.#calls.page(id, request));
     const { records } = this.#routing.mqttBroker;
     return {

@@ -1,6 +1,7 @@
+import { features } from "../../../../base/feature-level.js";
+import { requireFeature } from "../../../../base/refusals.js";
 import type { SectionsAdmin } from "../../../../core/cluster/section-info.js";
 import type { ClusterView } from "../../../../core/cluster/view.js";
-import { checkMqttEnabled } from "../../model/check-mqtt-enabled.js";
 import type { MappingTable } from "../../model/mapping.js";
 import type { MqttCommand } from "./mqtt-info.js";
 import { MqttMappings } from "./mqtt-mappings.js";
@@ -18,6 +19,6 @@ interface Controller {
  */
 export const changeMqtt = ({ view, operationsAdmin }: Controller, command: MqttCommand): Promise<MappingTable> =>
   operationsAdmin.changeSection(MqttMappings, () => {
-    checkMqttEnabled(view.featureLevel);
+    requireFeature(view, features.mqtt);
     return command;
   });

@@ -4,7 +4,7 @@
  */
 
 import { QuireError } from "../../../../base/errors.js";
-import { EXACT_COPIES_LEVEL, MQTT_IMPORT_LEVEL } from "../../../../base/feature-level.js";
+import { features, supports } from "../../../../base/feature-level.js";
 import { KIB } from "../../../../base/limits.js";
 import { MQTT_PARTITIONS } from "../../../../base/topics/coordinator-topic.js";
 import type { BackupPartition } from "../../../../client/backup/backup-calls.js";
@@ -28,7 +28,7 @@ const SESSION_ROWS = /\["(session|subscription)",/g;
 export async function captureMqtt(run: PartRun): Promise<MqttBackup | undefined> {
   const { version, topics: all } = await run.calls.of(MqttBackupCalls).sources();
   const sources = all.filter(({ topic }) => run.isWanted(topic));
-  const dropsDenied = run.isWhole && run.calls.featureLevel >= MQTT_IMPORT_LEVEL && (await isKnownToDrop(run.quire));
+  const dropsDenied = run.isWhole && supports(run.calls, features.mqttImport) && (await isKnownToDrop(run.quire));
   if (sources.length === 0 && !dropsDenied) return undefined;
   const table = await run.quire.mqtt().mappings().catch(undefinedIfDenied);
   if (table === undefined)
@@ -52,7 +52,7 @@ export async function captureMqtt(run: PartRun): Promise<MqttBackup | undefined>
     topics: [...topics.values()],
     coordinators,
     ...(dropsDenied && { dropsDenied }),
-    ...(run.calls.featureLevel >= EXACT_COPIES_LEVEL && { hasCurrentScans: true }),
+    ...(supports(run.calls, features.exactCopies) && { hasCurrentScans: true }),
   };
 }
 

@@ -1,10 +1,5 @@
 import { sumOf } from "../../../../base/algorithms/sum-of.js";
-import {
-  LARGE_SESSIONS_LEVEL,
-  MAPPING_LEVELS_LEVEL,
-  MQTT_IMPORT_LEVEL,
-  MQTT_LEVEL,
-} from "../../../../base/feature-level.js";
+import { features } from "../../../../base/feature-level.js";
 import { plural } from "../../../../base/text/format.js";
 import type { BackupPart, PartReport } from "../../../../tools/backup/backup-part.js";
 import { mqttKey } from "../../../../tools/backup/manifest.js";
@@ -42,14 +37,17 @@ export const mqttPart: BackupPart = {
     const leftOut = saved.dropsDenied && !drops ? [DROPPING] : [];
     if (!hasMqtt(saved, topics) && !drops) return { leftOut };
     if (!choices.groups) return { leftOut: ["MQTT's mappings, retained messages and sessions", ...leftOut] };
-    if (drops) await checkLevel(MQTT_IMPORT_LEVEL, "the backup has an import from Mosquitto, which needs");
-    await checkLevel(MQTT_LEVEL, "the backup has the state of MQTT, which needs");
+    if (drops) await checkLevel(features.mqttImport, "the backup has an import from Mosquitto, which needs");
+    await checkLevel(features.mqtt, "the backup has the state of MQTT, which needs");
     const plan = await planMqtt(quire, saved, topics);
     const [coordinators, { warnings }] = [[...plan.coordinators.values()], plan];
     if (plan.table?.mappings.some(setsLevels))
-      await checkLevel(MAPPING_LEVELS_LEVEL, "the backup has MQTT mappings with levels, which need");
+      await checkLevel(features.mappingLevels, "the backup has MQTT mappings with levels, which need");
     if (hasLargeSessions(coordinators))
-      await checkLevel(LARGE_SESSIONS_LEVEL, "the backup has MQTT sessions with over 1,000 subscriptions, which need");
+      await checkLevel(
+        features.largeSessions,
+        "the backup has MQTT sessions with over 1,000 subscriptions, which need",
+      );
     for (const { files } of [...plan.retained.flatMap(({ retained }) => retained), ...coordinators])
       for (const file of files) checkFile(mqttKey(file), file);
     const { facts, lines } = reportOf(plan.table?.mappings.length ?? 0, plan.retained, coordinators);

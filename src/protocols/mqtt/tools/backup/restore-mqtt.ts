@@ -1,6 +1,6 @@
 /** Carries out an `MqttPlan` after the records are restored. Every step can be repeated. */
 
-import { EXACT_COPIES_LEVEL } from "../../../../base/feature-level.js";
+import { features, supports } from "../../../../base/feature-level.js";
 import type { Quire } from "../../../../client/index.js";
 import type { Destination } from "../../../../tools/backup/destination.js";
 import { forEachLimited } from "../../../../tools/backup/for-each-limited.js";
@@ -42,12 +42,12 @@ export async function restoreMqtt(
     else await addMilestone(quire, [topic], Milestone.mqtt, signal);
   }
   const cuts = await retainedCuts(plan.coordinators.values(), read);
-  const isExact = plan.hasCurrentScans && (await quire.backupCalls()).featureLevel >= EXACT_COPIES_LEVEL;
+  const isExact = plan.hasCurrentScans && supports(await quire.backupCalls(), features.exactCopies);
   if (isExact) await restoreOffsets(run, plan, cuts);
   if (cuts.size > 0 && !(isExact && plan.hasSameMappings)) {
     const cause = isExact
       ? "the cluster maps MQTT topics to other partitions"
-      : `the saved cluster or this one lacks feature level ${EXACT_COPIES_LEVEL}`;
+      : `the saved cluster or this one lacks feature level ${features.exactCopies.level}`;
     warnings.push(
       `MQTT sessions that were waiting for retained messages may get them more than once, because ${cause}`,
     );

@@ -1,6 +1,7 @@
 /** Tells a consumer the settings of its queue groups. */
+
 import { QuireError } from "../../../../base/errors.js";
-import { PUSH_BATCHES_LEVEL } from "../../../../base/feature-level.js";
+import { features, supports } from "../../../../base/feature-level.js";
 import { QUEUE_NUMBERS, type QueueSettings } from "../../../../base/queues/queue-settings.js";
 import { mapSome } from "../../../../server/routing/map-some.js";
 import { findQueue } from "../../../../server/routing/queues/queue-groups.js";
@@ -49,7 +50,7 @@ export async function consumerSettings(
     .map((settings) => settings ?? DEFAULT_RETRIES)
     .sort((a, b) => a.retryDelayMsMin - b.retryDelayMsMin);
   // A FIFO client handles the messages of one receive in sequence, so larger batches would idle its threads.
-  const isPaced = !fifo && edge.routing.view.featureLevel >= PUSH_BATCHES_LEVEL;
+  const isPaced = !fifo && supports(edge.routing.view, features.pushBatches);
   return {
     backoffPolicy: backoffOf(retries, userAgent?.language === Language.NODE_JS),
     subscription: {

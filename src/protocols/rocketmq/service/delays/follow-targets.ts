@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
 import { toQuireError } from "../../../../base/errors.js";
-import { REMOTING_LEVEL } from "../../../../base/feature-level.js";
+import { features, supports } from "../../../../base/feature-level.js";
 import type { Logger, Timer } from "../../../../base/ports.js";
 import { companionOf, isCompanion, targetOf } from "../../../../base/topics/companion-topic.js";
 import type { Routing } from "../../../../server/routing/routing.js";
@@ -18,7 +18,7 @@ export function followTargets({ view, admin, clock, scheduler }: Routing, logger
   let isStopped = false;
   let retry: Timer | undefined;
   const isInCharge = (): boolean =>
-    !isStopped && view.ready && view.controller === view.self && view.featureLevel >= REMOTING_LEVEL;
+    !isStopped && view.ready && view.controller === view.self && supports(view, features.remoting);
 
   async function follow(name: string): Promise<void> {
     const [target, companion] = [view.topic(name), view.topic(companionOf(name))];

@@ -1,11 +1,11 @@
 /** Stores records in the companion of their topic, and recalls them. */
+
 import { hash } from "node:crypto";
 import { ownCall } from "../../../../base/call-context.js";
-import { QuireError } from "../../../../base/errors.js";
-import { REMOTING_LEVEL } from "../../../../base/feature-level.js";
+import { features } from "../../../../base/feature-level.js";
 import { queueLimits } from "../../../../base/limits.js";
 import { NO_JOB_OPTIONS } from "../../../../base/queues/job-options.js";
-import { topicNotFound } from "../../../../base/refusals.js";
+import { requireFeature, topicNotFound } from "../../../../base/refusals.js";
 import { companionOf, isCompanionGroup } from "../../../../base/topics/companion-topic.js";
 import { distributeRecords } from "../../../../server/routing/append.js";
 import { onTopic } from "../../../../server/routing/needs.js";
@@ -85,7 +85,7 @@ export async function hold(
     const admitted = call.require([onTopic("write", topic)]);
     if (admitted !== undefined) await admitted;
     const target = (view.ready ? view.topic(topic) : undefined) ?? (await findTopic(routing, topic, call));
-    checkLevel(view.featureLevel);
+    requireFeature(view, features.remoting, "delays need");
     placed = place(routing, topic, records, partition);
     for (const each of placed) checkFits(routing, target, each);
     const created = routing.companions.ensure(target);
@@ -140,12 +140,3 @@ export async function dueTimeOf(
 }
 
 /** An older broker would neither move the records nor apply the rules of their target. */
-function checkLevel(featureLevel: number): void {
-  if (featureLevel >= REMOTING_LEVEL) return;
-  throw new QuireError(
-    "FEATURE_LEVEL_UNSUPPORTED",
-    `delays need feature level ${REMOTING_LEVEL}, and the cluster has level ${featureLevel}; ` +
-      "upgrade all brokers, then run: quire cluster upgrade",
-    { details: { featureLevel: REMOTING_LEVEL } },
-  );
-}

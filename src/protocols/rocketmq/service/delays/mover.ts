@@ -1,6 +1,6 @@
 import { Slots, withSlot } from "../../../../base/algorithms/slots.js";
 import { type QuireError, toQuireError } from "../../../../base/errors.js";
-import { REMOTING_LEVEL } from "../../../../base/feature-level.js";
+import { features, supports } from "../../../../base/feature-level.js";
 import { queueLimits } from "../../../../base/limits.js";
 import { retryDelayMs } from "../../../../base/retry.js";
 import { targetOf } from "../../../../base/topics/companion-topic.js";
@@ -66,7 +66,7 @@ export class Mover {
   }
 
   #offer(dispatcher: Dispatcher): void {
-    if (this.#isStopped || this.#routing.view.featureLevel < REMOTING_LEVEL) return;
+    if (this.#isStopped || !supports(this.#routing.view, features.remoting)) return;
     let led = this.#led.get(dispatcher);
     if (led === undefined) {
       led = { isBusy: false, failures: 0, isPromoted: false };

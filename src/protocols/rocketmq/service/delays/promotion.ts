@@ -1,6 +1,7 @@
 /** Finds out whether the copy that a mirror has made of a topic is in use. */
+
 import { countdown, ownCall } from "../../../../base/call-context.js";
-import { REMOTING_LEVEL } from "../../../../base/feature-level.js";
+import { features } from "../../../../base/feature-level.js";
 import { CopyState } from "../../../../core/broker/copies/state/copy-state.js";
 import type { LeaderServices } from "../../../../core/broker/leader-services.js";
 import { findState } from "../../../../core/broker/partition/partition-state.js";
@@ -18,7 +19,7 @@ export type IsPromoted = (topic: TopicInfo) => Promise<boolean>;
 export function definePromotion(routing: Routing, { partitions }: Pick<LeaderServices, "partitions">): IsPromoted {
   const ask = routing.peers.define({
     kind: "is-promoted-copy",
-    featureLevel: REMOTING_LEVEL,
+    feature: features.remoting,
     to: (at: TopicPartition) => at,
     writes: false,
     needs: () => brokersOnly(),

@@ -1,5 +1,5 @@
 /** The requests about Remoting groups that brokers send each other. The listener has checked the permissions. */
-import { REMOTING_LEVEL } from "../../../../base/feature-level.js";
+import { features } from "../../../../base/feature-level.js";
 import type { Offset } from "../../../../base/ids.js";
 import { limits } from "../../../../base/limits.js";
 import type { OffsetCommit } from "../../../../core/broker/group-offsets/group-offsets-port.js";
@@ -18,7 +18,7 @@ export interface GroupCalls {
 export const defineGroupCalls = ({ peers, dataPlane }: Routing, coordinator: RemotingCoordinator): GroupCalls => ({
   coordinate: peers.define({
     kind: "remoting-group",
-    featureLevel: REMOTING_LEVEL,
+    feature: features.remoting,
     to: "controller",
     writes: false,
     needs: brokersOnly,
@@ -26,7 +26,7 @@ export const defineGroupCalls = ({ peers, dataPlane }: Routing, coordinator: Rem
   }),
   commit: peers.defineForPartitions<OffsetCommit, Offset>({
     kind: "remoting-offsets",
-    featureLevel: REMOTING_LEVEL,
+    feature: features.remoting,
     writes: true,
     requestsPerCall: () => limits.offsetsPerRequest,
     needs: brokersOnly,

@@ -1,12 +1,12 @@
-import { JOB_FEATURES_LEVEL } from "../../../../base/feature-level.js";
+import { features, supports } from "../../../../base/feature-level.js";
 import { changesKeeping } from "../../../../base/queues/queue-settings.js";
-import { checkJobFeaturesEnabled } from "../../../../base/refusals.js";
+import { requireFeature } from "../../../../base/refusals.js";
 import type { ConfigureQueue } from "../../../../core/cluster/queue-info.js";
 import type { Routing } from "../../routing.js";
 
 /** @throws QuireError FEATURE_LEVEL_UNSUPPORTED, NOT_READY */
 export function checkResultsLevel({ view }: Routing): void {
-  checkJobFeaturesEnabled(view, "results and lookups of jobs");
+  requireFeature(view, features.jobFeatures, "results and lookups of jobs need");
 }
 
 /**
@@ -20,5 +20,5 @@ export function withCheckedKeeping(
 ): Omit<ConfigureQueue, "kind"> {
   if (changesKeeping(request.settings)) checkResultsLevel(routing);
   const { keepFinishedMs: _ms, keepFinishedBytes: _bytes, ...settings } = request.settings;
-  return routing.view.featureLevel < JOB_FEATURES_LEVEL ? { ...request, settings } : request;
+  return !supports(routing.view, features.jobFeatures) ? { ...request, settings } : request;
 }

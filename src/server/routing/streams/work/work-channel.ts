@@ -59,6 +59,6 @@ export interface WorkChannel {
 
 /**
  * Opens a channel to another broker, as this broker's own call. Calls no event before it returns. Requires
- * `RELAY_LEVEL`.
+ * `features.relay`.
  */
 export type OpenWorkChannel = (to: BrokerInfo, worker: WorkerIdentity, events: WorkChannelEvents) => WorkChannel;

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { murmur2 } from "../../../../../src/base/algorithms/murmur2.js";
-import { DISTINCT_KEYS_LEVEL } from "../../../../../src/base/feature-level.js";
+import { features } from "../../../../../src/base/feature-level.js";
 import { EntryKind } from "../../../../../src/base/records/entry-kind.js";
 import { plainHeader } from "../../../../../src/base/records/record-batch.js";
 import { systemRandom } from "../../../../../src/base/system-ports.js";
@@ -92,13 +92,16 @@ async function groupWith(bodies: readonly Buffer[], featureLevel: number) {
 }
 
 test("keys with one hash run side by side only when every broker can take them over", async () => {
-  const { view, take } = await groupWith([A, B, A].map(recordOf), DISTINCT_KEYS_LEVEL - 1);
+  const { view, take } = await groupWith([A, B, A].map(recordOf), features.distinctKeys.level - 1);
   assert.deepEqual(await take(), [0]);
-  view.featureLevel = DISTINCT_KEYS_LEVEL;
+  view.featureLevel = features.distinctKeys.level;
   assert.deepEqual(await take(), [1]);
 });
 
 test("an unreadable job that claims a hash holds back no other key", async () => {
-  const { take } = await groupWith([recordOf(A), Buffer.from([255, 255, 255]), recordOf(B)], DISTINCT_KEYS_LEVEL);
+  const { take } = await groupWith(
+    [recordOf(A), Buffer.from([255, 255, 255]), recordOf(B)],
+    features.distinctKeys.level,
+  );
   assert.deepEqual(await take(), [0, 2]);
 });

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { ABANDONED_QUEUES_LEVEL } from "../../../../../src/base/feature-level.js";
+import { features } from "../../../../../src/base/feature-level.js";
 import { EntryKind } from "../../../../../src/base/records/entry-kind.js";
 import { plainHeader } from "../../../../../src/base/records/record-batch.js";
 import { recordCodec } from "../../../../../src/node/record-codec.js";
@@ -113,7 +113,7 @@ test("a jump of the leader's clock does not count", async () => {
     () => {},
   );
   replica.commitAll();
-  view.featureLevel = ABANDONED_QUEUES_LEVEL;
+  view.featureLevel = features.abandonedQueues.level;
   view.changed();
   const unusedMsAfterTwoMinutes = async (): Promise<number> => {
     for (let second = 0; second < 120; second++) {

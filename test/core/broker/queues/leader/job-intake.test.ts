@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { QuireError } from "../../../../../src/base/errors.js";
-import { QUEUES_LEVEL } from "../../../../../src/base/feature-level.js";
+import { features } from "../../../../../src/base/feature-level.js";
 import { IdMode, NO_JOB_OPTIONS } from "../../../../../src/base/queues/job-options.js";
 import { batchOf } from "../../../../support/batches.js";
 import { AT, fixture } from "../../fixture.js";
@@ -15,10 +15,10 @@ test("a leader that is behind with the cluster metadata refuses the retry of a b
     dataPlane.produce({ ...AT, acks: "quorum", timeoutMs: 1_000, batch, jobs }, (outcome) => {
       outcomes.push(outcome instanceof QuireError ? outcome.reason : "written");
     });
-  view.featureLevel = QUEUES_LEVEL;
+  view.featureLevel = features.queues.level;
   replica.commitsAtOnce = false;
   send();
-  Object.assign(view, { featureLevel: QUEUES_LEVEL - 1, ready: false });
+  Object.assign(view, { featureLevel: features.queues.level - 1, ready: false });
   send();
   replica.commitAll();
   send();
@@ -29,7 +29,7 @@ test("a unique job is refused below its feature level", () => {
   const { dataPlane, view } = fixture();
   const jobs = [{ position: 0, options: { ...NO_JOB_OPTIONS, jobId: "a", idMode: IdMode.unique } }];
   const outcomes: unknown[] = [];
-  view.featureLevel = QUEUES_LEVEL;
+  view.featureLevel = features.queues.level;
   dataPlane.produce({ ...AT, acks: "quorum", timeoutMs: 1_000, batch: batchOf(["x"]), jobs }, (outcome) =>
     outcomes.push(outcome),
   );

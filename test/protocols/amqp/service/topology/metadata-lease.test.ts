@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type CallContext, ownCall } from "../../../../../src/base/call-context.js";
 import { QuireError } from "../../../../../src/base/errors.js";
-import { AMQP_LEVEL } from "../../../../../src/base/feature-level.js";
+import { features } from "../../../../../src/base/feature-level.js";
 import type { AmqpRouting } from "../../../../../src/protocols/amqp/service/amqp-routing.js";
 import { MetadataLease } from "../../../../../src/protocols/amqp/service/topology/metadata-lease.js";
 import { FakeClock, settle } from "../../../../support/fake-clock.js";
@@ -15,7 +15,7 @@ test("a broker that stays 1.5 s behind a stream of changes answers a declaration
     return () => watchers.delete(changed);
   };
   const amqp = { version: 0 };
-  const view = { ready: true, self: 2, controller: 1, featureLevel: AMQP_LEVEL, section: () => amqp, watch };
+  const view = { ready: true, self: 2, controller: 1, featureLevel: features.amqp.level, section: () => amqp, watch };
   const calls = { version: async () => amqp.version + 15 };
   const lease = new MetadataLease({ clock, view, amqp: { calls } } as unknown as AmqpRouting);
   let versionSeen: number | undefined;
@@ -37,7 +37,7 @@ test("a controller that takes 1.5 s for every answer delays a declaration, and d
     ready: true,
     self: 2,
     controller: 1,
-    featureLevel: AMQP_LEVEL,
+    featureLevel: features.amqp.level,
     section: () => ({ version: 3 }),
     watch: () => () => {},
   };

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { ownCall } from "../../../../../src/base/call-context.js";
 import { QuireError } from "../../../../../src/base/errors.js";
-import { KAFKA_LEVEL } from "../../../../../src/base/feature-level.js";
+import { features } from "../../../../../src/base/feature-level.js";
 import type { TopicInfo, TopicSettings } from "../../../../../src/core/cluster/view.js";
 import { incrementalAlterConfigs } from "../../../../../src/protocols/kafka/listener/admin/configs/alter-configs.js";
 import { ConfigOperation } from "../../../../../src/protocols/kafka/listener/admin/configs/config-change.js";
@@ -23,7 +23,7 @@ function behind(t: TestContext, before: Partial<TopicSettings>, after: Partial<T
   const topic = asked.view.topic("orders") as TopicInfo;
   const set = ({ view }: typeof asked, settings: Partial<TopicSettings>, version: number) =>
     view.addTopic("orders", 2, { ...topic, version, settings: { ...topic.settings, ...settings } });
-  for (const { view } of [asked, leader]) view.featureLevel = KAFKA_LEVEL;
+  for (const { view } of [asked, leader]) view.featureLevel = features.kafka.level;
   set(asked, before, 1);
   const changed = set(leader, after, 2);
   leader.admin.answer = () => changed;

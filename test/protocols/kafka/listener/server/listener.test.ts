@@ -7,7 +7,7 @@ import { connect, type Socket } from "node:net";
 import { type TestContext, test } from "node:test";
 import type { Quota } from "../../../../../src/base/access/access.js";
 import { QuireError } from "../../../../../src/base/errors.js";
-import { KAFKA_LEVEL } from "../../../../../src/base/feature-level.js";
+import { features } from "../../../../../src/base/feature-level.js";
 import { KIB, MIB } from "../../../../../src/base/limits.js";
 import { noOpMetrics } from "../../../../../src/base/ports.js";
 import { type Lane, Scheduler } from "../../../../../src/base/scheduler/scheduler.js";
@@ -63,7 +63,10 @@ interface Scene {
   readonly quota?: Partial<Quota>;
 }
 
-async function listen(t: TestContext, { featureLevel = KAFKA_LEVEL, quota, limits = {}, loginPolicy }: Scene = {}) {
+async function listen(
+  t: TestContext,
+  { featureLevel = features.kafka.level, quota, limits = {}, loginPolicy }: Scene = {},
+) {
   const [port = 0] = await freePorts(1);
   const [clock, warnings, address] = [new FakeClock(), [] as string[], `127.0.0.1:${port}`];
   const shared = { logger: recordingLogger(warnings), metrics: noOpMetrics };
@@ -114,7 +117,7 @@ async function listen(t: TestContext, { featureLevel = KAFKA_LEVEL, quota, limit
   const listener = new KafkaListener({
     ...shared,
     ...{ statistics: {} as never, settings: {} as never },
-    port: { name: "kafka", title: "Kafka", featureLevel: KAFKA_LEVEL, listen: address, advertise: address },
+    port: { name: "kafka", title: "Kafka", featureLevel: features.kafka.level, listen: address, advertise: address },
     sockets: new SocketServer({
       lane: immediateLane,
       ...shared,
@@ -392,7 +395,7 @@ test("a listener that stops ends the waits, and sends the responses that are in 
 });
 
 test("below its feature level the listener refuses connections, and the log names the remedy", async (t) => {
-  const scene = await listen(t, { featureLevel: KAFKA_LEVEL - 1 });
+  const scene = await listen(t, { featureLevel: features.kafka.level - 1 });
   await (await scene.client()).closed;
   assert.match(scene.warnings.join(), /need feature level 7, and the cluster has level 6.*quire cluster upgrade/);
 });

@@ -1,5 +1,5 @@
 import { QuireError } from "../../../../../base/errors.js";
-import { AMQP_LEVEL } from "../../../../../base/feature-level.js";
+import { features, supports } from "../../../../../base/feature-level.js";
 import type { NodeId } from "../../../../../base/ids.js";
 import { temporaryLimits } from "../../../model/amqp-limits.js";
 import type { TemporaryRouting } from "../temporary-parts.js";
@@ -37,7 +37,9 @@ export class Dialer {
     const { view, clock, relay } = this.#routing;
     const { nodeId, lane } = this.#to;
     const broker =
-      (view.featureLevelOf(nodeId) ?? 0) >= AMQP_LEVEL && view.isAlive(nodeId) ? view.broker(nodeId) : undefined;
+      supports(view.featureLevelOf(nodeId) ?? 0, features.amqp) && view.isAlive(nodeId)
+        ? view.broker(nodeId)
+        : undefined;
     if (relay === undefined || broker === undefined || clock.monotonicMs() < this.#nextDialMs) return undefined;
     this.#nextDialMs = clock.monotonicMs() + temporaryLimits.redialMs;
     const link: GuestLink = new Link(clock, relay.pipeTo(broker), {

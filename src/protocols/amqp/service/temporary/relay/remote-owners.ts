@@ -1,6 +1,6 @@
 import type { CallContext } from "../../../../../base/call-context.js";
 import { toRefusal } from "../../../../../base/errors.js";
-import { AMQP_LEVEL } from "../../../../../base/feature-level.js";
+import { features, supports } from "../../../../../base/feature-level.js";
 import type { NodeId } from "../../../../../base/ids.js";
 import type { AmqpName } from "../../../model/topology.js";
 import type { QueueCounts } from "../../amqp-queue.js";
@@ -112,7 +112,7 @@ export class RemoteOwners {
   #ownerOf(nodeId: NodeId): RemoteOwner | undefined {
     const known = this.#owners.get(nodeId);
     const { view } = this.#parts.routing;
-    if (known !== undefined || nodeId === view.self || view.featureLevel < AMQP_LEVEL || !view.isAlive(nodeId))
+    if (known !== undefined || nodeId === view.self || !supports(view, features.amqp) || !view.isAlive(nodeId))
       return known;
     const owner = new RemoteOwner(this.#parts, nodeId);
     this.#owners.set(nodeId, owner);

@@ -1,6 +1,6 @@
 import type { Quota } from "../../../../../base/access/access.js";
 import { isAnyName, isClientId, STORED_NAMES } from "../../../../../base/access/access-names.js";
-import { ATOMIC_EDITS_LEVEL } from "../../../../../base/feature-level.js";
+import { features, supports } from "../../../../../base/feature-level.js";
 import { accessLimits } from "../../../../../base/limits.js";
 import { changeAccess, newestAccess } from "../../../../../server/routing/access.js";
 import { audited } from "../../../../../server/routing/audited.js";
@@ -44,10 +44,9 @@ export async function alterQuotas(
       const [holder, rates] = [holderOf(item), ratesOf(item)];
       const quota = { ...NO_LIMITS, ...(await newestAccess(routing)).quota(holder), ...holder, ...rates };
       // The metadata merges the limits, because another request may change the quota meanwhile.
-      const change =
-        routing.view.featureLevel >= ATOMIC_EDITS_LEVEL
-          ? { quota: { ...NO_LIMITS, ...holder, ...rates }, ifPresent: rates }
-          : { quota };
+      const change = supports(routing.view, features.atomicEdits)
+        ? { quota: { ...NO_LIMITS, ...holder, ...rates }, ifPresent: rates }
+        : { quota };
       if (!request.validateOnly)
         await audited(call, { quota }, () => changeAccess(routing, { kind: "set-quota", ...change }, call));
       return { entity, ...SUCCESS };

@@ -1,5 +1,5 @@
 import { splitAddress } from "../../../../../base/address.js";
-import { DESCRIBE_QUORUM_LEVEL } from "../../../../../base/feature-level.js";
+import { features, supports } from "../../../../../base/feature-level.js";
 import type { QuorumMember } from "../../../../../core/cluster/controller/quorum-admin.js";
 import type { DescribeQuorumRequest, DescribeQuorumResponse } from "../../../protocol/generated/describe-quorum.js";
 import type { KafkaCall, KafkaEdge } from "../../server/api.js";
@@ -30,10 +30,10 @@ export async function describeQuorum(
         `only the quorum of the cluster metadata is described; ask for partition 0 of ${METADATA_TOPIC}`,
       );
     }
-    if (view.featureLevel < DESCRIBE_QUORUM_LEVEL) {
+    if (!supports(view, features.describeQuorum)) {
       refuse(
         "UNSUPPORTED_VERSION",
-        `DescribeQuorum needs feature level ${DESCRIBE_QUORUM_LEVEL}, and the cluster has ${view.featureLevel}; ` +
+        `DescribeQuorum needs feature level ${features.describeQuorum.level}, and the cluster has ${view.featureLevel}; ` +
           "run: quire cluster upgrade",
       );
     }

@@ -1,5 +1,5 @@
 import { QuireError } from "../../../../../base/errors.js";
-import { ATOMIC_EDITS_LEVEL } from "../../../../../base/feature-level.js";
+import { features, supports } from "../../../../../base/feature-level.js";
 import { checkTopicName } from "../../../../../base/names.js";
 import { checkOwnedTopicChange } from "../../../../../base/queues/served-queue-guards.js";
 import { checkSchemasChange } from "../../../../../base/topics/schemas-topic.js";
@@ -127,7 +127,7 @@ async function editTopic(
     if (validateOnly) checkOwnedTopicChange(queueOwning(routing.view, name), topic, change);
     if (validateOnly) checkSchemasChange(topic, change.settings);
     if (validateOnly || Object.keys(change).length === 0) return;
-    const isConditional = featureLevel >= ATOMIC_EDITS_LEVEL && !replacesAll && edits.some(dependsOnPresent);
+    const isConditional = supports(featureLevel, features.atomicEdits) && !replacesAll && edits.some(dependsOnPresent);
     try {
       await updateTopic(routing, name, isConditional ? { ...change, ifVersion: topic.version } : change, call);
       return;

@@ -1,5 +1,5 @@
 /** Decides what edits of Kafka's configurations change in a topic. */
-import { TIERS_LEVEL } from "../../../../../base/feature-level.js";
+import { features, supports } from "../../../../../base/feature-level.js";
 import { suggest } from "../../../../../base/text/suggest.js";
 import { refuse, shortened, shown } from "../refusal.js";
 import { listOf } from "./config-values.js";
@@ -41,12 +41,12 @@ export function changeOf(edits: readonly ConfigEdit[], present: TopicState, defa
 }
 
 /**
- * Below `TIERS_LEVEL`, drops the edits that earlier releases ignore, because their controller would refuse the
+ * Below `features.tiers`, drops the edits that earlier releases ignore, because their controller would refuse the
  * settings.
  */
 export function editsAtLevel(edits: readonly ConfigEdit[], featureLevel: number): readonly ConfigEdit[] {
   const isEnabled = edits.some(({ name, value }) => name === ENABLE && value?.trim().toLowerCase() === "true");
-  return featureLevel >= TIERS_LEVEL || isEnabled
+  return supports(featureLevel, features.tiers) || isEnabled
     ? edits
     : edits.filter((edit) => !TIER_CONFIGS.some(({ name }) => name === edit.name));
 }

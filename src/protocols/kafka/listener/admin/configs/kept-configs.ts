@@ -3,8 +3,9 @@
  * an effect. A text is shown only while the settings are still those that it asks for, so a change through Quire's own
  * API shows without that API knowing Kafka's names.
  */
+
 import { QuireError } from "../../../../../base/errors.js";
-import { KAFKA_CONFIGS_LEVEL } from "../../../../../base/feature-level.js";
+import { features, supports } from "../../../../../base/feature-level.js";
 import { type ConfigEdit, ConfigOperation, changeOf, editedList } from "./config-change.js";
 import type { Given } from "./config-values.js";
 import { type ConfigChange, TIER_CONFIGS, TOPIC_CONFIGS, type TopicConfig, type TopicState } from "./topic-configs.js";
@@ -87,7 +88,7 @@ export function keepingChangeOf(
   { topic, defaults }: Record<"topic" | "defaults", TopicState>,
   featureLevel: number,
 ): ConfigChange {
-  if (featureLevel < KAFKA_CONFIGS_LEVEL) return changeOf(edits, topic, defaults);
+  if (!supports(featureLevel, features.kafkaConfigs)) return changeOf(edits, topic, defaults);
   const values = new Map(describedConfigs(topic, defaults).map(({ config, value }) => [config.name, value]));
   const unedited = SEGMENT_AGES.filter((name) => !edits.some((edit) => edit.name === name));
   const repeated =

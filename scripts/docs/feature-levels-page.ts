@@ -1,0 +1,27 @@
+/** The manual's table of feature levels. The rest of its page is written by hand. */
+import { readFileSync } from "node:fs";
+import { features, LEVEL_HISTORY } from "../../src/base/feature-level.js";
+import { code, type Page, table } from "./page.js";
+
+const PATH = "docs/reference/feature-levels.md";
+const MARK = "<!-- `npm run docs` generates this table from src/base/feature-level.ts. -->";
+
+function addsOf(level: number): string {
+  const byArea = new Map<string, string[]>();
+  for (const feature of Object.values(features)) {
+    if (feature.level !== level || feature.adds === undefined) continue;
+    const [area, text] = feature.adds;
+    byArea.set(area, [...(byArea.get(area) ?? []), text]);
+  }
+  return [...byArea].map(([area, texts]) => `**${area}:** ${texts.join("; ")}.`).join("<br>");
+}
+
+export function featureLevelsPage(): Page {
+  const rows = LEVEL_HISTORY.map(({ release, firstCommit }, at) => [
+    String(at + 1),
+    `${release} (${code(firstCommit)})`,
+    addsOf(at + 1) || "The original formats.",
+  ]);
+  const generated = `${MARK}\n\n${table(["Level", "Release (first commit)", "Adds"], rows)}\n`;
+  return { path: PATH, text: readFileSync(PATH, "utf8").replace(/^<!--.*\n\n(\|.*\n)+/m, () => generated) };
+}
