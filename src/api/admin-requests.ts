@@ -1,9 +1,9 @@
 /** Checks and converts the requests of `AdminService` that create and change topics. */
 
 import { limits } from "../base/limits.js";
-import type { Cleanup } from "../base/topics/cleanup.js";
-import { describeBounds, isWithin, topicBounds } from "../base/topics/number-bounds.js";
-import type { TimestampType } from "../base/topics/timestamp-type.js";
+import { eitherOf, isNumeric } from "../base/settings/setting-row.js";
+import { describeBounds, isWithin } from "../base/topics/number-bounds.js";
+import { topicSettingRows } from "../base/topics/topic-settings.js";
 import type { TopicChange, TopicRequest, TopicSettings } from "../core/cluster/view.js";
 import type {
   CreateTopicRequest,
@@ -11,13 +11,11 @@ import type {
   TopicSettingsMessage,
   UpdateTopicRequest,
 } from "../wire/generated/messages.js";
-import { cleanupFrom, FlushMode, timestampTypeFrom } from "../wire/messages/admin-messages.js";
-import { kafkaConfigsFrom, type NumericSetting, settingFields } from "./topic-messages.js";
+import { rawSetting, settingPath } from "../wire/messages/topic-settings-message.js";
+import { kafkaConfigsFrom } from "./topic-messages.js";
 import { count, integer, refuseField, required, topicName } from "./validate.js";
 
 type Mutable<T> = { -readonly [Key in keyof T]: T[Key] };
-
-const numericSettings = Object.keys(settingFields) as NumericSetting[];
 
 /**
  * Checks each field on its own. The controller checks whether the fields fit together.
@@ -45,69 +43,39 @@ export function parseCreateTopic(request: CreateTopicRequest): TopicRequest {
 const given = (value: number, field: string, max: number): number | undefined =>
   value === 0 ? undefined : integer(value, field, 1, max);
 
+type NamedSetting = (typeof topicSettingRows)[number];
+
 function parseSettings(message: TopicSettingsMessage): Partial<TopicSettings> {
-  const settings: Partial<Mutable<TopicSettings>> = {};
-  for (const key of numericSettings) {
-    const value = message[key];
-    if (value !== undefined) settings[key] = checkSetting(key, value);
-  }
-  if (message.flushMode !== FlushMode.unspecified) settings.flush = flushMode(message.flushMode);
-  if (message.cleanup !== 0) settings.cleanup = cleanup(message.cleanup);
-  if (message.tiered !== undefined) settings.tiered = message.tiered;
-  if (message.timestampType !== 0) settings.timestampType = timestampType(message.timestampType);
-  return { ...settings, ...kafkaConfigsFrom(message) };
+  const isGiven = (row: NamedSetting): boolean => rawSetting(message, row) !== (row.kind === "choice" ? 0 : undefined);
+  const entries = topicSettingRows.filter(isGiven).map((row) => [row.name, parseSetting(message, row)]);
+  return { ...Object.fromEntries(entries), ...kafkaConfigsFrom(message) };
 }
 
-function checkSetting(key: NumericSetting, value: number): number {
-  const bounds = topicBounds[key];
-  if (!isWithin(value, bounds))
-    refuseField(
-      `topic.settings.${settingFields[key]}`,
-      `is ${value}`,
-      `it must be a whole number, ${describeBounds(bounds)}`,
+function parseSetting(message: TopicSettingsMessage | null, row: NamedSetting): unknown {
+  const field = `topic.${settingPath(row)}`;
+  const value = required(rawSetting(message, row), field);
+  if (row.kind === "choice") {
+    const known = eitherOf(
+      row.choices,
+      (word) => `${row.choices.indexOf(word) + 1} (${word.replace("compact-delete", "both")})`,
     );
+    return (
+      row.choices[Number(value) - 1] ??
+      refuseField(field, `is ${value}, which this broker does not know`, `use ${known}`)
+    );
+  }
+  if (isNumeric(row) && !isWithin(Number(value), row.bounds))
+    refuseField(field, `is ${value}`, `it must be a whole number, ${describeBounds(row.bounds)}`);
   return value;
 }
 
-function flushMode(value: number): TopicSettings["flush"] {
-  if (value === FlushMode.batch) return "batch";
-  if (value === FlushMode.interval) return "interval";
-  return refuseField(
-    "topic.settings.flush_mode",
-    `is ${value}, which this broker does not know`,
-    "use 1 (batch) or 2 (interval)",
-  );
-}
-
-const cleanup = (value: number): Cleanup =>
-  cleanupFrom(value) ??
-  refuseField(
-    "topic.settings.cleanup",
-    `is ${value}, which this broker does not know`,
-    "use 1 (delete), 2 (compact) or 3 (both)",
-  );
-
-const timestampType = (value: number): TimestampType =>
-  timestampTypeFrom(value) ??
-  refuseField(
-    "topic.settings.timestamp_type",
-    `is ${value}, which this broker does not know`,
-    "use 1 (create) or 2 (append)",
-  );
-
-const settingOfPath = new Map<string, NumericSetting>(
-  numericSettings.map((key) => [`settings.${settingFields[key]}`, key]),
-);
+const settingOfPath = new Map(topicSettingRows.map((row) => [settingPath(row), row]));
 const paths = [
   "partitions",
   "replicas",
   "write_quorum",
   "read_quorum",
-  "settings.flush_mode",
-  "settings.cleanup",
   ...settingOfPath.keys(),
-  "settings.tiered",
-  "settings.timestamp_type",
   "settings.kafka_configs",
   "keep_order",
 ];
@@ -150,28 +118,16 @@ function changeOne(
     case "read_quorum":
       change.readQuorum = integer(topic.readQuorum, "topic.read_quorum", 1, limits.replicasPerPartition);
       return;
-    case "settings.flush_mode":
-      change.settings.flush = flushMode(topic.settings?.flushMode ?? 0);
-      return;
-    case "settings.tiered":
-      change.settings.tiered = required(topic.settings?.tiered, "topic.settings.tiered");
-      return;
-    case "settings.timestamp_type":
-      change.settings.timestampType = timestampType(topic.settings?.timestampType ?? 0);
-      return;
     case "settings.kafka_configs":
       Object.assign(change.settings, kafkaConfigsFrom(topic.settings ?? {}));
       return;
-    case "settings.cleanup":
-      change.settings.cleanup = cleanup(topic.settings?.cleanup ?? 0);
-      return;
   }
-  const key = settingOfPath.get(path);
-  if (key === undefined)
+  const row = settingOfPath.get(path);
+  if (row === undefined)
     refuseField(
       "update_mask.paths",
       `has ${JSON.stringify(path.slice(0, 100))}, which cannot be updated`,
       `use ${paths.join(", ")}`,
     );
-  change.settings[key] = checkSetting(key, required(topic.settings?.[key], `topic.${path}`));
+  Object.assign(change.settings, { [row.name]: parseSetting(topic.settings, row) });
 }

@@ -11,36 +11,9 @@ import type {
   TopicSettingsMessage,
   UpdateTopicRequest,
 } from "../wire/generated/messages.js";
-import {
-  cleanupFrom,
-  cleanupNumber,
-  FlushMode,
-  growthMessages,
-  growthsFrom,
-  timestampTypeFrom,
-  timestampTypeNumber,
-} from "../wire/messages/admin-messages.js";
+import { growthMessages, growthsFrom } from "../wire/messages/admin-messages.js";
 import type { Init } from "../wire/messages/messages.js";
-
-export type NumericSetting = Exclude<
-  keyof TopicSettings,
-  "flush" | "cleanup" | "tiered" | "timestampType" | "kafkaConfigs"
->;
-
-/** The names of the numeric settings in admin.proto. */
-export const settingFields: Readonly<Record<NumericSetting, string>> = {
-  retentionMs: "retention_ms",
-  retentionBytes: "retention_bytes",
-  segmentBytes: "segment_bytes",
-  segmentAgeMs: "segment_age_ms",
-  flushIntervalMs: "flush_interval_ms",
-  batchBytesMax: "batch_bytes_max",
-  recordBytesMax: "record_bytes_max",
-  compactionLagMs: "compaction_lag_ms",
-  tombstoneRetentionMs: "tombstone_retention_ms",
-  localRetentionMs: "local_retention_ms",
-  localRetentionBytes: "local_retention_bytes",
-};
+import { settingPaths, settingsFrom, settingsMessage } from "../wire/messages/topic-settings-message.js";
 
 export const topicMessage = (topic: TopicDescription): Init<TopicMessage> => ({
   name: topic.name,
@@ -49,7 +22,7 @@ export const topicMessage = (topic: TopicDescription): Init<TopicMessage> => ({
   replicas: topic.replicas,
   writeQuorum: topic.writeQuorum,
   readQuorum: topic.readQuorum,
-  settings: settingsMessage({ ...topic.settings, ...compactionOf(topic.settings) }),
+  settings: withKafkaConfigs({ ...topic.settings, ...compactionOf(topic.settings) }),
   createdMs: topic.createdMs,
   version: topic.version,
   growths: growthMessages(topic.growths),
@@ -66,8 +39,6 @@ export const topicMessage = (topic: TopicDescription): Init<TopicMessage> => ({
 export function topicFrom(message: TopicMessage | null): TopicDescription {
   if (message === null) throw new QuireError("INTERNAL", "the controller's answer lacks the topic");
   const { settings } = message;
-  const cleanup = cleanupFrom(settings?.cleanup);
-  const timestampType = timestampTypeFrom(settings?.timestampType);
   return {
     name: message.name,
     topicId: message.topicId,
@@ -75,22 +46,7 @@ export function topicFrom(message: TopicMessage | null): TopicDescription {
     replicas: message.replicas,
     writeQuorum: message.writeQuorum,
     readQuorum: message.readQuorum,
-    settings: {
-      retentionMs: settings?.retentionMs ?? 0,
-      retentionBytes: settings?.retentionBytes ?? 0,
-      segmentBytes: settings?.segmentBytes ?? 0,
-      segmentAgeMs: settings?.segmentAgeMs ?? 0,
-      flush: settings?.flushMode === FlushMode.interval ? "interval" : "batch",
-      flushIntervalMs: settings?.flushIntervalMs ?? 0,
-      batchBytesMax: settings?.batchBytesMax ?? 0,
-      ...(settings?.recordBytesMax !== undefined && { recordBytesMax: settings.recordBytesMax }),
-      ...(cleanup !== undefined && { cleanup }),
-      ...(settings?.compactionLagMs !== undefined && { compactionLagMs: settings.compactionLagMs }),
-      ...(settings?.tombstoneRetentionMs !== undefined && { tombstoneRetentionMs: settings.tombstoneRetentionMs }),
-      ...tieringFrom(settings ?? {}),
-      ...(timestampType !== undefined && { timestampType }),
-      ...kafkaConfigsFrom(settings ?? {}),
-    },
+    settings: { ...settingsFrom<TopicSettings>(settings), ...kafkaConfigsFrom(settings ?? {}) },
     createdMs: message.createdMs,
     version: message.version,
     ...growthsFrom(message.growths),
@@ -105,16 +61,6 @@ export function topicFrom(message: TopicMessage | null): TopicDescription {
   };
 }
 
-const tieringFrom = ({
-  tiered,
-  localRetentionMs,
-  localRetentionBytes,
-}: Partial<TopicSettingsMessage>): Partial<TopicSettings> => ({
-  ...(tiered !== undefined && { tiered }),
-  ...(localRetentionMs !== undefined && { localRetentionMs }),
-  ...(localRetentionBytes !== undefined && { localRetentionBytes }),
-});
-
 export const kafkaConfigsFrom = ({
   kafkaConfigs = [],
 }: Partial<TopicSettingsMessage>): Pick<TopicSettings, "kafkaConfigs"> =>
@@ -127,7 +73,7 @@ export const createTopicMessage = ({
   validateOnly = false,
   ...topic
 }: TopicRequest): Init<CreateTopicRequest> => ({
-  topic: { ...topic, ...(settings !== undefined && { settings: settingsMessage(settings) }) },
+  topic: { ...topic, ...(settings !== undefined && { settings: withKafkaConfigs(settings) }) },
   validateOnly,
 });
 
@@ -142,30 +88,17 @@ export function updateTopicMessage(
   if (numbers.replicas !== undefined) paths.push("replicas");
   if (numbers.writeQuorum !== undefined) paths.push("write_quorum");
   if (numbers.readQuorum !== undefined) paths.push("read_quorum");
-  if (settings.flush !== undefined) paths.push("settings.flush_mode");
-  if (settings.cleanup !== undefined) paths.push("settings.cleanup");
-  if (settings.tiered !== undefined) paths.push("settings.tiered");
-  if (settings.timestampType !== undefined) paths.push("settings.timestamp_type");
+  paths.push(...settingPaths(settings));
   if (settings.kafkaConfigs !== undefined) paths.push("settings.kafka_configs");
-  for (const key of Object.keys(settingFields) as NumericSetting[])
-    if (settings[key] !== undefined) paths.push(`settings.${settingFields[key]}`);
-  return { topic: { name, ...numbers, settings: settingsMessage(settings) }, updateMask: { paths }, keepOrder, fences };
-}
-
-const flushModes = { batch: FlushMode.batch, interval: FlushMode.interval } as const;
-
-function settingsMessage({
-  flush,
-  cleanup,
-  timestampType,
-  kafkaConfigs = {},
-  ...numbers
-}: Partial<TopicSettings>): Init<TopicSettingsMessage> {
   return {
-    ...numbers,
-    flushMode: flush === undefined ? FlushMode.unspecified : flushModes[flush],
-    cleanup: cleanupNumber(cleanup),
-    timestampType: timestampTypeNumber(timestampType),
-    kafkaConfigs: Object.entries(kafkaConfigs).map(([name, value]) => (value === null ? { name } : { name, value })),
+    topic: { name, ...numbers, settings: withKafkaConfigs(settings) },
+    updateMask: { paths },
+    keepOrder,
+    fences,
   };
 }
+
+const withKafkaConfigs = ({ kafkaConfigs = {}, ...settings }: Partial<TopicSettings>): Init<TopicSettingsMessage> => ({
+  ...settingsMessage(settings),
+  kafkaConfigs: Object.entries(kafkaConfigs).map(([name, value]) => (value === null ? { name } : { name, value })),
+});

@@ -112,7 +112,7 @@ const table = {
   queuePositions: { level: 9 },
   /** The controller describes the replicas of the metadata. A controller of a lower level does not know the request. */
   describeQuorum: { level: 9, adds: ["Kafka", "`kafka-metadata-quorum.sh describe`"] },
-  /** The setting `abandonAfterMs` of queue groups, and the steps `unused` and `abandon`. */
+  /** Queue groups that are abandoned after a time, and the steps `unused` and `abandon`. */
   abandonedQueues: { level: 9, subject: "abandoning a queue group needs", adds: ["Jobs", "abandoned groups"] },
   /**
    * Filters of subscriptions, fetches, consumer groups and queue groups. Brokers of lower levels would ignore a filter,

@@ -169,11 +169,6 @@ export const queueLimits = {
   leaseMsMax: 43_200_000,
   /** Longer descriptions of errors are cut. */
   errorLength: 500,
-  /**
-   * 35 days, so that a worker may run once a month. The `abandonAfterMs` of a group whose creator may not change the
-   * retention of its topic.
-   */
-  abandonAfterMs: 3_024_000_000,
   /** The groups of AMQP queues do not count. `amqpLimits.storedQueues` bounds them. */
   groups: 10_000,
   groupsPerTopic: 100,

@@ -1,7 +1,9 @@
 /** The RPCs of `OperationsService` for `quire restore --attach`. */
+
 import type { CallContext } from "../../base/call-context.js";
 import { checkTopicName } from "../../base/names.js";
-import { describeBounds, isWithin, topicBounds } from "../../base/topics/number-bounds.js";
+import { describeBounds, isWithin } from "../../base/topics/number-bounds.js";
+import { topicBounds } from "../../base/topics/topic-settings.js";
 import { checkTiersEnabled } from "../../server/routing/operations/store-of.js";
 import { awaitAttached } from "../../server/routing/topics.js";
 import type * as messages from "../../wire/generated/messages.js";

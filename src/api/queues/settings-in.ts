@@ -1,16 +1,8 @@
-import { QUEUE_NUMBERS, type QueueSettings } from "../../base/queues/queue-settings.js";
+import { queueSettingRows } from "../../base/queues/queue-setting-rows.js";
+import type { QueueSettings } from "../../base/queues/queue-settings.js";
 import type { ConfigureQueueRequest } from "../../wire/generated/messages.js";
 
-const SETTING_NAMES = [
-  ...Object.keys(QUEUE_NUMBERS),
-  "orderByKey",
-  "holdKeys",
-  "deadLetterTopic",
-  "discardExpired",
-  "strict",
-  "paused",
-  "filter",
-];
+const SETTING_NAMES: readonly string[] = [...queueSettingRows.map(({ name }) => name), "paused", "filter"];
 
 /** Returns the settings that a request names, without checking them. */
 export const settingsIn = (message: ConfigureQueueRequest["settings"]): Partial<QueueSettings> =>

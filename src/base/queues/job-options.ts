@@ -8,7 +8,7 @@ import { limits, queueLimits } from "../limits.js";
 import { shown } from "../shown.js";
 import { DEMOTION_MAX } from "./fine-priority.js";
 import { checkFlowLink, type FlowLink, flowLinkBytes } from "./flow-link.js";
-import { QUEUE_NUMBERS } from "./queue-settings.js";
+import { QUEUE_NUMBERS } from "./queue-setting-rows.js";
 
 /** The numbers of `JobIdMode` in the protocol. */
 export const IdMode = { window: 0, unique: 1, replace: 2, recall: 3 } as const;

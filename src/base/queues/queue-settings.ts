@@ -1,12 +1,16 @@
-/** The settings of a queue group. `QueueSettings` in queue.proto describes each of them. */
+/** The settings of a queue group. `queue-setting-rows.ts` and `QueueSettings` in queue.proto describe each of them. */
 
 import { QuireError } from "../errors.js";
+import { supports } from "../feature-level.js";
 import type { Filter } from "../filters/filter.js";
-import { KIB, limits, MIB, queueLimits } from "../limits.js";
+import { limits } from "../limits.js";
 import { checkTopicName } from "../names.js";
-import { resultLimits } from "./job-results.js";
+import { featureRefusal } from "../refusals.js";
+import { snakeCase } from "../settings/setting-row.js";
+import { type Abandoning } from "./abandonment-rules.js";
+import { QUEUE_NUMBERS, queueSettingRows } from "./queue-setting-rows.js";
 
-export interface QueueSettings {
+export interface QueueSettings extends Abandoning {
   readonly orderByKey: boolean;
   readonly holdKeys: boolean;
   readonly failuresMax: number;
@@ -27,34 +31,11 @@ export interface QueueSettings {
   /** Absent means the default. From feature level 9 on. */
   readonly keepFinishedMs?: number;
   readonly keepFinishedBytes?: number;
-  /** Absent means 0. From feature level 9 on. */
-  readonly abandonAfterMs?: number;
   /**
    * In normal form; absent if every record is a job. In a change, `{}` stands for no filter. From feature level 9 on.
    */
   readonly filter?: Filter;
 }
-
-/** The defaults and bounds of the settings that are numbers. */
-export const QUEUE_NUMBERS = {
-  keepFinishedMs: { value: 0, min: 0, max: queueLimits.delayMs },
-  keepFinishedBytes: { value: 8 * MIB, min: 256 * KIB, max: resultLimits.finishedBytesPerPartition },
-  failuresMax: { value: 3, min: 1, max: 1_000_000 },
-  retryDelayMsMin: { value: 1_000, min: 1, max: queueLimits.delayMs },
-  retryDelayMsMax: { value: 3_600_000, min: 1, max: queueLimits.delayMs },
-  /**
-   * With 1, no job would run alone before its last attempt, and one crash would make dead letters of all jobs that the
-   * worker has fetched.
-   */
-  lostLeasesMax: { value: 10, min: 2, max: 1_000_000 },
-  concurrencyMax: { value: 0, min: 0, max: 1_000_000 },
-  rateMax: { value: 0, min: 0, max: 1_000_000_000 },
-  ratePeriodMs: { value: 1_000, min: 1, max: 86_400_000 },
-  tenantConcurrencyMax: { value: 0, min: 0, max: 1_000_000 },
-  tenantRateMax: { value: 0, min: 0, max: 1_000_000_000 },
-  tenantRatePeriodMs: { value: 1_000, min: 1, max: 86_400_000 },
-  abandonAfterMs: { value: 0, min: 0, max: queueLimits.delayMs },
-} as const;
 
 /**
  * Committed metadata may have a lower number than a request may ask for. Refusing it during a replay would give later
@@ -106,6 +87,21 @@ export function changesKeeping(settings: Partial<QueueSettings>): boolean {
   return keepFinishedMs > 0 || keepFinishedBytes !== QUEUE_NUMBERS.keepFinishedBytes.value;
 }
 
+/**
+ * Leaves out the settings that the brokers of a cluster do not know, if they have their defaults.
+ *
+ * @throws QuireError FEATURE_LEVEL_UNSUPPORTED otherwise
+ */
+export function queueSettingsAtLevel(settings: Partial<QueueSettings>, featureLevel: number): Partial<QueueSettings> {
+  const known = { ...settings };
+  for (const { name, feature, subject, value } of queueSettingRows) {
+    if (feature === undefined || supports(featureLevel, feature)) continue;
+    if (subject !== undefined && (known[name] ?? value) !== value) throw featureRefusal(feature, featureLevel, subject);
+    delete known[name];
+  }
+  return known;
+}
+
 /** Checks the numbers of a request. @throws QuireError INVALID_SETTING */
 export function checkQueueNumbers(given: Partial<QueueSettings>): void {
   for (const [name, bounds] of Object.entries(QUEUE_NUMBERS)) if (name in given) checkNumber(given, name, bounds);
@@ -138,7 +134,7 @@ function checkNumber(
 }
 
 function refuse(name: string, problem: string): never {
-  const setting = name.replace(/[A-Z]/g, (capital) => `_${capital.toLowerCase()}`);
+  const setting = snakeCase(name);
   throw new QuireError("INVALID_SETTING", `${setting} ${problem}`, {
     details: { setting },
     fields: [{ field: `settings.${setting}`, description: problem }],

@@ -1,9 +1,11 @@
 /**
  * The general calls that would break a served queue through its topic or its group. They are refused for every user.
  */
+
 import { QuireError } from "../errors.js";
 import { isSameFilter, normalFilter } from "../filters/filter.js";
 import { lastOperand, looksLikeOption, optionWords, shellWord } from "../text/shell-word.js";
+import { abandonsSooner } from "./abandonment-rules.js";
 import type { QueueSettings } from "./queue-settings.js";
 import { describeQueue, type ScopedName, type ServedQueue } from "./served-queue.js";
 
@@ -63,15 +65,10 @@ function brokenPromise(
 }
 
 /** Returns the setting by which a change lets a group drop more jobs. */
-export function droppingSetting(
-  before: QueueSettings,
-  { filter: given, abandonAfterMs = 0 }: Partial<QueueSettings>,
-): string | undefined {
-  const filter = normalFilter(given);
+export function droppingSetting(before: QueueSettings, change: Partial<QueueSettings>): string | undefined {
+  const filter = normalFilter(change.filter);
   if (filter !== undefined && !isSameFilter(filter, before.filter)) return "a filter";
-  return abandonAfterMs > 0 && abandonAfterMs < (before.abandonAfterMs || Number.POSITIVE_INFINITY)
-    ? "abandonAfterMs"
-    : undefined;
+  return abandonsSooner(before, change) ? "abandonAfterMs" : undefined;
 }
 
 /**

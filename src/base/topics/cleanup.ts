@@ -30,17 +30,6 @@ export const tombstoneRetentionOf = ({
 /** Whether a topic deletes records by age and size. */
 export const hasRetention = ({ cleanup }: CleanupSettings): boolean => cleanup !== "compact";
 
-/**
- * Whether a request needs the feature level of compaction. `cleanup: "delete"` does not, because every topic of a lower
- * level behaves like that.
- */
-export const usesCompaction = ({
-  cleanup = "delete",
-  compactionLagMs,
-  tombstoneRetentionMs,
-}: CleanupSettings = {}): boolean =>
-  cleanup !== "delete" || compactionLagMs !== undefined || tombstoneRetentionMs !== undefined;
-
 /** 0 means no limit. */
 export interface RetentionSettings {
   readonly retentionMs?: number | undefined;

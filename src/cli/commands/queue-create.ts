@@ -1,5 +1,5 @@
 import { QuireError } from "../../base/errors.js";
-import { QUEUE_NUMBERS } from "../../base/queues/queue-settings.js";
+import { QUEUE_NUMBERS } from "../../base/queues/queue-setting-rows.js";
 import { queueSettingRows } from "../../console/web/model/queues.js";
 import { command } from "../command-line/command.js";
 import { connectionOptions, withQuire } from "../options/connection.js";

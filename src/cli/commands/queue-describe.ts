@@ -1,3 +1,4 @@
+import { abandonTimeOf, isAbandonable } from "../../base/queues/abandonment-rules.js";
 import { JOB_STATES } from "../../base/queues/job-states.js";
 import { formatDuration } from "../../base/text/exact-units.js";
 import type { QueueDescription } from "../../client/index.js";
@@ -97,12 +98,10 @@ function notesOf(queue: QueueDescription, words: string): string[] {
     heldKeys,
     unwrittenDeadLetters,
     deadLetterTopic,
-    abandonAfterMs,
   } = queue;
-  const abandonment =
-    abandonAfterMs === undefined
-      ? ""
-      : ` After ${formatDuration(abandonAfterMs)} without one, retention discards them.`;
+  const abandonment = isAbandonable(queue)
+    ? ` After ${formatDuration(abandonTimeOf(queue))} without one, retention discards them.`
+    : "";
   const hasRefusedLetters = queue.amqpQueue !== undefined && fullPartitions > 0 && unwrittenDeadLetters > 0;
   const letters = plural(unwrittenDeadLetters, "dead letter");
   const notes: readonly (readonly [applies: boolean, text: string])[] = [

@@ -1,50 +1,29 @@
 /** The settings of a queue group as options of commands. */
 
 import type { InferredOptionTypes } from "yargs";
+import { unreachable } from "../../base/assert.js";
 import { QuireError } from "../../base/errors.js";
-import { ifGiven } from "../../base/if-given.js";
-import { QUEUE_NUMBERS } from "../../base/queues/queue-settings.js";
+import {
+  asOptions,
+  type NamedQueueSetting,
+  type QueueSettingTable,
+  queueSettingRows,
+} from "../../base/queues/queue-setting-rows.js";
+import { type SettingFlag } from "../../base/settings/setting-row.js";
 import { formatBytes, formatDuration } from "../../base/text/exact-units.js";
+import { type NumberBounds } from "../../base/topics/number-bounds.js";
 import type { QueueOptions, QueueSummary } from "../../client/index.js";
 import { filterOf, filterOptions } from "./filter-options.js";
 import { durationWithin, numberWithin } from "./job-options.js";
+import { flagOptions } from "./setting-flags.js";
 import { sizeOf } from "./unit-options.js";
 
-const text = (describe: string) => ({ type: "string", requiresArg: true, describe }) as const;
-const number = (describe: string) => ({ type: "number", requiresArg: true, describe }) as const;
+/** The help begins with retries and limits. */
+const isFirst = ({ option: [name] }: NamedQueueSetting): boolean =>
+  ["retries", "limits", "tenantLimits"].includes(name);
 
 export const queueSettingOptions = {
-  attempts: number("Number of failures after which a job is a dead letter"),
-  "retry-delay-min": text("Pause after the first failure, such as 1s. It doubles with each further one"),
-  "retry-delay-max": text("Longest pause after a failure, such as 1h"),
-  "lost-leases": number("Number of workers that may die with a job before it is a dead letter"),
-  concurrency: number("Maximum number of jobs that all workers together run. 0: no limit"),
-  rate: number("Maximum number of jobs that begin in --rate-period. 0: no limit"),
-  "rate-period": text("The period of --rate, such as 1min"),
-  "tenant-concurrency": number("Like --concurrency, for each tenant or key"),
-  "tenant-rate": number("Like --rate, for each tenant or key"),
-  "tenant-rate-period": text("The period of --tenant-rate, such as 1min"),
-  "after-dead-letter": {
-    choices: ["pass", "hold"],
-    requiresArg: true,
-    describe: "In a group that is ordered by key: whether the later jobs of a key pass a dead letter, or wait",
-  },
-  "dead-letter-topic": text("Topic to which dead letters are written"),
-  "on-expiry": {
-    choices: ["dead-letter", "discard"],
-    requiresArg: true,
-    describe: "What happens to a job that expires",
-  },
-  strict: {
-    choices: ["yes", "no"],
-    requiresArg: true,
-    describe: "Whether a job is sent only after its lease is committed",
-  },
-  "abandon-after": text(
-    "Time for which jobs may wait without a worker before retention discards them, such as 35d. 0: never",
-  ),
-  "keep-finished": text("Time for which finished jobs and their results are kept, such as 1h. 0: none are kept"),
-  "keep-finished-size": text("Maximum size of these jobs in each partition, such as 16MiB"),
+  ...flagOptions<QueueSettingTable>([...queueSettingRows.filter(isFirst), ...queueSettingRows]),
   ...filterOptions,
   "remove-filter": { type: "boolean", describe: "Make every record a job again" },
 } as const;
@@ -61,26 +40,33 @@ function filterChange(args: InferredOptionTypes<typeof queueSettingOptions>): Pi
   return { filter: null };
 }
 
-/** @throws QuireError INVALID_FIELD */
-function keepingChange({
-  "keep-finished": time,
-  "keep-finished-size": size,
-}: InferredOptionTypes<typeof queueSettingOptions>): QueueOptions {
-  if (time === undefined && size === undefined) return {};
-  const { min, max } = QUEUE_NUMBERS.keepFinishedBytes;
-  const bytes = size === undefined ? undefined : (sizeOf("keep-finished-size", size) ?? 0);
-  if (bytes !== undefined && (bytes < min || bytes > max)) {
-    throw new QuireError(
-      "INVALID_FIELD",
-      `--keep-finished-size ${size} is not a size from ${formatBytes(min)} to ${formatBytes(max)}`,
-    );
+/** Returns the value of an option as the client takes it. @throws QuireError INVALID_FIELD */
+function parsed(row: NamedQueueSetting, { name, choices }: SettingFlag, given: unknown): unknown {
+  switch (row.kind) {
+    case "count":
+      return numberWithin(name, Number(given), row.bounds);
+    case "duration":
+      return durationWithin(name, String(given), row.bounds);
+    case "size":
+      return sizeWithin(name, String(given), row.bounds);
+    case "choice":
+      return row.choices[(choices ?? row.choices).indexOf(String(given))];
+    case "boolean":
+      return given === choices?.[0];
+    case "text":
+      return given;
+    default:
+      return unreachable(row);
   }
-  return {
-    keepFinished: {
-      ...ifGiven("ms", durationWithin("keep-finished", time, QUEUE_NUMBERS.keepFinishedMs)),
-      ...ifGiven("bytes", bytes),
-    },
-  };
+}
+
+function sizeWithin(flag: string, text: string, { min, max }: NumberBounds): number {
+  const bytes = sizeOf(flag, text) ?? 0;
+  if (bytes >= min && bytes <= max) return bytes;
+  throw new QuireError(
+    "INVALID_FIELD",
+    `--${flag} ${text} is not a size from ${formatBytes(min)} to ${formatBytes(max)}`,
+  );
 }
 
 /** Like `namedQueueSettings`, but requires at least one. @throws QuireError INVALID_FIELD */
@@ -93,43 +79,11 @@ export function queueSettingsFrom(args: InferredOptionTypes<typeof queueSettingO
 
 /** Returns the settings that the options name. @throws QuireError INVALID_FIELD */
 export function namedQueueSettings(args: InferredOptionTypes<typeof queueSettingOptions>): QueueOptions {
-  return {
-    retries: {
-      ...ifGiven("attempts", numberWithin("attempts", args.attempts, QUEUE_NUMBERS.failuresMax)),
-      ...ifGiven(
-        "delayMsMin",
-        durationWithin("retry-delay-min", args["retry-delay-min"], QUEUE_NUMBERS.retryDelayMsMin),
-      ),
-      ...ifGiven(
-        "delayMsMax",
-        durationWithin("retry-delay-max", args["retry-delay-max"], QUEUE_NUMBERS.retryDelayMsMax),
-      ),
-      ...ifGiven("lostLeases", numberWithin("lost-leases", args["lost-leases"], QUEUE_NUMBERS.lostLeasesMax)),
-    },
-    limits: {
-      ...ifGiven("concurrency", numberWithin("concurrency", args.concurrency, QUEUE_NUMBERS.concurrencyMax)),
-      ...ifGiven("rate", numberWithin("rate", args.rate, QUEUE_NUMBERS.rateMax)),
-      ...ifGiven("ratePeriodMs", durationWithin("rate-period", args["rate-period"], QUEUE_NUMBERS.ratePeriodMs)),
-    },
-    tenantLimits: {
-      ...ifGiven(
-        "concurrency",
-        numberWithin("tenant-concurrency", args["tenant-concurrency"], QUEUE_NUMBERS.tenantConcurrencyMax),
-      ),
-      ...ifGiven("rate", numberWithin("tenant-rate", args["tenant-rate"], QUEUE_NUMBERS.tenantRateMax)),
-      ...ifGiven(
-        "ratePeriodMs",
-        durationWithin("tenant-rate-period", args["tenant-rate-period"], QUEUE_NUMBERS.tenantRatePeriodMs),
-      ),
-    },
-    ...ifGiven("afterDeadLetter", args["after-dead-letter"]),
-    ...ifGiven("deadLetterTopic", args["dead-letter-topic"]),
-    ...ifGiven("onExpiry", args["on-expiry"] === "dead-letter" ? ("deadLetter" as const) : args["on-expiry"]),
-    ...ifGiven("strict", args.strict && args.strict === "yes"),
-    ...ifGiven("abandonAfterMs", durationWithin("abandon-after", args["abandon-after"], QUEUE_NUMBERS.abandonAfterMs)),
-    ...keepingChange(args),
-    ...filterChange(args),
-  };
+  const named = asOptions((row) => {
+    const given: unknown = row.flag && Reflect.get(args, row.flag.name);
+    return row.flag === undefined || given === undefined ? undefined : parsed(row, row.flag, given);
+  });
+  return { ...named, ...filterChange(args) };
 }
 
 /**

@@ -3,7 +3,7 @@
 import { QuireError } from "../../base/errors.js";
 import { ifGiven } from "../../base/if-given.js";
 import { queueLimits } from "../../base/limits.js";
-import { QUEUE_NUMBERS } from "../../base/queues/queue-settings.js";
+import { QUEUE_NUMBERS } from "../../base/queues/queue-setting-rows.js";
 import type { SendOptions } from "../../client/index.js";
 import { durationWithin, numberWithin } from "./job-options.js";
 

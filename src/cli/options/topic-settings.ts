@@ -1,14 +1,15 @@
 /** The settings of a topic: as options of commands, and as rows of a table. */
 
+import type { InferredOptionTypes } from "yargs";
 import { QuireError } from "../../base/errors.js";
-import { ifGiven } from "../../base/if-given.js";
+import { isNumeric, type SettingFlag } from "../../base/settings/setting-row.js";
 import { formatBytes, formatDuration } from "../../base/text/exact-units.js";
-import { CLEANUPS, type CompactionSettings, compactionOf, hasRetention } from "../../base/topics/cleanup.js";
-import { TIMESTAMP_TYPES, usesAppendTime } from "../../base/topics/timestamp-type.js";
+import { type CompactionSettings, compactionOf, hasRetention } from "../../base/topics/cleanup.js";
+import { type TopicSettingTable, topicSettingRows, usesAppendTime } from "../../base/topics/topic-settings.js";
 import type { TopicDescription, TopicSettings } from "../../client/index.js";
+import { flagOptions } from "./setting-flags.js";
 import { durationOf, sizeOf } from "./unit-options.js";
 
-const text = (describe: string) => ({ type: "string", requiresArg: true, describe }) as const;
 const number = (describe: string) => ({ type: "number", requiresArg: true, describe }) as const;
 
 const quorums = (byDefault = "") =>
@@ -26,76 +27,42 @@ export const replicationOptions = {
   ...quorums(". Default: the majority of N"),
 } as const;
 
-export const flushOptions = {
-  flush: {
-    choices: ["batch", "interval"] as const,
-    requiresArg: true,
-    describe: "Sync records to disk before they are acknowledged (batch), or at intervals",
-  },
-  "flush-interval": text("With --flush interval: maximum time before a record is synced, such as 1s"),
-} as const;
+const flags = flagOptions<TopicSettingTable>(topicSettingRows);
 
-export const topicSettingOptions = {
-  "retention-time": text("How long records are kept, such as 7d. 0: without limit"),
-  "retention-size": text("Size above which a partition deletes its oldest records, such as 10GiB. 0: no limit"),
-  "local-retention": text(
-    "Turns tiering on: how long uploaded records also stay on the brokers' disks, such as 6h. 0: no limit",
-  ),
-  "local-retention-size": text("The same by the size of each replica, such as 10GiB. 0: no limit"),
-  tiered: { type: "boolean", describe: "Upload records to the cluster's object store" },
+export const flushOptions = { flush: flags.flush, "flush-interval": flags["flush-interval"] } as const;
+
+/** The help begins with all kinds of retention. */
+const firstFlags = {
+  "retention-time": flags["retention-time"],
+  "retention-size": flags["retention-size"],
+  "local-retention": flags["local-retention"],
+  "local-retention-size": flags["local-retention-size"],
+  tiered: flags.tiered,
   "no-tiered": { type: "boolean", describe: "Upload no records. Those in the store stay readable" },
-  cleanup: {
-    choices: CLEANUPS,
-    requiresArg: true,
-    describe: "Remove old records by retention (delete), keep the latest record of each key (compact), or do both",
-  },
-  "compaction-lag": text("With compaction: minimum age of a record that is removed, such as 1h. Default: 0"),
-  "tombstone-retention": text("With compaction: how long readers can still see that a key was deleted. Default: 24h"),
-  "segment-size": text("Size at which the next segment file begins, such as 128MiB"),
-  "segment-age": text("Age at which the next segment file begins, such as 7d. 0: no limit"),
-  ...flushOptions,
-  "batch-size": text("Maximum size of a batch, such as 2MiB"),
-  "record-size": text("Maximum size of a record, up to 17MiB. 0: the limit of the brokers"),
-  "timestamp-type": {
-    choices: TIMESTAMP_TYPES,
-    requiresArg: true,
-    describe: "Records keep their producer's timestamp (create), or get the broker's time (append)",
-  },
 } as const;
 
-type SettingArgs = {
-  readonly [Name in Exclude<keyof typeof topicSettingOptions, "tiered" | "no-tiered">]: string | undefined;
-} & {
-  readonly tiered: boolean | undefined;
-  readonly "no-tiered": boolean | undefined;
-  readonly flush: TopicSettings["flush"] | undefined;
-  readonly cleanup: TopicSettings["cleanup"] | undefined;
-  readonly "timestamp-type": TopicSettings["timestampType"] | undefined;
-};
+export const topicSettingOptions = { ...firstFlags, ...flags } as const;
+
+type SettingArgs = Partial<InferredOptionTypes<typeof topicSettingOptions>>;
+
+/** Returns the settings that the options name. @throws QuireError INVALID_FIELD */
+export function topicSettingsFrom(args: SettingArgs): TopicSettings {
+  const given: Readonly<Record<string, unknown>> = { ...args, tiered: tieredFrom(args) };
+  const entries = topicSettingRows.flatMap((row) => {
+    const value = given[row.flag.name];
+    if (value === undefined) return [];
+    return [
+      [row.name, isNumeric(row) ? parsed(row.flag, String(value), row.kind === "size" ? sizeOf : durationOf) : value],
+    ];
+  });
+  return Object.fromEntries(entries);
+}
 
 /** @throws QuireError INVALID_FIELD */
-export const retentionFrom = (args: Pick<SettingArgs, "retention-time" | "retention-size">) => ({
-  ...ifGiven("retentionMs", parsed("retention-time", args["retention-time"], durationOf, "7d")),
-  ...ifGiven("retentionBytes", parsed("retention-size", args["retention-size"], sizeOf, "10GiB")),
-});
+export const retentionFrom = (args: Pick<SettingArgs, "retention-time" | "retention-size">): RetentionSettings =>
+  topicSettingsFrom({ "retention-time": args["retention-time"], "retention-size": args["retention-size"] });
 
-/** @throws QuireError INVALID_FIELD */
-export const topicSettingsFrom = (args: SettingArgs): TopicSettings => ({
-  ...retentionFrom(args),
-  ...ifGiven("tiered", tieredFrom(args)),
-  ...ifGiven("localRetentionMs", parsed("local-retention", args["local-retention"], durationOf, "6h")),
-  ...ifGiven("localRetentionBytes", parsed("local-retention-size", args["local-retention-size"], sizeOf, "10GiB")),
-  ...ifGiven("cleanup", args.cleanup),
-  ...ifGiven("compactionLagMs", parsed("compaction-lag", args["compaction-lag"], durationOf, "1h")),
-  ...ifGiven("tombstoneRetentionMs", parsed("tombstone-retention", args["tombstone-retention"], durationOf, "24h")),
-  ...ifGiven("segmentBytes", parsed("segment-size", args["segment-size"], sizeOf, "128MiB")),
-  ...ifGiven("segmentAgeMs", parsed("segment-age", args["segment-age"], durationOf, "7d")),
-  ...ifGiven("flush", args.flush),
-  ...ifGiven("flushIntervalMs", parsed("flush-interval", args["flush-interval"], durationOf, "1s")),
-  ...ifGiven("batchBytesMax", parsed("batch-size", args["batch-size"], sizeOf, "2MiB")),
-  ...ifGiven("recordBytesMax", parsed("record-size", args["record-size"], sizeOf, "17MiB")),
-  ...ifGiven("timestampType", args["timestamp-type"]),
-});
+type RetentionSettings = Pick<TopicSettings, "retentionMs" | "retentionBytes">;
 
 /**
  * Refuses a retention time without a unit. Such a number would count as milliseconds, but many people mean seconds. A
@@ -114,8 +81,7 @@ function tieredFrom({ tiered, "no-tiered": isOff }: SettingArgs): boolean | unde
 }
 
 /** @throws QuireError INVALID_FIELD */
-function parsed(flag: string, given: string | undefined, parse: typeof sizeOf, example: string): number | undefined {
-  if (given === undefined) return undefined;
+function parsed({ name: flag, example }: SettingFlag, given: string, parse: typeof sizeOf): number {
   const value = parse(flag, given);
   if (value === undefined)
     throw new QuireError("INVALID_FIELD", `--${flag} ${given} is not valid; write it like ${example}`);

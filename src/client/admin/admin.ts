@@ -1,13 +1,12 @@
 import { QuireError } from "../../base/errors.js";
 import { features, supports } from "../../base/feature-level.js";
 import { checkTopicName } from "../../base/names.js";
-import { featureRefusal } from "../../base/refusals.js";
+import { requireFeature } from "../../base/refusals.js";
+import { eitherOf, isNumeric, snakeCase } from "../../base/settings/setting-row.js";
 import { shown } from "../../base/shown.js";
-import { CLEANUPS, usesCompaction } from "../../base/topics/cleanup.js";
-import { NUMBER_SETTINGS } from "../../base/topics/number-settings.js";
-import { turnsTieringOn } from "../../base/topics/tiering.js";
-import { TIMESTAMP_TYPES, usesAppendTime } from "../../base/topics/timestamp-type.js";
+import { featuresOfSettings, TOPIC_SETTING_NAMES, topicSettingRows } from "../../base/topics/topic-settings.js";
 import type { TopicMessage } from "../../wire/generated/messages.js";
+import { settingPaths, settingsMessage } from "../../wire/messages/topic-settings-message.js";
 import { adminService, clusterService } from "../../wire/services.js";
 import { type CallLimits, LIMIT_NAMES } from "../connection/calls.js";
 import type { Metadata } from "../connection/metadata.js";
@@ -18,14 +17,12 @@ import {
   type CreateTopicOptions,
   type DescribeTopicOptions,
   type ListTopicsOptions,
-  settingsMessage,
   type TopicDescription,
   topicDescription,
   type UpdateTopicOptions,
 } from "./topic-description.js";
 
 const COUNT_NAMES = ["partitions", "replicas", "writeQuorum", "readQuorum"] as const;
-const SETTING_NAMES = [...NUMBER_SETTINGS, "flush", "cleanup", "tiered", "timestampType"] as const;
 const UPDATE_NAMES = ["partitions", "replicas", "writeQuorum", "readQuorum", "settings"] as const;
 const CREATE_NAMES = [...UPDATE_NAMES, "validateOnly", "ifNotExists", ...LIMIT_NAMES];
 const PAGE_SIZE = 1_000;
@@ -43,7 +40,7 @@ export class Admin {
   async createTopic(name: string, options: CreateTopicOptions): Promise<TopicDescription> {
     checkTopicName(name);
     checkNames("create", options, CREATE_NAMES);
-    checkNames("settings", options.settings ?? {}, SETTING_NAMES);
+    checkNames("settings", options.settings ?? {}, TOPIC_SETTING_NAMES);
     checkNumbers(options);
     await this.#checkFeatureLevel(options);
     const { partitions, replicas, writeQuorum, readQuorum, settings } = options;
@@ -110,7 +107,7 @@ export class Admin {
 
   async updateTopic(name: string, change: UpdateTopicOptions): Promise<TopicDescription> {
     checkNames("update", change, [...UPDATE_NAMES, "keepOrder", "fences", ...LIMIT_NAMES]);
-    checkNames("settings", change.settings ?? {}, SETTING_NAMES);
+    checkNames("settings", change.settings ?? {}, TOPIC_SETTING_NAMES);
     checkNumbers(change);
     checkGrowthOptions(change);
     await this.#checkFeatureLevel(change);
@@ -118,11 +115,8 @@ export class Admin {
     const topicPaths = UPDATE_NAMES.filter((field) => field !== "settings" && change[field] !== undefined).map(
       snakeCase,
     );
-    const settingPaths = SETTING_NAMES.filter((field) => settings[field] !== undefined).map(
-      (field) => `settings.${field === "flush" ? "flush_mode" : snakeCase(field)}`,
-    );
     const topic = { name, partitions, replicas, writeQuorum, readQuorum, settings: settingsMessage(settings) };
-    const paths = [...topicPaths, ...settingPaths, ...(keepOrder ? ["keep_order"] : [])];
+    const paths = [...topicPaths, ...settingPaths(settings), ...(keepOrder ? ["keep_order"] : [])];
     const request = { topic, updateMask: { paths }, keepOrder, fences };
     const response = await this.#metadata.calls.call(adminService.UpdateTopic, request, this.#limits(change));
     const updated = current(response.topic, "updated topic");
@@ -185,27 +179,14 @@ export class Admin {
    * @throws QuireError FEATURE_LEVEL_UNSUPPORTED
    */
   async #checkFeatureLevel(options: UpdateTopicOptions): Promise<void> {
-    const { settings } = options;
-    const refusalAt = (level: number): QuireError | undefined => {
-      if (options.keepOrder === true && !supports(level, features.growth))
-        return featureRefusal(features.growth, level);
-      if (usesCompaction(settings) && !supports(level, features.compaction))
-        return featureRefusal(features.compaction, level);
-      if (usesAppendTime(settings) && !supports(level, features.appendTime))
-        return featureRefusal(features.appendTime, level);
-      if (turnsTieringOn(settings) && !supports(level, features.tiers)) return featureRefusal(features.tiers, level);
-      return settings?.recordBytesMax !== undefined && !supports(level, features.largeRecords)
-        ? featureRefusal(features.largeRecords, level)
-        : undefined;
-    };
-    if (refusalAt(this.#metadata.cache.featureLevel) === undefined) return;
+    const needed = [...(options.keepOrder === true ? [features.growth] : []), ...featuresOfSettings(options.settings)];
+    if (needed.every((feature) => supports(this.#metadata.cache, feature))) return;
     const { metadata } = await this.#metadata.calls.call(
       clusterService.GetMetadata,
       { pageSize: 1 },
       this.#limits(options),
     );
-    const refusal = refusalAt(Math.max(1, metadata?.featureLevel ?? 0));
-    if (refusal !== undefined) throw refusal;
+    for (const feature of needed) requireFeature(metadata?.featureLevel ?? 0, feature);
   }
 
   #limits(limits: CallLimits): CallLimits {
@@ -248,24 +229,15 @@ function current<T>(value: T | null, what: string): T {
 function checkNumbers(options: CreateTopicOptions): void {
   const { settings = {} } = options;
   for (const name of COUNT_NAMES) checkWholeNumber(name, options[name], 1);
-  for (const name of NUMBER_SETTINGS) checkWholeNumber(`settings.${name}`, settings[name], 0);
-  if (settings.flush !== undefined && settings.flush !== "batch" && settings.flush !== "interval") {
-    refuse("settings.flush", `settings.flush is ${JSON.stringify(settings.flush)}; use "batch" or "interval"`);
-  }
-  if (settings.tiered !== undefined && typeof settings.tiered !== "boolean") {
-    refuse("settings.tiered", `settings.tiered is ${shown(settings.tiered)}; use true or false`);
-  }
-  if (settings.timestampType !== undefined && !TIMESTAMP_TYPES.includes(settings.timestampType)) {
-    refuse(
-      "settings.timestampType",
-      `settings.timestampType is ${shown(settings.timestampType)}; use "create" or "append"`,
-    );
-  }
-  if (settings.cleanup !== undefined && !CLEANUPS.includes(settings.cleanup)) {
-    refuse(
-      "settings.cleanup",
-      `settings.cleanup is ${JSON.stringify(settings.cleanup)}; use "delete", "compact" or "compact-delete"`,
-    );
+  for (const row of topicSettingRows) {
+    const name = `settings.${row.name}`;
+    const value = settings[row.name];
+    if (value === undefined) continue;
+    if (isNumeric(row)) checkWholeNumber(name, value as number, 0);
+    else if (row.kind === "boolean" && typeof value !== "boolean")
+      refuse(name, `${name} is ${shown(value)}; use true or false`);
+    else if (row.kind === "choice" && !row.choices.includes(value as string))
+      refuse(name, `${name} is ${shown(value)}; use ${eitherOf(row.choices)}`);
   }
 }
 
@@ -282,5 +254,3 @@ function checkWholeNumber(name: string, value: number | undefined, min: number):
   if (value === undefined || (Number.isSafeInteger(value) && value >= min)) return;
   refuse(name, `${name} is ${shown(value)}; use a whole number of ${min} or more`);
 }
-
-const snakeCase = (name: string): string => name.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`);

@@ -1,16 +1,9 @@
 import type { ScopedName } from "../../base/queues/served-queue.js";
 import type { DisplayName } from "../../base/topics/display-name.js";
 import type { Growth } from "../../base/topics/growth.js";
-import { NUMBER_SETTINGS } from "../../base/topics/number-settings.js";
 import type { TopicMessage } from "../../wire/generated/messages.js";
-import {
-  cleanupFrom,
-  cleanupNumber,
-  FlushMode,
-  growthsFrom,
-  timestampTypeFrom,
-  timestampTypeNumber,
-} from "../../wire/messages/admin-messages.js";
+import { growthsFrom } from "../../wire/messages/admin-messages.js";
+import { settingsFrom } from "../../wire/messages/topic-settings-message.js";
 import type { CallLimits } from "../connection/calls.js";
 import { type ReplicaDescription, replicaDescription } from "./cluster-description.js";
 
@@ -209,43 +202,14 @@ export interface ListTopicsOptions extends CallLimits {
 }
 
 /** @internal */
-export function settingsMessage({
-  flush,
-  cleanup,
-  timestampType,
-  ...numbers
-}: TopicSettings): Partial<NonNullable<TopicMessage["settings"]>> {
-  return {
-    ...numbers,
-    flushMode: flush === undefined ? FlushMode.unspecified : FlushMode[flush],
-    cleanup: cleanupNumber(cleanup),
-    timestampType: timestampTypeNumber(timestampType),
-  };
-}
-
-/** @internal */
 export function topicDescription(topic: TopicMessage): TopicDescription {
   const { partitionStates, settings, amqpQueue, display, growths, ...rest } = topic;
-  const numbers: { -readonly [Name in (typeof NUMBER_SETTINGS)[number]]?: number } = {};
-  for (const name of NUMBER_SETTINGS) {
-    // The settings are copied by name, because the protobuf decoder adds further properties for optional fields.
-    const value = settings?.[name];
-    if (value !== undefined) numbers[name] = value;
-  }
-  const cleanup = cleanupFrom(settings?.cleanup);
-  const timestampType = timestampTypeFrom(settings?.timestampType);
   return {
     ...rest,
     ...(amqpQueue && { amqpQueue }),
     ...(display && { display }),
     ...growthsFrom(growths),
-    settings: {
-      ...numbers,
-      flush: settings?.flushMode === FlushMode.interval ? "interval" : "batch",
-      ...(cleanup !== undefined && { cleanup }),
-      ...(timestampType !== undefined && { timestampType }),
-      ...(settings?.tiered !== undefined && { tiered: settings.tiered }),
-    },
+    settings: settingsFrom<TopicSettings>(settings),
     partitionStates: partitionStates.map(
       ({ partition, replicaNodeIds, leaderNodeId, term, replicaStates, targetNodeIds, quorumsInEffect }) => ({
         partition,

@@ -41,7 +41,7 @@ export function refuse(option: string, message: string): never {
 }
 
 /** @throws QuireError INVALID_SETTING */
-export function checkNumber(name: string, value: unknown, { min, max }: NumberOption): number {
+export function checkNumber(name: string, value: unknown, { min, max }: Omit<NumberOption, "value">): number {
   if (typeof value === "number" && Number.isInteger(value) && value >= min && value <= max) return value;
   return refuse(name, `${name} is ${shown(value)}; use a whole number from ${min} to ${max}`);
 }

@@ -2,7 +2,7 @@
  * Remedies for options that belong to another method, or to BullMQ. Spelling does not lead from these names to the
  * right ones.
  */
-import { NUMBER_SETTINGS } from "../../base/topics/number-settings.js";
+import { TOPIC_SETTING_NAMES } from "../../base/topics/topic-settings.js";
 
 const SCHEMA = "it is an option of the topic: pass it to quire.topic(name, { schema, onInvalid })";
 const KEEPING = "a queue group keeps finished jobs only with keepFinished: { ms }, and dead letters until discardDead";
@@ -51,11 +51,7 @@ const REMEDIES: readonly (readonly [what: string, names: readonly string[], reme
   ["work", ["schema", "onInvalid"], SCHEMA],
   ["consume", ["schema", "onInvalid"], SCHEMA],
   ["topic", ["def", "_def", "kind", "~standard"], "pass a schema as an option: quire.topic(name, { schema })"],
-  [
-    "create",
-    [...NUMBER_SETTINGS, "cleanup", "flush", "tiered"],
-    "it is a setting of a topic: pass it in settings: { … }",
-  ],
+  ["create", TOPIC_SETTING_NAMES, "it is a setting of a topic: pass it in settings: { … }"],
   ["schedule", ["pattern"], "use cron"],
   ["schedule", ["tz"], "use timeZone"],
 ];

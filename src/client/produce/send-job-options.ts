@@ -1,6 +1,6 @@
 import { QuireError } from "../../base/errors.js";
 import { checkJobOptions, IdMode, type JobOptionNames, type JobOptions } from "../../base/queues/job-options.js";
-import { QUEUE_NUMBERS } from "../../base/queues/queue-settings.js";
+import { QUEUE_NUMBERS } from "../../base/queues/queue-setting-rows.js";
 import { shown } from "../../base/shown.js";
 import { checkNames, checkNumber, refuse } from "../options/option-checks.js";
 

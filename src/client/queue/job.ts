@@ -139,7 +139,7 @@ export class Job<Value> extends ReceivedRecord<Value> {
     const rounded = typeof delayMs === "number" ? Math.ceil(delayMs) : delayMs;
     this.chosen = {
       outcome: "retry",
-      delayMs: checkNumber("the delay of retryAfter", rounded, { value: 0, min: 0, max: queueLimits.delayMs }),
+      delayMs: checkNumber("the delay of retryAfter", rounded, { min: 0, max: queueLimits.delayMs }),
     };
   }
 
@@ -151,7 +151,7 @@ export class Job<Value> extends ReceivedRecord<Value> {
    */
   pauseTenant(pauseMs: number): void {
     const rounded = typeof pauseMs === "number" ? Math.ceil(pauseMs) : pauseMs;
-    checkNumber("the time of pauseTenant", rounded, { value: 0, min: 0, max: queueLimits.delayMs });
+    checkNumber("the time of pauseTenant", rounded, { min: 0, max: queueLimits.delayMs });
     this.lease.pauseTenant(this.position, rounded);
   }
 

@@ -1,7 +1,6 @@
 import { type Filter, normalFilter } from "../../base/filters/filter.js";
-import { keepingOf } from "../../base/queues/queue-settings.js";
+import { asOptions, type NamedQueueSetting, queueSettingRows } from "../../base/queues/queue-setting-rows.js";
 import type { ScopedName } from "../../base/queues/served-queue.js";
-import { tenantLimitsOf } from "../../base/queues/tenant-limits.js";
 import type { DisplayName } from "../../base/topics/display-name.js";
 import type { PartitionWait } from "../../base/topics/partition-wait.js";
 import type { JobEventMessage, ListedJobMessage, QueueMessage } from "../../wire/generated/messages.js";
@@ -195,38 +194,22 @@ export interface JobEvent extends JobPlace {
 
 /** @internal */
 export function queueSummary({ topic, group, settings, amqpQueue, shareGroup, display }: QueueMessage): QueueSummary {
-  const {
-    failuresMax = 0,
-    retryDelayMsMin = 0,
-    retryDelayMsMax = 0,
-    lostLeasesMax = 0,
-    concurrencyMax = 0,
-    rateMax = 0,
-    ratePeriodMs = 0,
-  } = settings ?? {};
-  const tenantLimits = tenantLimitsOf(settings ?? {});
-  const { keepFinishedMs: ms, keepFinishedBytes: bytes } = keepingOf(settings ?? {});
+  const stored = (row: NamedQueueSetting): unknown => Reflect.get(settings ?? {}, row.name);
+  // An option that older brokers lack is absent while it is off.
+  const isOff = ({ feature, option: [name] }: NamedQueueSetting): boolean =>
+    feature !== undefined && !queueSettingRows.some((row) => row.option[0] === name && row.value === 0 && stored(row));
+  const options = asOptions((row) => {
+    if (isOff(row)) return undefined;
+    if (row.kind === "choice") return row.choices[Number(stored(row) === true)];
+    return stored(row) ?? row.value ?? (row.kind === "text" ? "" : false);
+  });
   const filter = normalFilter(settings?.filter);
   return {
     topic,
     group,
     paused: settings?.paused ?? false,
-    order: settings?.orderByKey === true ? "key" : "none",
-    afterDeadLetter: settings?.holdKeys === true ? "hold" : "pass",
-    retries: {
-      attempts: failuresMax,
-      delayMsMin: retryDelayMsMin,
-      delayMsMax: retryDelayMsMax,
-      lostLeases: lostLeasesMax,
-    },
-    deadLetterTopic: settings?.deadLetterTopic ?? "",
-    onExpiry: settings?.discardExpired === true ? "discard" : "deadLetter",
-    limits: { concurrency: concurrencyMax, rate: rateMax, ratePeriodMs },
-    ...(tenantLimits.concurrency + tenantLimits.rate > 0 && { tenantLimits }),
-    strict: settings?.strict ?? false,
-    ...(settings?.abandonAfterMs ? { abandonAfterMs: settings.abandonAfterMs } : {}),
+    ...(options as unknown as Omit<QueueSummary, "topic" | "group" | "paused">),
     ...(filter && { filter }),
-    ...(ms > 0 && { keepFinished: { ms, bytes } }),
     ...(amqpQueue && { amqpQueue }),
     ...(shareGroup && { shareGroup }),
     ...(display && { display }),

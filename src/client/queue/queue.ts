@@ -1,5 +1,6 @@
 import { QuireError } from "../../base/errors.js";
 import { queueLimits } from "../../base/limits.js";
+import { QUEUE_OPTION_NAMES } from "../../base/queues/queue-setting-rows.js";
 import { shown } from "../../base/shown.js";
 import { DELAY_MS_MAX } from "../../base/waiting.js";
 import type { JobReferenceMessage, QueueMessage } from "../../wire/generated/messages.js";
@@ -28,14 +29,7 @@ import {
   queueSummary,
 } from "./queue-description.js";
 import type { ResultWaits } from "./result-waits.js";
-import {
-  checkQueueName,
-  isSecond,
-  QUEUE_NAMES,
-  type QueueOptions,
-  rethrowWithOptionName,
-  settingsOf,
-} from "./work-options.js";
+import { checkQueueName, isSecond, type QueueOptions, rethrowWithOptionName, settingsOf } from "./work-options.js";
 
 export interface ListQueuesOptions extends CallLimits {
   /** Only the groups of this topic. */
@@ -94,14 +88,14 @@ export class Queue {
   async create(
     options: QueueOptions & CallLimits & { readonly from?: "earliest" | "latest" } = {},
   ): Promise<QueueSummary> {
-    checkNames("create", options, [...QUEUE_NAMES, ...LIMIT_NAMES, "from"]);
+    checkNames("create", options, [...QUEUE_OPTION_NAMES, ...LIMIT_NAMES, "from"]);
     const fromLatest = isSecond("from", options.from, ["earliest", "latest"]) ?? false;
     return queueSummary(await this.#configure({ settings: settingsOf(options), fromLatest }, options));
   }
 
   /** Changes the given settings and keeps all others. @throws QuireError INVALID_SETTING, INCONSISTENT_GROUP */
   async update(options: QueueOptions & CallLimits): Promise<QueueSummary> {
-    checkNames("update", options, [...QUEUE_NAMES, ...LIMIT_NAMES]);
+    checkNames("update", options, [...QUEUE_OPTION_NAMES, ...LIMIT_NAMES]);
     return queueSummary(await this.#configure({ settings: settingsOf(options), mustExist: true }, options));
   }
 
@@ -152,8 +146,7 @@ export class Queue {
    */
   async result<Result = unknown>(job: JobReference, limits: CallLimits = {}): Promise<Result> {
     checkNames("result", limits, LIMIT_NAMES);
-    if (limits.timeoutMs !== undefined)
-      checkNumber("timeoutMs", limits.timeoutMs, { value: 0, min: 1, max: DELAY_MS_MAX });
+    if (limits.timeoutMs !== undefined) checkNumber("timeoutMs", limits.timeoutMs, { min: 1, max: DELAY_MS_MAX });
     const named = { ...this.#name, job: referenceTo(job) };
     await checkResultsLevel(this.#parts.metadata, limits);
     return resultOf(named, await this.#parts.resultWaits.ended(named, limits)) as Result;

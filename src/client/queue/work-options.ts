@@ -2,7 +2,15 @@ import { QuireError } from "../../base/errors.js";
 import type { Filter } from "../../base/filters/filter.js";
 import { limits, queueLimits } from "../../base/limits.js";
 import { checkQueueGroupName } from "../../base/names.js";
-import { QUEUE_NUMBERS, type QueueSettings } from "../../base/queues/queue-settings.js";
+import {
+  asOptions,
+  type NamedQueueSetting,
+  optionIn,
+  QUEUE_OPTION_NAMES,
+  queueSettingRows,
+} from "../../base/queues/queue-setting-rows.js";
+import type { QueueSettings } from "../../base/queues/queue-settings.js";
+import { isNumeric } from "../../base/settings/setting-row.js";
 import { checkFilter } from "../options/filter-option.js";
 import { checkNames, checkNumber, refuse } from "../options/option-checks.js";
 import type { Job } from "./job.js";
@@ -152,34 +160,14 @@ const NUMBERS = {
   blockedMsMax: { value: 300_000, min: 0, max: TIMER_MS_MAX },
 } as const;
 /** @internal */
-export const QUEUE_NAMES = [
-  "order",
-  "afterDeadLetter",
-  "retries",
-  "deadLetterTopic",
-  "onExpiry",
-  "limits",
-  "tenantLimits",
-  "strict",
-  "abandonAfterMs",
-  "filter",
-  "keepFinished",
+export const WORK_NAMES = [
+  ...QUEUE_OPTION_NAMES,
+  ...Object.keys(NUMBERS),
+  "from",
+  "transactional",
+  "clientId",
+  "signal",
 ];
-const KEEP_FINISHED = { ms: "keepFinishedMs", bytes: "keepFinishedBytes" } as const;
-/** @internal */
-export const WORK_NAMES = [...QUEUE_NAMES, ...Object.keys(NUMBERS), "from", "transactional", "clientId", "signal"];
-const RETRIES = {
-  attempts: "failuresMax",
-  delayMsMin: "retryDelayMsMin",
-  delayMsMax: "retryDelayMsMax",
-  lostLeases: "lostLeasesMax",
-} as const;
-const LIMITS = { concurrency: "concurrencyMax", rate: "rateMax", ratePeriodMs: "ratePeriodMs" } as const;
-const TENANT_LIMITS = {
-  concurrency: "tenantConcurrencyMax",
-  rate: "tenantRateMax",
-  ratePeriodMs: "tenantRatePeriodMs",
-} as const;
 
 /** @throws QuireError INVALID_NAME, INVALID_SETTING @internal */
 export function resolveWorkOptions(topic: string, group: string, given: WorkOptions): ResolvedWorkOptions {
@@ -217,42 +205,31 @@ export function checkQueueName(group: string): void {
 }
 
 /** Returns the settings that the options name. @throws QuireError INVALID_SETTING @internal */
-export function settingsOf({
-  order,
-  afterDeadLetter,
-  retries = {},
-  keepFinished = {},
-  deadLetterTopic,
-  onExpiry,
-  limits: given = {},
-  tenantLimits = {},
-  strict,
-  abandonAfterMs,
-  filter,
-}: QueueOptions): Partial<QueueSettings> {
-  if (deadLetterTopic !== undefined && typeof deadLetterTopic !== "string")
-    refuse("deadLetterTopic", "deadLetterTopic must be the name of a topic");
-  if (strict !== undefined && typeof strict !== "boolean")
-    refuse("strict", `strict is ${JSON.stringify(strict)}; use true or false`);
-  const settings: { -readonly [Name in keyof QueueSettings]?: QueueSettings[Name] | undefined } = {
-    orderByKey: isSecond("order", order, ["none", "key"]),
-    holdKeys: isSecond("afterDeadLetter", afterDeadLetter, ["pass", "hold"]),
-    discardExpired: isSecond("onExpiry", onExpiry, ["deadLetter", "discard"]),
-    deadLetterTopic,
-    strict,
-    abandonAfterMs:
-      abandonAfterMs === undefined
-        ? undefined
-        : checkNumber("abandonAfterMs", abandonAfterMs, QUEUE_NUMBERS.abandonAfterMs),
-    filter: filter === null ? {} : checkFilter(filter),
-    ...numbersOf("keepFinished", keepFinished, KEEP_FINISHED),
-    ...numbersOf("retries", retries, RETRIES),
-    ...numbersOf("limits", given, LIMITS),
-    ...numbersOf("tenantLimits", tenantLimits, TENANT_LIMITS),
-  };
-  if (settings.holdKeys === true && order === "none")
+export function settingsOf(options: QueueOptions): Partial<QueueSettings> {
+  for (const [name, parts] of Object.entries(PARTS_OF_OPTIONS)) {
+    const given: unknown = Reflect.get(options, name);
+    if (typeof parts === "object" && given !== undefined) checkNames(name, given as object, Object.keys(parts));
+  }
+  const entries = queueSettingRows.flatMap((row) => {
+    const given = optionIn(options, row);
+    return given === undefined ? [] : [[row.name, checkedSetting(row, given)]];
+  });
+  if (options.afterDeadLetter === "hold" && options.order === "none")
     refuse("afterDeadLetter", 'afterDeadLetter "hold" needs order "key"');
-  return Object.fromEntries(Object.entries(settings).filter(([, value]) => value !== undefined));
+  const filter = options.filter === null ? {} : checkFilter(options.filter);
+  return { ...Object.fromEntries(entries), ...(filter !== undefined && { filter }) };
+}
+
+const PARTS_OF_OPTIONS = asOptions(() => true);
+
+function checkedSetting(row: NamedQueueSetting, given: unknown): unknown {
+  const name = row.option.join(".");
+  if (isNumeric(row)) return checkNumber(name, given, row.bounds);
+  if (row.kind === "choice") return isSecond(name, given as string, row.choices as readonly [string, string]);
+  if (row.kind === "text" && typeof given !== "string") refuse(name, `${name} must be the name of a topic`);
+  if (row.kind === "boolean" && typeof given !== "boolean")
+    refuse(name, `${name} is ${JSON.stringify(given)}; use true or false`);
+  return given;
 }
 
 /**
@@ -284,17 +261,4 @@ export function isSecond(
   if (value !== first && value !== second)
     refuse(name, `${name} is ${JSON.stringify(value)}; use "${first}" or "${second}"`);
   return value === second;
-}
-
-function numbersOf(
-  what: string,
-  given: object,
-  names: Readonly<Record<string, keyof typeof QUEUE_NUMBERS>>,
-): Partial<QueueSettings> {
-  checkNames(what, given, Object.keys(names));
-  const entries = Object.entries(names).flatMap(([name, setting]) => {
-    const value = (given as Record<string, unknown>)[name];
-    return value === undefined ? [] : [[setting, checkNumber(`${what}.${name}`, value, QUEUE_NUMBERS[setting])]];
-  });
-  return Object.fromEntries(entries);
 }

@@ -1,6 +1,4 @@
-import { CLEANUPS } from "../../base/topics/cleanup.js";
-import { NUMBER_SETTINGS } from "../../base/topics/number-settings.js";
-import { TIMESTAMP_TYPES } from "../../base/topics/timestamp-type.js";
+import { TOPIC_SETTING_NAMES, topicSettingRows } from "../../base/topics/topic-settings.js";
 import type {
   CreateTopicOptions,
   Quire,
@@ -74,22 +72,17 @@ function updateOptions(fields: Fields): UpdateTopicOptions {
     replicas: fields.wholeNumber("replicas"),
     writeQuorum,
     readQuorum,
-    settings: settingsOf(
-      fields.object("settings", [...NUMBER_SETTINGS, "flush", "cleanup", "tiered", "timestampType"]),
-    ),
+    settings: settingsOf(fields.object("settings", TOPIC_SETTING_NAMES)),
   });
 }
 
 function settingsOf(fields: Fields | undefined): TopicSettings | undefined {
   if (fields === undefined) return undefined;
-  const numbers = Object.fromEntries(NUMBER_SETTINGS.map((name) => [name, fields.wholeNumber(name)]));
-  return given({
-    ...numbers,
-    flush: fields.oneOf("flush", ["batch", "interval"]),
-    cleanup: fields.oneOf("cleanup", CLEANUPS),
-    tiered: fields.flag("tiered"),
-    timestampType: fields.oneOf("timestampType", TIMESTAMP_TYPES),
-  });
+  const valueOf = (row: (typeof topicSettingRows)[number]): unknown => {
+    if (row.kind === "choice") return fields.oneOf(row.name, row.choices);
+    return row.kind === "boolean" ? fields.flag(row.name) : fields.wholeNumber(row.name);
+  };
+  return given(Object.fromEntries(topicSettingRows.map((row) => [row.name, valueOf(row)])));
 }
 
 async function resetGroup(

@@ -1,20 +1,11 @@
+import { QUEUE_OPTION_NAMES } from "../../base/queues/queue-setting-rows.js";
 import type { Queue, QueueOptions, Quire } from "../../client/index.js";
 import type { Fields } from "./fields.js";
 import type { CountAnswer } from "./messages.js";
 import { type ApiRequest, changeRoute, type Route, readRoute } from "./routes.js";
 
-const SETTINGS: readonly (keyof QueueOptions)[] = [
-  "retries",
-  "limits",
-  "tenantLimits",
-  "keepFinished",
-  "deadLetterTopic",
-  "onExpiry",
-  "afterDeadLetter",
-  "filter",
-  "abandonAfterMs",
-  "strict",
-];
+/** The order of a group cannot change. */
+const SETTINGS = QUEUE_OPTION_NAMES.filter((name) => name !== "order");
 
 export const queueOf = (quire: Quire, { topic, group }: ApiRequest): Queue => quire.topic(topic).queue(group);
 

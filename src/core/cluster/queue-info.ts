@@ -4,6 +4,7 @@
  */
 
 import type { Authored, Authors } from "../../base/access/authors.js";
+import { type Abandoning } from "../../base/queues/abandonment-rules.js";
 import type { QueueSettings } from "../../base/queues/queue-settings.js";
 import type { Recurrence } from "../../base/queues/recurrence.js";
 import type { MissedOccurrences, ScheduleOverlap } from "../../base/queues/schedule-rules.js";
@@ -102,7 +103,7 @@ export interface ConfigureQueue {
   readonly defaults?: Partial<
     Pick<
       QueueSettings,
-      "abandonAfterMs" | "failuresMax" | "retryDelayMsMin" | "retryDelayMsMax" | "deadLetterTopic" | "filter"
+      keyof Abandoning | "failuresMax" | "retryDelayMsMin" | "retryDelayMsMax" | "deadLetterTopic" | "filter"
     >
   >;
   /** For a group that the command creates at `earliest`, or restarts. From feature level 9 on, like `restarts`. */

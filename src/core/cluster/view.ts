@@ -12,7 +12,6 @@ import type { Cleanup } from "../../base/topics/cleanup.js";
 import type { Growth } from "../../base/topics/growth.js";
 import type { KafkaConfigs } from "../../base/topics/kafka-configs.js";
 import type { TieringSettings } from "../../base/topics/tiering.js";
-import type { TimestampType } from "../../base/topics/timestamp-type.js";
 import type { IdentityView } from "./access-info.js";
 import type { MetadataChange } from "./metadata/metadata-change.js";
 import type { SectionField, SectionKey, TopicQueue } from "./metadata/section-key.js";
@@ -86,7 +85,7 @@ export interface TopicSettings extends TieringSettings {
    */
   readonly tombstoneRetentionMs?: number;
   /** Absent unless it was set. Default: `create`. */
-  readonly timestampType?: TimestampType;
+  readonly timestampType?: "create" | "append";
   readonly kafkaConfigs?: KafkaConfigs;
 }
 

@@ -228,7 +228,7 @@ export interface QueueGroupReport {
   readonly failedPerSecond: number;
   /** The time since the last job became a dead letter. Undefined if none did since the broker's start. */
   readonly deadLetterAgeMs?: number | undefined;
-  /** In a group with `abandonAfterMs`, the time since which jobs wait while no worker asks for any. */
+  /** In a group that can be abandoned, the time since which jobs wait while no worker asks for any. */
   readonly unusedSinceMs?: number | undefined;
   /** The replicated totals of an AMQP queue. Undefined for other groups, and from older brokers. */
   readonly received?: number | undefined;

@@ -20,7 +20,7 @@ import {
   yesOrNo,
 } from "../../base/settings/kinds.js";
 import type { HasProtocols, ProtocolSettings, SettingsByName, ValueOf } from "../../base/settings/protocol-settings.js";
-import { topicBounds } from "../../base/topics/number-bounds.js";
+import { topicBounds } from "../../base/topics/topic-settings.js";
 import { listenerSettings } from "./listener-settings.js";
 import { securitySettings } from "./security-settings.js";
 import { tieringSettings } from "./tiering-settings.js";

@@ -5,9 +5,9 @@
 
 import type { Operation, Permission } from "../../base/access/access.js";
 import { isSameFilter, normalFilter } from "../../base/filters/filter.js";
-import { queueLimits } from "../../base/limits.js";
-import { defaultQueueSettings, keepingOf, type QueueSettings } from "../../base/queues/queue-settings.js";
-import { TENANT_DEFAULTS } from "../../base/queues/tenant-limits.js";
+import { suspendsRetentionLonger } from "../../base/queues/abandonment-rules.js";
+import { UNSET_QUEUE_NUMBERS } from "../../base/queues/queue-setting-rows.js";
+import { defaultQueueSettings, type QueueSettings } from "../../base/queues/queue-settings.js";
 import type { ConfigureQueue } from "../../core/cluster/queue-info.js";
 import { toChangeOwnedGroup, toDrainOwnedGroup, toTouchCompanionGroup, toUseOwnedGroup } from "./owner-permissions.js";
 import type { Routing } from "./routing.js";
@@ -93,20 +93,15 @@ export const toFinishJobs = (queueIds: readonly number[], lookup: Lookup): Permi
 /**
  * Every worker configures its queue group when it starts. Creating a group therefore needs only the permissions of a
  * worker, and so does a request that changes nothing. Brokers write dead letters in their own name, so naming a topic
- * for them needs the permissions to read the jobs and to write there. `abandonAfterMs` says how long the group may
- * suspend retention, so more than a reader's default needs the permission to change retention.
+ * for them needs the permissions to read the jobs and to write there. A group suspends retention until it is
+ * abandoned, so a longer time than a reader's default needs the permission to change retention.
  */
 export function toConfigureQueue(
   { topic, name, create, settings }: Omit<ConfigureQueue, "kind">,
   { view, queues }: Lookup,
 ): Permission[] {
   const known = queues.view.groupsOf(topic).find((group) => group.name === name);
-  const before = {
-    abandonAfterMs: 0,
-    ...TENANT_DEFAULTS,
-    ...keepingOf({}),
-    ...(known?.settings ?? defaultQueueSettings(topic, name)),
-  };
+  const before = { ...UNSET_QUEUE_NUMBERS, ...(known?.settings ?? defaultQueueSettings(topic, name)) };
   const given = Object.keys(before).filter(
     (key) => settings[key as keyof QueueSettings] !== undefined,
   ) as (keyof QueueSettings)[];
@@ -114,9 +109,7 @@ export function toConfigureQueue(
   if (settings.filter !== undefined && !isSameFilter(normalFilter(settings.filter), before.filter))
     changes.push("filter");
   const operation = known === undefined && create !== undefined ? "read" : changes.length > 0 ? "alter" : "describe";
-  const keepsLonger =
-    changes.includes("abandonAfterMs") &&
-    (settings.abandonAfterMs || Number.POSITIVE_INFINITY) > queueLimits.abandonAfterMs;
+  const keepsLonger = suspendsRetentionLonger(known?.settings, settings);
   const needed = [...onQueue(operation, { topic, group: name }), ...(keepsLonger ? [onTopic("alter", topic)] : [])];
   if (known !== undefined && changes.length > 0) needed.push(...toChangeOwnedGroup(known, settings));
   const { deadLetterTopic = before.deadLetterTopic } = settings;

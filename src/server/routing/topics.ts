@@ -4,11 +4,9 @@ import { QuireError } from "../../base/errors.js";
 import { type Feature, features, supports } from "../../base/feature-level.js";
 import type { NodeId, Offset } from "../../base/ids.js";
 import { featureRefusal, metadataNotRead, topicNotFound } from "../../base/refusals.js";
-import { usesCompaction } from "../../base/topics/cleanup.js";
 import { growthInProgress } from "../../base/topics/growth.js";
 import { checkSchemasTrim } from "../../base/topics/schemas-topic.js";
-import { turnsTieringOn } from "../../base/topics/tiering.js";
-import { usesAppendTime } from "../../base/topics/timestamp-type.js";
+import { featuresOfSettings } from "../../base/topics/topic-settings.js";
 import type {
   ClusterView,
   PartitionInfo,
@@ -204,10 +202,7 @@ export function checkReady(view: ClusterView): void {
  * @throws QuireError FEATURE_LEVEL_UNSUPPORTED
  */
 function checkControllerKnows(view: ClusterView, settings: TopicRequest["settings"]): void {
-  if (usesCompaction(settings)) requireOfAll(view, features.compaction);
-  if (usesAppendTime(settings)) requireOfAll(view, features.appendTime);
-  if (turnsTieringOn(settings)) requireOfAll(view, features.tiers);
-  if (settings?.recordBytesMax !== undefined) requireOfAll(view, features.largeRecords);
+  for (const feature of featuresOfSettings(settings)) requireOfAll(view, feature);
 }
 
 function requireOfAll(view: ClusterView, feature: Feature): void {

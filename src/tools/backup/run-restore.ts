@@ -7,7 +7,7 @@ import { sumOf } from "../../base/algorithms/sum-of.js";
 import { QuireError } from "../../base/errors.js";
 import { features, supports } from "../../base/feature-level.js";
 import type { RenameTopic } from "../../base/queues/flow-link.js";
-import { QUEUE_NUMBERS } from "../../base/queues/queue-settings.js";
+import { QUEUE_NUMBERS } from "../../base/queues/queue-setting-rows.js";
 import type { GrowthStep } from "../../base/topics/growth-steps.js";
 import type { BackupCalls, RawQueue, RawSchedule } from "../../client/backup/backup-calls.js";
 import type { CopyWriter } from "../../client/copy/copy-writer.js";

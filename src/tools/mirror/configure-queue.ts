@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from "node:util";
-import { QUEUE_NUMBERS } from "../../base/queues/queue-settings.js";
+import { QUEUE_NUMBERS } from "../../base/queues/queue-setting-rows.js";
 import type { QueueOptions, QueueSummary } from "../../client/index.js";
 import { rethrowWithOptionName, settingsOf } from "../../client/queue/work-options.js";
 import { at, type MirrorContext } from "./mirror-context.js";

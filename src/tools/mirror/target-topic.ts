@@ -6,22 +6,20 @@ import { plural } from "../../base/text/format.js";
 import { compactionOf } from "../../base/topics/cleanup.js";
 import { type GrowthStep, growthSteps, lacksFences } from "../../base/topics/growth-steps.js";
 import { isTieringRefused, withActiveTiering, withoutTiering } from "../../base/topics/tiering.js";
+import { topicSettingRows } from "../../base/topics/topic-settings.js";
 import type { Topic, TopicDescription, TopicSettings } from "../../client/index.js";
 import { at, hasReason, type MirrorContext } from "./mirror-context.js";
 import type { SourceTopic } from "./mirror-source.js";
 
 export const NOT_TIERED = "the target has no object store, so the copy keeps the whole history on its disks";
 
-/**
- * Leaves out what an older target does not know. Copied records keep their timestamps anyway, and a record that is too
- * large is refused by itself.
- */
-export function settingsAtLevel(
-  settings: TopicSettings,
-  { featureLevel }: { readonly featureLevel: number },
-): TopicSettings {
-  const { timestampType: _type, recordBytesMax: _bytes, ...known } = settings;
-  return !supports(featureLevel, features.appendTime) ? known : settings;
+const OPTIONAL = topicSettingRows.filter(({ isOptionalInCopies }) => isOptionalInCopies);
+
+/** Leaves out the settings that an older target does not know, if the copy is correct without them. */
+export function settingsAtLevel(settings: TopicSettings, target: { readonly featureLevel: number }): TopicSettings {
+  const isLeftOut = (setting: string): boolean =>
+    OPTIONAL.some(({ name, feature }) => name === setting && feature !== undefined && !supports(target, feature));
+  return Object.fromEntries(Object.entries(settings).filter(([name]) => !isLeftOut(name)));
 }
 
 /** Returns the steps in which the copy gets its partitions. An older target gets them at once, without fences. */
@@ -92,8 +90,9 @@ async function createReplicated(
 
 /** Returns the settings of the source that the copy does not have. Undefined if there are none. */
 export function changedSettings(source: TopicSettings, copy: TopicSettings): TopicSettings | undefined {
-  // A source omits the default type of timestamps.
-  const defaults = copy.timestampType && { timestampType: "create" };
+  // A source omits the default of an optional choice.
+  const choices = OPTIONAL.filter(({ name, kind }) => kind === "choice" && copy[name] !== undefined);
+  const defaults = Object.fromEntries(choices.map(({ name, unset }) => [name, unset]));
   const wanted = {
     ...defaults,
     ...withActiveTiering(source),

@@ -1,6 +1,13 @@
 /** The settings of a queue group as the texts of a form, and back. */
+
 import { normalFilter } from "../../../base/filters/filter.js";
-import { QUEUE_NUMBERS } from "../../../base/queues/queue-settings.js";
+import {
+  asOptions,
+  type NamedQueueSetting,
+  queueSettingRows,
+  type SettingField,
+} from "../../../base/queues/queue-setting-rows.js";
+import { isNumeric } from "../../../base/settings/setting-row.js";
 import type { QueueOptions, QueueSummary } from "../../../client/index.js";
 import { COUNT, DURATION, type Quantity, SIZE } from "./quantities.js";
 
@@ -12,55 +19,40 @@ interface Setting {
   readonly options?: Readonly<Record<string, string>>;
   /** The meaning of an empty field, which stands for 0 in a quantity. */
   readonly placeholder?: string;
+  readonly isBoolean?: true;
 }
 
-const limitsAt = (name: "limits" | "tenantLimits"): readonly Setting[] => [
-  { path: `${name}.concurrency`, label: "Jobs at once", quantity: COUNT, placeholder: "no limit" },
-  { path: `${name}.rate`, label: "Starts per period", quantity: COUNT, placeholder: "no limit" },
-  { path: `${name}.ratePeriodMs`, label: "Period", quantity: DURATION },
-];
+const QUANTITIES = { count: COUNT, duration: DURATION, size: SIZE } as const;
 
-/** `order` is missing, because it cannot change. */
+function settingOf(row: NamedQueueSetting, { label, placeholder, options }: SettingField): Setting {
+  const values = row.kind === "choice" ? row.choices : ["false", "true"];
+  return {
+    path: row.option.join(".") as Setting["path"],
+    label,
+    ...(isNumeric(row) && { quantity: QUANTITIES[row.kind] }),
+    ...(options && { options: Object.fromEntries(options.map((text, at) => [values[at], text])) }),
+    ...(placeholder !== undefined && { placeholder }),
+    ...(row.kind === "boolean" && { isBoolean: true }),
+  };
+}
+
+function partOf(title: string, note?: string) {
+  const rows = queueSettingRows
+    .flatMap((row) => (row.form?.part === title ? { row, form: row.form } : []))
+    .sort((a, b) => Number(a.form.isLast ?? false) - Number(b.form.isLast ?? false));
+  return { title, ...(note !== undefined && { note }), settings: rows.map(({ row, form }) => settingOf(row, form)) };
+}
+
 export const SETTING_GROUPS: readonly {
   readonly title: string;
   readonly note?: string;
   readonly settings: readonly Setting[];
 }[] = [
-  {
-    title: "Retries",
-    settings: [
-      { path: "retries.attempts", label: "Attempts", quantity: COUNT },
-      { path: "retries.delayMsMin", label: "First delay", quantity: DURATION },
-      { path: "retries.delayMsMax", label: "Longest delay", quantity: DURATION },
-      { path: "retries.lostLeases", label: "Lost leases", quantity: COUNT },
-    ],
-  },
-  { title: "Limits of the group", settings: limitsAt("limits") },
-  {
-    title: "Limits of each tenant",
-    note: "A job without a tenant counts for its key. All jobs with neither are one tenant.",
-    settings: limitsAt("tenantLimits"),
-  },
-  {
-    title: "Finished jobs and their results",
-    note: "A lower limit deletes the oldest results.",
-    settings: [
-      { path: "keepFinished.ms", label: "Keep for", quantity: DURATION, placeholder: "not kept" },
-      { path: "keepFinished.bytes", label: "Size per partition", quantity: SIZE },
-    ],
-  },
-  {
-    title: "Dead letters",
-    settings: [
-      { path: "deadLetterTopic", label: "Topic" },
-      {
-        path: "onExpiry",
-        label: "Expired jobs",
-        options: { deadLetter: "become dead letters", discard: "are discarded" },
-      },
-      { path: "afterDeadLetter", label: "Later jobs of the key", options: { pass: "pass", hold: "wait" } },
-    ],
-  },
+  partOf("Retries"),
+  partOf("Limits of the group"),
+  partOf("Limits of each tenant", "A job without a tenant counts for its key. All jobs with neither are one tenant."),
+  partOf("Finished jobs and their results", "A lower limit deletes the oldest results."),
+  partOf("Dead letters"),
   {
     title: "Filter",
     note: "Records that do not match are skipped and never return. This includes waiting jobs.",
@@ -70,18 +62,7 @@ export const SETTING_GROUPS: readonly {
       { path: "filter.where", label: "Header condition", placeholder: "any headers" },
     ],
   },
-  {
-    title: "Workers",
-    note: "Retention discards the jobs of an abandoned group.",
-    settings: [
-      { path: "abandonAfterMs", label: "Abandon without a worker after", quantity: DURATION, placeholder: "never" },
-      {
-        path: "strict",
-        label: "Commit each lease first (strict)",
-        options: { false: "only with an order or a limit", true: "always" },
-      },
-    ],
-  },
+  partOf("Workers", "Retention discards the jobs of an abandoned group."),
 ];
 
 const SETTINGS = SETTING_GROUPS.flatMap(({ settings }) => settings);
@@ -93,10 +74,7 @@ type QueueForm = Readonly<Record<string, string>>;
  * A summary omits these settings while they are off, although the cluster may store other numbers. Turning one on
  * therefore sends the numbers shown.
  */
-const WHILE_OFF: Readonly<Record<string, object>> = {
-  tenantLimits: { ratePeriodMs: QUEUE_NUMBERS.tenantRatePeriodMs.value },
-  keepFinished: { bytes: QUEUE_NUMBERS.keepFinishedBytes.value },
-};
+const WHILE_OFF = asOptions(({ feature, value }) => (feature === undefined || value === 0 ? undefined : value));
 
 function textOf(queue: QueueSummary, { path, quantity }: Setting): string {
   const value = path
@@ -112,8 +90,8 @@ function textOf(queue: QueueSummary, { path, quantity }: Setting): string {
 export const queueFormOf = (queue: QueueSummary): QueueForm =>
   Object.fromEntries(SETTINGS.map((setting) => [setting.path, textOf(queue, setting)]));
 
-function parse({ path, quantity, placeholder }: Setting, text: string): unknown {
-  if (quantity === undefined) return path === "strict" ? text === "true" : text;
+function parse({ isBoolean, quantity, placeholder }: Setting, text: string): unknown {
+  if (quantity === undefined) return isBoolean ? text === "true" : text;
   return text === "" && placeholder !== undefined ? 0 : quantity.parse(text);
 }
 
@@ -135,7 +113,11 @@ export function queueChangeOf(
       change[name] =
         part === undefined
           ? value
-          : { ...(name in queue ? {} : WHILE_OFF[name]), ...(change[name] as object | undefined), [part]: value };
+          : {
+              ...(name in queue ? {} : (WHILE_OFF[name] as object | undefined)),
+              ...(change[name] as object | undefined),
+              [part]: value,
+            };
   }
   // An update replaces the whole filter.
   if ("filter" in change)

@@ -1,6 +1,7 @@
 /** Queue groups, jobs and schedules in words, for the page and for the command line. */
 
 import { describeFilter } from "../../../base/filters/filter.js";
+import { abandonTimeOf, isAbandonable } from "../../../base/queues/abandonment-rules.js";
 import { QUEUE_BEHIND_MS } from "../../../base/queues/job-states.js";
 import { formatBytes, formatDuration as formatExactly } from "../../../base/text/exact-units.js";
 import type { DisplayName } from "../../../base/topics/display-name.js";
@@ -112,18 +113,7 @@ function tenantRows({ tenantLimits }: QueueSummary): (readonly [name: string, va
 
 /** Returns the settings of a group as rows of a table. */
 export function queueSettingRows(queue: QueueSummary): (readonly [name: string, value: string])[] {
-  const {
-    order,
-    afterDeadLetter,
-    retries,
-    limits,
-    deadLetterTopic,
-    onExpiry,
-    strict,
-    abandonAfterMs,
-    filter,
-    keepFinished,
-  } = queue;
+  const { order, afterDeadLetter, retries, limits, deadLetterTopic, onExpiry, strict, filter, keepFinished } = queue;
   const isAlwaysStrict =
     order === "key" || limits.concurrency > 0 || limits.rate > 0 || queue.tenantLimits !== undefined;
   return [
@@ -155,7 +145,7 @@ export function queueSettingRows(queue: QueueSummary): (readonly [name: string, 
     ],
     ["dead-letter topic", deadLetterTopic],
     ["strict", strict ? "yes" : isAlwaysStrict ? "yes, because of the order or a limit" : "no"],
-    ["abandoned", abandonAfterMs === undefined ? "never" : `after ${formatExactly(abandonAfterMs)} without a worker`],
+    ["abandoned", isAbandonable(queue) ? `after ${formatExactly(abandonTimeOf(queue))} without a worker` : "never"],
   ];
 }
 

@@ -1,5 +1,6 @@
 import { useContext } from "preact/hooks";
 import type { Permission } from "../../../base/access/access.js";
+import { NEVER_ABANDONED } from "../../../base/queues/abandonment-rules.js";
 import { shownName } from "../../../base/topics/display-name.js";
 import type { Problem, QueueDescription } from "../../../client/index.js";
 import { type Advice, adviceOf, type CoreCommand } from "../model/advice.js";
@@ -47,7 +48,7 @@ const keepJobs = ({ topic, group, display }: QueueDescription): void =>
     action: "Keep the jobs",
     run: change(
       pathOf("queues", topic, group, "update"),
-      { abandonAfterMs: 0 },
+      NEVER_ABANDONED,
       `${shownName({ topic, group, display })} keeps its jobs`,
     ),
   });

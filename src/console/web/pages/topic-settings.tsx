@@ -1,6 +1,7 @@
 import { compactionOf, hasRetention } from "../../../base/topics/cleanup.js";
 import { explainCompaction } from "../../../base/topics/explain-compaction.js";
 import { explainDurability } from "../../../base/topics/explain-durability.js";
+import { usesAppendTime } from "../../../base/topics/topic-settings.js";
 import type { TopicDescription } from "../../../client/index.js";
 import { formatDay } from "../model/format.js";
 import { formerQuorums, quorumsText } from "../model/pending-change.js";
@@ -48,7 +49,7 @@ export function TopicSettings({ topic }: { readonly topic: TopicDescription }) {
             <dd>{explainCompaction(compaction)}</dd>
           </>
         )}
-        {settings.timestampType === "append" && (
+        {usesAppendTime(settings) && (
           <>
             <dt>Timestamps</dt>
             <dd>The leader gives each record the time at which it accepts the record.</dd>

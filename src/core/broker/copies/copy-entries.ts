@@ -7,7 +7,7 @@ import { offset } from "../../../base/ids.js";
 import { limits, queueLimits } from "../../../base/limits.js";
 import { storesDemotions } from "../../../base/queues/fine-priority.js";
 import { checkCopiedLink } from "../../../base/queues/flow-link.js";
-import { QUEUE_NUMBERS } from "../../../base/queues/queue-settings.js";
+import { QUEUE_NUMBERS } from "../../../base/queues/queue-setting-rows.js";
 import { batchEnd, type CopiedBatch } from "../../../base/records/copied-batch.js";
 import { EntryKind } from "../../../base/records/entry-kind.js";
 import { BodyFormat } from "../../../base/records/frame.js";

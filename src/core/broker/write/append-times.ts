@@ -3,7 +3,7 @@ import { QuireError } from "../../../base/errors.js";
 import type { Offset, Term } from "../../../base/ids.js";
 import type { ClusterTime } from "../../../base/ports.js";
 import { Compression } from "../../../base/records/record-batch.js";
-import { usesAppendTime } from "../../../base/topics/timestamp-type.js";
+import { usesAppendTime } from "../../../base/topics/topic-settings.js";
 import type { Replica } from "../../replica/replica-ports.js";
 import type { FetchRequest, FetchResult, OfferedBatch, PreparedRequest, ProduceRequest } from "../data-plane-port.js";
 import type { RecordCodec } from "../formats/record-codec.js";

@@ -1,62 +1,44 @@
 import { QuireError } from "../../../base/errors.js";
 import { features, supports } from "../../../base/feature-level.js";
 import { requireFeature } from "../../../base/refusals.js";
-import { CLEANUPS, usesCompaction } from "../../../base/topics/cleanup.js";
+import { eitherOf, isNumeric } from "../../../base/settings/setting-row.js";
 import { checkKafkaConfigs } from "../../../base/topics/kafka-configs.js";
-import { describeBounds, isWithin, topicBounds } from "../../../base/topics/number-bounds.js";
-import { turnsTieringOn, withoutTiering } from "../../../base/topics/tiering.js";
-import { TIMESTAMP_TYPES, usesAppendTime } from "../../../base/topics/timestamp-type.js";
+import { describeBounds, isWithin } from "../../../base/topics/number-bounds.js";
+import { turnsTieringOn } from "../../../base/topics/tiering.js";
+import { featuresOfSettings, type TopicSettingRow, topicSettingRows } from "../../../base/topics/topic-settings.js";
 import type { TopicSettings } from "../view.js";
 
-const STORED_FROM_LEVEL: Readonly<Record<string, number>> = {
-  cleanup: features.compaction.level,
-  timestampType: features.appendTime.level,
-  kafkaConfigs: features.kafkaConfigs.level,
-};
+const ROWS = new Map<string, TopicSettingRow>(topicSettingRows.map((row) => [row.name, row]));
 
 /** @throws QuireError INVALID_SETTING for an invalid value or an unknown setting */
-export function checkTopicSettings(settings: Partial<TopicSettings>): void {
-  const { tiered = false, timestampType = "create", kafkaConfigs = {}, ...others } = settings;
+export function checkTopicSettings({ kafkaConfigs = {}, ...settings }: Partial<TopicSettings>): void {
   checkKafkaConfigs(kafkaConfigs);
-  if (!TIMESTAMP_TYPES.includes(timestampType))
-    throw invalid("timestampType", `is ${JSON.stringify(timestampType)}; it must be "create" or "append"`);
-  if (typeof tiered !== "boolean") throw invalid("tiered", `is ${JSON.stringify(tiered)}; it must be true or false`);
-  for (const [name, value] of Object.entries(others)) {
+  for (const [name, value] of Object.entries(settings)) {
     if (value === undefined) continue;
-    if (name === "flush") {
-      if (value !== "batch" && value !== "interval")
-        throw invalid(name, `is ${JSON.stringify(value)}; it must be "batch" or "interval"`);
-    } else if (name === "cleanup") {
-      if (!CLEANUPS.some((cleanup) => cleanup === value))
-        throw invalid(name, `is ${JSON.stringify(value)}; it must be "delete", "compact" or "compact-delete"`);
-    } else if (Object.hasOwn(topicBounds, name)) {
-      const bounds = topicBounds[name as keyof typeof topicBounds];
-      if (typeof value !== "number" || !isWithin(value, bounds))
-        throw invalid(name, `is ${String(value)}; it must be a whole number, ${describeBounds(bounds)}`);
-    } else {
-      throw invalid(name, "is not a topic setting");
-    }
+    const row = ROWS.get(name);
+    if (row === undefined) throw invalid(name, "is not a topic setting");
+    if (row.kind === "choice" && !row.choices.includes(value as string))
+      throw invalid(name, `is ${JSON.stringify(value)}; it must be ${eitherOf(row.choices)}`);
+    if (row.kind === "boolean" && typeof value !== "boolean")
+      throw invalid(name, `is ${JSON.stringify(value)}; it must be true or false`);
+    if (isNumeric(row) && (typeof value !== "number" || !isWithin(value, row.bounds)))
+      throw invalid(name, `is ${String(value)}; it must be a whole number, ${describeBounds(row.bounds)}`);
   }
 }
 
 /**
  * Returns the settings as a metadata command contains them. Undefined values are left out, because they would overwrite
- * defaults or present settings. Below the feature level of compaction, commands have the format that brokers of earlier
- * releases know.
+ * defaults or present settings. So are settings that the brokers of this level do not know, and that change nothing.
  *
  * @throws QuireError FEATURE_LEVEL_UNSUPPORTED
  */
 export function settingsAtLevel(settings: Partial<TopicSettings>, featureLevel: number): Partial<TopicSettings> {
-  if (usesCompaction(settings)) requireFeature(featureLevel, features.compaction);
-  if (settings.recordBytesMax !== undefined) requireFeature(featureLevel, features.largeRecords);
-  if (turnsTieringOn(settings)) requireFeature(featureLevel, features.tiers);
-  if (usesAppendTime(settings)) requireFeature(featureLevel, features.appendTime);
-  const known = !supports(featureLevel, features.tiers) ? withoutTiering(settings) : settings;
-  return Object.fromEntries(
-    Object.entries(known).filter(
-      ([name, value]) => value !== undefined && featureLevel >= (STORED_FROM_LEVEL[name] ?? 0),
-    ),
-  );
+  for (const feature of featuresOfSettings(settings)) requireFeature(featureLevel, feature);
+  const isKnown = (name: string): boolean => {
+    const feature = name === "kafkaConfigs" ? features.kafkaConfigs : ROWS.get(name)?.feature;
+    return feature === undefined || supports(featureLevel, feature);
+  };
+  return Object.fromEntries(Object.entries(settings).filter(([name, value]) => value !== undefined && isKnown(name)));
 }
 
 /**

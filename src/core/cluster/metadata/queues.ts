@@ -4,6 +4,7 @@ import { QuireError } from "../../../base/errors.js";
 import { describeFilter, type Filter, isSameFilter, normalFilter } from "../../../base/filters/filter.js";
 import { queueLimits } from "../../../base/limits.js";
 import { checkTopicNameAtLevel } from "../../../base/names.js";
+import { type Abandoning, abandoningIn } from "../../../base/queues/abandonment-rules.js";
 import {
   checkQueueSettings,
   defaultQueueSettings,
@@ -131,10 +132,10 @@ export class Queues implements MetadataSection, QueuesView {
    */
   createForAmqp(
     { topic, name, amqp }: Required<Pick<QueueGroupInfo, "topic" | "name" | "amqp">>,
-    abandonAfterMs?: number,
+    abandoning: Abandoning = {},
   ): number {
     checkCount(`topic ${topic}`, "queue groups", this.#groups.of(topic).length, queueLimits.groupsPerTopic);
-    const settings = { ...defaultQueueSettings(topic, name), ...(abandonAfterMs !== undefined && { abandonAfterMs }) };
+    const settings = { ...defaultQueueSettings(topic, name), ...abandoningIn(abandoning) };
     this.#ofAmqp.add(this.#nextId);
     return this.#store(this.#groups, { id: this.#nextId, topic, name, latestPartitions: 0, settings, amqp }).result.id;
   }

@@ -2,8 +2,10 @@
  * The virtual hosts of AMQP and their stored objects in the cluster metadata, and the ports to read and change them.
  * Temporary queues are not stored.
  */
+
 import type { Authors } from "../../../base/access/authors.js";
 import type { NodeId } from "../../../base/ids.js";
+import { type Abandoning } from "../../../base/queues/abandonment-rules.js";
 import type { MetadataChange } from "../../../core/cluster/metadata/metadata-change.js";
 import type { Packed } from "../model/packed.js";
 import type { PolicyTarget } from "../model/policy-definition.js";
@@ -86,14 +88,12 @@ export interface AmqpView {
   watch(changed: (changes: readonly AmqpChange[]) => void): () => void;
 }
 
-/** A topic that a new queue adopts, or that a restore has brought back for it. */
-export interface ExistingTopic {
+/** A topic that a new queue adopts, or that a restore has brought back for it. `Abandoning` is for a new group. */
+export interface ExistingTopic extends Abandoning {
   readonly topic: string;
   /** The name of a queue group that is to serve the queue. Without it, a group is created. */
   readonly group?: string | undefined;
   readonly ownsTopic: boolean;
-  /** For a new group: see `QueueSettings`. */
-  readonly abandonAfterMs?: number;
   /** The TTLs with which the messages of `group` have arrived. Ignored below feature level 10. */
   readonly ttls?: readonly FormerTtl[];
 }

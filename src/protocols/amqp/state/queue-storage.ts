@@ -77,7 +77,7 @@ export function adoptStorage(
   existing: ExistingTopic,
   { topics, queues, protocols }: MetadataSections,
 ): Storage {
-  const { topic, group: named, ownsTopic, abandonAfterMs } = existing;
+  const { topic, group: named, ownsTopic } = existing;
   if (!topics.all.has(topic)) throw topicNotFound(topic);
   const taken = (what: string) =>
     preconditionFailed(`${describeObject("queue", queue)} cannot use ${what}, which belongs to another queue`, queue);
@@ -90,7 +90,7 @@ export function adoptStorage(
     return {
       topic,
       ownsTopic,
-      group: queues.createForAmqp({ topic, name, amqp: servedOf(queue, ownsTopic) }, abandonAfterMs),
+      group: queues.createForAmqp({ topic, name, amqp: servedOf(queue, ownsTopic) }, existing),
     };
   }
   const group = groupNamed(named);

@@ -2,7 +2,8 @@
 
 import { limits, MIB } from "../../../base/limits.js";
 import { isTopicName } from "../../../base/names.js";
-import { nearest, topicBounds } from "../../../base/topics/number-bounds.js";
+import { nearest } from "../../../base/topics/number-bounds.js";
+import { topicBounds } from "../../../base/topics/topic-settings.js";
 import type { TopicSettings } from "../../../core/cluster/view.js";
 import { bytesOf } from "../model/short-text.js";
 import type { AmqpName, QueueRules } from "../model/topology.js";

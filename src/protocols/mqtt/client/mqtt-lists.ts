@@ -59,7 +59,7 @@ export function listRequest<Options extends PageOptions>(
   for (const name of fields.filter((field) => options[field] !== undefined)) {
     const max = MAXIMA[name];
     if (max === undefined) checkText(name, options[name]);
-    else checkNumber(name, options[name], { value: 1, min: 1, max });
+    else checkNumber(name, options[name], { min: 1, max });
   }
   return { ...options, pageToken: options.after };
 }

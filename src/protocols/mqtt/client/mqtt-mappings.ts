@@ -57,7 +57,6 @@ export function checkMapping(mapping: MqttMappingRequest): Mapping {
     topic,
     ...(levels && { levels }),
     partitions: checkNumber("partitions", mapping.partitions ?? 0, {
-      value: 0,
       min: 0,
       max: limits.partitionsPerTopic,
     }),
@@ -85,11 +84,7 @@ export function withMapping(mappings: readonly Mapping[], mapping: Mapping, posi
   const list = mappings.filter(({ filter }) => filter !== mapping.filter);
   // A filter covers itself, so an existing mapping keeps its position.
   const usual = mappings.findIndex(({ filter }) => covers(filter, mapping.filter)) + 1 || list.length + 1;
-  list.splice(
-    checkNumber("position", position ?? usual, { value: usual, min: 1, max: list.length + 1 }) - 1,
-    0,
-    mapping,
-  );
+  list.splice(checkNumber("position", position ?? usual, { min: 1, max: list.length + 1 }) - 1, 0, mapping);
   return list;
 }
 

@@ -216,10 +216,9 @@ export class MqttAdmin {
     // The result of a change is a valid argument.
     checkNames("setMappings", table, ["version", "mappings", "defaultPartitions", "isMovingRetained"]);
     const request = {
-      expectedVersion: checkNumber("version", table.version, { value: 0, min: 0, max: 0x7fff_ffff }),
+      expectedVersion: checkNumber("version", table.version, { min: 0, max: 0x7fff_ffff }),
       mappings: table.mappings.map(checkMapping).map(toSent),
       defaultPartitions: checkNumber("defaultPartitions", table.defaultPartitions ?? 0, {
-        value: 0,
         min: 0,
         max: limits.partitionsPerTopic,
       }),

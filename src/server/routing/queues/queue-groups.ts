@@ -5,9 +5,8 @@ import { features, supports } from "../../../base/feature-level.js";
 import { compileFilter } from "../../../base/filters/compile-filter.js";
 import { normalFilter } from "../../../base/filters/filter.js";
 import type { NodeId } from "../../../base/ids.js";
-import { queueLimits } from "../../../base/limits.js";
-import { hasTenantLimits } from "../../../base/queues/queue-settings.js";
-import { TENANT_DEFAULTS } from "../../../base/queues/tenant-limits.js";
+import { ABANDONED_BY_DEFAULT } from "../../../base/queues/abandonment-rules.js";
+import { queueSettingsAtLevel } from "../../../base/queues/queue-settings.js";
 import { featureRefusal, metadataBehind, queueNotFound, requireFeature } from "../../../base/refusals.js";
 import { sumReports } from "../../../core/broker/queues/queue-report.js";
 import type { QueueReport } from "../../../core/broker/queues/queues-port.js";
@@ -16,7 +15,6 @@ import { awaitView } from "../await-view.js";
 import type { Routing } from "../routing.js";
 import { checkReady } from "../topics.js";
 import { allAnswered, askPartitions } from "./ask-partitions.js";
-import { withCheckedKeeping } from "./results/results-level.js";
 
 /** The maximum time that a request waits until this broker has applied a change. */
 const VISIBLE_MS_MAX = 2_000;
@@ -52,11 +50,9 @@ export async function configureQueue(
   context: CallContext,
 ): Promise<QueueGroupInfo> {
   const before = routing.queues.view.groupsOf(request.topic).find(({ name }) => name === request.name);
-  const checked = withAbandonment(
-    routing,
-    withCheckedFilter(routing, withTenantLimits(routing, withCheckedKeeping(routing, request))),
-    context,
-  );
+  checkReady(routing.view);
+  const settings = queueSettingsAtLevel(request.settings, routing.view.featureLevel);
+  const checked = withAbandonment(routing, withCheckedFilter(routing, { ...request, settings }), context);
   const { id, version } = await changeQueues(routing, { kind: "configure-queue", ...checked }, context);
   const group = routing.queues.view.group(id);
   if (group === undefined)
@@ -90,18 +86,6 @@ function withCheckedFilter({ view }: Routing, request: Omit<ConfigureQueue, "kin
   return { ...request, settings: { ...others, filter: filter ?? {} } };
 }
 
-/** @throws QuireError FEATURE_LEVEL_UNSUPPORTED, NOT_READY */
-function withTenantLimits({ view }: Routing, request: Omit<ConfigureQueue, "kind">): Omit<ConfigureQueue, "kind"> {
-  checkReady(view);
-  if (supports(view, features.jobFeatures)) return request;
-  if (hasTenantLimits(request.settings))
-    throw featureRefusal(features.jobFeatures, view.featureLevel, "limits for each tenant need");
-  return {
-    ...request,
-    settings: Object.fromEntries(Object.entries(request.settings).filter(([name]) => !(name in TENANT_DEFAULTS))),
-  };
-}
-
 /**
  * Waits until every partition has the filter of a `QueuesView.version`.
  *
@@ -119,26 +103,15 @@ async function awaitFilter(
     allAnswered(await askPartitions(routing, forPartitions(routing, group, { kind: "begin", filterVersion }), context));
 }
 
-/**
- * A user who may not change the retention of a topic must not suspend it for ever by creating a group.
- *
- * @throws QuireError FEATURE_LEVEL_UNSUPPORTED, NOT_READY
- */
+/** Lets a new group be abandoned if its creator may not change the retention of its topic. */
 function withAbandonment(
   { view }: Routing,
   request: Omit<ConfigureQueue, "kind">,
   { permissions }: CallContext,
 ): Omit<ConfigureQueue, "kind"> {
-  checkReady(view);
-  if (supports(view, features.abandonedQueues)) {
-    const mayKeep = permissions?.allows({ operation: "alter", resource: "topic", name: request.topic }) ?? true;
-    return mayKeep
-      ? request
-      : { ...request, defaults: { ...request.defaults, abandonAfterMs: queueLimits.abandonAfterMs } };
-  }
-  const { abandonAfterMs = 0, ...settings } = request.settings;
-  if (abandonAfterMs === 0) return { ...request, settings };
-  throw featureRefusal(features.abandonedQueues, view.featureLevel);
+  const mayKeep = permissions?.allows({ operation: "alter", resource: "topic", name: request.topic }) ?? true;
+  if (mayKeep || !supports(view, features.abandonedQueues)) return request;
+  return { ...request, defaults: { ...request.defaults, ...ABANDONED_BY_DEFAULT } };
 }
 
 /**

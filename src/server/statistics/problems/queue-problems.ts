@@ -1,3 +1,4 @@
+import { abandonTimeOf } from "../../../base/queues/abandonment-rules.js";
 import { QUEUE_BEHIND_MS } from "../../../base/queues/job-states.js";
 import { hasTenantLimits, isLimited } from "../../../base/queues/queue-settings.js";
 import { describeQueue } from "../../../base/queues/served-queue.js";
@@ -67,13 +68,13 @@ const deletion = ({ amqp }: Subject["info"], words: string): string =>
 
 /** Warns from a fifth of the time on, also about a paused group. */
 function abandoned({ info, title, words, unusedSinceMs }: Subject, { now }: Findings): Finding | undefined {
-  const { abandonAfterMs = 0 } = info.settings;
-  if (unusedSinceMs === undefined || abandonAfterMs === 0) return undefined;
+  const limitMs = abandonTimeOf(info.settings);
+  if (unusedSinceMs === undefined) return undefined;
   const unusedMs = now.measuredMs - unusedSinceMs;
-  if (unusedMs < abandonAfterMs / 5) return undefined;
+  if (unusedMs < limitMs / 5) return undefined;
   const effect =
-    unusedMs < abandonAfterMs
-      ? `in ${formatDuration(abandonAfterMs - unusedMs)}, retention begins to discard`
+    unusedMs < limitMs
+      ? `in ${formatDuration(limitMs - unusedMs)}, retention begins to discard`
       : "retention now discards";
   return {
     kind: "QUEUE_ABANDONED",

@@ -4,6 +4,7 @@
  */
 
 import { isUtf8 } from "node:buffer";
+import { isNumeric, type SettingRow } from "../../../base/settings/setting-row.js";
 import { shown } from "../../../base/shown.js";
 import { sortedJson } from "../../../base/sorted-json.js";
 import { formatBytes, formatDuration } from "../../../base/text/exact-units.js";
@@ -135,6 +136,16 @@ export const duration = quantity({
   ambiguity: durationAmbiguity,
   format: formatDuration,
 });
+
+/** Returns the shape of a setting of a topic or a queue group. */
+export function settingShape(row: SettingRow): Shape<unknown> {
+  if (isNumeric(row)) return { count, duration, size }[row.kind](row.doc, row.bounds);
+  if (row.kind === "choice") return choice(row.doc, row.choices);
+  return row.kind === "boolean" ? flag(row.doc) : text(row.doc);
+}
+
+/** The shapes of the fields of an object. */
+export type ShapesOf<Values> = { readonly [Name in keyof Values]-?: Shape<NonNullable<Values[Name]>> };
 
 export const itemsOf = (tree: Tree, name: string): readonly Tree[] =>
   tree.kind === "list" ? tree.items : refuse(tree, name, 'a list whose entries begin with "- ", or [] for none');

@@ -1,20 +1,19 @@
 import { describeFilter, isSameFilter } from "../../../base/filters/filter.js";
+import { abandonsSooner, abandonTimeOf } from "../../../base/queues/abandonment-rules.js";
 import { formatDuration } from "../../../base/text/exact-units.js";
 import type { QueueOptions, QueueSummary } from "../../../client/index.js";
 
 /** Returns a sentence for each way in which the change discards jobs that the group keeps now. */
-export function queueLosses(
-  before: QueueSummary,
-  { onExpiry, abandonAfterMs = 0, filter, keepFinished }: QueueOptions,
-): string[] {
+export function queueLosses(before: QueueSummary, change: QueueOptions): string[] {
+  const { onExpiry, filter, keepFinished } = change;
   const losses: string[] = [];
   const discards = `This permanently discards the jobs of queue group ${before.group}`;
   if (onExpiry === "discard" && before.onExpiry !== "discard")
     losses.push(`${discards} that expire, instead of keeping them as dead letters.`);
-  if (abandonAfterMs > 0 && abandonAfterMs < (before.abandonAfterMs ?? Number.POSITIVE_INFINITY))
+  if (abandonsSooner(before, change))
     losses.push(
       `${discards} that are past the topic's retention, ` +
-        `once the group has had no worker for ${formatDuration(abandonAfterMs)}.`,
+        `once the group has had no worker for ${formatDuration(abandonTimeOf(change))}.`,
     );
   if (filter != null && !isSameFilter(filter, before.filter))
     losses.push(`${discards} that have not begun and do not match: ${describeFilter(filter)}.`);

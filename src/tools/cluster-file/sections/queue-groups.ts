@@ -1,31 +1,28 @@
-import { features, supports } from "../../../base/feature-level.js";
+import { features } from "../../../base/feature-level.js";
 import { type Filter, normalFilter } from "../../../base/filters/filter.js";
 import { checkQueueGroupName, checkQueueGroupNameAtLevel, checkTopicName } from "../../../base/names.js";
-import {
-  QUEUE_NUMBERS as bounds,
-  changesKeeping,
-  checkQueueSettings,
-  defaultQueueSettings,
-  hasTenantLimits,
-} from "../../../base/queues/queue-settings.js";
-import { featureRefusal } from "../../../base/refusals.js";
+import { asOptions, QUEUE_NUMBERS as bounds } from "../../../base/queues/queue-setting-rows.js";
+import { checkQueueSettings, defaultQueueSettings, queueSettingsAtLevel } from "../../../base/queues/queue-settings.js";
+import { requireFeature } from "../../../base/refusals.js";
 import { isCompanionGroup } from "../../../base/topics/companion-topic.js";
 import type { QueueOptions, QueueSummary, Quire } from "../../../client/index.js";
 import { rethrowWithOptionName, settingsOf } from "../../../client/queue/work-options.js";
-import { choice, count, duration, flag, record, type Shape, size, text, type ValueOf } from "../format/shapes.js";
+import { choice, flag, record, type Shape, type ShapesOf, settingShape, text, type ValueOf } from "../format/shapes.js";
 import { queueLosses } from "../risks/queue-losses.js";
 import { may, refuseSetting, type Section } from "./section.js";
 import { topicLabel, topics } from "./topics.js";
 
-const limitsOf = (whom: string) =>
-  record(
-    {},
-    {
-      concurrency: count(`The maximum number of running jobs of ${whom}. 0: no limit.`, bounds.concurrencyMax),
-      rate: count(`The maximum number of jobs of ${whom} that begin in a period. 0: no limit.`, bounds.rateMax),
-      ratePeriodMs: duration("The period of rate.", bounds.ratePeriodMs),
-    },
-  );
+type Settings = Omit<QueueOptions, "filter">;
+
+const isShape = (value: object): value is Shape<unknown> => "schema" in value;
+const settingShapes = Object.fromEntries(
+  Object.entries(asOptions(settingShape)).map(([name, shapes]) => [
+    name,
+    isShape(shapes) ? shapes : record({}, shapes),
+  ]),
+) as ShapesOf<Settings>;
+/** A summary omits these options while they are off. */
+const OFF: Settings = asOptions(({ feature, value }) => (feature !== undefined && value === 0 ? 0 : undefined));
 
 const filterFields = {
   key: text("A pattern of keys, such as orders.*.eu."),
@@ -39,40 +36,17 @@ const filter: Shape<Filter> = {
   write: (value) => normalFilter(value) ?? {},
 };
 
-const shape = record({ name: text("The name of the group."), topic: text("The topic of its jobs.") }, {
-  from: choice("The first job of a new group. An existing group keeps its position.", ["earliest", "latest"]),
-  shareGroup: flag(
-    "Whether a new group is a Kafka share group, which Kafka clients can delete. An existing group keeps its kind.",
-  ),
-  order: choice("Whether the jobs of a key run one after another. It cannot change.", ["none", "key"]),
-  afterDeadLetter: choice("Whether the later jobs of a key pass a dead letter, or wait.", ["pass", "hold"]),
-  retries: record(
-    {},
-    {
-      attempts: count("The failures after which a job is a dead letter.", bounds.failuresMax),
-      delayMsMin: duration("The pause after the first failure.", bounds.retryDelayMsMin),
-      delayMsMax: duration("The longest pause after a failure.", bounds.retryDelayMsMax),
-      lostLeases: count("The workers that may die with a job before it is a dead letter.", bounds.lostLeasesMax),
-    },
-  ),
-  deadLetterTopic: text("The topic to which dead letters are written."),
-  onExpiry: choice("What happens to a job that expires.", ["deadLetter", "discard"]),
-  limits: limitsOf("the group"),
-  tenantLimits: limitsOf("each tenant"),
-  strict: flag("Whether a job is sent only after its lease is committed."),
-  abandonAfterMs: duration(
-    "How long jobs may wait without a worker before retention discards them. 0: forever.",
-    bounds.abandonAfterMs,
-  ),
-  keepFinished: record(
-    {},
-    {
-      ms: duration("How long finished jobs and their results are kept.", bounds.keepFinishedMs),
-      bytes: size("Their maximum size in each partition.", bounds.keepFinishedBytes),
-    },
-  ),
-  filter,
-} satisfies Record<keyof QueueOptions | "from" | "shareGroup", Shape<unknown>>);
+const shape = record(
+  { name: text("The name of the group."), topic: text("The topic of its jobs.") },
+  {
+    from: choice("The first job of a new group. An existing group keeps its position.", ["earliest", "latest"]),
+    shareGroup: flag(
+      "Whether a new group is a Kafka share group, which Kafka clients can delete. An existing group keeps its kind.",
+    ),
+    ...settingShapes,
+    filter,
+  },
+);
 type Entry = ValueOf<typeof shape>;
 type Found = Entry & { readonly summary: QueueSummary; readonly isInternal: boolean };
 
@@ -100,7 +74,8 @@ export const queueGroups: Section<Entry, Found> = {
       (await Promise.all(serving.map((section) => section.attachedGroups?.(cluster) ?? []))).flat(),
     );
     return groups.map((summary) => ({
-      ...{ tenantLimits: { concurrency: 0, rate: 0 }, abandonAfterMs: 0, keepFinished: { ms: 0 }, filter: {} },
+      ...OFF,
+      filter: {},
       ...summary,
       // A group from an older release may have a lower number than a request may set.
       retries: { ...summary.retries, lostLeases: Math.max(summary.retries.lostLeases, bounds.lostLeasesMax.min) },
@@ -165,16 +140,8 @@ function checkChange(wanted: Entry, found: Found | undefined, featureLevel: numb
     refuseSetting("order", `is ${found.order} in the cluster, and cannot change; use a new group`);
   checkQueueGroupNameAtLevel(name, featureLevel);
   const change = settingsOf(optionsOf(wanted));
-  if (
-    !supports(featureLevel, features.jobFeatures) &&
-    (changesKeeping(change) || hasTenantLimits(change) || normalFilter(change.filter) || change.abandonAfterMs)
-  ) {
-    throw featureRefusal(
-      features.jobFeatures,
-      featureLevel,
-      "keepFinished, tenantLimits, abandonAfterMs and filter need",
-    );
-  }
+  queueSettingsAtLevel(change, featureLevel);
+  if (normalFilter(change.filter) !== undefined) requireFeature(featureLevel, features.filters);
   try {
     checkQueueSettings(
       { ...defaultQueueSettings(topic, name), ...(found && settingsOf(optionsOf(found))), ...change },

@@ -4,25 +4,22 @@ import { ifGiven } from "../../../base/if-given.js";
 import { limits } from "../../../base/limits.js";
 import { checkTopicName } from "../../../base/names.js";
 import { checkOwnedTopicChange } from "../../../base/queues/served-queue-guards.js";
-import { CLEANUPS, tombstoneRetentionOf } from "../../../base/topics/cleanup.js";
+import { tombstoneRetentionOf } from "../../../base/topics/cleanup.js";
 import { isCompanion } from "../../../base/topics/companion-topic.js";
 import { kafkaConfigsAfter } from "../../../base/topics/kafka-configs.js";
-import { topicBounds as bounds } from "../../../base/topics/number-bounds.js";
 import { checkQuorum, majority } from "../../../base/topics/quorum-settings.js";
 import { checkSchemasChange, SCHEMAS_TOPIC } from "../../../base/topics/schemas-topic.js";
 import { turnsTieringOn } from "../../../base/topics/tiering.js";
-import { TIMESTAMP_TYPES } from "../../../base/topics/timestamp-type.js";
+import { topicSettingRows } from "../../../base/topics/topic-settings.js";
 import type { TopicDescription, TopicSettings, UpdateTopicOptions } from "../../../client/index.js";
 import { forEachLimited } from "../../backup/for-each-limited.js";
 import {
-  choice,
   count,
   differencesOf,
-  duration,
   flag,
   record,
-  type Shape,
-  size,
+  type ShapesOf,
+  settingShape,
   table,
   text,
   type ValueOf,
@@ -36,32 +33,13 @@ const CALLS_AT_ONCE = 16;
 const OUTBOX_TOPIC = /^outbox\..+\.[0-9a-f]{12}$/;
 const REPLICAS = { min: 1, max: limits.replicasPerPartition };
 
-const settingShapes = {
-  retentionMs: duration("How long records are kept. 0: forever.", bounds.retentionMs),
-  retentionBytes: size(
-    "The size above which a partition deletes its oldest records. 0: no limit.",
-    bounds.retentionBytes,
-  ),
-  cleanup: choice("Remove old records by retention, keep the latest record of each key, or do both.", CLEANUPS),
-  compactionLagMs: duration("The minimum age of a record that compaction removes.", bounds.compactionLagMs),
-  tombstoneRetentionMs: duration("How long readers can still see that a key was deleted.", bounds.tombstoneRetentionMs),
-  tiered: flag("Whether records are uploaded to the object store."),
-  localRetentionMs: duration("How long uploaded records also stay on the disks. 0: no limit.", bounds.localRetentionMs),
-  localRetentionBytes: size(
-    "The size above which a replica deletes uploaded records from its disk. 0: no limit.",
-    bounds.localRetentionBytes,
-  ),
-  segmentBytes: size("The size at which the next segment file begins.", bounds.segmentBytes),
-  segmentAgeMs: duration("The age at which the next segment file begins. 0: no limit.", bounds.segmentAgeMs),
-  flush: choice("Sync records to disk before they are acknowledged, or at intervals.", ["batch", "interval"]),
-  flushIntervalMs: duration("The time between syncs with flush: interval.", bounds.flushIntervalMs),
-  batchBytesMax: size("The maximum size of a batch.", bounds.batchBytesMax),
-  recordBytesMax: size("The maximum size of a record. 0: the limit of the brokers.", bounds.recordBytesMax),
-  timestampType: choice(
-    "Whether records keep the timestamp of their producer, or get that of the leader.",
-    TIMESTAMP_TYPES,
-  ),
-} satisfies Record<keyof TopicSettings, Shape<unknown>>;
+const settingShapes = Object.fromEntries(
+  topicSettingRows.map((row) => [row.name, settingShape(row)]),
+) as ShapesOf<TopicSettings>;
+/** An export shows these values for a topic that lacks the settings. */
+const SHOWN_IF_UNSET: TopicSettings = Object.fromEntries(
+  topicSettingRows.flatMap(({ name, unset }) => (unset === undefined ? [] : [[name, unset]])),
+);
 
 const shape = record(
   { name: text("The name of the topic.") },
@@ -179,10 +157,7 @@ function foundOf(topic: TopicDescription): Found {
   const localLimits = topic.settings.tiered === true && { localRetentionMs: 0, localRetentionBytes: 0 };
   return {
     ...topic,
-    cleanup: "delete",
-    tiered: false,
-    recordBytesMax: 0,
-    timestampType: "create",
+    ...SHOWN_IF_UNSET,
     ...(topic.growths && { keepOrder: true }),
     ...localLimits,
     ...topic.settings,

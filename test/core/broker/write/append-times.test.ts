@@ -4,7 +4,6 @@ import { gunzipSync, gzipSync } from "node:zlib";
 import { QuireError } from "../../../../src/base/errors.js";
 import { offset } from "../../../../src/base/ids.js";
 import { Compression, plainHeader } from "../../../../src/base/records/record-batch.js";
-import type { TimestampType } from "../../../../src/base/topics/timestamp-type.js";
 import type { OfferedBatch, ProduceResult } from "../../../../src/core/broker/data-plane-port.js";
 import { recordCodec } from "../../../../src/node/record-codec.js";
 import { RecordsCursor, RecordsEncoder } from "../../../../src/wire/codecs/records-codec.js";
@@ -30,7 +29,7 @@ const packed = (): OfferedBatch => ({
 function leader(hasRoom = () => true) {
   const now = { earliestMs: 0, latestMs: 5_000, isCertain: true };
   const { dataPlane, view, topic, replica } = fixture({ records: recordCodec, time: { now: () => now }, hasRoom });
-  const setType = (timestampType: TimestampType) =>
+  const setType = (timestampType: "create" | "append") =>
     view.addTopic("orders", 1, { ...topic, settings: { ...topic.settings, timestampType } });
   setType("append");
   const write = async (batch: OfferedBatch): Promise<string> => {

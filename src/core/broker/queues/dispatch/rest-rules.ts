@@ -2,6 +2,7 @@
  * Decides when a dispatcher needs no ticks. Only served queues and companion topics rest, because they come in
  * thousands. `lanes` is undefined while the dispatcher has not looked for jobs.
  */
+import { isAbandonable } from "../../../../base/queues/abandonment-rules.js";
 import { hasTenantLimits, isLimited, type QueueSettings } from "../../../../base/queues/queue-settings.js";
 import { isCompanionGroup } from "../../../../base/topics/companion-topic.js";
 import type { LedQueuePartition } from "../leader/led-partition.js";
@@ -21,9 +22,6 @@ interface Resting {
 /** Ticks advance a filter, and delete old results and idle tenants, even if no job waits. */
 const needsTicks = (settings: QueueSettings): boolean =>
   settings.filter !== undefined || settings.keepFinishedMs !== undefined || hasTenantLimits(settings);
-
-/** Ticks count the time in which jobs wait without a worker. */
-const isAbandonable = ({ abandonAfterMs = 0 }: QueueSettings): boolean => abandonAfterMs > 0;
 
 /** See `Dispatcher.mayRest`. */
 export function mayRest(dispatcher: Resting, lanes: JobLanes | undefined): boolean {

@@ -4,7 +4,7 @@ import { NO_JOB_OPTIONS } from "../../../../base/queues/job-options.js";
 import { nextOrObstacle } from "../../../../base/queues/recurrence.js";
 import { AUTHORS_DENIED, describeHolder } from "../../../../base/queues/schedule-rules.js";
 import { plainHeader } from "../../../../base/records/record-batch.js";
-import { usesAppendTime } from "../../../../base/topics/timestamp-type.js";
+import { usesAppendTime } from "../../../../base/topics/topic-settings.js";
 import type { ScheduleInfo } from "../../../cluster/queue-info.js";
 import { EntryKind } from "../../../replica/replica-ports.js";
 import type { HeldSchedule } from "../queues-port.js";

@@ -73,7 +73,7 @@ export class GroupState {
   finished: FinishedStore | undefined;
   stacks: JobStacks | undefined;
   /**
-   * The time since which jobs wait while no worker asks for any. 0 otherwise, and in a group without `abandonAfterMs`.
+   * The time since which jobs wait while no worker asks for any. 0 otherwise, and in a group that is never abandoned.
    */
   unusedSinceMs = 0;
   /** The last time at which a leader has noted that this is still so, or 0. */

@@ -5,8 +5,8 @@ import { onQueue } from "../../../../base/access/scoped-rule-names.js";
 import { countdown } from "../../../../base/call-context.js";
 import { QuireError, toRefusal } from "../../../../base/errors.js";
 import { features, supports } from "../../../../base/feature-level.js";
-import { queueLimits } from "../../../../base/limits.js";
 import { checkTopicName } from "../../../../base/names.js";
+import { ABANDONED_BY_DEFAULT } from "../../../../base/queues/abandonment-rules.js";
 import { checkNotCompanion } from "../../../../base/topics/companion-topic.js";
 import type { PartitionAnswer } from "../../../../core/broker/queues/queues-port.js";
 import { onExchange, onServerNamedQueues } from "../../model/amqp-permissions.js";
@@ -181,7 +181,7 @@ async function topicFor(
   return {
     topic,
     ownsTopic: false,
-    ...(!allows(onTopic(["alter"], topic)) && { abandonAfterMs: queueLimits.abandonAfterMs }),
+    ...(!allows(onTopic(["alter"], topic)) && ABANDONED_BY_DEFAULT),
   };
 }
 

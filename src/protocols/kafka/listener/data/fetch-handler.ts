@@ -4,7 +4,7 @@ import { offset } from "../../../../base/ids.js";
 import { MIB } from "../../../../base/limits.js";
 import { BodyFormat, type Frame } from "../../../../base/records/frame.js";
 import { frameBytes } from "../../../../base/records/frame-codec.js";
-import { usesAppendTime } from "../../../../base/topics/timestamp-type.js";
+import { usesAppendTime } from "../../../../base/topics/topic-settings.js";
 import type { FetchedPartition, MultiFetcher } from "../../../../core/broker/data-plane-port.js";
 import { decodeJobIndex } from "../../../../core/broker/formats/job-index.js";
 import { jobIndexOf } from "../../../../core/broker/formats/merged-index.js";

@@ -48,7 +48,7 @@ export class KafkaBatches {
         conversion.output.written,
         frame,
         conversion,
-        KafkaCompression.none | timestampTypeOf(conversion, hasAppendTimes),
+        KafkaCompression.none | timestampAttributeOf(conversion, hasAppendTimes),
       ),
     );
   }
@@ -60,7 +60,7 @@ export class KafkaBatches {
       isCompressed ? await uncompressBatch(nameOf(frame), frame.batch, frame.body) : frame.body,
     );
     while (advance(conversion, frame, SLICE_BYTES)) await new Promise<void>((resolve) => this.#clock.soon(resolve));
-    const type = timestampTypeOf(conversion, hasAppendTimes);
+    const type = timestampAttributeOf(conversion, hasAppendTimes);
     const plain = conversion.output.written;
     const bytesMax = limits.batchBytes + (isLarge(frame.body.length) ? frame.body.length : 0);
     if (plain.length <= bytesMax) return withHeader(plain, frame, conversion, KafkaCompression.none | type);
@@ -74,7 +74,7 @@ export class KafkaBatches {
   }
 }
 
-export const timestampTypeOf = ({ hasOneTimestamp }: RecordsToKafka, hasAppendTimes: boolean): number =>
+export const timestampAttributeOf = ({ hasOneTimestamp }: RecordsToKafka, hasAppendTimes: boolean): number =>
   hasAppendTimes && hasOneTimestamp ? KafkaAttribute.logAppendTime : 0;
 
 const nameOf = ({ baseOffset }: Frame): string => `the batch at offset ${baseOffset}`;

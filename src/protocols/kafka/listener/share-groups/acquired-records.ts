@@ -3,7 +3,7 @@ import { QuireError } from "../../../../base/errors.js";
 import type { LeaseDelivery } from "../../../../core/broker/queues/queues-port.js";
 import { RecordsCursor } from "../../../../wire/codecs/records-codec.js";
 import { writeBatchHeader } from "../../../../wire/kafka-batches/batch-header.js";
-import { timestampTypeOf } from "../records/kafka-batches.js";
+import { timestampAttributeOf } from "../records/kafka-batches.js";
 import { RecordsToKafka } from "../records/records-to-kafka.js";
 
 const DELIVERY_COUNT_MAX = 2 ** 15 - 1;
@@ -89,7 +89,7 @@ function batchOf({ offset, baseTimestampMs, records }: Run, { leaderEpoch, hasAp
   const { output, firstTimestampMs, maxTimestampMs } = conversion;
   return writeBatchHeader(output.written, {
     leaderEpoch,
-    attributes: timestampTypeOf(conversion, hasAppendTimes),
+    attributes: timestampAttributeOf(conversion, hasAppendTimes),
     baseOffset: offset,
     offsetSpan: recordCount,
     recordCount,

@@ -1,7 +1,7 @@
 import { sumOf } from "../../../../base/algorithms/sum-of.js";
 import { queueSubscription } from "../../../../base/connections/subscription-log.js";
 import { queueLimits } from "../../../../base/limits.js";
-import { usesAppendTime } from "../../../../base/topics/timestamp-type.js";
+import { usesAppendTime } from "../../../../base/topics/topic-settings.js";
 import type { LeaseDelivery, Receipt } from "../../../../core/broker/queues/queues-port.js";
 import { answerReceipt } from "../../../../core/broker/queues/receipts/answer-receipt.js";
 import { termOfLease } from "../../../../core/broker/queues/state/lease-id.js";

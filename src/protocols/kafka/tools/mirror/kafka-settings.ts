@@ -1,6 +1,8 @@
 /** Translates the settings of a Kafka topic that decide which records it keeps, and their timestamps. */
-import { type NumberBounds, nearest, topicBounds } from "../../../../base/topics/number-bounds.js";
+
+import { type NumberBounds, nearest } from "../../../../base/topics/number-bounds.js";
 import { isLarge } from "../../../../base/topics/size-limits.js";
+import { topicBounds } from "../../../../base/topics/topic-settings.js";
 import type { TopicSettings } from "../../../../client/index.js";
 import type { TopicConfigs } from "../wire-client/topic-configs.js";
 

@@ -2,7 +2,8 @@
 
 import { QuireError } from "../../../../base/errors.js";
 import { features, supports } from "../../../../base/feature-level.js";
-import { QUEUE_NUMBERS, type QueueSettings } from "../../../../base/queues/queue-settings.js";
+import { QUEUE_NUMBERS } from "../../../../base/queues/queue-setting-rows.js";
+import type { QueueSettings } from "../../../../base/queues/queue-settings.js";
 import { mapSome } from "../../../../server/routing/map-some.js";
 import { findQueue } from "../../../../server/routing/queues/queue-groups.js";
 import type { RocketmqCall, RocketmqEdge } from "../edge.js";

@@ -1,7 +1,7 @@
 import { countdown, ownCall } from "../../../../base/call-context.js";
 import { QuireError } from "../../../../base/errors.js";
 import { limits, MIB } from "../../../../base/limits.js";
-import { QUEUE_NUMBERS } from "../../../../base/queues/queue-settings.js";
+import { QUEUE_NUMBERS } from "../../../../base/queues/queue-setting-rows.js";
 import { hasRetention } from "../../../../base/topics/cleanup.js";
 import {
   COMPANION_GROUP,
@@ -9,7 +9,7 @@ import {
   companionOf,
   isCompanionGroup,
 } from "../../../../base/topics/companion-topic.js";
-import { topicBounds } from "../../../../base/topics/number-bounds.js";
+import { topicBounds } from "../../../../base/topics/topic-settings.js";
 import type { TopicInfo } from "../../../../core/cluster/view.js";
 import { configureQueue } from "../../../../server/routing/queues/queue-groups.js";
 import type { Routing } from "../../../../server/routing/routing.js";

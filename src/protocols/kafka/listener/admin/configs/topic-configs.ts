@@ -1,9 +1,9 @@
 /** Kafka's topic configurations, and what each means in Quire. docs/reference/kafka.md has the same facts for users. */
 
 import { type Cleanup, tombstoneRetentionOf } from "../../../../../base/topics/cleanup.js";
-import { nearest, topicBounds } from "../../../../../base/topics/number-bounds.js";
+import { nearest } from "../../../../../base/topics/number-bounds.js";
 import { majority } from "../../../../../base/topics/quorum-settings.js";
-import { usesAppendTime } from "../../../../../base/topics/timestamp-type.js";
+import { topicBounds, usesAppendTime } from "../../../../../base/topics/topic-settings.js";
 import type { TopicChange, TopicSettings, TopicSpec } from "../../../../../core/cluster/view.js";
 import { type Given, LONG_MAX, limitOrZero, listOf, oneOf, refuseValue, wholeNumber } from "./config-values.js";
 import { COPY_DISABLE, DELETE_ON_DISABLE, ENABLE } from "./tiered-after.js";
