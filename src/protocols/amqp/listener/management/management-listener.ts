@@ -50,9 +50,11 @@ export function createManagementListener(options: ManagementOptions): Listener {
   const connections = new WeakMap<object, HttpConnection>();
   const parser = createServer({ maxHeaderSize: amqpLimits.managementHeadBytes });
   for (const event of ["request", "checkContinue"]) {
-    parser.on(event, (request, response) =>
-      connections.get(request.socket)?.serve(request, response, (each) => api.answer(each)),
-    );
+    parser.on(event, (request, response) => {
+      // Node would take the date from the system's clock, and a simulated run would not repeat.
+      response.setHeader("date", new Date(options.routing.clock.wallMs()).toUTCString());
+      connections.get(request.socket)?.serve(request, response, (each) => api.answer(each));
+    });
   }
   return options.sockets.serve(options.port, {
     messages: LOGIN_MESSAGES,
