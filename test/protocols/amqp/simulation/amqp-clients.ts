@@ -111,7 +111,8 @@ export class AmqpClients implements ProtocolClients {
   #drain(): string[] {
     const unfinished = findUnfinished(this.history);
     const isEmpty = this.#leftovers.stored(({ ready, unacknowledged }) => ready + unacknowledged === 0).length === 0;
-    this.#phase = isEmpty ? "idle" : "draining";
+    // No queue counts the dead letters that wait for a full target.
+    this.#phase = isEmpty && unfinished === undefined ? "idle" : "draining";
     const stored = this.#leftovers.stored(
       ({ ready, unacknowledged, consumers }) => ready + unacknowledged + consumers === 0,
     );

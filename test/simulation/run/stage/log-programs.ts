@@ -90,7 +90,7 @@ export async function transact(life: Life): Promise<void> {
 /** Lets a broker place the records. */
 export async function sendOnStream(life: Life): Promise<void> {
   const { stage, topic, random } = life;
-  const channel = dialAny(life);
+  const channel = dialAny(life, Number(life.name.split(".").at(-1)));
   const call = openBidi(channel, produceService.Send);
   const unanswered: Sent[][] = [];
   let isOpen = true;

@@ -149,8 +149,12 @@ export async function readLogs({ topic }: Life, { partitions }: GrownTopic): Pro
   return records;
 }
 
-export const dialAny = ({ stage, process, random }: RoleLife) =>
-  stage.network.portsOf(process).dial(random.pick(stage.brokers.filter(({ isOff }) => !isOff))?.address ?? "", {});
+/** Dials a random broker. With `turn`, it dials the brokers in their order, and so finds a healthy one without luck. */
+export function dialAny({ stage, process, random }: RoleLife, turn?: number) {
+  const running = stage.brokers.filter(({ isOff }) => !isOff);
+  const broker = turn === undefined ? random.pick(running) : running[turn % running.length];
+  return stage.network.portsOf(process).dial(broker?.address ?? "", {});
+}
 
 /** Calls any broker, like a program in another language. @throws QuireError */
 export async function callAny<Request, Response>(
