@@ -1,6 +1,5 @@
 import { Fifo } from "../../../../base/algorithms/fifo.js";
 import { QuireError } from "../../../../base/errors.js";
-import { KIB } from "../../../../base/limits.js";
 import type { Clock } from "../../../../base/ports.js";
 import type { Lane } from "../../../../base/scheduler/scheduler.js";
 import { ConnectionRefusal } from "../../../../server/listener/connection-refusal.js";
@@ -8,12 +7,8 @@ import type { AcceptedSocket, ProtocolConnection } from "../../../../server/list
 import { type ListenerLimits, SMALL_REQUEST_BYTES } from "../../../../server/listener/listener-limits.js";
 import { readInPlace } from "../../../../server/listener/read-in-place.js";
 import type { RequestBudget } from "../../../../server/listener/request-budget.js";
-import { RequestReader } from "../../../../server/listener/request-reader.js";
-import { ResponseWriter } from "../../../../server/listener/response-writer.js";
 import type { ByteSocket } from "../../../../server/listener/socket-port.js";
-
-/** The socket is read this far ahead, so that its end is noticed during a long request. */
-const UNREAD_BYTES_MAX = 64 * KIB;
+import { crowdsOthersOut, SocketPump } from "../../../../server/listener/socket-pump.js";
 
 export interface Reply {
   /** Empty if nothing is sent. */
@@ -70,11 +65,8 @@ interface Lingering {
 export class Connection implements ProtocolConnection {
   readonly #options: ConnectionOptions;
   readonly #socket: ByteSocket;
-  readonly #reader: RequestReader;
-  readonly #writer: ResponseWriter;
+  readonly #pump: SocketPump;
   readonly #pending = new Fifo<Pending>();
-  /** A complete request that waits for those before it. */
-  #next: Buffer | undefined;
   /** Whether the newest pending request lets no other start. */
   #isExclusive = false;
   /** Whether the handler knows the request that waits behind it. */
@@ -85,71 +77,39 @@ export class Connection implements ProtocolConnection {
   readonly #postponed: (() => void)[] = [];
   #lingering: Lingering | undefined;
   #hasInputEnded = false;
-  /** Whether further bytes are ignored. */
-  #isDraining = false;
-  /** Whether no further request starts. */
-  #isClosing = false;
   /** Whether a response is missing. A client would take a later one for it. */
   #isMute = false;
-  #hasFailed = false;
-  #hasEnded = false;
-  /** The time in each state, as `inspect` has observed it. Progress resets it. */
-  #idleMs = 0;
-  #incompleteMs = 0;
-  #silentMs = 0;
-  #stalledMs = 0;
 
   constructor(options: ConnectionOptions) {
-    const { socket, handler, budget } = options;
+    const { socket, handler } = options;
     this.#options = options;
     this.#socket = socket;
-    this.#writer = new ResponseWriter(socket);
-    this.#reader = new RequestReader({
-      budget,
+    this.#pump = new SocketPump({
+      ...options,
       checkLength: (length, apiKey) => handler.checkLength(length, apiKey),
-      // Another connection releases the memory, or this one in the middle of a step.
-      resume: () => queueMicrotask(() => this.#advance()),
+      advance: () => this.#advance(),
+      inputEnded: () => this.#inputEnded(),
     });
-    socket.on("data", (chunk: Buffer) => {
-      if (this.#isClosing || this.#isDraining) return;
-      this.#silentMs = 0;
-      this.#reader.add(chunk);
-      this.#advance();
-    });
-    readInPlace(socket, this.#reader);
-    socket.on("drain", () => {
-      this.#stalledMs = 0;
-      this.#writer.step();
-      this.#advance();
-    });
-    socket.on("end", () => this.#inputEnded()).on("close", () => this.#inputEnded());
+    readInPlace(socket, this.#pump.reader);
     socket.resume();
   }
 
   get unsentBytes(): number {
-    return this.#socket.writableLength + this.#writer.waitingBytes;
+    return this.#pump.unsentBytes;
   }
 
-  inspect(elapsedMs: number, { idleMs, requestMs, stalledMs }: ListenerLimits, hasTooMuchUnsent: boolean): void {
+  inspect(elapsedMs: number, limits: ListenerLimits, hasTooMuchUnsent: boolean): void {
     // The client is not to blame for the time that it waits for the scheduler.
     if (this.#options.handler.lane.isBehind) return;
-    const { isIncomplete, isWaitingForMemory } = this.#reader;
-    const isStalled = this.#socket.writableLength > 0;
-    this.#stalledMs = isStalled ? this.#stalledMs + elapsedMs : 0;
-    this.#incompleteMs = isIncomplete ? this.#incompleteMs + elapsedMs : 0;
-    this.#silentMs = isIncomplete ? this.#silentMs + elapsedMs : 0;
-    this.#idleMs = this.#pending.size === 0 && !isWaitingForMemory && !isStalled ? this.#idleMs + elapsedMs : 0;
-    const isNeeded = this.#options.budget.hasWaiters;
-    const stalledMsMax = hasTooMuchUnsent || (isNeeded && this.#next !== undefined) ? stalledMs : idleMs;
-    const tooSlow = (why: string): void => this.close(new ConnectionRefusal("too_slow", why));
-    if (this.#stalledMs > stalledMsMax) tooSlow(`the client has not read its responses for ${stalledMsMax} ms`);
-    else if (this.#incompleteMs > requestMs) tooSlow(`a request was not complete after ${requestMs} ms`);
-    else if (isNeeded && this.#silentMs > stalledMs)
-      tooSlow(`a request made no progress for ${stalledMs} ms, and other clients need its memory`);
-    else if (this.#idleMs > idleMs)
-      this.close(new ConnectionRefusal("idle", `the connection was idle for ${idleMs} ms`));
-    else if (isNeeded && !this.#makeRoom(elapsedMs, stalledMs))
-      tooSlow(`a large request has waited for ${stalledMs} ms, and other clients need its memory`);
+    const isMemoryNeeded = this.#options.budget.hasWaiters;
+    const isStallHarmful = hasTooMuchUnsent || (isMemoryNeeded && this.#pump.next !== undefined);
+    const refusal = this.#pump.inspect(elapsedMs, limits, {
+      isBusy: this.#pending.size > 0,
+      isMemoryNeeded,
+      isStallHarmful,
+    });
+    if (refusal !== undefined) this.close(refusal);
+    else if (isMemoryNeeded && !this.#makeRoom(elapsedMs, limits.stalledMs)) this.close(crowdsOthersOut(limits));
   }
 
   /** Sets a lingering request aside. Returns false if there has been no room for it for `stalledMs`. */
@@ -162,17 +122,17 @@ export class Connection implements ProtocolConnection {
   }
 
   drain(why: QuireError): void {
-    this.#isDraining = true;
+    this.#pump.ignoreInput();
     this.#afterLane(() => {
-      this.#stopReading();
+      this.#pump.stopReading();
       this.#options.handler.cancel(why);
       this.#advance();
     });
   }
 
   close(error?: Error): void {
-    if (error !== undefined) this.#report(error);
-    this.#stopReading();
+    if (error !== undefined) this.#pump.report(error);
+    this.#pump.stopReading();
     this.#socket.destroy();
     this.#inputEnded();
   }
@@ -186,29 +146,27 @@ export class Connection implements ProtocolConnection {
 
   /** Lets the requests that wait only for the lane start first, as they would have on an idle broker. */
   #afterLane(run: () => void): void {
-    if (this.#turn === "awaited" && !this.#isClosing) this.#postponed.push(run);
+    if (this.#turn === "awaited" && !this.#pump.isClosing) this.#postponed.push(run);
     else run();
   }
 
   #advance(): void {
     try {
-      while (!this.#isClosing && this.#startNext());
+      while (!this.#pump.isClosing && this.#startNext());
       this.#reportQueued();
     } catch (error) {
-      this.#report(error);
-      this.#stopReading();
+      this.#pump.report(error);
+      this.#pump.stopReading();
     }
-    const socket = this.#socket;
-    if (this.#reader.unreadBytes > UNREAD_BYTES_MAX) socket.pause();
-    else if (socket.isPaused()) socket.resume();
+    this.#pump.regulate();
     if (this.#pending.size > 0) return;
-    const hasWork = this.#next !== undefined || this.#reader.isWaitingForMemory || this.#isBackedUp();
-    if (this.#isClosing || (this.#hasInputEnded && !hasWork)) this.#finish();
+    const hasWork = this.#pump.next !== undefined || this.#pump.reader.isWaitingForMemory || this.#isBackedUp();
+    if (this.#pump.isClosing || (this.#hasInputEnded && !hasWork)) this.#pump.finish();
   }
 
   #reportQueued(): void {
     if (this.#pending.size === 0 || !this.#isExclusive || this.#hasReportedQueued) return;
-    const request = this.#reader.peekSmall();
+    const request = this.#pump.reader.peekSmall();
     if (request === undefined) return;
     this.#hasReportedQueued = true;
     this.#options.handler.queued(request);
@@ -222,9 +180,8 @@ export class Connection implements ProtocolConnection {
     const { handler, budget } = this.#options;
     const running = this.#pending.size;
     // A login in progress changes what the next bytes mean, so they are not read ahead.
-    if ((running > 0 && this.#isExclusive) || (this.#isBackedUp() && !this.#reader.isIncomplete)) return false;
-    this.#next ??= this.#reader.next();
-    const request = this.#next;
+    if ((running > 0 && this.#isExclusive) || (this.#isBackedUp() && !this.#pump.reader.isIncomplete)) return false;
+    const request = this.#pump.read();
     if (request === undefined) return false;
     const concurrency = handler.concurrency(request);
     if (this.#isBackedUp() || running >= concurrency || (running > 0 && budget.isExhausted)) return false;
@@ -252,9 +209,8 @@ export class Connection implements ProtocolConnection {
   #start(request: Buffer, concurrency: number): void {
     this.#turn = undefined;
     const accepted = this.#options.handler.accept(request);
-    this.#next = undefined;
+    this.#pump.started();
     this.#hasReportedQueued = false;
-    this.#incompleteMs = this.#idleMs = this.#stalledMs = 0;
     this.#isExclusive = concurrency === 1 || accepted instanceof Promise || accepted.turn !== undefined;
     void this.#run(accepted, request);
   }
@@ -304,37 +260,13 @@ export class Connection implements ProtocolConnection {
   }
 
   #send({ parts, refusal }: Reply): void {
-    const isLast = this.#pending.size === 0 && this.#next === undefined && this.#reader.unreadBytes === 0;
-    if (!this.#isMute && this.#socket.writable) this.#writer.write(parts, isLast);
+    const isLast = this.#pending.size === 0 && this.#pump.next === undefined && this.#pump.reader.unreadBytes === 0;
+    if (!this.#isMute && this.#socket.writable) this.#pump.writer.write(parts, isLast);
     if (refusal === undefined) return;
     this.#isMute = true;
     // A wait that the client's close has cancelled must not discard the records that it has sent afterwards.
     if (this.#hasInputEnded && refusal instanceof QuireError && refusal.reason === "CANCELLED") return;
-    this.#report(refusal);
-    this.#stopReading();
-  }
-
-  #report(error: unknown): void {
-    if (!this.#hasFailed) this.#options.failed(error);
-    this.#hasFailed = true;
-  }
-
-  #stopReading(): void {
-    const unstarted = this.#next;
-    this.#isClosing = true;
-    this.#next = undefined;
-    this.#reader.discard();
-    if (unstarted !== undefined) this.#options.budget.release(unstarted.length);
-  }
-
-  #finish(): void {
-    const socket = this.#socket;
-    this.#stopReading();
-    if (!socket.destroyed) {
-      if (!socket.writableEnded && this.#writer.waitingBytes === 0) socket.destroySoon();
-    } else if (!this.#hasEnded) {
-      this.#hasEnded = true;
-      this.#options.ended();
-    }
+    this.#pump.report(refusal);
+    this.#pump.stopReading();
   }
 }

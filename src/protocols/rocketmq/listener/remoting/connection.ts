@@ -1,15 +1,11 @@
 import { QuireError } from "../../../../base/errors.js";
-import { KIB, MIB } from "../../../../base/limits.js";
-import { ConnectionRefusal } from "../../../../server/listener/connection-refusal.js";
+import { MIB } from "../../../../base/limits.js";
 import type { AcceptedSocket, ProtocolConnection } from "../../../../server/listener/listener.js";
 import { type ListenerLimits, SMALL_REQUEST_BYTES } from "../../../../server/listener/listener-limits.js";
 import type { RequestBudget } from "../../../../server/listener/request-budget.js";
-import { RequestReader } from "../../../../server/listener/request-reader.js";
-import { ResponseWriter } from "../../../../server/listener/response-writer.js";
+import { crowdsOthersOut, SocketPump, tooSlow } from "../../../../server/listener/socket-pump.js";
 import { checkFrameLength } from "./frame.js";
 
-/** The socket is read this far ahead, so that its end is noticed while requests wait. */
-const UNREAD_BYTES_MAX = 64 * KIB;
 /** The requests in progress, without long polls. Further ones wait in the socket. */
 const REQUESTS_MAX = 1_024;
 /** The total size of the long polls. Each counts at least `POLL_BYTES_MIN`, which allows 16,384. */
@@ -40,30 +36,19 @@ export interface ConnectionOptions extends AcceptedSocket {
 /** Moves the frames of one socket. Requests start in their order, run concurrently, and are answered in any order. */
 export class Connection implements ProtocolConnection {
   readonly #options: ConnectionOptions;
-  readonly #reader: RequestReader;
-  readonly #writer: ResponseWriter;
+  readonly #pump: SocketPump;
   readonly #abandoned = new AbortController();
   readonly #large = new Set<Running>();
   /** That of the request that is being read, or is next. */
   #budget: RequestBudget;
-  /** A complete request that has not started. */
-  #next: Buffer | undefined;
   #requests = 0;
   #pollsBytes = 0;
   #holds = 0;
   #isInLane = false;
   #isAdvancing = false;
   #hasInputEnded = false;
-  /** Whether no further request starts. */
-  #isClosing = false;
   #closedBy: "client" | "broker" | undefined;
-  #hasFailed = false;
-  #hasEnded = false;
   /** The time in each state, as `inspect` has observed it. Progress resets it. */
-  #idleMs = 0;
-  #incompleteMs = 0;
-  #silentMs = 0;
-  #stalledMs = 0;
   #crowdingMs = 0;
   #lingeringMs = 0;
 
@@ -71,8 +56,8 @@ export class Connection implements ProtocolConnection {
     const { socket, session } = options;
     this.#options = options;
     this.#budget = options.budget;
-    this.#writer = new ResponseWriter(socket);
-    this.#reader = new RequestReader({
+    this.#pump = new SocketPump({
+      ...options,
       budget: {
         take: (bytes, granted) => {
           this.#budget = session.login.isStranger ? options.strangersBudget : options.budget;
@@ -82,26 +67,18 @@ export class Connection implements ProtocolConnection {
         release: (bytes) => this.#budget.release(bytes),
       },
       checkLength: checkFrameLength,
-      // Another connection releases the memory, or this one in the middle of a step.
-      resume: () => queueMicrotask(() => this.#advance()),
+      advance: () => this.#advance(),
+      inputEnded: () => this.#inputEnded(),
+      ended: () => {
+        this.#abandoned.abort(connectionClosed);
+        options.ended();
+      },
     });
-    socket.on("data", (chunk: Buffer) => {
-      if (this.#isClosing) return;
-      this.#silentMs = 0;
-      this.#reader.add(chunk);
-      this.#advance();
-    });
-    socket.on("drain", () => {
-      this.#stalledMs = 0;
-      this.#writer.step();
-      this.#advance();
-    });
-    socket.on("end", () => this.#inputEnded()).on("close", () => this.#inputEnded());
     socket.resume();
   }
 
   get unsentBytes(): number {
-    return this.#options.socket.writableLength + this.#writer.waitingBytes;
+    return this.#pump.unsentBytes;
   }
 
   get isLagging(): boolean {
@@ -122,7 +99,7 @@ export class Connection implements ProtocolConnection {
   }
 
   write(parts: readonly Buffer[]): void {
-    if (this.#options.socket.writable) this.#writer.write(parts);
+    if (this.#options.socket.writable) this.#pump.writer.write(parts);
   }
 
   /** Starts no further request until the promise settles. */
@@ -151,48 +128,32 @@ export class Connection implements ProtocolConnection {
     this.#advance();
   }
 
-  inspect(elapsedMs: number, { idleMs, requestMs, stalledMs }: ListenerLimits, hasTooMuchUnsent: boolean): void {
-    const { socket, session } = this.#options;
+  inspect(elapsedMs: number, limits: ListenerLimits, hasTooMuchUnsent: boolean): void {
     // The client is not to blame for the time that it waits for the scheduler.
-    if (session.lane.isBehind) return;
-    const { isIncomplete, isWaitingForMemory } = this.#reader;
-    const isStalled = socket.writableLength > 0;
-    const isNeeded = this.#budget.hasWaiters;
-    this.#stalledMs = isStalled ? this.#stalledMs + elapsedMs : 0;
-    this.#incompleteMs = isIncomplete ? this.#incompleteMs + elapsedMs : 0;
-    this.#silentMs = isIncomplete ? this.#silentMs + elapsedMs : 0;
-    this.#idleMs = this.#isBusy() || isWaitingForMemory || isStalled ? 0 : this.#idleMs + elapsedMs;
-    this.#crowdingMs = isNeeded && !this.#makeRoom() ? this.#crowdingMs + elapsedMs : 0;
+    if (this.#options.session.lane.isBehind) return;
+    const isMemoryNeeded = this.#budget.hasWaiters;
+    const load = { isBusy: this.#isBusy(), isMemoryNeeded, isStallHarmful: hasTooMuchUnsent };
+    const refusal = this.#pump.inspect(elapsedMs, limits, load);
+    this.#crowdingMs = isMemoryNeeded && !this.#makeRoom() ? this.#crowdingMs + elapsedMs : 0;
     if (this.#hasInputEnded) this.#lingeringMs += elapsedMs;
-    const stalledMsMax = hasTooMuchUnsent ? stalledMs : idleMs;
-    const tooSlow = (why: string): void => this.close(new ConnectionRefusal("too_slow", why));
-    if (this.#stalledMs > stalledMsMax) tooSlow(`the client has not read its responses for ${stalledMsMax} ms`);
-    else if (this.#incompleteMs > requestMs) tooSlow(`a request was not complete after ${requestMs} ms`);
-    else if (isNeeded && this.#silentMs > stalledMs)
-      tooSlow(`a request made no progress for ${stalledMs} ms, and other clients need its memory`);
-    else if (this.#crowdingMs > stalledMs)
-      tooSlow(`a large request has waited for ${stalledMs} ms, and other clients need its memory`);
+    if (refusal !== undefined) this.close(refusal);
+    else if (this.#crowdingMs > limits.stalledMs) this.close(crowdsOthersOut(limits));
     else if (this.#lingeringMs > LINGER_MS)
-      tooSlow(`requests still waited ${LINGER_MS} ms after their client had gone`);
-    else if (this.#idleMs > idleMs)
-      this.close(new ConnectionRefusal("idle", `the connection was idle for ${idleMs} ms`));
-    else if (isNeeded) this.#advance();
+      this.close(tooSlow(`requests still waited ${LINGER_MS} ms after their client had gone`));
+    else if (isMemoryNeeded) this.#advance();
   }
 
   drain(why: QuireError): void {
     this.#closedBy ??= "broker";
-    this.#stopReading();
+    this.#pump.stopReading();
     this.#options.session.cancel(why);
     this.#advance();
   }
 
   close(error?: Error): void {
-    if (error !== undefined && !this.#hasFailed) {
-      this.#hasFailed = true;
-      this.#options.failed(error);
-    }
+    if (error !== undefined) this.#pump.report(error);
     this.#closedBy ??= "broker";
-    this.#stopReading();
+    this.#pump.stopReading();
     this.#options.socket.destroy();
     this.#abandoned.abort(connectionClosed);
     this.#inputEnded();
@@ -214,7 +175,7 @@ export class Connection implements ProtocolConnection {
 
   /** Sets the large requests aside. Returns false if one of them still takes memory from other clients. */
   #makeRoom(): boolean {
-    let hasRoom = (this.#next?.length ?? 0) <= SMALL_REQUEST_BYTES;
+    let hasRoom = (this.#pump.next?.length ?? 0) <= SMALL_REQUEST_BYTES;
     for (const running of this.#large) {
       if (running.state === "aside" || running.budget.setAside(running.bytes)) running.state = "aside";
       else hasRoom = false;
@@ -245,9 +206,8 @@ export class Connection implements ProtocolConnection {
     this.#isAdvancing = true;
     try {
       // A request that has its memory is read to its end in any case.
-      while (!this.#isClosing && !this.#isInLane && (!this.#isBlocked() || this.#reader.isIncomplete)) {
-        this.#next ??= this.#reader.next();
-        if (this.#next === undefined || this.#isBlocked()) break;
+      while (!this.#pump.isClosing && !this.#isInLane && (!this.#isBlocked() || this.#pump.reader.isIncomplete)) {
+        if (this.#pump.read() === undefined || this.#isBlocked()) break;
         this.#isInLane = true;
         session.lane.run(this.#startNext);
       }
@@ -255,15 +215,14 @@ export class Connection implements ProtocolConnection {
       this.close(error as Error);
     }
     this.#isAdvancing = false;
-    if (this.#reader.unreadBytes > UNREAD_BYTES_MAX) socket.pause();
-    else if (socket.isPaused()) socket.resume();
-    if (this.#isBusy() || !(this.#isClosing || this.#hasInputEnded)) return;
-    if (this.#isClosing || !(this.#reader.isWaitingForMemory || socket.writableNeedDrain)) this.#end();
+    this.#pump.regulate();
+    if (this.#isBusy() || !(this.#pump.isClosing || this.#hasInputEnded)) return;
+    if (this.#pump.isClosing || !(this.#pump.reader.isWaitingForMemory || socket.writableNeedDrain))
+      this.#pump.finish();
   }
 
   readonly #startNext = (): void => {
-    const frame = this.#next;
-    this.#next = undefined;
+    const frame = this.#pump.next;
     this.#isInLane = false;
     if (frame !== undefined) this.#start(frame);
     this.#advance();
@@ -272,33 +231,13 @@ export class Connection implements ProtocolConnection {
   #start(frame: Buffer): void {
     const running: Running = { bytes: frame.length, budget: this.#budget, state: "counted" };
     this.#requests += 1;
-    this.#incompleteMs = this.#idleMs = this.#stalledMs = 0;
+    this.#pump.started();
     if (frame.length > SMALL_REQUEST_BYTES) this.#large.add(running);
     try {
       this.#options.start(frame, running);
     } catch (error) {
       this.#release(running);
       this.close(error as Error);
-    }
-  }
-
-  #stopReading(): void {
-    const unstarted = this.#next;
-    this.#isClosing = true;
-    this.#next = undefined;
-    this.#reader.discard();
-    if (unstarted !== undefined) this.#budget.release(unstarted.length);
-  }
-
-  #end(): void {
-    const { socket, ended } = this.#options;
-    this.#stopReading();
-    if (!socket.destroyed) {
-      if (!socket.writableEnded && this.#writer.waitingBytes === 0) socket.destroySoon();
-    } else if (!this.#hasEnded) {
-      this.#hasEnded = true;
-      this.#abandoned.abort(connectionClosed);
-      ended();
     }
   }
 }
