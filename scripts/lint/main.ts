@@ -1,10 +1,13 @@
-/** The step "imports" of `npm run check`, which also checks the width of comments. */
+/** The step "imports" of `npm run check`, which also checks comparisons of terms and the width of comments. */
+
 import { checkComments } from "./check-comments.js";
 import { checkImports } from "./check-imports.js";
 import { checkLists, LISTS } from "./check-lists.js";
+import { checkTerms } from "./check-terms.js";
 
 const problems = [
   ...checkImports("src"),
+  ...checkTerms(),
   ...LISTS.flatMap(checkLists),
   ...["src", "test", "scripts", "examples"].flatMap(checkComments),
 ];

@@ -1,3 +1,5 @@
+import { Backoff } from "./retry.js";
+
 const PAUSE_MS_MIN = 500;
 const PAUSE_MS_MAX = 30_000;
 
@@ -8,14 +10,13 @@ const PAUSE_MS_MAX = 30_000;
 export class FollowerPause {
   /** The monotonic time at which the reader may return to the follower. */
   untilMs = Number.NEGATIVE_INFINITY;
-  #pauseMs = PAUSE_MS_MIN;
+  readonly #backoff = new Backoff(PAUSE_MS_MIN, PAUSE_MS_MAX);
 
   failed(nowMs: number): void {
-    this.untilMs = nowMs + this.#pauseMs;
-    this.#pauseMs = Math.min(2 * this.#pauseMs, PAUSE_MS_MAX);
+    this.untilMs = nowMs + this.#backoff.next();
   }
 
   delivered(): void {
-    this.#pauseMs = PAUSE_MS_MIN;
+    this.#backoff.reset();
   }
 }

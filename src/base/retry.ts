@@ -24,3 +24,36 @@ export function retryDelayMs(attempt: number, delays: RetryDelays, random: Rando
 
 /** Returns whether a request that changes nothing can be retried after `error`. */
 export const mayRetryRead = (error: QuireError): boolean => error.retry !== "never";
+
+/** Pauses that double with each failure, without jitter. */
+export class Backoff {
+  readonly #msMin: number;
+  readonly #msMax: number;
+  #pauseMs: number;
+
+  constructor(msMin: number, msMax: number) {
+    this.#msMin = msMin;
+    this.#msMax = msMax;
+    this.#pauseMs = msMin;
+  }
+
+  /** The pause that `next` returns. */
+  get pauseMs(): number {
+    return this.#pauseMs;
+  }
+
+  get isAtMax(): boolean {
+    return this.#pauseMs === this.#msMax;
+  }
+
+  /** Returns the pause, and doubles the next one. */
+  next(): number {
+    const pauseMs = this.#pauseMs;
+    this.#pauseMs = Math.min(2 * pauseMs, this.#msMax);
+    return pauseMs;
+  }
+
+  reset(): void {
+    this.#pauseMs = this.#msMin;
+  }
+}

@@ -10,6 +10,7 @@ import { encodeOrigins, readOrigins } from "../../src/core/broker/copies/state/c
 import { ByteReader } from "../../src/core/broker/formats/bytes.js";
 import { decodeJobIndex, encodeJobIndex, type IndexedJob } from "../../src/core/broker/formats/job-index.js";
 import { decodeMergedIndex, encodeMergedIndex } from "../../src/core/broker/formats/merged-index.js";
+import * as transactionSteps from "../../src/core/broker/formats/steps-codec.js";
 import { decodeTrimEntry, encodeTrimEntry } from "../../src/core/broker/formats/trim-entry.js";
 import {
   decodeGroupOffsetsEntry,
@@ -18,7 +19,6 @@ import {
 import { decodeProducersEntry, encodeProducersEntry } from "../../src/core/broker/producers/producers-entry.js";
 import { decodeCarriedRecords, encodeCarried } from "../../src/core/broker/queues/state/carried-entry.js";
 import * as queueSteps from "../../src/core/broker/queues/state/queue-steps.js";
-import * as transactionSteps from "../../src/core/broker/transactions/steps-codec.js";
 import { decodeConfiguration, encodeConfiguration } from "../../src/core/replica/configuration-codec.js";
 import {
   decodeFileHeader,

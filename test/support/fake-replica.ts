@@ -17,6 +17,7 @@ import { GroupOffsetTable } from "../../src/core/broker/group-offsets/group-offs
 import { PartitionState } from "../../src/core/broker/partition/partition-state.js";
 import { ProducerTable } from "../../src/core/broker/producers/producer-table.js";
 import type { Configuration, Role } from "../../src/core/consensus/types.js";
+import { Leadership } from "../../src/core/replica/leadership.js";
 import {
   type Committed,
   EntryKind,
@@ -63,6 +64,16 @@ export class FakeReplica implements Replica {
   constructor(id: ReplicaSetId, machine = new PartitionState(installedModules)) {
     this.replicaSetId = id;
     this.machine = machine;
+  }
+
+  #leadership: Leadership | undefined;
+
+  get leadership(): Leadership {
+    const known = this.#leadership;
+    if (known?.isPresent) return known;
+    this.#leadership = new Leadership(this);
+    known?.close();
+    return this.#leadership;
   }
 
   noteReader(): void {}
@@ -174,6 +185,7 @@ export class FakeReplica implements Replica {
   }
 
   changed(): void {
+    if (this.#leadership?.isPresent === false) this.#leadership.close();
     for (const watcher of [...this.watchers]) watcher();
   }
 

@@ -10,6 +10,7 @@ import { GroupCoordinator } from "../../src/core/broker/groups/group-coordinator
 import type { ClusterAdmin, TopicChange, TopicPartition, TopicRequest } from "../../src/core/cluster/view.js";
 import type { LocalBroker } from "../../src/server/routing/routing.js";
 import { FakeGroupsView } from "./fake-groups-view.js";
+import { leadershipOf } from "./fake-leadership.js";
 import { FakeReplica } from "./fake-replica.js";
 import { FakeView } from "./fake-view.js";
 import { immediateLane } from "./immediate-lane.js";
@@ -115,12 +116,13 @@ export function createLocalBroker(
     view.setLeader(at, nodeId, 3);
     return replica;
   };
-  const controllerTerm = (): number => {
+  const leadership = leadershipOf();
+  const controllerLeadership = () => {
     if (view.controller !== view.self) throw new QuireError("NOT_LEADER", "this broker is not the controller");
-    return 1;
+    return leadership;
   };
   const newestGroupVersion = async (name: string) => {
-    controllerTerm();
+    controllerLeadership();
     return await groups.newestGroupVersion(name);
   };
   const broker = {
@@ -131,7 +133,7 @@ export function createLocalBroker(
     groupsAdmin: groups,
     queues: dataPlane.queues,
     transactions: dataPlane.transactions,
-    queuesAdmin: { ...noQueuesAdmin, controllerTerm, confirmController: async () => void controllerTerm() },
+    queuesAdmin: { ...noQueuesAdmin, controllerLeadership, confirmController: async () => void controllerLeadership() },
     accessAdmin: view.access,
     operationsAdmin: { ...noOperationsAdmin, newestGroupVersion },
     coordinator,

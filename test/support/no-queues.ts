@@ -29,7 +29,11 @@ export const noQueues: Omit<QueueOptions, "view" | "clock" | "scheduler" | "time
   logger: silentLogger,
 };
 
-export const noQueuesAdmin: QueuesAdmin = { changeQueues: unused, controllerTerm: unused, confirmController: unused };
+export const noQueuesAdmin: QueuesAdmin = {
+  changeQueues: unused,
+  controllerLeadership: unused,
+  confirmController: unused,
+};
 
 export const noWorkChannel: OpenWorkChannel = () => {
   throw new Error("this test has no queue groups");

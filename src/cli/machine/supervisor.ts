@@ -1,4 +1,5 @@
 import type { Clock, Logger, Timer } from "../../base/ports.js";
+import { Backoff } from "../../base/retry.js";
 
 const RESTART_MS_MIN = 500;
 const RESTART_MS_MAX = 30_000;
@@ -46,7 +47,7 @@ interface Slot {
   readonly nodeId: number;
   child: Child | undefined;
   restart: Timer | undefined;
-  restartMs: number;
+  readonly backoff: Backoff;
   /** Undefined until the present process serves clients. */
   readyMs: number | undefined;
   hasServed: boolean;
@@ -84,7 +85,11 @@ export class Supervisor {
       hasFailed: false,
       isRemoved: false,
     };
-    this.#slots = options.nodeIds.map((nodeId) => ({ ...idle, nodeId, restartMs: RESTART_MS_MIN }));
+    this.#slots = options.nodeIds.map((nodeId) => ({
+      ...idle,
+      nodeId,
+      backoff: new Backoff(RESTART_MS_MIN, RESTART_MS_MAX),
+    }));
     this.#waiting = new Set(this.#slots.filter(({ nodeId }) => options.newNodeIds.includes(nodeId)));
     for (const slot of this.#slots) if (!this.#waiting.has(slot)) this.#start(slot);
   }
@@ -155,13 +160,12 @@ export class Supervisor {
 
   #restartLater(slot: Slot, how: string): void {
     const { clock, logger } = this.#options;
-    if (slot.readyMs !== undefined && clock.monotonicMs() - slot.readyMs >= STABLE_MS) slot.restartMs = RESTART_MS_MIN;
+    if (slot.readyMs !== undefined && clock.monotonicMs() - slot.readyMs >= STABLE_MS) slot.backoff.reset();
     logger.error(
-      { broker: slot.nodeId, how, restartInMs: slot.restartMs },
+      { broker: slot.nodeId, how, restartInMs: slot.backoff.pauseMs },
       "the broker has ended, and will start again",
     );
-    slot.restart = clock.after(slot.restartMs, () => this.#start(slot));
-    slot.restartMs = Math.min(2 * slot.restartMs, RESTART_MS_MAX);
+    slot.restart = clock.after(slot.backoff.next(), () => this.#start(slot));
   }
 
   #giveUp(): void {

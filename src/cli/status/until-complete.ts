@@ -1,4 +1,5 @@
 import { QuireError, toQuireError } from "../../base/errors.js";
+import { Backoff } from "../../base/retry.js";
 import { systemClock } from "../../base/system-ports.js";
 import { delay } from "../../base/waiting.js";
 import type { CallLimits, ClusterDescription, Quire } from "../../client/index.js";
@@ -61,7 +62,8 @@ export async function pollCluster<State>(options: Poll<State>): Promise<State> {
   const deadlineMs = (options.sinceMs ?? systemClock.monotonicMs()) + timeoutMs;
   const remainingMs = (): number => Math.max(0, Math.ceil(deadlineMs - systemClock.monotonicMs()));
   let missing: string | undefined;
-  for (let pauseMs = PAUSE_MS_MIN; remainingMs() > 0; pauseMs = Math.min(2 * pauseMs, PAUSE_MS_MAX)) {
+  const backoff = new Backoff(PAUSE_MS_MIN, PAUSE_MS_MAX);
+  while (remainingMs() > 0) {
     signal?.throwIfAborted();
     try {
       const state = await ask({
@@ -77,7 +79,7 @@ export async function pollCluster<State>(options: Poll<State>): Promise<State> {
       // A request that the deadline has cut short says less than the one before it.
       if (missing === undefined || reason !== "DEADLINE" || remainingMs() > PAUSE_MS_MIN) missing = message;
     }
-    await delay(systemClock, Math.min(pauseMs, remainingMs()));
+    await delay(systemClock, Math.min(backoff.next(), remainingMs()));
   }
   missing ??= "no broker answered";
   throw new QuireError("NOT_READY", `the cluster is not complete after ${timeoutMs / 1_000} s:\n${missing}`);

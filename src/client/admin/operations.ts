@@ -5,6 +5,7 @@ import { features, supports } from "../../base/feature-level.js";
 import { limits as bounds } from "../../base/limits.js";
 import type { Clock } from "../../base/ports.js";
 import { featureRefusal } from "../../base/refusals.js";
+import { Backoff } from "../../base/retry.js";
 import type { ClusterCompatibility } from "../../base/settings/compatibility.js";
 import { shown } from "../../base/shown.js";
 import { pause } from "../../base/waiting.js";
@@ -350,7 +351,8 @@ export class Operations {
     options: WaitOptions<Progress>,
   ): Promise<Progress> {
     const ended = options.signal === undefined ? this.#closing : AbortSignal.any([options.signal, this.#closing]);
-    for (let pauseMs = POLL_MS_MIN; ; pauseMs = Math.min(2 * pauseMs, POLL_MS_MAX)) {
+    const backoff = new Backoff(POLL_MS_MIN, POLL_MS_MAX);
+    for (;;) {
       const outcome = await ask().catch(toQuireError);
       options.signal?.throwIfAborted();
       if (outcome instanceof QuireError) {
@@ -358,7 +360,7 @@ export class Operations {
         options.onError?.(outcome);
       } else if (isDone(outcome)) return outcome;
       else options.onProgress?.(outcome);
-      await pause(this.#clock, pauseMs, ended);
+      await pause(this.#clock, backoff.next(), ended);
     }
   }
 }

@@ -145,7 +145,7 @@ export class LocalDataPlane implements DataPlane {
     this.#list = { ...this.#confirm, times: new RecordTimes(options.records, clock) };
     const logger = options.logger.child({ part: "queues" });
     const chunks = new ChunkCache(options.records);
-    const mergers = new BatchMergers(options.records, clock, this.#deadlines);
+    const mergers = new BatchMergers(options.records, clock);
     const ownRecords: Pick<LocalQueuesOptions, "checkRoom" | "checkFence" | "proposeWaiting"> = {
       checkRoom: (at, bytes, replica) => checkRoom(this.#produce, at, bytes, replica),
       checkFence: (at, routedBy) => {

@@ -1,5 +1,6 @@
 import { METADATA_REPLICA_SET, type NodeId, type ReplicaSetId } from "../../base/ids.js";
 import type { Clock } from "../../base/ports.js";
+import { Backoff } from "../../base/retry.js";
 import type { Lane } from "../../base/scheduler/scheduler.js";
 import { filterSliced, runSliced, type Sliced, scan } from "../../base/scheduler/sliced.js";
 import { delay } from "../../base/waiting.js";
@@ -104,12 +105,9 @@ export class CompletenessSurvey {
     const quorums = new Map<ReplicaSetId, Quorums>();
     let incomplete = await this.#judgeAll(sets, about, goals, quorums);
     const before = await runSliced(lane, missingBytes(incomplete));
-    for (
-      let pauseMs = PAUSE_MS_MIN;
-      incomplete.some(mayReach) && clock.monotonicMs() - beganMs < REACH_MS_MAX;
-      pauseMs = Math.min(2 * pauseMs, PAUSE_MS_MAX)
-    ) {
-      await delay(clock, pauseMs);
+    const backoff = new Backoff(PAUSE_MS_MIN, PAUSE_MS_MAX);
+    while (incomplete.some(mayReach) && clock.monotonicMs() - beganMs < REACH_MS_MAX) {
+      await delay(clock, backoff.next());
       const rest = await runSliced(lane, setsWith(incomplete, sets));
       incomplete = await this.#judgeAll(
         rest,

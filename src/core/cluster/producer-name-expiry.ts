@@ -13,7 +13,7 @@ export interface ProducerNameExpiryOptions {
   readonly report: (producerIds: readonly number[]) => Promise<void>;
   readonly admin: ProducerNamesAdmin;
   /** Returns this broker's replica of the metadata. Only the metadata's leader forgets names. */
-  readonly metadata: () => Pick<Replica, "role" | "serving" | "term"> | undefined;
+  readonly metadata: () => Pick<Replica, "role" | "serving" | "leadership"> | undefined;
   readonly clock: Clock;
   readonly time: ClusterTime;
   readonly logger: Logger;
@@ -31,6 +31,11 @@ const CHECK_MS_MAX = 10_000;
  * failed while there was no controller.
  */
 const GRACE_CHECKS = 12;
+
+/** The checks that a controller has made in its term. */
+class Checks {
+  count = 0;
+}
 
 /**
  * Forgets the names of producers that have been unused for `expireMs`, from feature level 4 on. A name is used when it
@@ -50,8 +55,6 @@ export class ProducerNameExpiry {
   /** The time by which the recorded use of a name may be older than its last use. */
   readonly #lagMsMax: number;
   readonly #timer: Timer;
-  /** The last term in which this broker was the controller, and the number of checks in that term. */
-  #led: { readonly term: number; checks: number } | undefined;
   #busy = false;
   #stopped = false;
 
@@ -104,13 +107,12 @@ export class ProducerNameExpiry {
     const { sections, metadata, admin, expireMs } = this.#options;
     const replica = metadata();
     if (replica?.role !== "leader" || !replica.serving) return;
-    if (this.#led?.term !== replica.term) this.#led = { term: replica.term, checks: 0 };
-    this.#led.checks += 1;
+    const checks = ++replica.leadership.state(Checks, () => new Checks()).count;
     const { producers } = sections();
     const undated = [...producers.named.values()].filter(({ usedMs }) => usedMs === undefined);
     const usedBeforeMs = earliestMs - expireMs - this.#lagMsMax;
     if (undated.length > 0) await admin.recordProducerUse(undated.map(({ producerId }) => producerId));
-    else if (this.#led.checks > GRACE_CHECKS && producers.usedBefore(usedBeforeMs).length > 0)
+    else if (checks > GRACE_CHECKS && producers.usedBefore(usedBeforeMs).length > 0)
       await admin.forgetProducerNames(usedBeforeMs);
   }
 }

@@ -10,6 +10,7 @@ import type { Recurrence } from "../../base/queues/recurrence.js";
 import type { MissedOccurrences, ScheduleOverlap } from "../../base/queues/schedule-rules.js";
 import type { ServedQueue } from "../../base/queues/served-queue.js";
 import type { ShareSettings, ShareSettingsChange } from "../../base/queues/share-settings.js";
+import { type Leadership } from "../replica/leadership.js";
 
 export interface QueueGroupInfo {
   /** Groups and schedules share one counter for ids. No id is used twice. */
@@ -168,7 +169,7 @@ export interface QueuesAdmin {
   /** A command that changes nothing is not written, because every worker configures its group when it starts. */
   changeQueues(command: QueueCommand): Promise<QueueChange>;
   /** Returns the term in which this broker is the controller. */
-  controllerTerm(): number;
+  controllerLeadership(): Leadership;
   /**
    * Resolves when a quorum has confirmed that this broker is still the controller, and its metadata has every
    * acknowledged change.

@@ -21,6 +21,7 @@ import type {
 } from "../consensus/types.js";
 import type { Frame, Log, LogSettings, ReadDetail } from "../storage/log.js";
 import type { ReplicaRecord } from "../storage/replica-store.js";
+import { type Leadership } from "./leadership.js";
 
 /** The content of a new entry. `batch` is present exactly when `kind` is `records`. */
 export interface Proposal {
@@ -157,6 +158,8 @@ export interface Replica {
     | "indexOfOffset"
     | "findTimestamp"
   >;
+  /** The present term of this replica as the leader. It is closed if the replica does not lead. */
+  readonly leadership: Leadership;
   /** The state machine that has applied the entries through `appliedIndex`. */
   readonly machine: StateMachine;
   /** Undefined after the replica has stopped. */

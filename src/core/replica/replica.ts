@@ -7,6 +7,7 @@ import type { Configuration, Event, LogPosition, MemberProgress, Role } from "..
 import type { Log } from "../storage/log.js";
 import type { TrimmedEntries } from "../storage/log-verifier.js";
 import { CoreRunner, type CoreRunnerListener, type CoreRunnerOptions, type RoleChange } from "./core-runner.js";
+import { Leadership } from "./leadership.js";
 import { PendingRequests } from "./pending-requests.js";
 import { notLeader, unknownOutcome } from "./replica-errors.js";
 import type {
@@ -74,6 +75,7 @@ export class LocalReplica implements Replica, CoreRunnerListener {
   readonly #pending = new PendingRequests();
   readonly #runner: CoreRunner;
   #watchers: Map<() => void, (() => void) | undefined> | undefined;
+  #leadership: Leadership | undefined;
   #failure: Error | undefined;
   #isStopped = false;
   #stopping: Promise<void> | undefined;
@@ -100,6 +102,15 @@ export class LocalReplica implements Replica, CoreRunnerListener {
   }
   get term(): Term {
     return this.#core.term;
+  }
+  get leadership(): Leadership {
+    const known = this.#leadership;
+    if (known?.isPresent) return known;
+    const leadership = new Leadership(this);
+    this.#leadership = leadership;
+    if (!this.#isRunning()) leadership.close(this.#refusal());
+    known?.close();
+    return leadership;
   }
   get hasVoted(): boolean {
     return this.#core.hardState.votedFor !== null;
@@ -301,6 +312,7 @@ export class LocalReplica implements Replica, CoreRunnerListener {
    */
   #end(why: string): void {
     this.#runner.stop();
+    this.#leadership?.close(this.#refusal());
     this.#waiting.failAll((at) => unknownOutcome(at, why));
     this.#pending.failAll(this.#refusal() ?? notLeader(null));
   }
@@ -340,6 +352,7 @@ export class LocalReplica implements Replica, CoreRunnerListener {
   onRole({ role, term, leader }: RoleChange): void {
     this.#logger.debug({ replicaSetId: this.replicaSetId, role, term, leader: leader?.nodeId }, "role changed");
     if (role === "leader") this.#electionsWon.add();
+    if (this.#leadership?.isPresent === false) this.#leadership.close();
     this.#events.leadershipChanged(this);
     this.onChange();
   }

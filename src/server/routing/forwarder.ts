@@ -5,6 +5,7 @@ import type { NodeId } from "../../base/ids.js";
 import { NoAnswerError } from "../../base/no-answer-error.js";
 import type { Clock } from "../../base/ports.js";
 import { metadataBehind, notConnected } from "../../base/refusals.js";
+import { Backoff } from "../../base/retry.js";
 import type { BrokerInfo, ClusterView, TopicPartition } from "../../core/cluster/view.js";
 import { awaitView } from "./await-view.js";
 import { mapSome } from "./map-some.js";
@@ -330,7 +331,7 @@ class LeaderSearch {
   readonly #deadlineMs: number;
   /** The time from which the wait counts. */
   #beganMs: number;
-  #pauseMs = PAUSE_MS_MIN;
+  readonly #backoff = new Backoff(PAUSE_MS_MIN, PAUSE_MS_MAX);
 
   constructor(options: ForwarderOptions, context: CallContext) {
     this.#options = options;
@@ -355,8 +356,7 @@ class LeaderSearch {
     const leftMs = Math.min(this.#beganMs + waitMsMax, this.#deadlineMs) - clock.monotonicMs();
     if (this.#signal.aborted || leftMs <= 0) return false;
     // The pause also ends without a change, because the cluster view does not show when a new leader becomes ready.
-    await awaitView(this.#options, Math.min(this.#pauseMs, leftMs), this.#signal, () => true);
-    this.#pauseMs = Math.min(this.#pauseMs * 2, PAUSE_MS_MAX);
+    await awaitView(this.#options, Math.min(this.#backoff.next(), leftMs), this.#signal, () => true);
     return !this.#signal.aborted;
   }
 }

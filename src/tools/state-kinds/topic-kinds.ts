@@ -134,7 +134,7 @@ export const cluster: StateKind = {
     "and the claim on the object store",
   storedIn: {
     fields: [
-      ...["version", "clusterId", "featureLevel", "nextReplicaId", "nextReplicaSetId"],
+      ...["version", "clusterId", "featureLevel", "compatibility", "nextReplicaId", "nextReplicaSetId"],
       ...["brokers", "retired", "voters", "removed", "formerFounders"],
       ...["moveBytesPerSecond", "balance", "rebuilds", "store"],
     ],

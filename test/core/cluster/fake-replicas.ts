@@ -2,6 +2,7 @@
  * The fake replica sets of `fake-cluster.ts`: one shared log for each set, and the replicas and replica managers that
  * use it.
  */
+
 import assert from "node:assert/strict";
 import { QuireError } from "../../../src/base/errors.js";
 import {
@@ -14,6 +15,7 @@ import {
   type Term,
 } from "../../../src/base/ids.js";
 import { checkQuorum } from "../../../src/base/topics/quorum-settings.js";
+import { Leadership } from "../../../src/core/replica/leadership.js";
 import type {
   Committed,
   Configuration,
@@ -140,6 +142,16 @@ export class FakeReplica implements Replica {
     this.#broker = broker;
     this.#set = set;
     this.replicaId = replicaId;
+  }
+
+  #leadership: Leadership | undefined;
+
+  get leadership(): Leadership {
+    const known = this.#leadership;
+    if (known?.isPresent) return known;
+    this.#leadership = new Leadership(this);
+    known?.close();
+    return this.#leadership;
   }
 
   noteReader(): void {}

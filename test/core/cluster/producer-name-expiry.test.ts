@@ -9,7 +9,8 @@ import { ProducerNameExpiry } from "../../../src/core/cluster/producer-name-expi
 import { ProducerUses } from "../../../src/core/cluster/producer-uses.js";
 import type { ProducerInfo } from "../../../src/core/cluster/view.js";
 import { FakeClock } from "../../support/fake-clock.js";
-import { founding, term } from "./examples.js";
+import { leadershipOf } from "../../support/fake-leadership.js";
+import { founding } from "./examples.js";
 
 const CHECK_MS = 1_000;
 const EXPIRE_MS = 32 * CHECK_MS;
@@ -20,7 +21,7 @@ class Fixture {
   readonly clock = new FakeClock();
   readonly state: MetadataState;
   readonly uses = new ProducerUses(() => this.state.sections.producers);
-  readonly replica = { role: "leader" as "leader" | "follower", serving: true, term: term(1) };
+  readonly replica = { role: "leader" as "leader" | "follower", serving: true, leadership: leadershipOf() };
   readonly commands: string[] = [];
   isReachable = true;
   isTimeKnown = true;
@@ -122,7 +123,7 @@ test("only the controller forgets names, and a new one first waits for the repor
   await cluster.pass(EXPIRE_MS);
   cluster.replica.role = "follower";
   await cluster.pass(EXPIRE_MS);
-  Object.assign(cluster.replica, { role: "leader", term: term(3) });
+  Object.assign(cluster.replica, { role: "leader", leadership: leadershipOf() });
   await cluster.pass(10 * CHECK_MS);
   assert.deepEqual(cluster.names, ["idle"]);
   await cluster.pass(3 * CHECK_MS);

@@ -93,9 +93,9 @@ export const brokerMutants: readonly Mutant[] = [
   leftTo(
     "test/core/broker/merge/batch-merger.test.ts",
     mutant("waiting batches are proposed in a later term", [
-      "core/broker/merge/batch-merger.js",
-      "this.#replica.term !== this.term",
-      "false",
+      "core/replica/leadership.js",
+      "this.isLed || role",
+      "true || role",
     ]),
   ),
   mutant("a snapshot does not contain the producers", [

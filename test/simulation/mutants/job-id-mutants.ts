@@ -37,7 +37,7 @@ export const jobIdMutants: readonly Mutant[] = [
   mutant("transactions wait for each other's job ids", [IDS, "own.producerId > other.producerId", "false"]),
   mutant("a job of a flow is skipped", [INTAKE, "this.#checkFlows(batch, jobs);", ""]),
   mutant("a promoted job overtakes its key after a failover", [
-    "core/broker/queues/dispatch/job-lanes.js",
+    "core/broker/queues/dispatch/job-waitlists.js",
     " && key === 0 ?",
     " ?",
   ]),

@@ -6,7 +6,7 @@ const STATE = "core/broker/queues/state/queue-state.js";
 const STEPS = "core/broker/queues/state/group-steps.js";
 const DISPATCHER = "core/broker/queues/dispatch/dispatcher.js";
 const DRAFTER = "core/broker/queues/dispatch/job-drafter.js";
-const RESTORE = "core/broker/queues/dispatch/restore-lanes.js";
+const RESTORE = "core/broker/queues/dispatch/restore-waitlists.js";
 const LEASES = "core/broker/queues/dispatch/group-leases.js";
 const WATCH = "core/broker/queues/dispatch/lease-watch.js";
 const FINDER = "core/broker/queues/dispatch/job-finder.js";
@@ -172,10 +172,14 @@ const inOrder: readonly Mutant[] = [
   mutant("a new leader forgets the keys of running jobs", [RESTORE, "jobs.keys?.forEach(", "[].forEach("]),
   mutant("a new leader forgets the keys of jobs that wait for a retry", [
     RESTORE,
-    "lanes.keys.hold(job.key, offset);",
+    "waitlists.keys.hold(job.key, offset);",
     ";",
   ]),
-  mutant("a new leader forgets the keys that dead letters hold", [RESTORE, "lanes.keys.hold(heldKey, offset);", ";"]),
+  mutant("a new leader forgets the keys that dead letters hold", [
+    RESTORE,
+    "waitlists.keys.hold(heldKey, offset);",
+    ";",
+  ]),
   mutant("a job whose key is not read yet passes the holders of its hash", [
     "core/broker/queues/dispatch/key-order.js",
     "isHeld(bucket) && (fingerprint === UNKNOWN || hasUnknownHolder(bucket))",
@@ -283,7 +287,7 @@ const inLimits: readonly Mutant[] = [
   leftTo(
     LIMIT_SCENARIOS,
     mutant("blocked jobs fill a small look-ahead", [
-      "core/broker/queues/dispatch/job-lanes.js",
+      "core/broker/queues/dispatch/job-waitlists.js",
       "JOBS_MAX - this.slots.size",
       "1_000 - this.slots.size",
     ]),
@@ -291,7 +295,7 @@ const inLimits: readonly Mutant[] = [
   leftTo(
     "test/core/broker/queues/dispatch/job-lanes.slow.test.ts",
     mutant("the look-ahead has no bound", [
-      "core/broker/queues/dispatch/job-lanes.js",
+      "core/broker/queues/dispatch/job-waitlists.js",
       "KEYS_MAX - this.keys.size",
       "KEYS_MAX",
     ]),
@@ -299,7 +303,7 @@ const inLimits: readonly Mutant[] = [
   leftTo(
     LIMIT_SCENARIOS,
     mutant("a noisy tenant is served in its turn", [
-      "core/broker/queues/dispatch/fair-lane.js",
+      "core/broker/queues/dispatch/fair-waitlist.js",
       "if (this.#recent.isNoisy(tenant))",
       "if (false)",
     ]),
@@ -348,7 +352,7 @@ const inFilters: readonly Mutant[] = [
   ),
   leftTo(
     FILTER_SCENARIOS,
-    mutant("a new filter spares the jobs in the lanes", [
+    mutant("a new filter spares the jobs in the waitlists", [
       DISPATCHER,
       "if (this.filter.update())",
       "if (this.filter.update() && false)",

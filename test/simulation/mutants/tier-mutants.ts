@@ -3,7 +3,7 @@ import { leftTo, type Mutant, mutantsOf } from "./mutant.js";
 const mutant = mutantsOf("tiers");
 
 const APPLIED = "core/replica/applied-state.js";
-const ROUNDS = "core/broker/tiers/upload/rounds.js";
+const ROUNDS = "core/broker/tiers/upload/uploads.js";
 const WRITER = "core/broker/tiers/upload/term-writer.js";
 const ORPHANS = "core/broker/tiers/upload/collect-orphans.js";
 const REPLICA = "core/broker/tiers/upload/tiered-replica.js";

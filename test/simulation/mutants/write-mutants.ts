@@ -102,7 +102,7 @@ export const writeMutants: readonly Mutant[] = [
   inUnit("queued records ignore the failure of their chain", QUEUE, "part.link?.isRefused() === true", "false"),
   inUnit(
     "a write overtakes one that waits",
-    "server/routing/streams/write/write-lines.js",
+    "server/routing/streams/write/write-waitlists.js",
     "line === undefined ? admit() : line.end.then(admit)",
     "admit()",
   ),

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { limits } from "../../../src/base/limits.js";
-import { Rounds } from "../../../src/core/broker/merge/rounds.js";
+import { PacedRounds } from "../../../src/core/broker/merge/paced-rounds.js";
 import { PeerLink } from "../../../src/core/links/peer-link.js";
 import { Journal } from "../../../src/core/storage/journal/journal.js";
 import { offerKafkaBatch } from "../../../src/protocols/kafka/listener/records/offer-kafka-batch.js";
@@ -64,7 +64,7 @@ test("the record of a schedule does not overtake waiting batches with earlier ap
   Scenario.run(
     async (scenario, { topic }) => {
       await topic.send(0);
-      t.mock.method(Rounds.prototype, "join", () => {});
+      t.mock.method(PacedRounds.prototype, "join", () => {});
       const waiting = topic.send(1);
       await scenario.sleep(100);
       await topic.schedule("tick", 2, { everyMs: SECOND_MS });

@@ -129,7 +129,10 @@ test("each problem of the cluster is a finding of its own, also among many of on
   const summaries = [0, 1, 2, 3, 4].map((at) => `q${at} has no worker`);
   const problems = summaries.map((summary) => ({ kind: "QUEUE_NO_WORKER", severity: "warning", summary, remedy: "R" }));
   const cluster = { brokers: [], incomplete: [], controllerNodeId: 1, partitions: 0, leaderlessPartitions: 0 };
-  const quire = { status: async () => ({ ...cluster, brokenLinks: [], problems }) };
+  const quire = {
+    status: async () => ({ ...cluster, brokenLinks: [], problems }),
+    admin: { compatibility: () => Promise.reject(new Error("an older broker")) },
+  };
   const { findings } = await clusterReport(quire as unknown as Quire, { peers: [] });
   assert.deepEqual(
     findings.slice(1).map(({ summary }) => summary),

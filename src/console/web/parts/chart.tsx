@@ -6,7 +6,7 @@ import { isDark, zone } from "../shell/preferences.js";
 import { chartOptions } from "./chart-options.js";
 
 /** A line of a chart. The first one is solid, the second dashed. */
-export interface Line {
+export interface Curve {
   readonly name: string;
   readonly values: readonly (number | null | undefined)[];
 }
@@ -16,7 +16,7 @@ export interface ChartProps {
   readonly title: string;
   /** Times in milliseconds since 1970, in ascending order. */
   readonly times: readonly number[];
-  readonly lines: readonly Line[];
+  readonly lines: readonly Curve[];
   readonly format: (value: number | null | undefined) => string;
   readonly height?: number;
   /** The upper end of the axis is at least this value, so that noise near zero stays small. */
@@ -27,12 +27,12 @@ export interface ChartProps {
 
 const HEIGHT = 200;
 
-const toData = (times: readonly number[], lines: readonly Line[]): uPlot.AlignedData => [
+const toData = (times: readonly number[], lines: readonly Curve[]): uPlot.AlignedData => [
   times.map((time) => time / 1000),
   ...lines.map(({ values }) => values.map((value) => value ?? null)),
 ];
 
-const lastKnown = (values: Line["values"]): number | undefined =>
+const lastKnown = (values: Curve["values"]): number | undefined =>
   values.findLast((value): value is number => typeof value === "number");
 
 function summary({ title, lines, format }: ChartProps): string {

@@ -7,6 +7,7 @@ import { runSliced, type Sliced } from "../../../base/scheduler/sliced.js";
 import { compactionOf, hasRetention, tombstoneRetentionOf } from "../../../base/topics/cleanup.js";
 import { servedBytesMaxOf } from "../../../base/topics/size-limits.js";
 import type { ClusterView, TopicPartition, TopicSettings } from "../../cluster/view.js";
+import { type Leadership } from "../../replica/leadership.js";
 import type { Replica } from "../../replica/replica-ports.js";
 import type { RecordCodec } from "../formats/record-codec.js";
 import { DueReplicas, type DueReplicasOptions } from "../partition/due-replicas.js";
@@ -59,7 +60,7 @@ export interface CompactorOptions extends DueReplicasOptions {
 
 interface Due {
   readonly replica: Replica;
-  readonly term: number;
+  readonly leadership: Leadership;
   readonly partition: PartitionState;
   readonly at: TopicPartition;
   readonly settings: TopicSettings;
@@ -128,7 +129,7 @@ export class Compactor {
 
   #dueOf(replica: Replica): Due | undefined {
     const { view, relatives, clock, time, checkMs } = this.#options;
-    const { machine: partition, term } = replica;
+    const { machine: partition } = replica;
     const found = replica.serving && !this.#isStopped ? view.partitionOf(replica.replicaSetId) : undefined;
     const compaction = found?.topic.isReadOnly ? undefined : found && compactionOf(found.topic.settings);
     if (found === undefined || compaction === undefined || !(partition instanceof PartitionState)) return undefined;
@@ -155,7 +156,14 @@ export class Compactor {
       descendants: relatives?.descendants(replica) ?? [],
     });
     return (
-      plan && { replica, term, partition, at: { topic: name, partition: found.partition.partition }, settings, plan }
+      plan && {
+        replica,
+        leadership: replica.leadership,
+        partition,
+        at: { topic: name, partition: found.partition.partition },
+        settings,
+        plan,
+      }
     );
   }
 
@@ -239,9 +247,8 @@ export class Compactor {
     );
   }
 
-  #obstacle({ replica, term, settings }: Due): string | undefined {
-    if (this.#isStopped || !replica.serving || replica.term !== term)
-      return "this broker no longer leads the partition";
+  #obstacle({ replica, leadership, settings }: Due): string | undefined {
+    if (this.#isStopped || !leadership.isLed) return "this broker no longer leads the partition";
     const present = this.#options.view.partitionOf(replica.replicaSetId)?.topic.settings;
     const isSame = JSON.stringify(present && compactionOf(present)) === JSON.stringify(compactionOf(settings));
     return isSame ? undefined : "the settings of the topic have changed";

@@ -19,7 +19,7 @@ export function proposeInRow(
   entries: readonly Proposal[],
   done: (failure: Error | undefined, isPartial: boolean) => void,
 ): void {
-  const { term } = replica;
+  const { leadership } = replica;
   /** The entries without an outcome, and one more until the last slice. */
   let open = 1;
   let placedCount = 0;
@@ -39,7 +39,7 @@ export function proposeInRow(
     close();
   };
   const proposeSlice = (endOffset: number): void => {
-    if (replica.term !== term || replica.log.endOffset !== endOffset)
+    if (!leadership.isLed || replica.log.endOffset !== endOffset)
       failure ??= new QuireError("CONFLICT", "another write or an election came in between");
     const end = Math.min(entries.length, placedCount + SLICE_ENTRIES);
     for (let at = placedCount; at < end && failure === undefined; at++) {

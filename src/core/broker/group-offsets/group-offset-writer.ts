@@ -1,9 +1,11 @@
+import { sumOf } from "../../../base/algorithms/sum-of.js";
 import { assert } from "../../../base/assert.js";
 import { QuireError } from "../../../base/errors.js";
 import type { Term } from "../../../base/ids.js";
-import { KIB, limits } from "../../../base/limits.js";
-import { type Committed, EntryKind } from "../../replica/replica-ports.js";
+import { limits } from "../../../base/limits.js";
+import { EntryKind } from "../../replica/replica-ports.js";
 import type { LedPartition, ModuleLeadership, ModuleServices } from "../partition/partition-module.js";
+import { StepWriter } from "../partition/step-writer.js";
 import { storedTimeOf } from "../tiers/state/stored-time.js";
 import { BatchTimes } from "./batch-times.js";
 import { type GroupOffsetDecision, GroupOffsetTable } from "./group-offset-table.js";
@@ -16,15 +18,12 @@ export interface WrittenGroupOffset extends GroupOffsetDecision {
   readonly term: Term;
 }
 
-/** The changes of one `write` call, and the callback for their outcome. */
-interface Waiting {
-  readonly changes: readonly GroupOffsetChange[];
-  readonly settled: (outcome: WrittenGroupOffset | Error) => void;
-}
+/** The changes of one `write` call. They stay in one entry, even if they exceed its limits. */
+type Changes = readonly GroupOffsetChange[];
 
-/** The limits of one entry. The changes of one `write` call always stay together, even if they exceed a limit. */
 const ENTRY_CHANGES_MAX = 1_000;
-const ENTRY_BYTES_MAX = 64 * KIB;
+/** A change counts with at least this size, which also limits the number of changes in an entry. */
+const CHANGE_BYTES_MIN = 64;
 /** The maximum number of changes that wait while an entry is being committed. Further changes are refused. */
 const WAITING_CHANGES_MAX = 10_000;
 
@@ -39,9 +38,8 @@ export class GroupOffsetWriter implements ModuleLeadership {
   readonly #partition: LedPartition;
   readonly #services: ModuleServices;
   readonly #rates = new Map<string, RisingRate>();
-  #waiting: Waiting[] = [];
+  readonly #writer: StepWriter<Changes, WrittenGroupOffset>;
   #waitingChanges = 0;
-  #proposed: readonly Waiting[] = [];
   #isForgetting = false;
 
   constructor(partition: LedPartition, services: ModuleServices) {
@@ -51,6 +49,15 @@ export class GroupOffsetWriter implements ModuleLeadership {
     this.times = new BatchTimes(partition.replica.log, partition.states, (offset) =>
       storedTimeOf(partition.replica, offset),
     );
+    this.#writer = new StepWriter(partition.leadership, services.clock, {
+      kind: EntryKind.groupOffsets,
+      encode: (together) => this.#encode(together.flat()),
+      results: (together, { term }) => this.#applied(together, term),
+      sizeOf: (changes) => sumOf(changes, (change) => Math.max(CHANGE_BYTES_MIN, groupOffsetChangeBytes(change))),
+      entrySize: ENTRY_CHANGES_MAX * CHANGE_BYTES_MIN,
+      isOneAtATime: true,
+      schedule: (propose) => propose(),
+    });
   }
 
   /**
@@ -60,15 +67,17 @@ export class GroupOffsetWriter implements ModuleLeadership {
    *
    * @throws QuireError QUOTA_EXCEEDED, THROTTLED; nothing was written
    */
-  write(changes: readonly GroupOffsetChange[], settled: (outcome: WrittenGroupOffset | Error) => void): () => boolean {
+  write(changes: Changes, settled: (outcome: WrittenGroupOffset | Error) => void): () => boolean {
     const [{ group }] = changes as [GroupOffsetChange];
     this.checkRoom(group);
     if (this.#waitingChanges + changes.length > WAITING_CHANGES_MAX) throw this.#tooMany();
-    const waiting: Waiting = { changes, settled };
-    this.#waiting.push(waiting);
     this.#waitingChanges += changes.length;
-    this.#pump();
-    return () => this.#withdraw(waiting);
+    this.#writer.add(changes, settled);
+    return () => {
+      const isWithdrawn = this.#writer.withdraw(changes);
+      if (isWithdrawn) this.#waitingChanges -= changes.length;
+      return isWithdrawn;
+    };
   }
 
   /** Removes the offsets of deleted groups from the partition's state, with one entry at a time. */
@@ -97,56 +106,22 @@ export class GroupOffsetWriter implements ModuleLeadership {
     );
   }
 
-  #pump(): void {
-    while (this.#proposed.length === 0 && this.#waiting.length > 0) this.#propose(this.#takeNext());
+  #encode(changes: Changes): Buffer {
+    this.#waitingChanges -= changes.length;
+    return encodeGroupOffsetsEntry({ nowMs: this.#services.time.now().latestMs, changes });
   }
 
-  #takeNext(): readonly Waiting[] {
-    let count = 0;
-    let changes = 0;
-    let bytes = 0;
-    for (const waiting of this.#waiting) {
-      changes += waiting.changes.length;
-      bytes += waiting.changes.reduce((sum, change) => sum + groupOffsetChangeBytes(change), 0);
-      if (count > 0 && (changes > ENTRY_CHANGES_MAX || bytes > ENTRY_BYTES_MAX)) break;
-      count += 1;
-    }
-    const next = this.#waiting.slice(0, count);
-    this.#waiting = this.#waiting.slice(count);
-    for (const waiting of next) this.#waitingChanges -= waiting.changes.length;
-    return next;
-  }
-
-  #propose(together: readonly Waiting[]): void {
-    this.#proposed = together;
-    const body = encodeGroupOffsetsEntry({
-      nowMs: this.#services.time.now().latestMs,
-      changes: together.flatMap(({ changes }) => changes),
-    });
-    this.#partition.replica.propose({ kind: EntryKind.groupOffsets, body }, (outcome) => {
-      this.#proposed = [];
-      if (outcome instanceof Error) for (const { settled } of together) settled(outcome);
-      else this.#applied(together, outcome);
-      this.#pump();
-    });
-  }
-
-  /**
-   * Updates the commit rates, and reports the effects of an entry to the callers of `write`. Must run directly after
-   * the entry was applied, because the next entry replaces `table.decisions`.
-   */
-  #applied(together: readonly Waiting[], { term }: Committed): void {
+  /** Updates the commit rates, and returns the effect of the last change of each `write` call. */
+  #applied(together: readonly Changes[], term: Term): WrittenGroupOffset[] {
     const { decisions } = this.table;
+    const count = sumOf(together, (changes) => changes.length);
+    assert(decisions.length === count, "the outcome of an entry arrives before the next entry is applied");
     let last = -1;
-    for (const { changes } of together) last += changes.length;
-    assert(decisions.length === last + 1, "the outcome of an entry arrives before the next entry is applied");
-    last = -1;
-    for (const { changes, settled } of together) {
+    return together.map((changes) => {
       last += changes.length;
-      const decision = decisions[last] as GroupOffsetDecision;
       for (const { group } of changes) this.updateRate(group);
-      settled({ ...decision, term });
-    }
+      return { ...(decisions[last] as GroupOffsetDecision), term };
+    });
   }
 
   /** Must be called when the offset of a group may have moved. */
@@ -159,14 +134,6 @@ export class GroupOffsetWriter implements ModuleLeadership {
     else rate.update(offset, nowMs);
   }
 
-  #withdraw(waiting: Waiting): boolean {
-    const at = this.#waiting.indexOf(waiting);
-    if (at < 0) return false;
-    this.#waiting.splice(at, 1);
-    this.#waitingChanges -= waiting.changes.length;
-    return true;
-  }
-
   /**
    * Refuses a new group if the partition has the maximum number of groups. Groups whose first change is not applied yet
    * count too.
@@ -176,7 +143,7 @@ export class GroupOffsetWriter implements ModuleLeadership {
   checkRoom(group: string): void {
     if (this.table.get(group) !== undefined) return;
     const newcomers = new Set<string>();
-    for (const { changes } of [...this.#proposed, ...this.#waiting])
+    for (const changes of this.#writer.unapplied)
       for (const change of changes) if (this.table.get(change.group) === undefined) newcomers.add(change.group);
     newcomers.delete(group);
     const limit = limits.groupsPerPartition;

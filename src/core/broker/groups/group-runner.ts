@@ -1,6 +1,7 @@
 import { type QuireError, toQuireError } from "../../../base/errors.js";
 import type { NodeId, ReplicaSetId } from "../../../base/ids.js";
 import type { Clock, ClusterTime, Counter, Logger } from "../../../base/ports.js";
+import { Backoff } from "../../../base/retry.js";
 import type { Lane } from "../../../base/scheduler/scheduler.js";
 import { runSliced } from "../../../base/scheduler/sliced.js";
 import { delay } from "../../../base/waiting.js";
@@ -74,7 +75,7 @@ export class GroupRunner {
   #isEnding = false;
   /** Whether a change was refused for lack of room, and none has succeeded since. */
   #wasTooLarge = false;
-  #retryMs = RETRY_MS_MIN;
+  readonly #backoff = new Backoff(RETRY_MS_MIN, RETRY_MS_MAX);
   #wake: (() => void) | undefined;
 
   constructor(name: string, parts: RunnerParts) {
@@ -338,7 +339,7 @@ export class GroupRunner {
     if (this.#closed) return;
     this.#members.removed(left);
     this.#wasTooLarge = false;
-    this.#retryMs = RETRY_MS_MIN;
+    this.#backoff.reset();
     this.#adopt(group);
   }
 
@@ -357,9 +358,8 @@ export class GroupRunner {
     if (error.reason !== "CONFLICT" || (group?.version ?? 0) <= (this.#group?.version ?? 0)) {
       await new Promise<void>((resolve) => {
         this.#wake = resolve;
-        clock.after(this.#retryMs, resolve);
+        clock.after(this.#backoff.next(), resolve);
       });
-      this.#retryMs = Math.min(this.#retryMs * 2, RETRY_MS_MAX);
     }
     if (this.#closed) return;
     const now = groups.group(this.name);

@@ -1,6 +1,7 @@
 import { QuireError } from "../../../base/errors.js";
 import { EntryKind } from "../../../base/records/entry-kind.js";
 import type { ClusterView, TopicPartition } from "../../cluster/view.js";
+import { type Leadership } from "../../replica/leadership.js";
 import type { BatchMerger, BatchMergers } from "../merge/batch-merger.js";
 import { type ConfirmOptions, confirm } from "../partition/confirm-read.js";
 import type { ModuleLeaderships } from "../partition/module-leaderships.js";
@@ -37,11 +38,11 @@ export class FenceWriter implements ModuleLeadership {
   declare readonly tick?: never;
   /** The fence that is proposed and not applied yet. */
   proposed: { readonly partitions: number; readonly outcome: Promise<unknown> } | undefined;
-  readonly #replica: LedPartition["replica"];
+  readonly #leadership: Leadership;
   readonly #clusterId: string;
 
-  constructor({ replica }: LedPartition, { view }: ModuleServices) {
-    this.#replica = replica;
+  constructor({ leadership }: LedPartition, { view }: ModuleServices) {
+    this.#leadership = leadership;
     this.#clusterId = view.clusterId;
   }
 
@@ -55,7 +56,7 @@ export class FenceWriter implements ModuleLeadership {
     // Admitted batches may have moved keys, and must precede the fence.
     merger.flush();
     const body = encodeFence({ partitions, clusterId: this.#clusterId });
-    this.#replica.propose({ kind: EntryKind.fence, body }, (outcome) => {
+    this.#leadership.propose({ kind: EntryKind.fence, body }, (outcome) => {
       this.proposed = undefined;
       resolve(outcome);
     });

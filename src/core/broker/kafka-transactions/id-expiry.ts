@@ -1,6 +1,6 @@
 import { EntryKind } from "../../../base/records/entry-kind.js";
+import { encodeSteps } from "../formats/steps-codec.js";
 import type { LedPartition, ModuleLeadership, ModuleServices } from "../partition/partition-module.js";
-import { encodeSteps } from "../transactions/steps-codec.js";
 import type { IdStep } from "./id-steps.js";
 import { TransactionalIds } from "./transactional-ids.js";
 
@@ -15,12 +15,12 @@ export class IdExpiry implements ModuleLeadership {
   }
 
   tick(): void {
-    const { states, replica } = this.#partition;
+    const { states, leadership } = this.#partition;
     const beforeMs = this.#services.time.now().earliestMs - this.#services.settings.producers.expireMs;
     const ids = [...states.stateOf(TransactionalIds).all.values()];
     if (!ids.some(({ usedMs, transaction }) => usedMs < beforeMs && transaction === undefined)) return;
     const step: IdStep = { kind: "expire", beforeMs };
     // After a failure, the next tick proposes the step again.
-    replica.propose({ kind: EntryKind.transactionalIds, body: encodeSteps([JSON.stringify(step)]) }, () => {});
+    leadership.propose({ kind: EntryKind.transactionalIds, body: encodeSteps([JSON.stringify(step)]) }, () => {});
   }
 }

@@ -4,9 +4,10 @@ import { features, supports } from "../../../base/feature-level.js";
 import { EntryKind } from "../../../base/records/entry-kind.js";
 import { type TransactionId, transactionName } from "../../../base/transaction-id.js";
 import type { TopicPartition } from "../../cluster/view.js";
+import { type Leadership } from "../../replica/leadership.js";
 import type { Replica } from "../../replica/replica-ports.js";
 import { confirm } from "../partition/confirm-read.js";
-import { CombiningWriter } from "../transactions/combining-writer.js";
+import { RequestedSteps } from "../partition/requested-steps.js";
 import type { CommitPause } from "../transactions/coordinator/commit-pause.js";
 import { isForeign } from "../transactions/coordinator/coordinator-state.js";
 import { refusalOf } from "../transactions/coordinator/decision-errors.js";
@@ -30,7 +31,7 @@ export interface CoordinatorHost {
   readonly replica: Replica;
   readonly state: TransactionalIds;
   readonly pause: CommitPause;
-  isLed(): boolean;
+  readonly leadership: Leadership;
   /**
    * Repeats the markers of a decided transaction while this leader leads. Calls `done` when all participants have
    * written theirs.
@@ -48,7 +49,7 @@ export class KafkaCoordinator {
   readonly #host: CoordinatorHost;
   readonly #state: TransactionalIds;
   readonly #services: TransactionServices;
-  readonly #writer: CombiningWriter<IdStep, IdResult>;
+  readonly #writer: RequestedSteps<IdStep, IdResult>;
   readonly #deliveries = new WeakMap<KafkaTransaction, Delivery>();
   /** The transactions for which a step of the tick is under way. */
   readonly #tended = new WeakSet<KafkaTransaction>();
@@ -59,8 +60,8 @@ export class KafkaCoordinator {
     this.#host = host;
     this.#state = host.state;
     this.#services = services;
-    this.#writer = new CombiningWriter(
-      { at: host.at, replica: host.replica, kind: EntryKind.transactionalIds, state: host.state },
+    this.#writer = new RequestedSteps(
+      { at: host.at, leadership: host.leadership, kind: EntryKind.transactionalIds, state: host.state },
       services,
     );
     this.deliverAll();
@@ -229,7 +230,7 @@ export class KafkaCoordinator {
   }
 
   #schedule(): void {
-    if (this.#isTicking || !this.#host.isLed()) return;
+    if (this.#isTicking || !this.#host.leadership.isLed) return;
     if (this.#writing === 0 && this.#state.active.size === 0) return;
     this.#isTicking = true;
     this.#services.deadlines.add({ expire: () => this.#tick() }, TICK_MS);
@@ -237,7 +238,7 @@ export class KafkaCoordinator {
 
   #tick(): void {
     this.#isTicking = false;
-    if (!this.#host.isLed()) return;
+    if (!this.#host.leadership.isLed) return;
     const { earliestMs } = this.#services.time.now();
     for (const id of this.#state.active.values()) void this.#tend(id, earliestMs);
     this.#schedule();

@@ -3,8 +3,8 @@ import { unreachable } from "../../../base/assert.js";
 import { limits, transactionLimits } from "../../../base/limits.js";
 import type { Frame } from "../../../base/records/frame.js";
 import type { TransactionId } from "../../../base/transaction-id.js";
+import { decodeSteps } from "../formats/steps-codec.js";
 import type { ModuleState } from "../partition/partition-module.js";
-import { decodeSteps } from "../transactions/steps-codec.js";
 import type { IdResult, IdStep, KafkaInstance, KafkaProducer } from "./id-steps.js";
 
 /** The highest of Kafka's epochs that a client gets. Clients treat the next one as an overflow. */

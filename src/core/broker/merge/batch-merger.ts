@@ -1,15 +1,15 @@
-import { QuireError } from "../../../base/errors.js";
 import { type Offset, offset, type Term } from "../../../base/ids.js";
 import type { Clock } from "../../../base/ports.js";
 import { AppendPlace } from "../../../base/scheduler/append-place.js";
+import { type Rounds } from "../../../base/scheduler/rounds.js";
 import type { ClientLane } from "../../../base/scheduler/scheduler.js";
 import type { TopicSettings } from "../../cluster/view.js";
+import { type Leadership } from "../../replica/leadership.js";
 import type { Committed, Placed, Replica } from "../../replica/replica-ports.js";
 import type { RecordCodec } from "../formats/record-codec.js";
-import type { Deadlines } from "../partition/deadlines.js";
 import { Congestion } from "./congestion.js";
+import { PacedRounds, type RoundMember } from "./paced-rounds.js";
 import type { Part } from "./part.js";
-import { type RoundMember, Rounds } from "./rounds.js";
 import { type WaitingBatch, WaitingParts } from "./waiting-parts.js";
 
 /** An admitted batch. Its callbacks are those of `Replica.propose`, with the offset of the batch's own first record. */
@@ -31,7 +31,7 @@ interface EntryProgress {
   endRound: (() => void) | undefined;
 }
 
-type RoundsByFlush = Readonly<Record<TopicSettings["flush"], Rounds>>;
+type RoundsByFlush = Readonly<Record<TopicSettings["flush"], PacedRounds>>;
 
 /**
  * Proposes the batches of one partition during one term, in the order of their admission. Small batches wait for the
@@ -39,13 +39,12 @@ type RoundsByFlush = Readonly<Record<TopicSettings["flush"], Rounds>>;
  * earlier one was refused without its producer having been told, which keeps runs and sequences in order.
  */
 export class BatchMerger implements RoundMember {
-  readonly term: Term;
-  readonly #replica: Replica;
+  readonly leadership: Leadership;
   readonly #records: RecordCodec;
   #waiting: WaitingParts<AdmittedBatch>;
   #newest: EntryProgress = { stage: "done", hasOutcome: true, failure: undefined, endRound: undefined };
   /** The rounds for which the batches wait; undefined if none waits. */
-  #rounds: Rounds | undefined;
+  #rounds: PacedRounds | undefined;
   /** Whether the waiting batches have passed the window of appends. */
   #mayJoin = false;
   /** Whether congestion may delay the waiting batches. See README.md. */
@@ -58,12 +57,11 @@ export class BatchMerger implements RoundMember {
   /** The number of batches in entries without an outcome. */
   #proposedBatches = 0;
 
-  constructor(replica: Replica, records: RecordCodec, clock: Pick<Clock, "monotonicMs">) {
+  constructor(leadership: Leadership, records: RecordCodec, clock: Pick<Clock, "monotonicMs">) {
     this.#clock = clock;
     this.#records = records;
     this.#waiting = new WaitingParts(records);
-    this.#replica = replica;
-    this.term = replica.term;
+    this.leadership = leadership;
   }
 
   /**
@@ -83,7 +81,7 @@ export class BatchMerger implements RoundMember {
    * Adds the batch for which `makeWay` was called last. Without `rounds`, it is proposed at once. See `ProduceRequest`
    * for `lane`.
    */
-  add(admitted: AdmittedBatch, rounds: Rounds | undefined, lane: ClientLane | undefined): void {
+  add(admitted: AdmittedBatch, rounds: PacedRounds | undefined, lane: ClientLane | undefined): void {
     this.#waiting.push(admitted);
     if (rounds === undefined) {
       this.flush();
@@ -112,13 +110,16 @@ export class BatchMerger implements RoundMember {
     if (this.#mayJoin && !this.#isWriting()) this.#rounds?.join(this, this.#mayPause ? this.#congestion.pauseMs : 0);
   }
 
-  proposeInRound(written: () => void): boolean {
+  proposeInRound(rounds: Rounds<RoundMember>): void {
     // A batch that could not wait may have become an entry since this merger joined.
-    if (this.#isWriting() || !this.#mayJoin) return false;
+    if (this.#isWriting() || !this.#mayJoin) return;
     this.flush();
-    if (!this.#isWriting()) return false;
-    this.#newest.endRound = written;
-    return true;
+    if (this.#isWriting()) this.#newest.endRound = rounds.enter();
+  }
+
+  /** Refuses the waiting batches, before a later term can place any. */
+  close(): void {
+    this.flush();
   }
 
   #isWriting(): boolean {
@@ -163,11 +164,7 @@ export class BatchMerger implements RoundMember {
       forEachAt(parts, position, onDiskAt);
       this.#written(entry);
     };
-    // The sequences were checked against the log of this term, and another leader may have appended the same batches
-    // since.
-    if (this.#replica.term !== this.term)
-      settle(new QuireError("LEADER_UNKNOWN", "the partition has had an election; send the batch again"));
-    else this.#replica.propose(waiting.entry(), settle, { placed, onDisk });
+    this.leadership.propose(waiting.entry(), settle, { placed, onDisk });
     return entry.failure;
   }
 
@@ -182,23 +179,20 @@ export class BatchMerger implements RoundMember {
 export class BatchMergers {
   /** Topics with `flush: interval` have their own rounds, because they must not wait for a sync. */
   readonly rounds: RoundsByFlush;
-  readonly #mergers = new WeakMap<Replica, BatchMerger>();
   readonly #records: RecordCodec;
   readonly #clock: Clock;
 
-  constructor(records: RecordCodec, clock: Clock, deadlines: Deadlines) {
+  constructor(records: RecordCodec, clock: Clock) {
     this.#clock = clock;
     this.#records = records;
-    this.rounds = { batch: new Rounds(clock, deadlines), interval: new Rounds(clock, deadlines) };
+    this.rounds = { batch: new PacedRounds(clock), interval: new PacedRounds(clock) };
   }
 
-  of(replica: Replica): BatchMerger {
-    const known = this.#mergers.get(replica);
-    if (known?.term === replica.term) return known;
-    const merger = new BatchMerger(replica, this.#records, this.#clock);
-    this.#mergers.set(replica, merger);
-    known?.flush();
-    return merger;
+  of({ leadership }: Replica): BatchMerger {
+    return (
+      leadership.find(BatchMerger) ??
+      leadership.state(BatchMerger, () => new BatchMerger(leadership, this.#records, this.#clock))
+    );
   }
 }
 

@@ -1,5 +1,5 @@
 import { assert } from "../../../base/assert.js";
-import type { ReplicaSetId, Term } from "../../../base/ids.js";
+import type { ReplicaSetId } from "../../../base/ids.js";
 import type { Replica } from "../../replica/replica-ports.js";
 import type {
   LeadershipClass,
@@ -14,14 +14,10 @@ export interface ModuleLeadershipsOptions extends ModuleServices {
   readonly replicaOf: (id: ReplicaSetId) => Replica | undefined;
 }
 
-/**
- * Creates and keeps the `ModuleLeadership` objects of the partitions that this broker leads. A partition that uses no
- * module has none.
- */
+/** Starts the `ModuleLeadership` objects of the partitions that this broker leads. A module without state has none. */
 export class ModuleLeaderships {
   readonly #options: ModuleLeadershipsOptions;
   readonly #modules: readonly PartitionModule[];
-  readonly #led = new WeakMap<Replica, Led>();
 
   constructor(options: ModuleLeadershipsOptions, modules: readonly PartitionModule[]) {
     this.#options = options;
@@ -35,26 +31,20 @@ export class ModuleLeaderships {
    * Returns the leadership object of one module for the replica's current term, and creates it at first use. The
    * replica must belong to a partition and be serving.
    */
-  of<Leadership extends ModuleLeadership>(replica: Replica, leadershipClass: LeadershipClass<Leadership>): Leadership {
-    const led = this.#ledBy(replica);
-    for (const leadership of led.leaderships) if (leadership instanceof leadershipClass) return leadership;
-    const leadership = new leadershipClass(led, this.#options);
-    led.leaderships.push(leadership);
-    return leadership;
+  of<Led extends ModuleLeadership>(replica: Replica, leadershipClass: LeadershipClass<Led>): Led {
+    const { leadership } = replica;
+    return (
+      leadership.find(leadershipClass) ??
+      leadership.state(leadershipClass, () => new leadershipClass(this.#ledPartition(replica), this.#options))
+    );
   }
 
   /**
    * Like `of`, but returns undefined if this broker does not serve the partition, or if no leadership object of the
    * module was created in this term.
    */
-  ifUsed<Leadership extends ModuleLeadership>(
-    replica: Replica,
-    leadershipClass: LeadershipClass<Leadership>,
-  ): Leadership | undefined {
-    const led = this.#led.get(replica);
-    if (!replica.serving || led?.term !== replica.term) return undefined;
-    for (const leadership of led.leaderships) if (leadership instanceof leadershipClass) return leadership;
-    return undefined;
+  ifUsed<Led extends ModuleLeadership>(replica: Replica, leadershipClass: LeadershipClass<Led>): Led | undefined {
+    return replica.serving ? replica.leadership.find(leadershipClass) : undefined;
   }
 
   /**
@@ -66,9 +56,7 @@ export class ModuleLeaderships {
   }
 
   #leaderChanged(replica: Replica | undefined): void {
-    if (replica === undefined) return;
-    if (!replica.serving) this.#led.delete(replica);
-    else for (const module of this.#modules) this.#ifHasState(module, replica);
+    if (replica?.serving) for (const module of this.#modules) this.#ifHasState(module, replica);
   }
 
   #ifHasState(module: PartitionModule, replica: Replica): ModuleLeadership | undefined {
@@ -76,36 +64,13 @@ export class ModuleLeaderships {
     return leadershipClass !== undefined && hasStateOf(module, replica) ? this.of(replica, leadershipClass) : undefined;
   }
 
-  #ledBy(replica: Replica): Led {
-    const known = this.#led.get(replica);
-    if (known?.term === replica.term) return known;
-    const found = this.#options.view.partitionOf(replica.replicaSetId);
-    const led = new Led(
-      replica,
-      found === undefined ? `replica set ${replica.replicaSetId}` : `${found.topic.name}/${found.partition.partition}`,
-    );
-    this.#led.set(replica, led);
-    return led;
-  }
-}
-
-class Led implements LedPartition {
-  readonly name: string;
-  readonly replica: Replica;
-  readonly term: Term;
-  readonly states: PartitionState;
-  readonly leaderships: ModuleLeadership[] = [];
-
-  constructor(replica: Replica, name: string) {
-    assert(replica.machine instanceof PartitionState, "modules belong to partitions");
-    this.name = name;
-    this.replica = replica;
-    this.term = replica.term;
-    this.states = replica.machine;
-  }
-
-  get isLed(): boolean {
-    return this.replica.serving && this.replica.term === this.term;
+  #ledPartition(replica: Replica): LedPartition {
+    const { replicaSetId, leadership, machine } = replica;
+    assert(machine instanceof PartitionState, "modules belong to partitions");
+    const found = this.#options.view.partitionOf(replicaSetId);
+    const name =
+      found === undefined ? `replica set ${replicaSetId}` : `${found.topic.name}/${found.partition.partition}`;
+    return { name, leadership, replica, states: machine };
   }
 }
 

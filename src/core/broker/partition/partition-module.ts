@@ -10,6 +10,7 @@ import type { Frame } from "../../../base/records/frame.js";
 import type { Sliced } from "../../../base/scheduler/sliced.js";
 import type { GroupsView } from "../../cluster/group-info.js";
 import type { ClusterView } from "../../cluster/view.js";
+import { type LeaderState, type Leadership } from "../../replica/leadership.js";
 import type { Replica, StateMachine } from "../../replica/replica-ports.js";
 
 export interface PartitionModule {
@@ -30,7 +31,7 @@ export interface PartitionModule {
     readonly version: number;
   };
   readonly stateClass: StateClass<ModuleState>;
-  /** Absent if the module manages the partitions that this broker leads by itself. */
+  /** Absent if the module starts its state of a leadership by itself, with `Leadership.state`. */
   readonly leadershipClass?: LeadershipClass<ModuleLeadership>;
   /** Returns the time between two calls to `ModuleLeadership.tick`. If absent, `tick` is never called. */
   readonly tickMs?: (settings: PartitionSettings) => number;
@@ -85,23 +86,22 @@ export interface ModuleState {
  * The object is created when the leader begins to serve in its term, or at first use if the partition has no state of
  * the module. It is discarded when the term ends, but may receive outcomes of its proposals afterwards.
  */
-export interface ModuleLeadership {
+export interface ModuleLeadership extends LeaderState {
   /** Called every `PartitionModule.tickMs` milliseconds while the partition has state of this module. */
   tick?(): void;
 }
 
-export type LeadershipClass<Leadership extends ModuleLeadership> = new (
+export type LeadershipClass<Led extends ModuleLeadership> = new (
   partition: LedPartition,
   services: ModuleServices,
-) => Leadership;
+) => Led;
 
 /** A partition during one term in which this broker leads it. */
 export interface LedPartition {
   /** The name of the partition in error messages, for example `orders/3`. */
   readonly name: string;
-  /** False after the term has ended. A module must check this in its own timers. */
-  readonly isLed: boolean;
-  readonly replica: Pick<Replica, "propose" | "log" | "machine">;
+  readonly leadership: Leadership;
+  readonly replica: Pick<Replica, "log" | "machine">;
   readonly states: ModuleStates & Required<Pick<StateMachine, "firstBatchOffset">>;
 }
 

@@ -26,9 +26,11 @@ export class ServedPartitions {
     return this.#view.self;
   }
 
-  /** Makes all later calls to `leading` and `serving` throw `why`, and all later calls to `runs` return false. */
+  /** Closes the leaderships of all partitions. `leading` and `serving` then throw `why`, and `runs` returns false. */
   close(why: QuireError): void {
     this.#closed = why;
+    for (const { assignments } of this.#view.topics())
+      for (const { replicaSetId } of assignments) this.#replicaOf(replicaSetId)?.leadership.close(why);
   }
 
   /**

@@ -210,7 +210,7 @@ export class SequenceCheck implements ModuleLeadership {
 
   #propose(nowMs: number, forgotten: readonly number[]): void {
     for (const id of forgotten) this.#leaving.add(id);
-    this.#partition.replica.propose(
+    this.#partition.leadership.propose(
       { kind: EntryKind.producers, body: encodeProducersEntry({ nowMs, forgotten }) },
       () => {
         for (const id of forgotten) this.#leaving.delete(id);

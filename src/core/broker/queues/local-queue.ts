@@ -219,7 +219,7 @@ export class LocalQueue implements DispatcherOwner, DistributedGroup {
   #schedule(): void {
     if (this.#isScheduled) return;
     this.#isScheduled = true;
-    this.#services.scheduleRound(() => {
+    this.#services.scheduleDelivery(() => {
       this.#isScheduled = false;
       this.#round();
     });

@@ -13,6 +13,7 @@ import type { Sliced } from "../../../base/scheduler/sliced.js";
 import { isCompanionGroup } from "../../../base/topics/companion-topic.js";
 import type { QueueGroupInfo, QueuesView } from "../../cluster/queue-info.js";
 import type { TopicPartition, ViewChange } from "../../cluster/view.js";
+import { type Leadership } from "../../replica/leadership.js";
 import type { Replica } from "../../replica/replica-ports.js";
 import type { SegmentInfo } from "../../storage/log.js";
 import type { ProduceRequest } from "../data-plane-port.js";
@@ -35,7 +36,6 @@ import { type QueueOptions, type QueueServices, queueTime } from "./queue-servic
 import { queuesModule } from "./queues-module.js";
 import type { Allocation, Demand, HeldSchedule, Reservation } from "./queues-port.js";
 import { Pollers } from "./receipts/pollers.js";
-import { Rounds } from "./rounds.js";
 import { signatureOf, type TenantAnswer, type TenantReport } from "./tenants/permit-messages.js";
 import { TenantAllocator } from "./tenants/tenant-allocator.js";
 
@@ -55,6 +55,14 @@ const CACHE_BYTES = 32 * MIB;
 const EXCERPT_CACHE_BYTES = 16 * MIB;
 const TICK_MS = 1_000;
 
+/** The accounts that this broker keeps as the controller, by group. */
+class Allocators {
+  readonly ofGroups = new Map<number, LimitAllocator>();
+  readonly ofTenants = new Map<number, TenantAllocator>();
+}
+
+const allocatorsOf = (controller: Leadership): Allocators => controller.state(Allocators, () => new Allocators());
+
 /** The queue groups and schedules of the partitions that this broker leads. Other partitions cost nothing here. */
 export class LocalQueues implements QueuePartitionOwner {
   readonly pollers: Pollers;
@@ -66,9 +74,6 @@ export class LocalQueues implements QueuePartitionOwner {
   /** The led partitions that do not rest. */
   readonly #ticking = new Set<QueuePartition>();
   readonly #queues = new Map<number, LocalQueue>();
-  /** The allocators of this broker as the controller in one term, by group. */
-  #allocators = { term: 0, byGroup: new Map<number, LimitAllocator>() };
-  readonly #tenantAllocators = new Map<number, TenantAllocator>();
   readonly #background: Lane;
   /** The served partitions that wait for `reconcile`. After a failover there are thousands. */
   readonly #unreconciled = new Set<ReplicaSetId>();
@@ -76,6 +81,7 @@ export class LocalQueues implements QueuePartitionOwner {
   readonly #aheadOfMetadata = new Set<ReplicaSetId>();
   /** Set while all topics are visited. Has the topics that need no further visit. */
   #visited: Set<string> | undefined;
+  readonly #dueDeliveries: (() => void)[] = [];
   #ticksLeft = 0;
   #aliveBrokers: readonly NodeId[] = [];
   readonly #unwatch: () => void;
@@ -92,7 +98,7 @@ export class LocalQueues implements QueuePartitionOwner {
       cache: new BatchCache(CACHE_BYTES),
       excerptCache: new BatchCache(EXCERPT_CACHE_BYTES),
       background: this.#background,
-      scheduleRound: new Rounds(options.clock, options.scheduler.replication).add,
+      scheduleDelivery: this.#scheduleDelivery,
       nowMs: () => queueTime(options),
     };
     this.#unwatch = options.view.watch((change) => this.#viewChanged(change));
@@ -240,13 +246,13 @@ export class LocalQueues implements QueuePartitionOwner {
     return state.nextNeeded(0) < before ? writer.write({ kind: "purge", before }) : undefined;
   }
 
-  /** Divides the limits of a group. `term` is the term in which this broker is the controller. */
-  allocate(term: number, group: number, demands: readonly Demand[]): Allocation[] {
+  /** Divides the limits of a group. */
+  allocate(controller: Leadership, group: number, demands: readonly Demand[]): Allocation[] {
     const { view, clock } = this.#options;
     const { topic, settings } = this.queue(group).info;
-    if (this.#allocators.term !== term) this.#allocators = { term, byGroup: new Map() };
-    const allocator = this.#allocators.byGroup.get(group) ?? new LimitAllocator(clock.monotonicMs());
-    this.#allocators.byGroup.set(group, allocator);
+    const { ofGroups } = allocatorsOf(controller);
+    const allocator = ofGroups.get(group) ?? new LimitAllocator(clock.monotonicMs());
+    ofGroups.set(group, allocator);
     const { calendar } = clock;
     const allocations = allocator.allocate(
       settings,
@@ -263,16 +269,15 @@ export class LocalQueues implements QueuePartitionOwner {
   }
 
   /** Like `allocate`, for the limits of the group's tenants. */
-  allocatePermits(term: number, group: number, reports: readonly TenantReport[]): TenantAnswer[] {
+  allocatePermits(controller: Leadership, group: number, reports: readonly TenantReport[]): TenantAnswer[] {
     const { view, clock } = this.#options;
     const { topic, settings } = this.queue(group).info;
     const limits = tenantLimitsOf(settings);
-    const known = this.#tenantAllocators.get(group);
+    const { ofTenants } = allocatorsOf(controller);
+    const known = ofTenants.get(group);
     const allocator =
-      known?.term === term && known.signature === signatureOf(limits)
-        ? known
-        : new TenantAllocator(term, limits, clock);
-    this.#tenantAllocators.set(group, allocator);
+      known?.signature === signatureOf(limits) ? known : new TenantAllocator(controller.term, limits, clock);
+    ofTenants.set(group, allocator);
     return allocator.allocate(view.topic(topic)?.partitions ?? 0, reports);
   }
 
@@ -310,9 +315,21 @@ export class LocalQueues implements QueuePartitionOwner {
     this.#closed = error;
     this.#visited = undefined;
     this.#unwatch();
-    for (const partition of [...this.#led.values()]) partition.close();
+    for (const { leadership } of [...this.#led.keys()]) leadership.close(error);
     for (const queue of this.all) queue.close(error);
   }
+
+  /**
+   * Runs `deliver` in the lane of replication: behind the clients, consumers would fall behind the producers. It never
+   * runs within the call, because the caller may be applying an entry.
+   */
+  readonly #scheduleDelivery = (deliver: () => void): void => {
+    if (this.#dueDeliveries.push(deliver) === 1) this.#options.clock.soon(this.#beginDeliveries);
+  };
+
+  readonly #beginDeliveries = (): void => {
+    for (const deliver of this.#dueDeliveries.splice(0)) this.#options.scheduler.replication.run(deliver);
+  };
 
   readonly #offerCompanionJobs = (dispatcher: Dispatcher): void => this.onCompanionJobs(dispatcher);
 
@@ -323,9 +340,7 @@ export class LocalQueues implements QueuePartitionOwner {
   }
 
   #viewChanged({ all, leaders }: ViewChange): void {
-    const { view, replicaOf } = this.#options;
-    if (this.#tenantAllocators.size > 0 && replicaOf(METADATA_REPLICA_SET)?.serving !== true)
-      this.#tenantAllocators.clear();
+    const { view } = this.#options;
     this.#noteBrokers();
     // A broker that has just started may know groups and schedules that were deleted long ago.
     if (!view.ready || !supports(view, features.queues)) {
@@ -428,13 +443,14 @@ export class LocalQueues implements QueuePartitionOwner {
     const queue = this.#queues.get(id);
     if (queue === undefined) return;
     const info = this.view.group(id);
+    const allocators = this.#options.replicaOf(METADATA_REPLICA_SET)?.leadership.find(Allocators);
     // Partitions do not report while a group has no limits, so the accounts of its allocator are out of date.
-    if (!isLimited(queue.info.settings)) this.#allocators.byGroup.delete(id);
-    if (info === undefined || !hasTenantLimits(info.settings)) this.#tenantAllocators.delete(id);
+    if (!isLimited(queue.info.settings)) allocators?.ofGroups.delete(id);
+    if (info === undefined || !hasTenantLimits(info.settings)) allocators?.ofTenants.delete(id);
     const policy = info && this.policyOf(info);
     if (info !== undefined && policy !== undefined) return queue.update(info, policy);
     this.#queues.delete(id);
-    this.#allocators.byGroup.delete(id);
+    allocators?.ofGroups.delete(id);
     queue.close(info === undefined ? deleted(queue.info.name) : policyMissing(info));
   }
 
@@ -449,9 +465,11 @@ export class LocalQueues implements QueuePartitionOwner {
   }
 
   #partitionOf(replica: Replica): QueuePartition {
-    const known = this.#led.get(replica);
-    if (known?.isLed === true) return known;
-    known?.close();
+    const { leadership } = replica;
+    return leadership.find(QueuePartition) ?? leadership.state(QueuePartition, () => this.#start(replica));
+  }
+
+  #start(replica: Replica): QueuePartition {
     const found = this.#options.view.partitionOf(replica.replicaSetId);
     const partition = new QueuePartition(
       { topic: found?.topic.name ?? "", partition: found?.partition.partition ?? 0 },

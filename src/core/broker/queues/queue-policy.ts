@@ -24,10 +24,10 @@ import type { ServedGroupState } from "./state/served-group-state.js";
 
 export interface QueuePolicy {
   /**
-   * Fair lanes let tenants take turns. FIFO lanes keep the order of the log, also for returned jobs and for records
+   * Fair waitlists let tenants take turns. FIFO waitlists keep the order of the log, also for returned jobs and for records
    * that are not read yet.
    */
-  readonly lanes: "fair" | "fifo";
+  readonly waitlists: "fair" | "fifo";
   /** Whether lower priorities wait while a higher one has jobs. Otherwise each priority has its share. */
   readonly hasStrictPriorities: boolean;
   /** Whether a worker's progress restores a lease that an earlier leader has not committed. */
@@ -42,14 +42,14 @@ export interface QueuePolicy {
 }
 
 export const ordinaryPolicy: QueuePolicy = {
-  lanes: "fair",
+  waitlists: "fair",
   hasStrictPriorities: false,
   reclaimsLeases: false,
   retries: ordinaryRetries,
 };
 
 /** For the group of a companion topic, whose jobs must reach their target in order. */
-const companionPolicy: QueuePolicy = { ...ordinaryPolicy, lanes: "fifo" };
+const companionPolicy: QueuePolicy = { ...ordinaryPolicy, waitlists: "fifo" };
 
 /** Returns the policy of a group that serves no queue of a protocol. */
 export const unservedPolicyOf = (info: QueueGroupInfo): QueuePolicy =>
@@ -115,9 +115,9 @@ export interface MessageRules extends JobTimes {
   isLeaving(offset: number): boolean;
   /** Decides whether a batch fits. @throws QuireError QUEUE_FULL, NOT_READY, CORRUPT_BATCH */
   admit(request: ProduceRequest): Reservation | undefined;
-  /** Adopts changed rules. Returns whether the lanes must be built again. */
+  /** Adopts changed rules. Returns whether the waitlists must be built again. */
   update(): boolean;
-  /** The lanes are built again. Their search then reports each job to `found`. */
+  /** The waitlists are built again. Their search then reports each job to `found`. */
   build(): void;
   advance(nowMs: number, search: Advance): void;
   /** Removes expired jobs. Returns whether none is left, so that jobs may be handed out. */

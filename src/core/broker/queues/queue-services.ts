@@ -31,7 +31,7 @@ export interface QueueServices extends QueueOptions {
   /** For work that no job waits for yet. */
   readonly background: Pick<Lane, "turn">;
   /** Runs a round of deliveries after this turn of the event loop, in slices with those of the other groups. */
-  readonly scheduleRound: (round: () => void) => void;
+  readonly scheduleDelivery: (round: () => void) => void;
   readonly chunks: ChunkCache;
   readonly deadlines: Deadlines;
   readonly traffic: TrafficCounters;

@@ -31,8 +31,6 @@ import type {
 /** The participants and the coordinators among the partitions that this broker leads. */
 export class LocalTransactions {
   readonly #services: ParticipantServices;
-  readonly #participants = new WeakMap<Replica, Participant>();
-  readonly #coordinators = new WeakMap<Replica, Coordinator>();
   readonly #watch: OpenWatch;
   readonly #markers: MarkerSender;
   readonly #holdTimes: HoldTimes;
@@ -66,7 +64,7 @@ export class LocalTransactions {
    * @throws QuireError as `checkEnabled`
    */
   participant(at: TopicPartition, replica: Replica): Participant {
-    if (this.#participants.get(replica)?.term !== replica.term) this.#checkCoordinators();
+    if (replica.leadership.find(Participant) === undefined) this.#checkCoordinators();
     return this.#participantOf(at, replica);
   }
 
@@ -130,7 +128,7 @@ export class LocalTransactions {
     const { view, replicaOf } = this.#services;
     const id = view.partition(coordinatorOf(producerId))?.replicaSetId;
     const replica = id === undefined ? undefined : replicaOf(id);
-    if (replica !== undefined) this.#coordinators.get(replica)?.lost(producerId, user);
+    replica?.leadership.find(Coordinator)?.lost(producerId, user);
   }
 
   report(): TransactionReport {
@@ -168,11 +166,7 @@ export class LocalTransactions {
   }
 
   #participantOf(at: TopicPartition, replica: Replica): Participant {
-    const known = this.#participants.get(replica);
-    if (known?.term === replica.term) return known;
-    const participant = new Participant(at, replica, this.#services);
-    this.#participants.set(replica, participant);
-    return participant;
+    return replica.leadership.state(Participant, () => new Participant(at, replica, this.#services));
   }
 
   #coordinator({ topic, partition }: TopicPartition): Coordinator {
@@ -196,11 +190,7 @@ export class LocalTransactions {
   }
 
   #coordinatorOf(at: TopicPartition, replica: Replica): Coordinator {
-    const known = this.#coordinators.get(replica);
-    if (known?.term === replica.term) return known;
-    const coordinator = new Coordinator(at, replica, this.#services, this.#markers);
-    this.#coordinators.set(replica, coordinator);
-    return coordinator;
+    return replica.leadership.state(Coordinator, () => new Coordinator(at, replica, this.#services, this.#markers));
   }
 
   /** Continues the work of the former leader, if this broker has become the leader of a partition. */

@@ -14,8 +14,8 @@ import type { OfferedBatch, PreparedRequest, ProduceRequest } from "../data-plan
 import { largestTimestampMs } from "../formats/record-times.js";
 import { fenceRefusal } from "../growth/fence-refusal.js";
 import type { BatchMerger } from "../merge/batch-merger.js";
+import type { PacedRounds } from "../merge/paced-rounds.js";
 import { Part } from "../merge/part.js";
-import type { Rounds } from "../merge/rounds.js";
 import { type Admission, SequenceCheck } from "../producers/sequence-check.js";
 import type { IndexedBatch, JobIntake } from "../queues/leader/job-intake.js";
 import type { Reservation } from "../queues/queues-port.js";
@@ -44,7 +44,7 @@ export interface Admitted {
   /** Set if the batch may share an entry with others. */
   readonly part: Part | undefined;
   /** Set if the batch waits for the next round. */
-  readonly rounds: Rounds | undefined;
+  readonly rounds: PacedRounds | undefined;
 }
 
 /** A permanent refusal: this leader would also refuse a retry of the batch. */

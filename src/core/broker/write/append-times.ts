@@ -9,7 +9,7 @@ import type { FetchRequest, FetchResult, OfferedBatch, PreparedRequest, ProduceR
 import type { RecordCodec } from "../formats/record-codec.js";
 import type { AdmittedTransaction } from "../transactions/transactions-port.js";
 import { checkForTopic, refuseBatch } from "./admit-batch.js";
-import { BatchLines } from "./batch-lines.js";
+import { BatchWaitlists } from "./batch-waitlists.js";
 import type { Done } from "./pending-produce.js";
 import { produce } from "./produce.js";
 import type { ProduceOptions } from "./produce-options.js";
@@ -31,20 +31,20 @@ interface Services {
 export class AppendTimes {
   readonly #options: ProduceOptions;
   readonly #services: Services;
-  readonly #lines: BatchLines;
+  readonly #waitlists: BatchWaitlists;
   readonly #unpacking = new Slots(AT_ONCE_MAX);
   readonly #reading = new Slots(AT_ONCE_MAX);
 
   constructor(options: ProduceOptions, services: Services) {
     this.#options = options;
     this.#services = services;
-    this.#lines = new BatchLines(options);
+    this.#waitlists = new BatchWaitlists(options);
   }
 
   /** Has the contract of `DataPlane.produce`. */
   produce(request: PreparedRequest, done: Done, transaction?: AdmittedTransaction): Term | undefined {
     const options = this.#options;
-    const isWaiting = this.#lines.has(request);
+    const isWaiting = this.#waitlists.has(request);
     if (!isWaiting && !this.#isStamped(request)) return produce(options, request, done, transaction);
     let { batch } = request;
     let replica: Replica;
@@ -140,7 +140,7 @@ export class AppendTimes {
       if (this.#isStamped(request)) this.#stamp({ ...request, batch: cleared, hasWaited: true }, answer);
       else produce(this.#options, { ...request, hasWaited: true }, answer);
     };
-    this.#lines.add({ request, replica, prepare, write }, done);
+    this.#waitlists.add({ request, replica, prepare, write }, done);
   }
 
   async #unpackAndClear(batch: OfferedBatch): Promise<OfferedBatch> {

@@ -6,7 +6,7 @@ import type { InheritedIds } from "../queues/ids/inherited-ids.js";
 import type { QueuePartition } from "../queues/leader/queue-partition.js";
 import { refuseBatch } from "./admit-batch.js";
 import type { AppendTimes } from "./append-times.js";
-import { BatchLines } from "./batch-lines.js";
+import { BatchWaitlists } from "./batch-waitlists.js";
 import type { Done } from "./pending-produce.js";
 import type { ProduceOptions } from "./produce-options.js";
 
@@ -17,17 +17,17 @@ import type { ProduceOptions } from "./produce-options.js";
 export class IdQuestions {
   readonly #options: ProduceOptions;
   readonly #next: AppendTimes;
-  readonly #lines: BatchLines;
+  readonly #waitlists: BatchWaitlists;
 
   constructor(options: ProduceOptions, next: AppendTimes) {
     this.#options = options;
     this.#next = next;
-    this.#lines = new BatchLines(options);
+    this.#waitlists = new BatchWaitlists(options);
   }
 
   /** Has the contract of `DataPlane.produce`. */
   produce(request: ProduceRequest, done: Done): Term | undefined {
-    const isWaiting = this.#lines.has(request);
+    const isWaiting = this.#waitlists.has(request);
     if (!isWaiting && !this.#mayInherit(request)) return this.#next.produce(request, done);
     let led: QueuePartition;
     let asked: Promise<InheritedIds | QuireError> | undefined;
@@ -44,7 +44,7 @@ export class IdQuestions {
       if (inherited instanceof QuireError) throw inherited;
       this.#next.produce({ ...request, inherited, hasWaited: true }, afterReports(led, request, answer));
     };
-    this.#lines.add({ request, replica: led.replica, prepare: () => asked, write }, done);
+    this.#waitlists.add({ request, replica: led.replica, prepare: () => asked, write }, done);
     return led.replica.term;
   }
 

@@ -73,7 +73,7 @@ export class PendingProduce implements Expiring, AdmittedBatch {
   }
 
   waits(isWaiting: boolean): void {
-    if (isWaiting) this.placedIn = this.#admitted.merger.term;
+    if (isWaiting) this.placedIn = this.#admitted.merger.leadership.term;
     this.#admitted.indexed?.waits(isWaiting);
     if (this.#begun !== undefined) this.#begun.mayBeFollowed = isWaiting;
   }

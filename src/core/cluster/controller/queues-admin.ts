@@ -32,7 +32,7 @@ export const queuesAdmin = (
     logger.info({ topic, name, ...(command.kind === "configure-queue" && command.settings) }, MESSAGES[command.kind]);
     return change;
   },
-  controllerTerm: () => leader.check().term,
+  controllerLeadership: () => leader.check().leadership,
   async confirmController() {
     await leader.check().readIndex();
   },

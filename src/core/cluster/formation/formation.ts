@@ -2,6 +2,7 @@ import { unreachable } from "../../../base/assert.js";
 import { QuireError, toQuireError } from "../../../base/errors.js";
 import { NEWEST_FEATURE_LEVEL } from "../../../base/feature-level.js";
 import type { Clock, Logger, Random } from "../../../base/ports.js";
+import { Backoff } from "../../../base/retry.js";
 import type { BrokerInfo } from "../view.js";
 import {
   type ClusterMembership,
@@ -107,7 +108,9 @@ export class Formation implements FormationHandler {
     const stop = (): void => this.#wake();
     signal.addEventListener("abort", stop);
     try {
-      for (let pauseMs = PAUSE_MS_MIN; ; pauseMs = Math.min(pauseMs * 2, PAUSE_MS_MAX)) {
+      const backoff = new Backoff(PAUSE_MS_MIN, PAUSE_MS_MAX);
+      for (;;) {
+        const pauseMs = backoff.next();
         await this.#saving?.done;
         if (this.#membership !== undefined) return this.#membership;
         if (signal.aborted) throw new QuireError("SHUTTING_DOWN", "stopped before this broker belonged to a cluster");

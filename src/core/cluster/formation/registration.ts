@@ -2,6 +2,7 @@ import { type AddressByProtocol, addressFields, storedListeners } from "../../..
 import { type QuireError, toQuireError } from "../../../base/errors.js";
 import { features, supports } from "../../../base/feature-level.js";
 import type { Clock, Logger, Timer } from "../../../base/ports.js";
+import { Backoff } from "../../../base/retry.js";
 import type { BrokerInfo, ClusterView } from "../view.js";
 
 export interface RegistrationOptions {
@@ -42,7 +43,7 @@ export class Registration {
   readonly #unwatch: () => void;
   #timer: Timer | undefined;
   #lostTimer: Timer | undefined;
-  #retryMs = RETRY_MS_MIN;
+  readonly #backoff = new Backoff(RETRY_MS_MIN, RETRY_MS_MAX);
   #busy = false;
   #stopped = false;
 
@@ -80,7 +81,7 @@ export class Registration {
       hasListeners &&
       hasMachine
     ) {
-      this.#retryMs = RETRY_MS_MIN;
+      this.#backoff.reset();
       return;
     }
     this.#busy = true;
@@ -123,17 +124,16 @@ export class Registration {
       );
     } catch (error) {
       logger.warn(
-        { why: toQuireError(error).message, retryInMs: this.#retryMs },
+        { why: toQuireError(error).message, retryInMs: this.#backoff.pauseMs },
         "could not register the address of this broker",
       );
     }
     this.#busy = false;
     if (this.#stopped) return;
-    this.#timer = clock.after(this.#retryMs, () => {
+    this.#timer = clock.after(this.#backoff.next(), () => {
       this.#timer = undefined;
       this.#check();
     });
-    this.#retryMs = Math.min(this.#retryMs * 2, RETRY_MS_MAX);
   }
 }
 

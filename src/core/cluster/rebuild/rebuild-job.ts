@@ -1,8 +1,9 @@
 import { QuireError, toQuireError } from "../../../base/errors.js";
 import { features, supports } from "../../../base/feature-level.js";
-import type { NodeId, Term } from "../../../base/ids.js";
+import type { NodeId } from "../../../base/ids.js";
 import type { Timer } from "../../../base/ports.js";
 import { runSliced } from "../../../base/scheduler/sliced.js";
+import { type Leadership } from "../../replica/leadership.js";
 import { voterCandidates } from "../broker-changes.js";
 import type { ControllerOptions } from "../controller/controller.js";
 import { MetadataLeader } from "../controller/metadata-leader.js";
@@ -53,7 +54,9 @@ export class RebuildJob {
   /** Whether the timer waits for `SETTLE_MS`. Further changes do not postpone it, because a link may flap forever. */
   #isSettling = false;
   /** This controller's last check, with the brokers whose counts were running then. */
-  #counting: { readonly term: Term; readonly atMs: number; readonly nodeIds: readonly NodeId[] } | undefined;
+  #counting:
+    | { readonly leadership: Leadership; readonly atMs: number; readonly nodeIds: readonly NodeId[] }
+    | undefined;
   #lastPlan: { readonly key: string; readonly validUntilMs: number; readonly leftovers: Leftovers } | undefined;
   /** Since when each check has found a broker down, or its disk sick or without room. */
   #stalledSinceMs = new Map<NodeId, number>();
@@ -167,9 +170,9 @@ export class RebuildJob {
     const { view, clock, delayMs } = this.#options;
     const down = downBrokers(view);
     const absent = delayMs === 0 ? [] : down.filter(({ state }) => state !== "leaving");
-    const { term } = this.#leader.check();
+    const { leadership } = this.#leader.check();
     // Another controller may have counted the time between two terms of this one.
-    const last = this.#counting?.term === term ? this.#counting : undefined;
+    const last = this.#counting?.leadership.isLed ? this.#counting : undefined;
     const atMs = clock.monotonicMs();
     const testimony = await this.#hear(absent.map(({ nodeId }) => nodeId));
     const { rebuilds } = this.#sections;
@@ -183,7 +186,7 @@ export class RebuildJob {
       counts.set(nodeId, { countedMs: Math.min(delayMs, count.countedMs), obstacle });
     }
     const nodeIds = [...counts].flatMap(([nodeId, { obstacle }]) => (obstacle === undefined ? nodeId : []));
-    this.#counting = { term, atMs, nodeIds };
+    this.#counting = { leadership, atMs, nodeIds };
     return counts;
   }
 

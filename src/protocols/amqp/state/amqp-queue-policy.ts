@@ -29,7 +29,7 @@ const retries: RetryPolicy = {
 
 /** Makes a queue group behave like a queue of RabbitMQ. */
 export const amqpQueuePolicy: QueuePolicy = {
-  lanes: "fifo",
+  waitlists: "fifo",
   hasStrictPriorities: true,
   reclaimsLeases: true,
   retries,

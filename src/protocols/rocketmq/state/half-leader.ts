@@ -1,15 +1,15 @@
 import { sumOf } from "../../../base/algorithms/sum-of.js";
 import { QuireError } from "../../../base/errors.js";
-import type { Term } from "../../../base/ids.js";
 import { metricsOf } from "../../../base/metrics/metrics-of.js";
 import { EntryKind } from "../../../base/records/entry-kind.js";
 import { plainHeader } from "../../../base/records/record-batch.js";
 import { encodeHalfIndex } from "../../../core/broker/formats/half-index.js";
+import { encodeSteps } from "../../../core/broker/formats/steps-codec.js";
 import type { LeaderServices } from "../../../core/broker/leader-services.js";
 import { confirm } from "../../../core/broker/partition/confirm-read.js";
 import type { PartitionState } from "../../../core/broker/partition/partition-state.js";
-import { encodeSteps } from "../../../core/broker/transactions/steps-codec.js";
 import type { TopicPartition } from "../../../core/cluster/view.js";
+import { type Leadership } from "../../../core/replica/leadership.js";
 import type { Proposal, Replica } from "../../../core/replica/replica-ports.js";
 import { rocketmqMetrics } from "../model/rocketmq-metrics.js";
 import {
@@ -54,7 +54,7 @@ export class HalfLeader {
   /** The messages that are proposed, but not applied yet. */
   readonly storing = { count: 0, bytes: 0 };
   readonly #name: string;
-  readonly #term: Term;
+  readonly #leadership: Leadership;
   readonly #services: LeaderServices;
   readonly #broker: LeadingBroker;
   /**
@@ -71,18 +71,13 @@ export class HalfLeader {
     this.replica = replica;
     this.state = (replica.machine as PartitionState).stateOf(HalfState);
     this.#name = `${topic}/${partition}`;
-    this.#term = replica.term;
+    this.#leadership = replica.leadership;
     this.#services = services;
     this.#broker = broker;
   }
 
   get isLed(): boolean {
-    return (
-      this.replica.role === "leader" &&
-      this.replica.failure === undefined &&
-      this.replica.term === this.#term &&
-      this.#services.partitions.runs(this.replica)
-    );
+    return this.#leadership.isLed;
   }
 
   /**
@@ -273,11 +268,7 @@ export class HalfLeader {
   /** After a rejection, the entry is not written, or this term has ended. */
   #propose(proposal: Proposal): Promise<void> {
     return new Promise((resolve, reject) => {
-      if (!this.isLed)
-        throw new QuireError("NOT_READY", `${this.#name} has had an election; try again in a moment`, {
-          retryAfterMs: 20,
-        });
-      this.replica.propose(proposal, (outcome) =>
+      this.#leadership.propose(proposal, (outcome) =>
         outcome instanceof Error ? reject(this.#services.partitions.explain(this.at, outcome)) : resolve(),
       );
     });

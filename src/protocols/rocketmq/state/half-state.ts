@@ -1,8 +1,8 @@
 import type { Frame } from "../../../base/records/frame.js";
 import { corruptEntry } from "../../../core/broker/formats/corrupt-entry.js";
 import { decodeHalfIndex } from "../../../core/broker/formats/half-index.js";
+import { decodeSteps } from "../../../core/broker/formats/steps-codec.js";
 import type { ModuleState } from "../../../core/broker/partition/partition-module.js";
-import { decodeSteps } from "../../../core/broker/transactions/steps-codec.js";
 import type { HalfMessage, HalfOutcome } from "./half-messages-port.js";
 
 /** A commit is no step, but the batch with the record. */

@@ -1,6 +1,7 @@
 import { sumOf } from "../../../base/algorithms/sum-of.js";
 import { QuireError } from "../../../base/errors.js";
 import type { ReplicaSetId } from "../../../base/ids.js";
+import { onAbort } from "../../../base/on-abort.js";
 import type { Timer } from "../../../base/ports.js";
 import { runSliced, type Sliced, scan } from "../../../base/scheduler/sliced.js";
 import { copiedPartition } from "../../../core/broker/copies/copied-partition.js";
@@ -32,8 +33,7 @@ export class LocalHalfMessages implements LeaderPart {
   /** Set when the protocol starts. Nothing is checked until then. */
   ask: AskProducers | undefined;
   readonly #options: LeaderServices;
-  /** A leader stays until its term ends, because a second one would not know its proposals. */
-  readonly #leaders = new Map<Replica, HalfLeader>();
+  readonly #leaders = new Set<HalfLeader>();
   readonly #captures: HalfCaptures;
   #timer: Timer | undefined;
   /** The size in all replicas at the last tick, plus the messages that were admitted since. */
@@ -80,8 +80,8 @@ export class LocalHalfMessages implements LeaderPart {
   /** Has an item for each led partition with half messages. */
   report(): HalfReport[] {
     const nowMs = this.#options.time.now().latestMs;
-    return [...this.#leaders.values()].flatMap(({ at, isLed, state: { messages, messageBytes } }) => {
-      if (!isLed || messages.size === 0) return [];
+    return [...this.#leaders].flatMap(({ at, state: { messages, messageBytes } }) => {
+      if (messages.size === 0) return [];
       const undecided = [...messages.values()].filter(({ state }) => state === "undecided");
       const oldestAgeMs = Math.floor(undecided.reduce((oldest, { storedMs }) => Math.max(oldest, nowMs - storedMs), 0));
       return {
@@ -147,15 +147,16 @@ export class LocalHalfMessages implements LeaderPart {
 
   #leaderOf(at: TopicPartition, replica: Replica): HalfLeader {
     this.#start();
-    const known = this.#leaders.get(replica);
-    if (known?.isLed === true) return known;
-    const leader = new HalfLeader(at, replica, this.#options, {
-      takeMemory: (bytes) => this.#takeMemory(bytes),
-      stepApplied: () => this.#markCalendar(),
+    return replica.leadership.state(HalfLeader, () => {
+      const leader = new HalfLeader(at, replica, this.#options, {
+        takeMemory: (bytes) => this.#takeMemory(bytes),
+        stepApplied: () => this.#markCalendar(),
+      });
+      this.#leaders.add(leader);
+      onAbort(replica.leadership.signal, () => this.#leaders.delete(leader));
+      this.#markCalendar();
+      return leader;
     });
-    this.#leaders.set(replica, leader);
-    this.#markCalendar();
-    return leader;
   }
 
   #takeMemory(bytes: number): void {
@@ -170,7 +171,7 @@ export class LocalHalfMessages implements LeaderPart {
   #markCalendar(): void {
     const { calendar } = this.#options.clock;
     if (calendar === undefined) return;
-    const messages = [...this.#leaders.values()].flatMap(({ state }) => [...state.messages.values()]);
+    const messages = [...this.#leaders].flatMap(({ state }) => [...state.messages.values()]);
     const nextMs = messages.reduce(
       (first, { state, dueMs }) => (state === "dead" ? first : Math.min(first, dueMs)),
       Number.POSITIVE_INFINITY,
@@ -182,7 +183,7 @@ export class LocalHalfMessages implements LeaderPart {
   *#measure(): Sliced<void> {
     const { view, replicaOf } = this.#options;
     const before = this.#bytes;
-    let bytes = sumOf([...this.#leaders.values()], ({ storing }) => storing.bytes);
+    let bytes = sumOf([...this.#leaders], ({ storing }) => storing.bytes);
     yield* scan(view.topics(), ({ assignments }) => {
       for (const { replicaSetId } of assignments) {
         const replica = replicaOf(replicaSetId);
@@ -200,8 +201,7 @@ export class LocalHalfMessages implements LeaderPart {
   }
 
   #tick(): void {
-    for (const [replica, { isLed }] of this.#leaders) if (!isLed) this.#leaders.delete(replica);
-    const busy = [...this.#leaders.values()].filter(({ state, storing }) => state.bytes + storing.bytes > 0);
+    const busy = [...this.#leaders].filter(({ state, storing }) => state.bytes + storing.bytes > 0);
     if (busy.length === 0) return this.close();
     this.#beginMeasuring();
     const { ask } = this;

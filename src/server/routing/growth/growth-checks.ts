@@ -21,7 +21,7 @@ export async function checkGivenFences(
   { partitions = 0, fences = [] }: TopicChange,
   context: CallContext,
 ): Promise<void> {
-  queuesAdmin.controllerTerm();
+  queuesAdmin.controllerLeadership();
   const { topicId, partitions: from = 0 } = view.topic(topic) ?? {};
   // The controller refuses the other requests, or finds nothing to add.
   if (topicId === undefined || fences.length !== from || partitions <= from) return;

@@ -201,4 +201,4 @@ function metadataCalls(routing: Routing) {
 }
 
 /** Throws unless this broker is the controller and has applied the changes of its predecessors. */
-const checkController = ({ queuesAdmin }: Routing): unknown => queuesAdmin.controllerTerm();
+const checkController = ({ queuesAdmin }: Routing): unknown => queuesAdmin.controllerLeadership();

@@ -107,7 +107,7 @@ export function write(
       link?.fail();
       reject(toQuireError(thrown));
     };
-    routing.writer.lines.run(
+    routing.writer.waitlists.run(
       call.signal,
       () =>
         runSteps(
@@ -137,7 +137,7 @@ export function write(
  * because nothing else bounds their memory.
  */
 export const writeBacklog = ({ writer }: Routing, { signal, lane }: SessionCall): Promise<void> | undefined =>
-  writer.lines.endOf(signal) ?? lane?.appendBacklog();
+  writer.waitlists.endOf(signal) ?? lane?.appendBacklog();
 
 /**
  * A step returns a promise only if it must wait, so that the usual write is queued synchronously. The quota comes

@@ -3,11 +3,11 @@ import { test } from "node:test";
 import { QuireError } from "../../../../src/base/errors.js";
 import { EntryKind } from "../../../../src/base/records/entry-kind.js";
 import { transactionName } from "../../../../src/base/transaction-id.js";
+import { decodeSteps } from "../../../../src/core/broker/formats/steps-codec.js";
 import type { KafkaProducer } from "../../../../src/core/broker/kafka-transactions/id-steps.js";
 import { TransactionalIds } from "../../../../src/core/broker/kafka-transactions/transactional-ids.js";
 import { OpenTransactions } from "../../../../src/core/broker/transactions/participant/open-transactions.js";
 import type { ParticipantStep } from "../../../../src/core/broker/transactions/participant/participant-steps.js";
-import { decodeSteps } from "../../../../src/core/broker/transactions/steps-codec.js";
 import { COORDINATOR, GROUPS, orders, ShakenBroker } from "./shaken-broker.js";
 
 const SEEDS = Number(process.env["KAFKA_TRANSACTION_SEEDS"] ?? 10);

@@ -8,10 +8,9 @@ import type { EndAppend } from "../../../../src/base/scheduler/append-window.js"
 import type { ClientLane } from "../../../../src/base/scheduler/scheduler.js";
 import type { ProduceRequest } from "../../../../src/core/broker/data-plane-port.js";
 import { PAUSE_MS_MAX } from "../../../../src/core/broker/merge/congestion.js";
-import { Rounds } from "../../../../src/core/broker/merge/rounds.js";
-import { Deadlines } from "../../../../src/core/broker/partition/deadlines.js";
+import { PacedRounds } from "../../../../src/core/broker/merge/paced-rounds.js";
 import { batchOf } from "../../../support/batches.js";
-import { FakeClock, settle } from "../../../support/fake-clock.js";
+import { settle } from "../../../support/fake-clock.js";
 import { FakeReplica } from "../../../support/fake-replica.js";
 import { fixture } from "../fixture.js";
 
@@ -98,12 +97,10 @@ test("a round whose batches are all refused holds up nothing", async () => {
 
 test("a round has at most 32 partitions, and the others follow in the next turn without waiting for its sync", () => {
   const due: (() => void)[] = [];
-  const rounds = new Rounds(
-    { soon: (run) => due.push(run), after: () => assert.fail(), monotonicMs: () => 0 },
-    new Deadlines(new FakeClock()),
-  );
+  const rounds = new PacedRounds({ soon: (run) => due.push(run), after: () => assert.fail(), monotonicMs: () => 0 });
   let proposed = 0;
-  for (let left = 40; left > 0; left--) rounds.join({ proposeInRound: () => ++proposed > 0 });
+  for (let left = 40; left > 0; left--)
+    rounds.join({ proposeInRound: (running) => void (++proposed && running.enter()) });
   due.shift()?.();
   assert.equal(proposed, 32);
   due.shift()?.();

@@ -49,7 +49,7 @@ class UrgentReset implements ModuleLeadership {
   }
   tick(): void {
     if (this.partition.states.stateOf(UrgentCount).isEmpty) return;
-    this.partition.replica.propose({ kind: EntryKind.command, body: Buffer.alloc(0) }, () => {});
+    this.partition.leadership.propose({ kind: EntryKind.command, body: Buffer.alloc(0) }, () => {});
   }
 }
 
@@ -127,12 +127,12 @@ test("the leadership of a new module begins when the leader begins to serve, and
   assert.equal(leaderships.of(replica, UrgentReset), first);
   replica.stepDown(null);
   view.changed({ leaders: [replica.replicaSetId] });
-  assert.equal(first.partition.isLed, false);
+  assert.equal(first.partition.leadership.isLed, false);
   replica.role = "leader";
   replica.serving = true;
   replica.term = term(9);
   view.changed({ leaders: [replica.replicaSetId] });
   const second = leaderships.of(replica, UrgentReset);
   assert.notEqual(second, first);
-  assert.deepEqual([first.partition.isLed, second.partition.isLed], [false, true]);
+  assert.deepEqual([first.partition.leadership.isLed, second.partition.leadership.isLed], [false, true]);
 });

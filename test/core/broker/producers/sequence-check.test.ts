@@ -16,6 +16,7 @@ import { installedModules } from "../../../../src/installed/state.js";
 import { batchOf, headerOf } from "../../../support/batches.js";
 import { FakeClock } from "../../../support/fake-clock.js";
 import { FakeGroupsView } from "../../../support/fake-groups-view.js";
+import { leadershipOf } from "../../../support/fake-leadership.js";
 import { FakeReplica } from "../../../support/fake-replica.js";
 import { FakeView } from "../../../support/fake-view.js";
 import { refusal } from "../../../support/refusals.js";
@@ -68,7 +69,7 @@ class Partition {
       settings: { producers: { expireMs: EXPIRE_MS, perPartitionMax: this.#producersMax } },
     };
     this.leading = new SequenceCheck(
-      { name: "t/0", isLed: true, replica: { log, propose, machine: this.state }, states: this.state },
+      { name: "t/0", leadership: leadershipOf(propose), replica: { log, machine: this.state }, states: this.state },
       services,
     );
     return this.leading;

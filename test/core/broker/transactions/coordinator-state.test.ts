@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { transactionLimits } from "../../../../src/base/limits.js";
 import { EntryKind } from "../../../../src/base/records/entry-kind.js";
-import { encodeSteps } from "../../../../src/core/broker/transactions/steps-codec.js";
+import { encodeSteps } from "../../../../src/core/broker/formats/steps-codec.js";
 import type { NamedInstance } from "../../../../src/core/broker/transactions/transactions-port.js";
 import { TransactionLog } from "./transaction-log.js";
 

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { EntryKind } from "../../../../src/base/records/entry-kind.js";
 import { plainHeader } from "../../../../src/base/records/record-batch.js";
+import { encodeSteps } from "../../../../src/core/broker/formats/steps-codec.js";
 import { PartitionState } from "../../../../src/core/broker/partition/partition-state.js";
 import {
   CoordinatorState,
@@ -12,7 +13,6 @@ import type {
   ParticipantResult,
   ParticipantStep,
 } from "../../../../src/core/broker/transactions/participant/participant-steps.js";
-import { encodeSteps } from "../../../../src/core/broker/transactions/steps-codec.js";
 import { installedModules } from "../../../../src/installed/state.js";
 import { Partition } from "../queues/state/partition.js";
 

@@ -16,7 +16,11 @@ const byTest: Record<string, readonly Mutant[]> = {
       "partitions.serving(at).replica",
       "partitions.leading(at).replica",
     ]),
-    mutant("a half message is decided by the leader of an ended term", [LEADER, "if (!this.isLed)", "if (false)"]),
+    mutant("a half message is decided by the leader of an ended term", [
+      LEADER,
+      "this.#leadership.propose(",
+      "this.replica.propose(",
+    ]),
     mutant("a contrary decision about a half message succeeds", [LEADER, "actual === outcome", "actual !== undefined"]),
     mutant("a late repetition revives a decided half message", [STATE, " || this.outcomes.has(transactionId)", ""]),
     mutant("a delayed send revives a forgotten half message", [LEADER, "ageMs > halfLimits.rememberedMsMin", "false"]),

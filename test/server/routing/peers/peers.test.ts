@@ -40,7 +40,7 @@ function defineGreeting(
       writes: true,
       needs: ({ topic }) => [onTopic("alter", topic)],
       async answer({ topic }) {
-        queuesAdmin.controllerTerm();
+        queuesAdmin.controllerLeadership();
         answered.push(view.self);
         if (answered.length === 1) await whileAnswering();
         return `broker ${view.self} greets ${topic}`;

@@ -2,6 +2,7 @@ import { crc32 } from "node:zlib";
 import { EntryKind } from "../../../../src/base/records/entry-kind.js";
 import type { Frame } from "../../../../src/base/records/frame.js";
 import { transactionName } from "../../../../src/base/transaction-id.js";
+import { decodeSteps } from "../../../../src/core/broker/formats/steps-codec.js";
 import { GroupOffsetTable } from "../../../../src/core/broker/group-offsets/group-offset-table.js";
 import type { PartitionState } from "../../../../src/core/broker/partition/partition-state.js";
 import { QueueState } from "../../../../src/core/broker/queues/state/queue-state.js";
@@ -12,7 +13,6 @@ import {
 } from "../../../../src/core/broker/transactions/coordinator/coordinator-state.js";
 import { OpenTransactions } from "../../../../src/core/broker/transactions/participant/open-transactions.js";
 import type { ParticipantStep } from "../../../../src/core/broker/transactions/participant/participant-steps.js";
-import { decodeSteps } from "../../../../src/core/broker/transactions/steps-codec.js";
 import { RecordsCursor } from "../../../../src/wire/codecs/records-codec.js";
 import { RecordLedger } from "../../checkers/transactions/record-ledger.js";
 import { SameTransactionState } from "../../checkers/transactions/same-transaction-state.js";

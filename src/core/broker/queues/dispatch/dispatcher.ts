@@ -22,13 +22,13 @@ import { JobDrafter } from "./job-drafter.js";
 import { JobEvents } from "./job-events.js";
 import { JobFilter } from "./job-filter.js";
 import { JobFinder } from "./job-finder.js";
-import { JobLanes } from "./job-lanes.js";
 import { JobLoader } from "./job-loader.js";
 import { EMPTY } from "./job-slots.js";
+import { JobWaitlists } from "./job-waitlists.js";
 import { KeyReader } from "./key-reader.js";
 import type { LeaseDraft } from "./lease-draft.js";
 import { isDormant, mayRest } from "./rest-rules.js";
-import { addTried, restoreLanes } from "./restore-lanes.js";
+import { addTried, restoreWaitlists } from "./restore-waitlists.js";
 import { UnfitJobs } from "./unfit-jobs.js";
 
 export interface DispatcherOwner extends DispatcherGroup {
@@ -82,7 +82,7 @@ export class Dispatcher implements GroupObserver {
   readonly #keyReader: KeyReader;
   readonly #deadLetters: DeadLetterWriter | undefined;
   /** Undefined if they must be built again. */
-  #queue: { readonly lanes: JobLanes; readonly finder: JobFinder } | undefined;
+  #queue: { readonly waitlists: JobWaitlists; readonly finder: JobFinder } | undefined;
   #lookUntilMs: number;
   readonly #timer: DueTimer;
   readonly #wakeWhenDue = (): void => this.wake();
@@ -130,7 +130,7 @@ export class Dispatcher implements GroupObserver {
     this.#deadLetters =
       this.limits === undefined ? new DeadLetterWriter(partition, group, state, this.#loader.excerpts) : undefined;
     this.#share = policy.hasStrictPriorities ? STRICT_PRIORITIES : new PriorityShare();
-    this.#isFifo = policy.lanes === "fifo";
+    this.#isFifo = policy.waitlists === "fifo";
     this.#lookUntilMs = partition.services.clock.monotonicMs() + FIRST_LOOK_MS;
     partition.state.observers.set(group.info.id, this);
     group.added(this);
@@ -141,7 +141,7 @@ export class Dispatcher implements GroupObserver {
    * meanwhile.
    */
   get backlog(): number {
-    return this.#lookUntilMs > 0 || this.group.info.settings.paused ? 0 : (this.#queue?.lanes.ready ?? 0);
+    return this.#lookUntilMs > 0 || this.group.info.settings.paused ? 0 : (this.#queue?.waitlists.ready ?? 0);
   }
 
   /**
@@ -149,7 +149,7 @@ export class Dispatcher implements GroupObserver {
    * room.
    */
   get priorities(): PrioritySet {
-    return (this.state.isFull ? this.#queue?.lanes.triedPriorities : this.#queue?.lanes.priorities) ?? 0;
+    return (this.state.isFull ? this.#queue?.waitlists.triedPriorities : this.#queue?.waitlists.priorities) ?? 0;
   }
 
   /**
@@ -183,12 +183,12 @@ export class Dispatcher implements GroupObserver {
 
   /** Whether `tick` has nothing to do until the partition changes. */
   get mayRest(): boolean {
-    return mayRest(this, this.#queue?.lanes);
+    return mayRest(this, this.#queue?.waitlists);
   }
 
   /** Whether nothing depends on the jobs until a worker comes, so that an append needs no round and no tick. */
   get isDormant(): boolean {
-    return isDormant(this, this.#queue?.lanes);
+    return isDormant(this, this.#queue?.waitlists);
   }
 
   /** The number of jobs that can be handed out now. */
@@ -217,12 +217,12 @@ export class Dispatcher implements GroupObserver {
   }
 
   /**
-   * Whether the next job of FIFO lanes would overtake a record that is not read yet. The marked jobs, which have all
+   * Whether the next job of FIFO waitlists would overtake a record that is not read yet. The marked jobs, which have all
    * priorities above 0, are found first.
    */
   #mayOvertake(): boolean {
     if (this.#queue === undefined || this.priorities !== 1 || this.state.isFull) return false;
-    return this.#queue.lanes.firstOffset(0) >= this.#queue.finder.unexaminedFrom;
+    return this.#queue.waitlists.firstOffset(0) >= this.#queue.finder.unexaminedFrom;
   }
 
   wake(): void {
@@ -252,20 +252,20 @@ export class Dispatcher implements GroupObserver {
     if (this.#loader.outage.update()) this.#queue = undefined;
     this.filter.advance();
     this.#events.appended();
-    // Lanes are built only when every lease is applied, because the held keys follow from the replicated state.
+    // Waitlists are built only when every lease is applied, because the held keys follow from the replicated state.
     if (this.#queue === undefined && this.leases.granting.size > 0) return;
     const { services } = this.partition;
     this.#queue ??= this.#build();
-    const { lanes, finder } = this.#queue;
+    const { waitlists, finder } = this.#queue;
     const nowMs = services.nowMs();
     const loaded = this.#loader.take("ahead");
     const isHeldUp = this.#unfit.isFull || this.state.isFull;
     finder.onAccepted = this.order?.onAccepted;
-    let next = isHeldUp ? (lanes.admitDue(nowMs, DROPPED_MAX) ? "done" : "again") : finder.advance(nowMs, loaded);
+    let next = isHeldUp ? (waitlists.admitDue(nowMs, DROPPED_MAX) ? "done" : "again") : finder.advance(nowMs, loaded);
     if (typeof next === "number" && this.#loader.outage.leavesOut(next)) next = finder.passStored();
     this.limits?.advance(nowMs, next);
-    this.#keyReader.advance(lanes);
-    this.order?.advance(lanes, finder);
+    this.#keyReader.advance(waitlists);
+    this.order?.advance(waitlists, finder);
     this.tenants.gate?.advance();
     this.#unfit.flush();
     this.#hasFoundAll = next === "done" && !isHeldUp && !this.filter.isBehind;
@@ -274,9 +274,9 @@ export class Dispatcher implements GroupObserver {
     if ((next === "done" && !this.filter.isBehind) || services.clock.monotonicMs() >= this.#lookUntilMs)
       this.#lookUntilMs = 0;
     // Due jobs may wait for the read, which wakes the dispatcher. A timer would fire every millisecond until then.
-    if (typeof next === "number" && lanes.nextDueMs <= nowMs) return;
-    if (services.clock.calendar === undefined) this.#timer.set(lanes.nextDueMs, nowMs);
-    else services.clock.calendar.wakeAt(Math.min(lanes.nextDueMs, finder.farFirstMs), this.#wakeWhenDue);
+    if (typeof next === "number" && waitlists.nextDueMs <= nowMs) return;
+    if (services.clock.calendar === undefined) this.#timer.set(waitlists.nextDueMs, nowMs);
+    else services.clock.calendar.wakeAt(Math.min(waitlists.nextDueMs, finder.farFirstMs), this.#wakeWhenDue);
   }
 
   /**
@@ -294,26 +294,26 @@ export class Dispatcher implements GroupObserver {
   pick(draft: LeaseDraft, countMax: number): number {
     const { priorities } = this;
     const priority = this.#share.choose(priorities);
-    const lanes = this.#queue?.lanes;
+    const waitlists = this.#queue?.waitlists;
     const nowMs = this.partition.services.nowMs();
     if (this.limits?.expire(nowMs) === false) return 0;
     const before = draft.offsets.length;
     const limit = before + Math.min(countMax, this.available, this.#share.run(priorities));
     for (
       let dropped = 0;
-      lanes !== undefined && draft.offsets.length < limit && !draft.isFull && dropped < DROPPED_MAX;
+      waitlists !== undefined && draft.offsets.length < limit && !draft.isFull && dropped < DROPPED_MAX;
     ) {
       if (this.#isFifo && this.#mayOvertake()) break;
-      const slot = lanes.take(priority, this.state.isFull);
+      const slot = waitlists.take(priority, this.state.isFull);
       if (slot === EMPTY) break;
-      const outcome = this.#drafter.consider(draft, lanes, slot, nowMs);
-      if (outcome === "added") lanes.begin(slot);
+      const outcome = this.#drafter.consider(draft, waitlists, slot, nowMs);
+      if (outcome === "added") waitlists.begin(slot);
       else if (outcome === "parked") dropped += 1;
       else if (outcome === "dropped") {
-        lanes.drop(slot);
+        waitlists.drop(slot);
         dropped += 1;
       } else {
-        lanes.putBack(slot);
+        waitlists.putBack(slot);
         draft.isClosed = outcome === "alone";
         break;
       }
@@ -332,7 +332,7 @@ export class Dispatcher implements GroupObserver {
     this.partition.granted();
     this.#loader.granted();
     // The look-ahead has room again, or the keys of waiting jobs may be read.
-    if (this.#queue !== undefined && (this.#queue.finder.isWaitingForRoom || this.#queue.lanes.keys.asked.size > 0))
+    if (this.#queue !== undefined && (this.#queue.finder.isWaitingForRoom || this.#queue.waitlists.keys.asked.size > 0))
       this.wake();
   }
 
@@ -340,18 +340,18 @@ export class Dispatcher implements GroupObserver {
   tick(): void {
     const nowMs = this.partition.services.nowMs();
     this.#queue?.finder.tick(nowMs);
-    this.#queue?.lanes.slots.shrink();
-    this.#queue?.lanes.keys.shrink();
+    this.#queue?.waitlists.slots.shrink();
+    this.#queue?.waitlists.keys.shrink();
     this.#keyReader.tick();
     this.filter.tick();
     this.tenants.tick();
     this.results.tick(nowMs);
-    this.#loader.tick(this.group.info.settings.paused ? undefined : this.#queue?.lanes, nowMs);
+    this.#loader.tick(this.group.info.settings.paused ? undefined : this.#queue?.waitlists, nowMs);
     if (this.limits !== undefined) this.limits.tick();
     else if (expiresByItself(this.partition.replica, this.group.info.settings)) this.#expire(nowMs);
-    // Jobs that were finished without running stay in the lanes until they are taken, which needs a worker.
+    // Jobs that were finished without running stay in the waitlists until they are taken, which needs a worker.
     const unfinished = this.state.countUnfinished(0, this.partition.replica.highWatermark);
-    if ((this.#queue?.lanes.size ?? 0) > 2 * unfinished + DROPPED_MAX) this.cleared();
+    if ((this.#queue?.waitlists.size ?? 0) > 2 * unfinished + DROPPED_MAX) this.cleared();
     this.wakeUnlessDormant();
   }
 
@@ -405,7 +405,7 @@ export class Dispatcher implements GroupObserver {
     if (deadReason !== undefined) return this.#deadLetters?.add(offset);
     this.counter.noteWaiting(job);
     this.#events.add("waiting", offset, { attempt, dueMs });
-    if (this.#queue !== undefined) addTried(this.#queue.lanes, offset, job);
+    if (this.#queue !== undefined) addTried(this.#queue.waitlists, offset, job);
     this.wake();
   }
 
@@ -414,14 +414,14 @@ export class Dispatcher implements GroupObserver {
     if (this.#queue === undefined || !this.state.isWaiting(offset)) return;
     const job = this.state.tried.get(offset);
     if (job === undefined && mark !== undefined) this.#queue.finder.unblocked(mark);
-    else if (job !== undefined) addTried(this.#queue.lanes, offset, job);
+    else if (job !== undefined) addTried(this.#queue.waitlists, offset, job);
     else this.cleared();
     this.wake();
   }
 
   keyFreed(key: number, offset: number): void {
     if (key === 0) return;
-    this.#queue?.lanes.keys.free(key, offset);
+    this.#queue?.waitlists.keys.free(key, offset);
     this.wake();
   }
 
@@ -466,14 +466,14 @@ export class Dispatcher implements GroupObserver {
     if (this.#queue === undefined) this.wake();
   }
 
-  #build(): { readonly lanes: JobLanes; readonly finder: JobFinder } {
+  #build(): { readonly waitlists: JobWaitlists; readonly finder: JobFinder } {
     const { state } = this;
-    const lanes = this.tenants.gate?.build() ?? new JobLanes(this.#isFifo ? "fifo" : "fair");
-    restoreLanes(lanes, state);
+    const waitlists = this.tenants.gate?.build() ?? new JobWaitlists(this.#isFifo ? "fifo" : "fair");
+    restoreWaitlists(waitlists, state);
     this.limits?.build();
     return {
-      lanes,
-      finder: new JobFinder(this.partition, state, lanes, this.#unfit, this.#keyReader, this.filter, this.limits),
+      waitlists,
+      finder: new JobFinder(this.partition, state, waitlists, this.#unfit, this.#keyReader, this.filter, this.limits),
     };
   }
 }

@@ -3,7 +3,7 @@ import type { JobBatch } from "../leader/job-batch.js";
 import type { LedQueuePartition } from "../leader/led-partition.js";
 import type { GroupState } from "../state/group-state.js";
 import { type Excerpts, isExcerptable } from "./excerpts.js";
-import type { JobLanes } from "./job-lanes.js";
+import type { JobWaitlists } from "./job-waitlists.js";
 
 const LEAD_MS = 5_000;
 /** If more jobs are due within `LEAD_MS`, or ready already, they wait for workers rather than for reads. */
@@ -33,12 +33,12 @@ export class DueReader {
   }
 
   /** Called every second. */
-  tick(lanes: JobLanes, nowMs: number): void {
-    if (this.#isReading || this.#isFull || lanes.ready > JOBS_MAX) return;
-    const offsets = lanes.delayedUntil(nowMs + LEAD_MS, JOBS_MAX);
+  tick(waitlists: JobWaitlists, nowMs: number): void {
+    if (this.#isReading || this.#isFull || waitlists.ready > JOBS_MAX) return;
+    const offsets = waitlists.delayedUntil(nowMs + LEAD_MS, JOBS_MAX);
     if (offsets.length === 0 || offsets.length === JOBS_MAX) return;
     this.#isReading = true;
-    void this.#read(new Float64Array(offsets).sort(), lanes).finally(() => {
+    void this.#read(new Float64Array(offsets).sort(), waitlists).finally(() => {
       this.#isReading = false;
     });
   }
@@ -51,7 +51,7 @@ export class DueReader {
     this.#isClosed = true;
   }
 
-  async #read(offsets: Float64Array, lanes: JobLanes): Promise<void> {
+  async #read(offsets: Float64Array, waitlists: JobWaitlists): Promise<void> {
     let next = 0;
     let largeBytes = 0;
     for (const offset of offsets) {
@@ -59,7 +59,7 @@ export class DueReader {
       const batch = await this.#load(offset);
       if (batch === undefined || this.#isClosed) return;
       if (isExcerptable(batch, offset)) {
-        next = this.#excerpts.add(batch, offset, lanes);
+        next = this.#excerpts.add(batch, offset, waitlists);
         this.#isFull = this.#isMissing(offset);
       } else {
         largeBytes += batch.bytes;

@@ -10,7 +10,7 @@ export type ExcerptRange = Pick<JobRecords, "from" | "to">;
 
 /**
  * Copies of some readable records of a batch. It has the options only of jobs with an id, an expiry or retries, because
- * the lanes know the others.
+ * the waitlists know the others.
  */
 export class Excerpt implements JobRecords {
   /** The approximate size of an excerpt without records. */

@@ -4,7 +4,7 @@ import type { JobBatch, JobRecords } from "../leader/job-batch.js";
 import type { QueueServices } from "../queue-services.js";
 import type { GroupState } from "../state/group-state.js";
 import { Excerpt } from "./excerpt.js";
-import type { JobLanes } from "./job-lanes.js";
+import type { JobWaitlists } from "./job-waitlists.js";
 import { upcomingJobs } from "./upcoming-jobs.js";
 
 const BYTES_MAX = 128 * KIB;
@@ -45,24 +45,24 @@ export class Excerpts {
    * Notes that a job had to wait for a read. Jobs that seem to run in log order get no excerpt, which would only cost
    * time.
    */
-  missed(batch: JobBatch, offset: number, lanes: JobLanes): void {
+  missed(batch: JobBatch, offset: number, waitlists: JobWaitlists): void {
     const dueMs = (this.#group.tried.get(offset) ?? batch.job(batch.positionOf(offset)))?.dueMs ?? 0;
-    if (offset > batch.from && (this.#group.isOrdered || dueMs > 0 || lanes.hasTenantLimits))
-      this.add(batch, offset, lanes);
+    if (offset > batch.from && (this.#group.isOrdered || dueMs > 0 || waitlists.hasTenantLimits))
+      this.add(batch, offset, waitlists);
   }
 
   /**
    * Makes an excerpt around the job at `offset`, unless its batch will stay cached. Returns the end of the offsets that
    * were considered.
    */
-  add(batch: JobBatch, offset: number, lanes: JobLanes): number {
+  add(batch: JobBatch, offset: number, waitlists: JobWaitlists): number {
     const { cache, excerptCache, clock, nowMs } = this.#services;
     if (!cache.isNearlyFull) return batch.to;
     const from = offset - ((offset - batch.from) % OFFSETS_MAX);
     const range = { from, to: Math.min(batch.to, from + OFFSETS_MAX) };
     const offsets: number[] = [];
     let room = Math.min(BYTES_MAX, excerptCache.shareBytes) - Excerpt.EMPTY_BYTES;
-    for (const upcoming of upcomingJobs({ group: this.#group, lanes }, batch, range, nowMs() + LIFETIME_MS)) {
+    for (const upcoming of upcomingJobs({ group: this.#group, waitlists }, batch, range, nowMs() + LIFETIME_MS)) {
       if (!isExcerptable(batch, upcoming)) continue;
       room -= Excerpt.bytesOf(batch, batch.positionOf(upcoming));
       if (room < 0) break;

@@ -3,7 +3,7 @@ import { features, supports } from "../../../../base/feature-level.js";
 import { isStrict } from "../../../../base/queues/queue-settings.js";
 import { OffsetSet } from "../../formats/offset-set.js";
 import type { LedQueuePartition } from "../leader/led-partition.js";
-import type { StepOutcome } from "../leader/step-writer.js";
+import type { StepOutcome } from "../leader/queue-writer.js";
 import { timeUnknown } from "../queue-services.js";
 import type { Attempt, Settlement, Taker, Verdict } from "../queues-port.js";
 import { DeadlineWatch, deadlineAfter } from "../receipts/deadline-watch.js";
@@ -30,7 +30,7 @@ export interface GroupLeasesParts {
   readonly partition: LedQueuePartition;
   readonly group: DispatcherGroup;
   readonly state: GroupState;
-  readonly policy: { readonly lanes: "fair" | "fifo"; readonly reclaimsLeases: boolean };
+  readonly policy: { readonly waitlists: "fair" | "fifo"; readonly reclaimsLeases: boolean };
   readonly events: JobEvents;
   readonly results: { readonly isAwaited: boolean };
   /**
@@ -71,7 +71,7 @@ export class GroupLeases {
   #deadlines: DeadlineWatch | undefined;
   #count = 0;
   #lateResults = 0;
-  /** The number of unapplied steps that return jobs to FIFO lanes or drain them, and the callers that wait for them. */
+  /** The number of unapplied steps that return jobs to FIFO waitlists or drain them, and the callers that wait for them. */
   #returning = 0;
   #onReturned: (() => void)[] = [];
   /** The deliveries that must follow the last lease that waits for its commit, or they would overtake it. */
@@ -116,7 +116,7 @@ export class GroupLeases {
   }
 
   /**
-   * Whether FIFO lanes must hand out nothing, because earlier jobs are about to return to their head, or all are about
+   * Whether FIFO waitlists must hand out nothing, because earlier jobs are about to return to their head, or all are about
    * to be discarded.
    */
   get isReturning(): boolean {
@@ -246,7 +246,7 @@ export class GroupLeases {
     const reported = reportedBy(settlement, this.#parts.partition.services.view.featureLevel);
     // A worker sends credit with its results. A success waits one turn, to share the entry of the grant that follows.
     const joinsGrant = outcome === "done" && !isUrgent && isStrict(settings) && this.#parts.mayGrant();
-    if (joinsGrant) this.#parts.partition.services.scheduleRound(() => this.#parts.partition.writer.hurry());
+    if (joinsGrant) this.#parts.partition.services.scheduleDelivery(() => this.#parts.partition.writer.hurry());
     for (const part of parts) {
       const own = retries && { ...rules, settings: settingsOfJob(settings, retries, part[0] ?? 0) };
       const fate = group.retries.fateOf(settlement, state.tried.get(part[0] ?? 0) ?? UNTRIED, own ?? rules);
@@ -439,7 +439,7 @@ export class GroupLeases {
     const { writer } = this.#parts.partition;
     const returns =
       step.kind === "drain" || (step.kind === "settle" && step.ending !== "done" && step.deadReason === undefined);
-    if (returns && this.#parts.policy.lanes === "fifo") writer.add(step, this.#whileReturning(done));
+    if (returns && this.#parts.policy.waitlists === "fifo") writer.add(step, this.#whileReturning(done));
     else if (isUrgent) writer.add(step, done);
     else writer.addLater(step, done);
   }

@@ -1,10 +1,10 @@
 import type { FlowState } from "../flows/flow-state.js";
 import type { Dispatcher } from "./dispatcher.js";
-import type { JobLanes } from "./job-lanes.js";
 import type { JobLoader } from "./job-loader.js";
+import type { JobWaitlists } from "./job-waitlists.js";
 import type { KeyReader } from "./key-reader.js";
 import type { LeaseDraft } from "./lease-draft.js";
-import { addTried } from "./restore-lanes.js";
+import { addTried } from "./restore-waitlists.js";
 import { isSuspect } from "./retry-rules.js";
 import type { UnfitJobs } from "./unfit-jobs.js";
 
@@ -14,7 +14,7 @@ import type { UnfitJobs } from "./unfit-jobs.js";
  */
 type Outcome = "added" | "dropped" | "parked" | "unread" | "alone";
 
-/** Adds a job from the lanes to the draft of a lease, if it may still run. */
+/** Adds a job from the waitlists to the draft of a lease, if it may still run. */
 export class JobDrafter {
   /** The dispatcher sets this before it finds jobs, which saves a lookup for each. */
   flows: FlowState | undefined;
@@ -30,17 +30,17 @@ export class JobDrafter {
     this.#unfit = dispatcher.unfit;
   }
 
-  consider(draft: LeaseDraft, lanes: JobLanes, slot: number, nowMs: number): Outcome {
+  consider(draft: LeaseDraft, waitlists: JobWaitlists, slot: number, nowMs: number): Outcome {
     const { state, leases, limits, consumers, group, partition, order } = this.#dispatcher;
-    const { slots } = lanes;
+    const { slots } = waitlists;
     const offset = slots.offsets[slot] as number;
     const job = state.tried.get(offset);
     if (!state.isWaiting(offset) || leases.granting.has(offset) || this.#unfit.has(offset) || limits?.isLeaving(offset))
       return "dropped";
-    if (job !== undefined && lanes.isFormerPlace(slot, job)) return "dropped";
+    if (job !== undefined && waitlists.isFormerPlace(slot, job)) return "dropped";
     if (job !== undefined && job.dueMs > nowMs) {
       // Cluster time may have been set back.
-      addTried(lanes, offset, job);
+      addTried(waitlists, offset, job);
       return "dropped";
     }
     const inFlow = this.flows?.jobs.get(offset);
@@ -48,11 +48,11 @@ export class JobDrafter {
     if (inFlow !== undefined && inFlow.unmet > 0) return "dropped";
     // A job in the backlog lacks its mark if that was swept before this group began.
     if (partition.state.flowEntries.isBacklogged(offset)) return "dropped";
-    if (order?.park(lanes, slot) === true) return "parked";
+    if (order?.park(waitlists, slot) === true) return "parked";
     const batch = this.#loader.find(offset);
     if (batch === undefined) {
       if (this.#loader.outage.leavesOut(offset)) return "dropped";
-      this.#loader.load(offset, "next", lanes);
+      this.#loader.load(offset, "next", waitlists);
       return "unread";
     }
     const at = batch.positionOf(offset);
@@ -67,13 +67,13 @@ export class JobDrafter {
     const attempts =
       job?.attempts || (consumers?.firstDelivery(draft, offset, priority, (batch.job(at)?.dueMs ?? 0) !== 0) ?? 0);
     draft.add(batch, offset, priority, slots.keys[slot] as number, attempts, expiresMs);
-    if (lanes.hasTenantLimits) draft.tenants.push(lanes.tenantAt(slot));
+    if (waitlists.hasTenantLimits) draft.tenants.push(waitlists.tenantAt(slot));
     leases.granting.add(offset);
     draft.mustWait ||= partition.intake.mayReplace(offset);
     limits?.picked(offset);
     // The record is at hand now. The next job of the key would cost a read.
-    if (lanes.keys.lacksFingerprint(slot))
-      lanes.keys.identify(offset, this.#keyReader.fingerprintOf(batch, at), slots.keys[slot]);
+    if (waitlists.keys.lacksFingerprint(slot))
+      waitlists.keys.identify(offset, this.#keyReader.fingerprintOf(batch, at), slots.keys[slot]);
     return "added";
   }
 

@@ -32,7 +32,7 @@ export interface JobFilterParts {
 
 /**
  * Applies the filter of a group to the untouched records of one partition, in the order of the log, and finishes those
- * that do not match. It needs neither a worker nor room in the lanes, and ignores delays. The rest of the dispatcher
+ * that do not match. It needs neither a worker nor room in the waitlists, and ignores delays. The rest of the dispatcher
  * sees only the records before `end` that it is not skipping.
  */
 export class JobFilter {
@@ -99,7 +99,7 @@ export class JobFilter {
   }
 
   /**
-   * Adopts the filter in the settings of the group. Returns whether it has changed, so that the lanes must be built
+   * Adopts the filter in the settings of the group. Returns whether it has changed, so that the waitlists must be built
    * again.
    */
   update(): boolean {

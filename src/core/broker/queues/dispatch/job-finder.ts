@@ -7,7 +7,7 @@ import type { GroupState } from "../state/group-state.js";
 import { appendTo, type Mark, type MarkPage } from "../state/marks.js";
 import { hashOfTenant } from "../tenants/tenant-id.js";
 import type { JobFilter } from "./job-filter.js";
-import type { JobLanes } from "./job-lanes.js";
+import type { JobWaitlists } from "./job-waitlists.js";
 import type { KeyReader } from "./key-reader.js";
 
 /** The number of jobs that one call to `advance` examines, which takes a few milliseconds. */
@@ -44,14 +44,14 @@ export interface JobTimes {
 export type Advance = "done" | "again" | number;
 
 /**
- * Finds the untouched jobs of one group and partition, and adds each to the lanes once. Marked records come from the
+ * Finds the untouched jobs of one group and partition, and adds each to the waitlists once. Marked records come from the
  * replicated marks, without a read, so a new leader knows all delays and priorities at once. The others come from the
  * log. An ordered group takes both in the order of their offsets.
  */
 export class JobFinder {
   readonly #partition: LedQueuePartition;
   readonly #group: GroupState;
-  readonly #lanes: JobLanes;
+  readonly #waitlists: JobWaitlists;
   readonly #unfit: Unfit;
   readonly #keys: KeyReader;
   readonly #filter: JobFilter;
@@ -72,7 +72,7 @@ export class JobFinder {
   constructor(
     partition: LedQueuePartition,
     group: GroupState,
-    lanes: JobLanes,
+    waitlists: JobWaitlists,
     unfit: Unfit,
     keys: KeyReader,
     filter: JobFilter,
@@ -80,7 +80,7 @@ export class JobFinder {
   ) {
     this.#partition = partition;
     this.#group = group;
-    this.#lanes = lanes;
+    this.#waitlists = waitlists;
     this.#unfit = unfit;
     this.#keys = keys;
     this.#filter = filter;
@@ -107,13 +107,13 @@ export class JobFinder {
    */
   unmarkedExpiries: MarkPage[] = [];
 
-  /** The time at which the first delayed job that is not in the lanes yet is due; Infinity if there is none. */
+  /** The time at which the first delayed job that is not in the waitlists yet is due; Infinity if there is none. */
   get farFirstMs(): number {
     return this.#farFirstMs;
   }
 
   /**
-   * A record without a mark from this offset on may be a job that is not in the lanes yet. Infinity while the
+   * A record without a mark from this offset on may be a job that is not in the waitlists yet. Infinity while the
    * look-ahead is full.
    */
   get unexaminedFrom(): number {
@@ -127,13 +127,13 @@ export class JobFinder {
   advance(nowMs: number, loaded?: JobBatch): Advance {
     this.#budget = JOBS_PER_SLICE;
     if (this.#farFirstMs <= nowMs) this.#addNear(nowMs);
-    if (this.#farFirstMs <= nowMs || !this.#lanes.admitDue(nowMs, JOBS_PER_SLICE, this.#isReplaying ? 0 : nowMs))
+    if (this.#farFirstMs <= nowMs || !this.#waitlists.admitDue(nowMs, JOBS_PER_SLICE, this.#isReplaying ? 0 : nowMs))
       return "again";
     const next = this.#examine(nowMs, loaded);
     if (!this.#isReplaying) this.#noteFound();
     if (next !== "done" || !this.#isReplaying || (this.#filter.isBehind && !this.isWaitingForRoom)) return next;
     this.#isReplaying = false;
-    if (!this.#lanes.admitDue(nowMs, JOBS_PER_SLICE)) return "again";
+    if (!this.#waitlists.admitDue(nowMs, JOBS_PER_SLICE)) return "again";
     this.#noteFound();
     return "done";
   }
@@ -148,7 +148,7 @@ export class JobFinder {
     const { isOrdered } = this.#group;
     while (this.#budget > 0) {
       const plain = this.#skipToPlain(end);
-      this.isWaitingForRoom = this.#lanes.room <= 0;
+      this.isWaitingForRoom = this.#waitlists.room <= 0;
       if (isOrdered && this.isWaitingForRoom) return "done";
       if (!this.#addMarks(isOrdered ? plain : end, nowMs) || this.#budget <= 0) return "again";
       if (plain >= end || this.isWaitingForRoom) return "done";
@@ -245,9 +245,9 @@ export class JobFinder {
    * enough.
    */
   #replayUntil(acceptedMs: number): boolean {
-    while (this.#isReplaying && this.#lanes.nextDueMs <= acceptedMs) {
+    while (this.#isReplaying && this.#waitlists.nextDueMs <= acceptedMs) {
       if (this.#budget-- <= 0) return false;
-      this.#lanes.admitDue(acceptedMs, 1);
+      this.#waitlists.admitDue(acceptedMs, 1);
     }
     return true;
   }
@@ -284,7 +284,7 @@ export class JobFinder {
     isExtra: boolean,
     fingerprint?: number,
   ): void {
-    this.#lanes.add(offset, priority, this.#group.isOrdered ? key : 0, tenant || key, dueMs, isExtra, fingerprint);
+    this.#waitlists.add(offset, priority, this.#group.isOrdered ? key : 0, tenant || key, dueMs, isExtra, fingerprint);
   }
 
   /** Adds the records of a batch from `#plainNext` up to the next mark or `end`. */
@@ -310,7 +310,7 @@ export class JobFinder {
       if (job?.isDuplicate === true) this.#unfit.duplicate(offset);
       else if (problem !== undefined) this.#unfit.unreadable(offset, problem);
       else if (job === undefined)
-        this.#lanes.add(
+        this.#waitlists.add(
           offset,
           0,
           group.isOrdered ? batch.key(at) : 0,

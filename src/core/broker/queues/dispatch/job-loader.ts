@@ -4,7 +4,7 @@ import type { LedQueuePartition } from "../leader/led-partition.js";
 import type { GroupState } from "../state/group-state.js";
 import { DueReader } from "./due-reader.js";
 import { Excerpts } from "./excerpts.js";
-import type { JobLanes } from "./job-lanes.js";
+import type { JobWaitlists } from "./job-waitlists.js";
 import { StoreOutage } from "./store-outage.js";
 
 const READ_RETRY_MS = 500;
@@ -64,8 +64,8 @@ export class JobLoader {
     return batch;
   }
 
-  /** With `lanes`, the jobs in them get excerpts of the batch. */
-  load(offset: number, purpose: Purpose, lanes?: JobLanes): void {
+  /** With `waitlists`, the jobs in them get excerpts of the batch. */
+  load(offset: number, purpose: Purpose, waitlists?: JobWaitlists): void {
     if (this.#loading[purpose]) return;
     this.#loading[purpose] = true;
     const { batches, services, topic, partition } = this.#partition;
@@ -91,7 +91,8 @@ export class JobLoader {
     ).then(
       (batch) => {
         if (batch === undefined && this.#group.isUnfinished(offset)) return fail("its record is missing");
-        if (batch !== undefined && lanes !== undefined && !this.#isClosed) this.excerpts.missed(batch, offset, lanes);
+        if (batch !== undefined && waitlists !== undefined && !this.#isClosed)
+          this.excerpts.missed(batch, offset, waitlists);
         this.#loaded[purpose] = batch;
         resume();
       },
@@ -104,11 +105,11 @@ export class JobLoader {
     this.#dueReader.granted();
   }
 
-  /** Called every second. With `lanes`, reads the jobs that will be due soon. */
-  tick(lanes: JobLanes | undefined, nowMs: number): void {
+  /** Called every second. With `waitlists`, reads the jobs that will be due soon. */
+  tick(waitlists: JobWaitlists | undefined, nowMs: number): void {
     this.#loaded.next = undefined;
     this.excerpts.tick();
-    if (lanes !== undefined) this.#dueReader.tick(lanes, nowMs);
+    if (waitlists !== undefined) this.#dueReader.tick(waitlists, nowMs);
   }
 
   close(): void {

@@ -11,21 +11,21 @@ const NOBODY = -1;
  * One key: the offset of the job that holds it, and the jobs that wait for it. Jobs wait here only if the fingerprint
  * is known.
  */
-interface Line {
+interface Waitlist {
   holder: number;
   fingerprint: number;
   waiting: SlotList;
 }
 
 /**
- * All keys with one hash. There is nearly always one, so the bucket itself is the first line, with the holder `NOBODY`
+ * All keys with one hash. There is nearly always one, so the bucket itself is the first waitlist, with the holder `NOBODY`
  * while it is unused.
  */
-interface Bucket extends Line {
-  /** The jobs that cannot be put into a line yet, because the first of them or a holder lacks its fingerprint. */
+interface Bucket extends Waitlist {
+  /** The jobs that cannot be put into a waitlist yet, because the first of them or a holder lacks its fingerprint. */
   unsorted: SlotList;
-  /** The further lines. `byFingerprint` lacks the unknown ones. */
-  others: { readonly byHolder: Map<number, Line>; readonly byFingerprint: Map<number, Line> } | undefined;
+  /** The further waitlists. `byFingerprint` lacks the unknown ones. */
+  others: { readonly byHolder: Map<number, Waitlist>; readonly byFingerprint: Map<number, Waitlist> } | undefined;
 }
 
 /**
@@ -93,13 +93,16 @@ export class KeyOrder {
     let visited = 0;
     const passes = (offset: number): boolean => test(offset, visited);
     const isInList = (list: SlotList): boolean => !areHolders && this.#slots.some(list, passes);
-    const isInLine = ({ holder, waiting }: Line): boolean => (holder !== NOBODY && passes(holder)) || isInList(waiting);
+    const isInWaitlist = ({ holder, waiting }: Waitlist): boolean =>
+      (holder !== NOBODY && passes(holder)) || isInList(waiting);
     const hashes: number[] = [];
     for (const [hash, bucket] of this.#buckets) {
       if (!isChosen(hash)) continue;
       visited = hash;
       const isFound =
-        isInLine(bucket) || isInList(bucket.unsorted) || [...(bucket.others?.byHolder.values() ?? [])].some(isInLine);
+        isInWaitlist(bucket) ||
+        isInList(bucket.unsorted) ||
+        [...(bucket.others?.byHolder.values() ?? [])].some(isInWaitlist);
       if (isFound && hashes.push(hash) > countMax) return undefined;
     }
     return hashes;
@@ -107,14 +110,14 @@ export class KeyOrder {
 
   isHolder(hash: number, offset: number): boolean {
     const bucket = this.#buckets.get(hash);
-    return bucket !== undefined && lineHeldBy(bucket, offset) !== undefined;
+    return bucket !== undefined && waitlistHeldBy(bucket, offset) !== undefined;
   }
 
   /** Notes that a job which has begun under an earlier leader holds its key. */
   hold(hash: number, offset: number): void {
     if (hash === 0) return;
     const bucket = this.#bucketOf(hash);
-    if (lineHeldBy(bucket, offset) !== undefined) return;
+    if (waitlistHeldBy(bucket, offset) !== undefined) return;
     if (bucket.holder !== NOBODY) this.#ask(hash, offset);
     this.#open(bucket, offset, UNKNOWN);
   }
@@ -131,20 +134,20 @@ export class KeyOrder {
   /** Passes the key that a job holds to the next job that waits for it. */
   free(hash: number, offset: number): void {
     const bucket = this.#buckets.get(hash);
-    const line = bucket && lineHeldBy(bucket, offset);
-    if (bucket === undefined || line === undefined) return;
+    const waitlist = bucket && waitlistHeldBy(bucket, offset);
+    if (bucket === undefined || waitlist === undefined) return;
     this.#unask(offset);
-    const others = line === bucket ? undefined : bucket.others;
+    const others = waitlist === bucket ? undefined : bucket.others;
     others?.byHolder.delete(offset);
-    if (line.waiting === EMPTY) {
-      others?.byFingerprint.delete(line.fingerprint);
-      line.holder = NOBODY;
+    if (waitlist.waiting === EMPTY) {
+      others?.byFingerprint.delete(waitlist.fingerprint);
+      waitlist.holder = NOBODY;
       this.#size -= 1;
     } else {
-      const slot = this.#slots.first(line.waiting);
-      line.waiting = this.#slots.withoutFirst(line.waiting);
-      line.holder = this.#slots.offsets[slot] as number;
-      others?.byHolder.set(line.holder, line);
+      const slot = this.#slots.first(waitlist.waiting);
+      waitlist.waiting = this.#slots.withoutFirst(waitlist.waiting);
+      waitlist.holder = this.#slots.offsets[slot] as number;
+      others?.byHolder.set(waitlist.holder, waitlist);
       this.#pass(slot);
     }
     this.#sort(hash, bucket);
@@ -156,12 +159,12 @@ export class KeyOrder {
     if (fingerprint === UNKNOWN) return;
     this.#unask(offset);
     if (bucket === undefined) return;
-    const line = lineHeldBy(bucket, offset);
+    const waitlist = waitlistHeldBy(bucket, offset);
     // A second holder of one key, as a restore may bring, stays unknown. It then holds back all keys with its hash.
-    if (line?.fingerprint === UNKNOWN && lineOf(bucket, fingerprint) !== undefined) return;
-    if (line?.fingerprint === UNKNOWN) {
-      line.fingerprint = fingerprint;
-      if (line !== bucket) bucket.others?.byFingerprint.set(fingerprint, line);
+    if (waitlist?.fingerprint === UNKNOWN && waitlistOf(bucket, fingerprint) !== undefined) return;
+    if (waitlist?.fingerprint === UNKNOWN) {
+      waitlist.fingerprint = fingerprint;
+      if (waitlist !== bucket) bucket.others?.byFingerprint.set(fingerprint, waitlist);
     }
     const first = this.#firstUnsorted(bucket, offset);
     if (first !== EMPTY) this.#fingerprints[first] = fingerprint;
@@ -186,7 +189,7 @@ export class KeyOrder {
     return true;
   }
 
-  /** Moves jobs to their lines in the order of their arrival, until a fingerprint is missing. */
+  /** Moves jobs to their waitlists in the order of their arrival, until a fingerprint is missing. */
   #sort(hash: number, bucket: Bucket): void {
     const slots = this.#slots;
     while (bucket.unsorted !== EMPTY) {
@@ -199,8 +202,8 @@ export class KeyOrder {
         return;
       }
       bucket.unsorted = slots.withoutFirst(bucket.unsorted);
-      const line = lineOf(bucket, fingerprint);
-      if (line !== undefined) line.waiting = slots.withLast(line.waiting, slot);
+      const waitlist = waitlistOf(bucket, fingerprint);
+      if (waitlist !== undefined) waitlist.waiting = slots.withLast(waitlist.waiting, slot);
       else {
         this.#unask(offset);
         this.#open(bucket, offset, fingerprint);
@@ -217,10 +220,10 @@ export class KeyOrder {
       bucket.fingerprint = fingerprint;
       return;
     }
-    const line = { holder, fingerprint, waiting: EMPTY };
+    const waitlist = { holder, fingerprint, waiting: EMPTY };
     bucket.others ??= { byHolder: new Map(), byFingerprint: new Map() };
-    bucket.others.byHolder.set(holder, line);
-    if (fingerprint !== UNKNOWN) bucket.others.byFingerprint.set(fingerprint, line);
+    bucket.others.byHolder.set(holder, waitlist);
+    if (fingerprint !== UNKNOWN) bucket.others.byFingerprint.set(fingerprint, waitlist);
   }
 
   #bucketOf(hash: number): Bucket {
@@ -256,10 +259,10 @@ const hasUnknownHolder = ({ holder, fingerprint, others }: Bucket): boolean =>
   (holder !== NOBODY && fingerprint === UNKNOWN) ||
   (others !== undefined && others.byHolder.size > others.byFingerprint.size);
 
-const lineHeldBy = (bucket: Bucket, offset: number): Line | undefined =>
+const waitlistHeldBy = (bucket: Bucket, offset: number): Waitlist | undefined =>
   bucket.holder === offset ? bucket : bucket.others?.byHolder.get(offset);
 
-const lineOf = (bucket: Bucket, fingerprint: number): Line | undefined =>
+const waitlistOf = (bucket: Bucket, fingerprint: number): Waitlist | undefined =>
   bucket.holder !== NOBODY && bucket.fingerprint === fingerprint
     ? bucket
     : bucket.others?.byFingerprint.get(fingerprint);

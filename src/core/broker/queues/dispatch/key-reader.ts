@@ -4,8 +4,8 @@ import { readableOffset } from "../../readable-range.js";
 import { type JobBatch, type JobRecords, withRecord } from "../leader/job-batch.js";
 import type { LedQueuePartition } from "../leader/led-partition.js";
 import type { GroupState } from "../state/group-state.js";
-import type { JobLanes } from "./job-lanes.js";
 import type { JobLoader } from "./job-loader.js";
+import type { JobWaitlists } from "./job-waitlists.js";
 import { type KeyOrder, UNKNOWN } from "./key-order.js";
 import type { UnfitJobs } from "./unfit-jobs.js";
 
@@ -63,10 +63,10 @@ export class KeyReader {
     return 1 + ((this.#words[0] as number) >>> 0) + ((this.#words[1] as number) >>> 12) * 2 ** 32;
   }
 
-  /** Answers what the lanes ask for, as far as the records are in memory, and begins to read the next one. */
-  advance(lanes: JobLanes): void {
+  /** Answers what the waitlists ask for, as far as the records are in memory, and begins to read the next one. */
+  advance(waitlists: JobWaitlists): void {
     const { partition, unfit, wake } = this.#parts;
-    const { keys } = lanes;
+    const { keys } = waitlists;
     const loaded = this.#loaded;
     this.#loaded = undefined;
     if (keys.asked.size === 0 || this.#reading !== "no" || !this.isEnabled) return;
@@ -80,7 +80,7 @@ export class KeyReader {
       this.#next = offset;
       if (this.#answer(keys, offset, loaded?.batch)) continue;
       if (loaded?.offset === offset) keys.leaveUnknown(offset);
-      else return this.#read(offset, lanes.ready > 0);
+      else return this.#read(offset, waitlists.ready > 0);
     }
   }
 

@@ -1,6 +1,6 @@
 /**
  * Decides when a dispatcher needs no ticks. Only served queues and companion topics rest, because they come in
- * thousands. `lanes` is undefined while the dispatcher has not looked for jobs.
+ * thousands. `waitlists` is undefined while the dispatcher has not looked for jobs.
  */
 import { isAbandonable } from "../../../../base/queues/abandonment-rules.js";
 import { hasTenantLimits, isLimited, type QueueSettings } from "../../../../base/queues/queue-settings.js";
@@ -10,7 +10,7 @@ import type { ConsumerRules } from "../queue-policy.js";
 import type { GroupState } from "../state/group-state.js";
 import { UNDELAYED_MARKS_MAX } from "../state/note-jobs.js";
 import type { DispatcherGroup } from "./dispatcher-group.js";
-import type { JobLanes } from "./job-lanes.js";
+import type { JobWaitlists } from "./job-waitlists.js";
 
 interface Resting {
   readonly partition: LedQueuePartition;
@@ -24,21 +24,24 @@ const needsTicks = (settings: QueueSettings): boolean =>
   settings.filter !== undefined || settings.keepFinishedMs !== undefined || hasTenantLimits(settings);
 
 /** See `Dispatcher.mayRest`. */
-export function mayRest(dispatcher: Resting, lanes: JobLanes | undefined): boolean {
-  if (isDormant(dispatcher, lanes)) return true;
+export function mayRest(dispatcher: Resting, waitlists: JobWaitlists | undefined): boolean {
+  if (isDormant(dispatcher, waitlists)) return true;
   const { group, state, partition, consumers } = dispatcher;
   const { settings } = group.info;
   if (consumers === undefined && !isCompanionGroup(group.info)) return false;
   if (state.tried.dying > 0 || state.unusedSinceMs !== 0 || needsTicks(settings)) return false;
-  const hasTimes = isAbandonable(settings) || (lanes?.nextDueMs ?? 0) < Number.POSITIVE_INFINITY;
+  const hasTimes = isAbandonable(settings) || (waitlists?.nextDueMs ?? 0) < Number.POSITIVE_INFINITY;
   return !hasTimes || state.nextUnfinished(0) >= partition.replica.highWatermark;
 }
 
 /** See `Dispatcher.isDormant`. */
-export function isDormant({ group, state, partition, consumers }: Resting, lanes: JobLanes | undefined): boolean {
+export function isDormant(
+  { group, state, partition, consumers }: Resting,
+  waitlists: JobWaitlists | undefined,
+): boolean {
   if (!group.isUnattended || consumers?.isIdle !== true || partition.state.marks.offsets.size > 0) return false;
   // In a long log, an expiry may lack its mark. Only a search finds it.
-  if (lanes === undefined && partition.replica.highWatermark > UNDELAYED_MARKS_MAX) return false;
+  if (waitlists === undefined && partition.replica.highWatermark > UNDELAYED_MARKS_MAX) return false;
   if (!state.isUnworked || state.tried.dying > 0 || state.unusedSinceMs !== 0) return false;
   const { settings } = group.info;
   return !needsTicks(settings) && !isLimited(settings) && !isAbandonable(settings);

@@ -5,7 +5,7 @@ import type { JobBatch } from "../leader/job-batch.js";
 import type { LedQueuePartition } from "../leader/led-partition.js";
 import type { GroupState } from "../state/group-state.js";
 
-/** A read is stuck after this time. One failed request is not worth building the lanes again. */
+/** A read is stuck after this time. One failed request is not worth building the waitlists again. */
 const PATIENCE_MS = 2_000;
 const RETRY_MS = 1_000;
 
@@ -18,7 +18,7 @@ interface ReadEvents {
 
 /**
  * Keeps a failing object store from holding up the local jobs of a group without order. While a read is stuck, the
- * dispatcher leaves the jobs in the store out of its lanes, and afterwards it builds the lanes again. The replicated
+ * dispatcher leaves the jobs in the store out of its waitlists, and afterwards it builds the waitlists again. The replicated
  * state does not change, so no job is lost or charged an attempt.
  */
 export class StoreOutage {
@@ -54,7 +54,7 @@ export class StoreOutage {
     return isStored;
   }
 
-  /** Returns whether the lanes must be built again. */
+  /** Returns whether the waitlists must be built again. */
   update(): boolean {
     if (!this.#hasLeftOut || this.isActive) return false;
     this.#hasLeftOut = false;

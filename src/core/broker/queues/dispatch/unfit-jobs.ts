@@ -69,7 +69,7 @@ export class UnfitJobs {
     this.#add(offset, problem);
   }
 
-  /** Writes a step that returns a waiting job to the lanes, and keeps the job from workers until then. */
+  /** Writes a step that returns a waiting job to the waitlists, and keeps the job from workers until then. */
   withhold(offset: number, step: GroupStep): Promise<StepResult> {
     this.#proposed.add(offset);
     return new Promise((resolve, reject) => {

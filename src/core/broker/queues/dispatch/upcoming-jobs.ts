@@ -2,11 +2,11 @@ import { queueLimits } from "../../../../base/limits.js";
 import type { JobBatch } from "../leader/job-batch.js";
 import type { GroupState } from "../state/group-state.js";
 import type { ExcerptRange } from "./excerpt.js";
-import type { JobLanes } from "./job-lanes.js";
+import type { JobWaitlists } from "./job-waitlists.js";
 
 interface WaitingJobs {
   readonly group: GroupState;
-  readonly lanes: JobLanes;
+  readonly waitlists: JobWaitlists;
 }
 
 interface Candidate {
@@ -30,14 +30,14 @@ const KEY_PREDECESSORS_MAX = 1_024;
  * only a read.
  */
 export function upcomingJobs(
-  { group, lanes }: WaitingJobs,
+  { group, waitlists }: WaitingJobs,
   batch: JobBatch,
   { from, to }: ExcerptRange,
   untilMs: number,
 ): number[] {
   const candidates: Candidate[] = [];
   for (let offset = group.nextUnfinished(from); offset < to; offset = group.nextUnfinished(offset + 1)) {
-    const candidate = candidateAt({ group, lanes }, batch, offset);
+    const candidate = candidateAt({ group, waitlists }, batch, offset);
     if (candidate !== undefined && candidate.dueMs <= untilMs) candidates.push(candidate);
   }
   const countMax = Math.min(
@@ -47,7 +47,7 @@ export function upcomingJobs(
   const counts = new Map<number, number>();
   const turns: number[][] = [];
   for (const { offset, sequence } of candidates.sort((a, b) => a.dueMs - b.dueMs)) {
-    const turn = counts.get(sequence) ?? lanes.keys.countPredecessors({ key: sequence, offset }, countMax);
+    const turn = counts.get(sequence) ?? waitlists.keys.countPredecessors({ key: sequence, offset }, countMax);
     counts.set(sequence, turn + 1);
     turns[turn] ??= [];
     turns[turn].push(offset);
@@ -55,13 +55,13 @@ export function upcomingJobs(
   return turns.flat();
 }
 
-function candidateAt({ group, lanes }: WaitingJobs, batch: JobBatch, offset: number): Candidate | undefined {
+function candidateAt({ group, waitlists }: WaitingJobs, batch: JobBatch, offset: number): Candidate | undefined {
   const position = batch.positionOf(offset);
   if (position < 0 || !group.isWaiting(offset) || batch.problem(position) !== undefined) return undefined;
   const tried = group.tried.get(offset);
   if (tried !== undefined) return { offset, dueMs: tried.dueMs, sequence: RETRIES };
   const job = batch.job(position);
-  const tenant = lanes.hasTenantLimits && (job?.tenant || batch.key(position));
+  const tenant = waitlists.hasTenantLimits && (job?.tenant || batch.key(position));
   return {
     offset,
     dueMs: job?.dueMs ?? 0,

@@ -29,8 +29,8 @@ import {
   type LaidOut,
   laidOut,
 } from "./job-batch.js";
+import type { QueueWriter } from "./queue-writer.js";
 import { ReadAhead } from "./read-ahead.js";
-import type { StepWriter } from "./step-writer.js";
 
 /** The maximum number of batches that one read adds to the cache. */
 const READ_BATCHES_MAX = 256;
@@ -40,7 +40,7 @@ export class JobBatches {
   readonly #replica: Replica;
   readonly #state: QueueState;
   readonly #services: QueueServices;
-  readonly #writer: Pick<StepWriter, "write">;
+  readonly #writer: Pick<QueueWriter, "write">;
   readonly #readAhead: ReadAhead;
   readonly #cached: BatchList<CachedBatch>;
   #last: JobBatch | undefined;
@@ -58,7 +58,7 @@ export class JobBatches {
   #newFrom: number;
   #isClosed = false;
 
-  constructor(replica: Replica, state: QueueState, services: QueueServices, writer: Pick<StepWriter, "write">) {
+  constructor(replica: Replica, state: QueueState, services: QueueServices, writer: Pick<QueueWriter, "write">) {
     this.#replica = replica;
     this.#state = state;
     this.#services = services;

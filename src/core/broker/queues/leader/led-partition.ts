@@ -2,7 +2,7 @@ import type { Replica } from "../../../replica/replica-ports.js";
 import type { QueueServices } from "../queue-services.js";
 import type { QueueState } from "../state/queue-state.js";
 import type { JobBatches } from "./job-batches.js";
-import type { StepWriter } from "./step-writer.js";
+import type { QueueWriter } from "./queue-writer.js";
 
 /** A partition during one term in which this broker leads it, as the parts of queue groups see it. */
 export interface LedQueuePartition {
@@ -13,7 +13,7 @@ export interface LedQueuePartition {
   readonly isLed: boolean;
   readonly replica: Replica;
   readonly state: QueueState;
-  readonly writer: StepWriter;
+  readonly writer: QueueWriter;
   readonly batches: JobBatches;
   readonly services: QueueServices;
   readonly intake: { mayReplace(offset: number): boolean };

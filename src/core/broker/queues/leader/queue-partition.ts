@@ -3,6 +3,7 @@ import { assert } from "../../../../base/assert.js";
 import { QuireError } from "../../../../base/errors.js";
 import type { QueueGroupInfo } from "../../../cluster/queue-info.js";
 import type { TopicPartition } from "../../../cluster/view.js";
+import { type Leadership } from "../../../replica/leadership.js";
 import type { Replica } from "../../../replica/replica-ports.js";
 import { PartitionState } from "../../partition/partition-state.js";
 import { Dispatcher, type DispatcherOwner } from "../dispatch/dispatcher.js";
@@ -21,8 +22,8 @@ import type { CachedBatch } from "./job-batch.js";
 import { JobBatches } from "./job-batches.js";
 import { JobIntake } from "./job-intake.js";
 import type { LedQueuePartition } from "./led-partition.js";
+import { QueueWriter } from "./queue-writer.js";
 import { ScheduleRunner } from "./schedule-runner.js";
-import { StepWriter } from "./step-writer.js";
 import { Sweeper } from "./sweeper.js";
 
 export interface QueuePartitionOwner {
@@ -45,11 +46,12 @@ export class QueuePartition implements LedQueuePartition {
   readonly term: number;
   readonly replica: Replica;
   readonly state: QueueState;
-  readonly writer: StepWriter;
+  readonly writer: QueueWriter;
   readonly batches: JobBatches;
   readonly services: QueueServices;
   /** By the id of the group. */
   readonly dispatchers = new Map<number, Dispatcher>();
+  readonly #leadership: Leadership;
   readonly #owner: QueuePartitionOwner;
   readonly #schedules = new LazyMap<number, ScheduleRunner>();
   readonly #abandonments = new WeakMap<Dispatcher, Abandonment>();
@@ -63,7 +65,6 @@ export class QueuePartition implements LedQueuePartition {
   #ancestorIds: AncestorIds | undefined;
   #replacements: ReplacementReporter | undefined;
   #quietTicks = 0;
-  #isClosed = false;
 
   constructor(
     { topic, partition }: TopicPartition,
@@ -77,11 +78,12 @@ export class QueuePartition implements LedQueuePartition {
     );
     this.topic = topic;
     this.partition = partition;
-    this.term = replica.term;
+    this.#leadership = replica.leadership;
+    this.term = this.#leadership.term;
     this.replica = replica;
     this.state = replica.machine.stateOf(QueueState);
     this.services = services;
-    this.writer = new StepWriter(replica, this.state, services, () => this.#wake());
+    this.writer = new QueueWriter(this.#leadership, this.state, services, () => this.#wake());
     this.batches = new JobBatches(replica, this.state, services, this.writer);
     this.#owner = owner;
     this.#sweeper = new Sweeper(this);
@@ -96,7 +98,7 @@ export class QueuePartition implements LedQueuePartition {
   }
 
   get isLed(): boolean {
-    return !this.#isClosed && this.replica.serving && this.replica.term === this.term;
+    return this.#leadership.isLed;
   }
 
   get intake(): JobIntake {
@@ -204,7 +206,7 @@ export class QueuePartition implements LedQueuePartition {
   }
 
   rouse(): void {
-    if (this.#quietTicks > QUIET_TICKS && !this.#isClosed) this.#owner.setTicking(this, true);
+    if (this.#quietTicks > QUIET_TICKS && this.isLed) this.#owner.setTicking(this, true);
     this.#quietTicks = 0;
   }
 
@@ -247,8 +249,6 @@ export class QueuePartition implements LedQueuePartition {
   };
 
   close(): void {
-    if (this.#isClosed) return;
-    this.#isClosed = true;
     this.#unwatch();
     this.#flows?.close();
     this.#replacements?.close();
@@ -306,7 +306,7 @@ export class QueuePartition implements LedQueuePartition {
   }
 
   #replicaChanged(): void {
-    if (!this.isLed) return this.close();
+    if (!this.isLed) return;
     if (!this.#isDormant) this.rouse();
     this.#runFlows();
     this.#reportReplacements();

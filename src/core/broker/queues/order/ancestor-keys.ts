@@ -1,5 +1,6 @@
 import { toQuireError } from "../../../../base/errors.js";
 import type { Timer } from "../../../../base/ports.js";
+import { Backoff } from "../../../../base/retry.js";
 import { ancestorsOf } from "../../../../base/topics/growth.js";
 import type { Dispatcher } from "../dispatch/dispatcher.js";
 import type { KeyOrder } from "../dispatch/key-order.js";
@@ -55,7 +56,7 @@ export class AncestorKeys {
   /** Only the answer to the newest question counts, because an older one may arrive later. */
   #question: Question | undefined;
   #retry: Timer | undefined;
-  #retryMs = RETRY_MS_MIN;
+  readonly #backoff = new Backoff(RETRY_MS_MIN, RETRY_MS_MAX);
 
   constructor(partition: number, parts: AncestorKeysParts) {
     this.partition = partition;
@@ -147,17 +148,16 @@ export class AncestorKeys {
       if (this.#question !== question) return;
       services.logger.debug({ topic, partition, ancestor: this.partition, why }, "an ancestor did not name its keys");
       this.#question = undefined;
-      this.#retry = services.clock.after(this.#retryMs, () => {
+      this.#retry = services.clock.after(this.#backoff.next(), () => {
         this.#retry = undefined;
         this.#dispatcher.wake();
       });
-      this.#retryMs = Math.min(2 * this.#retryMs, RETRY_MS_MAX);
     }
   }
 
   #answered(answer: HeldKeysAnswer): void {
     this.#question = undefined;
-    this.#retryMs = RETRY_MS_MIN;
+    this.#backoff.reset();
     if (answer === "passed") {
       this.hasPassed = true;
       this.held = KeySet.NONE;

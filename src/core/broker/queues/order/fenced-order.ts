@@ -1,7 +1,7 @@
 import type { Timer } from "../../../../base/ports.js";
 import { ancestorsOf } from "../../../../base/topics/growth.js";
 import type { Dispatcher } from "../dispatch/dispatcher.js";
-import type { JobLanes } from "../dispatch/job-lanes.js";
+import type { JobWaitlists } from "../dispatch/job-waitlists.js";
 import { notReady } from "../dispatch/not-ready.js";
 import type { QueueWait } from "../queues-port.js";
 import type { Descendant } from "../state/order-steps.js";
@@ -23,7 +23,7 @@ export class FencedOrder {
   /** Empty when all have passed their fences. */
   #ancestors: readonly AncestorKeys[];
   #descendants: readonly DescendantKeys[];
-  #lanes: JobLanes | undefined;
+  #waitlists: JobWaitlists | undefined;
   /** The slots of the jobs that have their key in this partition, and wait for it in another. */
   #parked: number[] = [];
   #mayUnpark = false;
@@ -57,7 +57,7 @@ export class FencedOrder {
   /** Undefined unless jobs wait for an ancestor. Names the oldest, for which the others may wait too. */
   get wait(): QueueWait | undefined {
     const { state, partition } = this.#dispatcher;
-    const slots = this.#lanes?.slots;
+    const slots = this.#waitlists?.slots;
     const ancestor = this.#ancestors.findLast(({ held }) =>
       this.#parked.some((slot) => held.has(this.#keyOf(slot)) && state.isWaiting(slots?.offsets[slot] as number)),
     );
@@ -74,16 +74,16 @@ export class FencedOrder {
   }
 
   /** Sets a taken job aside if it must wait for another partition. Returns whether it has done so. */
-  park(lanes: JobLanes, slot: number): boolean {
+  park(waitlists: JobWaitlists, slot: number): boolean {
     if (this.#ancestors.length + this.#descendants.length === 0) return false;
-    this.#use(lanes);
+    this.#use(waitlists);
     if (!this.#mustWait(slot)) return false;
-    lanes.setAside(slot);
+    waitlists.setAside(slot);
     this.#parked.push(slot);
     return true;
   }
 
-  advance(lanes: JobLanes, found: Found): void {
+  advance(waitlists: JobWaitlists, found: Found): void {
     if (this.#ancestors.length === 0 && !this.#mayUnpark && !this.#descendants.some(({ isAsked }) => isAsked)) return;
     const { clock } = this.#dispatcher.partition.services;
     const nowMs = clock.monotonicMs();
@@ -94,10 +94,10 @@ export class FencedOrder {
       });
       return;
     }
-    this.#use(lanes);
-    let visits = this.#mayUnpark ? this.#unpark(lanes) : 0;
-    for (const ancestor of this.#ancestors) visits += ancestor.look(lanes.keys, found.isReplaying);
-    for (const descendant of this.#descendants) visits += descendant.look(lanes.keys, found);
+    this.#use(waitlists);
+    let visits = this.#mayUnpark ? this.#unpark(waitlists) : 0;
+    for (const ancestor of this.#ancestors) visits += ancestor.look(waitlists.keys, found.isReplaying);
+    for (const descendant of this.#descendants) visits += descendant.look(waitlists.keys, found);
     this.#nextLookMs = nowMs + PAUSE_MS_MIN + visits / VISITS_PER_PAUSE_MS;
   }
 
@@ -150,20 +150,20 @@ export class FencedOrder {
     this.#dispatcher.wake();
   };
 
-  /** Lanes that are built again have all jobs again. */
-  #use(lanes: JobLanes): void {
-    if (lanes === this.#lanes) return;
-    this.#lanes = lanes;
+  /** Waitlists that are built again have all jobs again. */
+  #use(waitlists: JobWaitlists): void {
+    if (waitlists === this.#waitlists) return;
+    this.#waitlists = waitlists;
     this.#parked = [];
   }
 
   #keyOf(slot: number): number {
-    const { keys, offsets } = (this.#lanes as JobLanes).slots;
+    const { keys, offsets } = (this.#waitlists as JobWaitlists).slots;
     return keys[slot] || (this.#dispatcher.state.tried.get(offsets[slot] as number)?.key ?? 0);
   }
 
   #mustWait(slot: number): boolean {
-    const offset = this.#lanes?.slots.offsets[slot] as number;
+    const offset = this.#waitlists?.slots.offsets[slot] as number;
     const hash = this.#keyOf(slot);
     if (hash === 0) return false;
     if (this.#descendants.some((descendant) => descendant.holdsBack(offset, hash))) return true;
@@ -172,14 +172,14 @@ export class FencedOrder {
   }
 
   /** A job that was finished or postponed meanwhile returns too, and frees its key when it is dropped. */
-  #unpark(lanes: JobLanes): number {
+  #unpark(waitlists: JobWaitlists): number {
     const parked = this.#parked;
     this.#mayUnpark = false;
     this.#parked = [];
     for (const slot of parked) {
-      if (needsKey(this.#dispatcher, lanes.slots.offsets[slot] as number) && this.#mustWait(slot))
+      if (needsKey(this.#dispatcher, waitlists.slots.offsets[slot] as number) && this.#mustWait(slot))
         this.#parked.push(slot);
-      else lanes.enter(slot);
+      else waitlists.enter(slot);
     }
     return parked.length;
   }

@@ -1,5 +1,6 @@
 import { toRefusal } from "../../../../base/errors.js";
 import type { Timer } from "../../../../base/ports.js";
+import { Backoff } from "../../../../base/retry.js";
 import { ancestorsOf } from "../../../../base/topics/growth.js";
 import type { PartitionWait } from "../../../../base/topics/partition-wait.js";
 import type { Dispatcher } from "../dispatch/dispatcher.js";
@@ -30,7 +31,7 @@ export class FencedQueue {
   /** The gets that are under way, and need not wait. */
   #gets = 0;
   #timer: Timer | undefined;
-  #pauseMs = PAUSE_MS_MIN;
+  readonly #backoff = new Backoff(PAUSE_MS_MIN, PAUSE_MS_MAX);
   #askedMs = Number.NEGATIVE_INFINITY;
 
   /** Returns undefined if there is nothing to wait for. An ordered group waits key by key instead. */
@@ -99,8 +100,7 @@ export class FencedQueue {
       await this.#askForConsumers().catch(toRefusal);
     }
     if (this.#ancestors.length === 0 || this.#dispatcher.isClosed) return;
-    this.#pollAfter(this.#pauseMs);
-    this.#pauseMs = Math.min(2 * this.#pauseMs, PAUSE_MS_MAX);
+    this.#pollAfter(this.#backoff.next());
   }
 
   /** Asks the ancestors in turn, up to the first one that keeps a consumer waiting. */

@@ -22,7 +22,7 @@ export class LedTenants {
     this.#led = led;
   }
 
-  /** Follows the settings. Returns whether the lanes must be built again. */
+  /** Follows the settings. Returns whether the waitlists must be built again. */
   update(loader: JobLoader, unfit: UnfitJobs): boolean {
     const isLimited = hasTenantLimits(this.#led.group.info.settings);
     if (isLimited === (this.gate !== undefined)) return false;

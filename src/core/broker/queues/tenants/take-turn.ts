@@ -6,7 +6,7 @@ import { NO_ROW, type TenantTable } from "./tenant-table.js";
  */
 export const Turn = { priority: 0, passed: 1, outranked: 2 } as const;
 
-/** The lower priorities get one turn in sixteen, as in the lanes. */
+/** The lower priorities get one turn in sixteen, as in the waitlists. */
 const OUTRANKED_MAX = 15;
 
 /**

@@ -18,11 +18,11 @@ import {
   type TenantReport,
 } from "./permit-messages.js";
 import { tenantOfKey } from "./tenant-id.js";
-import { DEMAND_MAX, type Identity, TenantLanes, WINDOW } from "./tenant-lanes.js";
 import { Count, TenantLedger } from "./tenant-ledger.js";
 import { BURST_MS, intervalOf, mayReportStartsLate } from "./tenant-rates.js";
 import type { TenantObserver, TenantState } from "./tenant-state.js";
 import { tenantTime } from "./tenant-steps.js";
+import { DEMAND_MAX, type Identity, TenantWaitlists, WINDOW } from "./tenant-waitlists.js";
 
 export interface GateOwner {
   readonly partition: LedQueuePartition;
@@ -55,9 +55,9 @@ export class TenantGate implements TenantObserver {
   /** The tenants whose pauses are not reported yet. */
   readonly #paused = new Set<number>();
   #limits: TenantLimits;
-  #lanes: TenantLanes | undefined;
+  #waitlists: TenantWaitlists | undefined;
   #session: Session | undefined;
-  /** The tenants with lines that the allocator may not know of. */
+  /** The tenants with backlogs that the allocator may not know of. */
   #unclaimed: Float64Array = NO_FLOAT64S;
   #allocator = 0;
   /** The monotonic time until which permits may be used. */
@@ -84,18 +84,18 @@ export class TenantGate implements TenantObserver {
 
   /** Whether the allocator may have permits or recalls for the partition. */
   get isWaiting(): boolean {
-    return this.#lanes?.hasLines === true;
+    return this.#waitlists?.hasBacklogs === true;
   }
 
   get isFull(): boolean {
     return this.#state.size >= queueLimits.tenantsPerPartition;
   }
 
-  /** Returns new lanes. The allocator learns that the former ones want nothing when its permits for them come back. */
-  build(): TenantLanes {
+  /** Returns new waitlists. The allocator learns that the former ones want nothing when its permits for them come back. */
+  build(): TenantWaitlists {
     this.#ledger.giveBackAll();
-    this.#lanes = new TenantLanes(this.#ledger, () => this.#isValid && !this.isFull);
-    return this.#lanes;
+    this.#waitlists = new TenantWaitlists(this.#ledger, () => this.#isValid && !this.isFull);
+    return this.#waitlists;
   }
 
   /** Finds the tenants of further jobs. */
@@ -104,19 +104,19 @@ export class TenantGate implements TenantObserver {
     if (signatureOf(limits) !== signatureOf(this.#limits)) this.#endSession();
     this.#limits = limits;
     const loaded = this.#loader.take("tenants");
-    if (!this.#unfit.isFull && this.#lanes?.sort((offset, slot) => this.#identify(offset, slot, loaded)))
+    if (!this.#unfit.isFull && this.#waitlists?.sort((offset, slot) => this.#identify(offset, slot, loaded)))
       this.#expectsAnswer = true;
   }
 
   /** Called every second. */
   tick(): void {
     this.#ledger.shrink();
-    this.#lanes?.shrink();
+    this.#waitlists?.shrink();
     const { isFull } = this.#owner.state;
-    if (this.#lanes === undefined || this.#lanes.isTriedOnly === isFull) return;
-    this.#lanes.isTriedOnly = isFull;
+    if (this.#waitlists === undefined || this.#waitlists.isTriedOnly === isFull) return;
+    this.#waitlists.isTriedOnly = isFull;
     if (isFull) this.#ledger.giveBackAll();
-    else this.#unclaimed = this.#lanes.tenants();
+    else this.#unclaimed = this.#waitlists.tenants();
   }
 
   close(): void {
@@ -135,7 +135,7 @@ export class TenantGate implements TenantObserver {
     for (const tenant of unclaimed) this.#ledger.touch(tenant);
     this.#unclaimed = after(this.#unclaimed, unclaimed.length);
     const claimRows = Math.min(rowsMax - timeRows, this.#ledger.changes);
-    const claims = this.#ledger.report(claimRows, this.#lanes);
+    const claims = this.#ledger.report(claimRows, this.#waitlists);
     session.owedClaims -= claimRows;
     const { partition, term, services } = this.#owner.partition;
     this.#expectsAnswer = false;
@@ -162,7 +162,7 @@ export class TenantGate implements TenantObserver {
     session.unanswered = undefined;
     session.sequence += 1;
     readRows(permits, (next) => this.#adopt(next(), next()));
-    const hasWork = status === "open" && this.#ledger.changes < WINDOW && this.#lanes?.widen() === true;
+    const hasWork = status === "open" && this.#ledger.changes < WINDOW && this.#waitlists?.widen() === true;
     if (hasWork || permits !== "" || !this.#isValid) this.#owner.wake();
     this.#expectsAnswer ||= status === "more";
     this.#validUntilMs = validUntilMs;
@@ -184,13 +184,13 @@ export class TenantGate implements TenantObserver {
 
   /** The job is finished, or waits in a new place. */
   left(offset: number): void {
-    if (this.#lanes?.freeKeyOf(offset) === true) this.#owner.wake();
+    if (this.#waitlists?.freeKeyOf(offset) === true) this.#owner.wake();
   }
 
   leased(tenants: readonly number[]): void {
     for (const tenant of tenants) {
-      // Without lanes, the lease is that of a former gate.
-      if (this.#lanes === undefined) this.#ledger.touch(tenant);
+      // Without waitlists, the lease is that of a former gate.
+      if (this.#waitlists === undefined) this.#ledger.touch(tenant);
       this.#ledger.run(tenant, this.#limits.rate > 0 ? 1 : 0);
     }
   }
@@ -216,15 +216,15 @@ export class TenantGate implements TenantObserver {
   }
 
   #adopt(tenant: number, count: number): void {
-    if (count === RECALL || this.#lanes === undefined || (this.#paused.size > 0 && this.#paused.has(tenant)))
+    if (count === RECALL || this.#waitlists === undefined || (this.#paused.size > 0 && this.#paused.has(tenant)))
       return this.#ledger.giveBack(tenant);
     this.#ledger.adjust(tenant, Count.permits, count);
-    this.#lanes.usePermits(tenant);
+    this.#waitlists.usePermits(tenant);
   }
 
   #beginSession(id: number): Session {
     this.#ledger.giveBackAll();
-    this.#unclaimed = this.#lanes?.tenants() ?? NO_FLOAT64S;
+    this.#unclaimed = this.#waitlists?.tenants() ?? NO_FLOAT64S;
     return { id, sequence: 0, unanswered: undefined, timed: this.#state.tenants(), owedClaims: this.#ledger.changes };
   }
 
@@ -263,13 +263,13 @@ export class TenantGate implements TenantObserver {
     const history = state.tried.get(offset);
     if (
       history !== undefined &&
-      (this.#lanes?.isFormerPlace(slot, history) || partition.state.flows?.blocked.has(offset))
+      (this.#waitlists?.isFormerPlace(slot, history) || partition.state.flows?.blocked.has(offset))
     )
       return "dropped";
     const records = this.#loader.find(offset) ?? withRecord(loaded, offset);
     if (records === undefined) {
       if (this.#loader.outage.leavesOut(offset)) return "dropped";
-      this.#loader.load(offset, "tenants", this.#lanes);
+      this.#loader.load(offset, "tenants", this.#waitlists);
       return "unread";
     }
     const at = records.positionOf(offset);

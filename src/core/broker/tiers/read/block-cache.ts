@@ -158,7 +158,7 @@ export class BlockCache {
   }
 }
 
-/** Rounds up by at most an eighth, so that the memory also fits other requests of a similar size. */
+/** Uploads up by at most an eighth, so that the memory also fits other requests of a similar size. */
 function capacityFor(bytes: number): number {
   const step = 2 ** Math.max(0, Math.floor(Math.log2(bytes)) - 3);
   return Math.ceil(bytes / step) * step;

@@ -3,10 +3,10 @@ import { MIB } from "../../../../base/limits.js";
 import type { Frame } from "../../../../base/records/frame.js";
 import { transactionName } from "../../../../base/transaction-id.js";
 import { EntryKind, type Replica } from "../../../replica/replica-ports.js";
+import { decodeSteps } from "../../formats/steps-codec.js";
 import { findState } from "../../partition/partition-state.js";
 import { abortedOffsets, compactedOffset } from "../../readable-range.js";
 import type { ParticipantStep } from "../../transactions/participant/participant-steps.js";
-import { decodeSteps } from "../../transactions/steps-codec.js";
 import { TierState } from "../state/tier-state.js";
 
 /**

@@ -9,7 +9,7 @@ import type { TermWriter } from "./term-writer.js";
 
 const RECHECK_MS = { min: 1_000, max: 600_000 } as const;
 
-/** Finds the damaged objects of a partition during one term of its leader. Rounds run meanwhile. */
+/** Finds the damaged objects of a partition during one term of its leader. Uploads run meanwhile. */
 export class ObjectChecks {
   /**
    * The log index through which objects were read back. The leader keeps its segments until then, so that it can repair

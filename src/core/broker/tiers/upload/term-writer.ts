@@ -1,4 +1,5 @@
 import { QuireError } from "../../../../base/errors.js";
+import { type Leadership } from "../../../replica/leadership.js";
 import { EntryKind, type Replica } from "../../../replica/replica-ports.js";
 import type { PartitionState } from "../../partition/partition-state.js";
 import { keyOf, nameOf, type ObjectName, type WriteId } from "../objects/object-names.js";
@@ -13,7 +14,7 @@ export class TermWriter implements TieredPartition {
   readonly folder: string;
   readonly machine: PartitionState;
   readonly state: TierState;
-  readonly #term: number;
+  readonly #leadership: Leadership;
   /**
    * Begins at the time, because a copy of the cluster may have the same term, and would overwrite the objects of this
    * one.
@@ -26,19 +27,19 @@ export class TermWriter implements TieredPartition {
     this.folder = folder;
     this.machine = replica.machine as PartitionState;
     this.state = this.machine.stateOf(TierState);
-    this.#term = replica.term;
+    this.#leadership = replica.leadership;
     this.#writes = Math.max(0, Math.floor(services.clock.wallMs()));
   }
 
   get isLed(): boolean {
-    return this.replica.serving && this.replica.term === this.#term && !this.services.stopped.aborted;
+    return this.#leadership.isLed && this.replica.serving && !this.services.stopped.aborted;
   }
 
   /** Each attempt gets a new id, or the late deletion of a failed attempt could remove a later one. */
   async nextId(): Promise<WriteId> {
     const generation = await this.services.claim.generation();
     this.#checkLed();
-    return { generation, term: this.#term, number: this.#writes++ };
+    return { generation, term: this.#leadership.term, number: this.#writes++ };
   }
 
   /** Stores a new object, and returns its name. */
@@ -66,7 +67,7 @@ export class TermWriter implements TieredPartition {
   async commit(step: TierStep): Promise<void> {
     this.#checkLed();
     await new Promise<void>((resolve, reject) => {
-      this.replica.propose({ kind: EntryKind.tierSteps, body: encodeTierStep(step) }, (outcome) =>
+      this.#leadership.propose({ kind: EntryKind.tierSteps, body: encodeTierStep(step) }, (outcome) =>
         outcome instanceof Error ? reject(outcome) : resolve(),
       );
     });

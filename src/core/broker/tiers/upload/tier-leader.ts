@@ -8,10 +8,10 @@ import { collectOrphans } from "./collect-orphans.js";
 import { ForkCheck } from "./fork-check.js";
 import { ObjectChecks } from "./object-checks.js";
 import { RetriedTask } from "./retried-task.js";
-import { Rounds } from "./rounds.js";
 import { TermWriter } from "./term-writer.js";
 import type { TieredPartition } from "./tier-services.js";
 import { UploadLag } from "./upload-lag.js";
+import { Uploads } from "./uploads.js";
 
 /** Without failures, orphans are collected this many times less often. Only a very late write leaves one then. */
 const QUIET_FACTOR = 24;
@@ -26,7 +26,7 @@ export class TierLeader {
   readonly checks: ObjectChecks;
   readonly #writer: TermWriter;
   readonly #lag: UploadLag;
-  readonly #rounds: Rounds;
+  readonly #uploads: Uploads;
   readonly #forkCheck: ForkCheck;
   readonly #tasks: Readonly<Record<"upload" | "check" | "delete", RetriedTask>>;
   readonly #partition: number;
@@ -39,7 +39,7 @@ export class TierLeader {
     const { clock, settings, logger } = tiered.services;
     this.#writer = new TermWriter(tiered);
     this.#lag = new UploadLag(this.#writer);
-    this.#rounds = new Rounds(this.#writer, this.#lag, () => this.#collectSoon());
+    this.#uploads = new Uploads(this.#writer, this.#lag, () => this.#collectSoon());
     this.#forkCheck = new ForkCheck(this.#writer);
     this.#topic = topic;
     this.#partition = partition;
@@ -52,10 +52,6 @@ export class TierLeader {
       check: task("could not read an object back; its records stay on this disk"),
       delete: task("could not delete an unused object; trying again"),
     };
-  }
-
-  get isLed(): boolean {
-    return this.#writer.isLed;
   }
 
   get report(): TierReport {
@@ -82,7 +78,7 @@ export class TierLeader {
   /** @param expired the log index through which local retention would delete segments */
   tick(topic: TopicInfo, expired: number): void {
     this.#topic = topic;
-    const isDue = this.#lag.isDue(topic, expired) || this.#rounds.isUnfinished;
+    const isDue = this.#lag.isDue(topic, expired) || this.#uploads.isUnfinished;
     void this.#tasks.upload.run(() => this.#upload(isDue)).then(() => this.#deleteGarbage());
     // In a store that is not this cluster's, all objects would seem damaged.
     if (this.#forkCheckMs !== undefined) void this.#tasks.check.run(() => this.checks.run(expired));
@@ -97,7 +93,7 @@ export class TierLeader {
     const failures = new StoreFailures();
     if (isDue)
       await failures.attempt(() =>
-        this.#mayLeaveOrphans(this.#rounds.run(() => this.#topic, this.#partition, uploaded)),
+        this.#mayLeaveOrphans(this.#uploads.run(() => this.#topic, this.#partition, uploaded)),
       );
     // Orphans may be the reason why the store is full.
     await failures.attempt(() => this.#beginCollection());
@@ -105,7 +101,7 @@ export class TierLeader {
   }
 
   async #deleteGarbage(): Promise<void> {
-    const { garbage } = this.#rounds;
+    const { garbage } = this.#uploads;
     if (garbage.isDue) await this.#tasks.delete.run(() => this.#mayLeaveOrphans(garbage.deleteReleased(this.#writer)));
     else this.#tasks.delete.failure = undefined;
   }
@@ -127,7 +123,7 @@ export class TierLeader {
 
   async #beginCollection(): Promise<void> {
     const { clock, settings, logger } = this.#writer.services;
-    if (this.#isCollecting || !this.#rounds.isPublished || clock.monotonicMs() < this.#collectMs) return;
+    if (this.#isCollecting || !this.#uploads.isPublished || clock.monotonicMs() < this.#collectMs) return;
     this.#collectMs = clock.monotonicMs() + settings.collectAfterMs;
     if (!(await this.#checkForFork())) return;
     const before = await this.#writer.nextId();

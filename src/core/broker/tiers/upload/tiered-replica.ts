@@ -18,7 +18,6 @@ export class TieredReplica {
   readonly #tiered: TieredPartition;
   readonly #repairs: RetriedTask;
   readonly #repairedMs = new WeakMap<StoredPart, number>();
-  #leader: TierLeader | undefined;
 
   constructor(tiered: TieredPartition) {
     const { clock, logger } = tiered.services;
@@ -29,19 +28,21 @@ export class TieredReplica {
   }
 
   get leader(): TierLeader | undefined {
-    return this.#leader?.isLed === true ? this.#leader : undefined;
+    const { replica } = this.#tiered;
+    return replica.serving ? replica.leadership.find(TierLeader) : undefined;
   }
 
   /** @param isDiskLow deletes all uploaded segments, because the alternative is to refuse producers */
   tick(topic: TopicInfo, partition: number, isDiskLow: boolean): void {
     const { replica } = this.#tiered;
     const expired = this.#expiredThrough(topic, isDiskLow);
-    this.#leader = this.leader ?? (replica.serving ? new TierLeader(this.#tiered, topic, partition) : undefined);
-    this.#leader?.tick(topic, expired);
+    const start = (): TierLeader => new TierLeader(this.#tiered, topic, partition);
+    const leader = replica.serving ? replica.leadership.state(TierLeader, start) : undefined;
+    leader?.tick(topic, expired);
     const damaged =
       findState(replica, TierState)?.damaged.filter(({ last }) => last > replica.log.logStart.index) ?? [];
     if (damaged.length > 0) void this.#repairs.run(() => this.#repair(damaged));
-    const checked = this.#leader === undefined || isDiskLow ? expired : this.#leader.checks.checkedThrough;
+    const checked = leader === undefined || isDiskLow ? expired : leader.checks.checkedThrough;
     if (expired === 0 || this.#tiered.services.claim.isRightStore())
       replica.offloading?.offload(logIndex(Math.min(expired, checked, ...damaged.map(({ first }) => first - 1))));
   }

@@ -2,9 +2,9 @@ import { unreachable } from "../../../../base/assert.js";
 import { transactionLimits } from "../../../../base/limits.js";
 import type { Frame } from "../../../../base/records/frame.js";
 import { type TransactionId, transactionName } from "../../../../base/transaction-id.js";
+import { decodeSteps } from "../../formats/steps-codec.js";
 import type { ModuleState } from "../../partition/partition-module.js";
 import { producersToForget } from "../../producers/producers-to-forget.js";
-import { decodeSteps } from "../steps-codec.js";
 import type { NamedInstance, Registration } from "../transactions-port.js";
 
 /** The steps in an entry of kind `coordinatorSteps`. */

@@ -6,11 +6,12 @@ import { transactionLimits } from "../../../../base/limits.js";
 import { EntryKind } from "../../../../base/records/entry-kind.js";
 import { type TransactionId, transactionName } from "../../../../base/transaction-id.js";
 import type { TopicPartition } from "../../../cluster/view.js";
+import { type Leadership } from "../../../replica/leadership.js";
 import type { Replica } from "../../../replica/replica-ports.js";
 import { KafkaCoordinator } from "../../kafka-transactions/kafka-coordinator.js";
 import { TransactionalIds } from "../../kafka-transactions/transactional-ids.js";
 import { PartitionState } from "../../partition/partition-state.js";
-import { CombiningWriter } from "../combining-writer.js";
+import { RequestedSteps } from "../../partition/requested-steps.js";
 import type { TransactionServices } from "../transaction-services.js";
 import type { NamedInstance, Registration, TransactionAnswer, TransactionRequest } from "../transactions-port.js";
 import { CommitPause } from "./commit-pause.js";
@@ -33,12 +34,12 @@ const COMPLETED_PER_STEP = 5_000;
 export class Coordinator {
   readonly term: Term;
   readonly kafka: KafkaCoordinator;
-  readonly #replica: Replica;
+  readonly #leadership: Leadership;
   readonly #kafkaIds: TransactionalIds;
   readonly #state: CoordinatorState;
   readonly #services: TransactionServices;
   readonly #markers: MarkerSender;
-  readonly #writer: CombiningWriter<CoordinatorStep, Decision>;
+  readonly #writer: RequestedSteps<CoordinatorStep, Decision>;
   /** The names of the committed transactions whose markers are being sent, or were sent and are not forgotten yet. */
   readonly #delivering = new Set<string>();
   /** The producers whose connection has ended, each with the epoch that it would have used next. */
@@ -54,16 +55,20 @@ export class Coordinator {
       replica.machine instanceof PartitionState && replica.serving,
       "a coordinator is a partition that this broker serves",
     );
-    this.term = replica.term;
-    this.#replica = replica;
+    const { leadership } = replica;
+    this.term = leadership.term;
+    this.#leadership = leadership;
     this.#state = replica.machine.stateOf(CoordinatorState);
     this.#services = services;
     this.#markers = markers;
     this.#pause = new CommitPause(services.deadlines);
-    this.#writer = new CombiningWriter({ at, replica, kind: EntryKind.coordinatorSteps, state: this.#state }, services);
+    this.#writer = new RequestedSteps(
+      { at, leadership, kind: EntryKind.coordinatorSteps, state: this.#state },
+      services,
+    );
     this.#deliverAll();
     this.#kafkaIds = replica.machine.stateOf(TransactionalIds);
-    const host = { at, replica, state: this.#kafkaIds, pause: this.#pause, isLed: () => this.isLed };
+    const host = { at, replica, state: this.#kafkaIds, pause: this.#pause, leadership };
     this.kafka = new KafkaCoordinator(
       {
         ...host,
@@ -74,7 +79,7 @@ export class Coordinator {
   }
 
   get isLed(): boolean {
-    return this.#replica.serving && this.#replica.term === this.term && this.#services.partitions.runs(this.#replica);
+    return this.#leadership.isLed;
   }
 
   /** @throws QuireError PRODUCER_FENCED */

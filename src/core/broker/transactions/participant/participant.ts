@@ -1,19 +1,20 @@
 import { assert, unreachable } from "../../../../base/assert.js";
 import { QuireError, type Reason } from "../../../../base/errors.js";
-import { type Term, offset as toOffset } from "../../../../base/ids.js";
+import { offset as toOffset } from "../../../../base/ids.js";
 import { EntryKind } from "../../../../base/records/entry-kind.js";
 import { coordinatorOf } from "../../../../base/topics/coordinator-topic.js";
 import { type TransactionId, transactionName } from "../../../../base/transaction-id.js";
 import type { TopicPartition } from "../../../cluster/view.js";
+import { type Leadership } from "../../../replica/leadership.js";
 import type { Member, Replica } from "../../../replica/replica-ports.js";
 import { staleGeneration } from "../../group-offsets/group-owners.js";
 import type { LocalGroupOffsets } from "../../group-offsets/local-group-offsets.js";
 import { Admissions, type Admit } from "../../kafka-transactions/admissions.js";
 import type { KafkaProducer } from "../../kafka-transactions/id-steps.js";
 import { PartitionState } from "../../partition/partition-state.js";
+import { RequestedSteps } from "../../partition/requested-steps.js";
 import type { LocalQueues } from "../../queues/local-queues.js";
 import { reportedBy } from "../../queues/results/reported-by.js";
-import { CombiningWriter } from "../combining-writer.js";
 import type { TransactionServices } from "../transaction-services.js";
 import type { AdmittedTransaction, Held, TransactionRequest } from "../transactions-port.js";
 import { type OpenTransaction, OpenTransactions, type ParticipantObserver } from "./open-transactions.js";
@@ -39,12 +40,12 @@ const ID_REFUSALS: ReadonlySet<Reason> = new Set(["PRODUCER_FENCED", "PRODUCER_N
 export class Participant implements ParticipantObserver {
   readonly at: TopicPartition;
   readonly replica: Replica;
-  readonly term: Term;
+  readonly leadership: Leadership;
   /** The monotonic time at which each open transaction has begun here. */
   readonly open = new Map<OpenTransaction, number>();
   readonly #services: ParticipantServices;
   readonly #state: OpenTransactions;
-  readonly #writer: CombiningWriter<ParticipantStep, ParticipantResult>;
+  readonly #writer: RequestedSteps<ParticipantStep, ParticipantResult>;
   #admissions: Admissions | undefined;
 
   constructor({ topic, partition }: TopicPartition, replica: Replica, services: ParticipantServices) {
@@ -55,10 +56,13 @@ export class Participant implements ParticipantObserver {
     const state = replica.machine.stateOf(OpenTransactions);
     this.at = { topic, partition };
     this.replica = replica;
-    this.term = replica.term;
+    this.leadership = replica.leadership;
     this.#services = services;
     this.#state = state;
-    this.#writer = new CombiningWriter({ at: this.at, replica, kind: EntryKind.transaction, state }, services);
+    this.#writer = new RequestedSteps(
+      { at: this.at, leadership: this.leadership, kind: EntryKind.transaction, state },
+      services,
+    );
     state.observer = this;
     // The timeout of a transaction does not begin again with each leader.
     const { earliestMs } = services.time.now();
@@ -67,7 +71,7 @@ export class Participant implements ParticipantObserver {
   }
 
   get isLed(): boolean {
-    return this.replica.serving && this.replica.term === this.term;
+    return this.leadership.isLed;
   }
 
   opened(transaction: OpenTransaction, openMs = 0): void {

@@ -14,7 +14,7 @@ export interface TemporaryRouting {
     ClusterView,
     "self" | "controller" | "featureLevel" | "featureLevelOf" | "brokers" | "broker" | "isAlive" | "leader" | "watch"
   >;
-  readonly queuesAdmin: Pick<QueuesAdmin, "controllerTerm" | "confirmController">;
+  readonly queuesAdmin: Pick<QueuesAdmin, "controllerLeadership" | "confirmController">;
   readonly clock: Clock;
   readonly scheduler: Pick<Scheduler, "of">;
   readonly random: Random;

@@ -78,7 +78,7 @@ export interface TemporaryQueues {
   /**
    * Runs the declaration of a stored queue on the controller, and grants the name to no temporary queue meanwhile.
    * @throws QuireError CONFLICT if a temporary queue has the name or is about to get it, so the caller must look again;
-   *   the errors of `controllerTerm`
+   *   the errors of `controllerLeadership`
    */
   withFreeName<T>(at: AmqpName, context: CallContext, declare: () => Promise<T>): Promise<T>;
   /**

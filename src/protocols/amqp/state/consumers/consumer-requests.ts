@@ -135,7 +135,7 @@ async function get(
   const endMs = clock.monotonicMs() + amqpLimits.getWaitMs;
   const late = (): QuireError =>
     notReady(dispatcher, `has handed out no message for ${amqpLimits.getWaitMs} ms, although it may have some`);
-  // The lanes may lack a message of a higher priority that was confirmed in this turn.
+  // The waitlists may lack a message of a higher priority that was confirmed in this turn.
   dispatcher.advance();
   for (let isConfirmed = false; ; ) {
     await catchUp(dispatcher, consumers);

@@ -1,6 +1,7 @@
 import { toQuireError } from "../../../../base/errors.js";
 import { features, supports } from "../../../../base/feature-level.js";
 import type { Timer } from "../../../../base/ports.js";
+import { Backoff } from "../../../../base/retry.js";
 import { DELAY_MS_MAX, delay } from "../../../../base/waiting.js";
 import { amqpLimits } from "../../model/amqp-limits.js";
 import type { EndingParts, QueueCloser } from "./queue-closer.js";
@@ -147,12 +148,9 @@ export class QueueExpiry {
     const isStillDue = (): boolean => this.#isDue && this.#dueMs === dueMs;
     // The letters of later messages do not count either.
     const end = replica.highWatermark;
-    for (
-      let lookMs = LOOK_MS_MIN;
-      isStillDue() && ((await countOwedLetters(end)) ?? 0) > 0;
-      lookMs = Math.min(RETRY_MS, 2 * lookMs)
-    ) {
-      await delay(services.clock, lookMs);
+    const backoff = new Backoff(LOOK_MS_MIN, RETRY_MS);
+    while (isStillDue() && ((await countOwedLetters(end)) ?? 0) > 0) {
+      await delay(services.clock, backoff.next());
     }
     const hasOtherPartitions = (services.view.topic(partition.topic)?.partitions ?? 1) > 1;
     if (isStillDue() && hasOtherPartitions && !(await services.queueCluster().served?.awaitDeadLetters(group.info)))

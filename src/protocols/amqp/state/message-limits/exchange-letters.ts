@@ -4,6 +4,7 @@ import { type QuireError, type Reason, toQuireError } from "../../../../base/err
 import { MIB, queueLimits } from "../../../../base/limits.js";
 import { metricsOf } from "../../../../base/metrics/metrics-of.js";
 import type { Timer } from "../../../../base/ports.js";
+import { Backoff } from "../../../../base/retry.js";
 import type { DispatcherGroup } from "../../../../core/broker/queues/dispatch/dispatcher-group.js";
 import type { LedQueuePartition } from "../../../../core/broker/queues/leader/led-partition.js";
 import type { ExchangeLetter } from "../../../../core/broker/queues/queues-port.js";
@@ -54,7 +55,7 @@ export class ExchangeLetters {
   #deniedTimer: Timer | undefined;
   #hasFailed = false;
   #timer: Timer | undefined;
-  #retryMs = RETRY_MS_MIN;
+  readonly #backoff = new Backoff(RETRY_MS_MIN, RETRY_MS_MAX);
   #isRunning = false;
   #isClosed = false;
 
@@ -104,9 +105,11 @@ export class ExchangeLetters {
   #ended({ vhost, name, rules }: ServedQueue, refusal: QuireError | undefined): void {
     const { clock, logger } = this.#partition.services;
     if (this.#isClosed) return;
-    if (refusal !== undefined && this.#retryMs < RETRY_MS_MAX && 2 * this.#retryMs >= RETRY_MS_MAX) {
+    if (refusal === undefined) this.#backoff.reset();
+    const pauseMs = refusal === undefined ? 0 : this.#backoff.next();
+    if (pauseMs < RETRY_MS_MAX && this.#backoff.isAtMax) {
       logger.warn(
-        { vhost, queue: name, exchange: rules.deadLetterExchange, why: refusal.message },
+        { vhost, queue: name, exchange: rules.deadLetterExchange, why: refusal?.message },
         "dead letters wait for a target of their exchange",
       );
     }
@@ -116,8 +119,7 @@ export class ExchangeLetters {
       this.#progressed();
     };
     if (refusal === undefined) resume();
-    else this.#timer = clock.after(this.#retryMs, resume);
-    this.#retryMs = refusal === undefined ? RETRY_MS_MIN : Math.min(RETRY_MS_MAX, 2 * this.#retryMs);
+    else this.#timer = clock.after(pauseMs, resume);
   }
 
   /** Returns the refusal if some letters must be sent again. */
@@ -142,7 +144,7 @@ export class ExchangeLetters {
     this.#bury(routed, "routed");
     this.#bury(kept, "kept");
     // A target that takes a part of each round is only slower than its source.
-    if (routed.length > 0) this.#retryMs = RETRY_MS_MIN;
+    if (routed.length > 0) this.#backoff.reset();
     return passing;
   }
 

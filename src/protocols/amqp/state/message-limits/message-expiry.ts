@@ -26,7 +26,7 @@ export interface ExpiryParts {
 }
 
 /**
- * Tracks the expiry time of each message in one partition of a queue. It is built together with the lanes, from the
+ * Tracks the expiry time of each message in one partition of a queue. It is built together with the waitlists, from the
  * records that their search reads anyway.
  */
 export class MessageExpiry {

@@ -43,7 +43,7 @@ export class MessageLimits implements MessageRules {
   readonly #removals: Removals;
   readonly #admission: LengthAdmission;
   #queue: ServedQueue;
-  /** Undefined until the dispatcher builds its lanes. */
+  /** Undefined until the dispatcher builds its waitlists. */
   #expiry: MessageExpiry | undefined;
   /** Undefined without a length limit, and if it must be built again. */
   #ready: ReadyMessages | undefined;
@@ -153,7 +153,7 @@ export class MessageLimits implements MessageRules {
   }
 
   /**
-   * Adopts changed rules. Returns whether the lanes must be built again, because their search supplies the times of
+   * Adopts changed rules. Returns whether the waitlists must be built again, because their search supplies the times of
    * expiry.
    */
   update(): boolean {
@@ -166,7 +166,7 @@ export class MessageLimits implements MessageRules {
     return this.#expiry === undefined;
   }
 
-  /** Must be called when the lanes are built. Their search then reports each message to `found`. */
+  /** Must be called when the waitlists are built. Their search then reports each message to `found`. */
   build(): void {
     const { state, leases, partition } = this.#parts;
     this.#foundMs = 0;

@@ -34,7 +34,7 @@ const NO_RECORDS = Buffer.alloc(0);
 const LOGGED_CODES: ReadonlySet<number> = new Set([ErrorCode.MESSAGE_TOO_LARGE, ErrorCode.INVALID_RECORD]);
 
 /** The requests of one connection whose batches are not all passed to the data plane yet. */
-interface Line {
+interface Waitlist {
   length: number;
   last: Promise<unknown>;
 }
@@ -51,7 +51,7 @@ export class ProduceHandler {
   readonly #logRefusal: ReportFailure;
   readonly #timestamps: LargestTimestamps;
   readonly #messageSets: FromMessageSets;
-  readonly #lines = new WeakMap<object, Line>();
+  readonly #waitlists = new WeakMap<object, Waitlist>();
 
   constructor(edge: KafkaEdge) {
     this.#edge = edge;
@@ -65,22 +65,22 @@ export class ProduceHandler {
 
   produce(request: ProduceRequest, call: KafkaCall): Promise<ProduceResponse | undefined> {
     const receivedMs = this.#edge.routing.clock.monotonicMs();
-    const line = this.#lineOf(call);
+    const waitlist = this.#waitlistOf(call);
     return new Promise((resolve, reject) => {
       const pending: Pending = { request, call, receivedMs, topics: [], open: 1, outdated: undefined, resolve, reject };
-      line.last =
-        line.length++ === 0
-          ? this.#admit(pending, line, true)
-          : line.last.then(() => this.#admit(pending, line, false));
+      waitlist.last =
+        waitlist.length++ === 0
+          ? this.#admit(pending, waitlist, true)
+          : waitlist.last.then(() => this.#admit(pending, waitlist, false));
     });
   }
 
-  #lineOf({ connection }: KafkaCall): Line {
-    const known = this.#lines.get(connection);
+  #waitlistOf({ connection }: KafkaCall): Waitlist {
+    const known = this.#waitlists.get(connection);
     if (known !== undefined) return known;
-    const line = { length: 0, last: Promise.resolve() };
-    this.#lines.set(connection, line);
-    return line;
+    const waitlist = { length: 0, last: Promise.resolve() };
+    this.#waitlists.set(connection, waitlist);
+    return waitlist;
   }
 
   /**
@@ -88,7 +88,7 @@ export class ProduceHandler {
    *
    * @param isInStep whether the step of the lane that has started the request still runs. It covers the first batch
    */
-  async #admit(pending: Pending, line: Line, isInStep: boolean): Promise<void> {
+  async #admit(pending: Pending, waitlist: Waitlist, isInStep: boolean): Promise<void> {
     const { dataPlane } = this.#edge.routing;
     const { request, call } = pending;
     let hasTurn = isInStep;
@@ -121,7 +121,7 @@ export class ProduceHandler {
     } catch (thrown) {
       pending.reject(thrown);
     }
-    line.length -= 1;
+    waitlist.length -= 1;
   }
 
   /** Returns a promise if the batch has not reached the data plane yet. */

@@ -1,6 +1,6 @@
 import { sumOf } from "../../../../base/algorithms/sum-of.js";
 import { QuireError } from "../../../../base/errors.js";
-import type { ReplicaSetId, Term } from "../../../../base/ids.js";
+import type { ReplicaSetId } from "../../../../base/ids.js";
 import { kafkaGroupLimits } from "../../../../base/limits.js";
 import { EntryKind } from "../../../../base/records/entry-kind.js";
 import { leaderUnknown } from "../../../../base/refusals.js";
@@ -8,8 +8,9 @@ import type { TransactionId } from "../../../../base/transaction-id.js";
 import type { LeaderServices } from "../../../../core/broker/leader-services.js";
 import { confirm } from "../../../../core/broker/partition/confirm-read.js";
 import type { ModuleStates } from "../../../../core/broker/partition/partition-module.js";
-import { CombiningWriter } from "../../../../core/broker/transactions/combining-writer.js";
+import { RequestedSteps } from "../../../../core/broker/partition/requested-steps.js";
 import type { TopicPartition } from "../../../../core/cluster/view.js";
+import { type Leadership } from "../../../../core/replica/leadership.js";
 import type { Replica } from "../../../../core/replica/replica-ports.js";
 import { ChildWaits, type GrowthRequests, PROVISIONAL } from "./child-waits.js";
 import { expirySteps } from "./expiry-steps.js";
@@ -45,20 +46,22 @@ export class KafkaGroupCoordinator {
   readonly at: TopicPartition;
   readonly replica: Replica;
   readonly stored: StoredGroups;
-  readonly #term: Term;
+  readonly #leadership: Leadership;
   readonly #services: KafkaGroupServices;
-  readonly #writer: CombiningWriter<GroupStep, GroupStepResult>;
+  readonly #writer: RequestedSteps<GroupStep, GroupStepResult>;
   /** Ahead of the stored members, which are therefore read only at the beginning of the term. */
   readonly #memberships = new Map<string, Membership>();
-  #isClosed = false;
 
   constructor(at: TopicPartition, replica: Replica, states: ModuleStates, services: KafkaGroupServices) {
     this.at = at;
     this.replica = replica;
     this.stored = states.stateOf(StoredGroups);
-    this.#term = replica.term;
+    this.#leadership = replica.leadership;
     this.#services = services;
-    this.#writer = new CombiningWriter({ at, replica, kind: EntryKind.kafkaGroupSteps, state: this.stored }, services);
+    this.#writer = new RequestedSteps(
+      { at, leadership: this.#leadership, kind: EntryKind.kafkaGroupSteps, state: this.stored },
+      services,
+    );
     for (const [id, { membership }] of this.stored.groups) {
       const membershipClass = membership && membershipClasses[membership.type];
       if (membership !== undefined && membershipClass !== undefined)
@@ -67,12 +70,7 @@ export class KafkaGroupCoordinator {
   }
 
   get isLed(): boolean {
-    return (
-      !this.#isClosed &&
-      this.replica.serving &&
-      this.replica.term === this.#term &&
-      this.#services.partitions.runs(this.replica)
-    );
+    return this.#leadership.isLed;
   }
 
   /** By group id. */
@@ -267,7 +265,6 @@ export class KafkaGroupCoordinator {
   }
 
   close(): void {
-    this.#isClosed = true;
     for (const id of this.#memberships.keys()) this.#forget(id);
   }
 

@@ -1,5 +1,6 @@
 import { assert } from "../../../../base/assert.js";
 import { QuireError } from "../../../../base/errors.js";
+import { onAbort } from "../../../../base/on-abort.js";
 import type { Timer } from "../../../../base/ports.js";
 import { KAFKA_GROUPS_TOPIC } from "../../../../base/topics/coordinator-topic.js";
 import type { LeaderPart, LeaderParts } from "../../../../core/broker/partition/leader-parts.js";
@@ -19,15 +20,14 @@ export const kafkaGroupsOf = ({ parts }: { readonly parts: LeaderParts }): Local
 /** The coordinators of Kafka's groups among the partitions that this broker leads. Without any, it has no timer. */
 export class LocalKafkaGroups implements LeaderPart {
   readonly #services: KafkaGroupServices;
-  /** By partition number. */
-  readonly #led = new Map<number, { readonly coordinator: KafkaGroupCoordinator; readonly unwatch: () => void }>();
+  #coordinatorCount = 0;
   readonly #unwatchView: () => void;
   #expiry: Timer | undefined;
 
   constructor(services: KafkaGroupServices) {
     this.#services = services;
     // A new leader starts without a request, because the sessions of members that have died must end.
-    this.#unwatchView = services.view.watch(() => this.#refresh());
+    this.#unwatchView = services.view.watch(() => void this.coordinators());
   }
 
   /**
@@ -47,8 +47,9 @@ export class LocalKafkaGroups implements LeaderPart {
 
   /** Returns the coordinators of this broker that are serving. */
   coordinators(): KafkaGroupCoordinator[] {
-    this.#refresh();
-    return [...this.#led.values()].map(({ coordinator }) => coordinator);
+    return this.#replicas().flatMap(([partition, replica]) =>
+      replica.serving ? this.#coordinatorOf(partition, replica) : [],
+    );
   }
 
   /** Whether this broker was just elected for a partition, whose groups are still missing from `coordinators`. */
@@ -58,7 +59,6 @@ export class LocalKafkaGroups implements LeaderPart {
 
   close(): void {
     this.#unwatchView();
-    for (const partition of this.#led.keys()) this.#drop(partition);
   }
 
   #replicas(): [partition: number, replica: Replica][] {
@@ -71,43 +71,24 @@ export class LocalKafkaGroups implements LeaderPart {
     );
   }
 
-  #refresh(): void {
-    for (const partition of this.#led.keys()) this.#dropIfLost(partition);
-    for (const [partition, replica] of this.#replicas()) if (replica.serving) this.#coordinatorOf(partition, replica);
+  #coordinatorOf(partition: number, replica: Replica): KafkaGroupCoordinator {
+    return replica.leadership.state(KafkaGroupCoordinator, () => this.#start(partition, replica));
   }
 
-  #coordinatorOf(partition: number, replica: Replica): KafkaGroupCoordinator {
-    this.#dropIfLost(partition);
-    const known = this.#led.get(partition);
-    if (known !== undefined) return known.coordinator;
+  #start(partition: number, replica: Replica): KafkaGroupCoordinator {
     assert(replica.machine instanceof PartitionState, "coordinators are partitions");
     const { clock, settings } = this.#services;
-    const coordinator = new KafkaGroupCoordinator(
+    const periodMs = Math.max(EXPIRY_MS_MIN, Math.min(EXPIRY_MS_MAX, settings.offsetsRetentionMs / 4));
+    if (this.#coordinatorCount++ === 0) this.#expiry = clock.every(periodMs, () => this.#expire());
+    onAbort(replica.leadership.signal, () => {
+      if (--this.#coordinatorCount === 0) this.#expiry?.cancel();
+    });
+    return new KafkaGroupCoordinator(
       { topic: KAFKA_GROUPS_TOPIC, partition },
       replica,
       replica.machine,
       this.#services,
     );
-    this.#led.set(partition, { coordinator, unwatch: replica.watch(() => this.#dropIfLost(partition)) });
-    this.#expiry ??= clock.every(
-      Math.max(EXPIRY_MS_MIN, Math.min(EXPIRY_MS_MAX, settings.offsetsRetentionMs / 4)),
-      () => this.#expire(),
-    );
-    return coordinator;
-  }
-
-  #dropIfLost(partition: number): void {
-    if (this.#led.get(partition)?.coordinator.isLed === false) this.#drop(partition);
-  }
-
-  #drop(partition: number): void {
-    const led = this.#led.get(partition);
-    this.#led.delete(partition);
-    led?.unwatch();
-    led?.coordinator.close();
-    if (this.#led.size > 0) return;
-    this.#expiry?.cancel();
-    this.#expiry = undefined;
   }
 
   #expire(): void {

@@ -1,16 +1,17 @@
 import { setMaxListeners } from "node:events";
 import { QuireError } from "../../../../base/errors.js";
 import type { Timer } from "../../../../base/ports.js";
+import { type Leadership } from "../../../../core/replica/leadership.js";
 import type { Tables } from "../../state/sessions/tables.js";
 import type { MqttRouting } from "../mqtt-routing.js";
+import { TICK_MS } from "./coordination.js";
+import { CoordinatorWriter, type StepLog } from "./coordinator-writer.js";
 import type { CoordinatorParts } from "./coordinators.js";
 import type { RequestParts } from "./host-requests.js";
 import { Hosts } from "./hosts.js";
 import { Housekeeping } from "./housekeeping.js";
-import { TICK_MS } from "./leadership.js";
 import { Matcher } from "./matcher.js";
 import { OutboxRelay } from "./outbox-relay.js";
-import { type StepLog, StepWriter } from "./step-writer.js";
 
 /** A successor reads the records of this many ticks again. */
 const POSITIONS_TICKS = 2_000 / TICK_MS;
@@ -22,7 +23,7 @@ const POSITIONS_TICKS = 2_000 / TICK_MS;
 export class Coordinator implements RequestParts {
   readonly routing: MqttRouting<CoordinatorParts>;
   readonly tables: Tables;
-  readonly writer: StepWriter;
+  readonly writer: CoordinatorWriter;
   readonly hosts: Hosts;
   readonly matcher: Matcher;
   readonly outboxRelay: OutboxRelay;
@@ -30,30 +31,29 @@ export class Coordinator implements RequestParts {
   readonly signal: AbortSignal = this.#ending.signal;
   readonly #housekeeping: Housekeeping;
   readonly #timer: Timer;
-  readonly #unwatch: () => void;
   #ticks = 0;
 
   constructor(
     routing: MqttRouting<CoordinatorParts>,
-    { replica, state, rounds }: Pick<StepLog, "replica" | "state" | "rounds">,
+    leadership: Leadership,
+    { state, rounds }: Pick<StepLog, "state" | "rounds">,
   ) {
     setMaxListeners(0, this.signal);
     this.routing = routing;
     this.tables = state.tables;
-    this.writer = new StepWriter(routing, {
-      replica,
+    this.writer = new CoordinatorWriter(routing, {
+      leadership,
       state,
       rounds,
       completing: (steps) => this.outboxRelay.shipWith(steps),
       signal: this.signal,
-      failed: () => this.close(),
+      failed: () => (this.signal.aborted ? undefined : leadership.discard(Coordinator)),
     });
     this.hosts = new Hosts(this);
     this.matcher = new Matcher(this);
     this.outboxRelay = new OutboxRelay(this);
     this.#housekeeping = new Housekeeping(this);
     this.#timer = routing.clock.every(TICK_MS, () => this.#tick());
-    this.#unwatch = replica.watch(() => this.closeIfLost());
     this.tables.ledger.observer = {
       given: ({ host, seat: connectionId }, given) => this.hosts.tell(host, ["given", connectionId, given]),
       evicted: ({ host, seat: connectionId }, why) => this.hosts.tell(host, ["end", connectionId, why]),
@@ -64,23 +64,17 @@ export class Coordinator implements RequestParts {
     };
   }
 
-  closeIfLost(): void {
-    if (!this.writer.isLed) this.close();
-  }
-
   close(): void {
     if (this.signal.aborted) return;
     const why = new QuireError("NOT_READY", "the coordinator has changed; try again", { retryAfterMs: 20 });
     this.tables.ledger.observer = undefined;
     this.#timer.cancel();
-    this.#unwatch();
     this.hosts.close(why);
     this.matcher.close();
     this.#ending.abort(why);
   }
 
   #tick(): void {
-    if (!this.writer.isLed) return this.close();
     this.hosts.tick();
     this.#housekeeping.tick(++this.#ticks);
     if (this.#ticks % POSITIONS_TICKS === 0) this.matcher.writePositions();

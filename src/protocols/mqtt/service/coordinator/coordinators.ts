@@ -4,6 +4,7 @@ import { onAbort } from "../../../../base/on-abort.js";
 import { metadataNotRead } from "../../../../base/refusals.js";
 import { MQTT_TOPIC } from "../../../../base/topics/coordinator-topic.js";
 import { findState, type PartitionState } from "../../../../core/broker/partition/partition-state.js";
+import { type Replica } from "../../../../core/replica/replica-ports.js";
 import type { Dial } from "../../../../server/routing/peers/lines.js";
 import { mqttLimits } from "../../model/mqtt-limits.js";
 import { CoordinatorState } from "../../state/sessions/coordinator-state.js";
@@ -14,10 +15,10 @@ import type { LeaderCall, LeaderCalls } from "../leader-calls-port.js";
 import type { MqttRouting, SharedParts } from "../mqtt-routing.js";
 import { retrying } from "../retrying.js";
 import { WillOrder } from "../will-order.js";
+import { TICK_MS } from "./coordination.js";
 import { Coordinator } from "./coordinator.js";
+import { newStepRounds, type StepRounds } from "./coordinator-writer.js";
 import { HostRequests } from "./host-requests.js";
-import { TICK_MS } from "./leadership.js";
-import { StepRounds } from "./step-rounds.js";
 
 export interface CoordinatorParts extends SharedParts {
   readonly coordinators: Coordinators;
@@ -38,7 +39,7 @@ export class Coordinators {
 
   constructor(routing: MqttRouting<CoordinatorParts>, calls: LeaderCalls) {
     this.#routing = routing;
-    this.#rounds = new StepRounds(routing.clock);
+    this.#rounds = newStepRounds(routing.clock);
     // A new leader starts without a request, because backlogs, wills and expiry need no client.
     this.#unwatch = routing.view.watch(() => this.#refresh());
     this.dial = routing.peers.stream(
@@ -56,20 +57,22 @@ export class Coordinators {
 
   /** @throws QuireError as `ServedPartitions.serving` */
   at(id: ReplicaSetId): Coordinator {
-    const { view, clock, mqttBroker } = this.#routing;
+    const { view, mqttBroker } = this.#routing;
     const at = partitionAt(this.#routing, id);
     // An old view would have old mappings and rules.
     if (at?.topic !== MQTT_TOPIC || !view.ready) throw metadataNotRead(view.self);
     const { replica } = mqttBroker.partitions.serving(at);
-    this.#led.get(id)?.closeIfLost();
-    const known = this.#led.get(id);
-    if (known !== undefined) return known;
+    return replica.leadership.state(Coordinator, () => this.#start(replica));
+  }
+
+  #start(replica: Replica): Coordinator {
+    const id = replica.replicaSetId;
     const state = (replica.machine as PartitionState).stateOf(CoordinatorState);
-    const coordinator = new Coordinator(this.#routing, { replica, state, rounds: this.#rounds });
+    const coordinator = new Coordinator(this.#routing, replica.leadership, { state, rounds: this.#rounds });
     this.#led.set(id, coordinator);
     onAbort(coordinator.signal, () => {
       this.#led.delete(id);
-      if (replica.serving) clock.after(TICK_MS, () => this.#refresh());
+      if (replica.serving) this.#routing.clock.after(TICK_MS, () => this.#refresh());
     });
     return coordinator;
   }

@@ -8,12 +8,12 @@ import type { Connection, StoredSession } from "../../state/sessions/stored-sess
 import type { Answers, CoordinatorNote, HostNote } from "../coordinator-notes.js";
 import { expected } from "../retrying.js";
 import { connectOvertaken, coordinatorFull, evictionError } from "../session-refusals.js";
+import type { Coordination } from "./coordination.js";
 import type { Hosts } from "./hosts.js";
-import type { Leadership } from "./leadership.js";
 import type { Matcher } from "./matcher.js";
 import type { OutboxRelay } from "./outbox-relay.js";
 
-export interface RequestParts extends Leadership {
+export interface RequestParts extends Coordination {
   readonly hosts: Hosts;
   readonly matcher: Matcher;
   readonly outboxRelay: OutboxRelay;

@@ -4,7 +4,7 @@ import type { Line } from "../../../../server/routing/peers/pipe.js";
 import { mqttLimits } from "../../model/mqtt-limits.js";
 import type { ConnectionId } from "../../state/sessions/steps.js";
 import type { CoordinatorNote, Given } from "../coordinator-notes.js";
-import { type Leadership, TICK_MS } from "./leadership.js";
+import { type Coordination, TICK_MS } from "./coordination.js";
 
 interface Takeover {
   readonly former: ConnectionId;
@@ -24,15 +24,15 @@ export const brokerOfHost = (host: string): NodeId => nodeId(Number.parseInt(hos
 
 /** The lines of a coordinator to the hosts of its connections. */
 export class Hosts {
-  readonly #leadership: Leadership;
+  readonly #coordination: Coordination;
   readonly #lines = new Map<string, { readonly line: Line; isWelcomed: boolean }>();
   /** The hosts that have connections and no line. */
   #silentTicks = new Map<string, number>();
   readonly #takeovers = new Set<Takeover>();
   readonly #probes = new Map<string, Probe>();
 
-  constructor(leadership: Leadership) {
-    this.#leadership = leadership;
+  constructor(coordination: Coordination) {
+    this.#coordination = coordination;
   }
 
   /** A host has one line, so a late request on its former line cannot follow newer ones. */
@@ -40,7 +40,7 @@ export class Hosts {
     const known = { line, isWelcomed: false };
     this.#lines.get(host)?.line.close();
     this.#lines.set(host, known);
-    this.#leadership.writer.write({ kind: "confirm" }, () => {
+    this.#coordination.writer.write({ kind: "confirm" }, () => {
       known.isWelcomed = true;
       line.send(["welcome", this.#connectionsOf(host)] satisfies CoordinatorNote);
       for (const { former } of this.#takeovers) if (former.host === host) this.#askToLeave(former);
@@ -98,7 +98,7 @@ export class Hosts {
   }
 
   tick(): void {
-    const { tables, writer } = this.#leadership;
+    const { tables, writer } = this.#coordination;
     const silent = [...tables.sessions.byConnection.hosts(), ...tables.groups.byConnection.hosts()].filter(
       (host) => !this.#lines.has(host),
     );
@@ -121,14 +121,14 @@ export class Hosts {
   #hasFailed(host: string): boolean {
     if (this.#lines.has(host)) return false;
     return (
-      !this.#leadership.routing.view.isAlive(brokerOfHost(host)) ||
+      !this.#coordination.routing.view.isAlive(brokerOfHost(host)) ||
       (this.#silentTicks.get(host) ?? 0) * TICK_MS > mqttLimits.takeoverMs
     );
   }
 
   #probe(connection: ConnectionId): void {
     const { host, seat: connectionId } = connection;
-    if (this.#hasFailed(host) || this.#leadership.tables.sessions.byConnection.get(connection) === undefined)
+    if (this.#hasFailed(host) || this.#coordination.tables.sessions.byConnection.get(connection) === undefined)
       this.probed(connection, false);
     else this.tell(host, ["probe", connectionId]);
   }
@@ -143,7 +143,7 @@ export class Hosts {
   }
 
   #connectionsOf(host: string): [number, Given][] {
-    const { sessions, groups } = this.#leadership.tables;
+    const { sessions, groups } = this.#coordination.tables;
     const ofSessions = sessions.byConnection
       .ofHost(host)
       .map(([connectionId, { inflightMessages }]): [number, Given] => [

@@ -6,7 +6,7 @@ import type { Membership } from "../../state/sessions/steps.js";
 import { coordinatorOf } from "../coordinator-notes.js";
 import { newestPartitionAt } from "../feed/source-ranges.js";
 import { expected } from "../retrying.js";
-import { type Leadership, TICK_MS } from "./leadership.js";
+import { type Coordination, TICK_MS } from "./coordination.js";
 
 const EXPIRED_PER_STEP = 500;
 const EXPIRED_PER_TICK = 10_000;
@@ -18,18 +18,18 @@ const RETENTION_TICKS = 15_000 / TICK_MS;
 export class Housekeeping {
   /** No will and no session is due before this time. */
   dueMs = 0;
-  readonly #leadership: Leadership;
+  readonly #coordination: Coordination;
   readonly #lane: Lane;
   readonly #running = new Set<string>();
   #offlineMembers: Iterator<Membership> | undefined;
 
-  constructor(leadership: Leadership) {
-    this.#leadership = leadership;
-    this.#lane = leadership.routing.scheduler.background("housekeeping");
+  constructor(coordination: Coordination) {
+    this.#coordination = coordination;
+    this.#lane = coordination.routing.scheduler.background("housekeeping");
   }
 
   tick(ticks: number): void {
-    const { routing, tables } = this.#leadership;
+    const { routing, tables } = this.#coordination;
     const { earliestMs } = routing.time.now();
     if (this.dueMs <= earliestMs) this.#run("expire", () => this.#expire(earliestMs));
     if (ticks % MEMBERS_TICKS === 0 && tables.groups.byFilter.size > 0)
@@ -47,7 +47,7 @@ export class Housekeeping {
 
   /** A scan is cheaper than the memory of a heap with all sessions. */
   async #expire(nowMs: number): Promise<void> {
-    const { tables, writer } = this.#leadership;
+    const { tables, writer } = this.#coordination;
     const due: string[] = [];
     this.dueMs = Number.POSITIVE_INFINITY;
     await this.#lane.each(tables.sessions.byClientId.values(), ({ dueMs, clientId }) => {
@@ -59,7 +59,7 @@ export class Housekeeping {
 
   /** A session can end without its host, so groups ask about their offline members. */
   async #checkMembers(): Promise<void> {
-    const { routing, writer } = this.#leadership;
+    const { routing, writer } = this.#coordination;
     if (routing.view.topic(MQTT_TOPIC) === undefined) return;
     const members: Membership[] = [];
     for (
@@ -81,14 +81,14 @@ export class Housekeeping {
   }
 
   *#listOffline(): Generator<Membership> {
-    for (const { filter, members } of this.#leadership.tables.groups.byFilter.values()) {
+    for (const { filter, members } of this.#coordination.tables.groups.byFilter.values()) {
       for (const { clientId, session, epoch, seat: connectionId } of members.values())
         if (connectionId === undefined) yield { filter, clientId, session, epoch };
     }
   }
 
   async #checkSources(): Promise<void> {
-    const { positions, fences, tracks } = this.#leadership.tables.backlogs;
+    const { positions, fences, tracks } = this.#coordination.tables.backlogs;
     const sources = [...positions.keys(), ...fences.keys()];
     const oldest = new Map(sources.map((source) => [source, Number.POSITIVE_INFINITY]));
     await this.#lane.each(tracks, ({ source, offsets }) => {
@@ -100,7 +100,7 @@ export class Housekeeping {
 
   /** Backlogs do not hold retention back, because offline devices must not fill the disks. */
   async #trim(source: ReplicaSetId, oldestOffset: number): Promise<void> {
-    const { routing, writer } = this.#leadership;
+    const { routing, writer } = this.#coordination;
     if ((await newestPartitionAt(routing, source)) === undefined) return writer.write({ kind: "trim", source });
     if (oldestOffset === Number.POSITIVE_INFINITY) return;
     const { logStartOffset } = await routing.mqtt.ranges.of(source);

@@ -8,7 +8,7 @@ import { isShared, withoutShare } from "../../model/names.js";
 import type { Cut, Matches } from "../../state/sessions/steps.js";
 import { fencesBefore } from "../feed/fences-before.js";
 import { type FeedReceiver, MessageFeed } from "../feed/message-feed.js";
-import type { Leadership } from "./leadership.js";
+import type { Coordination } from "./coordination.js";
 
 const PART_CHARS = 128 * KIB;
 const NUMBER_CHARS = 12;
@@ -18,7 +18,7 @@ const NUMBER_CHARS = 12;
  * exactly at its place in the log.
  */
 export class Matcher implements FeedReceiver {
-  readonly #leadership: Leadership;
+  readonly #coordination: Coordination;
   readonly #plain = new FilterTree<string>();
   readonly #shared = new FilterTree<Set<string>>();
   /** The filters of steps that are not applied yet, with their numbers of steps. */
@@ -34,11 +34,11 @@ export class Matcher implements FeedReceiver {
   /** The version of the view whose fences are written. */
   #fencesVersion = -1;
 
-  constructor(leadership: Leadership) {
-    this.#leadership = leadership;
+  constructor(coordination: Coordination) {
+    this.#coordination = coordination;
     // Restored backlogs have no fences yet, and a device may connect at once.
-    if (leadership.tables.backlogs.lists.size > 0) this.#writeFences();
-    this.#loaded = runSliced(leadership.routing.scheduler.of({}), this.#load());
+    if (coordination.tables.backlogs.lists.size > 0) this.#writeFences();
+    this.#loaded = runSliced(coordination.routing.scheduler.of({}), this.#load());
   }
 
   /**
@@ -54,7 +54,7 @@ export class Matcher implements FeedReceiver {
     }
     try {
       if (!this.#isLoaded) await this.#loaded;
-      this.#leadership.signal.throwIfAborted();
+      this.#coordination.signal.throwIfAborted();
       const feed = this.#feed ?? this.#startFeed();
       await feed.reach(cut);
       // A successor must not match the earlier records for the new subscription.
@@ -71,7 +71,7 @@ export class Matcher implements FeedReceiver {
   }
 
   forgetIfUnused(filter: string): void {
-    if (this.#pending.has(filter) || this.#leadership.tables.backlogs.lists.has(filter)) return;
+    if (this.#pending.has(filter) || this.#coordination.tables.backlogs.lists.has(filter)) return;
     const groups = isShared(filter) ? this.#shared.get(withoutShare(filter)) : undefined;
     if (groups === undefined) this.#plain.delete(filter);
     else if (groups.delete(filter) && groups.size === 0) this.#shared.delete(withoutShare(filter));
@@ -82,7 +82,7 @@ export class Matcher implements FeedReceiver {
   writePositions(): void {
     if (this.#feed !== undefined) this.#writeFences();
     for (const source of this.#unwritten) {
-      this.#leadership.writer.write({
+      this.#coordination.writer.write({
         kind: "match",
         source,
         part: 0,
@@ -97,7 +97,7 @@ export class Matcher implements FeedReceiver {
   visit(_source: ReplicaSetId, { name, qos, offset }: StoredMessage): number {
     const filters = qos === 0 ? [] : this.#plain.match(name);
     if (!this.#shared.isEmpty) {
-      const { byFilter } = this.#leadership.tables.groups;
+      const { byFilter } = this.#coordination.tables.groups;
       for (const groups of this.#shared.match(name)) {
         for (const filter of groups)
           if (qos > 0 || byFilter.get(filter)?.isOnline || this.#pending.has(filter)) filters.push(filter);
@@ -115,7 +115,7 @@ export class Matcher implements FeedReceiver {
   advanced(source: ReplicaSetId, next: number): Promise<void> | undefined {
     if (this.#found.size === 0) return void this.#unwritten.add(source);
     this.#writeFences();
-    const { writer } = this.#leadership;
+    const { writer } = this.#coordination;
     let [matches, chars, part]: [Matches[], number, number] = [[], 0, 0];
     for (const [filter, runs] of this.#found) {
       matches.push([filter, runs]);
@@ -138,7 +138,7 @@ export class Matcher implements FeedReceiver {
 
   /** Writes the recorded fences that the tables lack. They must precede the matches of their source. */
   #writeFences(): void {
-    const { routing, tables, writer } = this.#leadership;
+    const { routing, tables, writer } = this.#coordination;
     const { view, mqtt } = routing;
     if (view.version === this.#fencesVersion || !supports(view, features.mqttFences)) return;
     this.#fencesVersion = view.version;
@@ -152,7 +152,7 @@ export class Matcher implements FeedReceiver {
 
   /** No list can appear meanwhile, because `subscribe` waits. */
   *#load(): Sliced<void> {
-    const { routing, tables, signal } = this.#leadership;
+    const { routing, tables, signal } = this.#coordination;
     const { lists, positions } = tables.backlogs;
     yield* scan(lists.keys(), (filter) => this.#add(filter));
     this.#isLoaded = true;
@@ -162,7 +162,7 @@ export class Matcher implements FeedReceiver {
 
   /** The stored positions date from earlier subscriptions, and are replaced. */
   #startFeed(): MessageFeed {
-    this.#feed = new MessageFeed(this.#leadership.routing, this);
+    this.#feed = new MessageFeed(this.#coordination.routing, this);
     for (const source of this.#feed.positions.keys()) this.#unwritten.add(source);
     return this.#feed;
   }

@@ -19,7 +19,7 @@ import { newestPartitionAt } from "../feed/source-ranges.js";
 import { preparedHome } from "../message-checks.js";
 import { expected, retrying } from "../retrying.js";
 import { appendBatch } from "./append-batch.js";
-import type { Leadership } from "./leadership.js";
+import type { Coordination } from "./coordination.js";
 
 /** The producer is replaced after this many batches. */
 const EPOCHS_MAX = limits.sequenceMax >>> 1;
@@ -34,21 +34,21 @@ const FINAL: ReadonlySet<Reason> = new Set(["RECORD_TOO_LARGE", "BATCH_TOO_LARGE
  * batch.
  */
 export class OutboxRelay {
-  readonly #leadership: Leadership;
+  readonly #coordination: Coordination;
   readonly #unsorted = new Fifo<number>();
   /** The entries behind the present batch of each source. */
-  readonly #lanes = new Map<ReplicaSetId, Fifo<OutboxEntry>>();
+  readonly #waitlists = new Map<ReplicaSetId, Fifo<OutboxEntry>>();
   readonly #waiters = new Map<number, (() => void)[]>();
   #producer: { producerId: number; epoch: number };
   #isSorting = false;
 
-  constructor(leadership: Leadership) {
-    this.#leadership = leadership;
-    const { batches, entries, producer } = leadership.tables.outbox;
+  constructor(coordination: Coordination) {
+    this.#coordination = coordination;
+    const { batches, entries, producer } = coordination.tables.outbox;
     this.#producer = { ...producer };
     const underway = new Set([...batches.values()].flatMap((outboxBatch) => outboxBatch.parcels));
     for (const outboxBatch of batches.values())
-      this.#runLane(outboxBatch.source, new Fifo(), outboxBatch).catch(expected);
+      this.#runWaitlist(outboxBatch.source, new Fifo(), outboxBatch).catch(expected);
     for (const serial of entries.keys()) if (!underway.has(serial)) this.add(serial);
   }
 
@@ -56,23 +56,23 @@ export class OutboxRelay {
     this.#unsorted.push(serial);
     if (this.#isSorting) return;
     this.#isSorting = true;
-    const { routing, signal } = this.#leadership;
+    const { routing, signal } = this.#coordination;
     routing.clock.soon(() => void retrying(routing, signal, () => this.#sort()).catch(expected));
   }
 
   /**
    * Begins the batches of the messages that these steps receive, in the same log entry, which saves them a commit. A
-   * message that could overtake an earlier one is left to its lane.
+   * message that could overtake an earlier one is left to its waitlist.
    */
   shipWith(steps: readonly Step[]): void {
-    const { view, mqtt } = this.#leadership.routing;
+    const { view, mqtt } = this.#coordination.routing;
     if (!supports(view, features.earlyBatches) || this.#unsorted.size > 0) return;
     const early = new Map<ReplicaSetId, { readonly receives: number[]; room: number }>();
     const messages = steps.flatMap((step) => (step.kind === "receive" ? messagesOf(step) : []));
     for (const [at, { parcel }] of messages.entries()) {
       const source = mqtt.mappings.targetOf(parcel.name, Buffer.from(parcel.name))?.id;
       if (source === undefined || parcel.caller !== undefined) break;
-      if (this.#lanes.has(source)) continue;
+      if (this.#waitlists.has(source)) continue;
       const batch = early.get(source) ?? { receives: [], room: this.#batchChars(source) };
       early.set(source, batch);
       batch.room -= parcel.record.length;
@@ -83,9 +83,9 @@ export class OutboxRelay {
   }
 
   #shipEarly(source: ReplicaSetId, receives: readonly number[]): void {
-    const { writer, tables } = this.#leadership;
-    const lane = new Fifo<OutboxEntry>();
-    this.#lanes.set(source, lane);
+    const { writer, tables } = this.#coordination;
+    const waitlist = new Fifo<OutboxEntry>();
+    this.#waitlists.set(source, waitlist);
     const { producerId } = this.#producer;
     writer.write({ kind: "ship", source, parcels: [], receives, producerId, epoch: ++this.#producer.epoch }, () => {
       const underway = tables.outbox.batches.get(source);
@@ -95,13 +95,13 @@ export class OutboxRelay {
         const serial = this.#unsorted.shift() as number;
         if (!shipped.has(serial)) this.#unsorted.push(serial);
       }
-      this.#runLane(source, lane, underway).catch(expected);
+      this.#runWaitlist(source, waitlist, underway).catch(expected);
     });
   }
 
   /** Calls `run` when these entries are appended or have left the outbox, possibly at once. */
   after(serials: Iterable<number>, run: () => void): void {
-    const waiting = [...serials].filter((serial) => this.#leadership.tables.outbox.entries.has(serial));
+    const waiting = [...serials].filter((serial) => this.#coordination.tables.outbox.entries.has(serial));
     let left = waiting.length;
     if (left === 0) return run();
     const done = (): void => (--left === 0 ? run() : undefined);
@@ -110,7 +110,7 @@ export class OutboxRelay {
   }
 
   async #sort(): Promise<void> {
-    const { routing, tables, signal } = this.#leadership;
+    const { routing, tables, signal } = this.#coordination;
     const { mappings } = routing.mqtt;
     for (let serial = this.#unsorted.at(0); serial !== undefined && !signal.aborted; serial = this.#unsorted.at(0)) {
       const pending = tables.outbox.entries.get(serial) as OutboxEntry;
@@ -130,30 +130,34 @@ export class OutboxRelay {
   }
 
   #enqueue(source: ReplicaSetId, pending: OutboxEntry): void {
-    const lane = this.#lanes.get(source) ?? new Fifo();
-    lane.push(pending);
-    if (!this.#lanes.has(source)) this.#runLane(source, lane, undefined).catch(expected);
+    const waitlist = this.#waitlists.get(source) ?? new Fifo();
+    waitlist.push(pending);
+    if (!this.#waitlists.has(source)) this.#runWaitlist(source, waitlist, undefined).catch(expected);
   }
 
-  async #runLane(source: ReplicaSetId, lane: Fifo<OutboxEntry>, underway: OutboxBatch | undefined): Promise<void> {
-    const { routing, writer, signal } = this.#leadership;
-    this.#lanes.set(source, lane);
+  async #runWaitlist(
+    source: ReplicaSetId,
+    waitlist: Fifo<OutboxEntry>,
+    underway: OutboxBatch | undefined,
+  ): Promise<void> {
+    const { routing, writer, signal } = this.#coordination;
+    this.#waitlists.set(source, waitlist);
     if (underway !== undefined) await this.#deliver(underway);
-    while (lane.size > 0) {
+    while (waitlist.size > 0) {
       const { exchange } = routing.mqtt;
-      const crossed = exchange && (await this.#crossWills(exchange, this.#takeBatch(source, lane)));
+      const crossed = exchange && (await this.#crossWills(exchange, this.#takeBatch(source, waitlist)));
       if (crossed?.length === 0) continue;
       await retrying(routing, signal, () => this.#ensureProducer());
       const outboxBatch = {
         source,
-        parcels: crossed ?? this.#takeBatch(source, lane),
+        parcels: crossed ?? this.#takeBatch(source, waitlist),
         producerId: this.#producer.producerId,
         epoch: ++this.#producer.epoch,
       };
       await writer.commit({ kind: "ship", ...outboxBatch });
       await this.#deliver(outboxBatch);
     }
-    this.#lanes.delete(source);
+    this.#waitlists.delete(source);
   }
 
   /**
@@ -161,7 +165,7 @@ export class OutboxRelay {
    * instead of missing them. The other entries have crossed at their hosts.
    */
   async #crossWills(exchange: ExchangeLink, serials: readonly number[]): Promise<number[]> {
-    const { routing, tables, signal } = this.#leadership;
+    const { routing, tables, signal } = this.#coordination;
     const outcomes: (Promise<boolean | QuireError> | true)[] = [];
     await routing.scheduler.of({}).each(serials, (serial) => {
       const entry = tables.outbox.entries.get(serial);
@@ -180,13 +184,13 @@ export class OutboxRelay {
 
   async #ensureProducer(): Promise<void> {
     if (this.#hasProducer()) return;
-    const { producerId } = await this.#leadership.routing.mqtt.producerIds.take(WRITER_OWNER);
+    const { producerId } = await this.#coordination.routing.mqtt.producerIds.take(WRITER_OWNER);
     this.#producer = { producerId, epoch: 0 };
   }
 
   /** The size of a batch in base64. The third that base64 adds leaves room for the timestamps. */
   #batchChars(source: ReplicaSetId): number {
-    const { view, writer } = this.#leadership.routing;
+    const { view, writer } = this.#coordination.routing;
     const { batchBytesMax } = sizeLimitsFor(
       { limits: writer.limits, view },
       view.partitionOf(source)?.topic.name ?? "",
@@ -194,23 +198,23 @@ export class OutboxRelay {
     return Math.min(mqttLimits.batchBytes, batchBytesMax);
   }
 
-  #takeBatch(source: ReplicaSetId, lane: Fifo<OutboxEntry>): number[] {
+  #takeBatch(source: ReplicaSetId, waitlist: Fifo<OutboxEntry>): number[] {
     const entries: number[] = [];
     let room = this.#batchChars(source);
     for (
-      let next = lane.at(0);
+      let next = waitlist.at(0);
       next !== undefined && (entries.length === 0 || next.record.length <= room);
-      next = lane.at(0)
+      next = waitlist.at(0)
     ) {
       entries.push(next.serial);
       room -= next.record.length;
-      lane.shift();
+      waitlist.shift();
     }
     return entries;
   }
 
   async #deliver(outboxBatch: OutboxBatch): Promise<void> {
-    const { routing, tables, signal } = this.#leadership;
+    const { routing, tables, signal } = this.#coordination;
     const isFinal = ({ reason }: QuireError): boolean => FINAL.has(reason);
     const isAppended = await retrying(routing, signal, () => this.#append(outboxBatch), isFinal).catch(
       (thrown: unknown) => {
@@ -230,7 +234,7 @@ export class OutboxRelay {
 
   /** Returns false if the source is deleted. */
   async #append({ source, parcels: entries, producerId, epoch }: OutboxBatch): Promise<boolean> {
-    const { routing, tables, signal } = this.#leadership;
+    const { routing, tables, signal } = this.#coordination;
     const records = entries.map((serial): PlainRecord => {
       const { record, timestampMs } = tables.outbox.entries.get(serial) as OutboxEntry;
       const { key, value, headers } = routing.mqttBroker.records.decode(Buffer.from(record, "base64"));
@@ -255,7 +259,7 @@ export class OutboxRelay {
   }
 
   #finish(step: StepOf<"shipped">, { mayLinger = false } = {}): void {
-    this.#leadership.writer.write(step, () => this.#wake(step.parcels), { mayLinger });
+    this.#coordination.writer.write(step, () => this.#wake(step.parcels), { mayLinger });
   }
 
   #wake(serials: readonly number[]): void {

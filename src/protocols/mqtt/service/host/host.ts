@@ -18,8 +18,8 @@ import { CoordinatorLine } from "./coordinator-line.js";
 import { FanOut } from "./fan-out.js";
 import { HostedSession } from "./hosted-session.js";
 import { inWindow } from "./in-window.js";
-import { PublishLanes } from "./publish-lanes.js";
 import type { HostParts } from "./session-parts.js";
+import { SourceWaitlists } from "./source-waitlists.js";
 import { Stalls } from "./stalls.js";
 import { type SysOptions, SysReporter } from "./sys-reporter.js";
 
@@ -36,7 +36,7 @@ interface Arrival {
 export class Host implements Sessions, HostParts {
   readonly routing: MqttRouting<CoordinatorParts>;
   readonly fanOut: FanOut;
-  readonly lanes: PublishLanes;
+  readonly waitlists: SourceWaitlists;
   readonly stalls = new Stalls();
   readonly sys: SysReporter;
   readonly wire = { packetsIn: 0, packetsOut: 0, bytesIn: 0, bytesOut: 0 };
@@ -52,7 +52,7 @@ export class Host implements Sessions, HostParts {
   constructor(routing: MqttRouting<CoordinatorParts>, sys: SysOptions) {
     this.routing = routing;
     this.fanOut = new FanOut(routing);
-    this.lanes = new PublishLanes(routing);
+    this.waitlists = new SourceWaitlists(routing);
     this.sys = new SysReporter(this, sys);
   }
 

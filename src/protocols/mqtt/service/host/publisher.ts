@@ -13,11 +13,11 @@ import { dropsDenied } from "../drops-denied.js";
 import type { Source } from "../mappings-port.js";
 import { nameRefusal, preparedHome, propertiesRefusal, sizeRefusal, tooLarge } from "../message-checks.js";
 import { expected } from "../retrying.js";
-import { ExchangeLane } from "./exchange-lane.js";
-import type { LaneRecord, LaneWriter } from "./publish-lanes.js";
+import { ExchangeWaitlist } from "./exchange-waitlist.js";
 import type { SessionParts } from "./session-parts.js";
+import type { WaitlistRecord, WaitlistWriter } from "./source-waitlists.js";
 
-interface Publish extends LaneRecord {
+interface Publish extends WaitlistRecord {
   readonly message: Message;
   /** 0 unless the QoS is 2. */
   readonly packetId: number;
@@ -43,17 +43,17 @@ const RELEASES_PER_STEP = 1_000;
 const RECEIVE_BYTES_MAX = 64 * KIB;
 
 /** Stores the messages of one connection in their order, and keeps the packet ids of those with QoS 2. */
-export class Publisher implements LaneWriter {
+export class Publisher implements WaitlistWriter {
   failure: QuireError | undefined;
   readonly #session: SessionParts;
   readonly #waiting = new Fifo<Publish | Release>();
   #isBlocked = false;
-  #exchangeLane: ExchangeLane | undefined;
+  #exchangeWaitlist: ExchangeWaitlist | undefined;
   /**
-   * The unanswered requests to the lanes and to the outbox. A message waits for those on the other way, which could
+   * The unanswered requests to the waitlists and to the outbox. A message waits for those on the other way, which could
    * otherwise be stored after it.
    */
-  #inLanes = 0;
+  #inWaitlists = 0;
   #inOutbox = 0;
   /**
    * The packet ids with an unanswered request. Each has at most one, so that repeated requests cannot store a message
@@ -128,11 +128,11 @@ export class Publisher implements LaneWriter {
    */
   giveUp(why: QuireError): void {
     this.failure ??= why;
-    if (this.#inLanes > 0) this.#session.host.lanes.purgeSoon();
+    if (this.#inWaitlists > 0) this.#session.host.waitlists.purgeSoon();
   }
 
-  written(record: LaneRecord, error: QuireError | undefined): void {
-    this.#inLanes -= 1;
+  written(record: WaitlistRecord, error: QuireError | undefined): void {
+    this.#inWaitlists -= 1;
     this.#answered(record as Publish, error);
   }
 
@@ -215,37 +215,37 @@ export class Publisher implements LaneWriter {
     const needsOutbox = packetId !== 0 && isStored;
     const home = host.routing.mqtt.mappings.targetOf(message.name, record.key);
     if (home === undefined) this.#block(publish, preparedHome(host.routing, message.name));
-    if (home === undefined || (needsOutbox ? this.#inLanes : this.#inOutbox) > 0) return false;
+    if (home === undefined || (needsOutbox ? this.#inWaitlists : this.#inOutbox) > 0) return false;
     publish.topic = home.topic;
     publish.refusal = sizeRefusal(host.routing, home, bytes) ?? largeRefusal(publish, needsOutbox);
     if (publish.refusal === undefined) this.#send(this.#waiting.shift() as Publish, needsOutbox ? undefined : home);
     return true;
   }
 
-  #send(publish: Publish, lane: Source | undefined): void {
+  #send(publish: Publish, source: Source | undefined): void {
     const { exchange } = this.#session.host.routing.mqtt;
     if (publish.packetId !== 0) this.#occupy(publish.packetId);
-    if (lane === undefined) this.#inOutbox += 1;
-    else this.#inLanes += 1;
-    if (exchange === undefined) this.#store(publish, lane);
-    else this.#cross(publish, lane, exchange);
+    if (source === undefined) this.#inOutbox += 1;
+    else this.#inWaitlists += 1;
+    if (exchange === undefined) this.#store(publish, source);
+    else this.#cross(publish, source, exchange);
   }
 
   /** The queues come first, because a repeated message with QoS 2 is ignored once its id is stored. */
-  #cross(publish: Publish, lane: Source | undefined, exchange: ExchangeLink): void {
-    this.#exchangeLane ??= new ExchangeLane(this.#session, exchange, this);
-    this.#exchangeLane.add(publish.message, ({ refusal, failure }) => {
-      if ((refusal ?? failure) === undefined) return this.#store(publish, lane);
-      if (lane === undefined) this.#inOutbox -= 1;
-      else this.#inLanes -= 1;
+  #cross(publish: Publish, source: Source | undefined, exchange: ExchangeLink): void {
+    this.#exchangeWaitlist ??= new ExchangeWaitlist(this.#session, exchange, this);
+    this.#exchangeWaitlist.add(publish.message, ({ refusal, failure }) => {
+      if ((refusal ?? failure) === undefined) return this.#store(publish, source);
+      if (source === undefined) this.#inOutbox -= 1;
+      else this.#inWaitlists -= 1;
       publish.refusal = refusal;
       this.#answered(publish, failure);
     });
   }
 
-  #store(publish: Publish, lane: Source | undefined): void {
+  #store(publish: Publish, source: Source | undefined): void {
     const { host } = this.#session;
-    if (lane !== undefined) return host.lanes.add(lane, publish);
+    if (source !== undefined) return host.waitlists.add(source, publish);
     this.#sendReleases();
     const bytes = publish.bytes + MESSAGE_BYTES;
     if ((this.#receives?.bytes ?? 0) + bytes > RECEIVE_BYTES_MAX) this.#sendReceives();

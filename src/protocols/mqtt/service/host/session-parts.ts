@@ -10,7 +10,7 @@ import type { MqttRouting } from "../mqtt-routing.js";
 import type { SessionClient } from "../session-port.js";
 import type { CoordinatorLine } from "./coordinator-line.js";
 import type { FanOut } from "./fan-out.js";
-import type { PublishLanes } from "./publish-lanes.js";
+import type { SourceWaitlists } from "./source-waitlists.js";
 import type { Stalls } from "./stalls.js";
 import type { SysReporter } from "./sys-reporter.js";
 
@@ -18,7 +18,7 @@ import type { SysReporter } from "./sys-reporter.js";
 export interface HostParts {
   readonly routing: MqttRouting<CoordinatorParts>;
   readonly fanOut: FanOut;
-  readonly lanes: PublishLanes;
+  readonly waitlists: SourceWaitlists;
   readonly stalls: Stalls;
   readonly sys: SysReporter;
   readonly shortenedDeliveries: Counter;

@@ -21,14 +21,14 @@ const WAVE_BYTES_MAX = mqttLimits.batchBytes / 2;
 
 /**
  * The answers of a write bring the next messages of its publishers. If the next write began at once, they would miss
- * it: the publishers would form two groups that take turns, and each message would take two writes. The lane therefore
+ * it: the publishers would form two groups that take turns, and each message would take two writes. The waitlist therefore
  * waits for the publishers that were prompt last time, at most for the duration of the last write.
  *
  * Only prompt messages wait. Any other one ends the wait, so a lone, slow or pipelining client is not delayed.
  */
 export class Wave {
   readonly #clock: Clock;
-  /** The publishers of the last write that have not returned yet, and whether the lane waits for each. */
+  /** The publishers of the last write that have not returned yet, and whether the waitlist waits for each. */
   #answered = new Map<object, boolean>();
   #promptUntilMs = 0;
   #awaited = 0;
@@ -39,7 +39,7 @@ export class Wave {
     this.#clock = clock;
   }
 
-  /** Call it for each record that enters the lane. */
+  /** Call it for each record that enters the waitlist. */
   add(record: WaveRecord): void {
     const wasAwaited = this.#answered.get(record.writer);
     if (wasAwaited !== undefined) {

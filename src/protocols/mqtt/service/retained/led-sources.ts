@@ -1,5 +1,6 @@
 import { QuireError } from "../../../../base/errors.js";
 import type { ReplicaSetId } from "../../../../base/ids.js";
+import { onAbort } from "../../../../base/on-abort.js";
 import { metadataNotRead } from "../../../../base/refusals.js";
 import { findState } from "../../../../core/broker/partition/partition-state.js";
 import type { ViewChange } from "../../../../core/cluster/view.js";
@@ -39,7 +40,7 @@ export class LedSources {
   }
 
   all(): LedSource[] {
-    return [...this.#led.values()].filter(({ store }) => store.isLed);
+    return [...this.#led.values()];
   }
 
   /** @throws QuireError unless this broker serves the partition */
@@ -47,14 +48,15 @@ export class LedSources {
     const { view, mqttBroker } = this.#parts.routing;
     if (!view.ready) throw metadataNotRead(view.self);
     const known = this.#led.get(id);
-    if (known?.store.isLed) return known;
+    if (known !== undefined) return known;
     const found = view.partitionOf(id);
     if (found === undefined)
       throw new QuireError("TOPIC_NOT_FOUND", `broker ${view.self} knows no topic with the replica set ${id}`);
     const at = { topic: found.topic.name, partition: found.partition.partition };
-    const led = new LedSource(this.#parts, at, mqttBroker.partitions.serving(at).replica);
-    known?.close();
+    const { replica } = mqttBroker.partitions.serving(at);
+    const led = replica.leadership.state(LedSource, () => new LedSource(this.#parts, at, replica));
     this.#led.set(id, led);
+    onAbort(replica.leadership.signal, () => this.#led.delete(id));
     return led;
   }
 
@@ -69,16 +71,10 @@ export class LedSources {
     return mqttOf(view).topics.some(({ topic }) => topic === name);
   }
 
-  /** An object stays for its whole term, because a second one would not take turns with its writes. */
   #update({ all, leaders }: ViewChange): void {
     const { view, mqttBroker } = this.#parts.routing;
     if (mqttOf(view) === MQTT_UNUSED || !view.ready) return;
-    for (const [id, led] of this.#led) {
-      led.wake();
-      if (led.store.isLed && view.partitionOf(id) !== undefined) continue;
-      led.close();
-      this.#led.delete(id);
-    }
+    for (const led of this.#led.values()) led.wake();
     const sources = this.#parts.mappings.sources();
     const ids =
       all || sources !== this.#examined

@@ -9,6 +9,7 @@ import type { LeaderServices } from "../../../../core/broker/leader-services.js"
 import { PartitionState } from "../../../../core/broker/partition/partition-state.js";
 import { historyOf } from "../../../../core/broker/tiers/state/history-of.js";
 import type { TopicPartition } from "../../../../core/cluster/view.js";
+import { type Leadership } from "../../../../core/replica/leadership.js";
 import { EntryKind, type Replica } from "../../../../core/replica/replica-ports.js";
 import type { CountDropped } from "../../model/losses.js";
 import { findRows } from "./find-rows.js";
@@ -46,7 +47,7 @@ export class RetainedStore {
   readonly replica: Replica;
   readonly state: RetainedState;
   readonly #options: RetainedStoreOptions;
-  readonly #term: number;
+  readonly #leadership: Leadership;
   readonly #reads = new Slots(retainedLimits.reads);
   readonly #changes = new Slots(1);
 
@@ -58,11 +59,11 @@ export class RetainedStore {
     this.replica = replica;
     this.state = replica.machine.stateOf(RetainedState);
     this.#options = options;
-    this.#term = replica.term;
+    this.#leadership = replica.leadership;
   }
 
   get isLed(): boolean {
-    return this.replica.serving && this.replica.term === this.#term && this.local.partitions.runs(this.replica);
+    return this.#leadership.isLed;
   }
 
   check(): void {
@@ -137,7 +138,7 @@ export class RetainedStore {
       writeProgress(head, { ...former, ...(isFollowed ? {} : progress), revision: former.revision + at + 1 });
       const body = Buffer.concat([head.written, written]);
       return new Promise((resolve) =>
-        this.replica.propose({ kind: EntryKind.retainedMessages, body }, resolve, { isFollowed }),
+        this.#leadership.propose({ kind: EntryKind.retainedMessages, body }, resolve, { isFollowed }),
       );
     });
     const failure = (await Promise.all(proposed)).find((outcome) => outcome instanceof Error);

@@ -1,8 +1,8 @@
 import { KIB } from "../../../../base/limits.js";
 import type { Frame } from "../../../../base/records/frame.js";
 import type { Sliced } from "../../../../base/scheduler/sliced.js";
+import { decodeSteps } from "../../../../core/broker/formats/steps-codec.js";
 import type { ModuleState } from "../../../../core/broker/partition/partition-module.js";
-import { decodeSteps } from "../../../../core/broker/transactions/steps-codec.js";
 import type { Refusal, Step } from "./steps.js";
 import { Tables } from "./tables.js";
 import { decodeTables, decodeTablesInSlices, encodeTables, encodeTablesInSlices } from "./tables-snapshot.js";

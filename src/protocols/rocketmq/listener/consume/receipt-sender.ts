@@ -4,7 +4,7 @@ import type { NodeId } from "../../../../base/ids.js";
 import { queueLimits } from "../../../../base/limits.js";
 import type { PartitionRequest } from "../../../../core/broker/queues/queues-port.js";
 import { askPartitions } from "../../../../server/routing/queues/ask-partitions.js";
-import { WriteRounds } from "../../../../server/routing/streams/write/write-rounds.js";
+import { TopicRounds } from "../../../../server/routing/streams/write/topic-rounds.js";
 import type { RocketmqRouting } from "../../service/rocketmq-routing.js";
 import { consumeLimits } from "./consume-limits.js";
 
@@ -32,13 +32,13 @@ interface Unsent {
  */
 export class ReceiptSender {
   readonly #routing: RocketmqRouting;
-  readonly #rounds: WriteRounds<Unsent>;
+  readonly #rounds: TopicRounds<Unsent>;
   readonly #byGroup = new Map<number, Unsent>();
   #due = new Set<Unsent>();
 
   constructor(routing: RocketmqRouting) {
     this.#routing = routing;
-    this.#rounds = new WriteRounds(routing.clock, (unsent) => this.#schedule(unsent));
+    this.#rounds = new TopicRounds(routing.clock, (unsent) => this.#schedule(unsent));
   }
 
   /**
@@ -93,7 +93,7 @@ export class ReceiptSender {
         receipts += pending.waiters.length;
         answers.push(new Promise((resolve) => pending.waiters.push(resolve)));
       }
-      if (receipts > 0) void Promise.all(answers).then(this.#rounds.begin(String(unsent.group), unsent, receipts));
+      if (receipts > 0) void Promise.all(answers).then(this.#rounds.begin(String(unsent.group), receipts));
     }
     for (const all of byLeader.values()) void this.#ask(all);
   }

@@ -177,26 +177,26 @@ function receiptTermsOf(
 }
 
 /**
- * A receive looks once before it joins a line, so that the consumers of a busy group take side by side.
+ * A receive looks once before it joins a waitlist, so that the consumers of a busy group take side by side.
  *
  * @param backlogCountMax replaces the count of the request for messages that are ready now, unless other receives wait.
  *   After a wait, the consumer's pace is outdated, and idle consumers must share a burst.
  */
 async function takeInTurn(
-  { routing, consumers: { lines } }: RocketmqEdge,
+  { routing, consumers: { waitlists } }: RocketmqEdge,
   group: QueueGroupInfo,
   request: TakeRequest,
   backlogCountMax: number,
   call: RocketmqCall,
 ): Promise<LeaseDelivery[]> {
   const waitMsLeft = countdown(routing.clock, request.waitMs);
-  const hasLine = lines.has(group.id);
-  const countMax = hasLine ? request.countMax : backlogCountMax;
-  const looksFirst = hasLine || countMax > request.countMax;
+  const hasWaitlist = waitlists.has(group.id);
+  const countMax = hasWaitlist ? request.countMax : backlogCountMax;
+  const looksFirst = hasWaitlist || countMax > request.countMax;
   const found = looksFirst ? await take(routing, group, { ...request, countMax, waitMs: 0 }, call) : [];
   return found.length > 0
     ? found
-    : await lines.run(group.id, waitMsLeft(), call.signal, () =>
+    : await waitlists.run(group.id, waitMsLeft(), call.signal, () =>
         take(routing, group, { ...request, waitMs: waitMsLeft() }, call),
       );
 }

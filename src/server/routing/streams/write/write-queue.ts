@@ -5,6 +5,7 @@ import { KIB, limits, writeLimits } from "../../../../base/limits.js";
 import type { Timer } from "../../../../base/ports.js";
 import { overflowOf } from "../../../../base/queues/overflow.js";
 import { stranded } from "../../../../base/refusals.js";
+import { Backoff } from "../../../../base/retry.js";
 import { AppendPlace } from "../../../../base/scheduler/append-place.js";
 import { isFencedOff } from "../../../../base/topics/key-routing.js";
 import { filledBatchBytesOf, isLarge } from "../../../../base/topics/size-limits.js";
@@ -75,7 +76,7 @@ export class WriteQueue {
   #batch: Batch | undefined;
   #attempt: Attempt | undefined;
   #pause: Timer | undefined;
-  #pauseMs = PAUSE_MS_MIN;
+  readonly #backoff = new Backoff(PAUSE_MS_MIN, PAUSE_MS_MAX);
   #lastError: QuireError | undefined;
   /** Each attempt needs it. Parts that arrive during the wait still join the batch. */
   readonly #place = new AppendPlace(() => this.#placeGranted());
@@ -210,7 +211,7 @@ export class WriteQueue {
   /** Before the pauses have grown to their maximum, the leadership may only be changing hands. */
   #awaitLeader(): void {
     const { view } = this.#services;
-    const isHopeless = this.#pauseMs === PAUSE_MS_MAX && view.endsWaits;
+    const isHopeless = this.#backoff.isAtMax && view.endsWaits;
     this.#pauseAfter(this.#lastError);
     if (isHopeless) this.endStrandedWaits();
   }
@@ -232,7 +233,7 @@ export class WriteQueue {
     const parts = [...this.#parts];
     this.#parts.clear();
     this.#routedBy = undefined;
-    this.#pauseMs = PAUSE_MS_MIN;
+    this.#backoff.reset();
     for (const part of parts) {
       if (part.placeAgain === undefined) this.#parts.add(part);
       else {
@@ -302,7 +303,7 @@ export class WriteQueue {
 
   #begin(batch: Batch, leader: PartitionLeader, remote: BrokerInfo | undefined): void {
     const { relay, dataPlane, rounds } = this.#services;
-    const leaveRound = this.#sharesRounds ? rounds.begin(this.#at.topic, this, batch.parts.length) : undefined;
+    const leaveRound = this.#sharesRounds ? rounds.begin(this.#at.topic, batch.parts.length) : undefined;
     const attempt: Attempt = { leader, isOvertaken: false, leaveRound, cancel() {} };
     this.#attempt = attempt;
     const done = (outcome: WrittenRecords | Error): void => {
@@ -327,7 +328,7 @@ export class WriteQueue {
     (this.#epoch as ProducerEpoch).nextSequence += request.batch.recordCount;
     this.#unfenced = undefined;
     this.#partsMax *= 2;
-    this.#pauseMs = PAUSE_MS_MIN;
+    this.#backoff.reset();
     this.#lastError = undefined;
     const results = divideResult(parts, result);
     for (const [at, part] of parts.entries()) this.#settle(part, results[at] as WrittenRecords);
@@ -415,8 +416,7 @@ export class WriteQueue {
 
   #pauseAfter(error: QuireError | undefined): void {
     this.#lastError = error;
-    this.#pause = this.#services.clock.after(this.#pauseMs, () => this.wake());
-    this.#pauseMs = Math.min(2 * this.#pauseMs, PAUSE_MS_MAX);
+    this.#pause = this.#services.clock.after(this.#backoff.next(), () => this.wake());
   }
 
   /**

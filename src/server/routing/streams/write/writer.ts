@@ -6,11 +6,11 @@ import type { SizeLimits } from "../../../../base/topics/size-limits.js";
 import type { DataPlane } from "../../../../core/broker/data-plane-port.js";
 import { Deadlines } from "../../../../core/broker/partition/deadlines.js";
 import type { ClusterView, PartitionInfo, ProducerInfo, TopicInfo, ViewChange } from "../../../../core/cluster/view.js";
-import { WriteLines } from "./write-lines.js";
+import { TopicRounds } from "./topic-rounds.js";
 import { WriteProducer } from "./write-producer.js";
 import { WriteQueue } from "./write-queue.js";
 import type { WriteRelay } from "./write-relay.js";
-import { WriteRounds } from "./write-rounds.js";
+import { WriteWaitlists } from "./write-waitlists.js";
 
 export interface WriterSettings {
   readonly relay: WriteRelay;
@@ -36,7 +36,7 @@ interface WriterOptions extends WriterSettings {
 export interface QueueServices extends WriterOptions {
   readonly producer: WriteProducer;
   readonly deadlines: Deadlines;
-  readonly rounds: WriteRounds<WriteQueue>;
+  readonly rounds: TopicRounds<WriteQueue>;
   /** The size of all queues. Large parts count separately, because one of them would make every queue full. */
   readonly memory: { bytes: number; largeBytes: number };
   /** Calls `send` of the queue after this turn of the event loop. */
@@ -48,7 +48,7 @@ export interface QueueServices extends WriterOptions {
  * has no timer and watches nothing.
  */
 export class Writer {
-  readonly lines = new WriteLines();
+  readonly waitlists = new WriteWaitlists();
   readonly limits: SizeLimits;
   readonly timeoutMs: number;
   /** Also for services that repeat their own idempotent batches. */
@@ -71,7 +71,7 @@ export class Writer {
       ...options,
       producer,
       deadlines: new Deadlines(options.clock),
-      rounds: new WriteRounds(options.clock, schedule),
+      rounds: new TopicRounds(options.clock, schedule),
       memory: { bytes: 0, largeBytes: 0 },
       schedule,
     };

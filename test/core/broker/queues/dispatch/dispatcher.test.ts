@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { StepWriter } from "../../../../../src/core/broker/queues/leader/step-writer.js";
+import { QueueWriter } from "../../../../../src/core/broker/queues/leader/queue-writer.js";
 import { decodeSteps } from "../../../../../src/core/broker/queues/state/queue-steps.js";
 import { LocalReplica } from "../../../../../src/core/replica/replica.js";
 import { EntryKind } from "../../../../../src/core/replica/replica-ports.js";
@@ -64,7 +64,7 @@ test("a success in a strict group does not linger if no grant follows", async (t
   });
   const [end] = await ends.first(1);
   const closed = worker.close();
-  const hurry = t.mock.method(StepWriter.prototype, "hurry");
+  const hurry = t.mock.method(QueueWriter.prototype, "hurry");
 
   end?.();
   await closed;

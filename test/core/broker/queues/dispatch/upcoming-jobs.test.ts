@@ -1,19 +1,22 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { JobLanes } from "../../../../../src/core/broker/queues/dispatch/job-lanes.js";
+import { JobWaitlists } from "../../../../../src/core/broker/queues/dispatch/job-waitlists.js";
 import { upcomingJobs } from "../../../../../src/core/broker/queues/dispatch/upcoming-jobs.js";
 import type { JobBatch } from "../../../../../src/core/broker/queues/leader/job-batch.js";
 import { GroupState } from "../../../../../src/core/broker/queues/state/group-state.js";
 
 test("jobs of an ordered group are expected by their place in their key, including its jobs in earlier batches", () => {
   const keys = [100, 100, 100, 200, 100, 200, 200, 300];
-  const lanes = new JobLanes();
-  for (const [offset, key] of keys.entries()) lanes.add(offset, 0, key, key, 0);
+  const waitlists = new JobWaitlists();
+  for (const [offset, key] of keys.entries()) waitlists.add(offset, 0, key, key, 0);
   const batch = {
     positionOf: (offset: number) => offset,
     key: (at: number) => keys[at],
     problem() {},
     job() {},
   } as unknown as JobBatch;
-  assert.deepEqual(upcomingJobs({ group: new GroupState(true, 0), lanes }, batch, { from: 4, to: 8 }, 0), [7, 5, 6, 4]);
+  assert.deepEqual(
+    upcomingJobs({ group: new GroupState(true, 0), waitlists }, batch, { from: 4, to: 8 }, 0),
+    [7, 5, 6, 4],
+  );
 });

@@ -1,6 +1,6 @@
 import type { JobBatch } from "../../../../../src/core/broker/queues/leader/job-batch.js";
 import type { LedQueuePartition } from "../../../../../src/core/broker/queues/leader/led-partition.js";
-import type { StepOutcome } from "../../../../../src/core/broker/queues/leader/step-writer.js";
+import type { StepOutcome } from "../../../../../src/core/broker/queues/leader/queue-writer.js";
 import { decodeCarriedRange } from "../../../../../src/core/broker/queues/state/carried-entry.js";
 import type { QueueStep } from "../../../../../src/core/broker/queues/state/queue-steps.js";
 import type { Proposal } from "../../../../../src/core/replica/replica-ports.js";

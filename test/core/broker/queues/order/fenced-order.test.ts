@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate } from "node:timers/promises";
 import type { Dispatcher } from "../../../../../src/core/broker/queues/dispatch/dispatcher.js";
-import { JobLanes } from "../../../../../src/core/broker/queues/dispatch/job-lanes.js";
 import { EMPTY } from "../../../../../src/core/broker/queues/dispatch/job-slots.js";
+import { JobWaitlists } from "../../../../../src/core/broker/queues/dispatch/job-waitlists.js";
 import type { QueuePartition } from "../../../../../src/core/broker/queues/leader/queue-partition.js";
 import { FencedOrder } from "../../../../../src/core/broker/queues/order/fenced-order.js";
 import { answerRelative } from "../../../../../src/core/broker/queues/relative-requests.js";
@@ -36,7 +36,7 @@ function family(fence: number) {
     queueCluster: () => ({ askRelative }),
   };
   function elect(number: number, state = new GroupState(true, 0)) {
-    const lanes = new JobLanes();
+    const waitlists = new JobWaitlists();
     const quorum = { confirms: true };
     const write = async (step: OrderStep): Promise<void> => applyOrderStep(state, step);
     const dispatchers = new Map<number, { order: FencedOrder }>();
@@ -57,17 +57,17 @@ function family(fence: number) {
     const order = new FencedOrder(dispatcher as unknown as Dispatcher);
     dispatchers.set(1, { order });
     return {
-      ...{ state, lanes, order, partition, quorum, unfit },
-      add: (offset: number, key: number): void => void lanes.add(offset, 0, key, key, 0),
+      ...{ state, waitlists, order, partition, quorum, unfit },
+      add: (offset: number, key: number): void => void waitlists.add(offset, 0, key, key, 0),
       /** Returns the offsets of the jobs that begin. */
       take(): number[] {
         const offsets: number[] = [];
-        for (let slot = lanes.take(0, false); slot !== EMPTY; slot = lanes.take(0, false)) {
-          const offset = lanes.slots.offsets[slot] as number;
-          if (!state.isUnfinished(offset)) lanes.drop(slot);
-          else if (!order.park(lanes, slot)) {
+        for (let slot = waitlists.take(0, false); slot !== EMPTY; slot = waitlists.take(0, false)) {
+          const offset = waitlists.slots.offsets[slot] as number;
+          if (!state.isUnfinished(offset)) waitlists.drop(slot);
+          else if (!order.park(waitlists, slot)) {
             state.leased.add(offset);
-            lanes.begin(slot);
+            waitlists.begin(slot);
             offsets.push(offset);
           }
         }
@@ -76,7 +76,7 @@ function family(fence: number) {
       finish(offset: number, key: number): void {
         state.leased.delete(offset);
         state.finish(offset, offset + 1, "done");
-        lanes.keys.free(key, offset);
+        waitlists.keys.free(key, offset);
       },
     };
   }
@@ -84,7 +84,7 @@ function family(fence: number) {
   const settle = async (rounds = 8): Promise<void> => {
     for (let left = rounds; left > 0; left--) {
       clock.advance(1_000);
-      for (const { order, lanes } of leaders) order.advance(lanes, { foundTo: fence, isReplaying: false });
+      for (const { order, waitlists } of leaders) order.advance(waitlists, { foundTo: fence, isReplaying: false });
       await setImmediate();
     }
   };
@@ -150,7 +150,7 @@ test("the key of an expired job goes to the child only when the job's end is com
   child.add(0, KEY);
   await settle();
   parent.unfit.isEnding = true;
-  parent.lanes.drop(parent.lanes.take(0, false));
+  parent.waitlists.drop(parent.waitlists.take(0, false));
   await settle();
   assert.deepEqual(child.take(), []);
   parent.state.finish(0, 1, "expired");
@@ -188,8 +188,8 @@ test("in a copy, the parent's job precedes a job that was retrying in the child 
   const { parent, child, settle } = family(1);
   parent.add(0, KEY);
   child.state.tried.set(0, { ...UNTRIED, attempts: 1, key: KEY, holdsKey: true, isCopied: true });
-  child.lanes.keys.hold(KEY, 0);
-  child.lanes.addTried(0, 0, 0, 0);
+  child.waitlists.keys.hold(KEY, 0);
+  child.waitlists.addTried(0, 0, 0, 0);
   await settle();
   assert.deepEqual([child.take(), parent.take()], [[], [0]]);
 });

@@ -7,6 +7,7 @@ import { NameLeases } from "../../../../../src/protocols/amqp/service/temporary/
 import type { Claim, ClaimAnswer } from "../../../../../src/protocols/amqp/service/temporary/relay/notes.js";
 import type { TemporaryParts } from "../../../../../src/protocols/amqp/service/temporary/temporary-parts.js";
 import { FakeClock, settle } from "../../../../support/fake-clock.js";
+import { leadershipOf } from "../../../../support/fake-leadership.js";
 
 const LEASE_MS = 5_000;
 
@@ -96,8 +97,9 @@ function grantsOf() {
   const clock = new FakeClock();
   const state = { isHolderConnected: true, isReplaced: false };
   const view = { self: 1, brokers: () => [{ nodeId: 1 }, { nodeId: 2 }] };
+  const leadership = leadershipOf(undefined, 2);
   const queuesAdmin = {
-    controllerTerm: () => 2,
+    controllerLeadership: () => leadership,
     confirmController: () => (state.isReplaced ? Promise.reject(notConnected(2)) : Promise.resolve()),
   };
   const parts = {

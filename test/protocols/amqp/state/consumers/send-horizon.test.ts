@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { LedQueuePartition } from "../../../../../src/core/broker/queues/leader/led-partition.js";
-import type { StepOutcome } from "../../../../../src/core/broker/queues/leader/step-writer.js";
+import type { StepOutcome } from "../../../../../src/core/broker/queues/leader/queue-writer.js";
 import { noResult } from "../../../../../src/core/broker/queues/state/group-steps.js";
 import { ServedGroupState, type ServedStep } from "../../../../../src/core/broker/queues/state/served-group-state.js";
 import { SendHorizon } from "../../../../../src/protocols/amqp/state/consumers/send-horizon.js";

@@ -4,7 +4,7 @@ import fc from "fast-check";
 import { logIndex, replicaSetId } from "../../../../../src/base/ids.js";
 import { kafkaGroupLimits } from "../../../../../src/base/limits.js";
 import { finish } from "../../../../../src/base/scheduler/sliced.js";
-import { encodeSteps } from "../../../../../src/core/broker/transactions/steps-codec.js";
+import { encodeSteps } from "../../../../../src/core/broker/formats/steps-codec.js";
 import type { GroupStep } from "../../../../../src/protocols/kafka/state/groups/group-steps.js";
 import { StoredGroups } from "../../../../../src/protocols/kafka/state/groups/stored-groups.js";
 

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { setImmediate } from "node:timers/promises";
 import { Scheduler } from "../../../../../src/base/scheduler/scheduler.js";
 import { mqttLimits } from "../../../../../src/protocols/mqtt/model/mqtt-limits.js";
-import type { Leadership } from "../../../../../src/protocols/mqtt/service/coordinator/leadership.js";
+import type { Coordination } from "../../../../../src/protocols/mqtt/service/coordinator/coordination.js";
 import { OutboxRelay } from "../../../../../src/protocols/mqtt/service/coordinator/outbox-relay.js";
 import type { Step } from "../../../../../src/protocols/mqtt/state/sessions/steps.js";
 import { FakeClock } from "../../../../support/fake-clock.js";
@@ -25,7 +25,7 @@ test("the wills of a whole fleet find their topics in several turns, and in thei
     routing: { clock, scheduler: new Scheduler(clock), view: {}, mqtt },
     tables: { outbox: { batches: new Map(), entries, producer: { producerId: 0, epoch: 0 } } },
     signal: new AbortController().signal,
-  } as unknown as Leadership);
+  } as unknown as Coordination);
   let turns = 0;
   for (; due.length > 0; turns++) {
     for (const run of due.splice(0)) run();
@@ -44,7 +44,7 @@ function setUp(featureLevel: number) {
     routing: { clock, view, writer: { limits: {} }, mqtt: { mappings } },
     tables: { outbox: { batches: new Map(), entries: new Map(), producer: { producerId: 1, epoch: 0 } } },
     writer: { write: (step: Step) => written.push(step) },
-  } as unknown as Leadership);
+  } as unknown as Coordination);
   clock.soon = () => {};
   /** Returns the source and the messages of each batch that the entry begins. */
   const ship = (...messages: [name: string, chars?: number][]) => {

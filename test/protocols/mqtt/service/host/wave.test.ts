@@ -6,7 +6,7 @@ import { FakeClock, settle } from "../../../../support/fake-clock.js";
 
 const WRITE_MS = 4;
 
-/** A lane whose publishers have each been prompt once, and whose last write is answered. */
+/** A waitlist whose publishers have each been prompt once, and whose last write is answered. */
 function setUp({ count = 20, writeMs = WRITE_MS, returnMs = 1, bytes = 100, isAnswered = true } = {}) {
   const clock = new FakeClock();
   const wave = new Wave(clock);

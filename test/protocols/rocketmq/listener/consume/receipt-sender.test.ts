@@ -4,7 +4,7 @@ import {
   type AddressedReceipt,
   ReceiptSender,
 } from "../../../../../src/protocols/rocketmq/listener/consume/receipt-sender.js";
-import { ROUND_MS_MAX, ROUND_WRITES_MIN } from "../../../../../src/server/routing/streams/write/write-rounds.js";
+import { ROUND_MS_MAX, ROUND_WRITES_MIN } from "../../../../../src/server/routing/streams/write/topic-rounds.js";
 import { FakeClock, settle } from "../../../../support/fake-clock.js";
 
 /** Group 1 has this many acknowledgements in flight. */

@@ -1,5 +1,5 @@
-import { toRefusal } from "../../../../../base/errors.js";
-import { METADATA_REPLICA_SET, type NodeId } from "../../../../../base/ids.js";
+import { QuireError, toRefusal } from "../../../../../base/errors.js";
+import { type NodeId } from "../../../../../base/ids.js";
 import { temporaryLimits } from "../../../model/amqp-limits.js";
 import type { Claim, ClaimAnswer, HeldNames, Verdict } from "../relay/notes.js";
 import { within } from "../retries.js";
@@ -8,15 +8,20 @@ import { GrantTable } from "./grant-table.js";
 import { nameOfKey } from "./queue-names.js";
 
 /** This broker's state as the controller of one term. */
-interface Office {
+class Office {
   readonly term: number;
   /**
    * Every lease of an earlier controller has ended by then, because it was asked for before this controller's election.
    */
   readonly formerLeasesEndMs: number;
-  readonly table: GrantTable;
-  readonly collected: Set<NodeId>;
-  collecting?: Promise<unknown> | undefined;
+  readonly table = new GrantTable();
+  readonly collected = new Set<NodeId>();
+  collecting: Promise<unknown> | undefined;
+
+  constructor(term: number, formerLeasesEndMs: number) {
+    this.term = term;
+    this.formerLeasesEndMs = formerLeasesEndMs;
+  }
 }
 
 /** Asks a broker for its names. @throws QuireError */
@@ -31,7 +36,6 @@ export class NameGrants {
   readonly #collectFrom: Collect;
   /** The number of running declarations of stored queues, by name. */
   readonly #reserved = new Map<string, number>();
-  #office: Office | undefined;
 
   constructor(parts: TemporaryParts, collect: Collect) {
     this.#parts = parts;
@@ -44,8 +48,12 @@ export class NameGrants {
    */
   noteElection(): void {
     const { view } = this.#parts.routing;
-    const leader = view.leader(METADATA_REPLICA_SET);
-    if (leader?.nodeId === view.self) this.#officeOf(leader.term);
+    try {
+      if (view.controller === view.self) this.#office();
+    } catch (thrown) {
+      // The quorum has not confirmed the election yet. The next change of the view, or the first claim, follows soon.
+      if (!(thrown instanceof QuireError)) throw thrown;
+    }
   }
 
   /** @throws QuireError the errors of `confirmController` */
@@ -71,7 +79,7 @@ export class NameGrants {
   /**
    * Keeps a name from being granted until the returned function is called. Returns undefined if it is or may be
    * granted.
-   * @throws QuireError the errors of `controllerTerm`
+   * @throws QuireError the errors of `controllerLeadership`
    */
   async reserve(key: string): Promise<(() => void) | undefined> {
     await this.#collect(this.#current());
@@ -86,16 +94,14 @@ export class NameGrants {
   }
 
   #current(): Office {
-    const { queuesAdmin, clock } = this.#parts.routing;
-    const office = this.#officeOf(queuesAdmin.controllerTerm());
-    office.table.expire(clock.monotonicMs());
+    const office = this.#office();
+    office.table.expire(this.#parts.routing.clock.monotonicMs());
     return office;
   }
 
-  #officeOf(term: number): Office {
-    if (this.#office !== undefined && this.#office.term >= term) return this.#office;
-    this.#office = { term, formerLeasesEndMs: this.#leaseEndMs(), table: new GrantTable(), collected: new Set() };
-    return this.#office;
+  #office(): Office {
+    const leadership = this.#parts.routing.queuesAdmin.controllerLeadership();
+    return leadership.state(Office, () => new Office(leadership.term, this.#leaseEndMs()));
   }
 
   /** Later than on the holder, whose clock may be slower and whose timer may be late. */

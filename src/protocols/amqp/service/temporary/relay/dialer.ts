@@ -4,7 +4,7 @@ import type { NodeId } from "../../../../../base/ids.js";
 import { temporaryLimits } from "../../../model/amqp-limits.js";
 import type { TemporaryRouting } from "../temporary-parts.js";
 import { Link, type LinkEvents } from "./link.js";
-import type { GuestNotes, Lane, OwnerNotes } from "./notes.js";
+import type { GuestNotes, OwnerNotes, Purpose } from "./notes.js";
 
 export type GuestLink = Link<GuestNotes, OwnerNotes>;
 
@@ -14,13 +14,13 @@ export const stopping = (): QuireError => new QuireError("SHUTTING_DOWN", "this 
 export class Dialer {
   link: GuestLink | undefined;
   readonly #routing: TemporaryRouting;
-  readonly #to: { readonly nodeId: NodeId; readonly lane: Lane };
+  readonly #to: { readonly nodeId: NodeId; readonly lane: Purpose };
   readonly #events: LinkEvents<OwnerNotes>;
   #nextDialMs = Number.NEGATIVE_INFINITY;
 
   constructor(
     routing: TemporaryRouting,
-    to: { readonly nodeId: NodeId; readonly lane: Lane },
+    to: { readonly nodeId: NodeId; readonly lane: Purpose },
     events: LinkEvents<OwnerNotes> = { receive() {}, ended() {} },
   ) {
     this.#routing = routing;

@@ -13,7 +13,7 @@ import type { ListedConsumer } from "../../listed-consumers.js";
 import type { ExchangeBinding } from "../temporary-port.js";
 
 /** Requests for names have a link of their own, so that no backlog of messages delays a lease. */
-export type Lane = "queues" | "names";
+export type Purpose = "queues" | "names";
 
 /**
  * The id tells a queue from a later one of the same name. It is absent for a made name that the guest's copy does not
@@ -61,7 +61,7 @@ type AtQueue<Fields = unknown> = { readonly queue: QueueAddress } & Fields;
 
 /** The notes of a guest, by kind. A source is a subscription or a getter, numbered by the guest. */
 export type GuestNotes = {
-  hello: Exchange<{ readonly from: NodeId; readonly lane: Lane }>;
+  hello: Exchange<{ readonly from: NodeId; readonly lane: Purpose }>;
   /** The answer follows all changes that the owner has made so far. */
   ping: Exchange<unknown>;
   /** Carries one message for each delay. */

@@ -37,7 +37,7 @@ const sectionOf = (state: ModuleState | undefined): string | undefined =>
   state?.isEmpty === false ? state.encode().toString("base64") : undefined;
 
 /** Runs the rounds of one leader: upload, drop from the state, publish. README.md explains the order. */
-export class Rounds {
+export class Uploads {
   readonly garbage = new Garbage();
   readonly #orphaned: () => void;
   readonly #writer: TermWriter;

@@ -2,8 +2,8 @@ import { NO_FLOAT64S } from "../../../../base/empty-arrays.js";
 import { queueLimits } from "../../../../base/limits.js";
 import { highestOf, type PrioritySet } from "../../../../base/queues/priority-share.js";
 import { OffsetSet } from "../../formats/offset-set.js";
-import { JobLanes, TRIED } from "../dispatch/job-lanes.js";
 import { EMPTY, filled } from "../dispatch/job-slots.js";
+import { JobWaitlists, TRIED } from "../dispatch/job-waitlists.js";
 import { Turn, takeTurn } from "./take-turn.js";
 import { hashOfTenant } from "./tenant-id.js";
 import { Count, type TenantLedger } from "./tenant-ledger.js";
@@ -11,16 +11,16 @@ import { NO_ROW, TenantTable } from "./tenant-table.js";
 
 /**
  * The jobs of a tenant with one `rank`: twice the priority, plus 1 for jobs with a history. `held` jobs wait for a
- * permit, in `list` or in the set with the number `overflow`. `permitted` jobs are in the second lane. `returned` is
+ * permit, in `list` or in the set with the number `overflow`. `permitted` jobs are in the second waitlist. `returned` is
  * the last slot that has come back from there, or `EMPTY`.
  */
-const Line = { ...Turn, rank: 3, list: 4, overflow: 5, held: 6, permitted: 7, returned: 8 } as const;
+const Backlog = { ...Turn, rank: 3, list: 4, overflow: 5, held: 6, permitted: 7, returned: 8 } as const;
 
 /** The jobs of each priority for which permits are fetched ahead of the workers. */
 export const WINDOW = 4_096;
 /** The permits that a partition wants for one tenant at most. */
 export const DEMAND_MAX = 1_024;
-/** Further jobs of a line give up their slots, and thereby their room in the look-ahead. */
+/** Further jobs of a backlog give up their slots, and thereby their room in the look-ahead. */
 const LISTED_MAX = 1_024;
 /** At 4 bytes each at most, these take twice the memory of the look-ahead. */
 const OVERFLOW_MAX = 20_000_000;
@@ -31,11 +31,11 @@ const RETURNED_MAX = 10_000;
 export type Identity = number | "unread" | "dropped";
 
 /**
- * The lanes of a group with limits for each tenant. They add two stages: from its lane, a job moves to the line of its
- * tenant, and with a permit to a second lane, from which it is handed out. A tenant has at least as many jobs there as
- * permits. A job that finds no permit left returns to its line.
+ * The waitlists of a group with limits for each tenant. They add two stages: from its waitlist, a job moves to the backlog of its
+ * tenant, and with a permit to a second waitlist, from which it is handed out. A tenant has at least as many jobs there as
+ * permits. A job that finds no permit left returns to its backlog.
  */
-export class TenantLanes extends JobLanes {
+export class TenantWaitlists extends JobWaitlists {
   override readonly hasTenantLimits = true;
   /**
    * Whether only jobs with a history may begin. The others then want no permits, because they would keep them from
@@ -44,12 +44,12 @@ export class TenantLanes extends JobLanes {
   isTriedOnly = false;
   readonly #ledger: TenantLedger;
   readonly #mayBegin: () => boolean;
-  readonly #permitted = new JobLanes("fair", this.slots);
-  readonly #lines = new TenantTable(Int32Array, Line);
+  readonly #permitted = new JobWaitlists("fair", this.slots);
+  readonly #backlogs = new TenantTable(Int32Array, Backlog);
   readonly #overflows = new Map<number, OffsetSet>();
-  /** The slots of the jobs in lines that hold a key, by offset. */
+  /** The slots of the jobs in backlogs that hold a key, by offset. */
   readonly #keyHolders = new Map<number, number>();
-  /** By priority, the number of further jobs that may move to their lines. */
+  /** By priority, the number of further jobs that may move to their backlogs. */
   readonly #window = new Array<number>(queueLimits.priority + 1).fill(WINDOW);
   /** By slot. */
   #tenants = NO_FLOAT64S;
@@ -79,16 +79,16 @@ export class TenantLanes extends JobLanes {
   }
 
   /** Whether some job has or wants a permit. */
-  get hasLines(): boolean {
-    return this.#lines.size > 0;
+  get hasBacklogs(): boolean {
+    return this.#backlogs.size > 0;
   }
 
   tenants(): Float64Array {
-    return this.#lines.tenants();
+    return this.#backlogs.tenants();
   }
 
   shrink(): void {
-    this.#lines.shrink();
+    this.#backlogs.shrink();
   }
 
   override tenantAt(slot: number): number {
@@ -97,22 +97,22 @@ export class TenantLanes extends JobLanes {
 
   /** Returns the number of permits that the tenant could use. */
   demandOf(tenant: number): number {
-    const lines = this.#lines;
+    const backlogs = this.#backlogs;
     let jobs = 0;
-    for (let row = lines.first(tenant); row !== NO_ROW; row = lines.next(row))
-      if (this.#mayRun(row)) jobs += lines.get(row, Line.held) + lines.get(row, Line.permitted);
+    for (let row = backlogs.first(tenant); row !== NO_ROW; row = backlogs.next(row))
+      if (this.#mayRun(row)) jobs += backlogs.get(row, Backlog.held) + backlogs.get(row, Backlog.permitted);
     return Math.min(DEMAND_MAX, jobs);
   }
 
   priorityOf(tenant: number): number {
-    const lines = this.#lines;
+    const backlogs = this.#backlogs;
     let priority = 0;
-    for (let row = lines.first(tenant); row !== NO_ROW; row = lines.next(row))
-      priority = Math.max(priority, lines.get(row, Line.priority));
+    for (let row = backlogs.first(tenant); row !== NO_ROW; row = backlogs.next(row))
+      priority = Math.max(priority, backlogs.get(row, Backlog.priority));
     return priority;
   }
 
-  /** Moves jobs from their lanes to their lines, as far as the window allows. Returns how many. */
+  /** Moves jobs from their waitlists to their backlogs, as far as the window allows. Returns how many. */
   sort(identify: (offset: number, slot: number) => Identity): number {
     if (this.#tenants.length > this.slots.offsets.length) this.#tenants = NO_FLOAT64S;
     let count = 0;
@@ -152,7 +152,7 @@ export class TenantLanes extends JobLanes {
   /** Lets a job pass for each permit of the tenant, and gives back the permits that are left. */
   usePermits(tenant: number): void {
     for (let left = this.#ledger.permitsOf(tenant) - this.#permittedOf(tenant); left > 0; left--) {
-      const row = takeTurn(this.#lines, tenant, this.#isWaiting);
+      const row = takeTurn(this.#backlogs, tenant, this.#isWaiting);
       if (row === NO_ROW) return this.#ledger.change(tenant, Count.permits, -left);
       this.#permit(row, this.#shift(row));
     }
@@ -172,7 +172,7 @@ export class TenantLanes extends JobLanes {
     this.#ledger.usePermit(this.tenantAt(slot));
     this.#leave(slot);
     this.#permitted.begin(slot);
-    // Long lines could otherwise keep the window full, and new tenants out.
+    // Long backlogs could otherwise keep the window full, and new tenants out.
     this.#window[priority] = Math.min(WINDOW, (this.#window[priority] as number) + 1);
   }
 
@@ -193,7 +193,7 @@ export class TenantLanes extends JobLanes {
   }
 
   /**
-   * Frees the key of a job that was finished or rescheduled in its line, because the next job of the key may have
+   * Frees the key of a job that was finished or rescheduled in its backlog, because the next job of the key may have
    * another tenant. Returns whether it had one.
    */
   freeKeyOf(offset: number): boolean {
@@ -206,117 +206,117 @@ export class TenantLanes extends JobLanes {
   }
 
   #join(slot: number, tenant: number): void {
-    const lines = this.#lines;
+    const backlogs = this.#backlogs;
     this.served(slot);
     this.#setTenant(slot, tenant);
     this.#ledger.touch(tenant);
-    const row = this.#lineOf(slot);
-    const isLong = lines.get(row, Line.held) >= LISTED_MAX || lines.get(row, Line.overflow) !== 0;
+    const row = this.#backlogOf(slot);
+    const isLong = backlogs.get(row, Backlog.held) >= LISTED_MAX || backlogs.get(row, Backlog.overflow) !== 0;
     if (this.#outranksPermitted(row)) this.#permit(row, slot);
     else if (isLong && this.slots.keys[slot] === 0 && !this.isTried(slot) && this.#overflowing < OVERFLOW_MAX)
       this.#overflow(row, slot);
-    else this.#hold(row, slot, this.slots.withLast(lines.get(row, Line.list), slot));
+    else this.#hold(row, slot, this.slots.withLast(backlogs.get(row, Backlog.list), slot));
   }
 
-  /** Whether a new job of a line should compete for the permit that a job of a lower priority has got. */
+  /** Whether a new job of a backlog should compete for the permit that a job of a lower priority has got. */
   #outranksPermitted(own: number): boolean {
-    const lines = this.#lines;
-    const tenant = lines.tenantAt(own);
-    const priority = lines.get(own, Line.priority);
+    const backlogs = this.#backlogs;
+    const tenant = backlogs.tenantAt(own);
+    const priority = backlogs.get(own, Backlog.priority);
     if (
       priority === 0 ||
-      lines.get(own, Line.held) > 0 ||
-      lines.get(own, Line.permitted) >= this.#ledger.permitsOf(tenant)
+      backlogs.get(own, Backlog.held) > 0 ||
+      backlogs.get(own, Backlog.permitted) >= this.#ledger.permitsOf(tenant)
     )
       return false;
-    for (let row = lines.first(tenant); row !== NO_ROW; row = lines.next(row)) {
-      if (lines.get(row, Line.priority) < priority && lines.get(row, Line.permitted) > 0) return true;
+    for (let row = backlogs.first(tenant); row !== NO_ROW; row = backlogs.next(row)) {
+      if (backlogs.get(row, Backlog.priority) < priority && backlogs.get(row, Backlog.permitted) > 0) return true;
     }
     return false;
   }
 
-  /** Puts a job at the head of its line, behind those that have returned before it. */
+  /** Puts a job at the head of its backlog, behind those that have returned before it. */
   #return(slot: number): void {
-    const row = this.#lineOf(slot);
-    const [list, previous] = [this.#lines.get(row, Line.list), this.#lines.get(row, Line.returned)];
+    const row = this.#backlogOf(slot);
+    const [list, previous] = [this.#backlogs.get(row, Backlog.list), this.#backlogs.get(row, Backlog.returned)];
     this.slots.withFirst(previous === EMPTY ? list : previous, slot);
     this.#hold(row, slot, previous === list ? slot : list);
-    this.#lines.set(row, Line.returned, slot);
-    this.#lines.raise(row, Line.permitted, -1);
+    this.#backlogs.set(row, Backlog.returned, slot);
+    this.#backlogs.raise(row, Backlog.permitted, -1);
   }
 
   #hold(row: number, slot: number, list: number): void {
-    this.#lines.set(row, Line.list, list);
-    this.#lines.raise(row, Line.held, 1);
+    this.#backlogs.set(row, Backlog.list, list);
+    this.#backlogs.raise(row, Backlog.held, 1);
     if (this.slots.keys[slot] !== 0) this.#keyHolders.set(this.slots.offsets[slot] as number, slot);
   }
 
   #overflow(row: number, slot: number): void {
-    if (this.#lines.get(row, Line.overflow) === 0) {
+    if (this.#backlogs.get(row, Backlog.overflow) === 0) {
       this.#overflows.set(++this.#lastOverflow, new OffsetSet());
-      this.#lines.set(row, Line.overflow, this.#lastOverflow);
+      this.#backlogs.set(row, Backlog.overflow, this.#lastOverflow);
     }
-    const offsets = this.#overflows.get(this.#lines.get(row, Line.overflow)) as OffsetSet;
+    const offsets = this.#overflows.get(this.#backlogs.get(row, Backlog.overflow)) as OffsetSet;
     const { size } = offsets;
     offsets.add(this.slots.offsets[slot] as number);
     this.slots.delete(slot);
-    this.#lines.raise(row, Line.held, offsets.size - size);
+    this.#backlogs.raise(row, Backlog.held, offsets.size - size);
     this.#overflowing += offsets.size - size;
   }
 
-  /** Removes and returns the first held job of a line. */
+  /** Removes and returns the first held job of a backlog. */
   #shift(row: number): number {
-    const list = this.#lines.get(row, Line.list);
-    this.#lines.raise(row, Line.held, -1);
-    this.#lines.set(row, Line.returned, EMPTY);
+    const list = this.#backlogs.get(row, Backlog.list);
+    this.#backlogs.raise(row, Backlog.held, -1);
+    this.#backlogs.set(row, Backlog.returned, EMPTY);
     if (list === EMPTY) return this.#shiftOverflow(row);
     const slot = this.slots.first(list);
-    this.#lines.set(row, Line.list, this.slots.withoutFirst(list));
+    this.#backlogs.set(row, Backlog.list, this.slots.withoutFirst(list));
     if (this.slots.keys[slot] !== 0) this.#keyHolders.delete(this.slots.offsets[slot] as number);
     return slot;
   }
 
   #shiftOverflow(row: number): number {
-    const lines = this.#lines;
-    const tenant = lines.tenantAt(row);
-    const offsets = this.#overflows.get(lines.get(row, Line.overflow)) as OffsetSet;
+    const backlogs = this.#backlogs;
+    const tenant = backlogs.tenantAt(row);
+    const offsets = this.#overflows.get(backlogs.get(row, Backlog.overflow)) as OffsetSet;
     const offset = offsets.next(0);
     offsets.delete(offset);
     this.#overflowing -= 1;
     if (offsets.size === 0) {
-      this.#overflows.delete(lines.get(row, Line.overflow));
-      lines.set(row, Line.overflow, 0);
+      this.#overflows.delete(backlogs.get(row, Backlog.overflow));
+      backlogs.set(row, Backlog.overflow, 0);
     }
     const hash = hashOfTenant(tenant);
-    const slot = this.slots.create(offset, lines.get(row, Line.priority), 0, hash === TRIED ? 0 : hash);
+    const slot = this.slots.create(offset, backlogs.get(row, Backlog.priority), 0, hash === TRIED ? 0 : hash);
     this.#setTenant(slot, tenant);
     return slot;
   }
 
   #permit(row: number, slot: number): void {
-    this.#lines.raise(row, Line.permitted, 1);
+    this.#backlogs.raise(row, Backlog.permitted, 1);
     this.#permitted.enter(slot);
   }
 
   #leave(slot: number): void {
-    const lines = this.#lines;
-    const row = this.#lineOf(slot);
-    lines.raise(row, Line.permitted, -1);
-    if (lines.get(row, Line.permitted) + lines.get(row, Line.held) === 0) lines.delete(row);
+    const backlogs = this.#backlogs;
+    const row = this.#backlogOf(slot);
+    backlogs.raise(row, Backlog.permitted, -1);
+    if (backlogs.get(row, Backlog.permitted) + backlogs.get(row, Backlog.held) === 0) backlogs.delete(row);
   }
 
-  #lineOf(slot: number): number {
-    const lines = this.#lines;
+  #backlogOf(slot: number): number {
+    const backlogs = this.#backlogs;
     const priority = this.slots.priorities[slot] as number;
     const rank = 2 * priority + Number(this.isTried(slot));
     const tenant = this.tenantAt(slot);
-    const known = lines.find(tenant, Line.rank, rank);
+    const known = backlogs.find(tenant, Backlog.rank, rank);
     if (known !== NO_ROW) return known;
-    const row = lines.add(tenant);
-    lines.set(row, Line.priority, priority);
-    lines.set(row, Line.rank, rank);
-    lines.set(row, Line.list, EMPTY);
-    lines.set(row, Line.returned, EMPTY);
+    const row = backlogs.add(tenant);
+    backlogs.set(row, Backlog.priority, priority);
+    backlogs.set(row, Backlog.rank, rank);
+    backlogs.set(row, Backlog.list, EMPTY);
+    backlogs.set(row, Backlog.returned, EMPTY);
     return row;
   }
 
@@ -328,14 +328,14 @@ export class TenantLanes extends JobLanes {
 
   #permittedOf(tenant: number): number {
     let sum = 0;
-    for (let row = this.#lines.first(tenant); row !== NO_ROW; row = this.#lines.next(row))
-      if (this.#mayRun(row)) sum += this.#lines.get(row, Line.permitted);
+    for (let row = this.#backlogs.first(tenant); row !== NO_ROW; row = this.#backlogs.next(row))
+      if (this.#mayRun(row)) sum += this.#backlogs.get(row, Backlog.permitted);
     return sum;
   }
 
   #mayRun(row: number): boolean {
-    return !this.isTriedOnly || this.#lines.get(row, Line.rank) % 2 === 1;
+    return !this.isTriedOnly || this.#backlogs.get(row, Backlog.rank) % 2 === 1;
   }
 
-  readonly #isWaiting = (row: number): boolean => this.#lines.get(row, Line.held) > 0 && this.#mayRun(row);
+  readonly #isWaiting = (row: number): boolean => this.#backlogs.get(row, Backlog.held) > 0 && this.#mayRun(row);
 }

@@ -1,26 +1,26 @@
-import { DueHeap } from "./due-heap.js";
+import { TimeHeap } from "../../../../base/algorithms/time-heap.js";
 import { EMPTY, type JobSlots } from "./job-slots.js";
 
 /**
- * The due jobs of one priority under a policy with the lanes "fifo". They leave in the order of their offsets, so a
+ * The due jobs of one priority under a policy with the waitlists "fifo". They leave in the order of their offsets, so a
  * returned job has its original place. A delayed job is placed by the time at which it became due.
  */
-export class FifoLane {
+export class FifoWaitlist {
   readonly #slots: JobSlots;
   /** The jobs that have arrived in order, as nearly all do. */
   #list = EMPTY;
   #lastOffset = -1;
   /** The other jobs, with their offsets in place of times. */
-  readonly #late: DueHeap;
-  readonly #tried: DueHeap;
+  readonly #late: TimeHeap;
+  readonly #tried: TimeHeap;
   /** The heap from which the last job was taken. Undefined for the list. */
-  #takenFrom: DueHeap | undefined;
+  #takenFrom: TimeHeap | undefined;
   size = 0;
 
   constructor(slots: JobSlots) {
     this.#slots = slots;
-    this.#late = new DueHeap(slots);
-    this.#tried = new DueHeap(slots);
+    this.#late = new TimeHeap(slots);
+    this.#tried = new TimeHeap(slots);
   }
 
   get hasTried(): boolean {
@@ -50,7 +50,7 @@ export class FifoLane {
     this.size += 1;
   }
 
-  /** Removes and returns the next job. The lane must have one that fits. */
+  /** Removes and returns the next job. The waitlist must have one that fits. */
   take(isTriedOnly: boolean): number {
     const { firstOffset } = this;
     this.size -= 1;

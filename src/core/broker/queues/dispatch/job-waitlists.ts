@@ -1,10 +1,10 @@
+import { TimeHeap } from "../../../../base/algorithms/time-heap.js";
 import { type FinePriority, priorityIn } from "../../../../base/queues/fine-priority.js";
 import type { PrioritySet } from "../../../../base/queues/priority-share.js";
 import type { TriedJob } from "../state/tried-jobs.js";
-import { DueHeap } from "./due-heap.js";
-import { FairLane, RecentTenants } from "./fair-lane.js";
-import { FifoLane } from "./fifo-lane.js";
-import { GradedLane } from "./graded-lane.js";
+import { FairWaitlist, RecentTenants } from "./fair-waitlist.js";
+import { FifoWaitlist } from "./fifo-waitlist.js";
+import { GradedWaitlist } from "./graded-waitlist.js";
 import { EMPTY, JobSlots } from "./job-slots.js";
 import { KeyOrder, UNKNOWN } from "./key-order.js";
 
@@ -17,22 +17,22 @@ const KEYS_MAX = 200_000;
 /** The tenant of jobs with a history. They have turns of their own, and do not count as recent jobs of a tenant. */
 export const TRIED = 0x7fff_ffff;
 
-type Lane = FairLane | FifoLane | GradedLane;
+type Waitlist = FairWaitlist | FifoWaitlist | GradedWaitlist;
 
 /**
  * Decides in which order the jobs of one group and partition are handed out. A job passes three stages: it waits until
- * it is due, then in an ordered group until its key is free, and then in the lane of its priority. Performs no IO, and
+ * it is due, then in an ordered group until its key is free, and then in the waitlist of its priority. Performs no IO, and
  * learns nothing about jobs that are finished meanwhile: the caller drops them when it takes them.
  */
-export class JobLanes {
+export class JobWaitlists {
   readonly hasTenantLimits: boolean = false;
   readonly slots: JobSlots;
-  /** The keys that a job in a lane or a begun job holds, each with the jobs that wait for it. */
+  /** The keys that a job in a waitlist or a begun job holds, each with the jobs that wait for it. */
   readonly keys: KeyOrder;
-  readonly #delayed: DueHeap;
-  readonly #retries: DueHeap;
-  readonly #lanes: (Lane | undefined)[] = [];
-  /** Undefined if the lanes are first in, first out. */
+  readonly #delayed: TimeHeap;
+  readonly #retries: TimeHeap;
+  readonly #waitlists: (Waitlist | undefined)[] = [];
+  /** Undefined if the waitlists are first in, first out. */
   readonly #recent: RecentTenants | undefined;
   /** The newest slot of each job with a history that waits for its key. */
   #places: WeakMap<TriedJob, number> | undefined;
@@ -42,25 +42,25 @@ export class JobLanes {
   constructor(order: "fair" | "fifo" = "fair", slots = new JobSlots()) {
     this.slots = slots;
     this.keys = new KeyOrder(slots, (slot) => this.enter(slot));
-    this.#delayed = new DueHeap(slots);
-    this.#retries = new DueHeap(slots);
+    this.#delayed = new TimeHeap(slots);
+    this.#retries = new TimeHeap(slots);
     this.#recent = order === "fair" ? new RecentTenants() : undefined;
   }
 
-  /** The priorities whose lanes have jobs. */
+  /** The priorities whose waitlists have jobs. */
   get priorities(): PrioritySet {
     return this.#priorities;
   }
 
-  /** The number of jobs in all lanes. */
+  /** The number of jobs in all waitlists. */
   get ready(): number {
     return this.#ready;
   }
 
   /** The priorities in which jobs with a history are ready. */
   get triedPriorities(): PrioritySet {
-    return this.#lanes.reduce(
-      (priorities, lane, priority) => (lane?.hasTried === true ? priorities | (1 << priority) : priorities),
+    return this.#waitlists.reduce(
+      (priorities, waitlist, priority) => (waitlist?.hasTried === true ? priorities | (1 << priority) : priorities),
       0,
     );
   }
@@ -81,7 +81,7 @@ export class JobLanes {
   }
 
   readyIn(priority: number): number {
-    return this.#lanes[priority]?.size ?? 0;
+    return this.#waitlists[priority]?.size ?? 0;
   }
 
   /** Returns the id of a taken job's tenant; 0 unless tenants have limits. */
@@ -89,10 +89,10 @@ export class JobLanes {
     return 0;
   }
 
-  /** Returns the offset of the next job of a priority whose lane is first in, first out. Infinity if there is none. */
+  /** Returns the offset of the next job of a priority whose waitlist is first in, first out. Infinity if there is none. */
   firstOffset(priority: number): number {
-    const lane = this.#lanes[priority];
-    return lane instanceof FifoLane ? lane.firstOffset : Number.POSITIVE_INFINITY;
+    const waitlist = this.#waitlists[priority];
+    return waitlist instanceof FifoWaitlist ? waitlist.firstOffset : Number.POSITIVE_INFINITY;
   }
 
   /** Returns the offsets of up to `countMax` delayed jobs that will be due by this time, in any order. */
@@ -117,7 +117,7 @@ export class JobLanes {
     const slot = this.slots.create(offset, obeyed, key, tenant, isExtra);
     if (key !== 0) this.keys.setFingerprint(slot, fingerprint);
     if (dueMs === 0) this.#admit(slot);
-    // A rescheduled job joins the line of its key like a delayed one, also when a new leader restores that line.
+    // A rescheduled job joins the waitlist of its key like a delayed one, also when a new leader restores that waitlist.
     else (tenant === TRIED && key === 0 ? this.#retries : this.#delayed).push(dueMs, slot);
     return slot;
   }
@@ -159,11 +159,11 @@ export class JobLanes {
    * `putBack` or `setAside`.
    */
   take(priority: number, isTriedOnly: boolean): number {
-    const lane = this.#lanes[priority];
-    if (lane === undefined || lane.size === 0 || (isTriedOnly && !lane.hasTried)) return EMPTY;
+    const waitlist = this.#waitlists[priority];
+    if (waitlist === undefined || waitlist.size === 0 || (isTriedOnly && !waitlist.hasTried)) return EMPTY;
     this.#ready -= 1;
-    if (lane.size === 1) this.#priorities &= ~(1 << priority);
-    return lane.take(isTriedOnly);
+    if (waitlist.size === 1) this.#priorities &= ~(1 << priority);
+    return waitlist.take(isTriedOnly);
   }
 
   /** The job is handed out, and keeps its key until `KeyOrder.free`. */
@@ -180,7 +180,7 @@ export class JobLanes {
   }
 
   putBack(slot: number): void {
-    this.#laneFor(slot).putBack(slot, this.isTried(slot));
+    this.#waitlistFor(slot).putBack(slot, this.isTried(slot));
   }
 
   /** The job keeps its slot and its key, and returns by `enter`. */
@@ -195,22 +195,22 @@ export class JobLanes {
     else this.keys.admit(slot);
   }
 
-  /** Adds a job that is due and has its key to its lane. */
+  /** Adds a job that is due and has its key to its waitlist. */
   enter(slot: number, wasDelayed = false): void {
-    this.#laneFor(slot).add(slot, this.isTried(slot), wasDelayed);
+    this.#waitlistFor(slot).add(slot, this.isTried(slot), wasDelayed);
   }
 
-  /** Returns the lane to which the caller adds the job, and counts the job. */
-  #laneFor(slot: number): Lane {
+  /** Returns the waitlist to which the caller adds the job, and counts the job. */
+  #waitlistFor(slot: number): Waitlist {
     const fine = this.slots.priorities[slot] as number;
     const priority = priorityIn(fine);
     this.#priorities |= 1 << priority;
     this.#ready += 1;
-    this.#lanes[priority] ??=
-      this.#recent === undefined ? new FifoLane(this.slots) : new FairLane(this.slots, this.#recent);
-    const lane = this.#lanes[priority];
-    if (fine === priority || !(lane instanceof FifoLane)) return lane;
-    this.#lanes[priority] = new GradedLane(this.slots, lane);
-    return this.#lanes[priority];
+    this.#waitlists[priority] ??=
+      this.#recent === undefined ? new FifoWaitlist(this.slots) : new FairWaitlist(this.slots, this.#recent);
+    const waitlist = this.#waitlists[priority];
+    if (fine === priority || !(waitlist instanceof FifoWaitlist)) return waitlist;
+    this.#waitlists[priority] = new GradedWaitlist(this.slots, waitlist);
+    return this.#waitlists[priority];
   }
 }

@@ -1,6 +1,6 @@
 /** The entries of participants and coordinators have the same format: a version byte, and a list of steps as JSON. */
-import { readEntrySteps } from "../formats/corrupt-entry.js";
-import { checkVersion } from "../formats/job-index.js";
+import { readEntrySteps } from "./corrupt-entry.js";
+import { checkVersion } from "./job-index.js";
 
 const VERSION = 1;
 

@@ -4,8 +4,8 @@ import type { SessionCall } from "../../../../server/security/session-call.js";
 import type { Message } from "../../model/message.js";
 import { mqttLimits } from "../../model/mqtt-limits.js";
 import type { ExchangeLink } from "../crossing/exchange-link.js";
-import type { LaneWriter } from "./publish-lanes.js";
 import type { SessionParts } from "./session-parts.js";
+import type { WaitlistWriter } from "./source-waitlists.js";
 
 /** Without a member, the message goes on to its Quire topic. */
 export interface Crossed {
@@ -28,14 +28,14 @@ const REFUSALS: ReadonlySet<Reason> = new Set([
  * Takes the messages of one connection to the exchange, and answers them in their order. Only one batch is in progress,
  * so no later batch follows a failure.
  */
-export class ExchangeLane {
+export class ExchangeWaitlist {
   readonly #session: SessionParts;
   readonly #link: ExchangeLink;
-  readonly #writer: Pick<LaneWriter, "failure">;
+  readonly #writer: Pick<WaitlistWriter, "failure">;
   readonly #waiting: { readonly message: Message; readonly done: (outcome: Crossed) => void }[] = [];
   #isRunning = false;
 
-  constructor(session: SessionParts, link: ExchangeLink, writer: Pick<LaneWriter, "failure">) {
+  constructor(session: SessionParts, link: ExchangeLink, writer: Pick<WaitlistWriter, "failure">) {
     this.#session = session;
     this.#link = link;
     this.#writer = writer;

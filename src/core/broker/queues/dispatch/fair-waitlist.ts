@@ -40,7 +40,7 @@ const counterOf = (tenant: number): number => tenant >>> 22;
  * with a history come first, with up to half of the turns. Jobs of a noisy tenant are parked while other jobs wait.
  * Tenants with few jobs pass the backlogs, even if none of these is noisy.
  */
-export class FairLane {
+export class FairWaitlist {
   readonly #slots: JobSlots;
   readonly #recent: RecentTenants;
   #tried = EMPTY;
@@ -83,7 +83,7 @@ export class FairLane {
     this.size += 1;
   }
 
-  /** Removes and returns the next job. The lane must have one that fits. */
+  /** Removes and returns the next job. The waitlist must have one that fits. */
   take(isTriedOnly: boolean): number {
     const slots = this.#slots;
     this.size -= 1;

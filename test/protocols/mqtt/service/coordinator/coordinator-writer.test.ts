@@ -1,7 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { StepRounds } from "../../../../../src/protocols/mqtt/service/coordinator/step-rounds.js";
-import { type StepLog, StepWriter } from "../../../../../src/protocols/mqtt/service/coordinator/step-writer.js";
+import {
+  CoordinatorWriter,
+  newStepRounds,
+  type StepLog,
+  type StepRounds,
+} from "../../../../../src/protocols/mqtt/service/coordinator/coordinator-writer.js";
 import type { MqttRouting } from "../../../../../src/protocols/mqtt/service/mqtt-routing.js";
 import { FakeClock, settle } from "../../../../support/fake-clock.js";
 
@@ -11,11 +15,10 @@ interface Shared {
   readonly isInstant: boolean;
 }
 
-function setUp({ clock = new FakeClock(), rounds = new StepRounds(clock), isInstant = true }: Partial<Shared> = {}) {
+function setUp({ clock = new FakeClock(), rounds = newStepRounds(clock), isInstant = true }: Partial<Shared> = {}) {
   const ending = new AbortController();
   const replica = {
-    serving: true,
-    term: 1,
+    isLed: true,
     entries: 0,
     commit() {},
     propose(_entry: unknown, done: (outcome: object) => void) {
@@ -27,14 +30,18 @@ function setUp({ clock = new FakeClock(), rounds = new StepRounds(clock), isInst
   const completed: number[] = [];
   const routing = { clock, time: { now: () => ({ earliestMs: 0, latestMs: 0 }) } };
   const log = {
-    replica,
+    leadership: replica,
     rounds,
     state: { results: [] },
     completing: (steps: readonly unknown[]) => completed.push(steps.length),
     signal: ending.signal,
     failed: () => ending.abort(new Error("lost")),
   };
-  return { replica, completed, writer: new StepWriter(routing as unknown as MqttRouting, log as unknown as StepLog) };
+  return {
+    replica,
+    completed,
+    writer: new CoordinatorWriter(routing as unknown as MqttRouting, log as unknown as StepLog),
+  };
 }
 
 test("no entry is proposed while the state is read in slices", async () => {
@@ -51,7 +58,7 @@ test("no entry is proposed while the state is read in slices", async () => {
 test("a read fails if the term ends meanwhile", async () => {
   const { replica, writer } = setUp();
   await assert.rejects(
-    writer.whileUnchanged(async () => replica.term++),
+    writer.whileUnchanged(async () => Object.assign(replica, { isLed: false })),
     /lost/,
   );
 });
@@ -73,7 +80,7 @@ function write(steps: number, ...coordinators: Coordinator[]): Promise<void> {
 /** Returns three coordinators of a broker. `other` has an entry in a round, and `busy` has commits of 5 ms. */
 async function duringRound(otherCommitMs: number) {
   const clock = new FakeClock();
-  const shared = { clock, rounds: new StepRounds(clock), isInstant: false };
+  const shared = { clock, rounds: newStepRounds(clock), isInstant: false };
   const [other, busy, quiet] = [setUp(shared), setUp(shared), setUp(shared)];
   await write(3, other, busy);
   await write(2, quiet);

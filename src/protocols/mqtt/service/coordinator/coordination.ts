@@ -1,13 +1,13 @@
 import type { Tables } from "../../state/sessions/tables.js";
 import type { MqttRouting } from "../mqtt-routing.js";
+import type { CoordinatorWriter } from "./coordinator-writer.js";
 import type { CoordinatorParts } from "./coordinators.js";
-import type { StepWriter } from "./step-writer.js";
 
 /** What the parts of a coordinator share. They only read the tables, and change them through the writer. */
-export interface Leadership {
+export interface Coordination {
   readonly routing: MqttRouting<CoordinatorParts>;
   readonly tables: Tables;
-  readonly writer: StepWriter;
+  readonly writer: CoordinatorWriter;
   /** Aborted when the coordinator ends. */
   readonly signal: AbortSignal;
 }

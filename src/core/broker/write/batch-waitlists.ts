@@ -8,7 +8,7 @@ import type { ProduceOptions } from "./produce-options.js";
 /**
  * The batches of one producer id in one partition that wait for their own preparation, or for that of an earlier one.
  */
-interface Line {
+interface Waitlist {
   last: Promise<void>;
   /**
    * Counts the refusals after which a producer retries. Batches that wait at that moment are refused too, because they
@@ -20,16 +20,16 @@ interface Line {
 interface WaitingBatch<Prepared> {
   readonly request: ProduceRequest;
   readonly replica: Replica;
-  /** Called when the earlier batches have left the line. */
+  /** Called when the earlier batches have left the waitlist. */
   prepare(): Prepared | Promise<Prepared>;
   write(prepared: Prepared, done: Done): void;
 }
 
 /** Keeps the batches of a producer in order while some of them need a preparation that takes time. */
-export class BatchLines {
+export class BatchWaitlists {
   readonly #options: ProduceOptions;
   /** By topic, and then by partition and producer id. */
-  readonly #lines = new Map<string, Map<string, Line>>();
+  readonly #waitlists = new Map<string, Map<string, Waitlist>>();
 
   constructor(options: ProduceOptions) {
     this.#options = options;
@@ -38,8 +38,8 @@ export class BatchLines {
   /** Whether the batch must wait for earlier ones. */
   has(request: ProduceRequest): boolean {
     return (
-      this.#lines.size > 0 &&
-      this.#lines.get(request.topic)?.has(keyOf(request)) === true &&
+      this.#waitlists.size > 0 &&
+      this.#waitlists.get(request.topic)?.has(keyOf(request)) === true &&
       request.batch.kafka === undefined
     );
   }
@@ -49,28 +49,29 @@ export class BatchLines {
     const { inflight, partitions } = this.#options;
     const bytes = request.batch.body.length;
     inflight.take(bytes);
-    const lines = this.#lines.get(request.topic) ?? new Map<string, Line>();
-    const line = lines.get(keyOf(request)) ?? { last: Promise.resolve(), refusals: 0 };
-    this.#lines.set(request.topic, lines.set(keyOf(request), line));
-    const [refusals, term] = [line.refusals, replica.term];
+    const waitlists = this.#waitlists.get(request.topic) ?? new Map<string, Waitlist>();
+    const waitlist = waitlists.get(keyOf(request)) ?? { last: Promise.resolve(), refusals: 0 };
+    this.#waitlists.set(request.topic, waitlists.set(keyOf(request), waitlist));
+    const { refusals } = waitlist;
+    const { leadership } = replica;
     const answer: Done = (outcome) => {
-      if (outcome instanceof QuireError && outcome.retry !== "never") line.refusals += 1;
+      if (outcome instanceof QuireError && outcome.retry !== "never") waitlist.refusals += 1;
       done(outcome);
     };
-    const last: Promise<void> = line.last.then(async () => {
+    const last: Promise<void> = waitlist.last.then(async () => {
       try {
         const prepared = await prepare();
-        if (line.refusals !== refusals || partitions.leading(request).replica !== replica || replica.term !== term)
+        if (waitlist.refusals !== refusals || partitions.leading(request).replica !== replica || !leadership.isLed)
           throw interrupted(request);
         write(prepared, answer);
       } catch (thrown) {
         refuseBatch(this.#options, request, thrown, answer);
       }
       inflight.give(bytes);
-      if (line.last === last) lines.delete(keyOf(request));
-      if (lines.size === 0) this.#lines.delete(request.topic);
+      if (waitlist.last === last) waitlists.delete(keyOf(request));
+      if (waitlists.size === 0) this.#waitlists.delete(request.topic);
     });
-    line.last = last;
+    waitlist.last = last;
   }
 }
 

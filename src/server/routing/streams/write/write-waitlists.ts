@@ -1,21 +1,21 @@
 import { QuireError } from "../../../../base/errors.js";
 import { writeLimits } from "../../../../base/limits.js";
 
-interface Line {
-  /** Resolves after the last write in the line. Never rejects. */
+interface Waitlist {
+  /** Resolves after the last write in the waitlist. Never rejects. */
   end: Promise<void>;
   length: number;
 }
 
 /**
- * Keeps the writes of each session in order while one of them waits. A session is known by its signal, and has a line
+ * Keeps the writes of each session in order while one of them waits. A session is known by its signal, and has a waitlist
  * only during such a wait.
  */
-export class WriteLines {
-  readonly #lines = new Map<AbortSignal, Line>();
+export class WriteWaitlists {
+  readonly #waitlists = new Map<AbortSignal, Waitlist>();
 
   endOf(session: AbortSignal): Promise<void> | undefined {
-    return this.#lines.get(session)?.end;
+    return this.#waitlists.get(session)?.end;
   }
 
   /**
@@ -23,10 +23,10 @@ export class WriteLines {
    * before the next write begins.
    */
   run(session: AbortSignal, admit: () => Promise<unknown> | undefined, refuse: (thrown: unknown) => void): void {
-    const line = this.#lines.get(session);
+    const waitlist = this.#waitlists.get(session);
     try {
-      if (line !== undefined && line.length > writeLimits.waitingPerSession) throw tooMany();
-      const waiting = line === undefined ? admit() : line.end.then(admit);
+      if (waitlist !== undefined && waitlist.length > writeLimits.waitingPerSession) throw tooMany();
+      const waiting = waitlist === undefined ? admit() : waitlist.end.then(admit);
       if (waiting !== undefined) this.#extend(session, waiting.catch(refuse));
     } catch (thrown) {
       refuse(thrown);
@@ -35,12 +35,12 @@ export class WriteLines {
 
   #extend(session: AbortSignal, waiting: Promise<unknown>): void {
     const end = waiting.then(() => {
-      if (--line.length === 0) this.#lines.delete(session);
+      if (--waitlist.length === 0) this.#waitlists.delete(session);
     });
-    const line: Line = this.#lines.get(session) ?? { end, length: 0 };
-    line.end = end;
-    line.length += 1;
-    this.#lines.set(session, line);
+    const waitlist: Waitlist = this.#waitlists.get(session) ?? { end, length: 0 };
+    waitlist.end = end;
+    waitlist.length += 1;
+    this.#waitlists.set(session, waitlist);
   }
 }
 

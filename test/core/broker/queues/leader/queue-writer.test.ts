@@ -1,9 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { StepWriter } from "../../../../../src/core/broker/queues/leader/step-writer.js";
+import { QueueWriter } from "../../../../../src/core/broker/queues/leader/queue-writer.js";
 import { QueueState } from "../../../../../src/core/broker/queues/state/queue-state.js";
 import type { Replica } from "../../../../../src/core/replica/replica-ports.js";
 import { FakeClock, settle } from "../../../../support/fake-clock.js";
+import { leadershipOf } from "../../../../support/fake-leadership.js";
 
 /**
  * Returns the time for which the settlement of this many jobs waits in a partition that gets a batch every `periodMs`.
@@ -14,7 +15,12 @@ function lingerMs({ jobs, periodMs }: { jobs: number; periodMs: number }): numbe
   const propose = (): undefined => {
     proposedMs = clock.monotonicMs();
   };
-  const writer = new StepWriter({ propose }, new QueueState(), { clock, view: { featureLevel: 9 } }, () => {});
+  const writer = new QueueWriter(
+    leadershipOf(propose),
+    new QueueState(),
+    { clock, view: { featureLevel: 9 } },
+    () => {},
+  );
   const nextBatch = (): void => {
     clock.advance(periodMs);
     writer.batchProposed();
@@ -41,7 +47,12 @@ async function endingLeases(ending: "lost" | "done" | "released") {
   const state = new QueueState();
   const uncommitted: (() => void)[] = [];
   const propose: Replica["propose"] = (_, done) => void uncommitted.push(() => done({} as never));
-  const writer = new StepWriter({ propose }, state, { clock: new FakeClock(), view: { featureLevel: 9 } }, () => {});
+  const writer = new QueueWriter(
+    leadershipOf(propose),
+    state,
+    { clock: new FakeClock(), view: { featureLevel: 9 } },
+    () => {},
+  );
   const applied: number[] = [];
   const offsets = [...Array(1_000).keys()];
   state.groups.set(1, { leases: { get: () => ({ size: offsets.length }) } } as never);

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { ROUND_MS_MAX, ROUND_WRITES_MIN } from "../../../../src/server/routing/streams/write/write-rounds.js";
+import { ROUND_MS_MAX, ROUND_WRITES_MIN } from "../../../../src/server/routing/streams/write/topic-rounds.js";
 import { settle } from "../../../support/fake-clock.js";
 import { writeFixture } from "./write-fixture.js";
 

@@ -1,0 +1,7 @@
+import { term } from "../../src/base/ids.js";
+import { Leadership } from "../../src/core/replica/leadership.js";
+import type { Replica } from "../../src/core/replica/replica-ports.js";
+
+/** Returns a leadership that lasts until it is closed. */
+export const leadershipOf = (propose: Replica["propose"] = () => {}, number = 1): Leadership =>
+  new Leadership({ role: "leader", term: term(number), failure: undefined, propose });
