@@ -13,13 +13,16 @@ import { GroupExpiry } from "../core/cluster/group-expiry.js";
 import { LeaderBalancer } from "../core/cluster/leader-balancer.js";
 import type { LocalView } from "../core/cluster/local-view.js";
 import type { MetadataMachine } from "../core/cluster/metadata/metadata-machine.js";
+import type { Sizes } from "../core/cluster/moves/plan-evacuation.js";
 import { ProducerNameExpiry } from "../core/cluster/producer-name-expiry.js";
+import { RebuildJob } from "../core/cluster/rebuild/rebuild-job.js";
 import { StartingBrokers } from "../core/cluster/starting-brokers.js";
 import { reportProducerUse } from "../core/links/report-producer-use.js";
 import type { LocalReplicaManager } from "../core/replica/replica-manager.js";
 import { installedModules } from "../installed/state.js";
 import { defineCompactionCalls } from "../server/routing/compaction-calls.js";
 import { GrowthJob } from "../server/routing/growth/growth-job.js";
+import { defineContacts } from "../server/routing/operations/contacts.js";
 import type { Routing } from "../server/routing/routing.js";
 import { transferLeader } from "../server/routing/topics.js";
 import { hasShortLog } from "../server/statistics/has-short-log.js";
@@ -29,7 +32,6 @@ import type { BrokerContext } from "./broker-context.js";
 import { callTimingOf } from "./call-timing.js";
 import { createAutoBalancer } from "./create-auto-balancer.js";
 import type { ControlPlane } from "./create-control-plane.js";
-import { createRebuildJob } from "./create-rebuild-job.js";
 import type { BrokerStatistics } from "./create-statistics.js";
 import { registerElsewhere } from "./other-brokers.js";
 import { recordCodec } from "./record-codec.js";
@@ -269,4 +271,42 @@ function createExpiryJobs(context: BrokerContext, parts: BackgroundJobsParts): r
       expireMs: config.producers.expireMs,
     }),
   ];
+}
+
+interface RebuildJobParts {
+  readonly view: LocalView;
+  readonly metadata: MetadataMachine;
+  readonly replicas: LocalReplicaManager;
+  readonly routing: Routing;
+  readonly hasRoomAt: (broker: NodeId) => boolean;
+}
+
+const ANSWER_MS_MAX = 5_000;
+/**
+ * The longest stall of a receiver that a rebuild waits for, as a multiple of `disk.hungAfterMs`. A disk counts as sick
+ * for up to 20 times that setting after its last sign (see `DiskMonitor`), so the wait must be longer than that.
+ */
+const STALL_TIMES_MAX = 60;
+
+/** Creates the job that rebuilds the replicas of a broker that stays away. */
+function createRebuildJob(
+  { config, ports, scheduler, logger }: BrokerContext,
+  { view, metadata, replicas, routing, hasRoomAt }: RebuildJobParts,
+  measure: () => Promise<Sizes>,
+): RebuildJob {
+  const { clock } = ports;
+  const ask = defineContacts(routing.peers, view);
+  return new RebuildJob({
+    view,
+    machine: metadata,
+    host: replicas,
+    delayMs: config.balance.rebuildAfterMs,
+    stallMsMax: STALL_TIMES_MAX * config.disk.hungAfterMs,
+    askContacts: (witness, about) => ask(witness, { about }, ownCall(countdown(clock, ANSWER_MS_MAX))),
+    measure,
+    hasRoom: (broker) => hasRoomAt(broker) && view.diskHealthOf(broker) === "healthy",
+    clock,
+    scheduler,
+    logger: logger.child({ part: "rebuild" }),
+  });
 }

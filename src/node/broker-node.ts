@@ -3,6 +3,10 @@ import { describeDisk } from "../base/cluster/disk-health.js";
 import { addressFields } from "../base/cluster/listener-addresses.js";
 import { METADATA_REPLICA_SET, type NodeId, type ReplicaSetId } from "../base/ids.js";
 import { limits } from "../base/limits.js";
+import type { Logger, Metrics } from "../base/ports.js";
+import { scan } from "../base/scheduler/sliced.js";
+import { isBefore, NEWEST_RELEASE } from "../base/settings/compatibility.js";
+import { isInternalTopic } from "../base/topics/coordinator-topic.js";
 import { GroupCoordinator } from "../core/broker/groups/group-coordinator.js";
 import type { QueueCluster } from "../core/broker/queues/queues-port.js";
 import type { LocalTiers } from "../core/broker/tiers/local-tiers.js";
@@ -13,10 +17,13 @@ import { LeadershipDrain } from "../core/cluster/leadership-drain.js";
 import { LocalView } from "../core/cluster/local-view.js";
 import type { MetadataMachine } from "../core/cluster/metadata/metadata-machine.js";
 import { OwnLeaderships } from "../core/cluster/own-leaderships.js";
+import type { ClusterView } from "../core/cluster/view.js";
 import { LinkCalls } from "../core/links/link-calls.js";
 import { PeerStreams } from "../core/links/peer-streams.js";
+import type { Replica, ReplicaManager } from "../core/replica/replica-ports.js";
 import type { LogSettings } from "../core/storage/log.js";
 import type { Protocol } from "../protocols/protocol.js";
+import type { EffectiveConfig } from "../server/config/effective-config.js";
 import type { Outcome } from "../server/routing/peer-outcome.js";
 import { queueCluster } from "../server/routing/queues/queue-cluster.js";
 import { readableChildren } from "../server/routing/readable-children.js";
@@ -40,11 +47,9 @@ import { createTiers } from "./create-tiers.js";
 import { createVerification } from "./create-verification.js";
 import { endAll } from "./end-all.js";
 import { followBrokers } from "./follow-brokers.js";
-import { followCompatibility, logCompatibility } from "./follow-compatibility.js";
 import { handOverAll } from "./hand-over.js";
 import { Listeners } from "./listeners.js";
 import { addMoveGauges, addRebuildGauges } from "./move-gauges.js";
-import { addPartitionGauges } from "./partition-gauges.js";
 import { raiseDataFormat } from "./raise-data-format.js";
 import { recordCodec } from "./record-codec.js";
 import { RollbackGuard } from "./rollback-guard.js";
@@ -330,4 +335,63 @@ export class BrokerNode {
       () => replicas.stop(),
     ]);
   }
+}
+
+/** Keeps the defaults in step with the metadata. Call it before other watchers are added, which may read them. */
+function followCompatibility(effective: EffectiveConfig, metadata: MetadataMachine): void {
+  const follow = (): void => effective.follow(metadata.state.sections.featureLevel.compatibility);
+  metadata.watch(follow);
+  follow();
+}
+
+/** Logs the cluster's value once the metadata is current, and each change. The usual case needs no line at a start. */
+function logCompatibility(view: ClusterView, own: string, logger: Logger): void {
+  let logged: string | undefined;
+  view.watch(() => {
+    const { ready, compatibility } = view;
+    if (!ready || compatibility === logged) return;
+    const isChange = logged !== undefined;
+    logged = compatibility;
+    if (own !== "" && own !== compatibility)
+      logger.warn(
+        { compatibility: own, ofCluster: compatibility },
+        "the setting compatibility differs from the value of the cluster; " +
+          "give all brokers the same setting, or remove it and use quire cluster compatibility",
+      );
+    else if (isBefore(compatibility, NEWEST_RELEASE))
+      logger.info({ compatibility }, "using the defaults of an earlier release; see quire cluster compatibility");
+    else if (isChange) logger.info({ compatibility }, "using the defaults of this release");
+  });
+}
+
+/** Registers the metrics that have one time series for each partition. */
+function addPartitionGauges(
+  metrics: Metrics,
+  { view, replicas }: { readonly view: ClusterView; readonly replicas: ReplicaManager },
+): void {
+  metrics.gauge("quire_partition_high_watermark", (report) =>
+    scan(replicas.all(), (replica) => {
+      const labels = replica.serving ? labelsOf(view, replica) : undefined;
+      if (labels !== undefined) report(replica.highWatermark, labels);
+    }),
+  );
+  metrics.gauge("quire_partition_log_bytes", (report) =>
+    scan(replicas.all(), (replica) => {
+      const labels = labelsOf(view, replica);
+      if (labels !== undefined) report(replica.log.bytes, labels);
+    }),
+  );
+}
+
+/**
+ * Returns the labels for the metrics of a replica. Undefined for the cluster metadata, internal topics, and deleted
+ * partitions.
+ */
+function labelsOf(
+  view: ClusterView,
+  { replicaSetId }: Replica,
+): { readonly topic: string; readonly partition: string } | undefined {
+  const at = view.partitionOf(replicaSetId);
+  if (at === undefined || isInternalTopic(at.topic.name)) return undefined;
+  return { topic: at.topic.name, partition: String(at.partition.partition) };
 }

@@ -1,6 +1,6 @@
 import { NEWEST_FEATURE_LEVEL } from "../base/feature-level.js";
 import { nodeId } from "../base/ids.js";
-import { type Logger, type Metrics, noOpMetrics, silentLogger } from "../base/ports.js";
+import { type Clock, type Logger, type Metrics, noOpMetrics, silentLogger } from "../base/ports.js";
 import { Scheduler } from "../base/scheduler/scheduler.js";
 import { deferred } from "../base/waiting.js";
 import { Formation } from "../core/cluster/formation/formation.js";
@@ -11,10 +11,17 @@ import { PeerClient } from "../core/links/peer-client.js";
 import type { PeerHandlersOptions } from "../core/links/peer-handlers.js";
 import { PeerServer } from "../core/links/peer-server.js";
 import { peerTimingOf } from "../core/links/peer-timing.js";
+import type { Files } from "../core/storage/files.js";
+import { readIdentity } from "../core/storage/identity.js";
 import { protocols } from "../installed/broker.js";
 import type { Protocol } from "../protocols/protocol.js";
 import { EffectiveConfig } from "../server/config/effective-config.js";
+import { exposureOf } from "../server/config/exposure.js";
+import { machineBrokers } from "../server/config/machine-brokers.js";
 import type { Config } from "../server/config/settings.js";
+import { AuditFile } from "../server/observe/audit-file.js";
+import type { Audit } from "../server/security/audit.js";
+import { AuditLog } from "../server/security/audit-log.js";
 import { brokerInfoOf, resolveAddresses } from "./addresses.js";
 import { BrokerNode } from "./broker-node.js";
 import { type BrokerPorts, systemPorts } from "./broker-ports.js";
@@ -25,13 +32,10 @@ import { openDisk } from "./disk.js";
 import { explainDiskFailure } from "./disk-failure.js";
 import { endAll } from "./end-all.js";
 import { notePlace } from "./folder-place.js";
-import { foundingObstacle } from "./founding-obstacle.js";
 import { HeldPorts } from "./held-ports.js";
-import { openAudit } from "./open-audit.js";
 import { refusePendingRecovery } from "./pending-recovery.js";
 import { recordDurations } from "./record-durations.js";
 import { type BrokerRun, ReopeningBroker, type RunOptions } from "./reopening-broker.js";
-import { reportExposure } from "./report-exposure.js";
 import type { RunningBroker } from "./running-broker.js";
 
 export interface StartOptions {
@@ -234,4 +238,70 @@ function controllerPeerAddress(node: BrokerNode | undefined): string | undefined
   const controller = view?.controller;
   if (view === undefined || controller === undefined || controller === view.self) return undefined;
   return view.broker(controller)?.peerAddress;
+}
+
+/**
+ * Returns why a broker must not create a cluster, with the remedy. An empty folder looks like a first start, but the
+ * folders of the machine's further brokers show whether a cluster exists already.
+ */
+async function foundingObstacle(config: Config, files: Files): Promise<string | undefined> {
+  for (const { nodeId: id, dataFolder } of machineBrokers(config).slice(1)) {
+    // The further broker itself reports a folder that it cannot use.
+    const identity = await readIdentity(files, dataFolder, nodeId(id)).catch(() => undefined);
+    if (identity === "damaged" || identity?.clusterId === undefined) continue;
+    return (
+      `broker ${id} of this machine belongs to cluster ${identity.clusterId}, ` +
+      "and this broker would create a second one; " +
+      "set join to the peer address of a running broker, or use another data folder for a new cluster"
+    );
+  }
+  return undefined;
+}
+
+interface OpenAudit {
+  readonly audit: Audit;
+  close(): Promise<void>;
+}
+
+/**
+ * Opens the audit log in `audit.file`. Without this setting, its lines go to the broker's log, unless `auth.mode` is
+ * off.
+ *
+ * @throws QuireError INVALID_SETTING
+ */
+async function openAudit({ audit, auth, nodeId }: Config, clock: Clock, brokerLogger: Logger): Promise<OpenAudit> {
+  if (audit.file === "" && auth.mode === "off") return { audit: () => {}, close: async () => {} };
+  const logger = brokerLogger.child({ part: "audit" });
+  const file = audit.file === "" ? undefined : await AuditFile.open(audit.file, logger);
+  const log = new AuditLog(clock, (line) => {
+    if (file === undefined) logger.info(line, "audit");
+    else file.write({ time: new Date(clock.wallMs()).toISOString(), nodeId, ...line });
+  });
+  return {
+    audit: log.record,
+    async close() {
+      log.flush();
+      await file?.close();
+    },
+  };
+}
+
+/** Says in the log and in the metrics if this broker is open to its network. */
+function reportExposure(
+  config: Config,
+  { logger, metrics }: { readonly logger: Logger; readonly metrics: Metrics },
+): void {
+  const { addresses, lacksTls, lacksLogins } = exposureOf(config);
+  metrics.gauge("quire_insecure", (report) => {
+    report(lacksTls ? 1 : 0, { missing: "tls" });
+    report(lacksLogins ? 1 : 0, { missing: "logins" });
+  });
+  const warn = (missing: string, settings: string): void =>
+    logger.warn(
+      { addresses: addresses.join(", ") },
+      `this broker listens beyond loopback and does not require ${missing}; ` +
+        `change to ${settings}, in the steps of docs/operate/security.md`,
+    );
+  if (lacksTls) warn("TLS", "tls.mode require with a certificate");
+  if (lacksLogins) warn("logins", "auth.mode required");
 }

@@ -1,4 +1,6 @@
+import { QuireError } from "../base/errors.js";
 import { brokerRemoved } from "../base/refusals.js";
+import { decodeFoundingRecord } from "../core/cluster/formation/cluster-membership.js";
 import { LinkMonitor } from "../core/cluster/link-monitor.js";
 import type { LocalView } from "../core/cluster/local-view.js";
 import type { MetadataMachine } from "../core/cluster/metadata/metadata-machine.js";
@@ -8,7 +10,6 @@ import { peerTimingOf } from "../core/links/peer-timing.js";
 import type { LocalReplicaManager } from "../core/replica/replica-manager.js";
 import type { BrokerContext } from "./broker-context.js";
 import type { RollbackGuard } from "./rollback-guard.js";
-import { stopIfLeftBehind } from "./stop-if-left-behind.js";
 
 interface PeerNetworkParts {
   readonly view: LocalView;
@@ -90,4 +91,30 @@ export function createPeerNetwork(
     timing: peerTimingOf(config.timing),
   });
   return { network, linkMonitor };
+}
+
+/**
+ * Asks a broker that has refused a link whether its cluster was recovered from this one, and ends this broker if so.
+ * Brokers that return after they were declared lost could otherwise form a quorum of the former cluster, and serve its
+ * clients.
+ */
+async function stopIfLeftBehind(
+  { formationPeers, membership, config, fatal }: BrokerContext,
+  peerAddress: string,
+): Promise<void> {
+  // The link has logged the refusal. A failed probe adds nothing to that.
+  const founding = await formationPeers
+    .probe(peerAddress)
+    .then(({ foundingRecord }) => foundingRecord && decodeFoundingRecord(foundingRecord))
+    .catch(() => undefined);
+  if (founding?.recoveredFrom?.includes(membership.founding.clusterId) !== true) return;
+  fatal(
+    new QuireError(
+      "CLUSTER_MISMATCH",
+      `the broker at ${peerAddress} has recovered the cluster without the data folder ${config.dataFolder}, ` +
+        "which can never rejoin; start this broker with an empty folder, or, if it is a survivor of that recovery, " +
+        "run the same quire doctor recover here",
+      { details: { clusterId: founding.clusterId } },
+    ),
+  );
 }

@@ -1,13 +1,15 @@
 import { onAbort } from "../base/on-abort.js";
+import type { Metrics } from "../base/ports.js";
 import { findState } from "../core/broker/partition/partition-state.js";
 import { LocalTiers } from "../core/broker/tiers/local-tiers.js";
+import { ROLL_CALL_PREFIX } from "../core/broker/tiers/owner/roll-call.js";
 import { TierState } from "../core/broker/tiers/state/tier-state.js";
+import type { TierStore } from "../core/broker/tiers/tiers-port.js";
 import { storeMetadata } from "../core/cluster/controller/store-metadata.js";
 import type { LocalView } from "../core/cluster/local-view.js";
 import type { MetadataMachine } from "../core/cluster/metadata/metadata-machine.js";
 import type { LocalReplicaManager } from "../core/replica/replica-manager.js";
 import type { BrokerContext } from "./broker-context.js";
-import { countedStore } from "./counted-store.js";
 
 const PERIOD_MS_MAX = 1_000;
 
@@ -54,4 +56,49 @@ export function createTiers(
   });
   onAbort(tiers.services.stopped, () => stop.abort());
   return tiers;
+}
+
+/** Counts the calls of a store when they end. Each page of a list counts as one. */
+function countedStore(store: TierStore, metrics: Metrics): TierStore {
+  const counts = { requests: 0, failedRequests: 0 };
+  const totals = {
+    put: { ok: 0, failed: 0 },
+    get: { ok: 0, failed: 0 },
+    list: { ok: 0, failed: 0 },
+    delete: { ok: 0, failed: 0 },
+  };
+  metrics.total("quire_tier_requests_total", (each) => {
+    for (const [method, total] of Object.entries(totals))
+      for (const [outcome, value] of Object.entries(total)) each(value, { method, outcome });
+  });
+  const succeeded = <Result>(method: keyof typeof totals, result: Result): Result => {
+    counts.requests += 1;
+    totals[method].ok += 1;
+    return result;
+  };
+  const failed = (method: keyof typeof totals, thrown: unknown): never => {
+    counts.requests += 1;
+    counts.failedRequests += 1;
+    totals[method].failed += 1;
+    throw thrown;
+  };
+  const counted = <Result>(method: keyof typeof totals, call: Promise<Result>): Promise<Result> =>
+    call.then(
+      (result) => succeeded(method, result),
+      (thrown: unknown) => failed(method, thrown),
+    );
+  return {
+    counts,
+    put: (...args) => counted("put", store.put(...args)),
+    // These steady reads would hide that all reads of history fail.
+    get: (...args) => (args[0].startsWith(ROLL_CALL_PREFIX) ? store.get(...args) : counted("get", store.get(...args))),
+    delete: (...args) => counted("delete", store.delete(...args)),
+    async *pages(...args) {
+      try {
+        for await (const page of store.pages(...args)) yield succeeded("list", page);
+      } catch (thrown) {
+        failed("list", thrown);
+      }
+    },
+  };
 }

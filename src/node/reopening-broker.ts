@@ -1,13 +1,12 @@
 import { InvariantError } from "../base/assert.js";
 import { describeDisk, diskHealths } from "../base/cluster/disk-health.js";
 import { QuireError } from "../base/errors.js";
-import type { Clock, Logger, Metrics } from "../base/ports.js";
+import type { Clock, Logger, Metrics, ReadSeries } from "../base/ports.js";
 import { pause } from "../base/waiting.js";
 import type { DiskMonitor } from "../core/storage/health/disk-monitor.js";
 import type { Config } from "../server/config/settings.js";
 import type { Audit } from "../server/security/audit.js";
 import type { Addresses } from "./addresses.js";
-import { RunMetrics } from "./run-metrics.js";
 import type { RunningBroker } from "./running-broker.js";
 
 /** All parts of a broker, from one opening of its data folder until they stop. */
@@ -191,5 +190,49 @@ export class ReopeningBroker implements RunningBroker {
     const pauseMs = this.#pauseMs;
     this.#pauseMs = Math.min(Math.max(2 * pauseMs, TIMES.pauseMin * hungAfterMs), TIMES.pauseMax * hungAfterMs);
     await pause(clock, pauseMs, this.#stopRequest.signal);
+  }
+}
+
+type Reader = ReadSeries<never>;
+
+/** The readers of one metric. The `Metrics` port cannot remove a reader, so each run fills the same slots. */
+interface Slots {
+  readers: Reader[];
+  registered: number;
+}
+
+/**
+ * The metrics of a broker that may reopen its data folder. Counters and histograms continue. The gauges and totals of
+ * one run are replaced by those of the next, because both together would report each series twice.
+ */
+class RunMetrics implements Metrics {
+  readonly counter: Metrics["counter"];
+  readonly histogram: Metrics["histogram"];
+  readonly removeHistogram: Metrics["removeHistogram"];
+  readonly gauge: Metrics["gauge"];
+  readonly total: Metrics["total"];
+  readonly collectIn: NonNullable<Metrics["collectIn"]>;
+  readonly #slots = new Map<string, Slots>();
+
+  constructor(metrics: Metrics) {
+    this.counter = (name, labels) => metrics.counter(name, labels);
+    this.histogram = (name, labels) => metrics.histogram(name, labels);
+    this.removeHistogram = (name, labels) => metrics.removeHistogram(name, labels);
+    this.gauge = (name, read) => this.#add(name, read, (slot) => metrics.gauge(name, slot));
+    this.total = (name, read) => this.#add(name, read, (slot) => metrics.total(name, slot));
+    this.collectIn = (lane) => metrics.collectIn?.(lane);
+  }
+
+  endRun(): void {
+    for (const slots of this.#slots.values()) slots.readers = [];
+  }
+
+  #add<Labels>(name: string, read: ReadSeries<Labels>, register: (slot: ReadSeries<Labels>) => void): void {
+    const slots = this.#slots.get(name) ?? { readers: [], registered: 0 };
+    this.#slots.set(name, slots);
+    const at = slots.readers.push(read as Reader) - 1;
+    if (at < slots.registered) return;
+    slots.registered += 1;
+    register((report: (value: number, labels: Labels) => void) => slots.readers[at]?.(report));
   }
 }

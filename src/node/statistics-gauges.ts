@@ -1,6 +1,7 @@
 import { reportLargestFirst } from "../base/metrics/report-largest-first.js";
 import type { Clock, Metrics } from "../base/ports.js";
 import { type Sliced, scan } from "../base/scheduler/sliced.js";
+import type { TierSizes } from "../base/topics/tier-sums.js";
 import { PartitionTraffic, type TrafficCounters } from "../core/broker/partition/partition-traffic.js";
 import type { ClusterView } from "../core/cluster/view.js";
 import type { BrokerReport } from "../core/links/broker-report.js";
@@ -8,7 +9,6 @@ import { addLagGauges } from "../server/statistics/lag-gauges.js";
 import { severities } from "../server/statistics/problems/problem.js";
 import type { BrokerStatistics } from "./create-statistics.js";
 import { addQueueMetrics } from "./queue-metrics.js";
-import { addUploadGauges } from "./upload-gauges.js";
 
 interface StatisticsGaugesParts {
   readonly view: ClusterView;
@@ -112,4 +112,42 @@ function addDiskGauges(metrics: Metrics, report: () => BrokerReport | undefined)
       if (value !== undefined) each(value, {});
     });
   }
+}
+
+/** A broker without a store and without tiered partitions has no series. */
+function addUploadGauges(metrics: Metrics, report: () => BrokerReport | undefined): void {
+  const ofTopics = [
+    ["quire_tier_stored_bytes", (tier: TierSizes) => tier.storedBytes],
+    ["quire_tier_objects", (tier: TierSizes) => tier.objects],
+    ["quire_tier_upload_lag_bytes", (tier: TierSizes) => tier.lagBytes],
+    ["quire_tier_upload_lag_seconds", (tier: TierSizes) => tier.lagMs / 1_000],
+    ["quire_tier_upload_overdue_seconds", (tier: TierSizes, dueMs: number) => Math.max(0, tier.lagMs - dueMs) / 1_000],
+  ] as const;
+  for (const [name, read] of ofTopics) {
+    metrics.gauge(name, function* (each) {
+      const { topics = [], store } = report() ?? {};
+      const values: { topic: string; value: number }[] = [];
+      yield* scan(
+        topics,
+        ({ topic, tier }) => tier && values.push({ topic, value: read(tier, store?.uploadAfterMs ?? 0) }),
+      );
+      yield* reportLargestFirst(
+        values,
+        ({ value }) => value,
+        ({ topic, value }) => each(value, { topic }),
+      );
+    });
+  }
+  metrics.gauge("quire_tier_failing_seconds", (each) => {
+    const store = report()?.store;
+    if (store) each(store.failingMs / 1_000, {});
+  });
+  metrics.gauge("quire_tier_damaged_objects", (each) => {
+    const store = report()?.store;
+    if (store) each(store.damaged.length, {});
+  });
+  metrics.gauge("quire_tier_store_missing", (each) => {
+    const { topics = [], store } = report() ?? {};
+    if (store || topics.some(({ tier }) => tier)) each(store ? 0 : 1, {});
+  });
 }

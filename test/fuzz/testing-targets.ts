@@ -1,5 +1,5 @@
 /** The parser for the durations of a test cluster's clock. */
-import { durationMs } from "../../src/testing/duration-ms.js";
+import { durationMs } from "../../src/testing/memory-cluster.js";
 import type { Target } from "./target.js";
 
 export const testingTargets: readonly Target[] = [

@@ -1,17 +1,28 @@
 import { limits } from "../../base/limits.js";
 import { onAbort } from "../../base/on-abort.js";
 import type { Timer } from "../../base/ports.js";
+import type { Position } from "../../core/broker/data-plane-port.js";
 import type { ServerStream, StreamHandler } from "../../server/listener/grpc/server-stream.js";
 import type { FetchedBatch } from "../../server/routing/fetched-batch.js";
 import type { FollowedBatches } from "../../server/routing/streams/follow/feed-reader.js";
+import type { TopicSelection } from "../../server/routing/streams/follow/topic-reader.js";
 import { followTopic } from "../../server/routing/streams/follow.js";
 import type { FollowRequest } from "../../wire/generated/messages.js";
 import type { FollowResponse } from "../../wire/messages/follow-response.js";
 import type { Init } from "../../wire/messages/messages.js";
 import type { Edge } from "../edge.js";
 import type { SubscribeMemory } from "../subscribe-stream.js";
+import {
+  count,
+  filterField,
+  offsetField,
+  partitionNumber,
+  positionField,
+  rackField,
+  refuseField,
+  topicName,
+} from "../validate.js";
 import type { DecodedBatches } from "./decoded-batches.js";
-import { AT_START, parseFollow, resumes } from "./parse-follow.js";
 import { sliceRecords } from "./slice-records.js";
 
 /**
@@ -156,3 +167,36 @@ export class FollowStream implements StreamHandler {
     }
   }
 }
+
+/** In the fields `offsets`, the value that stands for `FollowRequest.start`. */
+const AT_START = -1;
+
+/** @throws QuireError INVALID_FIELD, INVALID_NAME, FEATURE_LEVEL_UNSUPPORTED */
+function parseFollow(request: FollowRequest, featureLevel: number): TopicSelection {
+  const topic = topicName(request.topic, "topic");
+  count(request.partitions, "partitions", 0, limits.partitionsPerTopic);
+  const named = new Set(request.partitions.map((partition, at) => partitionNumber(partition, `partitions[${at}]`)));
+  const start: Position =
+    request.start?.position === undefined ? { kind: "latest" } : positionField(request.start, "start");
+  const starts = new Map<number, Position>();
+  for (const [key, offset = AT_START] of Object.entries(request.offsets)) {
+    const field = `offsets[${key}]`;
+    const partition = partitionNumber(Number(key), field);
+    if (named.size > 0 && !named.has(partition))
+      refuseField(field, "is for a partition that is not in partitions", "add the partition, or remove the offset");
+    starts.set(partition, offset === AT_START ? start : { kind: "offset", offset: offsetField(offset, field) });
+  }
+  return {
+    topic,
+    topicId: request.topicId === "" ? undefined : request.topicId,
+    partitions: named.size === 0 ? undefined : [...named],
+    starts,
+    from: resumes(request) ? { kind: "earliest" } : start,
+    uncommitted: request.uncommitted,
+    filter: filterField(request.filter, "filter", featureLevel),
+    rack: rackField(request.rack, "rack"),
+  };
+}
+
+/** Whether the request has the offsets of all partitions that an earlier stream knew. */
+const resumes = ({ topicId, offsets }: FollowRequest): boolean => topicId !== "" && Object.keys(offsets).length > 0;

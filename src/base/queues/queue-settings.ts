@@ -7,7 +7,7 @@ import { limits } from "../limits.js";
 import { checkTopicName } from "../names.js";
 import { featureRefusal } from "../refusals.js";
 import { snakeCase } from "../settings/setting-row.js";
-import { type Abandoning } from "./abandonment-rules.js";
+import type { Abandoning } from "./abandonment-rules.js";
 import { QUEUE_NUMBERS, queueSettingRows } from "./queue-setting-rows.js";
 
 export interface QueueSettings extends Abandoning {

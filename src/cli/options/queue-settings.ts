@@ -9,9 +9,9 @@ import {
   type QueueSettingTable,
   queueSettingRows,
 } from "../../base/queues/queue-setting-rows.js";
-import { type SettingFlag } from "../../base/settings/setting-row.js";
+import type { SettingFlag } from "../../base/settings/setting-row.js";
 import { formatBytes, formatDuration } from "../../base/text/exact-units.js";
-import { type NumberBounds } from "../../base/topics/number-bounds.js";
+import type { NumberBounds } from "../../base/topics/number-bounds.js";
 import type { QueueOptions, QueueSummary } from "../../client/index.js";
 import { filterOf, filterOptions } from "./filter-options.js";
 import { durationWithin, numberWithin } from "./job-options.js";

@@ -17,7 +17,6 @@ import {
   queueColumns,
   topicColumns,
 } from "./top-columns.js";
-import { HELP_LINES } from "./top-help.js";
 import type { TopRows, TopSample } from "./top-sample.js";
 import { ORDERS, type TopState, VIEWS } from "./top-state.js";
 
@@ -167,3 +166,30 @@ function listLines({ cluster, list }: Pick<TopSample, "cluster" | "list">, part:
   if (list.view === "load") return fitColumns(loadColumns, list.rows, part);
   return fitColumns(brokerColumns(cluster.brokers), list.rows, part);
 }
+
+const ROWS: readonly (readonly [name: string, meaning: string])[] = [
+  ["t g b w l Tab", "show topics, consumer groups, brokers, work queues or the load"],
+  ["s", "change the order"],
+  ["/", "only names with a text; Esc shows all again"],
+  ["↑ ↓ PgUp PgDn", "scroll, also with Home and End"],
+  ["p", "pause: keep the numbers"],
+  ["q Ctrl-C", "quit"],
+  ["", ""],
+  ["IN, OUT", "from producers, to consumers; mean of the last ten seconds"],
+  ["BEHIND", "age of the oldest record that the group has not processed"],
+  ["LAG", "records that the group has not processed; ≤ if it has a filter"],
+  ["OLDEST", "time since which the oldest waiting job has been due"],
+  ["DISK SYNC", "99 of 100 writes to the disk take at most this time"],
+  ["EVENT LOOP", "99 of 100 times, the broker is late by at most this time"],
+  ["BUSY", "share of a core that a user, connection or background work uses"],
+  ["WAITING", "in the load: share of the time in which work waited for its turn"],
+  ["▲", "needs attention, or is far from the other brokers"],
+  ["–", "unknown"],
+];
+
+const NAME_WIDTH = Math.max(...ROWS.map(([name]) => name.length)) + 2;
+
+const HELP_LINES: readonly Line[] = ROWS.map(([name, meaning]) => [
+  { text: name.padEnd(NAME_WIDTH), style: "bold" },
+  meaning,
+]);

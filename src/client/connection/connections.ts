@@ -14,7 +14,6 @@ import type { ClientPorts } from "../shared/client-ports.js";
 import { BrokerChecks } from "./broker-checks.js";
 import { BrokerWaits } from "./broker-waits.js";
 import { IndirectChannel } from "./indirect-channel.js";
-import { PingTimeout } from "./ping-timeout.js";
 import { RediallingChannel } from "./redialling-channel.js";
 
 export type Purpose = "control" | "write" | "read";
@@ -244,3 +243,39 @@ export class Connections {
 const keyOf = (address: string, purpose: Purpose): string => `${purpose} ${address}`;
 
 export const closedError = (): QuireError => new QuireError("CANCELLED", "the client was closed; connect again");
+
+const GROWTH = 4;
+const FACTOR_MAX = 16;
+
+type KeepaliveOptions = Pick<ClientOptions, "keepaliveTimeMs" | "keepaliveTimeoutMs">;
+
+/**
+ * The time for the answer to a keepalive ping on a channel for records. A ping waits behind the records. On a slow
+ * link, a fixed timeout would end every connection before its first large message has arrived.
+ */
+class PingTimeout {
+  readonly #options: KeepaliveOptions;
+  #factor = 1;
+  #connectedMs: number | undefined;
+
+  constructor(options: KeepaliveOptions) {
+    this.#options = options;
+  }
+
+  get ms(): number {
+    return this.#factor * this.#options.keepaliveTimeoutMs;
+  }
+
+  onConnected(nowMs: number): void {
+    this.#connectedMs ??= nowMs;
+  }
+
+  /** Raises the timeout if one of the first pings can have ended the connection. Any other loss resets it. */
+  onLost(nowMs: number): void {
+    if (this.#connectedMs === undefined) return;
+    const ageMs = nowMs - this.#connectedMs;
+    this.#connectedMs = undefined;
+    const isEarlyTimeout = ageMs >= this.ms && ageMs <= 2 * (this.#options.keepaliveTimeMs + this.ms);
+    this.#factor = isEarlyTimeout ? Math.min(this.#factor * GROWTH, FACTOR_MAX) : 1;
+  }
+}

@@ -1,10 +1,10 @@
 import { assert } from "../../base/assert.js";
+import { isTlsUrl, parseBrokerAddress, splitAddresses } from "../../base/broker-address.js";
 import { KIB, limits, MIB } from "../../base/limits.js";
 import { checkProducerName } from "../../base/names.js";
 import { type Logger, silentLogger } from "../../base/ports.js";
 import { Acks, type AcksName, Compression, type CompressionName } from "../../base/records/record-batch.js";
 import type { ThrottleEvent } from "../connection/throttle-dial.js";
-import { resolveBrokers } from "./brokers-option.js";
 import { checkNames, checkNumber, type NumberOption, refuse } from "./option-checks.js";
 import { type ResolvedSecurity, resolveSecurity, SECURITY_NAMES, type SecurityOptions } from "./security-options.js";
 
@@ -271,4 +271,31 @@ function checkIdempotence({ idempotence, producer, acks, inFlightBatchesMax }: C
         `batches of a producer: use at most ${limits.producerBatchesKept}, or idempotence: false`,
     );
   }
+}
+
+const BROKERS_MAX = 100;
+
+/**
+ * Returns the addresses as `host:port`, and the option `tls` if a URL implies it.
+ *
+ * @throws QuireError INVALID_SETTING
+ */
+function resolveBrokers(
+  given: unknown,
+  tls: SecurityOptions["tls"],
+): { readonly brokers: readonly string[]; readonly tls?: true } {
+  const texts: unknown[] = [given].flat();
+  const words = texts.every((text) => typeof text === "string") ? texts.flatMap(splitAddresses) : [];
+  if (words.length === 0 || words.length > BROKERS_MAX)
+    refuse("brokers", `brokers must be 1 to ${BROKERS_MAX} addresses in the form host:port`);
+  // This check comes first, because the others quote the address.
+  if (words.some((word) => word.includes("@")))
+    refuse("brokers", "a broker address is host:port, without credentials; use the options user and password");
+  const addresses = words
+    .map(parseBrokerAddress)
+    .map((parsed) => ("address" in parsed ? parsed.address : refuse("brokers", parsed.problem)));
+  const tlsUrl = words.find(isTlsUrl);
+  if (tlsUrl !== undefined && tls === false)
+    refuse("tls", `broker address ${tlsUrl} asks for TLS, which is turned off; set tls, or give host:port`);
+  return { brokers: [...new Set(addresses)], ...(tlsUrl !== undefined && !tls && { tls: true }) };
 }

@@ -8,7 +8,6 @@ import { HeldLease, type LeaseOwner, type LeaseSource } from "./held-lease.js";
 import type { Job } from "./job.js";
 import type { JobRunner } from "./job-runner.js";
 import { RELEASE, type ResultSender } from "./result-sender.js";
-import { TenantPauses } from "./tenant-pauses.js";
 
 export interface HeldJobsParts {
   readonly topic: string;
@@ -211,5 +210,39 @@ export class HeldJobs implements LeaseOwner {
           { details },
         ),
       );
+  }
+}
+
+/** By then, all brokers know of a pause, also after a failover. */
+const KEPT_MS_MAX = 5_000;
+
+/** The tenants that a worker has just paused. Their jobs may still be on their way to it. */
+class TenantPauses {
+  readonly #clock: Clock;
+  /** Oldest first. `untilMs` is by the wall clock, which a test cluster moves. */
+  readonly #pauses = new Map<number, { readonly sinceMs: number; readonly untilMs: number }>();
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  add(tenant: number, pauseMs: number): void {
+    const untilMs = Math.max(this.#clock.wallMs() + pauseMs, this.#pauses.get(tenant)?.untilMs ?? 0);
+    this.#pauses.delete(tenant);
+    this.#pauses.set(tenant, { sinceMs: this.#clock.monotonicMs(), untilMs });
+  }
+
+  has(tenant: number): boolean {
+    const pause = this.#pauses.get(tenant);
+    return pause !== undefined && this.#clock.wallMs() < pause.untilMs;
+  }
+
+  /** Forgets the old pauses. Returns whether any are left. */
+  prune(): boolean {
+    for (const [tenant, { sinceMs }] of this.#pauses) {
+      if (this.#clock.monotonicMs() - sinceMs < KEPT_MS_MAX) return true;
+      this.#pauses.delete(tenant);
+    }
+    return false;
   }
 }

@@ -1,16 +1,17 @@
-import { QuireError } from "../../base/errors.js";
+import { QuireError, toQuireError } from "../../base/errors.js";
 import { onAbort } from "../../base/on-abort.js";
-import type { Logger } from "../../base/ports.js";
+import type { Clock, Logger } from "../../base/ports.js";
 import { closedError } from "../connection/connections.js";
 import type { Metadata } from "../connection/metadata.js";
 import { checkNames, checkNumber, refuse } from "../options/option-checks.js";
 import { headerList, type SendResult } from "../produce/send-options.js";
+import { listQueues } from "../queue/queue.js";
+import type { JobPlace } from "../queue/queue-description.js";
 import { type ReceivedRecord, unreadableValue } from "../read/received-record.js";
 import { calendarOf } from "../shared/calendar-of.js";
 import type { ClientPorts } from "../shared/client-ports.js";
 import { json, type Serializer } from "../shared/serializers.js";
 import type { Topic } from "../topic.js";
-import { Canceller } from "./canceller.js";
 import { Inbox } from "./inbox.js";
 import type { ReplyTopic } from "./reply-topic.js";
 import { errorOf, isRequestHeader, requestHeaders } from "./request-headers.js";
@@ -146,3 +147,43 @@ const tooMany = (): QuireError =>
     "BUFFER_FULL",
     `the request was not sent, because ${PENDING_MAX} requests of this client are pending; await some of them first`,
   );
+
+/** Requests are often cancelled together. Those within this time share one lookup of the groups. */
+const LOOKUP_MS = 1_000;
+
+/** Cancels requests in the queue groups of their topic, whose names a requester does not know. */
+class Canceller {
+  readonly #metadata: Metadata;
+  readonly #clock: Clock;
+  readonly #logger: Logger;
+  /** By topic. */
+  readonly #lookups = new Map<string, Promise<readonly { readonly group: string }[]>>();
+
+  constructor(metadata: Metadata, clock: Clock, logger: Logger) {
+    this.#metadata = metadata;
+    this.#clock = clock;
+    this.#logger = logger;
+  }
+
+  /** Never rejects: the requester has its answer already, and the deadline still ends the request. */
+  async cancel(topic: Pick<Topic<unknown>, "name" | "queue">, place: JobPlace): Promise<void> {
+    try {
+      await Promise.all((await this.#groupsOf(topic.name)).map(({ group }) => topic.queue(group).cancel(place)));
+    } catch (thrown) {
+      this.#logger.warn(
+        { topic: topic.name, error: toQuireError(thrown) },
+        "a request could not be cancelled; it may run until its deadline",
+      );
+    }
+  }
+
+  #groupsOf(topic: string): Promise<readonly { readonly group: string }[]> {
+    let lookup = this.#lookups.get(topic);
+    if (lookup === undefined) {
+      lookup = listQueues(this.#metadata, { topic });
+      this.#lookups.set(topic, lookup);
+      this.#clock.after(LOOKUP_MS, () => this.#lookups.delete(topic));
+    }
+    return lookup;
+  }
+}

@@ -11,7 +11,6 @@ import type { SendResult } from "../produce/send-options.js";
 import type { WriteRequest } from "../produce/topic-writer.js";
 import type { ReceivedRecord } from "../read/received-record.js";
 import { OpenTelemetry, type StartedSpan } from "./open-telemetry.js";
-import { untracedDial } from "./untraced-dial.js";
 
 const CLIENT: SpanKind = 2;
 const PRODUCER: SpanKind = 3;
@@ -281,4 +280,23 @@ function withHeaders(request: WriteRequest, headers: readonly HeaderContent[]): 
   const added = headers.filter(({ key }) => !request.headers.some((own) => own.key === key));
   if (added.length === 0 || request.headers.length + added.length > limits.headersPerRecord) return request;
   return { ...request, headers: [...request.headers, ...added], untraced: request };
+}
+
+/** The methods of a channel that begin network activity. */
+const METHODS = ["ready", "makeUnaryRequest", "makeServerStreamRequest", "makeBidiStreamRequest"] as const;
+
+/**
+ * Returns a `dial` whose channels call these methods within `run`. There, the application's instrumentation of gRPC and
+ * of the network creates no spans. They would otherwise flood the traces: a consumer commits ten times per second, and
+ * a stream lasts for hours and then ends with an error.
+ */
+function untracedDial(dial: Dial, run: <Result>(call: () => Result) => Result): Dial {
+  return (address, options, tls) => {
+    const channel = dial(address, options, tls);
+    for (const name of METHODS) {
+      const method = channel[name];
+      Reflect.set(channel, name, (...values: unknown[]): unknown => run(() => Reflect.apply(method, channel, values)));
+    }
+    return channel;
+  };
 }

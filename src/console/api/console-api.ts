@@ -1,5 +1,6 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { unreachable } from "../../base/assert.js";
+import { MIB } from "../../base/limits.js";
 import { onAbort } from "../../base/on-abort.js";
 import { type Clock, type Logger, silentLogger } from "../../base/ports.js";
 import { systemClock, systemRandom } from "../../base/system-ports.js";
@@ -24,12 +25,10 @@ import { queueRoutes } from "./queue-routes.js";
 import { readRoutes } from "./read-routes.js";
 import { recordRoutes } from "./record-routes.js";
 import { readJsonBody } from "./request-body.js";
-import { RequestMemory } from "./request-memory.js";
 import { findRoute, type Route } from "./routes.js";
 import { scheduleRoutes } from "./schedule-routes.js";
 import { schemaRoutes } from "./schema-routes.js";
 import { searchRoute } from "./search/search-route.js";
-import { SharedReads } from "./shared-reads.js";
 import { transactionRoutes } from "./transaction-routes.js";
 import type { Visitor } from "./visitor.js";
 
@@ -243,4 +242,50 @@ function closedSignal(response: ServerResponse, closing: AbortSignal): AbortSign
     leave();
   });
   return closed.signal;
+}
+
+const TOTAL_BYTES = 96 * MIB;
+
+/**
+ * Limits the memory of all requests under way. Each request reserves what it may need, until its connection has
+ * accepted the answer or is closed.
+ */
+class RequestMemory {
+  #freeBytes = TOTAL_BYTES;
+
+  /** @throws HttpError 503 if the other requests leave too little */
+  reserve(bytes: number, response: ServerResponse): void {
+    if (bytes === 0 || response.destroyed) return;
+    if (bytes > this.#freeBytes)
+      throw new HttpError(
+        503,
+        "the console has too many large requests to answer; stop a search, or try again in a moment",
+      );
+    this.#freeBytes -= bytes;
+    response.once("close", () => {
+      this.#freeBytes += bytes;
+    });
+  }
+}
+
+/** The maximum number of different reads under way. */
+const READS_MAX = 200;
+
+/**
+ * Answers identical requests that are under way at the same time with one result, so that many browsers cost the
+ * cluster, and the memory, as much as one.
+ */
+class SharedReads {
+  readonly #underWay = new Map<string, Promise<Buffer>>();
+
+  /** @param request identifies the read and its visitor. @throws HttpError 503 if too many reads are under way */
+  read(request: string, run: () => Promise<Buffer>): Promise<Buffer> {
+    const shared = this.#underWay.get(request);
+    if (shared !== undefined) return shared;
+    if (this.#underWay.size >= READS_MAX)
+      throw new HttpError(503, `${READS_MAX} requests are under way; try again in a moment`);
+    const reading = run().finally(() => this.#underWay.delete(request));
+    this.#underWay.set(request, reading);
+    return reading;
+  }
 }

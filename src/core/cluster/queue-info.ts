@@ -4,13 +4,13 @@
  */
 
 import type { Authored, Authors } from "../../base/access/authors.js";
-import { type Abandoning } from "../../base/queues/abandonment-rules.js";
+import type { Abandoning } from "../../base/queues/abandonment-rules.js";
 import type { QueueSettings } from "../../base/queues/queue-settings.js";
 import type { Recurrence } from "../../base/queues/recurrence.js";
 import type { MissedOccurrences, ScheduleOverlap } from "../../base/queues/schedule-rules.js";
 import type { ServedQueue } from "../../base/queues/served-queue.js";
 import type { ShareSettings, ShareSettingsChange } from "../../base/queues/share-settings.js";
-import { type Leadership } from "../replica/leadership.js";
+import type { Leadership } from "../replica/leadership.js";
 
 export interface QueueGroupInfo {
   /** Groups and schedules share one counter for ids. No id is used twice. */

@@ -21,7 +21,7 @@ import type {
 } from "../consensus/types.js";
 import type { Frame, Log, LogSettings, ReadDetail } from "../storage/log.js";
 import type { ReplicaRecord } from "../storage/replica-store.js";
-import { type Leadership } from "./leadership.js";
+import type { Leadership } from "./leadership.js";
 
 /** The content of a new entry. `batch` is present exactly when `kind` is `records`. */
 export interface Proposal {

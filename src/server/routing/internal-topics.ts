@@ -2,7 +2,7 @@
 
 import type { CallContext } from "../../base/call-context.js";
 import { QuireError } from "../../base/errors.js";
-import { type Feature } from "../../base/feature-level.js";
+import type { Feature } from "../../base/feature-level.js";
 import { MIB } from "../../base/limits.js";
 import { metadataBehind } from "../../base/refusals.js";
 import { countMachines } from "../../core/cluster/failure-domains.js";

@@ -7,7 +7,9 @@ import {
   type Permissions,
   principalsOf,
   type RuleLists,
+  ruledName,
 } from "../../base/access/access.js";
+import { JWT_PREFIX } from "../../base/access/access-names.js";
 import { hasDenials } from "../../base/access/check-permissions.js";
 import { isShared, withoutShare } from "../../base/access/level-filters.js";
 import type { Caller } from "../../base/call-context.js";
@@ -16,8 +18,6 @@ import { limits } from "../../base/limits.js";
 import { onAbort } from "../../base/on-abort.js";
 import type { IdentityView } from "../../core/cluster/access-info.js";
 import { allowsName, allowsPartOf, deniesName, deniesPartOf, placeholdersOf } from "./name-rules.js";
-import { roleDenials } from "./role-denials.js";
-import { findRules } from "./rule-index.js";
 import { WAIVER_HINT } from "./rule-waivers.js";
 
 /** The denials of a source that refuse an operation. A user who may alter a topic could remove its marks. */
@@ -180,4 +180,61 @@ export function permissionDenied(
     `user ${user} may not ${action}${why === undefined ? "" : `: ${why}`}${note}; ` +
     `"quire whoami" shows its rules, and an administrator changes them with "quire rule"${hint}`;
   return new QuireError("PERMISSION_DENIED", message, { details: { user, operation, resource, name } });
+}
+
+type Rules = Pick<IdentityView, "version" | "rules">;
+
+const known = new WeakMap<Rules, { readonly version: number; readonly denials: readonly AccessRule[] }>();
+
+/** Returns the rules that deny something to any role of JWTs. They all apply to a user whose roles are unknown. */
+function roleDenials(access: Rules): readonly AccessRule[] {
+  const found = known.get(access);
+  if (found?.version === access.version) return found.denials;
+  const denials = [...access.rules()].filter(
+    ({ deny, principal }) => deny && principal.startsWith(`role:${JWT_PREFIX}`),
+  );
+  known.set(access, { version: access.version, denials });
+  return denials;
+}
+
+/** Up to this many rules, reading all of them is as fast as an index, and needs no memory. */
+const UNINDEXED_MAX = 8;
+
+interface RuleIndex {
+  /** By the name in the rule, including a final `*`. */
+  readonly byName: ReadonlyMap<string, readonly AccessRule[]>;
+  /** The lengths of the prefixes that occur. */
+  readonly prefixLengths: readonly number[];
+}
+
+const indexes = new WeakMap<readonly AccessRule[], RuleIndex>();
+
+/**
+ * Adds to `found` the rules that may concern `permission`. The time does not grow with the number of rules, except for
+ * a permission whose name is a prefix. `rules` must not change, because its index is kept.
+ */
+function findRules(rules: readonly AccessRule[], permission: Permission, found: AccessRule[]): void {
+  const name = ruledName(permission);
+  if (rules.length <= UNINDEXED_MAX || name.endsWith("*")) {
+    for (const rule of rules) found.push(rule);
+    return;
+  }
+  const { byName, prefixLengths } = indexOf(rules);
+  found.push(...(byName.get(name) ?? []));
+  for (const length of prefixLengths)
+    if (length <= name.length) found.push(...(byName.get(`${name.slice(0, length)}*`) ?? []));
+}
+
+function indexOf(rules: readonly AccessRule[]): RuleIndex {
+  const known = indexes.get(rules);
+  if (known !== undefined) return known;
+  const byName = new Map<string, AccessRule[]>();
+  const lengths = new Set<number>();
+  for (const rule of rules) {
+    if (byName.get(rule.name)?.push(rule) === undefined) byName.set(rule.name, [rule]);
+    if (rule.name.endsWith("*")) lengths.add(rule.name.length - 1);
+  }
+  const index = { byName, prefixLengths: [...lengths] };
+  indexes.set(rules, index);
+  return index;
 }

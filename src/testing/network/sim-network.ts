@@ -3,7 +3,8 @@ import { hostOf } from "../../base/address.js";
 import { QuireError } from "../../base/errors.js";
 import { limits } from "../../base/limits.js";
 import type { BrokerPorts } from "../../node/broker-ports.js";
-import type { ByteSocket } from "../../server/listener/socket-port.js";
+import type { ByteSocket, ListeningPort, ListenOptions } from "../../server/listener/socket-port.js";
+import { PLAINTEXT } from "../../wire/tls/connection-security.js";
 import type { Channel } from "../../wire/transport.js";
 import type { RandomStream } from "../kernel/random-stream.js";
 import type { SimProcess } from "../kernel/sim-process.js";
@@ -16,8 +17,7 @@ import type { ServerCall } from "./server-call.js";
 import { type ChannelNetwork, SimChannel } from "./sim-channel.js";
 import { SimNetworkFaults } from "./sim-network-faults.js";
 import { type Acceptor, type ServerNetwork, SimServer } from "./sim-server.js";
-import { SimSocket } from "./sim-socket.js";
-import { listenSimSockets } from "./sim-socket-server.js";
+import { SimSocket, SOCKET_OWNER, type SocketNetwork } from "./sim-socket.js";
 
 export const defaultNetwork: NetworkOptions = {
   latencyMs: { min: 0.1, max: 0.6 },
@@ -255,4 +255,28 @@ export class SimNetwork implements ChannelNetwork, ServerNetwork {
     }
     return host;
   }
+}
+
+/**
+ * The adapter of `ListenSockets` for the simulated network, which has no TLS.
+ *
+ * @throws Error if the address is not available
+ */
+function listenSimSockets(
+  process: SimProcess,
+  network: ServerNetwork & SocketNetwork,
+  { address, accept }: ListenOptions,
+): ListeningPort {
+  let accepted = 0;
+  const server: Acceptor = {
+    ...SOCKET_OWNER,
+    process,
+    accept(endpoint) {
+      const host = endpoint.other?.process.name ?? "unknown";
+      accepted += 1;
+      accept(SimSocket.accept(network, endpoint), { host, address: `${host}:${accepted}`, security: PLAINTEXT });
+    },
+  };
+  network.listen(process, address, server);
+  return { close: () => network.unlisten(server) };
 }

@@ -1,8 +1,8 @@
 import { join } from "node:path";
 import { assert } from "../../base/assert.js";
 import type { AddressByProtocol } from "../../base/cluster/listener-addresses.js";
+import { systemClock } from "../../base/system-ports.js";
 import { BrokerProcess } from "./broker-process.js";
-import { endWithNpm } from "./end-with-npm.js";
 import { checkPorts, freePorts } from "./free-ports.js";
 import { PORT_DISTANCE } from "./port-base.js";
 
@@ -200,4 +200,23 @@ async function choosePorts({
   const needed = ports.flatMap((one) => [one.client, one.peer, ...(one.http === undefined ? [] : [one.http])]);
   await checkPorts(needed, portBase);
   return ports;
+}
+
+const CHECK_MS = 500;
+let isWatching = false;
+
+/**
+ * If npm started this process, sends SIGTERM to this process when its parent process has ended. npm forwards SIGINT and
+ * SIGTERM, but npm may also be killed, and then forwards nothing. Besides, npm starts commands through a shell, which
+ * does not forward signals. Scripts such as `npm start` replace this shell with `exec`, but `npx quire dev` does not.
+ */
+export function endWithNpm(parentOfThis: () => number = () => process.ppid): void {
+  if (isWatching || process.env["npm_lifecycle_event"] === undefined) return;
+  isWatching = true;
+  const parent = parentOfThis();
+  const timer = systemClock.every(CHECK_MS, () => {
+    if (parentOfThis() === parent) return;
+    timer.cancel();
+    process.kill(process.pid, "SIGTERM");
+  });
 }

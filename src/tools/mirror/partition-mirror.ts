@@ -1,13 +1,16 @@
 import { type QuireError, toQuireError } from "../../base/errors.js";
+import { features, supports } from "../../base/feature-level.js";
+import { prefixedTopic } from "../../base/queues/flow-link.js";
+import { featureRefusal } from "../../base/refusals.js";
 import { formatCount } from "../../base/text/format.js";
 import { isCompanion } from "../../base/topics/companion-topic.js";
 import { pause } from "../../base/waiting.js";
-import type { CopiedPartition, ReadCopyOptions, ReadRange } from "../../client/copy/copier.js";
+import type { CopiedPartition, CopiedRange, ReadCopyOptions, ReadRange } from "../../client/copy/copier.js";
 import type { CopyWriter } from "../../client/copy/copy-writer.js";
+import { jobsOf, usesJobFeatures, withRenamedLinks } from "../../core/broker/formats/copied-jobs.js";
 import { checkSameHistory, lostRecords } from "./check-same-history.js";
-import { at, type MirrorContext } from "./mirror-context.js";
+import { at, type MirrorContext, sideError } from "./mirror-context.js";
 import { prepareHiddenJobs } from "./prepare-hidden-jobs.js";
-import { prepareJobFeatures } from "./prepare-job-features.js";
 
 /** The time for which an idle partition waits for records. It then checks that nobody else has written to the copy. */
 const IDLE_MS = 30_000;
@@ -258,4 +261,28 @@ function explain(error: QuireError): QuireError {
   if (error.reason !== "OFFSET_OUT_OF_RANGE") return error;
   const { partition, offset, latest } = error.details;
   return lostRecords(`the copy of partition ${partition} ends at offset ${offset}, but the source only at ${latest}`);
+}
+
+/**
+ * Returns the range with the target's topic names in its flows.
+ *
+ * @throws QuireError FEATURE_LEVEL_UNSUPPORTED if the target would misread its jobs
+ */
+async function prepareJobFeatures(
+  { target, choice: { prefix } }: MirrorContext,
+  range: CopiedRange,
+): Promise<CopiedRange> {
+  if (range.batches.every(({ jobs }) => jobs.length === 0)) return range;
+  const calls = await target.backupCalls();
+  if (!supports(calls, features.jobFeatures) && range.batches.some((batch) => jobsOf(batch).some(usesJobFeatures))) {
+    const featureLevel = await at("target", calls.currentLevel());
+    if (!supports(featureLevel, features.jobFeatures))
+      throw sideError("target", featureRefusal(features.jobFeatures, featureLevel));
+  }
+  return prefix === ""
+    ? range
+    : {
+        ...range,
+        batches: range.batches.map((batch) => withRenamedLinks(batch, (topic) => prefixedTopic(prefix, topic))),
+      };
 }

@@ -7,14 +7,13 @@ import {
   type ServiceDefinition,
 } from "@grpc/grpc-js";
 import { QuireError } from "../../base/errors.js";
+import type { Clock } from "../../base/ports.js";
 import { FORWARDED_KEY } from "../forwarding.js";
 import { type ConnectionSecurity, PLAINTEXT, securityOf } from "../tls/connection-security.js";
 import { TlsGate } from "../tls/tls-gate.js";
 import type { ServerSecurity } from "../transport.js";
 import { setConnection } from "./call-connection.js";
-import { closeWhenIdle } from "./close-when-idle.js";
 import { plaintextRefuser, refuseStream } from "./refuse-stream.js";
-import { StrangerConnections } from "./stranger-connections.js";
 import { type Finish, UnfinishedRequests } from "./unfinished-requests.js";
 
 const REMEDY_OF_CLIENTS = "connect with TLS, and with the authority of the cluster";
@@ -162,3 +161,74 @@ export class ServerGuard {
 }
 
 const ignore = (): void => {};
+
+interface IdleOptions {
+  readonly clock: Clock;
+  readonly periodMs: number;
+  closed?(): void;
+}
+
+/**
+ * Closes a connection that has had no call for a whole period. gRPC clients reconnect at their next call. After a
+ * further period the socket is destroyed, because Node waits without a limit for the client to close its side, as does
+ * the idle timeout of grpc-js.
+ */
+function closeWhenIdle(session: ServerHttp2Session, socket: Socket, { clock, periodMs, closed }: IdleOptions): void {
+  let calls = 0;
+  let wasUsed = false;
+  const ended = (): void => {
+    calls -= 1;
+    wasUsed = true;
+  };
+  session.on("stream", (stream) => {
+    calls += 1;
+    stream.on("close", ended);
+  });
+  const timer = clock.every(periodMs, () => {
+    if (calls > 0 || wasUsed) wasUsed = false;
+    else if (session.closed || session.destroyed) socket.destroy();
+    else {
+      closed?.();
+      session.close();
+    }
+  });
+  socket.once("close", () => timer.cancel());
+}
+
+/**
+ * Limits the connections on which nobody has logged in. Health checks need no login and keep a connection open, so
+ * strangers could otherwise hold all connections of a server. The oldest one gives way, because an honest client logs
+ * in with its first call.
+ */
+class StrangerConnections {
+  readonly #countMax: number;
+  /** By the address that grpc-js reports as the peer of their calls, the oldest first. */
+  readonly #sockets = new Map<string, Socket>();
+
+  constructor(countMax: number) {
+    this.#countMax = countMax;
+  }
+
+  /** Returns whether an older connection gave way. */
+  add(socket: Socket): boolean {
+    const address = `${socket.remoteAddress}:${socket.remotePort}`;
+    // A client can use one port for several addresses of this machine. The earlier connection would no longer be
+    // counted.
+    this.#drop(address);
+    const [oldest] = this.#sockets.keys();
+    const isFull = oldest !== undefined && this.#sockets.size >= this.#countMax;
+    if (isFull) this.#drop(oldest);
+    this.#sockets.set(address, socket);
+    socket.once("close", () => this.#sockets.get(address) === socket && this.#sockets.delete(address));
+    return isFull;
+  }
+
+  loggedIn(address: string): void {
+    this.#sockets.delete(address);
+  }
+
+  #drop(address: string): void {
+    this.#sockets.get(address)?.destroy();
+    this.#sockets.delete(address);
+  }
+}

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { systemClock } from "../../../src/base/system-ports.js";
 import { onStopSignal } from "../../../src/cli/command-line/signals.js";
-import { endWithNpm } from "../../../src/tools/local-cluster/end-with-npm.js";
+import { endWithNpm } from "../../../src/tools/local-cluster/local-cluster.js";
 
 const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
 

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Latest } from "../../../src/cli/live/latest.js";
 import { runLive } from "../../../src/cli/live/run-live.js";
-import { watchView } from "../../../src/cli/live/watch-view.js";
+import { watchView } from "../../../src/cli/live/show-report.js";
 import { FakeClock, settle } from "../../support/fake-clock.js";
 import { FakeTerminal } from "../../support/fake-terminal.js";
 

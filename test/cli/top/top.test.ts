@@ -5,10 +5,10 @@ import { displayName } from "../../../src/base/topics/display-name.js";
 import { Latest } from "../../../src/cli/live/latest.js";
 import { runLive } from "../../../src/cli/live/run-live.js";
 import { textOf } from "../../../src/cli/live/styled-line.js";
+import { topView } from "../../../src/cli/top/run-top.js";
 import { plainLines } from "../../../src/cli/top/top-lines.js";
 import { type StatisticsSource, takeSample } from "../../../src/cli/top/top-sample.js";
 import { INITIAL_STATE } from "../../../src/cli/top/top-state.js";
-import { topView } from "../../../src/cli/top/top-view.js";
 import type {
   BrokerStatistics,
   ClusterStatistics,

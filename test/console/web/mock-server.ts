@@ -14,7 +14,7 @@ import type {
   SearchLine,
   SessionAnswer,
 } from "../../../src/console/api/messages.js";
-import { SECURITY_HEADERS } from "../../../src/console/server/security-headers.js";
+import { SECURITY_HEADERS } from "../../../src/console/server/console-server.js";
 import { MockCluster, type Scenario } from "./mock-cluster.js";
 import { readQueues } from "./mock-queues.js";
 import { mockTraffic } from "./mock-traffic.js";

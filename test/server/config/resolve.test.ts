@@ -12,8 +12,7 @@ import { parseBytes, parseDuration } from "../../../src/base/text/parse-units.js
 import { suggest } from "../../../src/base/text/suggest.js";
 import { checkEnvironment, resolve, settingNames, settings, show } from "../../../src/node/settings.js";
 import { readSettingsFile } from "../../../src/server/config/read-file.js";
-import { type Sources, settingValue } from "../../../src/server/config/resolve.js";
-import { isServiceVariable } from "../../../src/server/config/service-variables.js";
+import { isServiceVariable, type Sources, settingValue } from "../../../src/server/config/resolve.js";
 import { coreSettings, flagOf, variableOf } from "../../../src/server/config/settings.js";
 
 const file = (content: unknown): Sources => ({ file: { name: "quire.yaml", content } });

@@ -66,7 +66,7 @@ const byTest: Record<string, readonly Mutant[]> = {
       "?? 0) < 0",
     ]),
     mutant("a mirror finishes a job before it has copied its replacement", [
-      "tools/mirror/awaiting-replacements.js",
+      "tools/mirror/copy-finished-jobs.js",
       "lags ? replaced : []",
       "[]",
     ]),

@@ -6,7 +6,7 @@ const WORK = "server/routing/streams/work.js";
 const HELD = "server/routing/streams/work/held-jobs.js";
 const LINK = "server/routing/streams/work/work-link.js";
 const LINKS = "server/routing/streams/work/work-links.js";
-const ROOM = "server/routing/streams/work/divide-room.js";
+const ROOM = "server/routing/streams/work/work-links.js";
 const SETTLEMENTS = "server/routing/streams/work/settlements.js";
 const STREAM = "api/queues/job-stream.js";
 

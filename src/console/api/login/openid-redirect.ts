@@ -6,6 +6,7 @@
  * Both steps are thus same-origin requests: strict cookies reach them, and their `Origin`, which the server has
  * checked, is the browser's address for the console even behind a proxy.
  */
+
 import { createHash } from "node:crypto";
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Clock, Logger, Random } from "../../../base/ports.js";
@@ -16,7 +17,7 @@ import type { RedirectAnswer } from "../messages.js";
 import { redirectCookie } from "./cookies.js";
 import { type Credentials, digestOf } from "./credentials.js";
 import { type LoginValues, OpenIdProvider } from "./openid-provider.js";
-import { renewedJwt } from "./renewed-jwt.js";
+import { claimsOf, type Tokens } from "./token-answer.js";
 
 /** A path of the console that fits into a cookie. */
 const RETURN_PATH = /^\/(?![/\\]|login\b)[!-~]{0,2000}$/;
@@ -82,4 +83,33 @@ export class OpenIdRedirect {
     });
     return { location: returnPathOf(Buffer.from(path, "base64url").toString()), redeem };
   }
+}
+
+const RENEWAL_MARGIN_MS = 60_000;
+const RENEWAL_PAUSE_MS = 10_000;
+
+/**
+ * Returns the option `jwt` for the client of a session. Many providers issue JWTs for only five minutes, so it renews
+ * them with the refresh token. If that fails, it returns the old JWT, whose expiry ends the session.
+ */
+function renewedJwt(first: Tokens, provider: OpenIdProvider, clock: Clock): () => Promise<string> {
+  let { jwt, refreshToken } = first;
+  let nextAttemptMs = 0;
+  /** Calls share a renewal, because a provider may accept each refresh token only once. */
+  let renewal: Promise<void> | undefined;
+  const renew = async (): Promise<void> => {
+    // `refresh` logs its failures.
+    const tokens = await provider.refresh(refreshToken).catch(() => undefined);
+    nextAttemptMs = clock.monotonicMs() + RENEWAL_PAUSE_MS;
+    renewal = undefined;
+    if (tokens === undefined || claimsOf(tokens.jwt)["sub"] !== claimsOf(jwt)["sub"]) return;
+    jwt = tokens.jwt;
+    refreshToken = tokens.refreshToken || refreshToken;
+  };
+  return async () => {
+    const isDue = Number(claimsOf(jwt)["exp"]) * 1_000 - clock.wallMs() <= RENEWAL_MARGIN_MS;
+    if (isDue && refreshToken !== "" && clock.monotonicMs() >= nextAttemptMs) renewal ??= renew();
+    await renewal;
+    return jwt;
+  };
 }

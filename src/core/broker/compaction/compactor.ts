@@ -7,7 +7,7 @@ import { runSliced, type Sliced } from "../../../base/scheduler/sliced.js";
 import { compactionOf, hasRetention, tombstoneRetentionOf } from "../../../base/topics/cleanup.js";
 import { servedBytesMaxOf } from "../../../base/topics/size-limits.js";
 import type { ClusterView, TopicPartition, TopicSettings } from "../../cluster/view.js";
-import { type Leadership } from "../../replica/leadership.js";
+import type { Leadership } from "../../replica/leadership.js";
 import type { Replica } from "../../replica/replica-ports.js";
 import type { RecordCodec } from "../formats/record-codec.js";
 import { DueReplicas, type DueReplicasOptions } from "../partition/due-replicas.js";

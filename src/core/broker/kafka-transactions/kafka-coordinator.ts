@@ -4,7 +4,7 @@ import { features, supports } from "../../../base/feature-level.js";
 import { EntryKind } from "../../../base/records/entry-kind.js";
 import { type TransactionId, transactionName } from "../../../base/transaction-id.js";
 import type { TopicPartition } from "../../cluster/view.js";
-import { type Leadership } from "../../replica/leadership.js";
+import type { Leadership } from "../../replica/leadership.js";
 import type { Replica } from "../../replica/replica-ports.js";
 import { confirm } from "../partition/confirm-read.js";
 import { RequestedSteps } from "../partition/requested-steps.js";

@@ -1,10 +1,10 @@
 import { type Offset, offset, type Term } from "../../../base/ids.js";
 import type { Clock } from "../../../base/ports.js";
 import { AppendPlace } from "../../../base/scheduler/append-place.js";
-import { type Rounds } from "../../../base/scheduler/rounds.js";
+import type { Rounds } from "../../../base/scheduler/rounds.js";
 import type { ClientLane } from "../../../base/scheduler/scheduler.js";
 import type { TopicSettings } from "../../cluster/view.js";
-import { type Leadership } from "../../replica/leadership.js";
+import type { Leadership } from "../../replica/leadership.js";
 import type { Committed, Placed, Replica } from "../../replica/replica-ports.js";
 import type { RecordCodec } from "../formats/record-codec.js";
 import { Congestion } from "./congestion.js";

@@ -13,7 +13,7 @@ import type { Sliced } from "../../../base/scheduler/sliced.js";
 import { isCompanionGroup } from "../../../base/topics/companion-topic.js";
 import type { QueueGroupInfo, QueuesView } from "../../cluster/queue-info.js";
 import type { TopicPartition, ViewChange } from "../../cluster/view.js";
-import { type Leadership } from "../../replica/leadership.js";
+import type { Leadership } from "../../replica/leadership.js";
 import type { Replica } from "../../replica/replica-ports.js";
 import type { SegmentInfo } from "../../storage/log.js";
 import type { ProduceRequest } from "../data-plane-port.js";

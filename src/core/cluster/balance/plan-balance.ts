@@ -1,8 +1,8 @@
 import { unreachable } from "../../../base/assert.js";
-import { balanceLeaders } from "./balance-leaders.js";
 import { balanceReplicas } from "./balance-replicas.js";
 import type { BalanceGoal, BalanceInput, PlannedMove, Steps } from "./balance-types.js";
-import { Draft } from "./draft.js";
+import { Draft, type Holder, isChanged, type Row } from "./draft.js";
+import { AIM, countExcess, TOLERANCE } from "./fair-shares.js";
 import { relieveDisks } from "./relieve-disks.js";
 
 /**
@@ -29,4 +29,42 @@ export function* planBalance(input: BalanceInput, goal: BalanceGoal): Steps<Plan
       unreachable(goal);
   }
   return yield* draft.moves();
+}
+
+/** Limits the time of a plan. */
+const SWEEPS_MAX = 50;
+
+/**
+ * Evens out the preferred leaders if one of `receivers` is outside the tolerance. This copies nothing. A partition that
+ * the draft has not changed yet gets another preferred leader only among `receivers`.
+ */
+function* balanceLeaders(draft: Draft, receivers: readonly Holder[]): Steps {
+  const share = draft.holders.reduce((sum, { leaders }) => sum + leaders, 0) / draft.holders.length;
+  const isWithin = (part: number, { leaders }: Holder): boolean => countExcess(leaders, share, part) === 0;
+  const hasMoves = draft.rows.some(isChanged);
+  if (!hasMoves && receivers.every((holder) => isWithin(TOLERANCE, holder))) return;
+  const mayReceive = new Set(receivers);
+
+  function* sweep(isOpen: (row: Row) => boolean): Steps<boolean> {
+    if (draft.holders.every((holder) => isWithin(AIM, holder))) return false;
+    let hasChanged = false;
+    for (const row of draft.rows) {
+      yield;
+      if (!isOpen(row)) continue;
+      const leader = row.holders[0] as Holder;
+      const best = row.holders.reduce((least, holder) =>
+        holder.leaders < least.leaders && (mayReceive.has(holder) || isChanged(row)) ? holder : least,
+      );
+      const isNeeded =
+        (leader.leaders > share && !isWithin(AIM, leader)) || (best.leaders < share && !isWithin(AIM, best));
+      if (leader.leaders - best.leaders < 2 || !isNeeded) continue;
+      draft.prefer(row, best);
+      hasChanged = true;
+    }
+    return hasChanged;
+  }
+
+  // Partitions that move anyway come first, because their change needs no further move.
+  for (const isOpen of [isChanged, () => true])
+    for (let count = 0; count < SWEEPS_MAX; count++) if (!(yield* sweep(isOpen))) break;
 }

@@ -1,5 +1,7 @@
-import type { NodeId } from "../../../base/ids.js";
+import { features } from "../../../base/feature-level.js";
+import { METADATA_REPLICA_SET, type NodeId } from "../../../base/ids.js";
 import type { Clock, Logger, Random } from "../../../base/ports.js";
+import { requireFeature } from "../../../base/refusals.js";
 import type { Scheduler } from "../../../base/scheduler/scheduler.js";
 import type { ReplicaManager } from "../../replica/replica-ports.js";
 import type { AccessAdmin } from "../access-info.js";
@@ -12,8 +14,6 @@ import type { ReportMoves } from "../moves/move-report.js";
 import type { QueuesAdmin } from "../queue-info.js";
 import type { SectionsAdmin } from "../section-info.js";
 import type { ClusterAdmin, TopicPartition, TopicSettings } from "../view.js";
-import { accessAdmin } from "./access-admin.js";
-import { balanceAdmin } from "./balance-admin.js";
 import { brokersAdmin, type EvacuationAdmin } from "./brokers-admin.js";
 import { groupsAdmin } from "./groups-admin.js";
 import { MetadataLeader } from "./metadata-leader.js";
@@ -21,7 +21,6 @@ import { movesAdmin } from "./moves-admin.js";
 import { type ProducerNamesAdmin, producersAdmin } from "./producers-admin.js";
 import { queuesAdmin } from "./queues-admin.js";
 import { type QuorumAdmin, quorumAdmin } from "./quorum-admin.js";
-import { sectionsAdmin } from "./sections-admin.js";
 import { type GrowthAdmin, topicsAdmin } from "./topics-admin.js";
 import { transferLeader } from "./transfer-leader.js";
 
@@ -79,5 +78,37 @@ export function createController(options: ControllerOptions): Controller {
     ...sectionsAdmin(leader, options),
     ...quorumAdmin(leader, options.view.self),
     transferLeader: (at: TopicPartition, to: NodeId) => transferLeader(options, at, to),
+  };
+}
+
+const accessAdmin = (leader: MetadataLeader, { view }: Pick<ControllerOptions, "view">): AccessAdmin => ({
+  changeAccess: (command) =>
+    leader.confirmRefusals(() => {
+      requireFeature(view, features.security);
+      const notes =
+        command.kind === "set-user" ? command.notes : command.kind === "change-rules" ? command.of : undefined;
+      if (notes !== undefined) requireFeature(view, features.userNotes);
+      return leader.propose(command);
+    }),
+  async newestAccessVersion() {
+    await leader.check().readIndex();
+    return view.access.version;
+  },
+});
+
+const balanceAdmin = (leader: MetadataLeader, { machine }: Pick<ControllerOptions, "machine">): BalanceAdmin => ({
+  balanceNotes: () => machine.state.sections.balance,
+  changeBalanceNotes: (change) => leader.propose({ kind: "change-balance-notes", ...change }),
+});
+
+function sectionsAdmin(
+  leader: MetadataLeader,
+  { host, topicDefaults }: Pick<ControllerOptions, "host" | "topicDefaults">,
+): SectionsAdmin {
+  return {
+    changeSection: async (key, decide) =>
+      await leader.confirmRefusals(() => leader.proposeTo(key, decide(topicDefaults))),
+    newestMetadataIndex: async () => await leader.check().readIndex(),
+    appliedMetadataIndex: () => host.get(METADATA_REPLICA_SET)?.appliedIndex ?? 0,
   };
 }

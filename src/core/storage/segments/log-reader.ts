@@ -21,7 +21,6 @@ import { READ_SLACK_BYTES, type ReadDetail } from "../log.js";
 import type { LogState } from "./log-state.js";
 import type { OffsetIndex, Place } from "./offset-index.js";
 import type { OpenSegments } from "./open-segments.js";
-import { type FramePlace, ReadEnds } from "./read-ends.js";
 import { corruptSegment, type Segment } from "./segment.js";
 import { walkHeaders } from "./segment-walk.js";
 
@@ -316,4 +315,33 @@ function framesIn(
     index += 1;
   }
   return part({ isFull: true });
+}
+
+type FramePlace = Pick<Place, "index" | "position">;
+
+const ENDS_MAX = 8;
+
+/**
+ * The places at which the latest reads and searches of a log have ended. Most reads continue there. From the nearest
+ * place of the offset index, they would fetch a part of the previous read again.
+ */
+class ReadEnds {
+  readonly #ends: Place[] = [];
+
+  add(end: Place): void {
+    if (this.#ends.push(end) > ENDS_MAX) this.#ends.shift();
+  }
+
+  /** Returns a place in the segment with no record between it and `offset`, if one is known. */
+  atOffset(segment: Segment, offset: number): Place | undefined {
+    return this.#ends.find((end) => end.offset === offset && end.index > segment.first && end.index <= segment.last);
+  }
+
+  /**
+   * Returns the place of an entry, if it is known. The read before the first entry of a segment has ended in another
+   * file.
+   */
+  find(segment: Segment, index: number): FramePlace | undefined {
+    return index === segment.first ? undefined : this.#ends.find((end) => end.index === index);
+  }
 }

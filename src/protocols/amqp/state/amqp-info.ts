@@ -5,7 +5,7 @@
 
 import type { Authors } from "../../../base/access/authors.js";
 import type { NodeId } from "../../../base/ids.js";
-import { type Abandoning } from "../../../base/queues/abandonment-rules.js";
+import type { Abandoning } from "../../../base/queues/abandonment-rules.js";
 import type { MetadataChange } from "../../../core/cluster/metadata/metadata-change.js";
 import type { Packed } from "../model/packed.js";
 import type { PolicyTarget } from "../model/policy-definition.js";

@@ -1,6 +1,6 @@
 /** Serves the handlers of service.ts on a port. */
 
-import type { handleBidiStreamingCall, handleServerStreamingCall, handleUnaryCall } from "@grpc/grpc-js";
+import type { handleBidiStreamingCall, handleServerStreamingCall, handleUnaryCall, Metadata } from "@grpc/grpc-js";
 import { QuireError } from "../../../base/errors.js";
 import { KIB, MIB } from "../../../base/limits.js";
 import { metricsOf } from "../../../base/metrics/metrics-of.js";
@@ -11,7 +11,6 @@ import type { ServerStream } from "../../../server/listener/grpc/server-stream.j
 import type { Listener } from "../../../server/listener/listener.js";
 import { rocketmqMetrics } from "../model/rocketmq-metrics.js";
 import type { RocketmqRouting } from "../service/rocketmq-routing.js";
-import { clientIdIn, languageIn, sentAtIn, withNamespace } from "./call-headers.js";
 import { createConsumers } from "./consume/consumers.js";
 import { LOGIN_MESSAGES, secretOf } from "./credentials.js";
 import type {
@@ -222,4 +221,43 @@ function bytesOf(message: Init<Message> | null | undefined): number {
   for (const key of keys) bytes += key.length;
   for (const [name, value = ""] of Object.entries(message?.userProperties ?? {})) bytes += name.length + value.length;
   return bytes;
+}
+
+/** The official clients join a host name, a process id, a counter and a time. */
+const CLIENT_ID_LENGTH_MAX = 320;
+
+/** @throws Refusal */
+function clientIdIn(headers: Metadata): string {
+  const id = String(headers.get("x-mq-client-id")[0] ?? "");
+  if (id !== "" && id.length <= CLIENT_ID_LENGTH_MAX) return id;
+  throw new Refusal(
+    Code.CLIENT_ID_REQUIRED,
+    `the header x-mq-client-id has ${id.length} characters; ` +
+      `send an id of 1 to ${CLIENT_ID_LENGTH_MAX} ASCII characters`,
+  );
+}
+
+/** Returns the time of a call by its client's clock, as a text that sorts like the time. Empty without the header. */
+const sentAtIn = (headers: Metadata): string =>
+  /^\d{8}T\d{6}/.exec(String(headers.get("x-mq-date-time")[0]))?.[0] ?? "";
+
+/** The headers that RocketMQ clients send with each call, apart from their credentials. */
+const languageIn = (headers: Metadata): string => String(headers.get("x-mq-language")[0] ?? "");
+
+/**
+ * Gives the resources of a decoded request the namespace of the call, unless they have one. The Node client sends its
+ * namespace only as a header.
+ */
+function withNamespace<Request extends object>(request: Request, headers: Metadata): Request {
+  const namespace = String(headers.get("x-mq-namespace")[0] ?? "");
+  if (namespace !== "") fill(request, namespace);
+  return request;
+}
+
+function fill(message: object, namespace: string): void {
+  if ("resourceNamespace" in message) message.resourceNamespace ||= namespace;
+  for (const [field, value] of Object.entries(message)) {
+    if (typeof value === "object" && value !== null && field !== "body" && field !== "userProperties")
+      fill(value, namespace);
+  }
 }

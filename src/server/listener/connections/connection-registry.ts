@@ -1,4 +1,8 @@
-import type { ConnectionDescription } from "../../../base/connections/connection-description.js";
+import {
+  type ConnectionDescription,
+  type ConnectionSelection,
+  subscriptionContains,
+} from "../../../base/connections/connection-description.js";
 import { connectionNotFound, formatConnectionId, parseConnectionId } from "../../../base/connections/connection-id.js";
 import {
   type ConnectionPlace,
@@ -14,7 +18,6 @@ import type { Lane, Scheduler } from "../../../base/scheduler/scheduler.js";
 import type { LocalConnections } from "../../routing/connections.js";
 import { TrafficBook } from "../../routing/traffic/traffic-book.js";
 import { type AcceptedConnection, ClientConnection, type ConnectionHost } from "./client-connection.js";
-import { connectionMatcher } from "./connection-matcher.js";
 
 export interface ConnectionRegistryOptions {
   readonly nodeId: number;
@@ -153,4 +156,40 @@ export class ConnectionRegistry implements LocalConnections {
       .padStart(RUN_LENGTH, "0");
     return formatConnectionId({ nodeId, run: this.#run, serial });
   }
+}
+
+type Matcher = (connection: ClientConnection) => boolean;
+
+/** Returns the test of a selection. It ignores `nodeId`, because all connections of a registry have the same broker. */
+function connectionMatcher(
+  selection: ConnectionSelection,
+  idOf: (connection: ClientConnection) => string,
+  named: ConnectionQuery["named"] = (subscription) => subscription,
+): Matcher {
+  const { id, user, protocol, clientId, topic, contains } = selection;
+  const search = contains === undefined ? undefined : searchFor(contains, idOf, named);
+  return (connection) =>
+    (id === undefined || idOf(connection) === id) &&
+    (protocol === undefined || connection.accepted.protocol === protocol) &&
+    (clientId === undefined || connection.clientId === clientId) &&
+    (user === undefined || connection.users.includes(user)) &&
+    (topic === undefined || connection.subscriptions.some((subscription) => subscription.topic === topic)) &&
+    (search === undefined || search(connection));
+}
+
+/** Unlike `toLowerCase`, an expression copies no text. It contains only the escaped characters of `part`. */
+function searchFor(
+  part: string,
+  idOf: (connection: ClientConnection) => string,
+  named: NonNullable<ConnectionQuery["named"]>,
+): Matcher {
+  const pattern = new RegExp(part.replace(/[\\^$.*+?()[\]{}|]/g, "\\$&"), "i");
+  const has = (text: string): boolean => pattern.test(text);
+  return (connection) =>
+    has(connection.clientId) ||
+    has(connection.accepted.address) ||
+    has(connection.accepted.protocol) ||
+    connection.users.some(has) ||
+    connection.subscriptions.some((subscription) => subscriptionContains(named(subscription), has)) ||
+    has(idOf(connection));
 }

@@ -3,7 +3,7 @@
 import type { Permission } from "../../../base/access/access.js";
 import type { CallContext } from "../../../base/call-context.js";
 import type { QuireError } from "../../../base/errors.js";
-import { type Feature } from "../../../base/feature-level.js";
+import type { Feature } from "../../../base/feature-level.js";
 import type { NodeId } from "../../../base/ids.js";
 import type { TopicPartition } from "../../../core/cluster/view.js";
 

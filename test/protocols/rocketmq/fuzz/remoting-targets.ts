@@ -1,8 +1,8 @@
 /** The parsers for the frames, sends, batches and compressed bodies of Remoting clients. */
 import { deflateSync } from "node:zlib";
 import { decodeFrame } from "../../../../src/protocols/rocketmq/listener/remoting/frame.js";
-import { plainBody } from "../../../../src/protocols/rocketmq/listener/remoting/plain-body.js";
 import { isBatch, readBatch, readSend } from "../../../../src/protocols/rocketmq/listener/remoting/read-send.js";
+import { plainBody } from "../../../../src/protocols/rocketmq/listener/remoting/send.js";
 import { recordOf } from "../../../../src/protocols/rocketmq/listener/remoting/sent-message.js";
 import { ConnectionRefusal } from "../../../../src/server/listener/connection-refusal.js";
 import { MalformedError } from "../../../../src/wire/protobuf/proto-reader.js";

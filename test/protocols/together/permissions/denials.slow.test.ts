@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ANY_SOURCE, directSourcesOf, sourceMarks } from "../../../../src/base/topics/source-topics.js";
-import { mayMatchPrefix } from "../../../../src/protocols/amqp/service/rights/may-match-prefix.js";
+import { mayMatchPrefix } from "../../../../src/protocols/amqp/service/rights/denied-changes.js";
 import { pullFrom, subscribe } from "../../rocketmq/support/remoting-pulls.js";
 import { expiringTo, SECRET, type Stage, startStage } from "./stage.js";
 

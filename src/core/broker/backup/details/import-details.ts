@@ -1,5 +1,9 @@
+import { groupBy } from "../../../../base/algorithms/group-by.js";
 import { QuireError } from "../../../../base/errors.js";
+import { queueLimits } from "../../../../base/limits.js";
+import { finePriorityOf } from "../../../../base/queues/fine-priority.js";
 import { renamedLink } from "../../../../base/queues/flow-link.js";
+import { hasTenantLimits } from "../../../../base/queues/queue-settings.js";
 import { CopyState } from "../../copies/state/copy-state.js";
 import { findState } from "../../partition/partition-state.js";
 import type { Dispatcher } from "../../queues/dispatch/dispatcher.js";
@@ -8,10 +12,11 @@ import type { LedQueuePartition } from "../../queues/leader/led-partition.js";
 import { timeUnknown } from "../../queues/queue-services.js";
 import { rescheduleJob } from "../../queues/reschedule-job.js";
 import { FinishedPage } from "../../queues/results/finished-page.js";
+import type { FollowAttemptsStep } from "../../queues/state/queue-steps.js";
 import { isMoved } from "../../queues/state/tried-jobs.js";
 import type { DetailsWrite } from "../backup-port.js";
 import { checkDetailsSize, type DetailsPage, type GroupDetails } from "./details-page.js";
-import { hasRoomForCopies, importPostponements } from "./import-postponements.js";
+import { isSameHistory, type Postponements } from "./postponements.js";
 
 /** Each may need a batch in memory. */
 const MOVES_AT_ONCE = 32;
@@ -95,4 +100,46 @@ async function importGroup(dispatcher: Dispatcher, { finished, moved }: GroupDet
         ),
     );
   }
+}
+
+/**
+ * Running jobs can take a source beyond its limit, and a mirror may add a full set of histories before it finishes the
+ * previous one. Further histories are skipped, because a refusal would stop the progress that makes room.
+ */
+const hasRoomForCopies = ({ tried }: Dispatcher["state"]): boolean =>
+  tried.bytes < 3 * queueLimits.triedBytesPerPartition;
+
+/**
+ * Priority and key come from the copy's own records. A job without a record gets no history, which would stop its
+ * group.
+ */
+async function importPostponements(
+  { partition, state, group: { info }, counter }: Dispatcher,
+  postponed: Postponements,
+): Promise<void> {
+  const { writer, batches } = partition;
+  const jobs: FollowAttemptsStep["jobs"][number][] = [];
+  for (const job of postponed.jobs.toSorted((a, b) => a.offset - b.offset)) {
+    const present = state.tried.get(job.offset);
+    if (present === undefined && !hasRoomForCopies(state)) continue;
+    if (!state.isWaiting(job.offset) || isSameHistory(present, job)) continue;
+    const batch = await batches.load(job.offset);
+    if (batch === undefined) continue;
+    const at = batch.positionOf(job.offset);
+    const options = batch.job(at);
+    if (options?.isDuplicate !== true)
+      jobs.push({
+        ...job,
+        priority: finePriorityOf(options, partition.services.view),
+        key: state.isOrdered ? (options?.key ?? batch.key(at)) : 0,
+      });
+  }
+  if (jobs.length > 0) await writer.write({ kind: "follow-attempts", group: info.id, jobs });
+  for (const { offset } of jobs) counter.recount(offset);
+  const pauses = [...groupBy(hasTenantLimits(info.settings) ? postponed.pauses : [], ([, untilMs]) => untilMs)];
+  await Promise.all(
+    pauses.map(([untilMs, all]) =>
+      writer.write({ kind: "pause-tenants", group: info.id, tenants: all.map(([tenant]) => tenant), untilMs }),
+    ),
+  );
 }

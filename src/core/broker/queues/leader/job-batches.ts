@@ -1,6 +1,6 @@
 import { QuireError, toQuireError } from "../../../../base/errors.js";
 import { indexPlus, type LogIndex, logIndex, offset as toOffset } from "../../../../base/ids.js";
-import { limits } from "../../../../base/limits.js";
+import { KIB, limits } from "../../../../base/limits.js";
 import {
   BodyFormat,
   endOffsetOf,
@@ -19,6 +19,7 @@ import { historyOf } from "../../tiers/state/history-of.js";
 import { localStartOf } from "../../tiers/state/needs.js";
 import type { QueueServices } from "../queue-services.js";
 import type { QueueState } from "../state/queue-state.js";
+import type { BatchCache } from "./batch-cache.js";
 import { BatchList } from "./batch-list.js";
 import {
   AppendedBatch,
@@ -30,7 +31,6 @@ import {
   laidOut,
 } from "./job-batch.js";
 import type { QueueWriter } from "./queue-writer.js";
-import { ReadAhead } from "./read-ahead.js";
 
 /** The maximum number of batches that one read adds to the cache. */
 const READ_BATCHES_MAX = 256;
@@ -265,5 +265,50 @@ export class JobBatches {
     this.#cached.add(batch);
     if (!(batch instanceof CompressedBatch)) this.#last = batch;
     return batch;
+  }
+}
+
+/**
+ * The usual size of one read. Further batches in it are kept too, because small batches would otherwise need a read
+ * each.
+ */
+const READ_BYTES = 128 * KIB;
+const SHORT_READ_BYTES = 16 * KIB;
+/** Groups, priorities and keys each advance at their own place in the log. */
+const PLACES_MAX = 64;
+
+/**
+ * Chooses the size of a partition's reads. If jobs are taken out of log order, further batches would only evict others
+ * that are just as useful.
+ */
+class ReadAhead {
+  readonly #cache: BatchCache;
+  /**
+   * For each recent read, the log indexes at which another read continues it. A gap of about one usual read is allowed,
+   * because retries skip batches.
+   */
+  readonly #places: { readonly from: number; readonly to: number }[] = [];
+
+  constructor(cache: BatchCache) {
+    this.#cache = cache;
+  }
+
+  bytesAt(index: number): number {
+    const isUseful =
+      this.#cache.hasRoom(READ_BYTES) || this.#places.some(({ from, to }) => index > from && index <= to);
+    return isUseful ? READ_BYTES : SHORT_READ_BYTES;
+  }
+
+  add({
+    index,
+    bytesMax,
+    entries,
+  }: {
+    readonly index: number;
+    readonly bytesMax: number;
+    readonly entries: number;
+  }): void {
+    if (this.#places.push({ from: index, to: index + entries * (1 + READ_BYTES / bytesMax) }) > PLACES_MAX)
+      this.#places.shift();
   }
 }

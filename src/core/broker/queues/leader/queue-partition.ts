@@ -3,7 +3,7 @@ import { assert } from "../../../../base/assert.js";
 import { QuireError } from "../../../../base/errors.js";
 import type { QueueGroupInfo } from "../../../cluster/queue-info.js";
 import type { TopicPartition } from "../../../cluster/view.js";
-import { type Leadership } from "../../../replica/leadership.js";
+import type { Leadership } from "../../../replica/leadership.js";
 import type { Replica } from "../../../replica/replica-ports.js";
 import { PartitionState } from "../../partition/partition-state.js";
 import { Dispatcher, type DispatcherOwner } from "../dispatch/dispatcher.js";

@@ -2,7 +2,7 @@ import { sumOf } from "../../../../base/algorithms/sum-of.js";
 import { KIB } from "../../../../base/limits.js";
 import type { Clock } from "../../../../base/ports.js";
 import { resultBytesOf } from "../../../../base/queues/job-results.js";
-import { type Leadership } from "../../../replica/leadership.js";
+import type { Leadership } from "../../../replica/leadership.js";
 import { EntryKind } from "../../../replica/replica-ports.js";
 import { type StepDone, StepWriter } from "../../partition/step-writer.js";
 import { flowStepBytes } from "../flows/flows-port.js";

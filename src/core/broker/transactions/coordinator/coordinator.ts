@@ -6,7 +6,7 @@ import { transactionLimits } from "../../../../base/limits.js";
 import { EntryKind } from "../../../../base/records/entry-kind.js";
 import { type TransactionId, transactionName } from "../../../../base/transaction-id.js";
 import type { TopicPartition } from "../../../cluster/view.js";
-import { type Leadership } from "../../../replica/leadership.js";
+import type { Leadership } from "../../../replica/leadership.js";
 import type { Replica } from "../../../replica/replica-ports.js";
 import { KafkaCoordinator } from "../../kafka-transactions/kafka-coordinator.js";
 import { TransactionalIds } from "../../kafka-transactions/transactional-ids.js";

@@ -1,6 +1,7 @@
 import { unreachable } from "../../../../base/assert.js";
 import { QuireError } from "../../../../base/errors.js";
 import { type LogIndex, offset as toOffset } from "../../../../base/ids.js";
+import { resultBytesOf, resultLimits } from "../../../../base/queues/job-results.js";
 import { EntryKind } from "../../../../base/records/entry-kind.js";
 import { endOffsetOf, type Frame } from "../../../../base/records/frame.js";
 import { type TransactionId, transactionName } from "../../../../base/transaction-id.js";
@@ -12,7 +13,6 @@ import { QueueState } from "../../queues/state/queue-state.js";
 import type { JobsProgress } from "../transactions-port.js";
 import { AbortedOffsets } from "./aborted-offsets.js";
 import { CoordinatedOffsets } from "./coordinated-offsets.js";
-import { HeldResults } from "./held-results.js";
 import type { HeldOffset, ParticipantResult, ParticipantStep } from "./participant-steps.js";
 
 /** The part of a transaction that is in one partition. */
@@ -288,3 +288,30 @@ export class OpenTransactions implements ModuleState {
 
 const firstOffsetOf = (transaction: OpenTransaction | undefined): number =>
   transaction?.ranges[0]?.[0] ?? Number.POSITIVE_INFINITY;
+
+const NO_ROOM =
+  `the open transactions of the partition held ${resultLimits.heldBytesPerPartition} bytes of results, ` +
+  "which is the limit; commit more often";
+
+/** Bounds the results that wait in a partition for the end of their transactions. */
+class HeldResults {
+  #bytes = 0;
+
+  /** Returns the results to keep for the jobs that are not `held` yet, or the reason why they have none. */
+  of(
+    { offsets, results: all, error }: JobsProgress,
+    held: ReadonlySet<number>,
+  ): Pick<JobsProgress, "results" | "error"> {
+    if (all === undefined) return error === undefined ? {} : { error };
+    if (this.#bytes >= resultLimits.heldBytesPerPartition) return { error: NO_ROOM };
+    return { results: all.filter((_, at) => !held.has(offsets[at] as number)) };
+  }
+
+  add(jobs: JobsProgress): void {
+    this.#bytes += resultBytesOf(jobs);
+  }
+
+  delete(jobs: JobsProgress): void {
+    this.#bytes -= resultBytesOf(jobs);
+  }
+}

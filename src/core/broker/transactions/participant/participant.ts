@@ -5,7 +5,7 @@ import { EntryKind } from "../../../../base/records/entry-kind.js";
 import { coordinatorOf } from "../../../../base/topics/coordinator-topic.js";
 import { type TransactionId, transactionName } from "../../../../base/transaction-id.js";
 import type { TopicPartition } from "../../../cluster/view.js";
-import { type Leadership } from "../../../replica/leadership.js";
+import type { Leadership } from "../../../replica/leadership.js";
 import type { Member, Replica } from "../../../replica/replica-ports.js";
 import { staleGeneration } from "../../group-offsets/group-owners.js";
 import type { LocalGroupOffsets } from "../../group-offsets/local-group-offsets.js";

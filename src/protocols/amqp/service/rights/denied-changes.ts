@@ -15,11 +15,12 @@ import { targetsOf } from "../../model/policy-definition.js";
 import { queueRulesOf } from "../../model/queue-rules.js";
 import type { AmqpName, PolicySpec, QueueType, StoredQueueInfo } from "../../model/topology.js";
 import { amqpOf } from "../../state/local-amqp.js";
+import { EXCLUSION } from "../../state/name-pattern.js";
 import { PolicyTable, revised } from "../../state/policy-table.js";
 import { DEFAULT_VHOST, topicPrefixOf } from "../../state/queue-topic.js";
 import type { AmqpRouting } from "../amqp-routing.js";
+import { patternNames } from "../definitions/pattern-names.js";
 import { requireInSlices } from "./many-permissions.js";
-import { mayMatchPrefix } from "./may-match-prefix.js";
 
 /** The keys of a policy that take messages out of a queue. */
 export const REMOVING_KEYS = ["message-ttl", "expires", "max-length", "max-length-bytes", "max-age", "delivery-limit"];
@@ -145,4 +146,25 @@ function queueNamesIn({ view }: AmqpRouting, vhost: string, { resource, name }: 
   if (resource === "queue") return after(ruleNameOf({ vhost, name: "" }), /%.*/s);
   if (resource !== "topic" || view.topic(name) !== undefined) return [];
   return [...(vhost === DEFAULT_VHOST ? [name] : []), ...after(topicPrefixOf(vhost), /_.*/s)];
+}
+
+const PLAIN = /^(?:[\w:/-]|\\\.)+$/;
+/** The plain text after `^`, without a last character that may be absent. */
+const START = /^\^((?:(?:[\w:/-]|\\\.)(?![?*{]))*)/;
+
+const textOf = (plain: string): string => plain.replaceAll("\\", "");
+
+/** Whether the pattern of a policy may match a name that begins with `prefix`. True if its form does not show that. */
+export function mayMatchPrefix(pattern: string, prefix: string): boolean {
+  // Unlike in a permission, the empty pattern matches every name.
+  if (pattern === "") return true;
+  const [, exclusion, rest] = EXCLUSION.exec(pattern) ?? [];
+  const excluded = exclusion?.includes("\\|") === false ? exclusion.split("|") : [];
+  if (excluded.some((each) => PLAIN.test(each) && prefix.startsWith(textOf(each)))) return false;
+  const wanted = exclusion === undefined ? pattern : `^${rest}`;
+  const { names, isExact } = patternNames(wanted);
+  const start = wanted.includes("|") ? "" : textOf(START.exec(wanted)?.[1] ?? "");
+  return (isExact ? names : [`${start}*`]).some(
+    (name) => name.startsWith(prefix) || (name.endsWith("*") && prefix.startsWith(name.slice(0, -1))),
+  );
 }

@@ -1,12 +1,15 @@
 import { sumOf } from "../../../../base/algorithms/sum-of.js";
 import { assert } from "../../../../base/assert.js";
-import type { QuireError } from "../../../../base/errors.js";
+import { type CallContext, countdown } from "../../../../base/call-context.js";
+import { QuireError, toRefusal } from "../../../../base/errors.js";
+import { features, supports } from "../../../../base/feature-level.js";
+import { delay } from "../../../../base/waiting.js";
 import type { PartitionAnswer } from "../../../../core/broker/queues/queues-port.js";
 import { toWork } from "../../../../server/routing/streams/work.js";
 import { writeBacklog } from "../../../../server/routing/streams/write.js";
 import type { SessionCall } from "../../../../server/security/session-call.js";
 import { amqpLimits } from "../../model/amqp-limits.js";
-import { amqpQueueNotFound } from "../../model/amqp-refusals.js";
+import { amqpQueueNotFound, describeObject } from "../../model/amqp-refusals.js";
 import type { AmqpQueueSpec, QueueRules, StoredQueueInfo } from "../../model/topology.js";
 import type {
   AmqpQueue,
@@ -22,8 +25,7 @@ import type { AmqpRouting } from "../amqp-routing.js";
 import { topicCall } from "../own-call.js";
 import { publishToTopic, topicRefusal } from "../topic-publish.js";
 import type { QueueDeletion } from "../topology-port.js";
-import { awaitDeadLetters } from "./await-dead-letters.js";
-import { QueueLeaders } from "./queue-leaders.js";
+import { isGone, QueueLeaders } from "./queue-leaders.js";
 import { StoredGetter } from "./stored-getter.js";
 import { StoredSubscription } from "./stored-subscription.js";
 
@@ -140,4 +142,40 @@ export class StoredQueue implements AmqpQueue {
     const { group, info } = this.#leaders;
     return topicCall(call, info).require(toWork(group.topic, group.name));
   }
+}
+
+const LOOK_MS = 25;
+
+/** Implements `AmqpQueue.awaitDeadLetters`. It does not wait for the letters of later messages. */
+async function awaitDeadLetters(queue: QueueLeaders, context: CallContext): Promise<boolean> {
+  if (queue.info.rules.deadLetterExchange === undefined || !supports(queue.routing.view, features.amqpDurability))
+    return true;
+  return (await Promise.all(queue.partitions.map((partition) => awaitPartition(queue, partition, context)))).every(
+    (haveLeft) => haveLeft,
+  );
+}
+
+async function awaitPartition(
+  queue: QueueLeaders,
+  partition: number,
+  { signal, remainingMs }: CallContext,
+): Promise<boolean> {
+  const { clock } = queue.routing;
+  let last: { readonly end: number; readonly count: number } | undefined;
+  for (let patienceMs = countdown(clock, amqpLimits.stalledLettersMs); patienceMs() > 0; await delay(clock, LOOK_MS)) {
+    const owed = await queue
+      .ask(partition, { kind: "owed-letters", end: last?.end }, signal, patienceMs())
+      .catch(toRefusal);
+    signal.throwIfAborted();
+    if (owed instanceof QuireError) return isGone(owed);
+    if (owed.count === 0) return true;
+    if (remainingMs() <= LOOK_MS)
+      throw new QuireError(
+        "NOT_READY",
+        `${describeObject("queue", queue.info)} is still sending ${owed.count} dead letters; try again`,
+      );
+    if (owed.count < (last?.count ?? 0)) patienceMs = countdown(clock, amqpLimits.stalledLettersMs);
+    last = owed;
+  }
+  return false;
 }

@@ -3,6 +3,7 @@ import type { Timer } from "../../../../base/ports.js";
 import type { Dispatcher } from "../../../../core/broker/queues/dispatch/dispatcher.js";
 import type { JobLoader } from "../../../../core/broker/queues/dispatch/job-loader.js";
 import type { LeaseDraft } from "../../../../core/broker/queues/dispatch/lease-draft.js";
+import type { LedQueuePartition } from "../../../../core/broker/queues/leader/led-partition.js";
 import { FencedQueue } from "../../../../core/broker/queues/order/fenced-queue.js";
 import type { ConsumerRules } from "../../../../core/broker/queues/queue-policy.js";
 import type {
@@ -12,18 +13,21 @@ import type {
   QueueWait,
   Taker,
 } from "../../../../core/broker/queues/queues-port.js";
+import type { GroupState } from "../../../../core/broker/queues/state/group-state.js";
+import { readPage } from "../../../../core/broker/queues/state/marks.js";
 import type {
   ConsumerTerms,
   ServedGroupState,
   ServedStep,
 } from "../../../../core/broker/queues/state/served-group-state.js";
 import { amqpLimits } from "../../model/amqp-limits.js";
+import { SERVER_NAME_PREFIX } from "../../model/queue-rules.js";
+import type { ServedQueue } from "../../model/topology.js";
 import { brokerOfWorker } from "../../model/worker-id.js";
 import { hasLengthLimit } from "../message-limits/length-admission.js";
 import { MessageLimits } from "../message-limits/message-limits.js";
 import { answerConsumerRequest } from "./consumer-requests.js";
 import { ConsumerTurns } from "./consumer-turns.js";
-import { delayLeftMs } from "./delay-left.js";
 import { type EndingParts, QueueCloser } from "./queue-closer.js";
 import { QueueExpiry } from "./queue-expiry.js";
 import { SendHorizon } from "./send-horizon.js";
@@ -293,4 +297,29 @@ export class Consumers implements ConsumerRules {
     this.#awaited = undefined;
     this.#dispatcher.wake();
   }
+}
+
+/**
+ * Returns the remaining delay of some message before `end` that must outlive its queue, or 0 if there is none.
+ *
+ * RabbitMQ's plugin keeps a delayed message in its exchange, so a queue that is declared again in time gets it. No
+ * client can declare a server-named queue again, and an adopted topic keeps its records.
+ */
+function delayLeftMs(
+  partition: LedQueuePartition,
+  state: GroupState,
+  queue: ServedQueue | undefined,
+  end: number,
+): number {
+  if (queue?.ownsTopic !== true || queue.name.startsWith(SERVER_NAME_PREFIX)) return 0;
+  const nowMs = partition.services.nowMs();
+  let leftMs = 0;
+  // The newest messages are the most likely to wait.
+  for (const page of partition.state.marks.pages.toReversed()) {
+    readPage(page, page.from, end, ({ offset, isDelayed, timeMs }) => {
+      if (isDelayed && timeMs - nowMs > leftMs && state.isUntouched(offset)) leftMs = timeMs - nowMs;
+    });
+    if (leftMs > 0) break;
+  }
+  return leftMs;
 }

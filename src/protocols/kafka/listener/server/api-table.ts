@@ -1,4 +1,5 @@
 import { assert } from "../../../../base/assert.js";
+import { features, NEWEST_FEATURE_LEVEL, OLDEST_FEATURE_LEVEL } from "../../../../base/feature-level.js";
 import { metricsOf } from "../../../../base/metrics/metrics-of.js";
 import type { Counter, Metrics } from "../../../../base/ports.js";
 import type { ClusterView } from "../../../../core/cluster/view.js";
@@ -6,12 +7,11 @@ import { ConnectionRefusal } from "../../../../server/listener/connection-refusa
 import { kafkaMetrics } from "../../model/kafka-metrics.js";
 import type { ApiFacts } from "../../protocol/api-codec.js";
 import { ErrorCode } from "../../protocol/error-codes.js";
-import { ApiVersions } from "../../protocol/generated/api-versions.js";
+import { ApiVersions, type ApiVersionsResponse } from "../../protocol/generated/api-versions.js";
 import { SaslAuthenticate } from "../../protocol/generated/sasl-authenticate.js";
 import { SaslHandshake } from "../../protocol/generated/sasl-handshake.js";
 import { encodeResponse, type RequestHeader } from "../../protocol/headers.js";
 import type { ServedApi } from "./api.js";
-import { featuresOf } from "./features.js";
 
 export const PRODUCE_KEY = 0;
 export const FETCH_KEY = 1;
@@ -78,3 +78,32 @@ export class ApiTable {
 }
 
 const advertised = ({ key, minVersion, maxVersion }: ApiFacts) => ({ apiKey: key, minVersion, maxVersion });
+
+/**
+ * Kafka's features whose level 1 means that a kind of group is served, with the feature level it needs.
+ * `transaction.version` is absent, because its level 2 would make producers use KIP-890 part 2. `metadata.version` is
+ * absent, because it names a release of Kafka.
+ */
+const GROUP_FEATURES = { "group.version": features.kafka.level, "share.version": features.shareGroups.level };
+
+/**
+ * Returns the features of ApiVersions. Only the feature level changes, and it only rises, so it is also their epoch.
+ */
+function featuresOf(featureLevel: number): ApiVersionsResponse {
+  const features = [
+    {
+      name: "quire.feature.level",
+      minVersion: OLDEST_FEATURE_LEVEL,
+      maxVersion: NEWEST_FEATURE_LEVEL,
+      level: featureLevel,
+    },
+    ...Object.entries(GROUP_FEATURES).flatMap(([name, needed]) =>
+      featureLevel >= needed ? { name, minVersion: 1, maxVersion: 1, level: 1 } : [],
+    ),
+  ];
+  return {
+    supportedFeatures: features,
+    finalizedFeaturesEpoch: featureLevel,
+    finalizedFeatures: features.map(({ name, level }) => ({ name, minVersionLevel: level, maxVersionLevel: level })),
+  };
+}

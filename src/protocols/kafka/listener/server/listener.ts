@@ -8,10 +8,17 @@ import { stopping } from "../../../../server/listener/socket-server.js";
 import { ProducerIds } from "../../../../server/routing/producer-ids.js";
 import { kafkaMetrics } from "../../model/kafka-metrics.js";
 import { MalformedMessageError } from "../../protocol/malformed-message-error.js";
-import type { KafkaAddress, KafkaEdge } from "./api.js";
+import { adminApis } from "../admin/admin-apis.js";
+import { operatorApis } from "../admin/operator-apis.js";
+import { consumerGroupApis } from "../consumer-groups/consumer-group-apis.js";
+import { dataApis } from "../data/data-apis.js";
+import { groupApis } from "../groups/group-apis.js";
+import { shareGroupApis } from "../share-groups/share-group-apis.js";
+import { transactionApis } from "../transactions/transaction-apis.js";
+import type { KafkaAddress, KafkaEdge, ServedApi } from "./api.js";
 import { ApiTable } from "./api-table.js";
 import { Connection } from "./connection.js";
-import { servedApis } from "./served-apis.js";
+import { metadataApis } from "./metadata-apis.js";
 import { Session } from "./session.js";
 
 const LOGIN_MESSAGES = {
@@ -95,3 +102,16 @@ export class KafkaListener implements Listener {
 
 const refusalOf = (error: unknown): unknown =>
   error instanceof MalformedMessageError ? new ConnectionRefusal("malformed", error.message) : error;
+
+/** The listener itself answers ApiVersions and the requests of SASL. */
+const servedApis = (edge: KafkaEdge): ServedApi[] => [
+  // One line for each area.
+  ...adminApis(edge),
+  ...operatorApis(edge),
+  ...consumerGroupApis(edge),
+  ...dataApis(edge),
+  ...groupApis(edge),
+  ...metadataApis(edge),
+  ...shareGroupApis(edge),
+  ...transactionApis(edge),
+];

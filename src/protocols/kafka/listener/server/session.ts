@@ -6,13 +6,16 @@ import type { ClientSession } from "../../../../server/listener/client-session.j
 import { ConnectionRefusal } from "../../../../server/listener/connection-refusal.js";
 import { SMALL_REQUEST_BYTES } from "../../../../server/listener/listener-limits.js";
 import type { SessionQuota } from "../../../../server/listener/session-quota.js";
+import { Fetch } from "../../protocol/fetch.js";
 import { ApiVersions } from "../../protocol/generated/api-versions.js";
+import { ShareFetch } from "../../protocol/generated/share-fetch.js";
 import { encodeInSlices, type RequestHeader, readRequestBody, readRequestHeader } from "../../protocol/headers.js";
+import { MalformedMessageError } from "../../protocol/malformed-message-error.js";
+import { Produce, readProduceHead } from "../../protocol/produce.js";
 import { KafkaReader } from "../../protocol/reader.js";
 import type { KafkaCall, ServedApi } from "./api.js";
 import { type ApiTable, PRODUCE_KEY } from "./api-table.js";
 import type { Accepted, Reply, RequestHandler } from "./connection.js";
-import { acksOf, asksForRecords } from "./peek-request.js";
 import { debtsOf } from "./request-usage.js";
 import { SaslRequests } from "./sasl-requests.js";
 
@@ -176,5 +179,29 @@ export class Session implements RequestHandler {
       acceptsSecrets,
       namesSoftware: this.#namesSoftware,
     });
+  }
+}
+
+/** What the listener must know about a request before it starts. */
+function acksOf(produceRequest: Buffer): number {
+  const reader = new KafkaReader(produceRequest);
+  const { apiVersion } = readRequestHeader(reader);
+  return readRequestBody({ ...Produce, readRequest: readProduceHead }, reader, apiVersion).acks;
+}
+
+/** Whether the bytes are a ShareFetch, or a Fetch that names a partition. */
+function asksForRecords(request: Buffer): boolean {
+  try {
+    const reader = new KafkaReader(request);
+    const { apiKey, apiVersion } = readRequestHeader(reader);
+    if (apiKey === ShareFetch.key) return true;
+    return (
+      apiKey === Fetch.key &&
+      readRequestBody(Fetch, reader, apiVersion).topics.some(({ partitions }) => partitions.length > 0)
+    );
+  } catch (thrown) {
+    // The bytes may be a token of a login. Anything else is refused when its turn comes.
+    if (thrown instanceof MalformedMessageError) return false;
+    throw thrown;
   }
 }

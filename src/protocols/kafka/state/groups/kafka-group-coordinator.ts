@@ -10,9 +10,11 @@ import { confirm } from "../../../../core/broker/partition/confirm-read.js";
 import type { ModuleStates } from "../../../../core/broker/partition/partition-module.js";
 import { RequestedSteps } from "../../../../core/broker/partition/requested-steps.js";
 import type { TopicPartition } from "../../../../core/cluster/view.js";
-import { type Leadership } from "../../../../core/replica/leadership.js";
+import type { Leadership } from "../../../../core/replica/leadership.js";
 import type { Replica } from "../../../../core/replica/replica-ports.js";
 import { ChildWaits, type GrowthRequests, PROVISIONAL } from "./child-waits.js";
+import { ClassicMembership } from "./classic/classic-membership.js";
+import { ConsumerMembership } from "./consumer/consumer-membership.js";
 import { expirySteps } from "./expiry-steps.js";
 import { checkGroupId, memoryFull, stepTooLarge, storeFull, tooManyGroups } from "./group-refusals.js";
 import type { GroupStep, GroupStepResult, MembersChange } from "./group-steps.js";
@@ -27,7 +29,6 @@ import type {
   Refusal,
 } from "./kafka-groups-port.js";
 import type { Membership, MembershipClass, MembershipHost } from "./membership.js";
-import { membershipClasses } from "./membership-classes.js";
 import { offsetBytes } from "./stored-group.js";
 import { StoredGroups } from "./stored-groups.js";
 
@@ -364,3 +365,9 @@ export class KafkaGroupCoordinator {
     return Math.ceil(this.#services.time.now().latestMs);
   }
 }
+
+/** The classes with which a new leader continues the stored groups. */
+const membershipClasses: { readonly [Type in GroupType]?: MembershipClass } = {
+  classic: ClassicMembership,
+  consumer: ConsumerMembership,
+};

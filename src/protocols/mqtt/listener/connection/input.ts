@@ -1,12 +1,12 @@
 import type { Lane } from "../../../../base/scheduler/scheduler.js";
 import { ConnectionRefusal } from "../../../../server/listener/connection-refusal.js";
 import { type ListenerLimits, SMALL_REQUEST_BYTES } from "../../../../server/listener/listener-limits.js";
+import type { RequestBudget } from "../../../../server/listener/request-budget.js";
 import { PacketReader } from "../codec/packet-reader.js";
 import type { ClientPacket, Version } from "../codec/packets.js";
 import { packetLimits } from "../packet-limits.js";
 import { Code, MqttRefusal } from "../reason-codes.js";
 import type { MqttEdge } from "./mqtt-edge.js";
-import { Reservation } from "./reservation.js";
 import type { Receiver, Transport } from "./transport.js";
 import type { TurnTaker } from "./turn.js";
 import { messageBytesMax } from "./web-socket.js";
@@ -192,5 +192,36 @@ export class Input implements Receiver, TurnTaker {
     if (this.isStopped) return;
     this.stop();
     this.#handler.inputEnded(error);
+  }
+}
+
+/** The memory of the request budget for one large packet. */
+class Reservation {
+  /** The time for which other clients have waited while the packet was arriving. */
+  neededMs = 0;
+  state: "waiting" | "reading" | "read" | "aside";
+  readonly #budget: RequestBudget;
+  readonly #bytes: number;
+  readonly #granted: () => void;
+
+  constructor(budget: RequestBudget, bytes: number, granted: () => void) {
+    this.#budget = budget;
+    this.#bytes = bytes;
+    this.#granted = () => {
+      this.state = "reading";
+      granted();
+    };
+    this.state = budget.take(bytes, this.#granted) ? "reading" : "waiting";
+  }
+
+  /** Keeps the memory of a complete packet that waits, if possible where it delays no other client. */
+  setAside(): void {
+    if (this.state === "reading") this.state = this.#budget.setAside(this.#bytes) ? "aside" : "read";
+  }
+
+  release(): void {
+    if (this.state === "waiting") return this.#budget.cancel(this.#granted);
+    if (this.state === "aside") this.#budget.takeBack(this.#bytes);
+    this.#budget.release(this.#bytes);
   }
 }

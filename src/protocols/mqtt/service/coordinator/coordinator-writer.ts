@@ -1,13 +1,13 @@
 import { sumOf } from "../../../../base/algorithms/sum-of.js";
 import { KIB, MIB } from "../../../../base/limits.js";
 import { onAbort } from "../../../../base/on-abort.js";
-import { type Clock } from "../../../../base/ports.js";
+import type { Clock } from "../../../../base/ports.js";
 import { EntryKind } from "../../../../base/records/entry-kind.js";
 import { Rounds } from "../../../../base/scheduler/rounds.js";
 import { abortable } from "../../../../base/waiting.js";
 import { encodeSteps } from "../../../../core/broker/formats/steps-codec.js";
 import { StepWriter } from "../../../../core/broker/partition/step-writer.js";
-import { type Leadership } from "../../../../core/replica/leadership.js";
+import type { Leadership } from "../../../../core/replica/leadership.js";
 import type { CoordinatorState } from "../../state/sessions/coordinator-state.js";
 import type { Refusal, Step } from "../../state/sessions/steps.js";
 import type { MqttRouting } from "../mqtt-routing.js";

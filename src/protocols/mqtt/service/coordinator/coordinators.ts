@@ -4,7 +4,7 @@ import { onAbort } from "../../../../base/on-abort.js";
 import { metadataNotRead } from "../../../../base/refusals.js";
 import { MQTT_TOPIC } from "../../../../base/topics/coordinator-topic.js";
 import { findState, type PartitionState } from "../../../../core/broker/partition/partition-state.js";
-import { type Replica } from "../../../../core/replica/replica-ports.js";
+import type { Replica } from "../../../../core/replica/replica-ports.js";
 import type { Dial } from "../../../../server/routing/peers/lines.js";
 import { mqttLimits } from "../../model/mqtt-limits.js";
 import { CoordinatorState } from "../../state/sessions/coordinator-state.js";

@@ -1,7 +1,8 @@
 import { sumOf } from "../../../../base/algorithms/sum-of.js";
 import { QuireError } from "../../../../base/errors.js";
 import { features, supports } from "../../../../base/feature-level.js";
-import { limits } from "../../../../base/limits.js";
+import type { ReplicaSetId } from "../../../../base/ids.js";
+import { KIB, limits } from "../../../../base/limits.js";
 import { filterInTurns } from "../../../../base/scheduler/long-lists.js";
 import { shown } from "../../../../base/shown.js";
 import type { TopicPartition } from "../../../../core/cluster/view.js";
@@ -20,7 +21,6 @@ import type { RetainedMessages, RetainedPage, RetainedQuery } from "../retained-
 import { Arrivals } from "./arrivals.js";
 import type { LedSource } from "./led-source.js";
 import { LedSources } from "./led-sources.js";
-import { Lookups } from "./lookups.js";
 import { homeOfKey, inSteps } from "./mover.js";
 import { type PageAnswer, type PageRequest, type RetainedCalls, type RetainedUsage, toSent } from "./retained-calls.js";
 
@@ -303,4 +303,44 @@ function parseCursor(cursor: string): { readonly version: number; readonly id: n
   if (name !== undefined) return { version: Number(version), id: Number(id), name };
   const description = `${shown(cursor)} is no position in a list of retained messages; pass that of the previous page`;
   throw new QuireError("INVALID_FIELD", description, { fields: [{ field: "after", description }] });
+}
+
+const FILTERS_MAX = 256;
+const FILTER_CHARS_MAX = 64 * KIB;
+
+interface Batch {
+  readonly requests: PageRequest[];
+  readonly answers: Promise<readonly PageAnswer[]>;
+  chars: number;
+}
+
+/** Joins the simultaneous requests for single MQTT topics, because a request costs far more than a lookup. */
+class Lookups {
+  readonly #ask: RetainedCalls["lookup"];
+  readonly #open = new Map<ReplicaSetId, Batch>();
+
+  constructor(ask: RetainedCalls["lookup"]) {
+    this.#ask = ask;
+  }
+
+  /** @throws QuireError */
+  async page(source: ReplicaSetId, request: PageRequest): Promise<PageAnswer> {
+    const batch = this.#open.get(source) ?? this.#begin(source);
+    const at = batch.requests.push(request) - 1;
+    batch.chars += request.filter?.length ?? 0;
+    if (at + 1 === FILTERS_MAX || batch.chars >= FILTER_CHARS_MAX) this.#open.delete(source);
+    // A deleted source has no answers.
+    return (await batch.answers)[at] ?? { copies: [], next: undefined };
+  }
+
+  #begin(source: ReplicaSetId): Batch {
+    const requests: PageRequest[] = [];
+    const answers = Promise.resolve().then(() => {
+      if (this.#open.get(source)?.requests === requests) this.#open.delete(source);
+      return this.#ask(source, requests);
+    });
+    const batch = { requests, answers, chars: 0 };
+    this.#open.set(source, batch);
+    return batch;
+  }
 }

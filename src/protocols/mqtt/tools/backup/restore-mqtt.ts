@@ -7,8 +7,9 @@ import { forEachLimited } from "../../../../tools/backup/for-each-limited.js";
 import { chainName, mqttKey, type SavedFile } from "../../../../tools/backup/manifest.js";
 import { addMilestone, Milestone } from "../../../../tools/backup/milestones.js";
 import { MqttBackupCalls } from "../../client/mqtt-backup-calls.js";
+import type { SavedRow } from "../../state/sessions/backup/saved-rows.js";
 import { type MqttPlan, sessionOrigin } from "./plan-mqtt.js";
-import { retainedCuts } from "./retained-cuts.js";
+import type { CoordinatorBackup } from "./saved-mqtt.js";
 
 interface Run {
   readonly calls: MqttBackupCalls;
@@ -126,4 +127,30 @@ async function restoreSessions({ calls, signal, read }: Run, plan: MqttPlan, ori
     lost += (await calls.restoreSessions({ coordinator, origin, pages: files.length, topics, hasSameMappings })).lost;
   }
   return lost;
+}
+
+/**
+ * Finds the sessions that are still owed retained messages. They get the messages from some offset on through their
+ * backlogs instead. Returns the lowest such offset of each partition, by its `chainName`.
+ */
+async function retainedCuts(
+  coordinators: Iterable<CoordinatorBackup>,
+  read: (file: SavedFile) => Promise<Buffer>,
+): Promise<Map<string, number>> {
+  const chains = new Map<number, string>();
+  const cuts = new Map<string, number>();
+  const lower = (source: number, offset: number): void => {
+    const chain = chains.get(source);
+    if (chain !== undefined) cuts.set(chain, Math.min(offset, cuts.get(chain) ?? offset));
+  };
+  for (const file of [...coordinators].flatMap(({ files }) => files)) {
+    for (const row of JSON.parse(String(await read(file))) as SavedRow[]) {
+      if (row[0] === "source") chains.set(row[1], chainName(row[2], row[3]));
+      if (row[0] === "scan") for (const [source, offset] of row[2]) lower(source, offset);
+      if (row[0] !== "flight") continue;
+      const [, source, offset, , , isReleased, retainedName] = row;
+      if (retainedName !== "" && !isReleased) lower(source, Math.max(0, offset + 1));
+    }
+  }
+  return cuts;
 }

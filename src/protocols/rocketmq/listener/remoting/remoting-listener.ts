@@ -6,8 +6,12 @@ import { stopping } from "../../../../server/listener/socket-server.js";
 import type { RocketmqRouting } from "../../service/rocketmq-routing.js";
 import { LOGIN_MESSAGES } from "../credentials.js";
 import type { RocketmqSettings } from "../edge.js";
-import { createEdge } from "./create-edge.js";
+import { Cursors } from "./consume/cursors.js";
+import { MemberNotices } from "./consume/member-notices.js";
+import { StartOffsets } from "./consume/start-offsets.js";
+import type { RemotingEdge } from "./edge.js";
 import { handlers } from "./handlers.js";
+import { hostBytesOf } from "./host-bytes.js";
 import { Reports } from "./reports.js";
 import { Session } from "./session.js";
 import { resolveStoreHost } from "./store-host.js";
@@ -38,5 +42,18 @@ export function remotingListener(
       await listener.stop(graceMs);
       stopped.abort(stopping());
     },
+  };
+}
+
+/** Adds the state that the handlers of one broker share. */
+function createEdge(
+  parts: Pick<RemotingEdge, "routing" | "logger" | "metrics" | "settings" | "address" | "stopped">,
+): RemotingEdge {
+  return {
+    ...parts,
+    cursors: new Cursors(parts.routing.clock),
+    memberNotices: new MemberNotices(parts.routing),
+    startOffsets: new StartOffsets(parts.routing),
+    storeHost: hostBytesOf(parts.address) ?? Buffer.alloc(8),
   };
 }

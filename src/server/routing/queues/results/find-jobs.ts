@@ -12,7 +12,6 @@ import type { TopicPartition } from "../../../../core/cluster/view.js";
 import type { Routing } from "../../routing.js";
 import { allAnswered, askPartitions } from "../ask-partitions.js";
 import { forPartitions } from "../queue-groups.js";
-import { type Candidate, isLive, newerThan } from "./newer-jobs.js";
 
 /** `offset` needs `partition`. */
 export interface JobReference extends JobName {
@@ -178,4 +177,28 @@ export async function inspectJob(
     jobId: job.jobId,
   } as const;
   return allAnswered(await askPartitions(routing, [request], context))[0] ?? null;
+}
+
+/** The answer of a partition that has the job, or may have it. */
+interface Candidate {
+  readonly partition: number;
+  readonly found: FoundJob | QuireError;
+}
+
+/** After a growth, the jobs of one id can be in several partitions. Those before a fence are the older ones. */
+const isLive = (found: FoundJob | QuireError): boolean =>
+  !(found instanceof QuireError) && found.outcome === undefined && found.isPast !== true;
+
+/**
+ * Returns the candidate for which an id stands instead of `older`, if there is one. As within a partition, that is the
+ * newest unfinished job that is not replaced, or else the newest job.
+ */
+function newerThan(topic: GrownTopic, older: Candidate, all: readonly Candidate[]): Candidate | undefined {
+  const job = older.found;
+  if (job instanceof QuireError) return undefined;
+  return all.find(({ partition, found }) => {
+    const fence = ancestorsOf(topic, partition).find((ancestor) => ancestor.partition === older.partition)?.fence;
+    if (job.offset >= (fence ?? 0) || (isLive(job) && !isLive(found))) return false;
+    return found instanceof QuireError || (found.outcome !== "duplicate" && found.outcome !== "forgotten");
+  });
 }

@@ -1,5 +1,5 @@
 import { QuireError, toRefusal } from "../../../../../base/errors.js";
-import { type NodeId } from "../../../../../base/ids.js";
+import type { NodeId } from "../../../../../base/ids.js";
 import { temporaryLimits } from "../../../model/amqp-limits.js";
 import type { Claim, ClaimAnswer, HeldNames, Verdict } from "../relay/notes.js";
 import { within } from "../retries.js";
