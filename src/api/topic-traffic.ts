@@ -75,7 +75,8 @@ export async function getTopicTraffic(
   };
   let { writers, readers } = await merge([]);
   if (brokers.isComplete && !readers.isCut) readers.dropUnlisted();
-  const [writerKeys, readerKeys] = [writers.largest(count), readers.largest(count)];
+  const writerKeys = writers.largest(count);
+  const readerKeys = readers.largest(count);
   if (writers.isCut || readers.isCut) ({ writers, readers } = await merge([...writerKeys, ...readerKeys]));
   return {
     writers: writers.parties(writerKeys, "writers"),

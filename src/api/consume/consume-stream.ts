@@ -83,7 +83,8 @@ export class ConsumeStream implements BidiHandler<ConsumeRequest> {
 
   async #open(open: ConsumeOpenMessage, first: ConsumeRequest): Promise<void> {
     const { edge, memory } = this.#shared;
-    const [stream, output] = [this.#stream, this.#output];
+    const stream = this.#stream;
+    const output = this.#output;
     const plan = parseOpen(open, edge);
     await stream.session.require(toEnter(open));
     if (stream.hasEnded) return;

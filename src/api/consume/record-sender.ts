@@ -120,7 +120,9 @@ export class RecordSender {
     const recordsMax = Math.min(room.records, partition.window.room.records, this.#outflow.recordsMax);
     const bytesMax = Math.min(room.bytes, memory.shareBytes, this.#outflow.bytesMax);
     const runs: { readonly first: number; readonly end: number; readonly slice: Buffer }[] = [];
-    let [records, bytes, position] = [0, 0, nextOffset as number];
+    let records = 0;
+    let bytes = 0;
+    let position = nextOffset as number;
     for (const batch of batches) {
       const first = Math.max(0, fromOffset - batch.baseOffset);
       const encoded = records < recordsMax ? await decoded.recordsOf(at, batch) : undefined;

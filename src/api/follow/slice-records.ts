@@ -32,7 +32,8 @@ export function sliceRecords(
   const { bytes, ends } = records;
   const start = ends[first - 1] ?? 0;
   const bytesMax = mayHaveLargeRecords(topic?.settings) ? limits.largeBatchBytes : limits.responseBytes;
-  let [next, end] = [first, start];
+  let next = first;
+  let end = start;
   for (const last = Math.min(recordCount, first + roomRecords); next < last; next++) {
     const recordEnd = ends[next] as number;
     const isOnly = next === first && isMessageEmpty;

@@ -52,10 +52,8 @@ export async function attachTopic(
   context: CallContext,
 ): Promise<Init<messages.AttachTopicResponse>> {
   const { name, readOnly, validateOnly } = request;
-  const [topicId, replicasMax] = [
-    idField(request.topicId, "topic_id"),
-    integerOr(request.replicasMax, "replicas_max", 1, 2 ** 31 - 1, 0),
-  ];
+  const topicId = idField(request.topicId, "topic_id");
+  const replicasMax = integerOr(request.replicasMax, "replicas_max", 1, 2 ** 31 - 1, 0);
   const retention = {
     ...retentionField(request, "retentionMs", "retention_ms"),
     ...retentionField(request, "retentionBytes", "retention_bytes"),

@@ -139,7 +139,8 @@ export class JobStream implements BidiHandler<StreamJobsRequest>, WorkTaker {
   async #open(open: StreamJobsOpenMessage, first: StreamJobsRequest): Promise<void> {
     const edge = this.#edge;
     const { session } = this.#stream;
-    const [topic, name] = [topicName(open.topic, "open.topic"), queueGroupName(open.group, "open.group")];
+    const topic = topicName(open.topic, "open.topic");
+    const name = queueGroupName(open.group, "open.group");
     if (open.workerId === "" && open.heldTokens.length > 0)
       refuseField("open.held_tokens", "is set without worker_id", "use the id of the earlier stream");
     this.workerId = open.workerId === "" ? edge.random.uuid() : memberIdField(open.workerId, "open.worker_id");

@@ -152,7 +152,10 @@ export async function renewLeases(
 }
 
 const queueMessage = ({ id, topic, name, settings, amqp, isShare }: QueueGroupInfo): Init<messages.QueueMessage> => ({
-  ...{ id, topic, group: name, settings },
+  id,
+  topic,
+  group: name,
+  settings,
   ...(isShare && { shareGroup: true }),
   ...(amqp && { amqpQueue: { vhost: amqp.vhost, name: amqp.name } }),
 });

@@ -67,7 +67,8 @@ export function principalField(principal: string, field: string): string {
   // Such a rule would apply to nobody, and a device that it should lock out would stay connected.
   if (/^(user:device:[^:]*$|role:device:.*:)/.test(principal))
     refuseField(field, shown(principal), "use user:device:FLEET:NAME or role:device:FLEET");
-  const [isRole, name] = [principal.startsWith("role:"), principal.slice("user:".length)];
+  const isRole = principal.startsWith("role:");
+  const name = principal.slice("user:".length);
   const isValid = isRole ? isAnyRole(name) : principal.startsWith("user:") && (name === "*" || isAnyName(name));
   const names = isRole ? PLAIN_NAMES : STORED_NAMES;
   return isValid

@@ -4,7 +4,8 @@
  * @param holds must be true for all items after that one too
  */
 export function firstIndexWhere<Item>(sorted: readonly Item[], holds: (item: Item) => boolean): number {
-  let [low, high] = [0, sorted.length];
+  let low = 0;
+  let high = sorted.length;
   while (low < high) {
     const middle = (low + high) >>> 1;
     if (holds(sorted[middle] as Item)) high = middle;

@@ -233,11 +233,11 @@ export const UNSET_QUEUE_NUMBERS: Readonly<Partial<Record<NumericName, number>>>
 
 /** Returns an object like `QueueOptions` with a value for each row. It leaves out undefined values. */
 export function asOptions<Value>(
-  valueOf: (row: NamedQueueSetting) => Value | undefined,
+  valueFor: (row: NamedQueueSetting) => Value | undefined,
 ): Record<string, Value | Record<string, Value>> {
   const options: Record<string, Value | Record<string, Value>> = {};
   for (const row of queueSettingRows) {
-    const value = valueOf(row);
+    const value = valueFor(row);
     const [name, part] = row.option;
     if (value === undefined) continue;
     options[name] = part === undefined ? value : { ...(options[name] as object | undefined), [part]: value };

@@ -24,7 +24,8 @@ function* merge<Item>(left: readonly Item[], right: readonly Item[], compare: Co
   // Most rows of idle queues are equal, so most runs are in order already.
   if (right.length === 0 || compare(left.at(-1) as Item, right[0] as Item) <= 0) return left.concat(right);
   const merged: Item[] = [];
-  let [inLeft, inRight] = [0, 0];
+  let inLeft = 0;
+  let inRight = 0;
   while (inLeft < left.length && inRight < right.length) {
     const isLeft = compare(left[inLeft] as Item, right[inRight] as Item) <= 0;
     if (merged.push((isLeft ? left[inLeft++] : right[inRight++]) as Item) % ITEMS_PER_YIELD === 0) yield;

@@ -70,7 +70,9 @@ export function chooseCluster(flags: ClusterFlags, environment: NodeJS.ProcessEn
   const keyFile = path(flags["key-file"] ?? variable("QUIRE_KEY_FILE"));
   const caFile = path(flags["ca-file"] ?? variable("QUIRE_CA_FILE"));
   const serverName = flags["server-name"] ?? variable("QUIRE_SERVER_NAME");
-  const [password, token, jwt] = [variable("QUIRE_PASSWORD"), variable("QUIRE_TOKEN"), variable("QUIRE_JWT")];
+  const password = variable("QUIRE_PASSWORD");
+  const token = variable("QUIRE_TOKEN");
+  const jwt = variable("QUIRE_JWT");
   const user = variable("QUIRE_USER") ?? stored.user;
   // A broker prefers a token to a certificate, so the stored token would override the identity that the user has asked
   // for.

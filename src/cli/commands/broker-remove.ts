@@ -15,7 +15,8 @@ export const brokerRemoveCommand = command({
     ["$0 broker resume 4", "cancels the removal"],
   ],
   async run(args) {
-    const [nodeId, bytesPerSecond] = [nodeIdFrom(args.broker), throttleFrom(args)];
+    const nodeId = nodeIdFrom(args.broker);
+    const bytesPerSecond = throttleFrom(args);
     await withQuire(args, (quire) => removeBroker(quire, nodeId, undefined, { ...args, bytesPerSecond }));
   },
 });

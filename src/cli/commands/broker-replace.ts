@@ -17,7 +17,9 @@ export const brokerReplaceCommand = command({
   options: removalOptions,
   examples: [["$0 broker replace 2 4", "if broker 2 is lost, broker 4 copies its partitions from the other replicas"]],
   async run(args) {
-    const [nodeId, successor, bytesPerSecond] = [nodeIdFrom(args.old), nodeIdFrom(args.new), throttleFrom(args)];
+    const nodeId = nodeIdFrom(args.old);
+    const successor = nodeIdFrom(args.new);
+    const bytesPerSecond = throttleFrom(args);
     await withQuire(args, (quire) => removeBroker(quire, nodeId, successor, { ...args, bytesPerSecond }));
   },
 });

@@ -107,7 +107,8 @@ export const connectionListCommand = command({
 /** Joins pages. A broker counts as missing if any page lacks it. */
 async function listUpTo(quire: Quire, options: ListConnectionsOptions, countMax: number): Promise<ConnectionPage> {
   const byId = new Map<string, ConnectionDescription>();
-  const [unreported, outdated] = [new Set<number>(), new Set<number>()];
+  const unreported = new Set<number>();
+  const outdated = new Set<number>();
   for (let after: string | undefined; ; ) {
     const page = await quire
       .connections()

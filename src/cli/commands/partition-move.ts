@@ -35,10 +35,8 @@ export const partitionMoveCommand = command({
     const args = { ...given, bytesPerSecond: throttleFrom(given) };
     const { topic, partition } = args;
     const move = { topic, partition, target: args.to.split(",").map(nodeIdFrom) };
-    const [place, brokers] = [
-      `${topic}/${partition}`,
-      `${move.target.length === 1 ? "broker" : "brokers"} ${move.target.join(",")}`,
-    ];
+    const place = `${topic}/${partition}`;
+    const brokers = `${move.target.length === 1 ? "broker" : "brokers"} ${move.target.join(",")}`;
     await withQuire(args, async (quire) => {
       const plan = await quire.admin.planMove(move, estimateFor(args));
       const report = (state: "planned" | "started" | "complete", text: string): void =>

@@ -33,7 +33,8 @@ export const queueUpdateCommand = command({
 });
 
 function difference(before: QueueSummary, after: QueueSummary): string {
-  const [former, present] = [new Map(queueSettingRows(before)), new Map(queueSettingRows(after))];
+  const former = new Map(queueSettingRows(before));
+  const present = new Map(queueSettingRows(after));
   const changed = [...new Set([...present.keys(), ...former.keys()])].filter(
     (name) => former.get(name) !== present.get(name),
   );

@@ -34,7 +34,8 @@ type Kind = "text" | "id" | "boolean" | "whole" | DecimalMark | "either";
 function kindOf(text: string): Kind {
   if (/^(true|false)$/i.test(text)) return "boolean";
   if (/^(\d{1,3}\.){3}\d{1,3}$/.test(text)) return "text";
-  const [point, comma] = [numberIn(text, "point"), numberIn(text, "comma")];
+  const point = numberIn(text, "point");
+  const comma = numberIn(text, "comma");
   if (point === undefined && comma === undefined) return /^\+?\d+$/.test(text) ? "id" : "text";
   if (point === comma) return "whole";
   if (point === undefined) return "comma";

@@ -30,7 +30,8 @@ const isRunaway = (cell: string, rawRow: string): boolean =>
 /** Yields the rows that have content. @throws QuireError INVALID_FIELD, after the rows before the mistake */
 export async function* csvRows(chunks: AsyncIterable<Buffer>, { delimiter, isSpaced }: Dialect): AsyncGenerator<Row[]> {
   const rows: Row[] = [];
-  let [line, followsBlank] = [1, false];
+  let line = 1;
+  let followsBlank = false;
   const take = (parsed: unknown): null => {
     const { record: cells, raw } = parsed as { record: string[]; raw: string };
     const hasContent = cells.some(isFilled);

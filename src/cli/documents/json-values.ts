@@ -11,7 +11,8 @@ const SPACES = " \t\r\n";
  * @throws QuireError
  */
 export async function* jsonValues(chunks: AsyncIterable<Buffer>): AsyncGenerator<NumberedLine[]> {
-  const [decoder, splitter] = [new TextDecoder(), new Splitter()];
+  const decoder = new TextDecoder();
+  const splitter = new Splitter();
   for await (const chunk of chunks) yield splitter.write(decoder.decode(chunk, { stream: true }));
   splitter.end();
 }

@@ -23,7 +23,8 @@ export async function* readInput(
     yield start;
     yield* { [Symbol.asyncIterator]: () => rest };
   };
-  const [decoded, kind] = [{ encoding, chunks: all() }, options.kind ?? kindOf(start.toString().trim(), options)];
+  const decoded = { encoding, chunks: all() };
+  const kind = options.kind ?? kindOf(start.toString().trim(), options);
   const likely =
     kind === "lines" &&
     options.kind === undefined &&

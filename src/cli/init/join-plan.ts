@@ -72,7 +72,12 @@ export function planJoin(wishes: JoinWishes, known: KnownCluster): JoinPlan {
   const addresses = addressesAt(host, portShift(wishes.port, model, isLocal ? configs : []), model);
   const others = new Set([...model.peers.map(({ address }) => address), ...model.join, ...configs.map(peerAddressOf)]);
   const changes = {
-    ...{ nodeId, rack: wishes.rack, peers: undefined, newCluster: undefined, machine: undefined, processes: undefined },
+    nodeId,
+    rack: wishes.rack,
+    peers: undefined,
+    newCluster: undefined,
+    machine: undefined,
+    processes: undefined,
     ...addresses,
     join: [...others].filter((address) => address !== addresses.peerAdvertise).slice(-JOIN_ADDRESSES_MAX),
     ...pathsIn(isLocal ? resolve(folder) : SETTINGS_FOLDER, model),

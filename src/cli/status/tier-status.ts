@@ -26,7 +26,8 @@ export async function tierStatusOf(quire: Quire, topic: string): Promise<TierSta
 
 /** Returns paragraphs about the tiers of a topic. */
 export function tierStatusText({ partitions, brokers, problems }: TierStatus): string[] {
-  const [tier, store] = [sumTiers(partitions), sumStores(brokers)];
+  const tier = sumTiers(partitions);
+  const store = sumStores(brokers);
   const silent = partitions.filter(({ logBytes }) => logBytes === undefined).length;
   const rows: [string, string][] = [];
   if (tier !== undefined) {

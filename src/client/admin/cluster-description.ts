@@ -166,7 +166,14 @@ function brokerDescription(broker: BrokerMessage): BrokerDescription {
   const { incompleteReplicas, missingRecords, missingBytes, remainingMs, conditions } = broker;
   const diskHealth = diskHealthOfNumber(broker.diskHealth);
   return {
-    ...{ nodeId, address, peerAddress, rack, alive, incarnation, replicas, leaders },
+    nodeId,
+    address,
+    peerAddress,
+    rack,
+    alive,
+    incarnation,
+    replicas,
+    leaders,
     ...(broker.kafkaAddress && { kafkaAddress: broker.kafkaAddress }),
     ...hasListeners(listenersIn(broker)),
     ...(broker.machine && { machine: broker.machine }),

@@ -109,7 +109,8 @@ function resolveTls(given: TlsOptions): ClientTls {
   checkNames("tls", given, [...PEM_NAMES, ...PEM_NAMES.map((name) => `${name}File`), "serverName"]);
   const tls: { -readonly [Name in keyof ClientTls]: string } = {};
   for (const name of PEM_NAMES) {
-    const [pem, file] = [given[name], given[`${name}File`]];
+    const pem = given[name];
+    const file = given[`${name}File`];
     if (pem !== undefined && file !== undefined)
       refuse(`tls.${name}`, `tls has both ${name} and ${name}File; use one of them`);
     if (pem !== undefined)

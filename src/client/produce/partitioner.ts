@@ -93,7 +93,8 @@ export class Partitioner {
     this.#bytes = 0;
     this.#hasShare = false;
     if (this.#sticky < 0 || partitions < 2) return;
-    const [one, two] = [this.#other(partitions), this.#other(partitions)];
+    const one = this.#other(partitions);
+    const two = this.#other(partitions);
     const chosen = this.#pendingBatches(two) < this.#pendingBatches(one) ? two : one;
     const leaders = this.#leadersUnderLoad();
     this.#sticky = leaders === undefined ? chosen : this.#withoutBacklog(chosen, leaders.slice(0, partitions));

@@ -189,7 +189,11 @@ export class PartitionSubscription {
     this.#bytesLeft = bytesMax ?? Number.POSITIVE_INFINITY;
     const rack = this.#near?.rack;
     const add = {
-      ...{ topic, partition: this.partition, position: this.#position, uncommitted, maxBytes: bytesMax ?? 0 },
+      topic,
+      partition: this.partition,
+      position: this.#position,
+      uncommitted,
+      maxBytes: bytesMax ?? 0,
       isInGroup: this.#parts.isInGroup === true,
       ...(rack !== undefined && { rack }),
       ...(source === "lookup" && { grantedBytes: 0 }),
@@ -378,7 +382,8 @@ export class PartitionSubscription {
    * filter.
    */
   #passUnreadable(error: QuireError): boolean {
-    const [from, to] = [Number(error.details["offset"]), Number(error.details["nextOffset"])];
+    const from = Number(error.details["offset"]);
+    const to = Number(error.details["nextOffset"]);
     if (error.reason !== "CORRUPT_BATCH" || !(to > from)) return false;
     // The timestamps are unknown, so a start time must not skip the batch.
     const batch = {

@@ -160,7 +160,8 @@ export function isSame(first: unknown, second: unknown, budget: Budget): boolean
       if (!met.has(pair)) pairs.push([one.doubt, other.doubt], [one.keywords, other.keywords]);
       met.add(pair);
     } else {
-      const [ones, others] = [entriesOf(one), entriesOf(other)];
+      const ones = entriesOf(one);
+      const others = entriesOf(other);
       if (ones.size !== others.size) return false;
       for (const [key, value] of ones) pairs.push([value, others.get(key)]);
     }

@@ -66,7 +66,8 @@ export class Requester {
     const inbox = this.#inboxOf(topic);
     // The inbox may call from the context of another request, so the record is sent here, where the span of the caller
     // is active.
-    const [ready, replied] = [deferred<number | undefined>(), deferred<ReceivedRecord<unknown>>()];
+    const ready = deferred<number | undefined>();
+    const replied = deferred<ReceivedRecord<unknown>>();
     const sent = ready.promise.then((partition) =>
       partition === undefined ? undefined : send(requestHeaders({ id, partition, deadlineMs })),
     );

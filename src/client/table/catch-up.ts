@@ -76,7 +76,8 @@ export class CatchUp<Value> {
    */
   async watch(): Promise<void> {
     const { topic, metadata, ports, options } = this.#parts;
-    const [feed, stop] = [this.#feed, this.#stop];
+    const feed = this.#feed;
+    const stop = this.#stop;
     const follow = (): void => {
       const route = metadata.cache.topic(topic);
       if (route !== undefined && route.topicId === this.#topicId) feed.include(route.partitions.length);

@@ -143,7 +143,8 @@ export class TableRows<Value> {
   }
 
   #full(bytes: number): QuireError {
-    const [topic, limit] = [this.#topic, this.#bytesMax];
+    const topic = this.#topic;
+    const limit = this.#bytesMax;
     return new QuireError(
       "TABLE_FULL",
       `the table of topic ${topic} has ${this.#size} keys and would grow to ${bytes} bytes; ` +

@@ -69,7 +69,8 @@ export class Transaction {
 
   /** @internal */
   addFlow(flow: Flow): FlowPlan {
-    const [count, bytes] = [this.records.length, this.bytes];
+    const count = this.records.length;
+    const bytes = this.bytes;
     try {
       return new FlowPlan(flow, (topic, value, options) => {
         this.send(topic, value, options);

@@ -46,10 +46,8 @@ const createUser = (quire: Quire, fields: Fields) =>
   );
 
 function updateUser(quire: Quire, fields: Fields) {
-  const [password, keepOldPasswordMs] = [
-    fields.isNull("password") ? null : fields.text("password"),
-    fields.wholeNumber("keepOldPasswordMs"),
-  ];
+  const password = fields.isNull("password") ? null : fields.text("password");
+  const keepOldPasswordMs = fields.wholeNumber("keepOldPasswordMs");
   return quire.security.updateUser(
     fields.requiredText("name"),
     given({ password, keepOldPasswordMs, roles: rolesOf(fields) }),
@@ -68,7 +66,8 @@ async function createToken(quire: Quire, fields: Fields): Promise<CreatedToken> 
 }
 
 async function setQuota(quire: Quire, fields: Fields): Promise<void> {
-  const [user, clientId] = [fields.requiredText("user"), fields.requiredText("clientId")];
+  const user = fields.requiredText("user");
+  const clientId = fields.requiredText("clientId");
   if (
     fields.flag("isNew") &&
     (await quire.security.quotas()).some((quota) => quota.user === user && quota.clientId === clientId)

@@ -24,7 +24,8 @@ export const changeRoutes: readonly Route[] = [
   ),
   changeRoute("/topics/:topic/delete", [], (quire, _, { topic }) => quire.topic(topic).delete()),
   changeRoute("/topics/:topic/trim", ["partition", "beforeOffset"], async (quire, fields, { topic }) => {
-    const [partition, beforeOffset] = [fields.wholeNumber("partition"), fields.wholeNumber("beforeOffset")];
+    const partition = fields.wholeNumber("partition");
+    const beforeOffset = fields.wholeNumber("beforeOffset");
     await quire
       .topic(topic)
       .trim(fields.required("partition", partition), fields.required("beforeOffset", beforeOffset));
@@ -34,7 +35,8 @@ export const changeRoutes: readonly Route[] = [
     await Promise.all([...(await topic.offsets("latest"))].map(([partition, offset]) => topic.trim(partition, offset)));
   }),
   changeRoute("/topics/:topic/move-leader", ["partition", "nodeId"], (quire, fields, { topic }) => {
-    const [partition, nodeId] = [fields.wholeNumber("partition"), fields.wholeNumber("nodeId", { min: 1 })];
+    const partition = fields.wholeNumber("partition");
+    const nodeId = fields.wholeNumber("nodeId", { min: 1 });
     return quire
       .topic(topic)
       .transferLeader(fields.required("partition", partition), fields.required("nodeId", nodeId));
@@ -56,17 +58,16 @@ export const changeRoutes: readonly Route[] = [
 ];
 
 function createTopic(quire: Quire, fields: Fields) {
-  const [validateOnly, ifNotExists] = [fields.flag("validateOnly"), fields.flag("ifNotExists")];
+  const validateOnly = fields.flag("validateOnly");
+  const ifNotExists = fields.flag("ifNotExists");
   const options: CreateTopicOptions = { ...updateOptions(fields), ...given({ validateOnly, ifNotExists }) };
   return quire.topic(fields.required("name", fields.text("name"))).create(options);
 }
 
 function updateOptions(fields: Fields): UpdateTopicOptions {
-  const [partitions, writeQuorum, readQuorum] = [
-    fields.wholeNumber("partitions"),
-    fields.wholeNumber("writeQuorum"),
-    fields.wholeNumber("readQuorum"),
-  ];
+  const partitions = fields.wholeNumber("partitions");
+  const writeQuorum = fields.wholeNumber("writeQuorum");
+  const readQuorum = fields.wholeNumber("readQuorum");
   return given({
     partitions,
     replicas: fields.wholeNumber("replicas"),
@@ -78,11 +79,11 @@ function updateOptions(fields: Fields): UpdateTopicOptions {
 
 function settingsOf(fields: Fields | undefined): TopicSettings | undefined {
   if (fields === undefined) return undefined;
-  const valueOf = (row: (typeof topicSettingRows)[number]): unknown => {
+  const valueFor = (row: (typeof topicSettingRows)[number]): unknown => {
     if (row.kind === "choice") return fields.oneOf(row.name, row.choices);
     return row.kind === "boolean" ? fields.flag(row.name) : fields.wholeNumber(row.name);
   };
-  return given(Object.fromEntries(topicSettingRows.map((row) => [row.name, valueOf(row)])));
+  return given(Object.fromEntries(topicSettingRows.map((row) => [row.name, valueFor(row)])));
 }
 
 async function resetGroup(
@@ -103,7 +104,8 @@ async function resetGroup(
   const preview = await quire.groups().reset(group, { topics, to, kafka, validateOnly: true });
   const starts = await startOffsets(quire, preview);
   const partitions = isPreview ? preview : await quire.groups().reset(group, { topics, to, kafka });
-  let [again, skipped] = [0, 0];
+  let again = 0;
+  let skipped = 0;
   for (const { topic, partition, before, offset } of partitions) {
     if (offset === undefined) continue;
     // Without a committed offset, all records of the partition count as unprocessed, as in the lag of a group.
@@ -128,7 +130,8 @@ function resetPosition(fields: Fields): ResetGroupOptions["to"] {
   const name = fields.isText("to") ? fields.oneOf("to", ["earliest", "latest"]) : undefined;
   if (name !== undefined) return name;
   const to = fields.required("to", fields.object("to", ["timestampMs", "offset"]));
-  const [timestampMs, offset] = [to.wholeNumber("timestampMs"), to.wholeNumber("offset")];
+  const timestampMs = to.wholeNumber("timestampMs");
+  const offset = to.wholeNumber("offset");
   if (timestampMs !== undefined && offset === undefined) return { timestampMs };
   if (offset !== undefined && timestampMs === undefined) return { offset };
   return fields.refuse("to", 'use "earliest", "latest", { timestampMs } or { offset }');

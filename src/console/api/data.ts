@@ -50,13 +50,11 @@ function characterEnd(bytes: Buffer, end: number): number {
 }
 
 function isJson(bytes: Buffer, parsedBytes: number): boolean {
-  const [first, last] = [
-    bytes.toString("latin1", 0, 100).trimStart()[0],
-    bytes
-      .toString("latin1", Math.max(0, bytes.length - 100))
-      .trimEnd()
-      .at(-1),
-  ];
+  const first = bytes.toString("latin1", 0, 100).trimStart()[0];
+  const last = bytes
+    .toString("latin1", Math.max(0, bytes.length - 100))
+    .trimEnd()
+    .at(-1);
   if (!((first === "{" && last === "}") || (first === "[" && last === "]"))) return false;
   if (bytes.length > parsedBytes) return true;
   try {

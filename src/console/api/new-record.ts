@@ -16,7 +16,8 @@ export const unchanged: Serializer<Uint8Array | undefined> = {
 
 /** Reads the fields that a record and a schedule share. @throws QuireError INVALID_FIELD */
 export function newRecordOf(fields: Fields) {
-  const [key, value] = [fields.object("key", DATA_FIELDS), fields.object("value", DATA_FIELDS)];
+  const key = fields.object("key", DATA_FIELDS);
+  const value = fields.object("value", DATA_FIELDS);
   const headers = fields.objects("headers", HEADERS_MAX, ["name", "value"])?.map((header) => ({
     key: header.required("name", header.text("name")),
     ...(header.isNull("value")

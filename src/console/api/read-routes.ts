@@ -18,7 +18,9 @@ export const kafkaGroupOf = (query: URLSearchParams): string => Fields.ofQuery(q
 function subjectOf(fields: Fields): HistorySubject {
   const named = SUBJECTS.filter((name) => fields.has(name));
   if (named.length !== 1) refuseField("the query", named, `name one of ${SUBJECTS.join(", ")}`);
-  const [nodeId, topic, group] = [fields.wholeNumber("nodeId", { min: 1 }), fields.text("topic"), fields.text("group")];
+  const nodeId = fields.wholeNumber("nodeId", { min: 1 });
+  const topic = fields.text("topic");
+  const group = fields.text("group");
   const queue = fields.text("queue");
   if (queue !== undefined) return { topic: fields.required("topic", topic), queue };
   if (nodeId !== undefined) return { nodeId };

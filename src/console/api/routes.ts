@@ -107,7 +107,8 @@ function match(pattern: readonly string[], segments: readonly string[]): PathVal
   if (!isMatch) return undefined;
   const values = pattern.flatMap((part, at) => {
     if (!part.startsWith(":")) return [];
-    const [name, text] = [part.slice(1), segments[at] ?? ""];
+    const name = part.slice(1);
+    const text = segments[at] ?? "";
     return [[name, isNumber(name) ? wholeNumber(name, text) : text] as const];
   });
   return { ...NO_VALUES, ...Object.fromEntries(values) };

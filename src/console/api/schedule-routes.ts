@@ -72,7 +72,8 @@ async function setSchedule(quire: Quire, { topic, body }: ApiRequest): Promise<v
     "missed",
     ...RECORD_FIELDS,
   ]);
-  const [name, isNew] = [fields.required("name", fields.text("name")), fields.required("isNew", fields.flag("isNew"))];
+  const name = fields.required("name", fields.text("name"));
+  const isNew = fields.required("isNew", fields.flag("isNew"));
   const { value, ...record } = newRecordOf(fields);
   const times = given({
     cron: fields.text("cron"),

@@ -10,7 +10,7 @@ import type { Recurrence } from "../../base/queues/recurrence.js";
 import type { MissedOccurrences, ScheduleOverlap } from "../../base/queues/schedule-rules.js";
 import type { ServedQueue } from "../../base/queues/served-queue.js";
 import type { ShareSettings, ShareSettingsChange } from "../../base/queues/share-settings.js";
-import type { Leadership } from "../replica/leadership.js";
+import type { Leadership } from "../replica/replica-ports.js";
 
 export interface QueueGroupInfo {
   /** Groups and schedules share one counter for ids. No id is used twice. */

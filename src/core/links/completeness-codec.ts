@@ -140,7 +140,10 @@ function readQuorums(reader: ProtoReader): OwnQuorums {
 }
 
 function readOwn(reader: ProtoReader): OwnReplica {
-  let [set, inTerm, match, replica] = [0, 0, 0, 0];
+  let set = 0;
+  let inTerm = 0;
+  let match = 0;
+  let replica = 0;
   let condition: ReplicaCondition = "unknown";
   let leading: Leading | undefined;
   let quorums: OwnQuorums | undefined;
@@ -166,7 +169,8 @@ function readOwn(reader: ProtoReader): OwnReplica {
 }
 
 function readLeading(reader: ProtoReader): Leading {
-  let [committed, readQuorum] = [0, 0];
+  let committed = 0;
+  let readQuorum = 0;
   const voters: number[] = [];
   for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
     if (tag === Lead.committed) committed = reader.integer();

@@ -56,7 +56,8 @@ export class DirectBody {
     this.#head = received;
     const end = received.indexOf(HEAD_END);
     if (end < 0) return received.length > HEAD_BYTES_MAX ? received : undefined;
-    const [head, start] = [received.toString("latin1", 0, end + HEAD_END.length), end + HEAD_END.length];
+    const head = received.toString("latin1", 0, end + HEAD_END.length);
+    const start = end + HEAD_END.length;
     const length = Number(CONTENT_LENGTH.exec(head)?.[1]);
     const isPlain = /^HTTP\/1\.1 20[06] /.test(head) && !/\r\ntransfer-encoding:/i.test(head);
     if (!(isPlain && length <= this.#into.length && received.length - start <= length)) return received;
@@ -80,7 +81,8 @@ export function directReads(): OnReadOpts {
     // Node asks for the place of the next read after each callback.
     buffer: () => room ?? SCRATCH,
     callback(this: Socket, bytes, buffer) {
-      const [body, read] = [expected.get(this), (buffer as Buffer).subarray(0, bytes)];
+      const body = expected.get(this);
+      const read = (buffer as Buffer).subarray(0, bytes);
       const passed = body === undefined ? Buffer.from(read) : body.take(read);
       room = passed === undefined ? body?.room : undefined;
       if (passed === undefined) return true;

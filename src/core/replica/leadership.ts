@@ -60,7 +60,7 @@ export class Leadership {
     const known = this.find(key);
     if (known !== undefined) return known;
     const state: State & LeaderState = start();
-    if (this.isLed) (this.#states ??= new Map()).set(key, state);
+    if (this.isLed) this.#states = (this.#states ?? new Map()).set(key, state);
     else state.close?.();
     return state;
   }

@@ -23,6 +23,8 @@ import type { Frame, Log, LogSettings, ReadDetail } from "../storage/log.js";
 import type { ReplicaRecord } from "../storage/replica-store.js";
 import type { Leadership } from "./leadership.js";
 
+export type { LeaderState, Leadership } from "./leadership.js";
+
 /** The content of a new entry. `batch` is present exactly when `kind` is `records`. */
 export interface Proposal {
   readonly kind: EntryKindCode;

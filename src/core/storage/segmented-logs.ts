@@ -112,12 +112,10 @@ export class SegmentedLogs {
     this.#ends ??= this.#openEnds();
     await this.#makeFolder();
     const { term } = await store.hardState(record.replicaSetId);
-    const [tailCache, openSegments, folder, bootId] = [
-      this.#tailCache,
-      this.#openSegments,
-      this.#folderOf(record),
-      await this.#bootId,
-    ];
+    const tailCache = this.#tailCache;
+    const openSegments = this.#openSegments;
+    const folder = this.#folderOf(record);
+    const bootId = await this.#bootId;
     const journal = await this.#openJournal();
     const note = (await this.#ends)?.noteOf(record);
     const small = await this.#smallFolderOf(record, settings);

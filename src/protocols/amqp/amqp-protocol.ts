@@ -70,6 +70,9 @@ async function listenForManagement(
     ports: [...ports.filter(({ name }) => name === "amqp"), { name: "http", listen }],
     hosts: [listen, advertise, amqp.advertise, ...http.hosts].map(hostNameOf),
     about: { product: amqp.product, version: amqp.version, release: host.release },
-    ...{ sockets, routing, statistics: host.statistics.cluster, connections: guards.connections },
+    sockets,
+    routing,
+    statistics: host.statistics.cluster,
+    connections: guards.connections,
   });
 }

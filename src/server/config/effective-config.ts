@@ -33,8 +33,8 @@ export const changedDefaults = (config: Config): ChangedDefault[] =>
 /** The settings of a running broker, whose defaults follow the compatibility of its cluster. */
 export class EffectiveConfig {
   /**
-   * `follow` changes the sections of this object in place. A part therefore keeps the section of a setting with a former
-   * default, and reads the value when it needs it.
+   * `follow` changes the sections of this object in place. A part therefore keeps the section of a setting with a
+   * former default, and reads the value when it needs it.
    */
   readonly config: Config;
   readonly #following: readonly ChangedSetting[];

@@ -17,7 +17,8 @@ export function readSettingsFile(name: string): { name: string; content: unknown
     // The parser does not treat no-break spaces as spaces, and text that was copied from a web page can contain them.
     const text = unicodeText(readSmallFile(name)).replaceAll("\u00A0", " ");
     const document = parseYaml(text, { prettyErrors: true, intAsBigInt: true });
-    const [[error], [warning]] = [document.errors, document.warnings];
+    const [error] = document.errors;
+    const [warning] = document.warnings;
     if (error !== undefined) throw error;
     if (warning !== undefined) process.emitWarning(abridged(warning.message), warning.name);
     keepAmbiguousNumbers(document);

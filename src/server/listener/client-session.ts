@@ -100,7 +100,8 @@ export class ClientSession {
    * @throws QuireError THROTTLED if they allow no further connection
    */
   quotaOf(givenId: string): SessionQuota {
-    const [user, clientId] = [this.login.user, boundedClientId(givenId)];
+    const user = this.login.user;
+    const clientId = boundedClientId(givenId);
     const known = this.#quota;
     if (known !== undefined && known.client.user === user && known.client.clientId === clientId) return known;
     if (this.#closed.reason !== undefined) throw this.#closed.reason;

@@ -117,7 +117,8 @@ export class RequestReader {
   /** Forgets all bytes, and returns the memory of an incomplete request. */
   discard(): void {
     const { budget } = this.#options;
-    const [length, wasWaiting] = [this.#length, this.#isWaiting];
+    const length = this.#length;
+    const wasWaiting = this.#isWaiting;
     this.#chunks.clear();
     this.#at = this.#unreadBytes = this.#filled = 0;
     this.#partial = undefined;

@@ -72,7 +72,12 @@ export function measureRuntime(): RuntimeMetrics {
 }
 
 const value = (type: "counter" | "gauge", name: string, help: string, number: number): MetricFamily => ({
-  ...{ name, type, help, labels: [], buckets: [], labelValues: [] },
+  name,
+  type,
+  help,
+  labels: [],
+  buckets: [],
+  labelValues: [],
   numbers: [number],
 });
 
@@ -121,12 +126,13 @@ function measureCollections(): { family(): MetricFamily; close(): void } {
   observer.observe({ entryTypes: ["gc"] });
   return {
     family: () => ({
-      ...{
-        name: "nodejs_gc_duration_seconds",
-        type: "histogram",
-        help: "Duration of the broker's garbage collections, by kind.",
-      },
-      ...{ labels: ["kind"], buckets: GC_BUCKETS, labelValues: kinds, numbers },
+      name: "nodejs_gc_duration_seconds",
+      type: "histogram",
+      help: "Duration of the broker's garbage collections, by kind.",
+      labels: ["kind"],
+      buckets: GC_BUCKETS,
+      labelValues: kinds,
+      numbers,
     }),
     close: () => observer.disconnect(),
   };

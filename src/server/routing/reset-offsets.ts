@@ -51,7 +51,8 @@ export async function resetOffsets(
     context,
   );
   const results = partitions.map((at, i): ResetResult => {
-    const [committed, target] = [before[i], targets[i]];
+    const committed = before[i];
+    const target = targets[i];
     const offsetBefore = committed instanceof QuireError ? undefined : committed?.offset;
     return target instanceof QuireError
       ? { ...at, offsetBefore, offset: undefined, error: target }

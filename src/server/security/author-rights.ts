@@ -57,8 +57,8 @@ export const rulesOfAuthor = (access: IdentityView, author: Author): RuleLists =
   ruleListsOf(access, { ...author, principal: author.user });
 
 /**
- * Returns a deleted author with the roles and rules that it had last. Undefined if the user exists, or was deleted below
- * `features.formerAuthors`. The denials of such a user are unknown, so its routes stop.
+ * Returns a deleted author with the roles and rules that it had last. Undefined if the user exists, or was deleted
+ * below `features.formerAuthors`. The denials of such a user are unknown, so its routes stop.
  */
 function asFormer(access: IdentityView, author: Author): Author | undefined {
   if (author.formerRules !== undefined) return author;
@@ -66,7 +66,9 @@ function asFormer(access: IdentityView, author: Author): Author | undefined {
   return former && { ...author, roles: former.roles, formerRules: former.rules };
 }
 
-/** A route outlives its author. The present rules for its name and its roles still apply, so they can stop the route. */
+/**
+ * A route outlives its author. The present rules for its name and its roles still apply, so they can stop the route.
+ */
 function standingOf(access: IdentityView, author: Author): { readonly lists: RuleLists; readonly isGone: boolean } {
   const former = asFormer(access, author);
   return former === undefined
@@ -104,7 +106,10 @@ export class AuthorRights {
     return [userId === undefined ? author : { ...author, userId }];
   }
 
-  /** Returns an author for a backup. A deleted one takes along its denials, and the rules that the route needs, or else all. */
+  /**
+   * Returns an author for a backup. A deleted one takes along its denials, and the rules that the route needs, or else
+   * all.
+   */
   portable(author: Author, needed?: readonly Permission[]): Author {
     const former = asFormer(this.#options.view.access, author);
     const isKept = (rule: AccessRule): boolean =>
@@ -176,7 +181,8 @@ export class AuthorRights {
     const [author] = authors ?? [];
     const lacking = author && this.#missing(author, needed);
     if (author === undefined || lacking === undefined) return undefined;
-    const [{ user }, { operation, resource, name }] = [author, lacking];
+    const { user } = author;
+    const { operation, resource, name } = lacking;
     const fields = { method: kind, route: title, operation, resource, name };
     this.#options.audit?.({ event: "denied", caller: { principal: user, address: "" }, fields });
     return this.#counting(

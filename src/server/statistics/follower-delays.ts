@@ -47,7 +47,8 @@ export class FollowerDelays {
 
   /** Returns the delay of a broker in milliseconds. Undefined if nothing was sent to it. */
   of(nodeId: number): number | undefined {
-    const [a, b] = [this.#earlier.get(nodeId), this.#later.get(nodeId)];
+    const a = this.#earlier.get(nodeId);
+    const b = this.#later.get(nodeId);
     return a === undefined || b === undefined ? (a ?? b) : Math.max(a, b);
   }
 }

@@ -35,7 +35,8 @@ export function queueProgressOf(
     failedPerSecond: undefined,
     deadLetterAgeMs: undefined,
   };
-  let [done, failed] = [0, 0];
+  let done = 0;
+  let failed = 0;
   for (const report of reports) {
     const { deadLetterAgeMs, unusedSinceMs } = report;
     all.unreportedPartitions = Math.max(0, all.unreportedPartitions - report.partitions);

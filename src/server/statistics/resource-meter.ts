@@ -75,7 +75,8 @@ export class ResourceMeter {
     // that contains such a number.
     const isKnown = Number.isSafeInteger(freeBytes) && Number.isSafeInteger(sizeBytes);
     if (isKnown) this.#trend.add(freeBytes, atMs);
-    const [a, b] = [this.#earlier, this.#later];
+    const a = this.#earlier;
+    const b = this.#later;
     return {
       ...(isKnown && {
         diskBytes: sizeBytes,

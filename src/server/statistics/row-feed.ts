@@ -54,7 +54,8 @@ export class RowFeed {
     const nowMs = this.#clock.monotonicMs();
     const [topics, queues]: [TopicReport[], QueueGroupReport[]] = [[], []];
     const [deletedTopics, deletedQueues]: [string[], number[]] = [[], []];
-    let [last, count] = [after, 0];
+    let last = after;
+    let count = 0;
     this.#changes.forEach(({ serial, atMs, row }, key) => {
       if (serial <= after || count++ >= PAGE_ROWS_MAX) return;
       last = serial;

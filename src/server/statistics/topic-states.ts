@@ -64,7 +64,10 @@ export class TopicStates {
 
 function topicState(placement: Placement, reports: readonly TopicReport[], reported: ReadonlySet<NodeId>): TopicState {
   const { topic, leaderless, degraded, leaders, holders } = placement;
-  let [led, ledBytes, logBytes, incomplete] = [0, 0, 0, 0];
+  let led = 0;
+  let ledBytes = 0;
+  let logBytes = 0;
+  let incomplete = 0;
   for (const report of reports) {
     led += report.leaders;
     ledBytes += report.ledBytes;

@@ -139,7 +139,8 @@ export class Inode {
     if (to > Math.min(this.#length, this.#platterLength)) return false;
     const isSame = ([sector, holds]: [number, Buffer]): boolean => {
       const start = sector * this.sectorBytes;
-      const [first, end] = [Math.max(from, start), Math.min(to, start + this.sectorBytes)];
+      const first = Math.max(from, start);
+      const end = Math.min(to, start + this.sectorBytes);
       return first >= end || holds.subarray(first - start, end - start).equals(this.#bytes.slice(first, end));
     };
     let end = this.#length;
@@ -163,7 +164,8 @@ export class Inode {
 
   /** Returns the file after a power cut, with any of the unsynced sectors and any possible length. */
   crash(below: Below): Inode {
-    const [from, to] = [Math.min(this.#platterLength, this.#length), Math.max(this.#platterLength, this.#length)];
+    const from = Math.min(this.#platterLength, this.#length);
+    const to = Math.max(this.#platterLength, this.#length);
     const length = [this.#platterLength, this.#length, from + below(to - from + 1)][below(3)] ?? 0;
     const luck = below(4);
     const isKept = (): boolean => luck === 0 || (luck > 1 && below(2) === 0);

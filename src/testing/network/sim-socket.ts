@@ -139,7 +139,8 @@ export class SimSocket extends Duplex implements ByteSocket, StreamEnd {
   }
 
   #send(): void {
-    const [endpoint, writing] = [this.#endpoint, this.#writing];
+    const endpoint = this.#endpoint;
+    const writing = this.#writing;
     if (endpoint === undefined || writing === undefined || !this.#isConnected || !endpoint.process.isAlive) return;
     while (endpoint.state === "open" && writing.rest.length > 0 && this.#creditBytes > 0) {
       const { random } = this.#network;

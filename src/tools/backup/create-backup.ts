@@ -301,7 +301,14 @@ class BackupRun implements PartRun {
           },
           at,
         ) => ({
-          ...{ name, topicId, replicas, writeQuorum, readQuorum, settings, createdMs, queues },
+          name,
+          topicId,
+          replicas,
+          writeQuorum,
+          readQuorum,
+          settings,
+          createdMs,
+          queues,
           ...(growths && { growths }),
           partitions: (copies[at] ?? []).map((copy, n) => {
             const { kafkaGroups = [], details = [] } = partitions[n] ?? {};

@@ -51,7 +51,8 @@ const summaryOf = ({ deleted, kept, unneeded }: Plan): Pruned => ({
 /** Returns undefined if the store has no room for the lock. */
 function pruneLocked(destination: Destination, keep: Keep): Promise<Plan | undefined> {
   const run = async (checkLock: CheckLock): Promise<Plan> => {
-    const [plan, failures] = [await planPrune(destination, keep), new StoreFailures()];
+    const plan = await planPrune(destination, keep);
+    const failures = new StoreFailures();
     await forEachLimited(await deleteManifests(destination, plan, failures), DELETIONS_AT_ONCE, async (key) => {
       checkLock();
       await failures.attempt(() => destination.store.delete(key));
@@ -67,7 +68,8 @@ function pruneLocked(destination: Destination, keep: Keep): Promise<Plan | undef
 /** Deletes one file at a time until the lock fits. No backup can begin before then, because it needs a lock too. */
 async function pruneFull(destination: Destination, keep: Keep): Promise<Plan> {
   await refuseOthers(destination.store);
-  const [plan, failures] = [await planPrune(destination, keep), new StoreFailures()];
+  const plan = await planPrune(destination, keep);
+  const failures = new StoreFailures();
   for (const key of await deleteManifests(destination, plan, failures)) {
     if ((await pruneLocked(destination, keep)) !== undefined) return plan;
     await refuseOthers(destination.store);

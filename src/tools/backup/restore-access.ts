@@ -63,10 +63,8 @@ export async function restoreAccessOfAuthors(
   const principals = ({ user, roles }: { readonly user: string; readonly roles: readonly string[] }) =>
     principalsOf(user, [...roles, ...(storedRoles.get(user) ?? [])]);
   const authors = [...routes].flatMap((route) => route.authors);
-  const [own, ofAuthors] = [
-    new Set(caller.unrestricted ? [] : principals(caller)),
-    new Set(authors.flatMap(principals)),
-  ];
+  const own = new Set(caller.unrestricted ? [] : principals(caller));
+  const ofAuthors = new Set(authors.flatMap(principals));
   const hasUnknownRoles = authors.some((author) => author.hasUnknownRoles);
   const canWait = (principal: string): boolean =>
     own.has(principal) && !ofAuthors.has(principal) && !(hasUnknownRoles && principal.startsWith("role:"));

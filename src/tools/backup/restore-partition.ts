@@ -43,7 +43,8 @@ export async function restorePartition(
     logStartOffset;
   for (const chunk of wanted) {
     signal.throwIfAborted();
-    const [from, to] = [writer.endOffset, carried.includes(chunk) ? carriedEnd : (chunk.usedTo ?? endOffset)];
+    const from = writer.endOffset;
+    const to = carried.includes(chunk) ? carriedEnd : (chunk.usedTo ?? endOffset);
     const stored = await destination.batches(chunkKey(chain, chunk), chunk);
     const batches = stored
       .filter((each) => belongsTo(point, partition, each) && (carried.includes(chunk) || isInLog(each)))

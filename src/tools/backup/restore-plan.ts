@@ -449,7 +449,8 @@ async function checkHiddenJobs(quire: Quire, topics: readonly PlannedTopic[]): P
 
 async function checkJobFeatures(quire: Quire, topics: readonly PlannedTopic[]): Promise<void> {
   const sources = topics.map(({ source }) => source);
-  const [inRecords, inGroups] = [sources.find(hasFeaturesInRecords), sources.find(hasFeaturesInGroups)];
+  const inRecords = sources.find(hasFeaturesInRecords);
+  const inGroups = sources.find(hasFeaturesInGroups);
   const { featureLevel } = await quire.backupCalls();
   if (inRecords !== undefined && !supports(featureLevel, features.jobFeatures)) {
     throw featureRefusal(

@@ -92,7 +92,8 @@ const wholePartition = ({ chain, tail, open, ...rest }: PartitionBackup): Partit
 /** Returns the last backup until a time, with the records that the next backup has from then up to that time. */
 export async function pointAt(destination: Destination, timeMs: number): Promise<RestorePoint> {
   const ids = await destination.someIds();
-  const [earlierId, laterId] = [ids.findLast((id) => timeOf(id) <= timeMs), ids.find((id) => timeOf(id) > timeMs)];
+  const earlierId = ids.findLast((id) => timeOf(id) <= timeMs);
+  const laterId = ids.find((id) => timeOf(id) > timeMs);
   const earlier = earlierId === undefined ? undefined : await destination.manifest(earlierId);
   if (earlier !== undefined && (laterId === undefined || timeOf(earlier.id) === timeMs)) return pointOf(earlier);
   const later = await destination.manifest(laterId as string);
@@ -103,7 +104,8 @@ export async function pointAt(destination: Destination, timeMs: number): Promise
     const partitions: PartitionPoint[] = [];
     // A topic that was created later is scanned too, because a transaction that began in time may have written to it.
     for (const [at, partition] of topic.partitions.entries()) {
-      const [chain, saved] = [chainName(topic.topicId, at), before?.partitions[at]];
+      const chain = chainName(topic.topicId, at);
+      const saved = before?.partitions[at];
       const endOffset = await scan.endOf(chain, partition, saved?.endOffset ?? 0);
       const point = joined(
         saved && { ...saved, open: await withoutCarried(destination, chain, saved.open, partition) },

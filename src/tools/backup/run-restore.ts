@@ -229,7 +229,8 @@ class TopicRestore {
 
   async fill(run: RestoreRun, at: number): Promise<void> {
     const { name, source } = this.planned;
-    const [partition, writer] = [source.partitions[at], this.#writers[at]];
+    const partition = source.partitions[at];
+    const writer = this.#writers[at];
     await this.#indexAttached(run, at);
     if (partition === undefined || writer === undefined) return;
     await restorePartition({ ...run, rename: this.#plan.rename }, chainName(source.topicId, at), partition, writer);

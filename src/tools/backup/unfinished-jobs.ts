@@ -35,7 +35,8 @@ function nextUnfinished(finished: readonly Range[], from: number): number {
 
 /** Returns the first position for which `isReached` is true, or `length`. */
 function firstPosition(length: number, isReached: (position: number) => boolean): number {
-  let [at, end] = [0, length];
+  let at = 0;
+  let end = length;
   while (at < end) {
     const middle = (at + end) >>> 1;
     if (isReached(middle)) end = middle;

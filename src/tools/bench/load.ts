@@ -140,7 +140,8 @@ export class Load {
     const [reports, probed] = await Promise.all([this.#reports(), this.#testbed.probes.figures()]);
     const pairs = (kind: Kind) =>
       this.#workersOf(kind).flatMap((worker) => pairOf(this.#reportsAtStart.get(worker), reports.get(worker)));
-    const [produced, consumed] = [pairs("produce"), pairs("consume")];
+    const produced = pairs("produce");
+    const consumed = pairs("consume");
     const seconds = (machineMonotonicMs() - this.#phaseStartMs) / 1e3;
     this.#longestPauseMs = Math.max(0, ...[...reports.values()].map((report) => report.longestPauseMs));
     const bytes = Math.max(bytesOf(produced), bytesOf(consumed));

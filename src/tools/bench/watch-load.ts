@@ -46,7 +46,8 @@ export async function watchLoad(testbed: Testbed, load: Load, { what, timeoutMs,
       if (leftMs <= 0 || done() >= 1) return;
       await testbed.wait(Math.min(POLL_MS, leftMs));
       if (systemClock.monotonicMs() - before.atMs < SHOW_EVERY_MS) continue;
-      const [produce, consume] = [load.now("produce"), load.now("consume")];
+      const produce = load.now("produce");
+      const consume = load.now("consume");
       const now = { atMs: systemClock.monotonicMs(), produce: produce.records, consume: consume.records };
       const shown = before;
       const perSecond = (kind: "produce" | "consume"): string =>

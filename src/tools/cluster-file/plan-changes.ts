@@ -66,7 +66,8 @@ export async function planChanges(quire: Quire, file: ClusterFile, options: Plan
 function checkComparable(file: ClusterFile, cluster: Cluster): void {
   for (const [section, entries] of file.sections) {
     if (entries.size === 0 || isListable(section, cluster)) continue;
-    const [line, hidden] = [file.trees.get(section.key)?.line, partialView([section], cluster)];
+    const line = file.trees.get(section.key)?.line;
+    const hidden = partialView([section], cluster);
     if (hidden !== undefined)
       throw problemsError("PERMISSION_DENIED", file.path, [
         { line, text: `${hidden}; remove the section, or log in as another user` },
@@ -134,7 +135,8 @@ class Planner {
   /** Returns the objects as the plan leaves them, without the internal ones that the file does not list. */
   #remaining(): { section: Section; label: string; entry: unknown }[] {
     return this.#planning.sections.flatMap((section) => {
-      const [found, wanted] = [this.#planning.found(section), this.#planning.wanted(section)];
+      const found = this.#planning.found(section);
+      const wanted = this.#planning.wanted(section);
       const staying = [...found].filter(([label, each]) => !this.#pruned.has(label) && !section.isInternal?.(each));
       return [...new Map([...staying, ...wanted])].map(([label, entry]) => ({
         section,

@@ -47,7 +47,8 @@ const isOwn = (name: string): boolean => name !== "lost+found" && !isBrokerFolde
  * because they may be running.
  */
 export function moveAwayCommand(folder: string, suffix: string): string {
-  const [from, to] = [shellWord(folder), shellWord(`${folder}.${suffix}`)];
+  const from = shellWord(folder);
+  const to = shellWord(`${folder}.${suffix}`);
   // A mount point cannot be moved. If a link were moved, the broker would start on another disk.
   const found = lstatSync(folder);
   const isMovable = found.isDirectory() && found.dev === statSync(dirname(folder)).dev;

@@ -184,7 +184,8 @@ function beginningOf(
   machine: StateMachine,
 ): { readonly first: number; readonly startOffset: number } {
   const { parts } = findState({ machine }, TierState) ?? new TierState();
-  const [oldest, through] = [parts[0], parts.at(-1)?.last ?? 0];
+  const oldest = parts[0];
+  const through = parts.at(-1)?.last ?? 0;
   return oldest !== undefined && oldest.first <= logStart.index && through >= logStart.index
     ? oldest
     : { first: logStart.index + 1, startOffset };

@@ -43,7 +43,8 @@ export async function mirrorQueues(
       findings.notice(queueSubject(gone), DELETED);
   // Only now, because the notices above need the names of the deleted queues.
   findings.nameQueues(groups);
-  const [groupsByTopic, copiesByTopic] = [byTopic(groups), byTopic(copies)];
+  const groupsByTopic = byTopic(groups);
+  const copiesByTopic = byTopic(copies);
   // A topic without groups may have parents whose first worker has not started yet.
   const all = (existing.size === 0 ? [] : running()).map(
     (mirror) => new TopicJobs(context, mirror, subjectOf(mirror.source.name)),

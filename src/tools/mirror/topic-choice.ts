@@ -34,7 +34,8 @@ export function topicChoice({ topics, exclude, groups, prefix }: ChoiceFlags): T
       "INVALID_NAME",
       `--prefix ${JSON.stringify(prefix)} is invalid; use characters from A-Z a-z 0-9 . _ -`,
     );
-  const [isIncluded, isExcluded] = [anyOf(topics), anyOf(exclude)];
+  const isIncluded = anyOf(topics);
+  const isExcluded = anyOf(exclude);
   const hasTopic = (name: string): boolean => isIncluded(targetOf(name)) && !isExcluded(targetOf(name));
   const isChosenGroup = anyOf(groups);
   return {

@@ -69,7 +69,8 @@ export class TopicJobs {
 
   /** @param areFlowsCopied false if a linked topic has failed, which reports that itself */
   async finish(areFlowsCopied: boolean): Promise<void> {
-    const [copy, all] = [this.#mirror.copy.name, this.#mirror.partitions];
+    const copy = this.#mirror.copy.name;
+    const all = this.#mirror.partitions;
     await this.#run(async () => {
       if (!areFlowsCopied || this.#followed.size === 0 || this.#bounds.size === 0) return;
       for (const [partition, bound] of this.#bounds)

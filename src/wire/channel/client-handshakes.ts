@@ -7,7 +7,9 @@ import { certificateRefused, explainTlsError } from "./tls-failure.js";
 
 const HANDSHAKE_MS = 10_000;
 
-/** Establishes TLS for one channel of a client. Reads the files for each connection, and keeps the cause of a failure. */
+/**
+ * Establishes TLS for one channel of a client. Reads the files for each connection, and keeps the cause of a failure.
+ */
 export class ClientHandshakes implements ChannelTls {
   readonly #address: string;
   readonly #tls: ClientTls;

@@ -1,4 +1,7 @@
-/** Converts the settings of a topic to `TopicSettings` of admin.proto, and back. Kafka's configurations are not included. */
+/**
+ * Converts the settings of a topic to `TopicSettings` of admin.proto, and back. Kafka's configurations are not
+ * included.
+ */
 import { snakeCase } from "../../base/settings/setting-row.js";
 import { type SomeSettings, type TopicSettingRow, topicSettingRows } from "../../base/topics/topic-settings.js";
 import type { TopicSettingsMessage } from "../generated/messages.js";

@@ -42,7 +42,8 @@ function parseText(received: Buffer): ProxyHeader {
   const end = received.subarray(0, TEXT_BYTES_MAX).indexOf("\r\n");
   if (end < 0)
     return received.length < TEXT_BYTES_MAX ? INCOMPLETE : invalid(`the PROXY header exceeds ${TEXT_BYTES_MAX} bytes`);
-  const [line, bytes] = [received.toString("latin1", 0, end), end + 2];
+  const line = received.toString("latin1", 0, end);
+  const bytes = end + 2;
   if (/^PROXY UNKNOWN( |$)/.test(line)) return { kind: "complete", bytes };
   const [, version, source = "", target = "", sourcePort, targetPort] = TEXT.exec(line) ?? [];
   const isValid =
@@ -55,7 +56,8 @@ function parseText(received: Buffer): ProxyHeader {
 
 function parseBinary(received: Buffer): ProxyHeader {
   if (received.length < BINARY_FIXED_BYTES) return INCOMPLETE;
-  const [command, transport] = [received.readUInt8(12), received.readUInt8(13)];
+  const command = received.readUInt8(12);
+  const transport = received.readUInt8(13);
   const bytes = BINARY_FIXED_BYTES + received.readUInt16BE(14);
   if (command !== Command.local && command !== Command.proxy)
     return invalid("the PROXY header has an unknown version or command");

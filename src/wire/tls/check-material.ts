@@ -201,7 +201,8 @@ function holderProblem(certificate: X509Certificate, nodeId: number): string | u
 }
 
 function timeProblem(certificate: X509Certificate, nowMs: number): string | undefined {
-  const [from, to] = [new Date(certificate.validFrom), new Date(certificate.validTo)];
+  const from = new Date(certificate.validFrom);
+  const to = new Date(certificate.validTo);
   const subject = subjectOf(certificate);
   if (nowMs > to.getTime())
     return (

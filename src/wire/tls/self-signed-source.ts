@@ -46,7 +46,8 @@ function createMaterial(): TlsMaterial {
     der(Tag.shortTime, Buffer.from("700101000000Z")),
     der(Tag.time, Buffer.from("99991231235959Z")),
   );
-  const [version3, serial] = [der(Tag.version, der(Tag.integer, Buffer.of(2))), der(Tag.integer, Buffer.of(1))];
+  const version3 = der(Tag.version, der(Tag.integer, Buffer.of(2)));
+  const serial = der(Tag.integer, Buffer.of(1));
   const signed = sequence(
     version3,
     serial,

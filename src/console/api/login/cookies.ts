@@ -26,7 +26,8 @@ function cookie(stem: string, lifetimeSeconds?: number) {
     },
     /** Sets the cookie in the answer to a `POST`, or removes it. */
     write(request: IncomingMessage, response: ServerResponse, value: string | undefined): void {
-      const [isSecure, seconds] = [usesHttps(request), value === undefined ? 0 : lifetimeSeconds];
+      const isSecure = usesHttps(request);
+      const seconds = value === undefined ? 0 : lifetimeSeconds;
       const text = `${isSecure ? SECURE_PREFIX : ""}${nameOf(request)}=${value ?? ""}; Path=/; HttpOnly; SameSite=Strict`;
       response.appendHeader(
         "Set-Cookie",

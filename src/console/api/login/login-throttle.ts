@@ -21,7 +21,8 @@ export class LoginThrottle {
 
   /** Counts an attempt and returns 0, or returns the time that the address must wait first. */
   attempt(address: string): number {
-    const [network, nowMs] = [networkOf(address), this.#clock.monotonicMs()];
+    const network = networkOf(address);
+    const nowMs = this.#clock.monotonicMs();
     const clearMs = Math.max(nowMs, this.#clearMs.get(network) ?? 0) + INTERVAL_MS;
     const waitMs = Math.round(clearMs - nowMs) - FAILURES_AT_ONCE * INTERVAL_MS;
     if (waitMs > 0) return waitMs;

@@ -79,7 +79,8 @@ export class OpenIdProvider {
     query: URLSearchParams,
     { state, nonce, verifier, redirectUri }: LoginValues,
   ): Promise<() => Promise<Tokens>> {
-    const [server, client] = [await this.#discover(), this.#client];
+    const server = await this.#discover();
+    const client = this.#client;
     let checked: URLSearchParams;
     try {
       checked = oauth.validateAuthResponse(server, client, query, state);
@@ -109,7 +110,8 @@ export class OpenIdProvider {
 
   /** @throws HttpError 403, 502 */
   async refresh(refreshToken: string): Promise<Tokens> {
-    const [server, client] = [await this.#discover(), this.#client];
+    const server = await this.#discover();
+    const client = this.#client;
     return await this.#redeem(server, async (authentication, options) => {
       await oauth.processRefreshTokenResponse(
         server,

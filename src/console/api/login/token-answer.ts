@@ -22,7 +22,8 @@ const textOf = (value: unknown): string => (typeof value === "string" ? value : 
  * (OpenID Connect Core 1.0, section 3.1.3.7), and the brokers verify the original JWT.
  */
 export function withDefaults({ id_token: idToken }: ProviderDocument, { issuer, clientId }: OpenIdSettings): Response {
-  const [header, given] = [textOf(idToken).split(".")[0], claimsOf(textOf(idToken))];
+  const header = textOf(idToken).split(".")[0];
+  const given = claimsOf(textOf(idToken));
   const claims = {
     iat: 0,
     azp: clientId,

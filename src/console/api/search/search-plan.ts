@@ -53,11 +53,9 @@ export async function planSearch(
       ? await timeLookups.run(() => topic.offsets({ timestampMs: sinceMs }, limits))
       : undefined;
     for (const partition of partitions) {
-      const [first, end, position] = [
-        earliest.get(partition) ?? 0,
-        latest.get(partition) ?? 0,
-        start.positions[partition] ?? 0,
-      ];
+      const first = earliest.get(partition) ?? 0;
+      const end = latest.get(partition) ?? 0;
+      const position = start.positions[partition] ?? 0;
       const range = isBackward
         ? { from: first, to: Math.min(position, end) }
         : { from: Math.max(first, position, times?.get(partition) ?? 0), to: end };

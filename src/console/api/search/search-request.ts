@@ -33,7 +33,9 @@ export interface SearchRequest {
 /** @throws QuireError INVALID_FIELD */
 export function parseSearch(query: URLSearchParams): SearchRequest {
   const fields = Fields.ofQuery(query, NAMES);
-  const [key, resume, partition] = [fields.text("key"), fields.text("resume"), fields.wholeNumber("partition")];
+  const key = fields.text("key");
+  const resume = fields.text("resume");
+  const partition = fields.wholeNumber("partition");
   const start = resume === undefined ? startOf(fields.text("from") ?? "newest") : parseResumeToken(resume);
   if (typeof start === "object" && "offset" in start && partition === undefined)
     refuseField("from", fields.text("from"), "name the partition too");

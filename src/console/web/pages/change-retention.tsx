@@ -28,10 +28,8 @@ function fromField(text: string, unit: number, present = 0): number | undefined 
 function ChangeRetention({ topic: { name, settings } }: { readonly topic: TopicDescription }) {
   const days = useSignal(toField(settings.retentionMs, DAY_MS));
   const size = useSignal(toField(settings.retentionBytes, GB));
-  const [retentionMs, retentionBytes] = [
-    fromField(days.value, DAY_MS, settings.retentionMs),
-    fromField(size.value, GB, settings.retentionBytes),
-  ];
+  const retentionMs = fromField(days.value, DAY_MS, settings.retentionMs);
+  const retentionBytes = fromField(size.value, GB, settings.retentionBytes);
   const isReady = retentionMs !== undefined && retentionBytes !== undefined;
   return (
     <Dialog title={`How long does ${name} keep its records?`}>

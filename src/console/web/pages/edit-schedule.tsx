@@ -41,7 +41,11 @@ const timesOf = ({
   overlap = "allow",
   missed = "recent",
 }: Partial<WholeSchedule> = {}) => ({
-  ...{ name, cron, timeZone, overlap, missed },
+  name,
+  cron,
+  timeZone,
+  overlap,
+  missed,
   kind: everyMs === undefined ? "cron" : "interval",
   every: everyMs === undefined ? "" : DURATION.format(everyMs),
 });

@@ -114,7 +114,8 @@ function Outcomes(situation: Situation) {
 function rowsOf({ survival, quorum, flush }: Situation) {
   const { writes, reads, elections, data } = outcomeOf(survival, quorum, flush);
   const { n, w, r } = quorum;
-  const [up, lost] = [countOf(survival, "up"), countOf(survival, "lost")];
+  const up = countOf(survival, "up");
+  const lost = countOf(survival, "lost");
   const toElect = Math.max(w, r);
   const stopped = data
     ? `stop until ${toElect} of ${plural(n, "broker")} ${toElect === 1 ? "is" : "are"} up`

@@ -109,7 +109,9 @@ function Parties({ side, topic, traffic }: SideProps) {
 function Party({ party, side }: { readonly party: TopicParty; readonly side: Side }) {
   const href = usePartyLink(party);
   const title = partyTitle(party, side);
-  const [protocol, detail, lag] = [protocolText(party), partyDetail(party, side), lagText(party)];
+  const protocol = protocolText(party);
+  const detail = partyDetail(party, side);
+  const lag = lagText(party);
   return (
     <div class={`party ${party.kind === "others" ? "others" : ""}`}>
       <p class="party-name">

@@ -50,7 +50,8 @@ const Unsupported = () => (
 );
 
 function OpenTransactions({ list, onChange }: { readonly list: TransactionList; readonly onChange: () => void }) {
-  const [unreported, omitted] = [unreportedText(list), omittedText(list)];
+  const unreported = unreportedText(list);
+  const omitted = omittedText(list);
   const actions: Column<OpenTransaction> = {
     title: "Actions",
     cell: (transaction) => (

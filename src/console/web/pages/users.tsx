@@ -131,7 +131,8 @@ function ChangeRoles({ user: { name, roles: present }, onChange }: UserChange) {
 function ChangePassword({ user: { name, hasPassword }, onChange }: UserChange) {
   const [{ kind, keep }, bind] = useForm(() => ({ kind: "set", keep: "" }));
   const { fields, password } = useNewPassword();
-  const [isSet, problem] = [kind === "set", problemOf(DURATION, keep)];
+  const isSet = kind === "set";
+  const problem = problemOf(DURATION, keep);
   const body = isSet ? { name, password, keepOldPasswordMs: DURATION.parse(keep) } : { name, password: null };
   return (
     <Dialog title={`Change the password of ${name}`}>

@@ -88,7 +88,8 @@ function drawPeak(chart: uPlot, format: ChartProps["format"], colour: string): v
   const high = Math.max(0, ...Array.from(values, (value) => value ?? 0));
   const time = chart.data[0][values.indexOf(high)];
   if (time === undefined) return;
-  const [x, y] = [chart.valToPos(time, "x", true), chart.valToPos(high, "y", true)];
+  const x = chart.valToPos(time, "x", true);
+  const y = chart.valToPos(high, "y", true);
   const isLeft = x > chart.bbox.left + PEAK_WIDTH * devicePixelRatio;
   const { ctx } = chart;
   ctx.save();

@@ -98,7 +98,8 @@ export async function exportCarried(
     });
   if (frame?.kind !== EntryKind.carriedRecords)
     throw new QuireError("LOG_CORRUPT", `entry ${index} does not contain the carried record ${piece.from}`);
-  const [from, to] = [Math.max(offset, piece.from), Math.min(endOffset, piece.to)];
+  const from = Math.max(offset, piece.from);
+  const to = Math.min(endOffset, piece.to);
   // Jobs that were finished since the capture are included, because the backup has them as unfinished. Without groups,
   // only the marks tell which records were trimmed.
   const isWanted = (at: number): boolean =>

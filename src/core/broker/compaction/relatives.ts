@@ -117,7 +117,8 @@ export class Relatives {
 
   /** Returns undefined if a pass need not look at moved keys. */
   movedKeys(replica: Replica): MovedKeys | undefined {
-    const [grown, descendants] = [this.#grown(replica), this.descendants(replica)];
+    const grown = this.#grown(replica);
+    const descendants = this.descendants(replica);
     if (grown === undefined || descendants.length === 0) return undefined;
     const { name: topic, topicId } = grown.topic;
     return new MovedKeys({

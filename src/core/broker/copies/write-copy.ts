@@ -93,7 +93,8 @@ function backlogEntries({ view }: WriteCopyOptions, { batches }: CopyWrite, repl
 
 /** Returns the texts of the entry that begins a copy, or none. Only a restore may continue attached records. */
 function firstOrigins(replica: Replica, origins: readonly string[]): readonly string[] {
-  const [[origin = ""], end] = [origins, replica.highWatermark];
+  const [origin = ""] = origins;
+  const end = replica.highWatermark;
   if ((findState(replica, CopyState)?.origins.length ?? 0) > 0) return [];
   if (end === 0) return origins;
   return origin.startsWith(RESTORE_ORIGIN_PREFIX) && findState(replica, TierState)?.attached?.endOffset === end

@@ -28,7 +28,9 @@ function writeRelative(
 }
 
 export function readLink(reader: ByteReader): FlowLink {
-  const [flowId, node, group] = [reader.latin1(), reader.number(), reader.latin1()];
+  const flowId = reader.latin1();
+  const node = reader.number();
+  const group = reader.latin1();
   const parent = reader.number() === 0 ? null : readRelative(reader, undefined);
   const children: FlowRelative[] = [];
   for (let left = reader.number(); left > 0; left--) children.push(readRelative(reader, children.at(-1)));

@@ -338,7 +338,8 @@ export class GroupCoordinator {
       : new Set([...known.keys(), ...view.topics().map(({ name }) => name)]);
     const names: string[] = [];
     for (const name of candidates) {
-      const [former, now] = [known.get(name), view.topic(name)];
+      const former = known.get(name);
+      const now = view.topic(name);
       if (now === undefined) known.delete(name);
       else known.set(name, now);
       if (former?.topicId !== now?.topicId || former?.partitions !== now?.partitions) names.push(name);

@@ -62,7 +62,8 @@ export class WaitingChildren {
   among(topics: AssignmentInput["topics"]): ReadonlySet<ReplicaSetId> {
     const { view, group } = this.#parts;
     const owners = group()?.owners;
-    const [readable, waiting] = [new Set<ReplicaSetId>(), [] as Child[]];
+    const readable = new Set<ReplicaSetId>();
+    const waiting = [] as Child[];
     const before = new Set(this.#waiting.map(({ id }) => id));
     const withheld = new Set<ReplicaSetId>();
     const isOwned = (id: ReplicaSetId): boolean => owners?.has(id) === true;
@@ -108,7 +109,9 @@ export class WaitingChildren {
 
   async #check(): Promise<void> {
     const { findReadable, changed } = this.#parts;
-    const [group, readable, asked] = [this.#parts.group(), this.#readable, this.#waiting];
+    const group = this.#parts.group();
+    const readable = this.#readable;
+    const asked = this.#waiting;
     if (group === undefined || asked.length === 0) return;
     this.#isChecking = true;
     const found = await findReadable(group, asked);

@@ -1,7 +1,7 @@
 import { QuireError } from "../../../base/errors.js";
 import { EntryKind } from "../../../base/records/entry-kind.js";
 import type { ClusterView, TopicPartition } from "../../cluster/view.js";
-import type { Leadership } from "../../replica/leadership.js";
+import type { Leadership } from "../../replica/replica-ports.js";
 import type { BatchMerger, BatchMergers } from "../merge/batch-merger.js";
 import { type ConfirmOptions, confirm } from "../partition/confirm-read.js";
 import type { ModuleLeaderships } from "../partition/module-leaderships.js";

@@ -34,7 +34,9 @@ export class PacedRounds {
     });
   }
 
-  /** @param pauseMs if above 0, the partition first waits until this time has passed since paced partitions last joined */
+  /**
+   * @param pauseMs if above 0, the partition first waits until this time has passed since paced partitions last joined
+   */
   join(member: RoundMember, pauseMs = 0): void {
     if (pauseMs === 0 || this.#rounds.has(member)) return this.#rounds.join(member);
     const hasTimer = this.#paced.size > 0;

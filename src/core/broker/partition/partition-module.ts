@@ -10,8 +10,7 @@ import type { Frame } from "../../../base/records/frame.js";
 import type { Sliced } from "../../../base/scheduler/sliced.js";
 import type { GroupsView } from "../../cluster/group-info.js";
 import type { ClusterView } from "../../cluster/view.js";
-import type { LeaderState, Leadership } from "../../replica/leadership.js";
-import type { Replica, StateMachine } from "../../replica/replica-ports.js";
+import type { LeaderState, Leadership, Replica, StateMachine } from "../../replica/replica-ports.js";
 
 export interface PartitionModule {
   /** Identifies the module in the list of the kinds of state. It is not stored. */

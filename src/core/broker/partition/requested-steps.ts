@@ -3,7 +3,7 @@ import { KIB } from "../../../base/limits.js";
 import type { Clock } from "../../../base/ports.js";
 import type { EntryKindCode } from "../../../base/records/entry-kind.js";
 import type { TopicPartition } from "../../cluster/view.js";
-import type { Leadership } from "../../replica/leadership.js";
+import type { Leadership } from "../../replica/replica-ports.js";
 import { encodeSteps } from "../formats/steps-codec.js";
 import type { Deadlines } from "./deadlines.js";
 import type { ServedPartitions } from "./served-partitions.js";
@@ -30,7 +30,9 @@ interface WrittenLog<Result> {
   readonly state: { readonly results: readonly Result[] };
 }
 
-/** Writes the steps of clients' requests as JSON. Limits their number and their wait, and names the leader in errors. */
+/**
+ * Writes the steps of clients' requests as JSON. Limits their number and their wait, and names the leader in errors.
+ */
 export class RequestedSteps<Step, Result> {
   readonly #at: TopicPartition;
   readonly #services: Services;

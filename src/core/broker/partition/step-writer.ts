@@ -2,8 +2,7 @@ import { InFlightMap } from "../../../base/algorithms/in-flight-map.js";
 import { QuireError } from "../../../base/errors.js";
 import type { Clock, Timer } from "../../../base/ports.js";
 import type { EntryKindCode } from "../../../base/records/entry-kind.js";
-import type { Leadership } from "../../replica/leadership.js";
-import type { Committed } from "../../replica/replica-ports.js";
+import type { Committed, Leadership } from "../../replica/replica-ports.js";
 
 /** May be called while an entry is applied. */
 export type StepDone<Result> = (outcome: Result | Error) => void;
@@ -172,14 +171,17 @@ export class StepWriter<Step, Result> {
   /** Returns the weight of the entry. */
   #proposeEntry(room: number): number {
     const { kind, encode, results, sizeOf, entrySize, window, completing } = this.#options;
-    let [count, size, weight] = [0, 0, 0];
+    let count = 0;
+    let size = 0;
+    let weight = 0;
     for (const { step } of this.#waiting) {
       size += sizeOf(step);
       if (count > 0 && (size > entrySize || weight >= room)) break;
       weight += window?.weightOf(step) ?? 0;
       count += 1;
     }
-    const [proposal, entry] = [this.#proposals++, this.#waiting.splice(0, count)];
+    const proposal = this.#proposals++;
+    const entry = this.#waiting.splice(0, count);
     this.#proposed.set(proposal, entry);
     this.#proposedWeight += weight;
     if (completing !== undefined && this.#waiting.length === 0) {

@@ -24,8 +24,8 @@ import type { ServedGroupState } from "./state/served-group-state.js";
 
 export interface QueuePolicy {
   /**
-   * Fair waitlists let tenants take turns. FIFO waitlists keep the order of the log, also for returned jobs and for records
-   * that are not read yet.
+   * Fair waitlists let tenants take turns. FIFO waitlists keep the order of the log, also for returned jobs and for
+   * records that are not read yet.
    */
   readonly waitlists: "fair" | "fifo";
   /** Whether lower priorities wait while a higher one has jobs. Otherwise each priority has its share. */

@@ -107,7 +107,11 @@ export class KafkaConversions {
 
   *#divide(records: Buffer, { baseTimestampMs }: RecordBatchHeader): Generator<Part> {
     const cursor = this.#records.cursor(records);
-    let [first, count, start, end, deltaMs] = [0, 0, 0, 0, 0];
+    let first = 0;
+    let count = 0;
+    let start = 0;
+    let end = 0;
+    let deltaMs = 0;
     const part = (): Part => ({
       first,
       recordCount: count - first,

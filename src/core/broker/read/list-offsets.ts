@@ -80,7 +80,8 @@ export async function listOffset(
 export async function confirmedRange(options: ConfirmOptions, at: TopicPartition): Promise<ConfirmedRange> {
   const { replica } = options.partitions.serving(at);
   await confirm(options, at, replica);
-  const [range, storedOffset] = [offsetRange(replica), storedParts(replica).at(-1)?.endOffset];
+  const range = offsetRange(replica);
+  const storedOffset = storedParts(replica).at(-1)?.endOffset;
   const localOffset = Math.max(range.logStartOffset, localStartOf(replica).offset);
   return { ...range, term: replica.term, ...(storedOffset !== undefined && { tiers: { localOffset, storedOffset } }) };
 }

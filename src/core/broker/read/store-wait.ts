@@ -36,7 +36,8 @@ export class StoreWait {
     const outcome = this.#outcome;
     this.reset();
     if (outcome instanceof Error) throw outcome;
-    const [reading, waits] = [read(), this.#waits];
+    const reading = read();
+    const waits = this.#waits;
     // If the cache has evicted the entries already, another wait could end the same way.
     if (outcome === "loaded") return await reading;
     const answer = reading.catch((thrown: unknown) => (isStoreError(thrown) ? STORE_PENDING : undefined));

@@ -149,7 +149,8 @@ export class LocalTiers {
     if (!view.ready) return true;
     const found = view.partitionOf(replica.replicaSetId);
     if (found === undefined || replica.failure !== undefined) return false;
-    const [{ topic }, { partition }] = [found, found.partition];
+    const { topic } = found;
+    const { partition } = found.partition;
     if (topic.isReadOnly) {
       this.#readOnlyOf(replica)?.tick();
       return true;

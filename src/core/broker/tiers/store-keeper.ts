@@ -77,7 +77,9 @@ export class StoreKeeper {
     for (const [id, present] of seeds) {
       const found = view.partitionOf(id);
       if (present !== null || found === undefined) continue;
-      const [{ topic }, { partition }, standing] = [found, found.partition, await this.claim.standing()];
+      const { topic } = found;
+      const { partition } = found.partition;
+      const standing = await this.claim.standing();
       if (standing.kind === "elsewhere") throw new QuireError("STORE_UNAVAILABLE", refusalOf(standing));
       if (!topic.isReadOnly && (standing.kind === "unclaimed" || this.#claimant.unsettledMs() > 0)) continue;
       await failures.attempt(async () => {

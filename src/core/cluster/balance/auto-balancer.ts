@@ -107,7 +107,8 @@ export class AutoBalancer {
   /** Each new broker begins the delay again, so that brokers that join one after the other share one plan. */
   #watchNewcomers(): void {
     const { settings, logger } = this.#options;
-    const [before, brokers] = [this.#waiting, this.#newcomers()];
+    const before = this.#waiting;
+    const brokers = this.#newcomers();
     this.#waiting = brokers;
     if (brokers.length === 0) this.#timer?.cancel();
     if (brokers.every((nodeId) => before.includes(nodeId))) return;

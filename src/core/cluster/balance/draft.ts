@@ -52,7 +52,8 @@ export class Draft {
   }
 
   static *of({ brokers, partitions }: BalanceInput): Steps<Draft> {
-    const [racks, machines] = [new Map<string, number>(), new Map<string, number>()];
+    const racks = new Map<string, number>();
+    const machines = new Map<string, number>();
     const all = new Map<NodeId, Holder>();
     const numberOf = (numbers: Map<string, number>, name: string): number => {
       const number = numbers.get(name) ?? all.size;
@@ -61,7 +62,8 @@ export class Draft {
     };
     for (const broker of brokers) {
       const { nodeId, isAvailable, roomBytes } = broker;
-      const [rack, machine] = [numberOf(racks, rackKeyOf(broker)), numberOf(machines, machineOf(broker))];
+      const rack = numberOf(racks, rackKeyOf(broker));
+      const machine = numberOf(machines, machineOf(broker));
       all.set(nodeId, { nodeId, rack, machine, isAvailable, roomBytes, replicas: 0, bytes: 0, leaders: 0 });
     }
     const draft = new Draft([...all.values()].filter(({ isAvailable }) => isAvailable));

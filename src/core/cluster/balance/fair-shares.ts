@@ -49,7 +49,8 @@ export function* fairShares(draft: Draft): Steps<ReadonlyMap<Holder, Share>> {
     const total = draft.holders.reduce((sum, holder) => sum + holder[measure], 0);
     const at = (level: number, { holders, least, most }: Rack): number =>
       Math.min(most[measure], Math.max(least[measure], level * holders.length));
-    let [low, high] = [0, total];
+    let low = 0;
+    let high = total;
     for (let step = 0; step < BISECTIONS; step++) {
       const level = (low + high) / 2;
       if (racks.reduce((sum, rack) => sum + at(level, rack), 0) < total) low = level;
@@ -58,7 +59,8 @@ export function* fairShares(draft: Draft): Steps<ReadonlyMap<Holder, Share>> {
     // Without rounding, an error in the last digit would change the whole numbers next to the share.
     return (rack) => Math.round((1e6 * at(high, rack)) / rack.holders.length) / 1e6;
   };
-  const [replicas, bytes] = [shareOf("replicas"), shareOf("bytes")];
+  const replicas = shareOf("replicas");
+  const bytes = shareOf("bytes");
   return new Map(
     racks.flatMap((rack) =>
       rack.holders.map((holder) => [holder, { replicas: replicas(rack), bytes: bytes(rack) }] as const),

@@ -112,7 +112,8 @@ function loadsOf(candidates: readonly Candidate[], rotation: number, first: Node
   const sorted = candidates.filter(({ nodeId }) => nodeId !== first).sort((a, b) => a.nodeId - b.nodeId);
   const start = ((rotation % sorted.length) + sorted.length) % sorted.length;
   const rotated = [...leading, ...sorted.slice(start), ...sorted.slice(0, start)];
-  const [racks, machines] = [new Map<string, Domain>(), new Map<string, Domain>()];
+  const racks = new Map<string, Domain>();
+  const machines = new Map<string, Domain>();
   const join = (domains: Map<string, Domain>, name: string): Domain => {
     const domain = domains.get(name) ?? { brokers: 0, replicas: 0 };
     domain.brokers += 1;
@@ -120,7 +121,8 @@ function loadsOf(candidates: readonly Candidate[], rotation: number, first: Node
     return domain;
   };
   return rotated.map((candidate) => {
-    const [rack, machine] = [join(racks, rackKeyOf(candidate)), join(machines, machineOf(candidate))];
+    const rack = join(racks, rackKeyOf(candidate));
+    const machine = join(machines, machineOf(candidate));
     return {
       nodeId: candidate.nodeId,
       rack,

@@ -131,7 +131,8 @@ function level(
     const chain = findChain(loads, count, movable);
     if (chain === undefined) return;
     for (let at = chain.length - 1; at > 0; at--) {
-      const [from, to] = [chain[at - 1], chain[at]];
+      const from = chain[at - 1];
+      const to = chain[at];
       const row = from && to && movable(from, to);
       if (from === undefined || to === undefined || row === undefined) break;
       move(row, from, to);

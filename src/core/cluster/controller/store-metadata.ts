@@ -63,7 +63,8 @@ async function attach(
 
 function checkSizes(name: string, seeds: Attachment["seeds"]): void {
   const sizes = seeds.map((seed) => seed?.state.length ?? 0);
-  const [largest, all] = [Math.max(...sizes), sumOf(sizes, (size) => size)];
+  const largest = Math.max(...sizes);
+  const all = sumOf(sizes, (size) => size);
   if (largest <= SEED_BYTES_MAX && all <= SEEDS_BYTES_MAX) return;
   const found = `the compressed manifests of topic ${name} have up to ${largest} bytes each, and ${all} together`;
   throw new QuireError(

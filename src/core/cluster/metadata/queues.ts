@@ -63,7 +63,8 @@ export class Queues implements MetadataSection, QueuesView {
 
   readonly commands = {
     "configure-queue": (command: ConfigureQueue, { sections }: ApplyContext): Applied<QueueChange> => {
-      const [known, group] = [this.#groups.find(command.topic, command.name), this.configured(command, sections)];
+      const known = this.#groups.find(command.topic, command.name);
+      const group = this.configured(command, sections);
       if (known !== undefined && known.id !== group.id)
         this.#remove(this.#groups, known.topic, known.name, queueNotFound);
       return this.#store(this.#groups, group);

@@ -291,7 +291,8 @@ export class Topics implements MetadataSection {
     const { protocols } = sections;
     if (protocols.queuesOfTopic(name).some(({ ownsTopic }) => ownsTopic) || protocols.deletionRefusal(name))
       return deleted;
-    const [own, other] = [deleted.change, this.#delete({ kind: "delete-topic", name }, sections).change];
+    const own = deleted.change;
+    const other = this.#delete({ kind: "delete-topic", name }, sections).change;
     const change = {
       ...other,
       ...own,

@@ -21,7 +21,8 @@ export async function currentPlan(
   await lane.each(allTopics(view), (topic) => before.set(topic.name, topic));
   const moves = await runSliced(lane, plan);
   return moves.filter((move) => {
-    const [then, now] = [before.get(move.topic)?.assignments[move.partition], view.partition(move)];
+    const then = before.get(move.topic)?.assignments[move.partition];
+    const now = view.partition(move);
     return (
       now !== undefined && then?.replicaSetId === now.replicaSetId && `${finalBrokers(then)}` === `${finalBrokers(now)}`
     );

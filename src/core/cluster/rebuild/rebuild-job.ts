@@ -3,7 +3,7 @@ import { features, supports } from "../../../base/feature-level.js";
 import type { NodeId } from "../../../base/ids.js";
 import type { Timer } from "../../../base/ports.js";
 import { runSliced } from "../../../base/scheduler/sliced.js";
-import type { Leadership } from "../../replica/leadership.js";
+import type { Leadership } from "../../replica/replica-ports.js";
 import { voterCandidates } from "../broker-changes.js";
 import type { ControllerOptions } from "../controller/controller.js";
 import { MetadataLeader } from "../controller/metadata-leader.js";

@@ -27,7 +27,8 @@ export function* definitionsParts(
 ): Generator<DefinitionsPart> {
   const referencesOf = references(file);
   let part = new Map<Entry, ListName>();
-  let [entries, bytes] = [0, 0];
+  let entries = 0;
+  let bytes = 0;
   for (const list of SENDING_ORDER) {
     for (const entry of file[list]) {
       for (const [of, each] of [...referencesOf(list, entry), [list, entry] as const]) {

@@ -24,7 +24,12 @@ export const vhostLimitsJson = (vhosts: readonly VhostSpec[]) =>
     .filter(({ value }) => Object.keys(value).length > 0);
 
 export const exchangeJson = ({ vhost, name, type, durable, autoDelete, internal, arguments: table }: ExchangeSpec) => ({
-  ...{ name, vhost, type, durable, auto_delete: autoDelete, internal },
+  name,
+  vhost,
+  type,
+  durable,
+  auto_delete: autoDelete,
+  internal,
   arguments: jsonOfTable(table),
 });
 
@@ -44,13 +49,21 @@ export const bindingJson = ({
   routingKey,
   arguments: table,
 }: BindingSpec) => ({
-  ...{ source, vhost, destination, destination_type: destinationType, routing_key: routingKey },
+  source,
+  vhost,
+  destination,
+  destination_type: destinationType,
+  routing_key: routingKey,
   arguments: jsonOfTable(table),
 });
 
 export const policyJson = ({ vhost, name, pattern, applyTo, priority, definition }: PolicySpec) => ({
-  ...{ vhost, name, pattern, "apply-to": applyTo },
-  ...{ definition, priority },
+  vhost,
+  name,
+  pattern,
+  "apply-to": applyTo,
+  definition,
+  priority,
 });
 
 export type ObjectLists<Queue = AmqpQueueSpec> = {

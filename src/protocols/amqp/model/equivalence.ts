@@ -75,7 +75,8 @@ export function checkSameArguments(
   tables: Compared<FieldTable>,
 ): void {
   for (const name of names) {
-    const [received, current] = [fieldOf(tables.received, name), fieldOf(tables.current, name)];
+    const received = fieldOf(tables.received, name);
+    const current = fieldOf(tables.current, name);
     if ((received && comparableOf(received)) === (current && comparableOf(current))) continue;
     const shown = (field: FieldValue | undefined): string => {
       if (field === undefined) return "none";

@@ -78,7 +78,8 @@ export function checkQueueSpec(spec: AmqpQueueSpec): void {
   const invalid = (name: string, problem: string) =>
     preconditionFailed(`invalid arg '${name}' for ${queue}${problem}`, spec);
   checkArgumentsSize(table, spec);
-  const [typeField, type] = [fieldOf(table, QUEUE_TYPE), namedTypeOf(table)];
+  const typeField = fieldOf(table, QUEUE_TYPE);
+  const type = namedTypeOf(table);
   if (typeField !== undefined && type === undefined && stringOf(typeField) !== "") {
     throw invalid(QUEUE_TYPE, `: "unsupported queue type '${shownField(typeField)}'"`);
   }
@@ -138,7 +139,8 @@ export function queueRulesOf(
   const type = queueTypeOf(table);
   const definition = tableOfJson(policy?.definition ?? {});
   const both = (key: string): (FieldValue | undefined)[] => {
-    const [argument, ofPolicy] = [fieldOf(table, `x-${key}`), fieldOf(definition, key)];
+    const argument = fieldOf(table, `x-${key}`);
+    const ofPolicy = fieldOf(definition, key);
     return type === "stream" && policy?.followsRabbitMq && key !== "consumer-timeout"
       ? [ofPolicy ?? argument]
       : [argument, ofPolicy];

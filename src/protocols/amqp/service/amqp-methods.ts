@@ -62,7 +62,8 @@ export const amqpMethods: readonly MethodRow<Edge & AmqpRouting>[] = onlyFor("cl
     usesSession: true,
     usage: NEVER_WAITS,
     change: ({ vhost, message }) => ({
-      ...{ vhost: shortened(vhost), exchange: shortened(message?.exchange ?? "") },
+      vhost: shortened(vhost),
+      exchange: shortened(message?.exchange ?? ""),
       routingKey: shortened(message?.routingKey ?? ""),
     }),
     changed: ({ routed }: PublishAmqpMessageResponse) => ({ routed }),
@@ -83,7 +84,8 @@ export const amqpMethods: readonly MethodRow<Edge & AmqpRouting>[] = onlyFor("cl
     needs: bySession,
     usesSession: true,
     change: ({ vhost, name, destination }) => ({
-      ...{ vhost: shortened(vhost), name: shortened(name) },
+      vhost: shortened(vhost),
+      name: shortened(name),
       destination: shortened(destination),
     }),
     changed: ({ moved }: MoveAmqpMessagesResponse) => ({ moved }),

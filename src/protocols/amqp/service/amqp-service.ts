@@ -242,10 +242,8 @@ export async function declareAmqpObject(
   else if (parsed.kind !== "queue")
     refuseField("attach", `is set for the kind ${parsed.kind}`, "set it only for a queue");
   else {
-    const [topic, group] = [
-      topicName(attach.topic, "attach.topic"),
-      attach.group === "" ? undefined : queueGroupName(attach.group, "attach.group"),
-    ];
+    const topic = topicName(attach.topic, "attach.topic");
+    const group = attach.group === "" ? undefined : queueGroupName(attach.group, "attach.group");
     const ttls = parseTtls(attach, edge.view.topic(topic)?.partitions ?? limits.partitionsPerTopic);
     await declareObject(
       edge,

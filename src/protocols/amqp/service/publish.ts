@@ -264,10 +264,8 @@ function checkOptions(routed: RoutedMessage, queues: readonly AmqpQueue[]): void
 }
 
 function checkCopies({ message, queues }: RoutedMessage): void {
-  const [bytes, limit] = [
-    queues.length * (decodedBytes(message.properties.headers) + decodedBytes(message.copies)),
-    amqpLimits.copiedHeaderBytes,
-  ];
+  const bytes = queues.length * (decodedBytes(message.properties.headers) + decodedBytes(message.copies));
+  const limit = amqpLimits.copiedHeaderBytes;
   if (bytes > limit)
     throw preconditionFailed(
       `the headers need ${bytes} bytes of memory for ${queues.length} queues; ` +

@@ -154,11 +154,9 @@ export class StreamSubscription implements Subscription {
    * Returns false for any other error.
    */
   async #skipUnreadable({ reason, details }: QuireError): Promise<boolean> {
-    const [partition, first, next] = [
-      Number(details["partition"]),
-      Number(details["offset"]),
-      Number(details["nextOffset"]),
-    ];
+    const partition = Number(details["partition"]);
+    const first = Number(details["offset"]);
+    const next = Number(details["nextOffset"]);
     if ((reason !== "CORRUPT_BATCH" && reason !== "RECORD_TOO_LARGE") || Number.isNaN(partition + first + next))
       return false;
     metricsOf(this.#reading.routing.brokerMetrics, amqpMetrics)

@@ -62,16 +62,15 @@ export interface TopologyView {
    * The caller may then deliver a message, but needs `catchUp` before it reports one as unroutable.
    */
   catchUpIfPossible(context: CallContext): Promise<void> | undefined;
-  /** Precedes the routing of a message that is to be confirmed. See `ConfirmNeeds`. @throws QuireError NOT_READY */
+  /**
+   * Precedes the routing of a message that is to be confirmed. `amqp.confirmNeeds` names the brokers that must vouch
+   * for this broker's bindings. The controller knows the stored ones. Only its owner knows those of a temporary queue,
+   * and an owner that is cut off looks like one that has failed.
+   *
+   * @throws QuireError NOT_READY
+   */
   catchUpToConfirm(context: CallContext): Promise<void> | undefined;
 }
-
-/**
- * The setting `amqp.confirmNeeds`: the brokers that must vouch for this broker's bindings before it confirms a message.
- * The controller knows the stored ones. Only its owner knows those of a temporary queue, and an owner that is cut off
- * looks like one that has failed.
- */
-export type ConfirmNeeds = "nothing" | "controller" | "all-brokers";
 
 /** The queue that a dead letter has left, or the permissions that the readers of a message from MQTT need. */
 export type Origin = AmqpName | { readonly toRead: readonly Permission[] };

@@ -411,7 +411,8 @@ export class AmqpObjects implements ProtocolSection {
   #joinAuthors({ object, authors }: Command<"join-authors">): [] {
     const { bindings, queues, exchanges } = this.#store.vhost(object.vhost);
     if ("id" in object) {
-      const [queue, exchange] = [queues.get(object.name), exchanges.get(object.name)];
+      const queue = queues.get(object.name);
+      const exchange = exchanges.get(object.name);
       if (queue?.id === object.id) this.#store.joinAuthors("storedQueues", queue, authors);
       if (exchange?.id === object.id) this.#store.joinAuthors("exchanges", exchange, authors);
     } else {

@@ -79,7 +79,10 @@ const VHOST_COLUMNS: readonly Column<Vhost>[] = [
 
 /** Returns the properties that all lists share. @param vhost undefined for the list of virtual hosts */
 const listOf = (kind: keyof AmqpObjects, vhost: string | undefined, thing: string = kind, things = `${thing}s`) => ({
-  ...{ thing, things, path: withQuery("/amqp/objects", { kind, vhost }), orderDefault: "name" },
+  thing,
+  things,
+  path: withQuery("/amqp/objects", { kind, vhost }),
+  orderDefault: "name",
   empty: <p class="empty">No {things}.</p>,
 });
 

@@ -93,7 +93,10 @@ export const addBinding = (ends: Ends, onChange: () => void): void =>
 
 function AddBinding({ ends, onChange }: { readonly ends: Ends; readonly onChange: () => void }) {
   const [{ pairs, ...form }, bind] = useForm(() => ({
-    ...{ source: "", destination: "", destinationType: "queue" as Binding["destinationType"], routingKey: "" },
+    source: "",
+    destination: "",
+    destinationType: "queue" as Binding["destinationType"],
+    routingKey: "",
     pairs: [] as readonly Pair[],
     ...ends,
   }));

@@ -28,8 +28,13 @@ export const declareExchange = (vhost: string): void => openDialog(<DeclareExcha
 
 function DeclareExchange({ vhost }: { readonly vhost: string }) {
   const [{ pairs, routingType, ...form }, bind] = useForm(() => ({
-    ...{ name: "", type: "direct" as Type, routingType: "direct" as Type },
-    ...{ durable: true, autoDelete: false, internal: false, pairs: [] as readonly Pair[] },
+    name: "",
+    type: "direct" as Type,
+    routingType: "direct" as Type,
+    durable: true,
+    autoDelete: false,
+    internal: false,
+    pairs: [] as readonly Pair[],
   }));
   const { name, type } = form;
   const isDelaying = type === "x-delayed-message";

@@ -37,7 +37,8 @@ interface GetProps {
 export const getMessages = (props: GetProps): void => openDialog(<GetMessages {...props} />);
 
 function effectOf(mode: AmqpGetMode, effective: GetProps["details"]["effective"]): string {
-  const [exchange, limit] = [effective["dead-letter-exchange"], effective["delivery-limit"]];
+  const exchange = effective["dead-letter-exchange"];
+  const limit = effective["delivery-limit"];
   const cut = `Only the first ${formatBytes(amqpLimits.shownMessageBytes)} of a body are shown.`;
   if (mode === "peek") return "The messages keep their places, and do not count as delivered.";
   if (mode === "requeue")

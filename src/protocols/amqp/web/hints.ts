@@ -16,7 +16,9 @@ interface Hint {
 export type Hints = ReadonlyMap<string, Hint>;
 
 const text = (label: string, note: string, choices?: readonly string[]): Hint => ({
-  ...{ label, note, type: "text" },
+  label,
+  note,
+  type: "text",
   ...(choices && { choices }),
 });
 const number = (label: string, note: string): Hint => ({ label, note, type: "number" });

@@ -105,7 +105,9 @@ function Row({ label, value: pair, hints, isClosed, problem, onChange, onRemove 
   const duration = hint?.isMs && Number(text) >= 1_000 ? ` This is ${formatDuration(Number(text))}.` : "";
   const typed = { type: "text", class: "mono", autocomplete: "off", spellcheck: false } as const;
   const value = {
-    ...{ "aria-label": `${label}: value`, "aria-describedby": noteId, "aria-invalid": shownProblem !== undefined },
+    "aria-label": `${label}: value`,
+    "aria-describedby": noteId,
+    "aria-invalid": shownProblem !== undefined,
     value: text,
     onInput: ({ currentTarget }: { readonly currentTarget: { readonly value: string } }) =>
       onChange({ ...pair, text: currentTarget.value }),

@@ -30,7 +30,9 @@ export const editPolicy = (props: EditProps): void => openDialog(<EditPolicy {..
 
 function EditPolicy({ vhost, policy, onChange }: EditProps) {
   const [{ name, pattern, applyTo, priority, pairs }, bind] = useForm(() => ({
-    ...{ name: policy?.name ?? "", pattern: policy?.pattern ?? "", applyTo: policy?.applyTo ?? "queues" },
+    name: policy?.name ?? "",
+    pattern: policy?.pattern ?? "",
+    applyTo: policy?.applyTo ?? "queues",
     priority: String(policy?.priority ?? 0),
     pairs: pairsOfObject(policy?.definition ?? {}) as readonly Pair[],
   }));

@@ -40,7 +40,10 @@ function Publish({ target, onChange }: { readonly target: Target; readonly onCha
   const run = async (): Promise<void> => {
     previous = { target: key, form };
     const { routed } = await post<PublishedAnswer>("/amqp/publish", {
-      ...{ vhost, exchange, routingKey: queue ?? routingKey, body: newDataOf(body) },
+      vhost,
+      exchange,
+      routingKey: queue ?? routingKey,
+      body: newDataOf(body),
       properties: {
         ...objectOfPairs(properties),
         delivery_mode: isPersistent ? 2 : 1,

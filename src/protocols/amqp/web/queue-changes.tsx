@@ -28,7 +28,10 @@ export const declareQueue = (vhost: AmqpObjects["vhost"]): void => openDialog(<D
 
 function DeclareQueue({ vhost: { name: vhost, defaultQueueType } }: { readonly vhost: AmqpObjects["vhost"] }) {
   const [{ name, type, durable, autoDelete, pairs }, bind] = useForm(() => ({
-    ...{ name: "", type: defaultQueueType ?? "classic", durable: true, autoDelete: false },
+    name: "",
+    type: defaultQueueType ?? "classic",
+    durable: true,
+    autoDelete: false,
     pairs: [] as readonly Pair[],
   }));
   const needs = onQueue("create", { vhost, name });

@@ -171,7 +171,8 @@ export class KafkaReader {
       const tag = this.uvarint();
       const start = this.#take(this.uvarint());
       if (readField === undefined) continue;
-      const [fieldEnd, end] = [this.#at, this.#end];
+      const fieldEnd = this.#at;
+      const end = this.#end;
       [this.#at, this.#end] = [start, fieldEnd];
       readField(tag);
       [this.#at, this.#end] = [fieldEnd, end];

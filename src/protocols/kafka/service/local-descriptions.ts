@@ -168,7 +168,10 @@ function summarize(
 function describeMember(member: KafkaMemberDescription, at: number): DescribedMember {
   const { memberId, instanceId, clientId, clientHost, topics, partitions, sessionTimeoutMs = 0, silentMs = 0 } = member;
   return {
-    ...{ memberId, clientId, topics, sessionTimeoutMs },
+    memberId,
+    clientId,
+    topics,
+    sessionTimeoutMs,
     place: String(at).padStart(6, "0"),
     instanceId: instanceId ?? "",
     address: clientHost,

@@ -32,7 +32,8 @@ const hides = (filter: string, other: string): boolean =>
 /** Whether `filter` matches a name, or every name that another filter matches. */
 export function covers(filter: string, nameOrFilter: string): boolean {
   if (hides(filter, nameOrFilter)) return false;
-  const [outer, inner] = [filter.split("/"), nameOrFilter.split("/")];
+  const outer = filter.split("/");
+  const inner = nameOrFilter.split("/");
   for (const [at, level] of outer.entries()) {
     if (level === "#") return true;
     const other = inner[at];
@@ -44,9 +45,11 @@ export function covers(filter: string, nameOrFilter: string): boolean {
 /** Whether some name matches both filters. */
 export function overlap(a: string, b: string): boolean {
   if (hides(a, b) || hides(b, a)) return false;
-  const [left, right] = [a.split("/"), b.split("/")];
+  const left = a.split("/");
+  const right = b.split("/");
   for (let at = 0; at < Math.max(left.length, right.length); at++) {
-    const [one, other] = [left[at], right[at]];
+    const one = left[at];
+    const other = right[at];
     if (one === "#" || other === "#") return true;
     if (one === undefined || other === undefined || (one !== other && one !== "+" && other !== "+")) return false;
   }

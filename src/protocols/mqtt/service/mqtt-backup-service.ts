@@ -70,11 +70,9 @@ export async function stageSessions(
   edge: Edge & MqttRouting<MqttParts>,
   request: messages.StageMqttSessionsRequest,
 ): Promise<Empty> {
-  const [coordinator, origin, number] = [
-    parseCoordinator(request),
-    parseOrigin(request),
-    offsetField(request.number, "number"),
-  ];
+  const coordinator = parseCoordinator(request);
+  const origin = parseOrigin(request);
+  const number = offsetField(request.number, "number");
   checkPage(request.page, (key) => partitionOfKey(Buffer.from(key), MQTT_PARTITIONS) === coordinator);
   await edge.mqtt.backup.stage(coordinator, origin, number, request.page);
   return {};

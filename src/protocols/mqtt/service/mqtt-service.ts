@@ -78,8 +78,9 @@ export async function listMqttRetained(
   checkReady(view);
   if (!supports(view, features.mqtt)) return {};
   const found: StoredMessage[] = [];
+  let bytes = 0;
   for (
-    let [reads, bytes] = [0, 0];
+    let reads = 0;
     after !== undefined && found.length < size && reads < RETAINED_PAGE.reads && bytes < RETAINED_PAGE.bytes;
     reads++
   ) {

@@ -62,7 +62,8 @@ const schema = { services, types };
 
 /** The encoders skip `fromObject`, which copies a message to convert values that these types rule out. */
 function codecsOf(_service: string, _method: string, descriptor: MethodDescriptor): MethodCodecs {
-  const [request, response] = [typeNamed(descriptor.request, schema), typeNamed(descriptor.response, schema)];
+  const request = typeNamed(descriptor.request, schema);
+  const response = typeNamed(descriptor.response, schema);
   return {
     requestSerialize: (message) => request.encode(message).finish() as Buffer,
     requestDeserialize: (bytes) => deserialize(request, bytes),

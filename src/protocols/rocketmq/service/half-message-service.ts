@@ -74,7 +74,8 @@ export async function exportHalfMessages(
   request: backup.ExportHalfMessagesRequest,
 ): Promise<Init<backup.ExportHalfMessagesResponse>> {
   const at = parsePartition(required(request.partition, "partition"), "partition");
-  const [capture, position] = [offsetField(request.capture, "capture"), offsetField(request.position, "position")];
+  const capture = offsetField(request.capture, "capture");
+  const position = offsetField(request.position, "position");
   requireFeature(edge.view, features.jobFeatures, "half messages need");
   return await edge.dataPlane.parts.get(LocalHalfMessages).exportPage(at, capture, position);
 }

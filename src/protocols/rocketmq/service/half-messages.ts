@@ -170,7 +170,8 @@ function encode(
   checkRecords(records, "messages", 0);
   const { recordBytesMax } = sizeLimitsFor({ limits: writer.limits, view }, topic);
   const { body } = encodeBatch({ partition: 0, positions: [0], records }, 0, recordBytesMax, () => "the message");
-  const [bytes, limit] = [body.length, halfLimits.recordBytes];
+  const bytes = body.length;
+  const limit = halfLimits.recordBytes;
   if (bytes <= limit) return body;
   throw new QuireError(
     "RECORD_TOO_LARGE",

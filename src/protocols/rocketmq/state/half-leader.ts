@@ -9,8 +9,7 @@ import type { LeaderServices } from "../../../core/broker/leader-services.js";
 import { confirm } from "../../../core/broker/partition/confirm-read.js";
 import type { PartitionState } from "../../../core/broker/partition/partition-state.js";
 import type { TopicPartition } from "../../../core/cluster/view.js";
-import type { Leadership } from "../../../core/replica/leadership.js";
-import type { Proposal, Replica } from "../../../core/replica/replica-ports.js";
+import type { Leadership, Proposal, Replica } from "../../../core/replica/replica-ports.js";
 import { rocketmqMetrics } from "../model/rocketmq-metrics.js";
 import {
   type AskProducers,

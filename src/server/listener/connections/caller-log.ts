@@ -28,7 +28,8 @@ export class CallerLog implements SubscriptionLog {
   }
 
   hold(subscription: ConnectionSubscription): () => void {
-    const [unlist, release] = [this.#connection.subscriptions.hold(subscription), this.#open().hold(subscription)];
+    const unlist = this.#connection.subscriptions.hold(subscription);
+    const release = this.#open().hold(subscription);
     return () => {
       unlist();
       release();

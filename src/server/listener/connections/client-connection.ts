@@ -85,7 +85,8 @@ export class ClientConnection {
 
   /** The log for a call of the present user and client id. */
   get log(): CallerLog {
-    const [user, clientId] = [this.#user ?? "", this.#clientId];
+    const user = this.#user ?? "";
+    const clientId = this.#clientId;
     for (const log of this.#logs) if (log.user === user && log.clientId === clientId) return log;
     const log = new CallerLog(this, { user, clientId });
     this.#logs[connectionLimits.otherUsers]?.close();

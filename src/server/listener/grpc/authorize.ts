@@ -44,10 +44,8 @@ export const authorize =
 function refusePrefixes(needed: readonly Permission[]): void {
   const prefix = needed.find(({ name }) => name.endsWith("*"));
   if (prefix === undefined) return;
-  const [field, description] = [
-    prefix.resource,
-    `is ${JSON.stringify(prefix.name.slice(0, 150))}; use a name without *`,
-  ];
+  const field = prefix.resource;
+  const description = `is ${JSON.stringify(prefix.name.slice(0, 150))}; use a name without *`;
   throw new QuireError("INVALID_NAME", `${field} ${description}`, {
     details: { field },
     fields: [{ field, description }],

@@ -31,7 +31,8 @@ export function* brokerProgress(
   // The state is read before the counts, so that a removed broker is never shown with the counts of an earlier time.
   const broker = view.broker(nodeId);
   const canLead = (other: NodeId): boolean => takesFromDrained(view, { from: nodeId, to: other });
-  let [replicas, leaders] = [0, 0];
+  let replicas = 0;
+  let leaders = 0;
   const kept: TopicPartition[] = [];
   const movesOff: MoveProgress[] = [];
   yield* scanPartitions(view, (info, { name: topic }) => {

@@ -220,7 +220,8 @@ export class Peers {
     { call, isFrequent }: { readonly call: CallContext; readonly isFrequent: boolean },
   ): Promise<unknown> {
     const { view, clock } = this.#options;
-    const [rpc, request] = [rpcOf(row), { kind: row.kind, ...fields }];
+    const rpc = rpcOf(row);
+    const request = { kind: row.kind, ...fields };
     return isFrequent && isOwn(call) && supports(view, features.lineCalls)
       ? askOverLine({ dial: this.#dialCall, clock }, nodeId, { rpc, request }, call)
       : broker.ask(rpc, request);

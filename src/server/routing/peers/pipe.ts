@@ -111,7 +111,8 @@ export class Pipe {
   #receive(bytes: Buffer): void {
     this.#silentTicks = 0;
     const received = this.#received;
-    const [begun, end] = [received.length, bytes.lastIndexOf(NEWLINE) + 1];
+    const begun = received.length;
+    const end = bytes.lastIndexOf(NEWLINE) + 1;
     received.push(bytes);
     if (received.length > WAITING_BYTES_MAX)
       return this.#break(`has sent a note of more than ${WAITING_BYTES_MAX} bytes`);

@@ -142,8 +142,10 @@ export class BrokerTraffic {
 
   *#survey({ topic, ends, ...query }: TrafficQuery): Sliced<Survey> {
     const { book } = this;
-    const [groups, members] = [new Set(query.groups), new Set(query.members)];
-    const [writers, readers] = [new Map<string, PartyRow>(), new Map<string, PartyRow>()];
+    const groups = new Set(query.groups);
+    const members = new Set(query.members);
+    const writers = new Map<string, PartyRow>();
+    const readers = new Map<string, PartyRow>();
     let visited = 0;
     const add = (rows: Map<string, PartyRow>, row: PartyRow | undefined): void => {
       visited += 1;
@@ -196,7 +198,8 @@ function readerRow(book: TrafficBook, tally: Tally, ends: TrafficQuery["ends"]):
 }
 
 function* sideOf(rows: ReadonlyMap<string, PartyRow>): Sliced<Side> {
-  const [largest, sums] = [new Largest(ROWS_MAX), new Sums()];
+  const largest = new Largest(ROWS_MAX);
+  const sums = new Sums();
   yield* scan(rows, (keyed) => {
     largest.offer(keyed);
     sums.add(keyed[1]);

@@ -86,7 +86,8 @@ export class LoginThrottle {
    * suspected check would have, but holds up no other login.
    */
   firstRefusalDelay(source: string): () => Promise<void> {
-    const [key, delayMs] = [`refusals of ${source}`, this.#bySource.delayMs(source)];
+    const key = `refusals of ${source}`;
+    const delayMs = this.#bySource.delayMs(source);
     return async () => {
       if (delayMs > 0 && !this.#isFull(key)) await this.#hold(key, () => delay(this.#clock, delayMs));
     };

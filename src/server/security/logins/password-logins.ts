@@ -206,7 +206,8 @@ export class PasswordLogins {
   }
 
   async #verify(credentials: PasswordCredentials, source: string, user: string): Promise<string | undefined> {
-    const [key, stored] = [this.#attemptKey(credentials, source), this.#storedFor(credentials)];
+    const key = this.#attemptKey(credentials, source);
+    const stored = this.#storedFor(credentials);
     if (this.#mistakes.get(key) === stored) return undefined;
     const digest = this.#digestOf(credentials);
     const known = this.#verifiers.get(digest);

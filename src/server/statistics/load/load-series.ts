@@ -65,7 +65,8 @@ export class LoadSeries {
     const former = new Set(this.#named.map(({ account }) => account));
     const hasRoomForUser = this.#named.filter(({ kind }) => kind === "user").length < NAMED_MAX;
     const list = () => new Busiest<NamedAccount & LoadRates>(NAMED_MAX);
-    const [users, connections] = [list(), list()];
+    const users = list();
+    const connections = list();
     await lane.each(clientAccounts(scheduler.loads()), (named) => {
       next.record(named.account);
       const rates = this.#sample.ratesOf(named.account, next.atMs) ?? IDLE;

@@ -68,10 +68,8 @@ function failureOf({ info, report }: BrokerState, earlier: Snapshot): string | u
   if (failingMs >= FAILING_MS) return failure;
   const former = earlier.brokers.find((broker) => broker.info.nodeId === info.nodeId)?.report;
   if (!former?.store || former.startedMs !== report.startedMs) return undefined;
-  const [failed, all] = [
-    counts.failedRequests - former.store.counts.failedRequests,
-    counts.requests - former.store.counts.requests,
-  ];
+  const failed = counts.failedRequests - former.store.counts.failedRequests;
+  const all = counts.requests - former.store.counts.requests;
   return failed >= FAILED_REQUESTS_MIN && failed === all
     ? failure || `its last ${plural(failed, "request")} failed`
     : undefined;

@@ -45,7 +45,8 @@ function textPool(bytes: number): Buffer {
 
 /** Returns different JSON events of one size, one after the other. */
 export function jsonPool(recordBytes: number): Buffer {
-  const [pool, next] = [Buffer.alloc(recordBytes * Math.ceil(JSON_POOL_BYTES / recordBytes)), jsonEvents()];
+  const pool = Buffer.alloc(recordBytes * Math.ceil(JSON_POOL_BYTES / recordBytes));
+  const next = jsonEvents();
   for (let at = 0; at < pool.length; ) at += pool.write(next(recordBytes), at);
   return pool;
 }

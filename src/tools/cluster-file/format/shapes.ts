@@ -111,7 +111,8 @@ const quantity =
       },
       read(tree, name) {
         const given = tree.kind === "scalar" ? tree.text : "";
-        const [value, doubt] = [parse(given), ambiguity(given)];
+        const value = parse(given);
+        const doubt = ambiguity(given);
         if (doubt !== undefined) throw new LineError(tree.line, `${name} ${shown(given)} ${doubt}`);
         return value !== undefined && isWithin(value, bounds) ? value : refuse(tree, name, wanted);
       },
@@ -258,7 +259,8 @@ export function differencesOf(
 ): Difference[] {
   if (wanted === undefined) return [];
   if (shape.fields === undefined) {
-    const [before, after] = [found === undefined ? undefined : shape.write(found), shape.write(wanted)];
+    const before = found === undefined ? undefined : shape.write(found);
+    const after = shape.write(wanted);
     return JSON.stringify(before) === JSON.stringify(after) ? [] : [{ setting, before, after }];
   }
   return Object.entries(shape.fields).flatMap(([name, field]) =>

@@ -104,7 +104,8 @@ class TreeBuilder {
         throw new LineError(line, "this key is not a name; put a text that has brackets or braces in quotes");
       if (value === null && /^\d/.test(key.source))
         throw new LineError(line, "a comma splits a number here; write 1.5 for a fraction, and 1500 for thousands");
-      const [tree, earlier] = [this.treeOf(value, line), fields.get(key.source)];
+      const tree = this.treeOf(value, line);
+      const earlier = fields.get(key.source);
       if (key.source === "<<" && key.type === "PLAIN") merged.push(tree);
       else if (earlier === undefined) fields.set(key.source, tree);
       else throw new LineError(line, `${shown(key.source)} is also in line ${earlier.line}; keep one of them`);

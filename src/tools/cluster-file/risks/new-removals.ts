@@ -43,7 +43,8 @@ const limitOf = (settings: TopicSettings, limit: "retentionMs" | "retentionBytes
   (hasRetention(settings) && settings[limit]) || Number.POSITIVE_INFINITY;
 
 function byCompaction(name: string, before: TopicSettings, after: TopicSettings): string[] {
-  const [former, next] = [compactionOf(before), compactionOf(after)];
+  const former = compactionOf(before);
+  const next = compactionOf(after);
   if (next === undefined) return [];
   const replaced = `This permanently removes all records of topic ${name} that have a later record with the same key`;
   if (former === undefined) return [`${replaced}.`];

@@ -207,8 +207,14 @@ const quotaShape = record(
   },
 );
 const NO_QUOTA = {
-  ...{ user: "", clientId: "", bytesInPerSecond: 0, bytesOutPerSecond: 0 },
-  ...{ recordsInPerSecond: 0, recordsOutPerSecond: 0, requestsPerSecond: 0, connections: 0 },
+  user: "",
+  clientId: "",
+  bytesInPerSecond: 0,
+  bytesOutPerSecond: 0,
+  recordsInPerSecond: 0,
+  recordsOutPerSecond: 0,
+  requestsPerSecond: 0,
+  connections: 0,
 };
 
 export const quotas: Section<ValueOf<typeof quotaShape>> = {

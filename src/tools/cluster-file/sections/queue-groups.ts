@@ -97,7 +97,8 @@ export const queueGroups: Section<Entry, Found> = {
   async set({ wanted, found }, planning) {
     const { name, topic, from = "earliest", deadLetterTopic } = wanted;
     checkChange(wanted, found, planning.featureLevel);
-    const [queue, options] = [planning.quire.topic(topic).queue(name), optionsOf(wanted)];
+    const queue = planning.quire.topic(topic).queue(name);
+    const options = optionsOf(wanted);
     const needs = [
       may("describe", "topic", topic),
       may("describe", "group", name),

@@ -76,7 +76,11 @@ export const schedules: Section<Entry> = {
 };
 
 const entryOf = ({ name, topic, overlap, missed, priority, ...others }: ScheduleDescription): Entry => ({
-  ...{ name, topic, overlap, missed, priority },
+  name,
+  topic,
+  overlap,
+  missed,
+  priority,
   ...ifGiven("cron", others.cron),
   ...ifGiven("timeZone", others.timeZone),
   ...ifGiven("everyMs", others.everyMs),

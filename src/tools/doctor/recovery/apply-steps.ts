@@ -78,7 +78,8 @@ const metadataRecordOf = ({ metadataReplicaId }: BrokerSteps["membership"]): Rep
 async function moveAway(disk: Disk, files: Files, record: ReplicaRecord): Promise<void> {
   const { logs, store } = disk.folder;
   const aside = `${dirname(logs)}/${UNUSED_LOGS}`;
-  const [from, to] = [`${logs}/${logKeyOf(record)}`, `${aside}/${logKeyOf(record)}`];
+  const from = `${logs}/${logKeyOf(record)}`;
+  const to = `${aside}/${logKeyOf(record)}`;
   await disk.logs.moveToFiles(record);
   if ((await files.list(from)) !== undefined && (await files.list(to)) === undefined) {
     // Opening the log writes its entries from the journal to its own files.

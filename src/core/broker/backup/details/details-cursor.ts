@@ -51,7 +51,9 @@ export function decodeCursor(bytes: Buffer, term: number): DetailsCursor {
     const cursor = { ...first };
     for (const name of FIELDS) cursor[name] = next();
     while (reader.hasMore) {
-      const [id, position, stamp] = [next(), next(), next()];
+      const id = next();
+      const position = next();
+      const stamp = next();
       first.groups.set(id, [position, cursor.term === term ? stamp : 0]);
     }
     return cursor.term === term ? cursor : { ...first, isRestarted: true };

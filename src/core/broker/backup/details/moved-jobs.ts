@@ -70,7 +70,8 @@ export class MovedJobs {
   after(known: number, endOffset: number): ChangePage {
     const moved: MovedJob[] = [];
     const postponed = { jobs: [] as CopiedAttempts[], pauses: [] as TenantPause[] };
-    let [last, count] = [known, 0];
+    let last = known;
+    let count = 0;
     for (const [key, { timeMs, attempts, stamp }] of this.#changes) {
       if (stamp <= known) continue;
       if (key >= endOffset || count === backupLimits.movedAtOnce) break;

@@ -217,8 +217,8 @@ export class Dispatcher implements GroupObserver {
   }
 
   /**
-   * Whether the next job of FIFO waitlists would overtake a record that is not read yet. The marked jobs, which have all
-   * priorities above 0, are found first.
+   * Whether the next job of FIFO waitlists would overtake a record that is not read yet. The marked jobs, which have
+   * all priorities above 0, are found first.
    */
   #mayOvertake(): boolean {
     if (this.#queue === undefined || this.priorities !== 1 || this.state.isFull) return false;

@@ -71,7 +71,9 @@ export class GroupLeases {
   #deadlines: DeadlineWatch | undefined;
   #count = 0;
   #lateResults = 0;
-  /** The number of unapplied steps that return jobs to FIFO waitlists or drain them, and the callers that wait for them. */
+  /**
+   * The number of unapplied steps that return jobs to FIFO waitlists or drain them, and the callers that wait for them.
+   */
   #returning = 0;
   #onReturned: (() => void)[] = [];
   /** The deliveries that must follow the last lease that waits for its commit, or they would overtake it. */
@@ -116,8 +118,8 @@ export class GroupLeases {
   }
 
   /**
-   * Whether FIFO waitlists must hand out nothing, because earlier jobs are about to return to their head, or all are about
-   * to be discarded.
+   * Whether FIFO waitlists must hand out nothing, because earlier jobs are about to return to their head, or all are
+   * about to be discarded.
    */
   get isReturning(): boolean {
     return this.#returning > 0;

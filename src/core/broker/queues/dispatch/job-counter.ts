@@ -106,7 +106,8 @@ export class JobCounter {
       jobsEnd < highWatermark
         ? this.#state.countUnfinished(jobsEnd, highWatermark) - leased.count(jobsEnd, highWatermark)
         : 0;
-    const [unfinished, running] = [this.#state.countUnfinished(0, highWatermark), leased.size];
+    const unfinished = this.#state.countUnfinished(0, highWatermark);
+    const running = leased.size;
     // A job that changes during a pause may count under either state. The bound ends the loop while jobs keep failing.
     const { size } = tried.all;
     let visited = 0;
@@ -148,9 +149,11 @@ export class JobCounter {
   async countUndue(end: number): Promise<number> {
     const { services, state } = this.#partition;
     const { tried, leased } = this.#state;
-    let [undue, decoded] = [0, 0];
+    let undue = 0;
+    let decoded = 0;
     for (const page of state.marks.pages.filter(({ from }) => from < end)) {
-      const [known, nowMs] = [this.#pages.get(page), services.nowMs()];
+      const known = this.#pages.get(page);
+      const nowMs = services.nowMs();
       if (page.to > end) {
         readPage(page, page.from, end, ({ offset, isDelayed, timeMs }) => {
           if (offset < end && isDelayed && timeMs > nowMs && this.#state.isUntouched(offset)) undue += 1;

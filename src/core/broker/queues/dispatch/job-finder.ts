@@ -44,9 +44,9 @@ export interface JobTimes {
 export type Advance = "done" | "again" | number;
 
 /**
- * Finds the untouched jobs of one group and partition, and adds each to the waitlists once. Marked records come from the
- * replicated marks, without a read, so a new leader knows all delays and priorities at once. The others come from the
- * log. An ordered group takes both in the order of their offsets.
+ * Finds the untouched jobs of one group and partition, and adds each to the waitlists once. Marked records come from
+ * the replicated marks, without a read, so a new leader knows all delays and priorities at once. The others come from
+ * the log. An ordered group takes both in the order of their offsets.
  */
 export class JobFinder {
   readonly #partition: LedQueuePartition;

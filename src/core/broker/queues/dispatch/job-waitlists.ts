@@ -20,8 +20,8 @@ type Waitlist = FairWaitlist | FifoWaitlist | GradedWaitlist;
 
 /**
  * Decides in which order the jobs of one group and partition are handed out. A job passes three stages: it waits until
- * it is due, then in an ordered group until its key is free, and then in the waitlist of its priority. Performs no IO, and
- * learns nothing about jobs that are finished meanwhile: the caller drops them when it takes them.
+ * it is due, then in an ordered group until its key is free, and then in the waitlist of its priority. Performs no IO,
+ * and learns nothing about jobs that are finished meanwhile: the caller drops them when it takes them.
  */
 export class JobWaitlists {
   readonly hasTenantLimits: boolean = false;
@@ -88,7 +88,9 @@ export class JobWaitlists {
     return 0;
   }
 
-  /** Returns the offset of the next job of a priority whose waitlist is first in, first out. Infinity if there is none. */
+  /**
+   * Returns the offset of the next job of a priority whose waitlist is first in, first out. Infinity if there is none.
+   */
   firstOffset(priority: number): number {
     const waitlist = this.#waitlists[priority];
     return waitlist instanceof FifoWaitlist ? waitlist.firstOffset : Number.POSITIVE_INFINITY;
@@ -116,7 +118,8 @@ export class JobWaitlists {
     const slot = this.slots.create(offset, obeyed, key, tenant, isExtra);
     if (key !== 0) this.keys.setFingerprint(slot, fingerprint);
     if (dueMs === 0) this.#admit(slot);
-    // A rescheduled job joins the waitlist of its key like a delayed one, also when a new leader restores that waitlist.
+    // A rescheduled job joins the waitlist of its key like a delayed one, also when a new leader restores that
+    // waitlist.
     else (tenant === TRIED && key === 0 ? this.#retries : this.#delayed).push(dueMs, slot);
     return slot;
   }

@@ -18,8 +18,8 @@ interface Waitlist {
 }
 
 /**
- * All keys with one hash. There is nearly always one, so the bucket itself is the first waitlist, with the holder `NOBODY`
- * while it is unused.
+ * All keys with one hash. There is nearly always one, so the bucket itself is the first waitlist, with the holder
+ * `NOBODY` while it is unused.
  */
 interface Bucket extends Waitlist {
   /** The jobs that cannot be put into a waitlist yet, because the first of them or a holder lacks its fingerprint. */

@@ -18,8 +18,8 @@ interface ReadEvents {
 
 /**
  * Keeps a failing object store from holding up the local jobs of a group without order. While a read is stuck, the
- * dispatcher leaves the jobs in the store out of its waitlists, and afterwards it builds the waitlists again. The replicated
- * state does not change, so no job is lost or charged an attempt.
+ * dispatcher leaves the jobs in the store out of its waitlists, and afterwards it builds the waitlists again. The
+ * replicated state does not change, so no job is lost or charged an attempt.
  */
 export class StoreOutage {
   readonly #partition: LedQueuePartition;

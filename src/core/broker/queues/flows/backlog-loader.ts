@@ -77,7 +77,8 @@ export class BacklogLoader {
     const nowMs = services.nowMs();
     const offsets: number[] = [];
     const jobs: CopiedFlowJob[] = [];
-    let [memoryBytes, rowBytes] = [this.#flows.bytes, 0];
+    let memoryBytes = this.#flows.bytes;
+    let rowBytes = 0;
     for (const offset of state.flowEntries.backlog?.offsets.list(0, JOBS_PER_STEP) ?? []) {
       if (memoryBytes >= flowLimits.admittedBytes || rowBytes >= FLOW_MESSAGE_BYTES / 2) break;
       const batch = await batches.load(offset);

@@ -59,7 +59,8 @@ export function exportFlowJobs(
   pageBytes: number,
 ): { readonly jobs: CopiedFlowJob[]; readonly next?: Pick<FlowSelection, "offset" | "child"> } {
   const jobs: CopiedFlowJob[] = [];
-  let [bytes, examined] = [0, 0];
+  let bytes = 0;
+  let examined = 0;
   const next = (from: number): number => Math.min(flows.offsets.next(from), flows.forgotten.offsets.next(from));
   for (let offset = next(selection.offset); offset < selection.endOffset; offset = next(offset + 1)) {
     if (bytes >= pageBytes || examined >= EXAMINED_MAX) return { jobs, next: { offset, child: 0 } };

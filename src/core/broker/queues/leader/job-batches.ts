@@ -114,7 +114,8 @@ export class JobBatches {
    */
   storedUntil(offset: number): number {
     const replica = this.#replica;
-    const [source, local] = [this.#sourceOf(offset), localStartOf(replica)];
+    const source = this.#sourceOf(offset);
+    const local = localStartOf(replica);
     if (source === "log") return Math.max(offset, local.offset);
     const entry = source === "chunk" ? findState(replica, ChunkDirectory)?.next(offset) : this.#state.pieceOf(offset);
     if (entry === undefined || entry.index > local.index) return offset;
@@ -156,7 +157,8 @@ export class JobBatches {
   }
 
   #readTail(): JobBatch | undefined {
-    const [log, { appliedIndex }] = [historyOf(this.#replica), this.#replica];
+    const log = historyOf(this.#replica);
+    const { appliedIndex } = this.#replica;
     if (this.#tail.offset < compactedOffset(this.#replica)) return undefined;
     while (this.#tail.index > log.logStart.index && this.#tail.index <= appliedIndex) {
       const [frame] = log.readCached(this.#tail.index, appliedIndex, 0) ?? [];

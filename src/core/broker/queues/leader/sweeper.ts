@@ -103,7 +103,8 @@ export class Sweeper {
       });
     }
     if (removable.length === 0) return undefined;
-    const [from, to] = [removable[0] as number, (removable.at(-1) as number) + 1];
+    const from = removable[0] as number;
+    const to = (removable.at(-1) as number) + 1;
     const examined = state.marks.offsets.count(from, to);
     const { size } = state.marks.offsets;
     const isNear = (limit: number): boolean => size >= (1 - REMOVABLE_PART_MIN) * limit;

@@ -218,8 +218,9 @@ export class DescendantKeys {
   }
 
   /**
-   * Lowers the time of each late key to that of the earliest job in its waitlist. A job that an open transaction has hidden
-   * can stand behind a late job, and the descendant must not overtake it. Returns the number of visited keys and jobs.
+   * Lowers the time of each late key to that of the earliest job in its waitlist. A job that an open transaction has
+   * hidden can stand behind a late job, and the descendant must not overtake it. Returns the number of visited keys and
+   * jobs.
    */
   #lowerToEarliest(late: Map<number, number>, keys: KeyOrder): number {
     let visits = keys.size;

@@ -132,7 +132,8 @@ export class DeadlineWatch {
   }
 
   #check(lease: Watched): void {
-    const [monotonicMs, nowMs] = [this.#services.clock.monotonicMs(), this.#services.nowMs()];
+    const monotonicMs = this.#services.clock.monotonicMs();
+    const nowMs = this.#services.nowMs();
     const leftMsOf = (offset: number): number => {
       const { atMs, untilMs = Number.POSITIVE_INFINITY } = lease.changed?.get(offset) ?? lease.common;
       return Math.min(atMs - monotonicMs, nowMs === 0 ? RETRY_MS : untilMs - nowMs);

@@ -51,9 +51,11 @@ export class Marks {
 
   /** Adds sorted marks anywhere, for records that have none. */
   insert(marks: readonly Mark[]): void {
-    const [first, last] = [marks[0], marks.at(-1)];
+    const first = marks[0];
+    const last = marks.at(-1);
     if (first === undefined || last === undefined) return;
-    const [from, to] = [this.pageAt(first.offset), this.pageAt(last.offset) + 1];
+    const from = this.pageAt(first.offset);
+    const to = this.pageAt(last.offset) + 1;
     const merged = [...marks];
     for (const page of this.#pages.slice(from, to))
       readPage(page, page.from, page.to, (mark) => merged.push({ ...mark }));

@@ -117,7 +117,9 @@ export class TenantAllocator {
     account.answer = undefined;
     account.isComplete = isComplete;
     readRows(report.times, (next) => {
-      const [tenant, sinceStartMs, pauseMs] = [next(), next(), next()];
+      const tenant = next();
+      const sinceStartMs = next();
+      const pauseMs = next();
       this.#rates.restore(tenant, { sinceStartMs, pauseMs });
       if (pauseMs > 0) this.#recall(tenant, Number.POSITIVE_INFINITY);
     });

@@ -91,7 +91,9 @@ export class TenantGate implements TenantObserver {
     return this.#state.size >= queueLimits.tenantsPerPartition;
   }
 
-  /** Returns new waitlists. The allocator learns that the former ones want nothing when its permits for them come back. */
+  /**
+   * Returns new waitlists. The allocator learns that the former ones want nothing when its permits for them come back.
+   */
   build(): TenantWaitlists {
     this.#ledger.giveBackAll();
     this.#waitlists = new TenantWaitlists(this.#ledger, () => this.#isValid && !this.isFull);

@@ -143,10 +143,8 @@ export class TenantTable {
 
   #resize(): void {
     const capacity = Math.max(CAPACITY_MIN, Math.ceil(this.#size * 1.5));
-    const [cells, tenants] = [
-      this.#cells.subarray(0, this.#size * this.#columns),
-      this.#tenants.subarray(0, this.#size),
-    ];
+    const cells = this.#cells.subarray(0, this.#size * this.#columns);
+    const tenants = this.#tenants.subarray(0, this.#size);
     this.#cells = new this.#Cells(capacity * this.#columns);
     this.#cells.set(cells);
     this.#tenants = new Float64Array(capacity);

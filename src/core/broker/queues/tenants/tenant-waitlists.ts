@@ -11,8 +11,8 @@ import { NO_ROW, TenantTable } from "./tenant-table.js";
 
 /**
  * The jobs of a tenant with one `rank`: twice the priority, plus 1 for jobs with a history. `held` jobs wait for a
- * permit, in `list` or in the set with the number `overflow`. `permitted` jobs are in the second waitlist. `returned` is
- * the last slot that has come back from there, or `EMPTY`.
+ * permit, in `list` or in the set with the number `overflow`. `permitted` jobs are in the second waitlist. `returned`
+ * is the last slot that has come back from there, or `EMPTY`.
  */
 const Backlog = { ...Turn, rank: 3, list: 4, overflow: 5, held: 6, permitted: 7, returned: 8 } as const;
 
@@ -31,9 +31,9 @@ const RETURNED_MAX = 10_000;
 export type Identity = number | "unread" | "dropped";
 
 /**
- * The waitlists of a group with limits for each tenant. They add two stages: from its waitlist, a job moves to the backlog of its
- * tenant, and with a permit to a second waitlist, from which it is handed out. A tenant has at least as many jobs there as
- * permits. A job that finds no permit left returns to its backlog.
+ * The waitlists of a group with limits for each tenant. They add two stages: from its waitlist, a job moves to the
+ * backlog of its tenant, and with a permit to a second waitlist, from which it is handed out. A tenant has at least as
+ * many jobs there as permits. A job that finds no permit left returns to its backlog.
  */
 export class TenantWaitlists extends JobWaitlists {
   override readonly hasTenantLimits = true;
@@ -238,7 +238,8 @@ export class TenantWaitlists extends JobWaitlists {
   /** Puts a job at the head of its backlog, behind those that have returned before it. */
   #return(slot: number): void {
     const row = this.#backlogOf(slot);
-    const [list, previous] = [this.#backlogs.get(row, Backlog.list), this.#backlogs.get(row, Backlog.returned)];
+    const list = this.#backlogs.get(row, Backlog.list);
+    const previous = this.#backlogs.get(row, Backlog.returned);
     this.slots.withFirst(previous === EMPTY ? list : previous, slot);
     this.#hold(row, slot, previous === list ? slot : list);
     this.#backlogs.set(row, Backlog.returned, slot);

@@ -118,10 +118,8 @@ async function attach(services: OwnerServices, claimant: Claimant, request: Atta
     writeQuorum: majority(replicas),
     readQuorum: majority(replicas),
   };
-  const [version, settings] = [
-    Math.max(stored.version, present?.version ?? 0) + 1,
-    { tiered: false, ...stored.settings, ...request.retention },
-  ];
+  const version = Math.max(stored.version, present?.version ?? 0) + 1;
+  const settings = { tiered: false, ...stored.settings, ...request.retention };
   const grown = !supports(view, features.growth) ? undefined : fencesWithin({ growths }, partitions);
   const topic = {
     ...stored,

@@ -21,7 +21,8 @@ export async function expiryWarning(
 ): Promise<string> {
   const { settings, topicId } = topic;
   if (!hasRetention(settings)) return "";
-  const [pages, now] = [new Pages(services.store), { earliestMs: services.clock.wallMs(), logBytes: extent.bytes }];
+  const pages = new Pages(services.store);
+  const now = { earliestMs: services.clock.wallMs(), logBytes: extent.bytes };
   const expiredTo = async (parts: readonly StoredPart[]): Promise<number> => {
     const last = expiredThrough(parts, settings, now);
     const at = last === undefined ? 0 : parts.indexOf(last) + 1;

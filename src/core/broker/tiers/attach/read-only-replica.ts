@@ -48,7 +48,9 @@ export class ReadOnlyReplica {
     if (manifest.logStartOffset > replica.logStartOffset)
       await trimBefore(writer, Math.min(manifest.logStartOffset, replica.highWatermark));
     const parts = await partsThrough(writer, manifest.parts, state.storedThrough());
-    const [[oldest], [former], needs] = [parts, state.parts, needsOf(replica)];
+    const [oldest] = parts;
+    const [former] = state.parts;
+    const needs = needsOf(replica);
     if (oldest?.name === former?.name) return;
     // Without this check, readers would silently miss the keys that the owner has compacted into later entries.
     const isEnough =

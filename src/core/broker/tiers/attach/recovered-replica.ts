@@ -55,7 +55,8 @@ export class RecoveredReplica {
 
   /** Undefined unless a failure holds the uploads back. */
   get report(): TierReport | undefined {
-    const [{ failure }, { replica, services }] = [this.#task, this.#tiered];
+    const { failure } = this.#task;
+    const { replica, services } = this.#tiered;
     if (failure === undefined || !this.isPending) return undefined;
     const parts = findState(replica, TierState)?.parts ?? [];
     const sizes = {
@@ -89,15 +90,14 @@ export class RecoveredReplica {
     const { replica, state, machine, services, folder } = writer;
     const left = await this.#partsLeft(writer);
     if (left === undefined) return;
-    const [[oldest], local] = [left, localStartOf(replica)];
+    const [oldest] = left;
+    const local = localStartOf(replica);
     // If the disk has records that the store has lost, the next round uploads the local log again.
     const isUsed = oldest !== undefined && oldest.first <= Math.max(local.index + 1, state.parts[0]?.first ?? 0);
     const { first, startOffset } = isUsed ? oldest : { first: local.index + 1, startOffset: local.offset };
     const lostChunk = machine.find(ChunkDirectory)?.chunks.findLast(({ index }) => index < first);
-    const [from, to] = [
-      replica.logStartOffset,
-      startOffset > needsOf(replica).offset ? startOffset : (lostChunk?.to ?? 0),
-    ];
+    const from = replica.logStartOffset;
+    const to = startOffset > needsOf(replica).offset ? startOffset : (lostChunk?.to ?? 0);
     if (to > from) {
       await trimBefore(writer, to);
       services.logger.warn(
@@ -116,7 +116,8 @@ export class RecoveredReplica {
   async #partsLeft(writer: TermWriter): Promise<StoredPart[] | undefined> {
     const { state, services, folder } = writer;
     await this.#recovery.checkPlace();
-    const [{ intact }, known] = [await newestManifest(services.store, folder), parseName(state.published?.name ?? "")];
+    const { intact } = await newestManifest(services.store, folder);
+    const known = parseName(state.published?.name ?? "");
     if (intact === undefined || !this.#recovery.formerIds.includes(intact.named.clusterId)) return undefined;
     if (
       (known !== undefined && compareWrites(intact.named, known) <= 0) ||
@@ -132,7 +133,8 @@ export class RecoveredReplica {
 
 /** Returns one part that stands for all deleted entries before `next`, if there are any. */
 function missingBefore([oldest]: readonly StoredPart[], next: Pick<StoredPart, "first" | "startOffset">): StoredPart[] {
-  const [named, last] = [parseName(oldest?.name ?? ""), next.first - 1];
+  const named = parseName(oldest?.name ?? "");
+  const last = next.first - 1;
   if (oldest === undefined || named === undefined || last < oldest.first) return [];
   return [{ ...oldest, name: nameOf({ ...named, last, kind: "log" }), level: 0, last, endOffset: next.startOffset }];
 }

@@ -73,7 +73,9 @@ export class LogObjectWriter {
 
   /** At least one frame must have been added. */
   finish(): LogObject {
-    const [blocks, bytes, last] = [this.#blocks, this.#bytes, this.#last as Frame];
+    const blocks = this.#blocks;
+    const bytes = this.#bytes;
+    const last = this.#last as Frame;
     const text = Buffer.from(JSON.stringify({ version: 1, blocks, aborted: this.#aborted } satisfies Outline));
     const outlineBytes = text.length + TRAILER_BYTES;
     this.#reserve(outlineBytes);

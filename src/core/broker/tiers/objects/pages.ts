@@ -12,7 +12,8 @@ export class DamagedPart extends QuireError {
   readonly part: StoredPart;
 
   constructor(folder: string, part: StoredPart, problem: string) {
-    const [file, { startOffset, endOffset }] = [keyOf(folder, part.name), part];
+    const file = keyOf(folder, part.name);
+    const { startOffset, endOffset } = part;
     const remedy =
       "a broker that still has them repairs it; " +
       `otherwise check tiering.store, restore the object, or continue at offset ${endOffset}`;

@@ -29,10 +29,8 @@ export class Claimant {
    * beginning.
    */
   unsettledMs(): number {
-    const [generation, nowMs] = [
-      this.#services.metadata.notes().claim?.generation ?? 0,
-      this.#services.clock.monotonicMs(),
-    ];
+    const generation = this.#services.metadata.notes().claim?.generation ?? 0;
+    const nowMs = this.#services.clock.monotonicMs();
     if (this.#seen?.generation !== generation) this.#seen = { generation, sinceMs: nowMs };
     return generation <= 1 ? 0 : Math.max(0, Math.ceil(this.#seen.sinceMs + SETTLE_MS - nowMs));
   }

@@ -161,7 +161,8 @@ export class HeldClaim implements StoreClaim {
 
   async #check(): Promise<Check> {
     const { clock, metadata, store } = this.#services;
-    const [{ claim }, askedMs] = [metadata.notes(), clock.monotonicMs()];
+    const { claim } = metadata.notes();
+    const askedMs = clock.monotonicMs();
     const standing = standingOf(await listClaims(store), claim, this.#services);
     this.#isRightStore = standing.kind === "owner";
     this.#last = { standing, token: claim?.token, askedMs };

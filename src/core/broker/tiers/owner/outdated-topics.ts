@@ -17,7 +17,8 @@ export const isOfSuccessor = ({ generation, clusterId }: ObjectName, { metadata,
  * @throws QuireError PRECONDITION_FAILED, STORE_UNAVAILABLE
  */
 export async function refuseOutdatedTopics(services: OwnerServices): Promise<boolean> {
-  const [published, continued] = [new Set<string>(), new Set<string>()];
+  const published = new Set<string>();
+  const continued = new Set<string>();
   for (const path of await namesIn(services.store, "manifests")) {
     const [topicId = "", , name = ""] = path.split("/");
     const named = parseName(name);

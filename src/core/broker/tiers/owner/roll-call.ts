@@ -48,7 +48,8 @@ export class RollCall {
   async findsCopy(): Promise<boolean> {
     const { clock, store, random } = this.#services;
     this.#caller ??= random.uuid();
-    const [token, beganMs] = [`${this.#caller} ${this.#calls++}`, clock.monotonicMs()];
+    const token = `${this.#caller} ${this.#calls++}`;
+    const beganMs = clock.monotonicMs();
     await store.put(this.#keyOf("call"), Buffer.from(token));
     // The read only measures the store.
     await this.#read("call");

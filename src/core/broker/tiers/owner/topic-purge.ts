@@ -38,7 +38,9 @@ export class TopicPurge {
 
   async #purge(topicId: string): Promise<void> {
     const { metadata, store, clock, settings, view, logger } = this.#services;
-    const [former, folder, mark] = [this.#searches.get(topicId), topicFolder(topicId), `${DELETED_FOLDER}/${topicId}`];
+    const former = this.#searches.get(topicId);
+    const folder = topicFolder(topicId);
+    const mark = `${DELETED_FOLDER}/${topicId}`;
     if (clock.monotonicMs() < (former?.nextMs ?? 0) || !(await this.#mayDelete(topicId))) return;
     // If the cluster is lost now, the mark keeps its successor from attaching half a topic. A full store must do
     // without it.

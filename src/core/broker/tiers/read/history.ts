@@ -155,7 +155,8 @@ export class TieredHistory implements History {
     const at = object?.outline.blocks.findLastIndex(({ first }) => first <= from) ?? -1;
     if (object === undefined || at < 0)
       throw from <= this.logStart.index ? dropped(`entry ${from}`, this.logStart.index + 1) : this.#hole(object);
-    let [next, bytes] = [from, 0];
+    let next = from;
+    let bytes = 0;
     const select = (frames: readonly Frame[]): Frame[] => {
       const chosen: Frame[] = [];
       for (let i = next - (frames[0] as Frame).index; i < frames.length && next <= through; i++, next++) {

@@ -102,7 +102,8 @@ export class ObjectReader {
     aheadBytes: number,
     after: (object: OpenObject) => Promise<OpenObject | undefined>,
   ): Promise<void> {
-    let [object, at] = [first as OpenObject | undefined, from];
+    let object = first as OpenObject | undefined;
+    let at = from;
     for (let bytes = 0; object !== undefined && bytes < aheadBytes; ) {
       const room = this.cache.roomAhead;
       // The fuller the cache, the less each reader gets, so that a new one finds room.

@@ -10,7 +10,8 @@ import { localStartOf, storedParts } from "./needs.js";
 export function storedTimeOf(replica: Pick<Replica, "log" | "machine">, offset: number): number | undefined {
   const parts = storedParts(replica);
   if (parts.length === 0) return undefined;
-  const [directory, start] = [findState(replica, ChunkDirectory), localStartOf(replica)];
+  const directory = findState(replica, ChunkDirectory);
+  const start = localStartOf(replica);
   const compactedTo = directory?.compactedTo ?? 0;
   const chunk = offset < compactedTo ? directory?.next(offset) : undefined;
   if (chunk !== undefined) return chunk.index <= start.index ? chunk.newestMs : undefined;

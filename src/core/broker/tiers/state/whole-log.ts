@@ -16,7 +16,8 @@ const positionAt = (index: number): SegmentInfo["last"] => ({ index: logIndex(in
 export function wholeLogOf(replica: Pick<Replica, "log" | "machine">): WholeLog {
   const { log } = replica;
   const parts = storedParts(replica);
-  const [oldest, newest] = [parts[0], parts.at(-1)];
+  const oldest = parts[0];
+  const newest = parts.at(-1);
   if (oldest === undefined || newest === undefined) return log;
   const segments = parts.map(({ last, endOffset, bytes, endedMs }) => ({
     last: positionAt(last),
@@ -24,7 +25,8 @@ export function wholeLogOf(replica: Pick<Replica, "log" | "machine">): WholeLog 
     bytes,
     endedMs,
   }));
-  let [before, headBytes] = [log.logStart.index, log.bytes];
+  let before = log.logStart.index;
+  let headBytes = log.bytes;
   const unstored = (bytes: number): number =>
     Math.max(0, bytes - sumOf(parts, (part) => (part.last > before ? part.bytes : 0)));
   for (const segment of log.segments()) {

@@ -20,7 +20,8 @@ export async function abortedAmong(replica: Replica, frames: readonly Frame[]): 
     compactedOffset(replica),
     findState(replica, TierState)?.forgottenAborts?.offset ?? 0,
   );
-  const [known, batches] = [abortedOffsets(replica), frames.filter(({ isTransactional }) => isTransactional)];
+  const known = abortedOffsets(replica);
+  const batches = frames.filter(({ isTransactional }) => isTransactional);
   const aborted = batches.filter(({ baseOffset }) => known.has(baseOffset)).map(({ index }) => index);
   const lastForgotten = batches.findLast(({ baseOffset }) => baseOffset < knownFrom);
   return new Set(
@@ -34,7 +35,8 @@ export async function abortedAmong(replica: Replica, frames: readonly Frame[]): 
  * Reads on until the batches through `last` have their markers. A decided transaction without a marker is committed.
  */
 async function abortedByMarkers(replica: Replica, first: readonly Frame[], last: number): Promise<number[]> {
-  const [open, aborted] = [new Map<string, number[]>(), [] as number[][]];
+  const open = new Map<string, number[]>();
+  const aborted = [] as number[][];
   const follow = ({ index, kind, isTransactional, batch, body }: Frame): void => {
     if (isTransactional && index <= last) {
       const name = transactionName({ producerId: batch.producerId, epoch: batch.producerEpoch });

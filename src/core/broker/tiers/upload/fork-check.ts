@@ -36,7 +36,8 @@ export class ForkCheck {
       .flatMap((name) => (this.#cleared.has(name) ? [] : (parseName(name) ?? [])))
       .filter((named) => named.generation >= generation);
     for (const named of unread.sort(compareWrites).reverse()) {
-      const [key, isOlder] = [keyOf(folder, nameOf(named)), own !== undefined && compareWrites(named, own) < 0];
+      const key = keyOf(folder, nameOf(named));
+      const isOlder = own !== undefined && compareWrites(named, own) < 0;
       const isForeign = await this.#isForeign(key).catch((thrown: unknown) =>
         isOlder && isStoreFailure(thrown) ? undefined : Promise.reject(thrown),
       );

@@ -19,7 +19,8 @@ export async function readObject(
   memoryOf: TransferMemory,
 ): Promise<LogObject> {
   const readBytes = Math.min(MIB, bytes);
-  const [writer, memory] = [new LogObjectWriter(memoryOf(bytes + readBytes + OUTLINE_ROOM)), memoryForReads(readBytes)];
+  const writer = new LogObjectWriter(memoryOf(bytes + readBytes + OUTLINE_ROOM));
+  const memory = memoryForReads(readBytes);
   for (let next = first; next <= last && writer.bytes < bytes; ) {
     const frames = await replica.log.read(logIndex(next), logIndex(last), readBytes, "whole", memory);
     const aborted = await abortedAmong(replica, frames);

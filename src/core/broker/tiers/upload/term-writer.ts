@@ -1,6 +1,5 @@
 import { QuireError } from "../../../../base/errors.js";
-import type { Leadership } from "../../../replica/leadership.js";
-import { EntryKind, type Replica } from "../../../replica/replica-ports.js";
+import { EntryKind, type Leadership, type Replica } from "../../../replica/replica-ports.js";
 import type { PartitionState } from "../../partition/partition-state.js";
 import { keyOf, nameOf, type ObjectName, type WriteId } from "../objects/object-names.js";
 import type { StoredPart } from "../state/stored-part.js";

@@ -90,7 +90,8 @@ export class UploadLag {
 /** Assumes that the entries of a segment have one size. */
 function estimatedLag({ replica: { log }, state }: TermWriter): number {
   const through = state.storedThrough();
-  let [before, bytes] = [log.logStart.index as number, log.bytes];
+  let before = log.logStart.index as number;
+  let bytes = log.bytes;
   const after = (last: number, size: number): number =>
     Math.round(bytes - (size * Math.max(0, through - before)) / Math.max(1, last - before));
   for (const segment of log.segments()) {

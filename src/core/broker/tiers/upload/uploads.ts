@@ -117,7 +117,8 @@ export class Uploads {
     await this.#drop({ ...needsOf(replica), offset: replica.logStartOffset });
     if (this.isPublished) return;
     const content = state.published && (await services.store.get(keyOf(folder, state.published.name)));
-    const [former, [oldest]] = [content && decodeManifest(content), state.parts];
+    const former = content && decodeManifest(content);
+    const [oldest] = state.parts;
     const hasAllBatches = (oldest?.startOffset ?? former?.end.offset ?? 0) <= replica.logStartOffset;
     const hasFormerChunks = oldest !== undefined && oldest.first <= (former?.parts[0]?.first ?? 0);
     if (machine.find(ChunkDirectory)?.isEmpty === false && !hasAllBatches && !hasFormerChunks) return;
@@ -133,12 +134,11 @@ export class Uploads {
     const chunks = machine.find(ChunkDirectory);
     const hasUploads = this.#lag.roundBegan(topic);
     if (hasUploads) replica.offloading?.checkpoint();
-    const [end, firstChunk] = [
-      { index: replica.appliedIndex, offset: replica.highWatermark },
-      chunks?.oldestNeededIndex() ?? Number.POSITIVE_INFINITY,
-    ];
+    const end = { index: replica.appliedIndex, offset: replica.highWatermark };
+    const firstChunk = chunks?.oldestNeededIndex() ?? Number.POSITIVE_INFINITY;
     const jobs = supports(services.view, features.attachedJobs) ? machine.find(QueueState) : undefined;
-    const [withdrawn, cancellations] = [captureWithdrawn(jobs, end.offset), jobs?.cancelled.changes || undefined];
+    const withdrawn = captureWithdrawn(jobs, end.offset);
+    const cancellations = jobs?.cancelled.changes || undefined;
     return {
       end,
       withdrawn,
@@ -195,7 +195,8 @@ export class Uploads {
       at >= oldestParts && all.slice(at, at + pageParts).filter((part) => part.level === level).length === pageParts;
     for (let at = state.parts.findIndex(beginsRun); at >= 0; at = state.parts.findIndex(beginsRun)) {
       const parts = state.parts.slice(at, at + pageParts);
-      const [span, content] = [spanOf(parts), Buffer.from(JSON.stringify(parts))];
+      const span = spanOf(parts);
+      const content = Buffer.from(JSON.stringify(parts));
       const name = await this.#writer.put({ ...span, kind: "page" }, content);
       await this.#writer.splice(at, pageParts, [{ ...span, name, crc32: crc32(content) }]);
     }
@@ -249,7 +250,8 @@ export class Uploads {
   /** Compaction forgets aborts itself, and holds frames from the disk for long. */
   async #forgetAborts(): Promise<void> {
     const { state, machine, replica } = this.#writer;
-    const [{ index }, { startOffset }] = [replica.log.logStart, replica.log];
+    const { index } = replica.log.logStart;
+    const { startOffset } = replica.log;
     if (index > state.storedThrough() || index <= (state.forgottenAborts?.index ?? 0)) return;
     if ((machine.find(AbortedOffsets)?.offsets.count(0, startOffset) ?? 0) < tierLimits.abortedOffsets) return;
     await this.#writer.commit({ kind: "forget-aborts", version: state.version, index, offset: startOffset });
@@ -262,11 +264,9 @@ export class Uploads {
   ): Promise<void> {
     const { state, machine, replica, services } = this.#writer;
     const { version, parts, published: former } = state;
-    const [{ logStartOffset }, publishedMs, aborted] = [
-      replica,
-      services.time.now().latestMs,
-      sectionOf(machine.find(AbortedOffsets)),
-    ];
+    const { logStartOffset } = replica;
+    const publishedMs = services.time.now().latestMs;
+    const aborted = sectionOf(machine.find(AbortedOffsets));
     const content = encodeManifest({
       version: 1,
       topic,

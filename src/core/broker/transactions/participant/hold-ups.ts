@@ -29,7 +29,8 @@ export function longestByTopic(holdUps: readonly HoldUp[]): HoldUp[] {
  * one checkpoint to the next.
  */
 export function holdUpOf({ at: { topic, partition }, open, replica }: Participant, nowMs: number): HoldUp | undefined {
-  const [all, from] = [[...open], readableOffset(replica)];
+  const all = [...open];
+  const from = readableOffset(replica);
   const [first, sinceMs = nowMs] = all.find(([{ ranges }]) => ranges[0] !== undefined && ranges[0][0] <= from) ?? [];
   if (first === undefined || nowMs - sinceMs < OPEN_MS_MIN) return undefined;
   const undecided = sumOf(all, ([{ ranges }]) => sumOf(ranges, ([start, end]) => end - start));

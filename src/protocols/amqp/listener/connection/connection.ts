@@ -227,7 +227,8 @@ export class Connection implements ProtocolConnection {
       throw new AmqpException("COMMAND_INVALID", `a client cannot send '${method.kind}' on a channel`);
     if (method?.kind === "channel.open") return this.#openChannel(this.#vhost, frame, method);
     this.#vhost.channels.receive(frame, method);
-    const [bytes, limit] = [this.#memory.incompleteBytes, amqpLimits.incompleteBytes];
+    const bytes = this.#memory.incompleteBytes;
+    const limit = amqpLimits.incompleteBytes;
     if (bytes > limit)
       throw new AmqpException(
         "RESOURCE_ERROR",
@@ -267,7 +268,9 @@ export class Connection implements ProtocolConnection {
 
   #open(agreed: Agreed): void {
     if (this.#isClosing()) return;
-    const [edge, output, memory] = [this.#edge, this.#output, this.#memory];
+    const edge = this.#edge;
+    const output = this.#output;
+    const memory = this.#memory;
     this.#vhost = new VhostSession({
       edge,
       session: this.#accepted.session,

@@ -56,7 +56,8 @@ export class Handshake {
     const { login } = session;
     const refusal = login.isStranger ? login.secretRefusal("") : undefined;
     if (refusal !== undefined) throw new AmqpException("ACCESS_REFUSED", refusal.message);
-    const [mechanisms, locales] = [Buffer.from(mechanismsOf(login)), Buffer.from("en_US")];
+    const mechanisms = Buffer.from(mechanismsOf(login));
+    const locales = Buffer.from("en_US");
     send({
       kind: "connection.start",
       versionMajor: 0,
@@ -69,7 +70,9 @@ export class Handshake {
 
   /** The next method must wait for the promise. @throws AmqpException, QuireError */
   receive(method: Method): Promise<void> | undefined {
-    const [client, user, tuning] = [this.client, this.#user, this.#tuning];
+    const client = this.client;
+    const user = this.#user;
+    const tuning = this.#tuning;
     if (client === undefined || user === undefined) return this.#logIn(expected("connection.start-ok", method));
     if (tuning !== undefined)
       return this.#open({ ...client, ...tuning, user, vhost: expected("connection.open", method).vhost });

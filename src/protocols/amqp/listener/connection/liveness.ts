@@ -33,7 +33,8 @@ export class Liveness {
 
   /** Returns the reason if the connection must be closed. */
   inspect(elapsedMs: number, limits: ListenerLimits, observed: Observed): ConnectionRefusal | undefined {
-    const [output, memory] = [this.#output, this.#memory];
+    const output = this.#output;
+    const memory = this.#memory;
     const { state, isReading, isSlowed } = observed;
     const blamedMs = isSlowed ? 0 : elapsedMs;
     if (state === "opening") this.#openingMs += blamedMs;

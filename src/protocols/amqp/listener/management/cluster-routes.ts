@@ -107,13 +107,13 @@ async function overview(request: ApiRequest): Promise<Answer> {
   ]);
   const exchanges = (await listObjects(routing, "exchange", undefined, call)).length;
   const json = {
-    ...{
-      product_name: about.product,
-      product_version: about.release,
-      rabbitmq_version: about.version,
-      management_version: about.version,
-    },
-    ...{ cluster_name: routing.view.clusterId, node: nodeName(routing.view.self), listeners: listenersOf(request) },
+    product_name: about.product,
+    product_version: about.release,
+    rabbitmq_version: about.version,
+    management_version: about.version,
+    cluster_name: routing.view.clusterId,
+    node: nodeName(routing.view.self),
+    listeners: listenersOf(request),
     disable_stats: false,
     queue_totals: sums.messages,
     object_totals: {
@@ -204,17 +204,16 @@ function connectionJson({
 }: ConnectionDescription) {
   const { host, port } = splitAddress(address);
   return {
-    ...{
-      name: id,
-      node: nodeName(nodeId),
-      protocol: "AMQP 0-9-1",
-      user,
-      ssl: tls,
-      connected_at: openedMs,
-      peer_host: host,
-      peer_port: port,
-    },
-    ...{ recv_oct_details: { rate: bytesIn }, send_oct_details: { rate: bytesOut } },
+    name: id,
+    node: nodeName(nodeId),
+    protocol: "AMQP 0-9-1",
+    user,
+    ssl: tls,
+    connected_at: openedMs,
+    peer_host: host,
+    peer_port: port,
+    recv_oct_details: { rate: bytesIn },
+    send_oct_details: { rate: bytesOut },
     client_properties: clientId === "" ? {} : { connection_name: clientId },
   };
 }
@@ -245,16 +244,14 @@ function consumerJson({
   user,
 }: ListedConsumer) {
   return {
-    ...{
-      queue,
-      consumer_tag: tag,
-      ack_required: !noAck,
-      exclusive,
-      prefetch_count: prefetch,
-      consumer_timeout: timeoutMs,
-      arguments: table,
-      active: true,
-    },
+    queue,
+    consumer_tag: tag,
+    ack_required: !noAck,
+    exclusive,
+    prefetch_count: prefetch,
+    consumer_timeout: timeoutMs,
+    arguments: table,
+    active: true,
     channel_details: channelDetails({ nodeId, address, channel, user }),
   };
 }

@@ -51,7 +51,9 @@ export const messageRoutes: Routes = {
     const queue = await routing.amqp.topology.useQueue(at, "read", request);
     const messages = await audited(call, { ...at, mode: disposition }, () =>
       getMessages(queue, call, {
-        ...{ count, disposition, bytesMax: amqpLimits.managementBodyBytes },
+        count,
+        disposition,
+        bytesMax: amqpLimits.managementBodyBytes,
         show: (delivery, remaining) => ({
           shown: { message_count: remaining, ...deliveryJson(delivery, truncate, isBase64) },
           bytes: messageBytes(delivery.message),
@@ -70,8 +72,12 @@ function deliveryJson(
   const payload = body.subarray(0, truncate);
   const isText = !isBase64 && isUtf8(payload);
   return {
-    ...{ payload_bytes: body.length, redelivered, exchange, routing_key: routingKey },
+    payload_bytes: body.length,
+    redelivered,
+    exchange,
+    routing_key: routingKey,
     properties: jsonOfProperties(properties),
-    ...{ payload: payload.toString(isText ? "utf8" : "base64"), payload_encoding: isText ? "string" : "base64" },
+    payload: payload.toString(isText ? "utf8" : "base64"),
+    payload_encoding: isText ? "string" : "base64",
   };
 }

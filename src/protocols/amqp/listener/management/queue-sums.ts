@@ -32,7 +32,8 @@ export class QueueSums {
   }
 
   get messages() {
-    const [ready, unacknowledged] = [this.#ready, this.#unacknowledged];
+    const ready = this.#ready;
+    const unacknowledged = this.#unacknowledged;
     return { messages: ready + unacknowledged, messages_ready: ready, messages_unacknowledged: unacknowledged };
   }
 

@@ -145,7 +145,8 @@ function checkExpressions(body: ApiRequest["body"], fields: readonly string[]): 
 const userAt = ({ routing, at }: ApiRequest): UserAccess => accessOf(routing, at.name);
 
 function permittedUser(request: ApiRequest): UserAccess {
-  const [user, { vhost }] = [userAt(request), request.at];
+  const user = userAt(request);
+  const { vhost } = request.at;
   if (user.vhosts.includes(vhost)) return user;
   throw notFound(`user ${shown(user.name)} has no permissions in the virtual host ${shown(vhost)}`);
 }
@@ -167,7 +168,8 @@ async function listTopicPermissions(request: ApiRequest): Promise<Answer> {
 /** In the order of the names. */
 async function ofAllUsers<Item>(request: ApiRequest, itemOf: (user: UserAccess) => Item): Promise<Item[]> {
   const { routing } = request;
-  const [lane, vhosts] = [laneOf(request), vhostsByRuleName(routing)];
+  const lane = laneOf(request);
+  const vhosts = vhostsByRuleName(routing);
   const users = await sortInTurns(lane, [...routing.view.access.users()], (a, b) => (a.name < b.name ? -1 : 1));
   return await mapInTurns(lane, users, (user) => itemOf(new UserAccess(routing, user, vhosts)));
 }

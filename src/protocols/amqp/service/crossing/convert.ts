@@ -39,7 +39,8 @@ export function incomingMessage(exchange: string, message: MessageForExchange): 
 
 export function outgoingMessage({ routingKey, properties, body }: AmqpMessage): CrossingMessage {
   const { contentType, correlationId, expiration, headers: table = [] } = properties;
-  const [correlation, response] = [fieldOf(table, CORRELATION_HEADER), textOfField(fieldOf(table, RESPONSE_HEADER))];
+  const correlation = fieldOf(table, CORRELATION_HEADER);
+  const response = textOfField(fieldOf(table, RESPONSE_HEADER));
   const binaryId = correlationId === undefined && correlation?.type === "S" ? correlation.value : undefined;
   const headers: [string, string][] = [];
   for (const [key, field] of table) {

@@ -75,7 +75,8 @@ export class LocalExchange implements JoinedExchange {
       (queue.kind === "temporary" ? temporary : stored).push(this.#send(queue, copies, batch)),
     );
     // A temporary queue on another broker ignores the deadline of the call.
-    const [all, waitMs] = [Promise.all(temporary), call.remainingMs()];
+    const all = Promise.all(temporary);
+    const waitMs = call.remainingMs();
     const needsTimer = temporary.length > 0 && Number.isFinite(waitMs);
     await Promise.all([...stored, needsTimer ? within(this.#routing.clock, waitMs, all) : all]);
     return outcomes;

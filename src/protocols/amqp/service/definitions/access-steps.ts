@@ -72,7 +72,9 @@ export const tagSteps = (importing: Importing): Step[] => {
   const permissions = groupBy(importing.file.permissions, ({ user }) => user);
   return importing.file.users.flatMap(({ name: user, tags }) =>
     tags.map((tag) => ({
-      ...{ kind: "tag", vhost: "", name: `${tag} of ${user}` },
+      kind: "tag",
+      vhost: "",
+      name: `${tag} of ${user}`,
       decide: () => withoutUser(importing, user) ?? decideTag(importing, { user, tag }, permissions.get(user) ?? []),
     })),
   );

@@ -48,7 +48,8 @@ export async function declareObject(
   attach?: ExistingTopic,
   authors?: Authors,
 ): Promise<void> {
-  const [{ topology }, by] = [routing.amqp, { call, connection: undefined, authors }];
+  const { topology } = routing.amqp;
+  const by = { call, connection: undefined, authors };
   checkNames(object);
   switch (object.kind) {
     case "vhost":
@@ -75,7 +76,12 @@ const exchangeSpecOf = ({
   internal,
   arguments: table,
 }: ExchangeSpec): ExchangeSpec => ({
-  ...{ vhost, name, type: exchangeTypeOf(type), durable, autoDelete, internal },
+  vhost,
+  name,
+  type: exchangeTypeOf(type),
+  durable,
+  autoDelete,
+  internal,
   arguments: table,
 });
 
@@ -110,7 +116,8 @@ export async function deleteObject(
   conditions: QueueDeletion,
   call: SessionCall,
 ): Promise<number> {
-  const [{ topology }, by] = [routing.amqp, { call, connection: undefined }];
+  const { topology } = routing.amqp;
+  const by = { call, connection: undefined };
   checkNames(object);
   await topology.catchUp(call);
   const remove = async (exists: boolean, change: () => Promise<unknown>, missing: QuireError): Promise<number> => {
@@ -149,7 +156,8 @@ export async function deleteObject(
         amqpQueueNotFound(spec),
       );
     case "binding": {
-      const [lane, name] = [routing.scheduler.of(call), bindingName(spec)];
+      const lane = routing.scheduler.of(call);
+      const name = bindingName(spec);
       const all = await runSliced(lane, topology.bindings(spec.vhost));
       const found = await filterInTurns(
         lane,

@@ -136,7 +136,8 @@ async function passwordOf(
 }
 
 export function checkChangeable(routing: AmqpRouting, name: string): void {
-  const [problem, { featureLevel }] = [userNameProblem(routing, name), routing.view];
+  const problem = userNameProblem(routing, name);
+  const { featureLevel } = routing.view;
   if (problem !== undefined) throw invalid(problem);
   requireFeature(featureLevel, features.userNotes, "setting users and permissions in the management API needs");
 }

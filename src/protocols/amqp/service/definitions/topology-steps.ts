@@ -168,7 +168,9 @@ async function decideExchange(importing: Importing, entry: FileEntry<"exchanges"
 export function queueSteps(importing: Importing): Step[] {
   const defaults = new Map(importing.file.vhosts.map((vhost) => [vhost.name, defaultQueueTypeOf(vhost)]));
   return importing.file.queues.map((entry) => ({
-    ...{ kind: "queue", vhost: entry.vhost, name: entry.name },
+    kind: "queue",
+    vhost: entry.vhost,
+    name: entry.name,
     decide: async () => noted(await decideQueue(importing, entry, defaults.get(entry.vhost)), lostOfQueue(entry)),
   }));
 }
@@ -210,7 +212,8 @@ export async function bindingSteps(importing: Importing): Promise<Step[]> {
   const specs = await mapInTurns(lane, file.bindings, bindingOf);
   const present = await runSliced(lane, presentNames(amqpOf(routing.view), specs));
   return await mapInTurns(lane, specs, (spec) => {
-    const [vhost, name] = [spec.vhost, bindingName(spec)];
+    const vhost = spec.vhost;
+    const name = bindingName(spec);
     return {
       kind: "binding",
       vhost,
@@ -231,7 +234,9 @@ const bindingOf = (entry: FileEntry<"bindings">): BindingSpec => ({
 
 /** JSON has lost the types of the arguments, so the comparison with existing bindings must ignore them. */
 function* presentNames(stored: AmqpView, specs: readonly BindingSpec[]): Sliced<Set<string>> {
-  const [routingKeys, siblings, names] = [new Set<string>(), new Set<Iterable<BindingSpec>>(), new Set<string>()];
+  const routingKeys = new Set<string>();
+  const siblings = new Set<Iterable<BindingSpec>>();
+  const names = new Set<string>();
   yield* scan(specs, (spec) => {
     routingKeys.add(spec.routingKey);
     // `decideBinding` refuses other types.

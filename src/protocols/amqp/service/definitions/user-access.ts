@@ -217,7 +217,8 @@ export class UserAccess {
   }
 
   permission(vhost: string): VhostPermission {
-    const [noted, using] = [this.#noted(vhost), this.usingRulesIn(vhost)];
+    const noted = this.#noted(vhost);
+    const using = this.usingRulesIn(vhost);
     if (noted !== undefined) {
       const { grants, isUsable } = permissionGrants(noted);
       const given = new Set(rulesFor(this.name, grants).map(keyOfRule));

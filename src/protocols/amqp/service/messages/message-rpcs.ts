@@ -51,7 +51,8 @@ export async function getAmqpMessages(
   request: messages.GetAmqpMessagesRequest,
   call: SessionCall,
 ): Promise<Init<messages.GetAmqpMessagesResponse>> {
-  const [count, mode] = [countOf(request), oneOf(GET_MODES, request.mode || "peek", "mode")];
+  const count = countOf(request);
+  const mode = oneOf(GET_MODES, request.mode || "peek", "mode");
   const at = nameOf(request);
   await enter(routing, at.vhost, call);
   const queue = await routing.amqp.topology.useQueue(at, "read", { call, connection: undefined });
@@ -65,7 +66,9 @@ export async function moveAmqpMessages(
   request: messages.MoveAmqpMessagesRequest,
   call: SessionCall,
 ): Promise<Init<messages.MoveAmqpMessagesResponse>> {
-  const [count, at, destination] = [countOf(request), nameOf(request), shortText("destination", request.destination)];
+  const count = countOf(request);
+  const at = nameOf(request);
+  const destination = shortText("destination", request.destination);
   await enter(routing, at.vhost, call);
   const move = await prepareMove(routing, at, destination, call);
   return await moveMessages(move, count).catch(forbidRetry);
@@ -86,7 +89,8 @@ const countOf = ({ count }: { readonly count: number }): number =>
   integer(count, "count", 1, amqpLimits.managementGetMessages);
 
 function parseProperties(text: string): MessageProperties {
-  const [field, bytes] = ["message.properties_json", Buffer.byteLength(text)];
+  const field = "message.properties_json";
+  const bytes = Buffer.byteLength(text);
   if (bytes > amqpLimits.propertiesJsonBytes)
     refuseField(field, `has ${bytes} bytes`, `the limit is ${amqpLimits.propertiesJsonBytes}`);
   const json = parseObject(text, field);
@@ -105,7 +109,9 @@ function show({ message, redelivered }: Delivery, remaining: number) {
   return {
     shown: {
       message: { exchange, routingKey, propertiesJson, body: body.subarray(0, amqpLimits.shownMessageBytes) },
-      ...{ bodyBytes: body.length, redelivered, remaining },
+      bodyBytes: body.length,
+      redelivered,
+      remaining,
     },
     bytes: ENVELOPE_BYTES + Math.max(messageBytes(message), body.length + Buffer.byteLength(propertiesJson)),
   };

@@ -44,7 +44,8 @@ export async function prepareMove(
   destination: string,
   call: SessionCall,
 ): Promise<Move> {
-  const [{ topology }, by] = [routing.amqp, { call, connection: undefined }];
+  const { topology } = routing.amqp;
+  const by = { call, connection: undefined };
   const to = { vhost: from.vhost, name: destination };
   await call.require([onQueue("read", from), onQueue("write", to), onExchange("write", { ...to, name: "" })]);
   if (destination === from.name)
@@ -121,7 +122,8 @@ const noRoom = ({ spec }: AmqpQueue, limit: string): string =>
 async function take(move: Move, taker: Taker, taken: Map<Delivery, AmqpMessage>, room: Room): Promise<Stop> {
   const { routing, call, source, target } = move;
   const leftMs = countdown(routing.clock, amqpLimits.moveMs);
-  let [bytes, bodyBytes] = [0, 0];
+  let bytes = 0;
+  let bodyBytes = 0;
   do {
     const got = await taker.next(room.count - taken.size);
     if (got === undefined) return { isDrained: true };

@@ -87,14 +87,12 @@ export class OwnQueues {
     this.#takeArgumentBytes(spec);
     this.#newestId = id;
     const queue: MemoryQueue = new MemoryQueue({
-      ...{
-        spec,
-        rules,
-        budget,
-        clock: routing.clock,
-        ownerConnection: exclusiveTo?.id,
-        ownerNodeId: routing.view.self,
-      },
+      spec,
+      rules,
+      budget,
+      clock: routing.clock,
+      ownerConnection: exclusiveTo?.id,
+      ownerNodeId: routing.view.self,
       sendLetters: (letters) => sendLetters(queue, letters),
       unused: () => this.#delete(own),
     });

@@ -126,12 +126,10 @@ function skippedObjects(
 }
 
 function reportOf(plan: AmqpPlan): PartReport {
-  const [vhosts, policies, exchanges, queues] = [
-    plan.vhosts.length,
-    plan.policies.length,
-    plan.exchanges.length,
-    plan.queues.length,
-  ];
+  const vhosts = plan.vhosts.length;
+  const policies = plan.policies.length;
+  const exchanges = plan.exchanges.length;
+  const queues = plan.queues.length;
   const bindings = plan.bindings.length + sumOf(plan.queues, (queue) => queue.bindings.length);
   const paused = plan.paused.map(({ vhost, name, topic, group }) => ({ vhost, name, topic, group }));
   const others = [

@@ -45,7 +45,10 @@ export async function captureAmqp(
         ...(autoDelete && { autoDelete }),
         ...authorshipIn({ authorship }),
         ...(ttls.length > 0 && { ttls }),
-        ...{ group, ownsTopic, policy, bindings: (bindings.get(keyOfName({ vhost, name })) ?? []).map(pack) },
+        group,
+        ownsTopic,
+        policy,
+        bindings: (bindings.get(keyOfName({ vhost, name })) ?? []).map(pack),
       }),
     );
     if (saved.length > 0) queues.set(description.name, saved);

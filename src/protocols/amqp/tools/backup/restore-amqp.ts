@@ -53,11 +53,9 @@ export async function planAmqp(
       details: { topic: taken.topic },
     });
   }
-  const [hasVhost, hasPolicy, hasExchange] = [
-    new Set(vhosts.map(({ name }) => name)),
-    new Set(policies.map(keyOfName)),
-    new Set(exchanges.map(keyOfName)),
-  ];
+  const hasVhost = new Set(vhosts.map(({ name }) => name));
+  const hasPolicy = new Set(policies.map(keyOfName));
+  const hasExchange = new Set(exchanges.map(keyOfName));
   const sources = new Set(
     queues.flatMap(({ bindings }) => bindings.map(({ vhost, source }) => keyOfName({ vhost, name: source }))),
   );

@@ -54,7 +54,8 @@ export class TopicPatterns {
 /** Tests only the names that `known` has not tested. */
 function* matchAll(pattern: string, topics: Topics, known: Result | undefined): Sliced<Result> {
   const compiled = RE2JS.compile(pattern);
-  const [tested, matched] = [new Set(known?.topics.map(({ name }) => name)), new Set(known?.names)];
+  const tested = new Set(known?.topics.map(({ name }) => name));
+  const matched = new Set(known?.names);
   const names: string[] = [];
   for (const { name } of topics) {
     if (tested.has(name) ? matched.has(name) : compiled.testExact(name)) names.push(name);

@@ -90,7 +90,8 @@ export async function listGroups(
     return undefined;
   });
   if (names === undefined || kafkaGroups.isLoading) return LOADING;
-  const [hasState, hasType] = [matcherOf(statesFilter), matcherOf(typesFilter)];
+  const hasState = matcherOf(statesFilter);
+  const hasType = matcherOf(typesFilter);
   const ofKafka = kafkaGroups.coordinators().flatMap((coordinator) => coordinator.list());
   const taken = new Set(ofKafka.map(({ groupId }) => groupId));
   // Lag exporters ignore share groups, so a queue group has that type only in a list without classic groups.

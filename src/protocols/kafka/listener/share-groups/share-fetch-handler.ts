@@ -64,7 +64,8 @@ export class ShareFetchHandler {
 
   async fetch(request: ShareFetchRequest, call: KafkaCall): Promise<ShareFetchResponse> {
     const { shareSessionEpoch: epoch, isRenewAck } = request;
-    const [owner, named] = [await this.#ownerOf(request, call), namedIn(request)];
+    const owner = await this.#ownerOf(request, call);
+    const named = namedIn(request);
     if (epoch === OPEN && named.some(({ batches }) => batches.length > 0))
       refuse("INVALID_REQUEST", "the request that opens a session has acknowledgements; send them with the next one");
     const session = epoch === OPEN ? this.#sessions.open(owner, call.signal) : this.#sessions.advance(owner, epoch);
@@ -84,7 +85,8 @@ export class ShareFetchHandler {
   }
 
   async acknowledge(request: ShareAcknowledgeRequest, call: KafkaCall): Promise<ShareAcknowledgeResponse> {
-    const [owner, named] = [await this.#ownerOf(request, call), namedIn(request)];
+    const owner = await this.#ownerOf(request, call);
+    const named = namedIn(request);
     const exchange = this.#begin(this.#sessions.advance(owner, request.shareSessionEpoch), call);
     await Promise.all(
       named.map(async (at) => exchange.answers.add(at, await this.#acknowledge(exchange, at, request.isRenewAck))),

@@ -18,7 +18,8 @@ export const COPIED_CONFIGS = [
 
 export function settingsOfKafkaTopic(configs: TopicConfigs): TopicSettings {
   const policies = (configs.get("cleanup.policy") ?? "delete").split(",").map((policy) => policy.trim());
-  const [compacts, deletes] = [policies.includes("compact"), policies.includes("delete")];
+  const compacts = policies.includes("compact");
+  const deletes = policies.includes("delete");
   const numberOf = (name: string): number => Number.parseInt(configs.get(name) ?? "", 10);
   // A topic without a policy keeps everything.
   const limitOf = (name: string, bounds: NumberBounds): number =>

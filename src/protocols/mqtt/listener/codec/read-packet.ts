@@ -47,7 +47,8 @@ const DIALECTS: ReadonlyMap<string, Dialect> = new Map([
 
 /** Reads the beginning of CONNECT. */
 export function readDialect(fields: FieldReader): Dialect {
-  const [name, level] = [fields.text(), fields.byte()];
+  const name = fields.text();
+  const level = fields.byte();
   const dialect = DIALECTS.get(`${name} ${hex(level)}`);
   if (dialect !== undefined) return dialect;
   if (name !== "MQTT" && name !== "MQIsdp")
@@ -88,7 +89,13 @@ export function readConnect(fields: FieldReader, dialect: Dialect): Connect {
   return {
     kind: "connect",
     dialect,
-    ...{ cleanStart, keepAliveSeconds, receiveMax, packetBytesMax, aliasMax, wantsProblems, authenticationMethod },
+    cleanStart,
+    keepAliveSeconds,
+    receiveMax,
+    packetBytesMax,
+    aliasMax,
+    wantsProblems,
+    authenticationMethod,
     sessionExpirySeconds:
       version === 4 && !cleanStart ? Number.POSITIVE_INFINITY : (properties.sessionExpirySeconds ?? 0),
     clientId: fields.text(),
@@ -201,7 +208,8 @@ function readSubscribe(fields: FieldReader, { version, isBridge }: Dialect): Sub
     const options = fields.byte();
     if (options > (version === 5 ? 0x3f : 0x03))
       throw malformed(`the options of ${shown(filter)} have reserved bits set`);
-    const [noLocal, sendsRetained] = [(options & 0x04) !== 0, RETAIN_HANDLING[options >> 4]];
+    const noLocal = (options & 0x04) !== 0;
+    const sendsRetained = RETAIN_HANDLING[options >> 4];
     if (sendsRetained === undefined || (options & 3) === 3)
       throw protocolError("the QoS and the Retain Handling of a subscription must be 0, 1 or 2");
     if (noLocal && isShared(filter)) throw protocolError("a shared subscription cannot have the option No Local");

@@ -70,7 +70,8 @@ const cappedExpiry = (seconds: number, { sessionExpiryMsMax }: MqttSettings): nu
   Math.min(seconds, Math.floor(sessionExpiryMsMax / 1_000));
 
 function checkClientId({ clientId, cleanStart }: Connect, version: Version): void {
-  const [bytes, bytesMax] = [Buffer.byteLength(clientId), mqttLimits.clientIdBytes];
+  const bytes = Buffer.byteLength(clientId);
+  const bytesMax = mqttLimits.clientIdBytes;
   if (bytes > bytesMax)
     throw new MqttRefusal(
       Code.invalidClientId,

@@ -106,7 +106,8 @@ export class Output implements TurnTaker {
     this.#bytes = 0;
     if (allBytes < packetLimits.sharedPayloadBytes) return transport.write(joined(parts, allBytes), true);
     transport.socket.cork();
-    let [from, bytes] = [0, 0];
+    let from = 0;
+    let bytes = 0;
     parts.forEach((part, at) => {
       if (typeof part === "number" || part.length < packetLimits.sharedPayloadBytes) bytes += bytesOf(part);
       else {

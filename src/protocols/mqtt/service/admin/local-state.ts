@@ -67,7 +67,8 @@ export class LocalState {
 
   report(): MqttReport {
     const { mqtt, time } = this.#routing;
-    let [fullness, outboxWaitMs] = [0, 0];
+    let fullness = 0;
+    let outboxWaitMs = 0;
     for (const { ledger, outbox } of this.#led()) {
       const [oldest] = outbox.entries.values();
       fullness = Math.max(fullness, (ledger.counts.bytes + ledger.counts.outboxBytes) / ledger.limits.sessionBytes);

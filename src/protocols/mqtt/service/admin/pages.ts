@@ -66,7 +66,8 @@ export function mergePages<Item>(parts: readonly Page<Item>[], countMax: number)
   const all = parts.flatMap(({ rows }) => rows).sort(compare);
   const ends = new Set(parts.flatMap(({ rows, hasMore }) => (hasMore ? rows.slice(-1) : [])));
   const taken = new Map<string, (typeof all)[number]>();
-  let [read, bytes] = [0, 0];
+  let read = 0;
+  let bytes = 0;
   for (const row of all) {
     read += 1;
     bytes += ROW_BYTES + Buffer.byteLength(row.key);

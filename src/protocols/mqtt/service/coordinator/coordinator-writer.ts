@@ -7,7 +7,7 @@ import { Rounds } from "../../../../base/scheduler/rounds.js";
 import { abortable } from "../../../../base/waiting.js";
 import { encodeSteps } from "../../../../core/broker/formats/steps-codec.js";
 import { StepWriter } from "../../../../core/broker/partition/step-writer.js";
-import type { Leadership } from "../../../../core/replica/leadership.js";
+import type { Leadership } from "../../../../core/replica/replica-ports.js";
 import type { CoordinatorState } from "../../state/sessions/coordinator-state.js";
 import type { Refusal, Step } from "../../state/sessions/steps.js";
 import type { MqttRouting } from "../mqtt-routing.js";

@@ -1,7 +1,7 @@
 import { setMaxListeners } from "node:events";
 import { QuireError } from "../../../../base/errors.js";
 import type { Timer } from "../../../../base/ports.js";
-import type { Leadership } from "../../../../core/replica/leadership.js";
+import type { Leadership } from "../../../../core/replica/replica-ports.js";
 import type { Tables } from "../../state/sessions/tables.js";
 import type { MqttRouting } from "../mqtt-routing.js";
 import { TICK_MS } from "./coordination.js";

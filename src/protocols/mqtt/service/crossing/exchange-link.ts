@@ -80,7 +80,12 @@ export class ExchangeLink {
       implied({ operation: "read", resource: "topic", name: topic }),
     ];
     return {
-      ...{ name, payload, contentType, correlationData, responseName, toRead },
+      name,
+      payload,
+      contentType,
+      correlationData,
+      responseName,
+      toRead,
       ttlMs: expirySeconds && expirySeconds * 1_000,
       headers: user.filter(([key]) => mayBeHeader(key)),
       isAcknowledged: qos > 0,

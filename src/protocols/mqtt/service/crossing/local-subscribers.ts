@@ -74,7 +74,8 @@ export class LocalSubscribers implements JoinedSubscribers {
   refusalOf(message: CrossingMessage, { permissions }: SessionCall): QuireError | undefined {
     const { name, payload } = message;
     const { mappings, dropped } = this.#routing.mqtt;
-    const [topic, bytes] = [mappings.topicOf(name), bytesOfRecord(recordOf(message, 0))];
+    const topic = mappings.topicOf(name);
+    const bytes = bytesOfRecord(recordOf(message, 0));
     const refusal =
       permissions?.refusal([
         { operation: "write", resource: "mqtt", name },

@@ -131,7 +131,8 @@ export class MessageCache {
     const recordBytesMax = servedBytesMaxOf(view.partitionOf(source)?.topic.settings);
     const messages: (StoredMessage | undefined)[] = [];
     const expiries = mqttBroker.config.strictMessages ? decodeExpiries(batch.expiries) : undefined;
-    let [bytes, pausedAt] = [recordCount * MESSAGE_BYTES, 0];
+    let bytes = recordCount * MESSAGE_BYTES;
+    let pausedAt = 0;
     try {
       // A slice would keep the whole read in memory.
       const plain =

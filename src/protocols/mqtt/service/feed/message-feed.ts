@@ -182,7 +182,8 @@ export class MessageFeed {
     { id, topic, partition }: Source,
     { reason, details, message }: QuireError,
   ): Promise<void> | undefined {
-    const [first, next] = [Number(details["offset"]), Number(details["nextOffset"])];
+    const first = Number(details["offset"]);
+    const next = Number(details["nextOffset"]);
     if ((reason !== "CORRUPT_BATCH" && reason !== "RECORD_TOO_LARGE") || Number.isNaN(next)) return undefined;
     this.#routing.mqtt.dropped.count("foreign_record", next - first, { topic, partition, why: message });
     return this.#advance(id, next);
@@ -194,7 +195,8 @@ export class MessageFeed {
     signal: AbortSignal,
   ): Promise<void> {
     const { mqtt } = this.#routing;
-    let [work, isCaughtUp] = [0, false];
+    let work = 0;
+    let isCaughtUp = false;
     for (const fetched of batches) {
       const decoding = mqtt.cache.decode(source.id, fetched);
       const batch = decoding instanceof Promise ? await decoding : decoding;

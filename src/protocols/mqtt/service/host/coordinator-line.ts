@@ -159,8 +159,10 @@ export class CoordinatorLine {
   }
 
   #beginOutage(): void {
-    const [{ heartbeatMs }, { graceMs }] = [lineLimits, mqttLimits];
-    let [ticks, isEnding] = [0, false];
+    const { heartbeatMs } = lineLimits;
+    const { graceMs } = mqttLimits;
+    let ticks = 0;
+    let isEnding = false;
     this.#outage ??= this.#routing.clock.every(heartbeatMs, () => {
       if (++ticks * heartbeatMs < graceMs || isEnding) return;
       isEnding = true;

@@ -240,7 +240,8 @@ export class HostedSession implements Session, SessionParts, ConnectionHandler {
   }
 
   #watch(request: SubscriptionRequest): void {
-    const [sys, { filter, sendsRetained }] = [this.#watching(), request];
+    const sys = this.#watching();
+    const { filter, sendsRetained } = request;
     sys.add(filter, toGrant(request), sendsRetained === "always" || (sendsRetained === "if new" && !sys.has(filter)));
   }
 

@@ -129,7 +129,8 @@ export class PacketWindow {
 
   /** Tells the coordinator now. */
   flush(): void {
-    const [session, progress] = [this.#session, this.#progress];
+    const session = this.#session;
+    const progress = this.#progress;
     if (progress === undefined) return;
     this.#progress = undefined;
     session.line.ask(session.connectionId, { kind: "acknowledge", ...progress }, (error) => {

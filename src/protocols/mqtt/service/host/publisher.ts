@@ -83,7 +83,8 @@ export class Publisher implements WaitlistWriter {
   publish(message: Message, givenId: number, done: Publish["done"]): void {
     const { host, clientId, call, access } = this.#session;
     const record = recordOfMessage(message, clientId, host.routing.time.now().latestMs);
-    const [bytes, packetId] = [bytesOfRecord(record), message.qos === 2 ? givenId : 0];
+    const bytes = bytesOfRecord(record);
+    const packetId = message.qos === 2 ? givenId : 0;
     this.#count(bytes + MESSAGE_BYTES);
     this.#waiting.push({
       record,

@@ -32,7 +32,8 @@ export class SubscriptionRoom {
   refusalOf(filter: string): QuireError | undefined {
     const { smallSession, largeSession, largeSessionBytesPerBroker, sharedSubscriptionsPerSession } = mqttLimits;
     const { routing, memory } = this.#session.host;
-    const [count, bytes] = [this.#count + 1, this.#filterBytes + sizeOf(filter)];
+    const count = this.#count + 1;
+    const bytes = this.#filterBytes + sizeOf(filter);
     if (fits(smallSession, count, bytes)) return undefined;
     if (!supports(routing.view, features.largeSessions))
       return tooMany(smallSession, `below feature level ${features.largeSessions.level}; run: quire cluster upgrade`);

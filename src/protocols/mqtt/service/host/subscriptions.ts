@@ -195,7 +195,8 @@ export class Subscriptions {
 
   async #join(filter: string, cut?: Cut): Promise<void> {
     const session = this.#session;
-    const [known, grant] = [this.#members?.get(filter), this.#grants.get(filter) as Grant];
+    const known = this.#members?.get(filter);
+    const grant = this.#grants.get(filter) as Grant;
     if (session.hasEnded) return;
     const member = known ?? (await GroupMember.join({ session, sender: this.#sender, filter, grant }, cut));
     member.sharing.grant = grant;

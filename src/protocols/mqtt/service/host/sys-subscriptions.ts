@@ -97,6 +97,12 @@ export class SysSubscriptions implements SysReader {
 }
 
 const messageOf = (name: string, payload: string): StoredMessage => ({
-  ...{ name, payload: Buffer.from(payload), qos: 0, retain: true, properties: NO_PROPERTIES },
-  ...{ clientId: "", offset: -1, timestampMs: 0 },
+  name,
+  payload: Buffer.from(payload),
+  qos: 0,
+  retain: true,
+  properties: NO_PROPERTIES,
+  clientId: "",
+  offset: -1,
+  timestampMs: 0,
 });

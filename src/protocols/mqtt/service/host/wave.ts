@@ -21,8 +21,8 @@ const WAVE_BYTES_MAX = mqttLimits.batchBytes / 2;
 
 /**
  * The answers of a write bring the next messages of its publishers. If the next write began at once, they would miss
- * it: the publishers would form two groups that take turns, and each message would take two writes. The waitlist therefore
- * waits for the publishers that were prompt last time, at most for the duration of the last write.
+ * it: the publishers would form two groups that take turns, and each message would take two writes. The waitlist
+ * therefore waits for the publishers that were prompt last time, at most for the duration of the last write.
  *
  * Only prompt messages wait. Any other one ends the wait, so a lone, slow or pipelining client is not delayed.
  */

@@ -35,7 +35,8 @@ export class MappingIndex {
     const known = new Map(before.map((source) => [source.id, source]));
     for (const { topic, topicId, firstOffsets } of topics) {
       const sources = view.topic(topic)?.assignments.map(({ partition, replicaSetId: id }): Source => {
-        const [source, firstOffset] = [known.get(id), firstOffsets[partition] ?? 0];
+        const source = known.get(id);
+        const firstOffset = firstOffsets[partition] ?? 0;
         return source?.firstOffset === firstOffset ? source : { topic, partition, id, topicId, firstOffset };
       });
       this.#byTopic.set(topic, sources ?? []);

@@ -93,7 +93,8 @@ export class Mover {
 
   async #moveAll(): Promise<void> {
     const store = this.#store;
-    const [version, overflows] = [this.#version, this.#overflows];
+    const version = this.#version;
+    const overflows = this.#overflows;
     const strayOf = (key: string): Row | undefined => (this.isHome(key) ? undefined : store.state.table.get(key));
     // A row that was noted by the earlier mappings may still await its commit.
     await this.#move(await store.exclusively(async () => [...this.#noted].flatMap((key) => strayOf(key) ?? [])));

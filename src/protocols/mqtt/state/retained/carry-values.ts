@@ -37,7 +37,10 @@ export function heldSegments({ replica, state }: RetainedStore): SegmentInfo[] {
 export async function carryValues(store: RetainedStore): Promise<void> {
   const { local, at, replica } = store;
   const held = await withTheirValues(store, heldSegments(store));
-  let [freedBytes, copiedBytes, doneBytes, done] = [0, 0, 0, 0];
+  let freedBytes = 0;
+  let copiedBytes = 0;
+  let doneBytes = 0;
+  let done = 0;
   for (const [position, { segment, bytes }] of held.entries()) {
     freedBytes += segment.bytes;
     copiedBytes += bytes;

@@ -120,7 +120,8 @@ export class Indexer {
     const expiries =
       ends.length === 0 || this.#options.ignoresJobOptions?.() ? undefined : decodeExpiries(encodeExpiries(frame));
     for (let at = Math.max(0, from - frame.baseOffset), hit = -1, decoded = 0; at < ends.length; at++) {
-      const [start, end] = [ends[at - 1] ?? 0, ends[at] as number];
+      const start = ends[at - 1] ?? 0;
+      const end = ends[at] as number;
       if (hit < start) hit = body.indexOf(RETAIN, start);
       if (hit < 0) return;
       if (hit >= end) continue;

@@ -123,7 +123,8 @@ export class NameTable {
     }
     this.#splice(at, 1, block.count === 0 ? [] : [block]);
     for (let left = at; left >= Math.max(0, at - 1); left--) {
-      const [one, other] = [this.#blocks[left], this.#blocks[left + 1]];
+      const one = this.#blocks[left];
+      const other = this.#blocks[left + 1];
       if (one && other && one.count + other.count <= BLOCK_ROWS_MAX / 2)
         this.#splice(left, 2, [blockOf([...rowsOf(one), ...rowsOf(other)])]);
     }
@@ -172,7 +173,9 @@ class RowCursor {
     reader.skip(this.position);
     const key = this.previous.slice(0, reader.number()) + reader.latin1();
     reader.skip(1);
-    const [offset, acceptedMs, expiresMs] = [reader.signed(), reader.number(), reader.number()];
+    const offset = reader.signed();
+    const acceptedMs = reader.number();
+    const expiresMs = reader.number();
     const row = {
       key,
       offset,

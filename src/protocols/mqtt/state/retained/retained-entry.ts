@@ -58,7 +58,10 @@ export function writeChange(writer: ByteWriter, change: Change): void {
 export function readChange(reader: ByteReader, index: number): Row | string {
   const key = reader.latin1();
   if (reader.number() === 0) return key;
-  const [offset, acceptedMs, expiresMs, bytes] = [reader.signed(), reader.number(), reader.number(), reader.number()];
+  const offset = reader.signed();
+  const acceptedMs = reader.number();
+  const expiresMs = reader.number();
+  const bytes = reader.number();
   return { key, offset, acceptedMs, expiresMs, index, position: reader.skip(bytes) - bytes, bytes };
 }
 
@@ -71,7 +74,8 @@ export const withValue = ({ key, offset, acceptedMs, expiresMs }: Version, value
 });
 
 export function copyOfMessage(message: StoredMessage, record: Buffer, acceptedMs: number): Copy {
-  const [key, { offset }] = [keyOf(message.name), message];
+  const key = keyOf(message.name);
+  const { offset } = message;
   if (message.payload.length === 0) return { key, offset, acceptedMs, expiresMs: 0, value: DELETED };
   const value = Buffer.allocUnsafe(TIMESTAMP_BYTES + record.length);
   value.set(record, value.writeDoubleLE(message.timestampMs));

@@ -29,7 +29,8 @@ export class RetainedState implements ModuleState {
     while (reader.hasMore) {
       const change = readChange(reader, index);
       const [key, row] = typeof change === "string" ? [change, undefined] : [change.key, change];
-      const [formerBytes, bytes] = [this.table.replace(key, row)?.bytes ?? 0, row?.bytes ?? 0];
+      const formerBytes = this.table.replace(key, row)?.bytes ?? 0;
+      const bytes = row?.bytes ?? 0;
       this.count += Math.sign(bytes) - Math.sign(formerBytes);
       this.bytes += bytes - formerBytes;
     }

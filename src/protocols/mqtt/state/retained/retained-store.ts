@@ -9,8 +9,7 @@ import type { LeaderServices } from "../../../../core/broker/leader-services.js"
 import { PartitionState } from "../../../../core/broker/partition/partition-state.js";
 import { historyOf } from "../../../../core/broker/tiers/state/history-of.js";
 import type { TopicPartition } from "../../../../core/cluster/view.js";
-import type { Leadership } from "../../../../core/replica/leadership.js";
-import { EntryKind, type Replica } from "../../../../core/replica/replica-ports.js";
+import { EntryKind, type Leadership, type Replica } from "../../../../core/replica/replica-ports.js";
 import type { CountDropped } from "../../model/losses.js";
 import { findRows } from "./find-rows.js";
 import type { Row } from "./name-table.js";

@@ -34,7 +34,8 @@ export class OffsetRuns {
   }
 
   append(offset: number, count: number): void {
-    const [ends, end] = [this.#ends, this.end + count];
+    const ends = this.#ends;
+    const end = this.end + count;
     const at = ends.at(-1) === offset ? ends.length - 2 : ends.length;
     // A literal has no spare capacity, and most backlogs of a fleet have one run.
     if (at === 0) this.#ends = [end, offset + count];
@@ -72,7 +73,8 @@ export class OffsetRuns {
 
   /** Returns the first run that ends after an ordinal (column 0) or an offset (column 1). */
   #runWith(column: 0 | 1, value: number): number {
-    let [low, high] = [this.#removed, this.#ends.length / 2];
+    let low = this.#removed;
+    let high = this.#ends.length / 2;
     while (low < high) {
       const middle = (low + high) >>> 1;
       if ((this.#ends[2 * middle + column] as number) > value) high = middle;

@@ -40,7 +40,8 @@ export class Tables {
     const isOfMember = step.kind === "claim" || step.kind === "settle" || step.kind === "leave";
     const holder = (isOfMember ? groups : sessions).byConnection.get(step);
     if (holder === undefined) return "no seat";
-    const [session, member] = [holder as StoredSession, holder as Member];
+    const session = holder as StoredSession;
+    const member = holder as Member;
     switch (step.kind) {
       case "disconnect":
         return void sessions.disconnect(session, step.sendsWill, step.expiryMs);

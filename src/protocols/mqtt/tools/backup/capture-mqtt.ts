@@ -64,7 +64,8 @@ async function saveRetained(run: PartRun, place: BackupPartition): Promise<Retai
   const [before] = (await run.calls.capture([place])).partitions;
   const files: SavedFile[] = [];
   const parts: Buffer[] = [];
-  let [messages, bytes] = [0, 0];
+  let messages = 0;
+  let bytes = 0;
   for (let after: string | undefined = ""; after !== undefined; ) {
     run.signal.throwIfAborted();
     const { records, recordCount, hasMore, next } = await run.calls
@@ -83,7 +84,8 @@ async function saveRetained(run: PartRun, place: BackupPartition): Promise<Retai
 
 async function saveSessions(run: PartRun, coordinator: number, attempt = 1): Promise<CoordinatorBackup> {
   const files: SavedFile[] = [];
-  let [subscriptions, hasLargeSessions] = [0, false];
+  let subscriptions = 0;
+  let hasLargeSessions = false;
   try {
     for (let pageToken = ""; ; ) {
       run.signal.throwIfAborted();

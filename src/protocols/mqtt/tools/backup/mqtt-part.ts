@@ -40,7 +40,8 @@ export const mqttPart: BackupPart = {
     if (drops) await checkLevel(features.mqttImport, "the backup has an import from Mosquitto, which needs");
     await checkLevel(features.mqtt, "the backup has the state of MQTT, which needs");
     const plan = await planMqtt(quire, saved, topics);
-    const [coordinators, { warnings }] = [[...plan.coordinators.values()], plan];
+    const coordinators = [...plan.coordinators.values()];
+    const { warnings } = plan;
     if (plan.table?.mappings.some(setsLevels))
       await checkLevel(features.mappingLevels, "the backup has MQTT mappings with levels, which need");
     if (hasLargeSessions(coordinators))

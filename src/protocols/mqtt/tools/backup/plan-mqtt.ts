@@ -110,7 +110,9 @@ function planMappings(
   const targetOf = (topic: string): MqttTarget | undefined => targets.find(({ source }) => source.name === topic);
   const ownOf = ({ filter }: Mapping): Mapping | undefined => present.mappings.find((own) => own.filter === filter);
   const mappings = saved.mappings.flatMap((mapping): Mapping[] => {
-    const [{ filter, topic, partitions }, own, target] = [mapping, ownOf(mapping), targetOf(mapping.topic)];
+    const { filter, topic, partitions } = mapping;
+    const own = ownOf(mapping);
+    const target = targetOf(mapping.topic);
     if (own !== undefined) return [own];
     if (target !== undefined)
       return [{ ...mapping, topic: target.name, partitions: Math.min(partitions, target.source.partitions.length) }];

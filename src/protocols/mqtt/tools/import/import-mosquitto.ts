@@ -29,8 +29,11 @@ interface MosquittoImport {
 }
 
 const entry = (kind: string, name: string, outcome: ImportOutcome, reason = ""): ImportEntry => ({
-  ...{ kind, vhost: "", name },
-  ...{ outcome, reason },
+  kind,
+  vhost: "",
+  name,
+  outcome,
+  reason,
 });
 
 const labelOf = ({ principal, deny, operation, name }: AccessRule): string =>

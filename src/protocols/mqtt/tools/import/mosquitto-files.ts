@@ -77,7 +77,9 @@ export function readPasswordFile(text: string, path: string): PasswordFile {
  * @throws QuireError INVALID_FIELD
  */
 export function readAclFile(text: string, path: string): AclFile {
-  const [anonymous, patterns, users] = [[] as AclLine[], [] as AclLine[], new Map<string, AclLine[]>()];
+  const anonymous = [] as AclLine[];
+  const patterns = [] as AclLine[];
+  const users = new Map<string, AclLine[]>();
   let section = anonymous;
   for (const { number, line } of linesOf(text)) {
     const invalid = (problem: string): QuireError =>

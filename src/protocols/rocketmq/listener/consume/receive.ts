@@ -132,7 +132,8 @@ async function awaitLeader(
 
 /** @throws Refusal ILLEGAL_INVISIBLE_TIME */
 export function invisibleMsOf(duration: ProtoTime | null | undefined, min: number): number {
-  const [ms, max] = [duration ? msOf(duration) : 0, consumeLimits.invisibleMsMax];
+  const ms = duration ? msOf(duration) : 0;
+  const max = consumeLimits.invisibleMsMax;
   if (ms < min || ms > max)
     throw new Refusal(Code.ILLEGAL_INVISIBLE_TIME, `the invisible time is ${ms} ms; use ${min} to ${max} ms`);
   return ms;

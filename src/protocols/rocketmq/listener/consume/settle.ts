@@ -90,12 +90,14 @@ async function settle(
   decide: Decide,
 ): Promise<Status[]> {
   const { routing, consumers } = edge;
-  const [topic, name] = [topicOf(named.topic), groupOf(named.group)];
+  const topic = topicOf(named.topic);
+  const name = groupOf(named.group);
   await call.require(toConsume(topic, name));
   const handles = texts.map(parseHandle);
   if (handles.some((handle) => !(handle instanceof Refusal || isKnown(edge, handle))))
     await catchUp(edge, { topic, name }, call);
-  const [group, info] = [knownGroup(routing, topic, name), routing.view.topic(topic)];
+  const group = knownGroup(routing, topic, name);
+  const info = routing.view.topic(topic);
   const settleOne = async (handle: ReceiptHandle | Refusal): Promise<Status> => {
     if (handle instanceof Refusal) return statusOf(handle);
     const { partition, leaseId, offset } = handle;

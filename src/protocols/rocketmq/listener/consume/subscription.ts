@@ -62,7 +62,8 @@ async function createGroup(
   { topic, group, filter }: Subscription,
   call: RocketmqCall,
 ): Promise<QueueGroupInfo> {
-  const [name, deadLetterTopic] = [groupOf(group), deadLetterTopicOf(group)];
+  const name = groupOf(group);
+  const deadLetterTopic = deadLetterTopicOf(group);
   if (isRemotingGroup(routing.groups.group(name)))
     throw new Refusal(
       Code.ILLEGAL_CONSUMER_GROUP,

@@ -12,7 +12,8 @@ function signatureOf({ fields, body }: Pick<Command, "fields" | "body">, secret:
 }
 
 function isSigned(command: Command, secret: string): boolean {
-  const [given, expected] = [Buffer.from(command.fields[SIGNATURE] ?? "", "base64"), signatureOf(command, secret)];
+  const given = Buffer.from(command.fields[SIGNATURE] ?? "", "base64");
+  const expected = signatureOf(command, secret);
   return given.length === expected.length && timingSafeEqual(given, expected);
 }
 

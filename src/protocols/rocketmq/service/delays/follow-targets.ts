@@ -12,7 +12,8 @@ const RETRY_MS = 30_000;
 export function followTargets({ view, admin, clock, scheduler }: Routing, logger: Logger): { stop(): void } {
   const lane = scheduler.background("housekeeping");
   /** The names of targets. */
-  const [changed, failed] = [new Set<string>(), new Set<string>()];
+  const changed = new Set<string>();
+  const failed = new Set<string>();
   let wasInCharge = false;
   let isRunning = false;
   let isStopped = false;
@@ -21,7 +22,8 @@ export function followTargets({ view, admin, clock, scheduler }: Routing, logger
     !isStopped && view.ready && view.controller === view.self && supports(view, features.remoting);
 
   async function follow(name: string): Promise<void> {
-    const [target, companion] = [view.topic(name), view.topic(companionOf(name))];
+    const target = view.topic(name);
+    const companion = view.topic(companionOf(name));
     if (!isInCharge() || target === undefined || companion === undefined) return;
     const wanted = inheritedFrom(target);
     const changedCompanion = { ...companion, ...wanted, settings: { ...companion.settings, ...wanted.settings } };

@@ -93,7 +93,8 @@ export class CoordinatedGroup {
   }
 
   #takeBatch(): Waiting[] {
-    let [count, total] = [0, 0];
+    let count = 0;
+    let total = 0;
     for (const { bytes } of this.#waiting) {
       if (count > 0 && total + bytes > groupLimits.changeBytes) break;
       count += 1;

@@ -43,7 +43,8 @@ export async function findJobs(
   const follow = async (relativesOf: (job: PlacedJob, at: number) => JobReference[]): Promise<boolean> => {
     const names = findings.map((job, at) => (job === null || job instanceof QuireError ? [] : relativesOf(job, at)));
     const answers = await candidatesOf(routing, group, names.flat(), context);
-    let [next, hasFound] = [0, false];
+    let next = 0;
+    let hasFound = false;
     for (const [at, { length }] of names.entries()) {
       const finding = bestOf(
         topic,

@@ -78,7 +78,9 @@ export class ConsumedPartition {
 
   /** Notes that the client has processed the records before `offset`. */
   report(offset: number): void {
-    let [records, bytes, whole] = [0, 0, 0];
+    let records = 0;
+    let bytes = 0;
+    let whole = 0;
     for (const run of this.#runs) {
       if (offset <= run.first) break;
       const count = Math.min(offset, run.end) - run.first;

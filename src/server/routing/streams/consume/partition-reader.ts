@@ -28,7 +28,8 @@ export class PartitionReader implements TurnTaker<PartitionTurn> {
 
   constructor({ view, feeds }: Routing, partition: ConsumedPartition, options: PartitionReaderOptions) {
     const { owned } = partition;
-    const [topic, found] = [view.topic(owned.topic), view.partition(owned)];
+    const topic = view.topic(owned.topic);
+    const found = view.partition(owned);
     assert(topic !== undefined && found !== undefined, "a claimed partition is in the view");
     const { uncommitted, rack } = options;
     const { replicaSetId } = found;

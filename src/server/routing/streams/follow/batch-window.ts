@@ -90,7 +90,8 @@ export class BatchWindow {
 
   /** Returns the index of the first entry that ends after `position`. */
   #indexOf(position: Offset): number {
-    let [low, high] = [0, this.#entries.size];
+    let low = 0;
+    let high = this.#entries.size;
     while (low < high) {
       const middle = (low + high) >> 1;
       if ((this.#entries.at(middle) as Entry).end <= position) low = middle + 1;

@@ -8,8 +8,8 @@ interface Waitlist {
 }
 
 /**
- * Keeps the writes of each session in order while one of them waits. A session is known by its signal, and has a waitlist
- * only during such a wait.
+ * Keeps the writes of each session in order while one of them waits. A session is known by its signal, and has a
+ * waitlist only during such a wait.
  */
 export class WriteWaitlists {
   readonly #waitlists = new Map<AbortSignal, Waitlist>();

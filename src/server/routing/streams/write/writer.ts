@@ -90,7 +90,8 @@ export class Writer {
 
   /** @throws QuireError THROTTLED if there is no room for a further large write */
   checkLargeRoom(): void {
-    const [bytes, limit] = [this.#services.memory.largeBytes, writeLimits.largeBytesMax];
+    const bytes = this.#services.memory.largeBytes;
+    const limit = writeLimits.largeBytesMax;
     if (bytes < limit) return;
     const message =
       `large records of ${bytes} bytes wait for their leaders on this broker; the limit is ${limit}; ` +

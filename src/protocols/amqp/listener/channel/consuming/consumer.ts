@@ -201,15 +201,16 @@ export class Consumer implements QueueConsumer, Origin, Sharer {
     const { routing, vhost, connection, id } = this.#host.port;
     const { tag, exclusive, timeoutMs = 0 } = this;
     return {
-      ...{
-        queue: { vhost, name: this.queue.spec.name },
-        tag,
-        noAck: this.#noAck,
-        exclusive,
-        prefetch: this.#prefetch,
-        timeoutMs,
-      },
-      ...{ nodeId: routing.view.self, address: connection.address, channel: id, user: connection.user },
+      queue: { vhost, name: this.queue.spec.name },
+      tag,
+      noAck: this.#noAck,
+      exclusive,
+      prefetch: this.#prefetch,
+      timeoutMs,
+      nodeId: routing.view.self,
+      address: connection.address,
+      channel: id,
+      user: connection.user,
       arguments: jsonOfTable(this.arguments),
     };
   }

@@ -70,7 +70,9 @@ export class GuestSources {
     };
     const subscription: Subscription = queue.subscribe(
       {
-        ...{ description, exclusive, arguments: table },
+        description,
+        exclusive,
+        arguments: table,
         get room() {
           return roomOf();
         },

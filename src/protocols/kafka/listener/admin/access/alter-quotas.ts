@@ -41,7 +41,8 @@ export async function alterQuotas(
     try {
       await need(call, "alter", "cluster");
       if (isRepeated) refuseRepeated(keyOf(item));
-      const [holder, rates] = [holderOf(item), ratesOf(item)];
+      const holder = holderOf(item);
+      const rates = ratesOf(item);
       const quota = { ...NO_LIMITS, ...(await newestAccess(routing)).quota(holder), ...holder, ...rates };
       // The metadata merges the limits, because another request may change the quota meanwhile.
       const change = supports(routing.view, features.atomicEdits)

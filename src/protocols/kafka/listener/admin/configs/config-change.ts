@@ -119,7 +119,8 @@ export function editedList(
   list: string,
   { value, configOperation }: { readonly value: string; readonly configOperation: number },
 ): string {
-  const [before, items] = [listOf(list), listOf(value)];
+  const before = listOf(list);
+  const items = listOf(value);
   return (
     configOperation === ConfigOperation.append
       ? [...new Set([...before, ...items])]

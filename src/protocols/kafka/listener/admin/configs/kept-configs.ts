@@ -49,7 +49,8 @@ export function describedConfigs(topic: TopicState, defaults: TopicState): Descr
   const implied = stateWith(held, defaults);
   return TOPIC_CONFIGS.map((config) => {
     const given = kept.find(({ name }) => name === config.name);
-    const [value, byDefault] = [config.show(topic), config.show(defaults)];
+    const value = config.show(topic);
+    const byDefault = config.show(defaults);
     if (given !== undefined) return { config, value: held.includes(given) ? given.text : value, isOwn: true };
     // An operator would try to delete a value that only follows from another configuration.
     const isOwn = value !== byDefault && value !== config.show(implied);

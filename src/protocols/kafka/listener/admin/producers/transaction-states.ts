@@ -57,7 +57,8 @@ export async function listTransactions(
   const ids = await ownIds(routing);
   // Clients repeat the request after no other error.
   if (ids === undefined) return { errorCode: ErrorCode.COORDINATOR_LOAD_IN_PROGRESS };
-  const [states, producerIds] = [new Set(request.stateFilters), new Set(request.producerIdFilters)];
+  const states = new Set(request.stateFilters);
+  const producerIds = new Set(request.producerIdFilters);
   const nowMs = routing.time.now().earliestMs;
   const selected = ids
     .filter(

@@ -88,7 +88,8 @@ class RowImport {
   }
 
   add(row: SavedRow): void {
-    const [session, member] = [this.#session, this.#member];
+    const session = this.#session;
+    const member = this.#member;
     switch (row[0]) {
       case "source":
         return this.#addSource(row);
@@ -236,13 +237,15 @@ class RowImport {
   /** No run may reach beyond the position: the feed appends from there, and later offsets belong to other records. */
   #addRuns([, filter, saved, all]: RowOf<"run">): void {
     const { backlogs } = this.#tables;
-    const [source, list] = [this.#idOf(saved), backlogs.lists.get(filter)];
+    const source = this.#idOf(saved);
+    const list = backlogs.lists.get(filter);
     if (list === undefined) return;
     if (source < 0) this.#missing.add(source);
     const next = backlogs.positions.get(source) ?? Number.MAX_SAFE_INTEGER;
     const known = list.trackOf(source)?.offsets;
     const runs: number[] = [];
-    let [end, beyond] = [known === undefined ? 0 : known.offsetAt(known.end - 1) + 1, 0];
+    let end = known === undefined ? 0 : known.offsetAt(known.end - 1) + 1;
+    let beyond = 0;
     for (const [offset, count] of all) {
       if (offset < end) continue;
       end = offset + count;

@@ -99,7 +99,8 @@ function subscriptionsOf(
   const info = edge.routing.groups.group(group);
   const member = isRemotingGroup(info) ? info.members.get(connection.client?.memberId ?? "") : undefined;
   // A later heartbeat may have gone to another broker, and that of this connection may not be stored yet.
-  const [heard, stored] = [inTopic(connection.consumerIn(group)), inTopic(member && consumerOf(member))];
+  const heard = inTopic(connection.consumerIn(group));
+  const stored = inTopic(member && consumerOf(member));
   const own = stored === undefined || (heard !== undefined && heard.version > stored.version) ? heard : stored;
   if (own !== undefined) return [own];
   const all = consumersOf(info).flatMap((consumer) => inTopic(consumer) ?? []);

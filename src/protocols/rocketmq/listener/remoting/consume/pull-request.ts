@@ -34,7 +34,8 @@ const within = (min: number, value: number, max: number): number => Math.max(min
 export function pullRequestOf(command: Command): PullRequest {
   const { fields } = command;
   const clientTopic = textIn(command, "topic");
-  const [topic, group] = [topicOf(clientTopic), groupOf(textIn(command, "consumerGroup"))];
+  const topic = topicOf(clientTopic);
+  const group = groupOf(textIn(command, "consumerGroup"));
   const flags = integerIn(command, "sysFlag", 0);
   const commitOffset = flags & Flag.commits ? integerIn(command, "commitOffset", -1) : -1;
   return {

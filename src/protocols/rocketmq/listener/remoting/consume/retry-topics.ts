@@ -58,7 +58,8 @@ export function toReadSource(call: SessionCall, retryTopic: string, source: stri
 
 /** For a request that names no group. A retry topic names it. */
 export function toUse(edge: Edge, operation: "describe" | "write", topic: string, call: SessionCall): Permission[] {
-  const [group, permission] = [groupOfRetryTopic(topic), onTopic(operation, topic)];
+  const group = groupOfRetryTopic(topic);
+  const permission = onTopic(operation, topic);
   return group === undefined || hasRule(call, permission)
     ? [permission]
     : [onGroup("read", group), asReaderOf(edge, group, permission)];
