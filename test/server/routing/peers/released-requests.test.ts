@@ -1,3 +1,5 @@
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { defineControllerCalls } from "../../../../src/server/routing/operations/controller-calls.js";
 import { defineQueueCalls } from "../../../../src/server/routing/queues/queue-calls.js";
@@ -97,3 +99,12 @@ transactions {"kind":"report"} | broker | reads | 4 | describe cluster
 transactions {"kind":"create-coordinators"} | controller | reads | 4 | none
 `,
   ));
+
+test("brokers get no further RPC for each other: a new request or stream is a row of Peers", () => {
+  const proto = readFileSync("proto/quire/internal/v1/peer.proto", "utf8");
+  const released =
+    "Bulk Control Probe Found RegisterBroker ChangeGroup DeleteGroup RecordProducerUse ReportCompleteness ReportMoves " +
+    "ReportStatistics ReportRows ReportPartitions ReportHistory Relay MqttPipe Ask AskTransactions ChangeAccess " +
+    "GetAccessVersion Operate AwaitVersions";
+  assert.deepEqual(proto.match(/(?<=^ *rpc )\w+/gm), released.split(" "));
+});
