@@ -98,7 +98,8 @@ function parseLetters(position: Required<QueuePosition>, i: number): QueuePositi
 }
 
 /**
- * The check comes before the request is forwarded, because an older leader would ignore the fields.
+ * Refuses fields that the feature level lacks. The check comes before the request is forwarded, because an older leader
+ * would ignore the fields.
  *
  * @throws QuireError FEATURE_LEVEL_UNSUPPORTED, NOT_READY
  */

@@ -114,7 +114,7 @@ function addDiskGauges(metrics: Metrics, report: () => BrokerReport | undefined)
   }
 }
 
-/** A broker without a store and without tiered partitions has no series. */
+/** Adds the gauges of tiered storage. A broker without a store and without tiered partitions has no series. */
 function addUploadGauges(metrics: Metrics, report: () => BrokerReport | undefined): void {
   const ofTopics = [
     ["quire_tier_stored_bytes", (tier: TierSizes) => tier.storedBytes],

@@ -64,7 +64,10 @@ export class ConsumeStream implements BidiHandler<ConsumeRequest> {
     this.#opened?.sender.wake();
   }
 
-  /** This does not count as `leave`, because grpc-js reports a cancelled call in the same way. */
+  /**
+   * Notes that the client has ended its side of the call. This does not count as `leave`, because grpc-js reports a
+   * cancelled call in the same way.
+   */
   halfClosed(): void {
     this.#isHalfClosed = true;
     if (!this.#isOpening) this.#stop({ commitMs: consumeLimits.lastCommitMs, leaveMs: this.#leaveMsIf(false) });
@@ -146,7 +149,10 @@ export class ConsumeStream implements BidiHandler<ConsumeRequest> {
     onAbort(context.signal, () => timer.cancel());
   }
 
-  /** A member that may return on another stream keeps its partitions for its session timeout. */
+  /**
+   * Returns the time limit for leaving the group, or undefined if the member stays. A member that may return on another
+   * stream keeps its partitions for its session timeout.
+   */
   #leaveMsIf(leaves: boolean, leaveMs: number = consumeLimits.leaveMs): number | undefined {
     return leaves || this.#opened?.plan.isAnonymous === true ? leaveMs : undefined;
   }

@@ -104,15 +104,18 @@ export async function deleteQueue(
 }
 
 /**
- * A member of a share group would create the group again at once, by default at the end of the topic, and silently skip
- * the records in between.
+ * Refuses while the group has consumers of another protocol. A member of a share group would create the group again at
+ * once, by default at the end of the topic, and silently skip the records in between.
  */
 async function checkNoConsumers(edge: Edge, group: QueueGroupInfo, context: CallContext): Promise<void> {
   const [report] = await routing.reportQueues(edge, [group], context);
   if ((report?.workers.length ?? 0) > 0) throw hasConsumers(group, "a Kafka share group");
 }
 
-/** A RocketMQ consumer would create the group again at once, but without its order. */
+/**
+ * Refuses while an ordered group has RocketMQ consumers. A RocketMQ consumer would create the group again at once, but
+ * without its order.
+ */
 async function checkNoFifoConsumers(edge: Edge, group: QueueGroupInfo): Promise<void> {
   if ((await livePollersOf(edge, group)).size > 0) throw hasConsumers(group, "a FIFO group of RocketMQ");
 }

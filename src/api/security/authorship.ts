@@ -64,7 +64,8 @@ export function authorshipField(
 }
 
 /**
- * A route gets the permissions of its authors, so naming them needs the same permission as a rule.
+ * Returns the authors that a request names. A route gets the permissions of its authors, so naming them needs the same
+ * permission as a rule.
  *
  * @throws QuireError PERMISSION_DENIED, FEATURE_LEVEL_UNSUPPORTED, INVALID_FIELD
  */

@@ -47,7 +47,8 @@ export const isStoredName = (name: string): boolean =>
 export const isWideName = (name: string): boolean => !isPlainName(name) && isStoredName(name);
 
 /**
- * A broker of an earlier release could not change or delete a user, a rule or a quota with a name that it refuses.
+ * Refuses a name that the feature level does not allow. A broker of an earlier release could not change or delete a
+ * user, a rule or a quota with a name that it refuses.
  *
  * @throws QuireError FEATURE_LEVEL_UNSUPPORTED
  */

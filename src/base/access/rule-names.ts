@@ -50,7 +50,8 @@ export const hasPartialPlaceholder = ({ resource, name }: Pick<AccessRule, "reso
   resource === "mqtt" && /[^/]%[uc]|%[uc][^/]/.test(name);
 
 /**
- * A broker of an earlier release could not remove a rule with a name that it refuses.
+ * Refuses names that the feature level does not allow. A broker of an earlier release could not remove a rule with a
+ * name that it refuses.
  *
  * @throws QuireError FEATURE_LEVEL_UNSUPPORTED
  */

@@ -72,7 +72,8 @@ export function droppingSetting(before: QueueSettings, change: Partial<QueueSett
 }
 
 /**
- * An adopted topic keeps the records that its queue skips, so its group may have these settings.
+ * Refuses settings that would lose the messages of a served queue. An adopted topic keeps the records that its queue
+ * skips, so its group may have these settings.
  *
  * @throws QuireError PRECONDITION_FAILED
  */

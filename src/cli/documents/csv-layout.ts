@@ -36,7 +36,8 @@ const widthOf = ({ cells }: Row): number => cells.findLastIndex(isFilled) + 1;
 const isWide = ({ cells }: Row): boolean => cells.filter(isFilled).length > 1;
 
 /**
- * `knownNames` are the columns that the user has named. Returns undefined for a text without rows.
+ * Returns the layout of a CSV text. `knownNames` are the columns that the user has named. Returns undefined for a text
+ * without rows.
  *
  * @throws QuireError INVALID_FIELD
  */
@@ -79,8 +80,8 @@ const hasValueOrRepetition = (row: Row, below: readonly Row[]): boolean =>
   row.cells.some((cell, at) => isFilled(cell) && below.some(({ cells }) => cells[at] === cell));
 
 /**
- * A title is not sent, so it needs evidence too: `Ann,,` right above `Bob,absent,absent` may be a record with empty
- * cells.
+ * Checks whether the rows above the header may be records. A title is not sent, so it needs evidence too: `Ann,,` right
+ * above `Bob,absent,absent` may be a record with empty cells.
  */
 function titleDoubt(above: Row | undefined, header: Row): HeaderDoubt | undefined {
   if (
@@ -136,7 +137,10 @@ function readingOf(delimiter: string, rows: readonly Row[], { headerLine }: Layo
 const followsHeader = (row: Row, above: Row | undefined): boolean =>
   above !== undefined && !row.followsBlank && widthOf(above) === 2 && row.cells.length === 2;
 
-/** A row of a title has one cell, or it is narrower than the header and a blank row separates them. */
+/**
+ * Finds the header below any title. A row of a title has one cell, or it is narrower than the header and a blank row
+ * separates them.
+ */
 function headerIn(rows: readonly Row[]): number {
   const first = rows.findIndex(isWide);
   const isHeader = (row: Row, at: number): boolean =>

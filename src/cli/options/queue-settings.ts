@@ -28,7 +28,10 @@ export const queueSettingOptions = {
   "remove-filter": { type: "boolean", describe: "Make every record a job again" },
 } as const;
 
-/** `--key` and `--where` replace the whole filter. @throws QuireError INVALID_FIELD */
+/**
+ * Returns the filter that the flags ask for. `--key` and `--where` replace the whole filter. @throws QuireError
+ * INVALID_FIELD
+ */
 function filterChange(args: InferredOptionTypes<typeof queueSettingOptions>): Pick<QueueOptions, "filter"> {
   const named = filterOf(args);
   if (args["remove-filter"] !== true) return named;

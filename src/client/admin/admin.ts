@@ -173,8 +173,8 @@ export class Admin {
   }
 
   /**
-   * A broker of an earlier release would ignore newer settings. Retention would then delete the records of a compacted
-   * topic.
+   * Refuses settings that the cluster's feature level lacks. A broker of an earlier release would ignore newer
+   * settings. Retention would then delete the records of a compacted topic.
    *
    * @throws QuireError FEATURE_LEVEL_UNSUPPORTED
    */

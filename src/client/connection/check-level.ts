@@ -15,7 +15,8 @@ export async function levelFor({ calls, cache }: Metadata, feature: Feature, lim
 }
 
 /**
- * A broker of an earlier release would ignore the new fields.
+ * Refuses job options that the cluster's feature level lacks. A broker of an earlier release would ignore the new
+ * fields.
  *
  * @throws QuireError FEATURE_LEVEL_UNSUPPORTED
  * @internal

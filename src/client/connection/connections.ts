@@ -217,7 +217,10 @@ export class Connections {
     });
   }
 
-  /** The usual reason is a container, a tunnel or a load balancer between the client and the cluster. */
+  /**
+   * Adds a remedy to the error of an unreachable broker. The usual reason is a container, a tunnel or a load balancer
+   * between the client and the cluster.
+   */
   #withRemedy(error: QuireError, address: string): QuireError {
     const { direct = true, brokers } = this.#options;
     if (error.reason !== "BROKER_UNREACHABLE" || !direct || brokers === undefined || brokers.includes(address))

@@ -102,8 +102,8 @@ export class TopicWriter {
   }
 
   /**
-   * The records of a topic lookup that has just ended do not count. They would overtake a `sendAll` that was called
-   * before them.
+   * Whether a record may wait for the lookup of its topic. The records of a topic lookup that has just ended do not
+   * count. They would overtake a `sendAll` that was called before them.
    */
   #hasRoomInLookups(): boolean {
     return !this.#lookups.hasPartitions || this.#lookups.hasRoom;
@@ -156,7 +156,10 @@ export class TopicWriter {
     else this.#count(run, bytes);
   }
 
-  /** A job id chooses the partition, and `#check` refuses options that the cluster does not know. */
+  /**
+   * Whether a record may be added together with its neighbours. A job id chooses the partition, and `#check` refuses
+   * options that the cluster does not know.
+   */
   #mayJoinRun(job: JobOptions): boolean {
     return job.jobId === "" && supports(this.#metadata.cache, features.jobFeatures);
   }
@@ -241,7 +244,10 @@ export class TopicWriter {
     if (!this.#validations.isEmpty) this.#validations.close(closedError());
   }
 
-  /** A record that was sent before the client began to close is written even if its validation ends afterwards. */
+  /**
+   * Writes a record after its validation. A record that was sent before the client began to close is written even if
+   * its validation ends afterwards.
+   */
   #writeValidated(request: WriteRequest, completion: Completion, sentMs: number): void {
     const { validation } = request;
     const refuse = (error: QuireError): void => completion.rejected(error, 1);

@@ -1,6 +1,7 @@
 import { QuireError, toQuireError } from "../../base/errors.js";
 import { onAbort } from "../../base/on-abort.js";
 import type { Clock, Logger } from "../../base/ports.js";
+import { deferred } from "../../base/waiting.js";
 import { closedError } from "../connection/connections.js";
 import type { Metadata } from "../connection/metadata.js";
 import { checkNames, checkNumber, refuse } from "../options/option-checks.js";
@@ -119,21 +120,6 @@ function replyValue<Reply>(topic: string, reply: ReceivedRecord<unknown>, serial
   } catch (cause) {
     throw unreadableValue(reply, cause);
   }
-}
-
-/** Node 20 lacks `Promise.withResolvers`. */
-function deferred<Result>(): {
-  readonly promise: Promise<Result>;
-  readonly resolve: (result: Result) => void;
-  readonly reject: (error: unknown) => void;
-} {
-  let resolve: (result: Result) => void = () => {};
-  let reject: (error: unknown) => void = () => {};
-  const promise = new Promise<Result>((fulfil, fail) => {
-    resolve = fulfil;
-    reject = fail;
-  });
-  return { promise, resolve, reject };
 }
 
 const unanswered = (topic: string, timeoutMs: number): QuireError =>

@@ -178,8 +178,9 @@ export class Tracing {
   }
 
   /**
-   * The record's own context is the parent of the span, which continues the trace of the producer. The conventions also
-   * allow a link alone, for handlers that run within another span. The handlers of a consumer do not.
+   * Runs a handler in a span. The record's own context is the parent of the span, which continues the trace of the
+   * producer. The conventions also allow a link alone, for handlers that run within another span. The handlers of a
+   * consumer do not.
    */
   #process(consumer: TracedConsumer, record: ReceivedRecord<unknown>, context: Attempt, run: () => unknown): unknown {
     const { topic, partition, offset } = record;

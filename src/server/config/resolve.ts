@@ -112,7 +112,7 @@ export function checkVariables(
   if (problems.length > 0) throw new QuireError("INVALID_SETTING", listed(problems));
 }
 
-/** A file that is not meant for Quire has a problem in each line. */
+/** Lists a limited number of problems. A file that is not meant for Quire has a problem in each line. */
 function listed(problems: readonly string[]): string {
   const more = problems.length - PROBLEMS_LISTED_MAX;
   return [

@@ -46,7 +46,7 @@ export class SocketPump {
   #silentMs = 0;
   #stalledMs = 0;
 
-  /** The caller resumes the socket. */
+  /** Listens to a paused socket. The caller resumes the socket. */
   constructor(options: SocketPumpOptions) {
     const { socket, budget, checkLength, advance, inputEnded } = options;
     this.#options = options;

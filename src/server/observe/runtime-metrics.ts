@@ -81,7 +81,10 @@ const value = (type: "counter" | "gauge", name: string, help: string, number: nu
   numbers: [number],
 });
 
-/** Node measures the time between two runs of a timer. What exceeds the period of the timer is the delay. */
+/**
+ * Returns the delays of the event loop. Node measures the time between two runs of a timer. What exceeds the period of
+ * the timer is the delay.
+ */
 function delaysOf(delay: ReturnType<typeof monitorEventLoopDelay>): MetricFamily[] {
   if (delay.count === 0) return [];
   const seconds = (nanoseconds: number): number => Math.max(0, nanoseconds / 1e9 - DELAY_PERIOD_MS / 1e3);
@@ -138,7 +141,7 @@ function measureCollections(): { family(): MetricFamily; close(): void } {
   };
 }
 
-/** The types of Node lack the details of an entry. */
+/** Returns the kind of a garbage collection. The types of Node lack the details of an entry. */
 function kindOf(entry: object): number {
   const detail = "detail" in entry ? entry.detail : undefined;
   return typeof detail === "object" && detail !== null && "kind" in detail ? Number(detail.kind) : 0;

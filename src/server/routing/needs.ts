@@ -72,8 +72,8 @@ export const toListJobs = ({ topic, group, via }: QueueName): Permission[] => [
 ];
 
 /**
- * The id of a named producer needs the same permission as its name, because a batch with a higher epoch would fence the
- * owner.
+ * Returns the needs for the use of a producer id. The id of a named producer needs the same permission as its name,
+ * because a batch with a higher epoch would fence the owner.
  */
 export function asProducer({ view }: Lookup, producerId: number): Permission[] {
   const name = producerId === 0 ? undefined : view.producerName(producerId);
@@ -91,10 +91,11 @@ export const toFinishJobs = (queueIds: readonly number[], lookup: Lookup): Permi
   );
 
 /**
- * Every worker configures its queue group when it starts. Creating a group therefore needs only the permissions of a
- * worker, and so does a request that changes nothing. Brokers write dead letters in their own name, so naming a topic
- * for them needs the permissions to read the jobs and to write there. A group suspends retention until it is
- * abandoned, so a longer time than a reader's default needs the permission to change retention.
+ * Returns the needs for a change of a queue group. Every worker configures its queue group when it starts. Creating a
+ * group therefore needs only the permissions of a worker, and so does a request that changes nothing. Brokers write
+ * dead letters in their own name, so naming a topic for them needs the permissions to read the jobs and to write there.
+ * A group suspends retention until it is abandoned, so a longer time than a reader's default needs the permission to
+ * change retention.
  */
 export function toConfigureQueue(
   { topic, name, create, settings }: Omit<ConfigureQueue, "kind">,

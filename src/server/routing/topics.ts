@@ -196,8 +196,8 @@ export function checkReady(view: ClusterView): void {
 }
 
 /**
- * A controller of an earlier release would ignore newer settings. Retention would then delete the records of a
- * compacted topic.
+ * Refuses settings that the feature level lacks. A controller of an earlier release would ignore newer settings.
+ * Retention would then delete the records of a compacted topic.
  *
  * @throws QuireError FEATURE_LEVEL_UNSUPPORTED
  */

@@ -67,7 +67,8 @@ function asFormer(access: IdentityView, author: Author): Author | undefined {
 }
 
 /**
- * A route outlives its author. The present rules for its name and its roles still apply, so they can stop the route.
+ * Returns the rights with which an author's route runs. A route outlives its author. The present rules for its name and
+ * its roles still apply, so they can stop the route.
  */
 function standingOf(access: IdentityView, author: Author): { readonly lists: RuleLists; readonly isGone: boolean } {
   const former = asFormer(access, author);

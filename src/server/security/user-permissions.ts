@@ -121,7 +121,7 @@ export class UserPermissions implements Permissions {
   }
 }
 
-/** Not for the resource `mqtt`. */
+/** Whether the rules allow an operation on a name. Not for the resource `mqtt`. */
 export function listsAllow(lists: RuleLists, permission: Permission): boolean {
   const found: AccessRule[] = [];
   for (const rules of lists) findRules(rules, permission, found);

@@ -245,7 +245,7 @@ function chooseTopics({ topics }: RestorePoint, { topics: wanted, renames }: Res
   return chosen;
 }
 
-/** With fewer replicas, the quorums become majorities. */
+/** Returns the options with which a topic is created. With fewer replicas, the quorums become majorities. */
 function topicOptions(
   { partitions, replicas, writeQuorum, readQuorum, settings }: TopicPoint,
   replicasMax = replicas,
@@ -344,8 +344,8 @@ async function inspect(
 }
 
 /**
- * Finished jobs can be restored only before their records. A queue group that is added afterwards would run them all
- * again.
+ * Refuses queue groups that cannot be restored any more. Finished jobs can be restored only before their records. A
+ * queue group that is added afterwards would run them all again.
  */
 async function checkQueues(quire: Quire, name: string, source: TopicPoint, attached?: AttachedPlan): Promise<void> {
   const { queues, name: saved } = source;
@@ -363,7 +363,10 @@ async function checkQueues(quire: Quire, name: string, source: TopicPoint, attac
   );
 }
 
-/** A group that a worker has created on an attached topic is already running the finished jobs. */
+/**
+ * Refuses an attached topic that already has queue groups. A group that a worker has created on an attached topic is
+ * already running the finished jobs.
+ */
 async function checkNoQueues(quire: Quire, name: string, { queues, name: saved }: TopicPoint): Promise<void> {
   const existing = queues.length === 0 ? [] : await quire.queues({ topic: name });
   const early = existing.find(({ group }) => queues.some((queue) => queue.group === group));
@@ -429,7 +432,7 @@ async function checkFilters(quire: Quire, topics: readonly PlannedTopic[]): Prom
 
 const WITHOUT_GROUPS = "run quire cluster upgrade, or use --no-groups";
 
-/** `subject` ends with the verb of which the level is the object. */
+/** Refuses a target whose feature level is too low. `subject` ends with the verb of which the level is the object. */
 async function checkLevel(quire: Quire, feature: Feature, subject: string): Promise<void> {
   requireFeature(await quire.backupCalls(), feature, subject, WITHOUT_GROUPS);
 }

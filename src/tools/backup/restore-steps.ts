@@ -29,7 +29,10 @@ export function checkFenceLevel(topics: readonly TopicPoint[], featureLevel: num
   );
 }
 
-/** A topic that has the children already cannot get their fences. @throws QuireError TOPIC_ALREADY_EXISTS */
+/**
+ * Refuses a target topic that lacks the fences of its source. A topic that has the children already cannot get their
+ * fences. @throws QuireError TOPIC_ALREADY_EXISTS
+ */
 export function checkPrepared(found: TopicDescription, source: TopicPoint): void {
   if (!lacksFences(found, source)) return;
   throw new QuireError(

@@ -41,8 +41,8 @@ export interface ProgressBound {
 }
 
 /**
- * A group that has finished all copied jobs needs only its position. The leader of the copy writes nothing if the group
- * is there already.
+ * Marks the jobs as finished in the copy that are finished in the source. A group that has finished all copied jobs
+ * needs only its position. The leader of the copy writes nothing if the group is there already.
  */
 export async function copyFinishedJobs(
   context: MirrorContext,

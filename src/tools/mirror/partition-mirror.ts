@@ -158,8 +158,8 @@ export class PartitionMirror {
   }
 
   /**
-   * The outage that has held up the slots may include this partition. It would then hold its slot just as long, and so
-   * would each one after it.
+   * Waits for a slot. The outage that has held up the slots may include this partition. It would then hold its slot
+   * just as long, and so would each one after it.
    */
   async #takeSlot(): Promise<void> {
     const { ranges, clock } = this.#context;

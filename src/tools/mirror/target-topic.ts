@@ -28,7 +28,10 @@ export async function stepsOfCopy({ target }: MirrorContext, source: SourceTopic
   return growthSteps(keepsFences ? source : { partitions: source.partitions });
 }
 
-/** A topic that has the children already cannot get their fences. @throws QuireError NOT_A_COPY while it is empty */
+/**
+ * Refuses a target topic that lacks the fences of its source. A topic that has the children already cannot get their
+ * fences. @throws QuireError NOT_A_COPY while it is empty
+ */
 export async function checkPrepared(
   { target }: MirrorContext,
   source: SourceTopic,

@@ -75,7 +75,7 @@ class Http2Channel implements Channel {
     });
   }) as unknown as RpcClient["makeUnaryRequest"];
 
-  /** Running calls can send their last bytes. */
+  /** Closes the connection. Running calls can send their last bytes. */
   close(): void {
     this.#closed.abort();
     this.#session?.then((session) => session.close()).catch(() => undefined);

@@ -164,7 +164,7 @@ export class OpenIdProvider {
     });
   }
 
-  /** The file is read for each request, so a new secret needs no restart. */
+  /** Returns the client secret. The file is read for each request, so a new secret needs no restart. */
   async #clientSecret(): Promise<string> {
     const { clientSecretFile } = this.#settings;
     try {

@@ -239,7 +239,10 @@ export class Compactor {
     return frame !== undefined && this.#hasAged(frame.acceptedTimeMs, settings);
   }
 
-  /** A batch without an accepted time counts by the date of its segment. */
+  /**
+   * Whether a batch is older than the compaction lag. A batch without an accepted time counts by the date of its
+   * segment.
+   */
   #hasAged(acceptedMs: number, { compactionLagMs = 0 }: TopicSettings): boolean {
     return (
       compactionLagMs === 0 || (acceptedMs > 0 && acceptedMs + compactionLagMs <= this.#options.time.now().earliestMs)
@@ -254,8 +257,8 @@ export class Compactor {
   }
 
   /**
-   * All voters need room, because a follower with a full disk cannot refuse chunks: it would then miss the entries that
-   * free its space.
+   * Whether the disks have room for a pass. All voters need room, because a follower with a full disk cannot refuse
+   * chunks: it would then miss the entries that free its space.
    */
   #hasRoom({ configuration }: Replica, bytes: number): boolean {
     const { view, hasRoom, hasRoomAt } = this.#options;

@@ -168,7 +168,10 @@ export class LocalQueues implements QueuePartitionOwner {
     );
   }
 
-  /** The replica must be serving. @throws QuireError FEATURE_LEVEL_UNSUPPORTED, NOT_READY */
+  /**
+   * Returns the part that admits a partition's new jobs. The replica must be serving. @throws QuireError
+   * FEATURE_LEVEL_UNSUPPORTED, NOT_READY
+   */
   intake(replica: Replica): JobIntake {
     const { featureLevel, ready } = this.#options.view;
     if (supports(featureLevel, features.queues)) return this.#partitionOf(replica).intake;
@@ -395,7 +398,10 @@ export class LocalQueues implements QueuePartitionOwner {
     else if (!isWaiting) this.#background.run(() => this.#reconcile(id));
   }
 
-  /** The consumers of a lost broker may still seem connected. A tick finds them. */
+  /**
+   * Wakes the partitions with consumers when a broker is lost. The consumers of a lost broker may still seem connected.
+   * A tick finds them.
+   */
   #noteBrokers(): void {
     const { view } = this.#options;
     const hasLost = this.#aliveBrokers.some((nodeId) => !view.isAlive(nodeId));
@@ -406,7 +412,7 @@ export class LocalQueues implements QueuePartitionOwner {
     });
   }
 
-  /** A topic that a client uses does not wait for the idle ones. */
+  /** Reconciles the partitions of one topic now. A topic that a client uses does not wait for the idle ones. */
   #reconcileFirst(topic: string): void {
     const isUnvisited = this.#visited?.has(topic) === false;
     if (this.#unreconciled.size === 0 && !isUnvisited) return;
@@ -426,7 +432,10 @@ export class LocalQueues implements QueuePartitionOwner {
     if (this.view.version < partition.state.schedulesVersion) this.#aheadOfMetadata.add(id);
   }
 
-  /** A round of ticks ends before the next begins. The tick of a large backlog takes milliseconds. */
+  /**
+   * Ticks the partitions that do not rest. A round of ticks ends before the next begins. The tick of a large backlog
+   * takes milliseconds.
+   */
   #tick(): void {
     if (this.#ticksLeft > 0) return;
     this.#ticksLeft = this.#ticking.size;

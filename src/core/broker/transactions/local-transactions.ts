@@ -174,7 +174,10 @@ export class LocalTransactions {
     return this.#coordinatorOf({ topic, partition }, this.#services.partitions.serving({ topic, partition }).replica);
   }
 
-  /** Without coordinators, nothing would end a transaction. @throws QuireError as `checkEnabled` */
+  /**
+   * Refuses while the cluster has no coordinators. Without coordinators, nothing would end a transaction. @throws
+   * QuireError as `checkEnabled`
+   */
   #checkCoordinators(): void {
     const { view } = this.#services;
     if (view.topic(COORDINATOR_TOPIC) !== undefined) return;

@@ -17,7 +17,10 @@ export class FormerUsers {
   /** The size at which unused entries are dropped. It doubles, so a deletion rarely has to visit the routes. */
   #sweepAt = 2 * NEWEST_KEPT;
 
-  /** An author without an id is from below `features.formerAuthors`, or from a backup. */
+  /**
+   * Returns what is kept of a deleted author. An author without an id is from below `features.formerAuthors`, or from a
+   * backup.
+   */
   of({ user, userId }: Author): FormerUser | undefined {
     return userId === undefined ? this.#newestByName.get(user) : this.#byId.get(userId);
   }

@@ -426,8 +426,8 @@ function checkCount(owner: string, what: string, count: number, limit: number): 
 }
 
 /**
- * Skipped records never return. If a worker could change the filter, two versions of a program would lose each other's
- * jobs.
+ * Returns the error for a worker whose filter differs from that of its group. Skipped records never return. If a worker
+ * could change the filter, two versions of a program would lose each other's jobs.
  */
 function otherFilter({ name, settings }: QueueGroupInfo, named: Filter | undefined): QuireError {
   const quoted = (filter: Filter | undefined): string =>

@@ -95,7 +95,10 @@ export class RebuildJob {
       .join();
   }
 
-  /** A controller whose setting is off still ends the rebuild that a former controller has begun. */
+  /**
+   * Whether the job needs to run. A controller whose setting is off still ends the rebuild that a former controller has
+   * begun.
+   */
   #hasWork(): boolean {
     const { view, delayMs } = this.#options;
     if (this.#isStopped || !view.ready || view.controller !== view.self) return false;

@@ -319,7 +319,10 @@ export class AmqpAdmin {
     );
   }
 
-  /** A broker of release 0.3.0 would ignore the newer fields of a virtual host. */
+  /**
+   * Refuses fields that the cluster's feature level lacks. A broker of release 0.3.0 would ignore the newer fields of a
+   * virtual host.
+   */
   async #checkLevel(
     feature: Feature,
     subject: string,
@@ -398,7 +401,10 @@ function objectOf(kind: AmqpKind, given: object): AmqpObject {
   } as AmqpObject;
 }
 
-/** A repetition could publish a message twice, or remove further messages that nobody has seen. */
+/**
+ * Keeps a failed call from being repeated. A repetition could publish a message twice, or remove further messages that
+ * nobody has seen.
+ */
 function refuseRetry(): never {
   throw new QuireError(
     "WRITE_OUTCOME_UNKNOWN",
@@ -406,7 +412,10 @@ function refuseRetry(): never {
   );
 }
 
-/** A broker that names a field knows the request, and refuses it for this object, such as a stream. */
+/**
+ * Explains the refusal of a broker that does not know a request. A broker that names a field knows the request, and
+ * refuses it for this object, such as a stream.
+ */
 function explainUnsupported(error: unknown): never {
   if (!(error instanceof QuireError) || error.reason !== "UNSUPPORTED" || "field" in error.details) throw error;
   throw new QuireError("UNSUPPORTED", "the brokers run a release without this AMQP request; upgrade them", {

@@ -7,7 +7,9 @@ import { jsonOfTable } from "./table-json.js";
 import type { AmqpQueueSpec, BindingSpec, ExchangeSpec, PolicySpec, VhostSpec } from "./topology.js";
 import { limitsOfDetails } from "./vhost-details.js";
 
-/** RabbitMQ imports these fields from `metadata`, and shows them in both places. */
+/**
+ * Describes a virtual host like RabbitMQ. RabbitMQ imports these fields from `metadata`, and shows them in both places.
+ */
 export function vhostJson({ name, defaultQueueType: type, description, tags }: VhostSpec) {
   const metadata = {
     ...(type !== undefined && { default_queue_type: type }),
@@ -87,7 +89,10 @@ export function* lastingObjects<Queue extends AmqpQueueSpec & Pick<AmqpQueuePlac
   return { ...lists, queue, binding, exchange: lists.exchange.filter((each) => !isBuiltIn(each)) };
 }
 
-/** The objects in the definitions of one virtual host do not name it, so that they can be imported into another one. */
+/**
+ * Returns definitions in RabbitMQ's format. The objects in the definitions of one virtual host do not name it, so that
+ * they can be imported into another one.
+ */
 export function* definitionsJson(lists: ObjectLists, vhost: string | undefined): Sliced<Record<string, unknown>> {
   const typed = new Set(
     lists.vhost.flatMap(({ name, defaultQueueType }) => (defaultQueueType === undefined ? [] : name)),

@@ -37,7 +37,10 @@ export interface ListedObjects extends AmqpSpecs {
   readonly queue: AmqpQueueDescription & { readonly ttls: readonly FormerTtl[] };
 }
 
-/** The encoder leaves out the fields that a message lacks, and the numbers that are undefined. */
+/**
+ * Returns the gRPC message of an object. The encoder leaves out the fields that a message lacks, and the numbers that
+ * are undefined.
+ */
 export function objectMessage({ kind, spec }: AmqpObject): Init<AmqpObjectMessage> {
   const fields = {
     ...spec,
@@ -137,7 +140,7 @@ function tableFrom(given: AmqpArgumentsMessage | null): FieldTable {
   );
 }
 
-/** An empty text is an empty object. @throws QuireError INVALID_FIELD */
+/** Parses a JSON object. An empty text is an empty object. @throws QuireError INVALID_FIELD */
 export function parseObject(json: string, field: string): Record<string, unknown> {
   const refusal = (cause?: unknown) =>
     new QuireError("INVALID_FIELD", `${field} is ${shown(json)}; use a JSON object`, { details: { field }, cause });

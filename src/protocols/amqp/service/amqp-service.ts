@@ -310,7 +310,10 @@ function parseObject(given: messages.AmqpObjectMessage | null): AmqpObject {
   return { kind, spec: objectFrom(kind, message) } as AmqpObject;
 }
 
-/** The parser's message is left out, because it quotes the text, which may contain a password. */
+/**
+ * Parses the JSON of a request. The parser's message is left out, because it quotes the text, which may contain a
+ * password.
+ */
 function parseJson(json: string): unknown {
   try {
     return JSON.parse(json);

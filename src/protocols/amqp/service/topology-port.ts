@@ -31,13 +31,13 @@ export interface TopologyView {
   hasVhost(vhost: string): boolean;
   defaultQueueType(vhost: string): QueueType | undefined;
   vhostDetails(vhost: string): VhostDetails;
-  /** The default exchange has the empty name. */
+  /** Looks up an exchange. The default exchange has the empty name. */
   exchange(at: AmqpName): ExchangeInfo | undefined;
   queue(at: AmqpName): AmqpQueue | undefined;
   exchanges(vhost: string): readonly ExchangeInfo[];
   /** Without a virtual host, these two cover all. They lack the stored objects that are newer than the call. */
   queues(vhost?: string): Sliced<AmqpQueue[]>;
-  /** Without the implicit bindings of the default exchange. */
+  /** Lists the bindings. Without the implicit bindings of the default exchange. */
   bindings(vhost?: string): Sliced<BindingSpec[]>;
   /** The length of `queues`. Stored queues cost nothing, because they are not listed. */
   queueCount(vhost: string): Sliced<number>;
@@ -127,13 +127,13 @@ export interface QueueDeletion {
  *   PERMISSION_DENIED
  */
 export interface TopologyAdmin {
-  /** `settings` also change a virtual host that exists. */
+  /** Creates a virtual host. `settings` also change a virtual host that exists. */
   createVhost(vhost: string, by: TopologyCall, settings?: Omit<VhostSpec, "name">): Promise<void>;
   changeVhost(vhost: string, details: VhostDetails, by: TopologyCall): Promise<void>;
   deleteVhost(vhost: string, by: TopologyCall): Promise<void>;
   declareExchange(spec: ExchangeSpec, by: TopologyCall): Promise<void>;
   deleteExchange(at: AmqpName, options: { readonly ifUnused: boolean }, by: TopologyCall): Promise<void>;
-  /** An empty name lets the broker choose one. */
+  /** Declares a queue. An empty name lets the broker choose one. */
   declareQueue(spec: AmqpQueueSpec, by: TopologyCall): Promise<DeclaredQueue>;
   /** Declares a queue on a topic and a group that a restore has brought back. The counts are 0. */
   attachQueue(spec: AmqpQueueSpec, existing: ExistingTopic, by: TopologyCall): Promise<DeclaredQueue>;

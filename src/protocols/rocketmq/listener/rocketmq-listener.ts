@@ -129,8 +129,8 @@ function serveUnary(
 }
 
 /**
- * A client that does not read its responses gets no further messages, so that they go to other consumers and cost no
- * memory.
+ * Serves ReceiveMessage. A client that does not read its responses gets no further messages, so that they go to other
+ * consumers and cost no memory.
  */
 function serveReceive(
   { listener: { calls, unsent }, edge, count }: Method,

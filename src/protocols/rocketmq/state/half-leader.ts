@@ -80,7 +80,7 @@ export class HalfLeader {
   }
 
   /**
-   * Can be repeated. Returns the outcome if the message already has one.
+   * Stores a half message. Can be repeated. Returns the outcome if the message already has one.
    *
    * @throws QuireError QUOTA_EXCEEDED, DISK_FULL, DEADLINE, WRITE_OUTCOME_UNKNOWN
    */
@@ -98,7 +98,10 @@ export class HalfLeader {
     this.#count("stored");
   }
 
-  /** Can be repeated. @throws QuireError PRECONDITION_FAILED if an earlier page is missing, and as `store` */
+  /**
+   * Stores a page of a backup. Can be repeated. @throws QuireError PRECONDITION_FAILED if an earlier page is missing,
+   * and as `store`
+   */
   async restore(page: number, messages: readonly HalfMessage[]): Promise<void> {
     if (page > this.state.restoredPages) await confirm(this.#services, this.at, this.replica);
     const next = this.state.restoredPages;
@@ -111,7 +114,7 @@ export class HalfLeader {
   }
 
   /**
-   * Can be repeated.
+   * Commits a half message or rolls it back. Can be repeated.
    *
    * @throws QuireError HALF_MESSAGE_NOT_FOUND, HALF_MESSAGE_DECIDED, PERMISSION_DENIED, DISK_FULL,
    *   WRITE_OUTCOME_UNKNOWN
@@ -190,7 +193,10 @@ export class HalfLeader {
       logger.warn({ ...this.at, count: dying.length }, "no producer has decided half messages; commit or discard them");
   }
 
-  /** A broker that has just started may date a check by its wrong clock. The delay then counts from its discovery. */
+  /**
+   * Returns the messages whose check is due. A broker that has just started may date a check by its wrong clock. The
+   * delay then counts from its discovery.
+   */
   #dueMessages(): HalfMessage[] {
     const { time, clock } = this.#services;
     const { earliestMs, latestMs, isCertain } = time.now();
@@ -264,7 +270,7 @@ export class HalfLeader {
     this.#broker.stepApplied();
   }
 
-  /** After a rejection, the entry is not written, or this term has ended. */
+  /** Resolves when the entry is applied. After a rejection, the entry is not written, or this term has ended. */
   #propose(proposal: Proposal): Promise<void> {
     return new Promise((resolve, reject) => {
       this.#leadership.propose(proposal, (outcome) =>

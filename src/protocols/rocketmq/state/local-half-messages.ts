@@ -179,7 +179,10 @@ export class LocalHalfMessages implements LeaderPart {
     calendar.wakeAt(nextMs, this.#wake);
   }
 
-  /** A message that is admitted meanwhile may count twice until the next tick. */
+  /**
+   * Sums the memory of the half messages in all replicas. A message that is admitted meanwhile may count twice until
+   * the next tick.
+   */
   *#measure(): Sliced<void> {
     const { view, replicaOf } = this.#options;
     const before = this.#bytes;

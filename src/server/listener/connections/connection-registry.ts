@@ -177,7 +177,10 @@ function connectionMatcher(
     (search === undefined || search(connection));
 }
 
-/** Unlike `toLowerCase`, an expression copies no text. It contains only the escaped characters of `part`. */
+/**
+ * Returns a search that ignores case. Unlike `toLowerCase`, an expression copies no text. It contains only the escaped
+ * characters of `part`.
+ */
 function searchFor(
   part: string,
   idOf: (connection: ClientConnection) => string,

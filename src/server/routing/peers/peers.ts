@@ -92,7 +92,10 @@ export class Peers {
     };
   }
 
-  /** A call has the field `requests`, and its answer has an `Outcome` for each. */
+  /**
+   * Defines a request that joins those for several partitions of one leader. A call has the field `requests`, and its
+   * answer has an `Outcome` for each.
+   */
   defineForPartitions<Request extends TopicPartition, Answer>(
     row: PartitionCall<Request, Answer>,
   ): AskPartitions<Request, Answer> {
@@ -262,7 +265,10 @@ const isWrite = <Request>({ writes }: Pick<BrokerCall<Request, unknown>, "writes
 const isOwn = ({ caller, permissions }: CallContext): boolean =>
   caller.principal === undefined && caller.address === "" && permissions === undefined;
 
-/** A broken invariant must stop this process, so it fails the whole call. */
+/**
+ * Turns the refusal of one request into its outcome. A broken invariant must stop this process, so it fails the whole
+ * call.
+ */
 function refusedOutcome(thrown: unknown): Outcome {
   if (toRefusal(thrown).cause instanceof InvariantError) throw thrown;
   return toOutcome(thrown);

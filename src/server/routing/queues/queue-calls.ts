@@ -145,7 +145,9 @@ function leaderCalls(routing: Routing) {
   };
 }
 
-/** Each broker answers for the partitions that it leads, or for its own clients. */
+/**
+ * Defines the requests to a named broker. Each broker answers for the partitions that it leads, or for its own clients.
+ */
 function brokerCalls(routing: Routing) {
   const { peers, queues, clock, random } = routing;
   const ofJobs = {

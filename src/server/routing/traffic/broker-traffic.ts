@@ -175,7 +175,7 @@ export class BrokerTraffic {
   }
 }
 
-/** A reader that has left stays until its rate is 0, without a lag. */
+/** Returns the row of a reader. A reader that has left stays until its rate is 0, without a lag. */
 function readerRow(book: TrafficBook, tally: Tally, ends: TrafficQuery["ends"]): PartyRow | undefined {
   const { party, streams, isConnected } = tally;
   const rate = book.rateOf(tally, book.nowMs);

@@ -23,7 +23,7 @@ export interface Shape<Value> {
   readonly schema: object;
   /** Present if a file may set each field alone. Other values are replaced as a whole. */
   readonly fields?: Fields | undefined;
-  /** The result is incomplete if the call has added to `problems`. @throws LineError */
+  /** Reads a value of this shape. The result is incomplete if the call has added to `problems`. @throws LineError */
   read(tree: Tree, name: string, problems: Problem[]): Value;
   /** Returns the value as a file has it. Equal values have equal JSON. */
   write(value: Value): unknown;

@@ -103,7 +103,10 @@ export const users: Section<User, User & { readonly hasPassword: boolean }> = {
   remove: ({ name }, { quire }) => ({ needs, run: () => quire.security.deleteUser(name) }),
 };
 
-/** An error does not repeat the setting, which may hold the password itself by mistake. */
+/**
+ * Returns the password to which a setting refers. An error does not repeat the setting, which may hold the password
+ * itself by mistake.
+ */
 function passwordOf({ passwordEnv, passwordFile }: User, { environment, folder }: Planning): string | undefined {
   if (environment === undefined) return undefined;
   let password: unknown;

@@ -90,7 +90,10 @@ const entryOf = ({ name, topic, overlap, missed, priority, ...others }: Schedule
   ...ifGiven("headers", others.headers),
 });
 
-/** A request replaces the whole schedule. An interval and a cron expression replace each other. */
+/**
+ * Returns the existing schedule with the wanted changes. A request replaces the whole schedule. An interval and a cron
+ * expression replace each other.
+ */
 function merged(wanted: Entry, found: Entry | undefined): Entry {
   const { cron: _cron, timeZone: _timeZone, everyMs, ...others } = found ?? wanted;
   const changesKind = (everyMs === undefined ? wanted.everyMs : wanted.cron) !== undefined;

@@ -106,7 +106,9 @@ export const topics: Section<Entry, Found> = {
   remove: ({ name }, { quire }) => ({ needs: [may("delete", "topic", name)], run: () => quire.topic(name).delete() }),
 };
 
-/** The calls of backups ask the controller, which knows the latest changes. */
+/**
+ * Lists the topics with the calls of backups. The calls of backups ask the controller, which knows the latest changes.
+ */
 async function listTopics({ quire, featureLevel }: Cluster): Promise<Found[]> {
   const calls = await quire.backupCalls();
   const all = new Map((await calls.topics()).map((topic) => [topic.name, foundOf(topic)]));

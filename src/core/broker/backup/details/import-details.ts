@@ -22,7 +22,7 @@ import { isSameHistory, type Postponements } from "./postponements.js";
 const MOVES_AT_ONCE = 32;
 
 /**
- * Can be repeated. Groups whose workers hold jobs are left as they are.
+ * Imports the details of jobs into a copy. Can be repeated. Groups whose workers hold jobs are left as they are.
  *
  * @throws QuireError NOT_A_COPY, NOT_READY, INVALID_FIELD
  */
@@ -54,7 +54,7 @@ export async function importDetails(
   }
 }
 
-/** Any other offset belongs to a job of this cluster, now or later. */
+/** Refuses offsets that were not copied. Any other offset belongs to a job of this cluster, now or later. */
 function checkCopied({ topic, partition, replica }: LedQueuePartition, { flows, groups }: DetailsPage): void {
   const copiedEndOffset = findState(replica, CopyState)?.copiedEnd ?? 0;
   const ofGroups = groups.flatMap(({ finished, moved }) => [
@@ -110,8 +110,8 @@ const hasRoomForCopies = ({ tried }: Dispatcher["state"]): boolean =>
   tried.bytes < 3 * queueLimits.triedBytesPerPartition;
 
 /**
- * Priority and key come from the copy's own records. A job without a record gets no history, which would stop its
- * group.
+ * Gives the postponed jobs of a copy their history. Priority and key come from the copy's own records. A job without a
+ * record gets no history, which would stop its group.
  */
 async function importPostponements(
   { partition, state, group: { info }, counter }: Dispatcher,

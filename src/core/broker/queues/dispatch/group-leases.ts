@@ -211,8 +211,8 @@ export class GroupLeases {
   }
 
   /**
-   * With its `taker`, progress also reclaims a lease that an earlier leader has not committed, if the policy allows
-   * that.
+   * Applies a worker's settlement. With its `taker`, progress also reclaims a lease that an earlier leader has not
+   * committed, if the policy allows that.
    */
   settle(settlement: Settlement, done: VerdictOutcome, isUrgent: boolean, taker?: Taker): void {
     if (settlement.pauseTenantMs)

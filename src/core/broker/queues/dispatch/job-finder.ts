@@ -270,8 +270,8 @@ export class JobFinder {
   }
 
   /**
-   * Without order, marked jobs do not wait for room. They take none either, because a steady flow of them would keep
-   * all other jobs out.
+   * Adds the marked jobs to the waitlists. Without order, marked jobs do not wait for room. They take none either,
+   * because a steady flow of them would keep all other jobs out.
    */
   #addMarked(mark: Mark, dueMs: number): void {
     this.#times?.found(mark.offset, mark.timeMs, mark.expiresMs, mark.isDelayed, true);

@@ -64,7 +64,7 @@ export class JobLoader {
     return batch;
   }
 
-  /** With `waitlists`, the jobs in them get excerpts of the batch. */
+  /** Reads a batch of jobs. With `waitlists`, the jobs in them get excerpts of the batch. */
   load(offset: number, purpose: Purpose, waitlists?: JobWaitlists): void {
     if (this.#loading[purpose]) return;
     this.#loading[purpose] = true;

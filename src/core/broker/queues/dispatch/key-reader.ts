@@ -51,7 +51,10 @@ export class KeyReader {
     return this.#parts.state.isOrdered && supports(this.#parts.partition.services.view, features.distinctKeys);
   }
 
-  /** The record must be readable. Returns `UNKNOWN` unless the reader `isEnabled`. */
+  /**
+   * Returns the fingerprint of a record's key. The record must be readable. Returns `UNKNOWN` unless the reader
+   * `isEnabled`.
+   */
   fingerprintOf(records: JobRecords, position: number): number {
     if (!this.isEnabled) return UNKNOWN;
     const { services } = this.#parts.partition;

@@ -207,7 +207,10 @@ export class JobBatches {
     return this.#keep(batch);
   }
 
-  /** A group that has begun after a pass counts the removed records as unfinished, until a step omits them. */
+  /**
+   * Reads jobs from a compacted chunk. A group that has begun after a pass counts the removed records as unfinished,
+   * until a step omits them.
+   */
   async #readChunk(offset: number): Promise<JobBatch | undefined> {
     const { frames, removed } = await compactedFrames(this.#replica, this.#services.chunks, {
       offset,

@@ -227,7 +227,10 @@ export class QueuePartition implements LedQueuePartition {
     return true;
   }
 
-  /** Without its policy, a group keeps its state and its records, and hands out nothing. */
+  /**
+   * Starts the dispatcher of a group. Without its policy, a group keeps its state and its records, and hands out
+   * nothing.
+   */
   #dispatch(info: QueueGroupInfo, state: GroupState): void {
     const policy = this.#owner.policyOf(info, state.served !== undefined);
     if (policy !== undefined)

@@ -38,7 +38,7 @@ const RETURNING_JOBS_MAX = 4_000;
 
 const offsetsIn = (step: QueueStep): number => ("offsets" in step ? (step.offsets?.length ?? 0) : 0);
 
-/** A settlement without offsets ends its whole lease. */
+/** Returns the number of jobs that a step makes available again. A settlement without offsets ends its whole lease. */
 function returnedBy(step: QueueStep, { groups }: QueueState): number {
   if (step.kind !== "settle" || step.ending === "done") return 0;
   return step.offsets?.length ?? groups.get(step.group)?.leases.get(step.lease)?.size ?? 0;

@@ -101,7 +101,10 @@ export class FencedOrder {
     this.#nextLookMs = nowMs + PAUSE_MS_MIN + visits / VISITS_PER_PAUSE_MS;
   }
 
-  /** The leadership must have been confirmed since the request arrived. @throws QuireError NOT_READY */
+  /**
+   * Answers a relative's question about this partition. The leadership must have been confirmed since the request
+   * arrived. @throws QuireError NOT_READY
+   */
   async answer(request: HeldKeysRequest): Promise<HeldKeysAnswer> {
     const dispatcher = this.#dispatcher;
     const { descendant, group } = request;
@@ -171,7 +174,10 @@ export class FencedOrder {
     return this.#ancestors.some((ancestor) => ancestor.holdsBack(offset, hash)) && !hasBegun(this.#dispatcher, offset);
   }
 
-  /** A job that was finished or postponed meanwhile returns too, and frees its key when it is dropped. */
+  /**
+   * Returns parked jobs to their waitlists. A job that was finished or postponed meanwhile returns too, and frees its
+   * key when it is dropped.
+   */
   #unpark(waitlists: JobWaitlists): number {
     const parked = this.#parked;
     this.#mayUnpark = false;

@@ -202,7 +202,10 @@ export class TenantGate implements TenantObserver {
     this.#owner.wake();
   }
 
-  /** An older start is not given back, because the next job may have started since. */
+  /**
+   * Gives back the permit of a job that has not run. An older start is not given back, because the next job may have
+   * started since.
+   */
   released(tenant: number, heldMs: number): void {
     if (heldMs < Math.max(BURST_MS, intervalOf(this.#limits) - BURST_MS)) this.#ledger.change(tenant, Count.starts, -1);
   }

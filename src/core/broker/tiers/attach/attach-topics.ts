@@ -170,8 +170,8 @@ function checkWritable(isOwned: boolean, claimant: Claimant): void {
 }
 
 /**
- * Each partition publishes the topic at its own time. A recovery may have lost added partitions, whose manifests then
- * have the higher number.
+ * Returns the newest description of the topic among the manifests. Each partition publishes the topic at its own time.
+ * A recovery may have lost added partitions, whose manifests then have the higher number.
  */
 function newestTopic(topicId: string, found: readonly FoundManifest[]): Manifest["topic"] {
   const all = found.flatMap(({ intact }) => intact ?? []);

@@ -34,7 +34,10 @@ export class TermWriter implements TieredPartition {
     return this.#leadership.isLed && this.replica.serving && !this.services.stopped.aborted;
   }
 
-  /** Each attempt gets a new id, or the late deletion of a failed attempt could remove a later one. */
+  /**
+   * Returns the id of a write to the store. Each attempt gets a new id, or the late deletion of a failed attempt could
+   * remove a later one.
+   */
   async nextId(): Promise<WriteId> {
     const generation = await this.services.claim.generation();
     this.#checkLed();

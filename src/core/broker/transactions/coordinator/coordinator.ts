@@ -190,7 +190,10 @@ export class Coordinator {
     if (named !== undefined) this.#services.producerEpoch(named.producerId);
   }
 
-  /** The empty step follows all commits that the token counts, and proves that no other leader has committed any. */
+  /**
+   * Returns the token of a pause after an empty step. The empty step follows all commits that the token counts, and
+   * proves that no other leader has committed any.
+   */
   async #confirmedToken(): Promise<string> {
     const token = `${this.term}.${this.#pause.admitted}`;
     await Promise.all([this.#writer.write({ kind: "complete", names: [] }), this.kafka.settle()]);

@@ -264,8 +264,8 @@ export class OpenTransactions implements ModuleState {
   }
 
   /**
-   * The offset counts even if the partition has a new owner meanwhile, because the records of the transaction count.
-   * The new owner has waited for it.
+   * Commits an offset that a transaction has held. The offset counts even if the partition has a new owner meanwhile,
+   * because the records of the transaction count. The new owner has waited for it.
    */
   #commitOffset({ group, generation, offset }: HeldOffset, entry: Frame): void {
     const newest = this.#states.stateOf(GroupOffsetTable).get(group)?.generation ?? generation;

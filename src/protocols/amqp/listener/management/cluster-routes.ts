@@ -147,7 +147,7 @@ function checkServing({ routing: { view } }: ApiRequest): Answer {
     : HEALTHY;
 }
 
-/** A full disk is the only alarm. */
+/** Answers the health check for alarms. A full disk is the only alarm. */
 async function checkDisks({ statistics }: ApiRequest, only: number | undefined): Promise<Answer> {
   const { problems } = await statistics.cluster();
   const full = problems.flatMap(({ kind, nodeId }) =>
@@ -190,7 +190,7 @@ export async function existingConnection(request: ApiRequest): Promise<Connectio
   return connection;
 }
 
-/** The name is the id of `quire connection list`. */
+/** Describes a connection like RabbitMQ. The name is the id of `quire connection list`. */
 function connectionJson({
   id,
   nodeId,
@@ -218,7 +218,7 @@ function connectionJson({
   };
 }
 
-/** The addresses and users of other clients are facts about the cluster, like its connections. */
+/** Lists the consumers. The addresses and users of other clients are facts about the cluster, like its connections. */
 async function listConsumers(request: ApiRequest): Promise<Answer> {
   const { routing, vhost, call } = request;
   await call.require([DESCRIBE_CLUSTER]);

@@ -185,7 +185,9 @@ function decidePermission(
   };
 }
 
-/** A rule for a missing user would apply to any later user of that name. */
+/**
+ * Skips a permission whose user does not exist. A rule for a missing user would apply to any later user of that name.
+ */
 export function withoutUser({ routing, outcomeOf }: Importing, name: string): Decision | undefined {
   const outcome = outcomeOf({ kind: "user", vhost: "", name });
   if (outcome === "skipped" || outcome === "failed") return skipped(`user ${name} is not imported`);

@@ -40,7 +40,10 @@ export function checkNames({ kind, spec }: AmqpObject): void {
   throw preconditionFailed(`the type of the destination is ${shown(spec.destinationType)}; use queue or exchange`);
 }
 
-/** The object may have further fields, which must not reach the metadata. @param attach only for a queue */
+/**
+ * Declares one object of the definitions. The object may have further fields, which must not reach the metadata. @param
+ * attach only for a queue
+ */
 export async function declareObject(
   routing: AmqpRouting,
   object: AmqpObject,

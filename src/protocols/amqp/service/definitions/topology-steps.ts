@@ -232,7 +232,10 @@ const bindingOf = (entry: FileEntry<"bindings">): BindingSpec => ({
   arguments: tableOfJson(entry.arguments),
 });
 
-/** JSON has lost the types of the arguments, so the comparison with existing bindings must ignore them. */
+/**
+ * Returns the names of the existing bindings. JSON has lost the types of the arguments, so the comparison with existing
+ * bindings must ignore them.
+ */
 function* presentNames(stored: AmqpView, specs: readonly BindingSpec[]): Sliced<Set<string>> {
   const routingKeys = new Set<string>();
   const siblings = new Set<Iterable<BindingSpec>>();
@@ -279,7 +282,10 @@ async function decideBinding(importing: Importing, spec: BindingSpec): Promise<D
   return await creation(importing, needed, (by) => topology.bind(spec, by));
 }
 
-/** In a dry run, a new virtual host does not exist yet. It will have the same built-in exchanges as every other one. */
+/**
+ * Whether the exchange exists, or will exist. In a dry run, a new virtual host does not exist yet. It will have the
+ * same built-in exchanges as every other one.
+ */
 function hasExchange({ routing: { amqp } }: Importing, { vhost, name }: AmqpName): boolean {
   const shownBy = amqp.topology.hasVhost(vhost) || !isBuiltIn({ name }) ? vhost : (amqp.topology.vhosts()[0] ?? vhost);
   return amqp.topology.exchange({ vhost: shownBy, name }) !== undefined;

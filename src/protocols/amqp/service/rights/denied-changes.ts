@@ -25,7 +25,10 @@ import { requireInSlices } from "./many-permissions.js";
 /** The keys of a policy that take messages out of a queue. */
 export const REMOVING_KEYS = ["message-ttl", "expires", "max-length", "max-length-bytes", "max-age", "delivery-limit"];
 
-/** A queue takes its own topic with it. On an adopted topic, only its group is deleted. */
+/**
+ * Returns the needs for the deletion of a queue's messages. A queue takes its own topic with it. On an adopted topic,
+ * only its group is deleted.
+ */
 export function toDeleteStorage({ queues }: AmqpRouting, { topic, group, ownsTopic }: StoredQueueInfo): Permission[] {
   if (ownsTopic) return [{ ...implied(onTopic("delete", topic)), why: "it would be deleted with its queue" }];
   const name = group === undefined ? undefined : queues.view.group(group)?.name;
@@ -74,7 +77,7 @@ export function checkPolicyChange(
   });
 }
 
-/** Most users have no denials, and cause no work. */
+/** Refuses a change that a denial forbids. Most users have no denials, and cause no work. */
 async function requireAll(
   routing: AmqpRouting,
   call: SessionCall,
@@ -110,9 +113,9 @@ function toGovern(routing: AmqpRouting, queue: StoredQueueInfo, policy: PolicySp
 }
 
 /**
- * A policy also governs temporary queues, and those that are declared later. Nobody can check its user then without
- * refusing the declaration of another, so the names in its denials are checked now. A policy of higher priority is no
- * protection, because it can be deleted.
+ * Returns the needs of a policy for queues that do not exist yet. A policy also governs temporary queues, and those
+ * that are declared later. Nobody can check its user then without refusing the declaration of another, so the names in
+ * its denials are checked now. A policy of higher priority is no protection, because it can be deleted.
  */
 function toGovernLater(
   routing: AmqpRouting,

@@ -137,7 +137,7 @@ export class StoredQueue implements AmqpQueue {
     };
   }
 
-  /** An adopted topic has rules of its own. */
+  /** Checks the permission to work on the queue's topic. An adopted topic has rules of its own. */
   #requireWork(call: SessionCall): Promise<void> | undefined {
     const { group, info } = this.#leaders;
     return topicCall(call, info).require(toWork(group.topic, group.name));

@@ -69,7 +69,10 @@ export class OwnQueues {
     return this.#countsByVhost.get(vhost) ?? 0;
   }
 
-  /** The name must be free. Without a lease, this broker makes one. @throws QuireError QUOTA_EXCEEDED */
+  /**
+   * Creates a temporary queue. The name must be free. Without a lease, this broker makes one. @throws QuireError
+   * QUOTA_EXCEEDED
+   */
   create(declared: AmqpQueueSpec, connection: TopologyCall["connection"], lease?: Lease): MemoryQueue {
     const { routing, stored, start, budget, sendLetters, feed } = this.#parts;
     const { vhost, durable, exclusive, autoDelete } = declared;

@@ -65,7 +65,10 @@ export function defineAmqpCalls(routing: AmqpRouting): AmqpCalls {
   };
 }
 
-/** A stored queue must not get a name that the controller has granted to a temporary one. */
+/**
+ * Applies a change, and reserves the name of a new queue meanwhile. A stored queue must not get a name that the
+ * controller has granted to a temporary one.
+ */
 function changeAsController({ amqp, amqpAdmin, clock }: AmqpRouting, command: AmqpCommand): Promise<AmqpOutcome> {
   const change = () => amqpAdmin.changeAmqp(command);
   return command.kind === "declare-amqp-queue"

@@ -166,7 +166,7 @@ export class Consumers implements ConsumerRules {
     return isJoined;
   }
 
-  /** The worker keeps its leases. */
+  /** Removes a consumer. The worker keeps its leases. */
   async leave(worker: string, isFinal: boolean): Promise<void> {
     const hasLeft = await new Promise<boolean>((resolve, reject) =>
       this.#leave(worker, (outcome) => (outcome instanceof Error ? reject(outcome) : resolve(outcome))),
@@ -281,7 +281,8 @@ export class Consumers implements ConsumerRules {
   }
 
   /**
-   * A consumer that is connected already takes the whole time: its reclaim was refused, and is repeated after a pause.
+   * Waits for the consumers of an earlier leader. A consumer that is connected already takes the whole time: its
+   * reclaim was refused, and is repeated after a pause.
    */
   #awaitConsumers(): void {
     const { view, clock } = this.#dispatcher.partition.services;

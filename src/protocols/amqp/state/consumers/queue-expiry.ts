@@ -131,7 +131,10 @@ export class QueueExpiry {
     return this.#attempt;
   }
 
-  /** Later messages do not count, because a steady flow of them would keep the queue for ever. */
+  /**
+   * Postpones the expiry of a queue with delayed messages. Later messages do not count, because a steady flow of them
+   * would keep the queue for ever.
+   */
   #postponeForDelays(): void {
     this.#delayedEnd ??= this.#parts.partition.replica.highWatermark;
     const leftMs = this.#parts.delayLeftMs(this.#delayedEnd);

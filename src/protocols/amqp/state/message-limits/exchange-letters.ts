@@ -163,8 +163,8 @@ export class ExchangeLetters {
   }
 
   /**
-   * An attempt reads the letters again, so it waits for a change of the rules or the routes. Those may change all the
-   * time, so it also waits 1 ms for each letter.
+   * Schedules the next attempt for the denied letters. An attempt reads the letters again, so it waits for a change of
+   * the rules or the routes. Those may change all the time, so it also waits 1 ms for each letter.
    */
   #retryDenied(versions: string, waitedMs: number): void {
     this.#deniedTimer = this.#partition.services.clock.after(RETRY_MS_MAX, () => {
@@ -179,8 +179,9 @@ export class ExchangeLetters {
   }
 
   /**
-   * The application has not asked for the loss of a message that exceeds the delivery limit or cannot be read, so an
-   * operator can still retry it.
+   * Discards the letters of a queue without an exchange, except those at the delivery limit. The application has not
+   * asked for the loss of a message that exceeds the delivery limit or cannot be read, so an operator can still retry
+   * it.
    */
   #endWithoutExchange(): undefined {
     const offsets = this.#next();
@@ -237,7 +238,7 @@ export class ExchangeLetters {
     return deathReasonOf(this.#state.tried.get(offset)?.deadReason);
   }
 
-  /** The routing counts the letters that it gets. */
+  /** Finishes letters, and counts those that were not routed. The routing counts the letters that it gets. */
   #bury(offsets: readonly number[], outcome: Outcome): void {
     const { writer, services } = this.#partition;
     for (const offset of offsets) {

@@ -51,7 +51,10 @@ export const amqpPart: BackupPart = {
   },
 };
 
-/** The records that a later backup adds may have arrived with a TTL that only that backup knows. */
+/**
+ * Returns the queues for a restore to a time. The records that a later backup adds may have arrived with a TTL that
+ * only that backup knows.
+ */
 function queuesAt({ manifests }: RestorePoint, topic: TopicPoint): AmqpQueueBackup[] {
   return queuesIn(topic).map((queue) => {
     const later = queuesIn(manifests.later?.topics.find(({ topicId }) => topicId === topic.topicId));
@@ -60,7 +63,10 @@ function queuesAt({ manifests }: RestorePoint, topic: TopicPoint): AmqpQueueBack
   });
 }
 
-/** A renamed topic becomes an ordinary one, because the queue may still be in use with the original. */
+/**
+ * Plans the queues of the chosen topics. A renamed topic becomes an ordinary one, because the queue may still be in use
+ * with the original.
+ */
 async function planChosen(target: RestoreTarget, saved: AmqpBackup): Promise<AmqpPlan | undefined> {
   const { quire, point, topics, choices, checkLevel } = target;
   const isWhole = choices.topics.length === 0;

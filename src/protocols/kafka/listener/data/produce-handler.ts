@@ -84,7 +84,7 @@ export class ProduceHandler {
   }
 
   /**
-   * Usually runs to its end without a wait. Never rejects.
+   * Admits the batches of a request. Usually runs to its end without a wait. Never rejects.
    *
    * @param isInStep whether the step of the lane that has started the request still runs. It covers the first batch
    */

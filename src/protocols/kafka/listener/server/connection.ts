@@ -33,7 +33,7 @@ export interface RequestHandler {
    * Returns how many requests of its kind may be in progress together. Requests of other kinds run alone, and return 1.
    */
   concurrency(request: Buffer): number;
-  /** A promise delays the request, and all after it, for a short time. */
+  /** Prepares a request. A promise delays the request, and all after it, for a short time. */
   accept(request: Buffer): Accepted | Promise<Accepted>;
   /** A small request waits behind one that runs alone. Called at most once for it, before `accept`. */
   queued(request: Buffer): void;

@@ -89,7 +89,8 @@ export class KafkaListener implements Listener {
   }
 
   /**
-   * A broker without a controller may be the one that is cut off. It names all brokers, so that its clients can leave.
+   * Returns the address under which clients learn of a broker. A broker without a controller may be the one that is cut
+   * off. It names all brokers, so that its clients can leave.
    */
   #addressOf(nodeId: NodeId): KafkaAddress | undefined {
     const { view } = this.#options.routing;

@@ -131,9 +131,9 @@ export class Session implements RequestHandler {
   }
 
   /**
-   * A producer that gives up a delayed request sends it again on a new connection. If each attempt were written, it
-   * would add more debt than its wait has paid, and no attempt would ever be answered. The error also discards the
-   * later requests of the connection, which must not overtake this one.
+   * Returns the wait of a request for its quota. A producer that gives up a delayed request sends it again on a new
+   * connection. If each attempt were written, it would add more debt than its wait has paid, and no attempt would ever
+   * be answered. The error also discards the later requests of the connection, which must not overtake this one.
    */
   #turnOf({ header: { apiKey }, bytes }: Request, quota: SessionQuota): Promise<void> | undefined {
     const debts = debtsOf(apiKey);

@@ -123,7 +123,10 @@ function readWill(fields: FieldReader, version: Version, flags: number): Connect
   return { message, delayMs: willDelaySeconds * 1_000 };
 }
 
-/** MQTT 3.1 sets DUP on any repeated packet, and ignores the flags that a packet does not use. */
+/**
+ * Clears the flags that mean nothing in a packet. MQTT 3.1 sets DUP on any repeated packet, and ignores the flags that
+ * a packet does not use.
+ */
 function withoutUnusedFlags(head: number): number {
   const type = head & 0xf0;
   if (type === Head.publish) return head & ~0x08;

@@ -101,7 +101,9 @@ export class CoordinatorWriter {
     return this.#chars > BUSY_CHARS;
   }
 
-  /** `applied` is called after the whole entry of the step, and before the next entry. */
+  /**
+   * Adds a step to the next entry. `applied` is called after the whole entry of the step, and before the next entry.
+   */
   write(step: Step, applied?: Applied, { mayLinger = false } = {}): void {
     if (this.#log.signal.aborted || this.#isSealed) return;
     const encoded = { step, json: JSON.stringify(step) };

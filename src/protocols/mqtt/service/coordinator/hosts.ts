@@ -35,7 +35,10 @@ export class Hosts {
     this.#coordination = coordination;
   }
 
-  /** A host has one line, so a late request on its former line cannot follow newer ones. */
+  /**
+   * Adds the line of a host, and ends its former one. A host has one line, so a late request on its former line cannot
+   * follow newer ones.
+   */
   add(host: string, line: Line): void {
     const known = { line, isWelcomed: false };
     this.#lines.get(host)?.line.close();
@@ -55,7 +58,7 @@ export class Hosts {
     if (this.has(host, line)) this.#lines.delete(host);
   }
 
-  /** A host without a line learns the result from its next welcome. */
+  /** Sends a note to a host. A host without a line learns the result from its next welcome. */
   tell(host: string, note: CoordinatorNote): void {
     const known = this.#lines.get(host);
     if (known?.isWelcomed) known.line.send(note);
@@ -117,7 +120,7 @@ export class Hosts {
     this.#lines.clear();
   }
 
-  /** A working host needs a moment to find a new coordinator. */
+  /** Whether a host without a line counts as failed. A working host needs a moment to find a new coordinator. */
   #hasFailed(host: string): boolean {
     if (this.#lines.has(host)) return false;
     return (

@@ -45,7 +45,7 @@ export class Housekeeping {
       .then(() => this.#running.delete(name));
   }
 
-  /** A scan is cheaper than the memory of a heap with all sessions. */
+  /** Scans the sessions for expired ones. A scan is cheaper than the memory of a heap with all sessions. */
   async #expire(nowMs: number): Promise<void> {
     const { tables, writer } = this.#coordination;
     const due: string[] = [];
@@ -57,7 +57,10 @@ export class Housekeeping {
     while (due.length > 0) await writer.commit({ kind: "expire", clientIds: due.splice(0, EXPIRED_PER_STEP) });
   }
 
-  /** A session can end without its host, so groups ask about their offline members. */
+  /**
+   * Removes the members of shared groups whose sessions have ended. A session can end without its host, so groups ask
+   * about their offline members.
+   */
   async #checkMembers(): Promise<void> {
     const { routing, writer } = this.#coordination;
     if (routing.view.topic(MQTT_TOPIC) === undefined) return;

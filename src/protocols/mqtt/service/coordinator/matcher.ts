@@ -150,7 +150,7 @@ export class Matcher implements FeedReceiver {
     }
   }
 
-  /** No list can appear meanwhile, because `subscribe` waits. */
+  /** Loads the stored subscriptions. No list can appear meanwhile, because `subscribe` waits. */
   *#load(): Sliced<void> {
     const { routing, tables, signal } = this.#coordination;
     const { lists, positions } = tables.backlogs;
@@ -160,7 +160,7 @@ export class Matcher implements FeedReceiver {
       this.#feed = new MessageFeed(routing, this, positions, tables.restores.state.done?.firstOffsets);
   }
 
-  /** The stored positions date from earlier subscriptions, and are replaced. */
+  /** Starts to read the sources. The stored positions date from earlier subscriptions, and are replaced. */
   #startFeed(): MessageFeed {
     this.#feed = new MessageFeed(this.#coordination.routing, this);
     for (const source of this.#feed.positions.keys()) this.#unwritten.add(source);

@@ -169,8 +169,8 @@ export class Publisher implements WaitlistWriter {
   }
 
   /**
-   * The quota comes first, and so limits refused messages too. Its wait ends with the connection, and the message is
-   * still stored then.
+   * Checks a message. The quota comes first, and so limits refused messages too. Its wait ends with the connection, and
+   * the message is still stored then.
    */
   #check(publish: Publish): void {
     const { call, access } = this.#session;
@@ -232,7 +232,10 @@ export class Publisher implements WaitlistWriter {
     else this.#cross(publish, source, exchange);
   }
 
-  /** The queues come first, because a repeated message with QoS 2 is ignored once its id is stored. */
+  /**
+   * Sends a message to the exchange, and then stores it. The queues come first, because a repeated message with QoS 2
+   * is ignored once its id is stored.
+   */
   #cross(publish: Publish, source: Source | undefined, exchange: ExchangeLink): void {
     this.#exchangeWaitlist ??= new ExchangeWaitlist(this.#session, exchange, this);
     this.#exchangeWaitlist.add(publish.message, ({ refusal, failure }) => {
@@ -257,7 +260,10 @@ export class Publisher implements WaitlistWriter {
     else if (count === 1) void Promise.resolve().then(() => this.#sendReceives());
   }
 
-  /** An error ends the connection. The next one learns which of the messages are stored. */
+  /**
+   * Sends messages to the session's coordinator. An error ends the connection. The next one learns which of the
+   * messages are stored.
+   */
   #sendReceives(): void {
     const { line, connectionId } = this.#session;
     const publishes = this.#receives?.publishes;
@@ -330,7 +336,10 @@ export class Publisher implements WaitlistWriter {
     else this.#fail(error);
   }
 
-  /** A client repeats a message that has cost its connection, and would never get to its next one. */
+  /**
+   * Whether a refused message is dropped, instead of ending the connection. A client repeats a message that has cost
+   * its connection, and would never get to its next one.
+   */
   #drops({ name, qos }: Message, { reason }: QuireError): boolean {
     const { host, client } = this.#session;
     const isDenied = reason === "PERMISSION_DENIED" || (reason === "INVALID_NAME" && name.startsWith("$"));

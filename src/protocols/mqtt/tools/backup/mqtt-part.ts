@@ -72,8 +72,8 @@ const hasLargeSessions = (coordinators: readonly CoordinatorBackup[]): boolean =
   coordinators.some((each) => each.hasLargeSessions);
 
 /**
- * The sessions and retained messages of a later backup may be ahead of the time. The restored records then give the
- * retained messages.
+ * Returns the saved state for a restore to a time. The sessions and retained messages of a later backup may be ahead of
+ * the time. The restored records then give the retained messages.
  */
 function savedAt({ manifests }: RestorePoint): MqttBackup | undefined {
   const later = mqttIn(manifests.later);

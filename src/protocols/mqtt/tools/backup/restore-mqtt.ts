@@ -59,8 +59,8 @@ export async function restoreMqtt(
 }
 
 /**
- * All saved messages precede the later records, because a name's record can be in any partition. Returns the number of
- * skipped messages.
+ * Restores the retained messages. All saved messages precede the later records, because a name's record can be in any
+ * partition. Returns the number of skipped messages.
  */
 async function restoreRetained(
   { calls, signal, read }: Run,
@@ -83,8 +83,8 @@ async function restoreRetained(
 }
 
 /**
- * Without its offset, a retained message counts as older than every subscription, even if it is in the subscription's
- * backlog.
+ * Restores the offsets of retained messages. Without its offset, a retained message counts as older than every
+ * subscription, even if it is in the subscription's backlog.
  */
 async function restoreOffsets(
   { calls, signal }: Run,
@@ -102,8 +102,8 @@ async function restoreOffsets(
 }
 
 /**
- * All pages are staged first. A shared group would otherwise expel the members whose sessions have not arrived. Returns
- * the number of lost messages.
+ * Restores the sessions. All pages are staged first. A shared group would otherwise expel the members whose sessions
+ * have not arrived. Returns the number of lost messages.
  */
 async function restoreSessions({ calls, signal, read }: Run, plan: MqttPlan, origin: string): Promise<number> {
   await forEachLimited(plan.coordinators, CALLS_AT_ONCE, async ([coordinator, { files }]) => {

@@ -178,7 +178,8 @@ function receiptTermsOf(
 }
 
 /**
- * A receive looks once before it joins a waitlist, so that the consumers of a busy group take side by side.
+ * Takes messages, and waits behind the group's other receives if there are none. A receive looks once before it joins a
+ * waitlist, so that the consumers of a busy group take side by side.
  *
  * @param backlogCountMax replaces the count of the request for messages that are ready now, unless other receives wait.
  *   After a wait, the consumer's pace is outdated, and idle consumers must share a burst.

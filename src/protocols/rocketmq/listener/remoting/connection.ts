@@ -192,7 +192,10 @@ export class Connection implements ProtocolConnection {
     budget.release(bytes);
   }
 
-  /** The requests that have arrived are still handled, because clients close directly after a one-way request. */
+  /**
+   * Notes that the client sends nothing more. The requests that have arrived are still handled, because clients close
+   * directly after a one-way request.
+   */
   #inputEnded(): void {
     this.#closedBy ??= "client";
     this.#hasInputEnded = true;

@@ -75,7 +75,7 @@ function bodyOf({ edge, command }: Sending, { topic, sysFlag }: Send): Buffer | 
   return plainBody(command.body, sysFlag, isBatch(command) ? batchBytesMax : recordBytesMax);
 }
 
-/** A refused send counts for the quota too. */
+/** Refuses a send. A refused send counts for the quota too. */
 async function refuse({ call, peer }: Sending, thrown: unknown): Promise<never> {
   const turn = call.turn({ requestsPerSecond: 1 });
   peer.hold(turn);
@@ -105,8 +105,9 @@ function begin(sending: Sending, given: Send, body: Buffer, own: SpecialSend | u
 const newInflated = () => ({ bytes: 0 });
 
 /**
- * The request budget counts only the compressed size, and a send can wait in many places, for example for a new topic.
- * A connection therefore keeps at most `INFLATED_BYTES_MAX` and one more body.
+ * Counts the memory of a decompressed body. The request budget counts only the compressed size, and a send can wait in
+ * many places, for example for a new topic. A connection therefore keeps at most `INFLATED_BYTES_MAX` and one more
+ * body.
  */
 function countInflated(peer: Peer, bytes: number, answer: Promise<Answer>): Promise<Answer> {
   const inflated = peer.state(newInflated);

@@ -79,7 +79,7 @@ const successorsOf = (topic: GrownTopic, job: PlacedJob, jobId: string | undefin
         .filter(({ fence }) => job.offset < (fence ?? Number.POSITIVE_INFINITY))
         .map(({ partition }) => ({ partition, jobId }));
 
-/** `topic` is undefined if it never grew. */
+/** Chooses among the answers of the partitions. `topic` is undefined if it never grew. */
 function bestOf(topic: GrownTopic | undefined, all: readonly Candidate[]): Finding {
   let best: Finding = null;
   for (const candidate of all) {

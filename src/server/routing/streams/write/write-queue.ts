@@ -208,7 +208,7 @@ export class WriteQueue {
     else if (!this.isEmpty) this.#pauseAfter(this.#services.producer.failure);
   }
 
-  /** Before the pauses have grown to their maximum, the leadership may only be changing hands. */
+  /** Waits for a leader. Before the pauses have grown to their maximum, the leadership may only be changing hands. */
   #awaitLeader(): void {
     const { view } = this.#services;
     const isHopeless = this.#backoff.isAtMax && view.endsWaits;
@@ -384,8 +384,8 @@ export class WriteQueue {
   }
 
   /**
-   * The batch may still reach the log. If the next one had the same sequence, the partition could take it for a
-   * repetition and drop its records.
+   * Abandons the running batch, and its producer's sequence with it. The batch may still reach the log. If the next one
+   * had the same sequence, the partition could take it for a repetition and drop its records.
    */
   #giveUp(): void {
     if (this.#batch === undefined) return;

@@ -142,8 +142,8 @@ export class Writer {
   }
 
   /**
-   * The writes of one turn share a batch. Besides, the data plane does not append a batch that is proposed in the
-   * callback of the previous one.
+   * Lets a queue send at the end of this turn. The writes of one turn share a batch. Besides, the data plane does not
+   * append a batch that is proposed in the callback of the previous one.
    */
   #schedule(queue: WriteQueue): void {
     if (this.#due.size === 0) this.#services.clock.soon(() => this.#sendDue());

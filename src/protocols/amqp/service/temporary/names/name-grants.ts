@@ -104,7 +104,10 @@ export class NameGrants {
     return leadership.state(Office, () => new Office(leadership.term, this.#leaseEndMs()));
   }
 
-  /** Later than on the holder, whose clock may be slower and whose timer may be late. */
+  /**
+   * Returns the end of a lease that begins now. Later than on the holder, whose clock may be slower and whose timer may
+   * be late.
+   */
   #leaseEndMs(): number {
     return this.#parts.routing.clock.monotonicMs() + this.#parts.leaseMs * temporaryLimits.leaseMargin;
   }

@@ -29,7 +29,7 @@ const NO_LIMITS = {
   connections: 0,
 };
 
-/** The limits that a request does not name stay, including those without a name in Kafka. */
+/** Answers AlterClientQuotas. The limits that a request does not name stay, including those without a name in Kafka. */
 export async function alterQuotas(
   { routing }: KafkaEdge,
   request: AlterClientQuotasRequest,
