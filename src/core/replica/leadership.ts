@@ -77,11 +77,13 @@ export class Leadership {
     state?.close?.();
   }
 
-  /** Like `Replica.propose`, but the entry is never written in a later term. */
+  /**
+   * Like `Replica.propose`, but the entry is never written in a later term. After `close` it is still written in this
+   * one, so that a stopping broker commits the batches that it has admitted.
+   */
   readonly propose: Replica["propose"] = (proposal, done, options) => {
-    const { role, failure } = this.#replica;
     // A replica that does not lead refuses the entry itself, and names the leader.
-    if (this.isLed || role !== "leader" || failure !== undefined) this.#replica.propose(proposal, done, options);
+    if (this.isPresent || this.#replica.role !== "leader") this.#replica.propose(proposal, done, options);
     else done(this.#reason);
   };
 

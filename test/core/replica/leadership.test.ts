@@ -46,13 +46,13 @@ test("the leadership of a candidate does not begin when it wins that term", () =
   assert.deepEqual([leadership.isLed, replica.leadership.isLed], [false, true]);
 });
 
-test("a leadership that a stopping broker has closed is not replaced, and starts nothing that lasts", () => {
+test("a leadership that a stopping broker has closed starts nothing that lasts, and still writes in its term", () => {
   const replica = new FakeReplica(replicaSetId(1));
   const why = new QuireError("SHUTTING_DOWN", "this broker is stopping");
   replica.leadership.close(why);
   assert.equal(replica.leadership.signal.reason, why);
   assert.equal(replica.leadership.state(Timers, start).closings, 1);
-  assert.equal(outcomeOf(replica), "SHUTTING_DOWN");
+  assert.deepEqual([outcomeOf(replica), replica.frames.length], [undefined, 1]);
 });
 
 test("a discarded state is closed, and the next use starts another", () => {

@@ -94,8 +94,8 @@ export const brokerMutants: readonly Mutant[] = [
     "test/core/broker/merge/batch-merger.test.ts",
     mutant("waiting batches are proposed in a later term", [
       "core/replica/leadership.js",
-      "this.isLed || role",
-      "true || role",
+      "this.isPresent || this.#replica",
+      "true || this.#replica",
     ]),
   ),
   mutant("a snapshot does not contain the producers", [

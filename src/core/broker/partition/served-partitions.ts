@@ -2,6 +2,7 @@ import { QuireError } from "../../../base/errors.js";
 import { features, supports } from "../../../base/feature-level.js";
 import type { NodeId, ReplicaSetId } from "../../../base/ids.js";
 import { leaderUnknown, metadataNotRead, notLeader, partitionNotFound, topicNotFound } from "../../../base/refusals.js";
+import { COORDINATOR_TOPIC, KAFKA_GROUPS_TOPIC } from "../../../base/topics/coordinator-topic.js";
 import type { ClusterView, PartitionInfo, TopicInfo, TopicPartition } from "../../cluster/view.js";
 import type { LeaderHint, Replica } from "../../replica/replica-ports.js";
 
@@ -26,10 +27,14 @@ export class ServedPartitions {
     return this.#view.self;
   }
 
-  /** Closes the leaderships of all partitions. `leading` and `serving` then throw `why`, and `runs` returns false. */
+  /**
+   * Closes the leaderships of the partitions. `leading` and `serving` then throw `why`, and `runs` returns false. The
+   * coordinators of MQTT go on, because closing connections still store their last steps.
+   */
   close(why: QuireError): void {
     this.#closed = why;
-    for (const { assignments } of this.#view.topics())
+    const internal = [COORDINATOR_TOPIC, KAFKA_GROUPS_TOPIC].flatMap((name) => this.#view.topic(name) ?? []);
+    for (const { assignments } of [...this.#view.topics(), ...internal])
       for (const { replicaSetId } of assignments) this.#replicaOf(replicaSetId)?.leadership.close(why);
   }
 

@@ -1,0 +1,20 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { QuireError } from "../../../../src/base/errors.js";
+import { replicaSetId } from "../../../../src/base/ids.js";
+import { COORDINATOR_TOPIC, KAFKA_GROUPS_TOPIC, MQTT_TOPIC } from "../../../../src/base/topics/coordinator-topic.js";
+import { ServedPartitions } from "../../../../src/core/broker/partition/served-partitions.js";
+import type { ClusterView } from "../../../../src/core/cluster/view.js";
+import { FakeReplica } from "../../../support/fake-replica.js";
+
+test("a stopping broker ends the leaderships of topics and coordinators, except those of MQTT", () => {
+  const names = ["orders", COORDINATOR_TOPIC, KAFKA_GROUPS_TOPIC, MQTT_TOPIC];
+  const replicas = names.map((_, at) => new FakeReplica(replicaSetId(at)));
+  const topic = (name: string) => ({ assignments: [{ replicaSetId: names.indexOf(name) }] });
+  const view = { topic, topics: () => [topic("orders")] } as unknown as ClusterView;
+  new ServedPartitions(view, (id) => replicas[id]).close(new QuireError("SHUTTING_DOWN", "this broker is stopping"));
+  assert.deepEqual(
+    replicas.map(({ leadership }) => leadership.isLed),
+    [false, false, false, true],
+  );
+});
