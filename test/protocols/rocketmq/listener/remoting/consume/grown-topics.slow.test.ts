@@ -85,12 +85,12 @@ test("a broadcasting consumer begins a child at its first message also if its fi
 test("a consumer that has changed its broker gets no child before its parent, even before its heartbeat", async () => {
   const group = "Moved";
   const client = mq.remoting();
+  const options = { group, filter: null, fields: { queueId: 1, subVersion: 1 }, waitMs: 1_000 };
   const bodiesOfChild = async () => {
-    const options = { group, filter: null, fields: { queueId: 1, subVersion: 1 }, waitMs: 20_000 };
-    const [answer] = await Promise.all([pullFrom(client, "jobs", 0, options), mq.cluster.clock.advance(21_000)]);
+    const [answer] = await Promise.all([pullFrom(client, "jobs", 0, options), mq.cluster.clock.advance(1_000)]);
     return answer.bodies.length;
   };
-  assert.equal(await bodiesOfChild(), 0);
+  for (let seconds = 0; seconds < 20; seconds++) assert.equal(await bodiesOfChild(), 0);
   await pullFrom(client, "jobs", 2, { group });
   assert.equal(await bodiesOfChild(), 1);
 });
