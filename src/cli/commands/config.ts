@@ -1,3 +1,4 @@
+import { existsSync } from "node:fs";
 import { settingNames, show } from "../../node/settings.js";
 import { settingValue } from "../../server/config/resolve.js";
 import { variableOf } from "../../server/config/settings.js";
@@ -6,6 +7,10 @@ import { missingNodeOptions } from "../machine/fit-heap.js";
 import { brokerSettingOptions, resolveBrokerSettings, settingsFileOption } from "../options/broker-settings.js";
 import { jsonOption } from "../options/shared-options.js";
 import { print, printJson, printMessage, table } from "../output/print.js";
+
+const STORED_DEFAULTS =
+  "A cluster that was upgraded keeps the defaults of its earlier release, which this list does not show.\n" +
+  "To see them: quire cluster compatibility";
 
 export const configCommand = command({
   usage: "config",
@@ -47,6 +52,7 @@ export const configCommand = command({
           settingNames.map((name) => [name, show(config, name) || "-", origins[name] ?? ""]),
         ),
       );
+      if (config.compatibility === "" && existsSync(config.dataFolder)) printMessage(STORED_DEFAULTS);
     }
   },
 });

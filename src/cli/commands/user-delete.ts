@@ -12,7 +12,7 @@ export const userDeleteCommand = command({
   options: { ...yesOption, ...jsonOption, ...connectionOptions },
   examples: [["$0 user delete alice --yes", "without confirmation"]],
   async run(args) {
-    const question = `This deletes user ${args.user} with its tokens, rules and quotas. Programs that use it stop working.`;
+    const question = `This deletes user ${args.user} with its tokens, rules and quotas. Programs that use it stop working. Its bindings, dead-letter routes and schedules go on.`;
     if (!(await isConfirmed({ question, word: args.user, yes: args.yes }))) return;
     await withQuire(args, (quire) => quire.security.deleteUser(args.user));
     if (args.json) return printJson({ deleted: args.user });

@@ -48,6 +48,7 @@ const REPORTED_MAX = 10_000;
 /** A route counts as a problem for this time after a refusal. */
 const RECENT_MS = 300_000;
 const LISTED_MAX = 20;
+const KEPT_DENIAL = "; the user was deleted with this denial, so no change of the rules resumes the route";
 
 /** Expired credentials do not count, because a route outlasts the login with which it was declared. */
 export const isRemoved = (access: IdentityView, { user, credential }: Author): boolean =>
@@ -158,14 +159,17 @@ export class AuthorRights {
     this.#version = view.access.version;
     // A denial comes first, because no other change would resume the route.
     const { operation, resource, name } = this.#missing(author, needed.map(implied)) ?? lacking;
-    const cause = standingOf(view.access, author).isGone
-      ? "is deleted or locked out"
-      : `may not ${operation} ${resource} ${JSON.stringify(name)}`;
-    const message = `${title} is suspended, because its author ${user} ${cause}`;
+    const forbidden = `${operation} ${resource} ${JSON.stringify(name)}`;
+    const cause = standingOf(view.access, author).isGone ? "is deleted or locked out" : `may not ${forbidden}`;
+    const keptRules = asFormer(view.access, author)?.formerRules ?? [];
+    const isFinal = !allows(keptRules, implied({ operation, resource, name }));
+    const message = `${title} is suspended, because its author ${user} ${cause}${isFinal ? KEPT_DENIAL : ""}`;
     const known = this.#reported.get(message);
     if (known !== undefined) return known;
     audit?.({ event: "denied", caller, fields: { ...use, operation, resource, name } });
-    const remedy = `restore the permission, or declare it again as a user who has it${isWaivable ? `; ${WAIVER_HINT}` : ""}`;
+    const remedy = isFinal
+      ? "declare it again as a user who has the permission"
+      : `restore the permission, or declare it again as a user who has it${isWaivable ? `; ${WAIVER_HINT}` : ""}`;
     const reported = this.#counting(
       kind,
       new QuireError("PERMISSION_DENIED", `${message}; ${remedy}`, { details: { user, operation, resource, name } }),

@@ -1,3 +1,5 @@
+import { isDeepStrictEqual } from "node:util";
+import { type AccessRule } from "../../../base/access/access.js";
 import type { Author } from "../../../base/access/authors.js";
 import type { FormerUser } from "../access-info.js";
 
@@ -25,8 +27,15 @@ export class FormerUsers {
     return userId === undefined ? this.#newestByName.get(user) : this.#byId.get(userId);
   }
 
-  /** @param authors returns the authors of all stored routes */
+  /**
+   * Adds a deleted user. Earlier users of that name get its denials too: these have stopped their routes as well, and
+   * are deleted now.
+   *
+   * @param authors returns the authors of all stored routes
+   */
   add(user: FormerUser, authors: () => Iterable<Author>): void {
+    const denials = user.rules.filter(({ deny }) => deny);
+    if (denials.length > 0 && this.#newestByName.has(user.name)) this.#deny(user.name, denials);
     this.#store(user);
     if (this.#byId.size < this.#sweepAt) return;
     const all = [...this.#byId.values()];
@@ -45,6 +54,14 @@ export class FormerUsers {
     this.#newestByName.clear();
     for (const user of users) this.#store(user);
     this.#sweepAt = sweepAt;
+  }
+
+  #deny(name: string, denials: readonly AccessRule[]): void {
+    for (const earlier of this.#byId.values()) {
+      if (earlier.name !== name) continue;
+      const added = denials.filter((denial) => !earlier.rules.some((rule) => isDeepStrictEqual(rule, denial)));
+      this.#store({ ...earlier, rules: [...earlier.rules, ...added] });
+    }
   }
 
   #store(user: FormerUser): void {

@@ -25,3 +25,13 @@ test("deleted users are dropped unless a route names them, with few visits of th
   assert.ok(visits < 10, `${visits}`);
   assert.deepEqual(restored.save(), kept.save());
 });
+
+test("the denials that end with a user stay for the routes of an earlier user with that name", () => {
+  const rule = { principal: "user:u", operation: "write", resource: "exchange", name: "/:x", deny: false };
+  const denial = { ...rule, deny: true };
+  const users = new FormerUsers();
+  for (const [id, rules] of [[rule], [{ ...rule, name: "/:y" }, denial], [denial]].entries())
+    users.add({ id, name: "u", roles: [], rules } as never, () => []);
+  assert.deepEqual(users.of({ user: "u", userId: 0 })?.rules, [rule, denial]);
+  assert.equal(users.of({ user: "u" })?.id, 2);
+});

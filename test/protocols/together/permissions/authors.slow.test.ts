@@ -193,6 +193,18 @@ test("a route keeps the denials of its deleted author, and stays suspended if a 
   }
 });
 
+test("a denial outlasts the deletion of a later user with the author's name, and the status says so", async () => {
+  await using stage = await startFanout();
+  const { security } = stage.admin.quire;
+  await security.deleteUser("shop");
+  await security.createUser("shop");
+  await stage.shop.addRules(DENIAL);
+  await security.deleteUser("shop");
+  assert.equal(await stage.admin.publish("amq.fanout"), false);
+  await stage.settle();
+  assert.match(String(await stage.suspended()), /was deleted with this denial, so no change of the rules resumes/);
+});
+
 test("a route without an author gets none from a later declaration", async () => {
   await using stage = await startStage(BROAD);
   const { admin, shop } = stage;
