@@ -34,7 +34,7 @@ export interface FormerDefault<T> {
   readonly isSafer?: true;
 }
 
-export const formerly = <T>(setting: Setting<T>, former: FormerDefault<NoInfer<T>>): Setting<T> => ({
+export const formerly = <T>(setting: Setting<T>, former: FormerDefault<T>): Setting<T> => ({
   ...setting,
   former,
 });

@@ -91,8 +91,8 @@ export const brokerMutants: readonly Mutant[] = [
     "",
   ]),
   leftTo(
-    "test/core/broker/merge/batch-merger.test.ts",
-    mutant("waiting batches are proposed in a later term", [
+    "test/core/replica/leadership.test.ts",
+    mutant("waiting entries are proposed in a later term", [
       "core/replica/leadership.js",
       "this.isPresent || this.#replica",
       "true || this.#replica",

@@ -20,7 +20,7 @@ export const grownIdMutants: readonly Mutant[] = [
   mutant("an unconfirmed leader describes job ids", [DESCRIBE, "await confirmLeader({ partition: led });", ""]),
   mutant("an ancestor's record holds its unique id before the filter", [DESCRIBE, "if (passes)", "if (true)"]),
   mutant("a unique job is judged by other groups than the ancestor's", [INHERITED, "isAlike ||", "true ||"]),
-  mutant("a batch overtakes one that waits for an ancestor", [QUESTIONS, "this.#lines.has(request)", "false"]),
+  mutant("a batch overtakes one that waits for an ancestor", [QUESTIONS, "this.#waitlists.has(request)", "false"]),
   mutant("a transaction's lock ends at the fence", [IDS, "inherited?.owners ?? []", "[]"]),
   mutant("a replacement is answered before its ancestor knows it", [
     QUESTIONS,

@@ -293,7 +293,7 @@ const inLimits: readonly Mutant[] = [
     ]),
   ),
   leftTo(
-    "test/core/broker/queues/dispatch/job-lanes.slow.test.ts",
+    "test/core/broker/queues/dispatch/job-waitlists.slow.test.ts",
     mutant("the look-ahead has no bound", [
       "core/broker/queues/dispatch/job-waitlists.js",
       "KEYS_MAX - this.keys.size",

@@ -7,7 +7,7 @@ const inPart = (name: string, part: string, find: string, replace: string): Muta
 const SCENARIOS = "test/simulation/scenarios/tenant-limits.slow.test.ts";
 const GATE = "test/core/broker/queues/tenants/tenant-gate.slow.test.ts";
 const ALLOCATOR = "test/core/broker/queues/tenants/tenant-allocator.test.ts";
-const LANES = "test/core/broker/queues/tenants/tenant-lanes.test.ts";
+const WAITLISTS = "test/core/broker/queues/tenants/tenant-waitlists.test.ts";
 
 export const tenantMutants: readonly Mutant[] = [
   leftTo(SCENARIOS, inPart("a new leader forgets the running jobs of tenants", "gate", "jobs.tenants ?? []", "[]")),
@@ -36,7 +36,7 @@ export const tenantMutants: readonly Mutant[] = [
   leftTo(SCENARIOS, inPart("a low priority keeps its tenant's permit", "allocator", "if (isUrgent &&", "if (false &&")),
   leftTo(
     SCENARIOS,
-    inPart("new jobs of a full partition keep the permits", "gate", "this.#lanes.isTriedOnly === isFull", "true"),
+    inPart("new jobs of a full partition keep the permits", "gate", "this.#waitlists.isTriedOnly === isFull", "true"),
   ),
   leftTo(
     ALLOCATOR,
@@ -57,5 +57,5 @@ export const tenantMutants: readonly Mutant[] = [
   ),
   leftTo(GATE, inPart("tenants with one hash share their limits", "id", "check * 2 ** 32", "0")),
   leftTo(GATE, inPart("a released job uses up its tenant's start", "gate", "Count.starts, -1", "Count.starts, 0")),
-  leftTo(LANES, inPart("a limited tenant fills the look-ahead", "lanes", "if (isLong &&", "if (false &&")),
+  leftTo(WAITLISTS, inPart("a limited tenant fills the look-ahead", "waitlists", "if (isLong &&", "if (false &&")),
 ];

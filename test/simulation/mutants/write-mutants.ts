@@ -103,7 +103,7 @@ export const writeMutants: readonly Mutant[] = [
   inUnit(
     "a write overtakes one that waits",
     "server/routing/streams/write/write-waitlists.js",
-    "line === undefined ? admit() : line.end.then(admit)",
+    "waitlist === undefined ? admit() : waitlist.end.then(admit)",
     "admit()",
   ),
   inUnit("permissions are not checked", WRITE, "awaitPermission, awaitTopic", "awaitTopic"),

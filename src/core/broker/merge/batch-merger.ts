@@ -1,3 +1,4 @@
+import { QuireError } from "../../../base/errors.js";
 import { type Offset, offset, type Term } from "../../../base/ids.js";
 import type { Clock } from "../../../base/ports.js";
 import { AppendPlace } from "../../../base/scheduler/append-place.js";
@@ -163,7 +164,10 @@ export class BatchMerger implements RoundMember {
       forEachAt(parts, position, onDiskAt);
       this.#written(entry);
     };
-    this.leadership.propose(waiting.entry(), settle, { placed, onDisk });
+    // The sequences were checked against the log of this term, and another leader may have appended the same batches
+    // since.
+    if (this.leadership.isPresent) this.leadership.propose(waiting.entry(), settle, { placed, onDisk });
+    else settle(new QuireError("LEADER_UNKNOWN", "the partition has had an election; send the batch again"));
     return entry.failure;
   }
 
