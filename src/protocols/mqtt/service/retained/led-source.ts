@@ -157,10 +157,13 @@ export class LedSource {
     return await store.exclusively(async () => {
       if (!copies.every(({ key }) => this.#mover.isHome(key))) return "elsewhere";
       for (const { key } of copies) this.#mover.keep(key);
+      const { latestMs } = store.local.time.now();
       const newer = copies.map(fromSent).filter(({ key, acceptedMs }) => {
         const row = store.state.table.get(key);
         if (row === undefined || (isRestore && row.bytes === 0)) return true;
         if (row.offset >= 0 && row.offset < fence) return true;
+        // A row from the future was written before the clocks were set back. A deletion may be 1 ms ahead.
+        if (!isRestore && row.acceptedMs > latestMs + 1 && acceptedMs <= latestMs) return true;
         // Within one millisecond, a record of this partition wins, and otherwise the later arrival.
         return acceptedMs > row.acceptedMs || (acceptedMs === row.acceptedMs && row.offset < 0);
       });

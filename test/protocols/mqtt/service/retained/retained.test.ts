@@ -115,3 +115,17 @@ test("only the mapped topic sets a name, from any of its partitions", () =>
       assert.deepEqual(await cluster.subscribe(), text.endsWith("=") ? [] : [text]);
     }
   }));
+
+test("a message from another partition replaces one that was written before the clocks were set back", () =>
+  RetainedCluster.run(async (cluster) => {
+    await cluster.quire.topic("jobs").update({ partitions: 3 });
+    await cluster.map({ "a/#": "jobs" });
+    for (const partition of [0, 1, 2]) {
+      await cluster.send([`a/1=${partition}`], { topic: "jobs", partition });
+      await cluster.scenario.sleep(500);
+      assert.deepEqual(await cluster.subscribe(), [`a/1=${partition}`]);
+      for (const { machine } of cluster.scenario.brokers) machine.adjustWallClock(-3_600_000);
+      await cluster.crash(...cluster.scenario.brokers);
+      await cluster.scenario.sleep(5_000);
+    }
+  }));
