@@ -53,3 +53,19 @@ export function steadyClusters(released: Starter): Starter {
     },
   };
 }
+
+/**
+ * Starts the clusters that a release runs in the test's process. The package does not export its broker, so a single
+ * broker becomes a process. Several brokers with the listener of a protocol are those of this clone.
+ */
+export function inProcessClusters(processes: Starter): Starter {
+  return {
+    async start(options = {}) {
+      const { brokers = 3, amqp, mqtt, rocketmq, remoting, flags = [] } = options;
+      if (!remoting && (brokers === 1 || !(amqp || mqtt || rocketmq))) return await processes.start(options);
+      const { InProcessCluster, STEADY_LEADERS } = await import("../support/in-process-cluster.js");
+      const compatibility = ["--compatibility", process.env["QUIRE_COMPATIBILITY"] ?? ""];
+      return await InProcessCluster.start({ ...options, flags: [...compatibility, ...STEADY_LEADERS, ...flags] });
+    },
+  };
+}

@@ -11,7 +11,7 @@ import {
   writeFileSync,
 } from "node:fs";
 import { basename, dirname, join, resolve } from "node:path";
-import { pathToFileURL } from "node:url";
+import { fileURLToPath, pathToFileURL } from "node:url";
 import { extract, RELEASES, type Release, type ReleasedVersion, transpile } from "../support/released-version.js";
 
 /**
@@ -24,6 +24,8 @@ const ADAPTERS = JSON.stringify(new URL("adapters.js", import.meta.url));
 const END_WITH_PARENT = JSON.stringify(new URL("end-with-parent-program.js", import.meta.url));
 const FREE_PORTS = JSON.stringify(new URL("../../src/tools/local-cluster/free-ports.js", import.meta.url));
 const UNTIL = JSON.stringify(new URL("../support/until.js", import.meta.url));
+/** Generated from RocketMQ's schemas, and not built for a release. The clients in its tests get today's. */
+const ROCKETMQ_CODECS = "dist/src/protocols/rocketmq/listener/generated";
 
 /** The modules through which the tests of all releases reach the product. */
 function entryPoints(installed: string): Replacements {
@@ -85,9 +87,11 @@ function helpers(installed: string): Record<Release, Replacements> {
   const since03 = {
     "src/client/connect.js": `${client} export const { connectWith } = client;`,
     "test/system/test-cluster.js": testCluster,
-    // The package does not export its broker, so these brokers become processes.
-    "test/support/in-process-cluster.js":
-      'export { TestCluster as InProcessCluster } from "../system/test-cluster.js"; export const STEADY_LEADERS = [];',
+    "test/support/in-process-cluster.js": `
+      import { inProcessClusters } from ${ADAPTERS};
+      import { TestCluster } from "../system/test-cluster.js";
+      export const InProcessCluster = inProcessClusters(TestCluster);
+      export const STEADY_LEADERS = [];`,
   };
   return {
     "0.1.0": {
@@ -161,6 +165,10 @@ export function addRelease(project: string, release: Release, built: ReleasedVer
     if (existsSync(join(folder, "dist", module))) replace(join(folder, "dist", module), source);
   }
   addProgram(join(folder, "dist/package"), installed);
+  if (existsSync(join(folder, dirname(ROCKETMQ_CODECS))))
+    cpSync(fileURLToPath(new URL(`../../../${ROCKETMQ_CODECS}`, import.meta.url)), join(folder, ROCKETMQ_CODECS), {
+      recursive: true,
+    });
   for (const [module, source] of Object.entries(helpers(installed)[release]))
     replace(join(folder, "dist", module), source);
   return folder;

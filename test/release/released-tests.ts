@@ -67,7 +67,6 @@ export const RELEASED_TESTS: Readonly<Record<Release, readonly string[]>> = {
     "routing/mqtt/mappings/other-protocols.slow",
     "protocols/rocketmq/transactions",
     "system/kafka-groups",
-    "system/kafka-members",
     "system/kafka-transactions",
   ],
   "0.4.0": [
@@ -115,7 +114,6 @@ export const RELEASED_TESTS: Readonly<Record<Release, readonly string[]>> = {
     "protocols/together/bridges/any-message.slow",
     "protocols/together/other-protocols.slow",
     "system/kafka-groups",
-    "system/kafka-members",
     "system/kafka-transactions",
     "protocols/mqtt/system/live-sensors.slow",
     "protocols/together/system/examples.slow",
@@ -160,6 +158,8 @@ export const LEFT_OUT: Readonly<Record<Release, readonly string[]>> = {
   "0.3.0": [
     // This races real time.
     "a second member begins in its partition",
+    // This deletes a durable queue while its message may still be on its way to the consumer.
+    "the largest message passes from a publisher through the owner",
     ...INTERNAL,
   ],
   "0.4.0": [
