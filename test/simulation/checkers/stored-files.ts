@@ -30,7 +30,9 @@ export function damagedFilesOf(disk: SimDisk, replica: ReplicaRecord): string[] 
     .filter((path) => path.endsWith(".log"))
     .sort()
     .at(-1);
-  const isBeingCreated = (path: string): boolean => path === newest && disk.content(path).length === 0;
+  // The file of an offset index is not synced, and an empty one counts as missing.
+  const isBeingCreated = (path: string): boolean =>
+    (path === newest || path.endsWith(".index")) && disk.content(path).length === 0;
   return files.filter((path) => !isBeingCreated(path) && !isIntact(path, disk.content(path)));
 }
 
