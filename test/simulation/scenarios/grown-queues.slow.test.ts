@@ -212,6 +212,50 @@ for (const late of ["delayed job", "retried dead letter"]) {
     }));
 }
 
+test("a delayed job waits for an earlier one of a grandchild while the child retries a job, and gets a new leader", (t) =>
+  Scenario.run(async (scenario, client) => {
+    const { topic } = client;
+    const [key = ""] = keysOf(3, 4);
+    const run = await work(scenario, client, { retries: { attempts: 1_000, delayMsMax: SECOND_MS } });
+    run.failing.add(2);
+    await topic.send(1, { key, delayMs: 5 * SECOND_MS });
+    await grow(topic, 2);
+    await topic.send(2, { key });
+    await grow(topic, 4);
+    await topic.send(3, { key });
+    await separateLeaders(client);
+    await scenario.sleep(8 * SECOND_MS);
+    // The new leader needs a second to examine its records.
+    const { advance } = FencedOrder.prototype;
+    let slow: FencedOrder | undefined;
+    let isTransferring = false;
+    const known = new Set<FencedOrder>();
+    const examining = t.mock.method(
+      FencedOrder.prototype,
+      "advance",
+      function (this: FencedOrder, ...[waitlists, found]: Parameters<FencedOrder["advance"]>) {
+        if (!known.has(this) && isTransferring) slow ??= this;
+        known.add(this);
+        advance.call(this, waitlists, this === slow ? { foundTo: 0, isReplaying: true } : found);
+      },
+    );
+    await topic.sendAll(
+      numbers(20).map((at) => 100 + at),
+      { key: (value) => `key-${value}` },
+    );
+    await scenario.sleep(SECOND_MS);
+    isTransferring = true;
+    await topic.transferLeader(1, 3);
+    await scenario.sleep(SECOND_MS);
+    examining.mock.restore();
+    run.failing.clear();
+    await run.until(1, 2, 3);
+    assert.deepEqual(
+      run.done.filter((value) => value < 100),
+      [2, 3, 1],
+    );
+  }));
+
 test("a group that begins late merges the delayed and the plain jobs of a key in three partitions by their times", () =>
   Scenario.run(async (scenario, client) => {
     const { topic } = client;

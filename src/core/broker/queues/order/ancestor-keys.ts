@@ -169,7 +169,8 @@ export class AncestorKeys {
     this.#version = answer.version;
     this.held = KeySet.decode(answer.held);
     this.#late = new Map(answer.late);
-    this.#stuck = this.held === KeySet.ALL ? KeySet.ALL : KeySet.decode(answer.stuck ?? "");
+    const isAllStuck = this.held === KeySet.ALL && answer.stuck === undefined;
+    this.#stuck = isAllStuck ? KeySet.ALL : KeySet.decode(answer.stuck ?? "");
     this.#changed();
   }
 }

@@ -63,6 +63,12 @@ function toldOf(
   return { keys, answer, text: JSON.stringify(answer) };
 }
 
+/** A new leader holds all keys while it examines its records. That ends by itself, so no key is stuck. */
+function toldWhileReplaying(): Told {
+  const answer = { held: KeySet.ALL.encode(), stuck: KeySet.NONE.encode() };
+  return { keys: KeySet.ALL, answer, text: JSON.stringify(answer) };
+}
+
 /** Tells one descendant which of its keys the jobs before its fence need, and knows which it has given up. */
 export class DescendantKeys {
   readonly descendant: Descendant;
@@ -75,7 +81,7 @@ export class DescendantKeys {
   readonly #id: string;
   #versions = 0;
   /** The held keys of the newest version. */
-  #told: Told = toldOf(undefined);
+  #told: Told = toldWhileReplaying();
   /** The keys that the descendant has confirmed, and that were in every version since. */
   #taken = KeySet.NONE;
   #busy = KeySet.NONE;
@@ -144,7 +150,7 @@ export class DescendantKeys {
     if (!isKnown) {
       // After the replay, late jobs stop waiting for their turns. Otherwise they could fill the look-ahead for ever.
       this.#turns.update(isReplaying ? new Map() : undefined);
-      this.#hold(toldOf(undefined));
+      this.#hold(isReplaying ? toldWhileReplaying() : toldOf(undefined));
     }
     const isProgressDue = partition.services.clock.monotonicMs() - waiter.sinceMs >= PROGRESS_MS;
     if (waiter.obeyed !== this.#version || (isProgressDue && state.countUnfinished(0, fence) !== this.#remaining))

@@ -44,7 +44,9 @@ export class FencedOrder {
     );
     this.#forDescendants = {
       ...parts,
-      isStuck: (offset, hash) => this.#ancestors.some((each) => each.isBehindLateJob(offset, hash)),
+      // A job that has begun waits for no ancestor, although the time of its retry may follow that of a late job.
+      isStuck: (offset, hash) =>
+        !hasBegun(dispatcher, offset) && this.#ancestors.some((each) => each.isBehindLateJob(offset, hash)),
     };
     this.#descendants = state.descendants?.map((each) => new DescendantKeys(each, this.#forDescendants)) ?? [];
   }
