@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from "node:util";
-import { type AccessRule } from "../../../base/access/access.js";
+import type { AccessRule } from "../../../base/access/access.js";
 import type { Author } from "../../../base/access/authors.js";
 import type { FormerUser } from "../access-info.js";
 

@@ -107,3 +107,18 @@ test("a late copy from a cut-off broker does not replace the client's newer reta
     await device.subscribe("frail/state");
     assert.deepEqual([await mqtt.payloads(watcher), await mqtt.payloads(device)], [["first", "new", "old"], ["new"]]);
   }));
+
+test("a connection replaces its retained message although the time of its broker has gone back", (t) =>
+  MqttScenario.run(async (mqtt) => {
+    const [, host] = await mapFrail(mqtt);
+    const device = await mqtt.raw(host, { clientId: "device" });
+    await device.publish("frail/state", "old", { retain: true });
+    await mqtt.scenario.sleep(1_000);
+    const time = mqtt.scenario.brokers[host - 1]?.routing?.time ?? assert.fail();
+    const earlierMs = time.now().latestMs - 20_000;
+    const wrong = t.mock.method(time, "now", () => ({ earliestMs: earlierMs, latestMs: earlierMs, isCertain: true }));
+    await device.publish("frail/state", "new", { retain: true });
+    wrong.mock.restore();
+    await device.subscribe("frail/state");
+    assert.deepEqual(await mqtt.payloads(device), ["new"]);
+  }));

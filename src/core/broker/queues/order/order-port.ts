@@ -26,8 +26,8 @@ export type HeldKeysAnswer =
       /** Both come with `held`, unless they are empty. Release 0.4.0 ignores them, so late jobs go first there. */
       readonly late?: readonly LateKey[];
       /**
-       * The held keys whose next jobs wait for a late job of an older partition. If all keys are held, its absence means
-       * all of them.
+       * The held keys whose next jobs wait for a late job of an older partition. If all keys are held, its absence
+       * means all of them.
        */
       readonly stuck?: string;
       /** The number of unfinished jobs before the fence. */

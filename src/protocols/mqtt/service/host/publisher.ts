@@ -69,6 +69,7 @@ export class Publisher implements WaitlistWriter {
   #releases: Release[] | undefined;
   /** Likewise its messages for the outbox. Only one of the two lists exists at a time, which keeps their order. */
   #receives: { readonly publishes: Publish[]; bytes: number } | undefined;
+  #retainedMs = 0;
   #bytes = 0;
   #waiters: { readonly isDue: () => boolean; readonly resolve: () => void }[] | undefined;
 
@@ -82,7 +83,7 @@ export class Publisher implements WaitlistWriter {
 
   publish(message: Message, givenId: number, done: Publish["done"]): void {
     const { host, clientId, call, access } = this.#session;
-    const record = recordOfMessage(message, clientId, host.routing.time.now().latestMs);
+    const record = recordOfMessage(message, clientId, this.#timestampOf(message));
     const bytes = bytesOfRecord(record);
     const packetId = message.qos === 2 ? givenId : 0;
     this.#count(bytes + MESSAGE_BYTES);
@@ -166,6 +167,16 @@ export class Publisher implements WaitlistWriter {
     this.#waiters =
       due.length === this.#waiters?.length ? undefined : this.#waiters?.filter((waiter) => !due.includes(waiter));
     for (const { resolve } of due) resolve();
+  }
+
+  /**
+   * Returns the cluster time, which never goes back between retained messages. The indexer would take the newer one for
+   * a late copy from a broker that was cut off.
+   */
+  #timestampOf({ retain }: Message): number {
+    const nowMs = this.#session.host.routing.time.now().latestMs;
+    if (retain) this.#retainedMs = Math.max(this.#retainedMs, nowMs);
+    return retain ? this.#retainedMs : nowMs;
   }
 
   /**
