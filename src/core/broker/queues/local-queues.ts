@@ -6,7 +6,6 @@ import { periodically } from "../../../base/periodically.js";
 import type { Timer } from "../../../base/ports.js";
 import { hasTenantLimits, isLimited } from "../../../base/queues/queue-settings.js";
 import { describeQueue, describeQueueGroup, type ServedQueue } from "../../../base/queues/served-queue.js";
-import { tenantLimitsOf } from "../../../base/queues/tenant-limits.js";
 import { featureRefusal, metadataNotRead } from "../../../base/refusals.js";
 import type { Lane } from "../../../base/scheduler/scheduler.js";
 import type { Sliced } from "../../../base/scheduler/sliced.js";
@@ -21,6 +20,7 @@ import type { Deadlines } from "../partition/deadlines.js";
 import { PartitionState } from "../partition/partition-state.js";
 import type { TrafficCounters } from "../partition/partition-traffic.js";
 import type { ServedPartitions } from "../partition/served-partitions.js";
+import { Allocators } from "./allocators.js";
 import type { Dispatcher } from "./dispatch/dispatcher.js";
 import { answerFlows } from "./flows/flow-requests.js";
 import type { FlowAnswer, FlowKind, FlowRequest } from "./flows/flows-port.js";
@@ -28,15 +28,12 @@ import { BatchCache } from "./leader/batch-cache.js";
 import { carryForCompaction, carryForward } from "./leader/carry-forward.js";
 import type { JobIntake } from "./leader/job-intake.js";
 import { QueuePartition, type QueuePartitionOwner } from "./leader/queue-partition.js";
-import { LimitAllocator } from "./limit-allocator.js";
 import { LocalQueue } from "./local-queue.js";
 import { policyMissing, type QueuePolicies, type QueuePolicy, unservedPolicyOf } from "./queue-policy.js";
 import { type QueueOptions, type QueueServices, queueTime } from "./queue-services.js";
 import { queuesModule } from "./queues-module.js";
-import type { Allocation, Demand, HeldSchedule, Reservation } from "./queues-port.js";
+import type { HeldSchedule, Reservation } from "./queues-port.js";
 import { Pollers } from "./receipts/pollers.js";
-import { signatureOf, type TenantAnswer, type TenantReport } from "./tenants/permit-messages.js";
-import { TenantAllocator } from "./tenants/tenant-allocator.js";
 
 export interface LocalQueuesOptions
   extends QueueOptions,
@@ -53,14 +50,6 @@ const FLOWS_CONFIRM_MS = 2_000;
 const CACHE_BYTES = 32 * MIB;
 const EXCERPT_CACHE_BYTES = 16 * MIB;
 const TICK_MS = 1_000;
-
-/** The accounts that this broker keeps as the controller, by group. */
-class Allocators {
-  readonly ofGroups = new Map<number, LimitAllocator>();
-  readonly ofTenants = new Map<number, TenantAllocator>();
-}
-
-const allocatorsOf = (controller: Leadership): Allocators => controller.state(Allocators, () => new Allocators());
 
 /** The queue groups and schedules of the partitions that this broker leads. Other partitions cost nothing here. */
 export class LocalQueues implements QueuePartitionOwner {
@@ -248,39 +237,9 @@ export class LocalQueues implements QueuePartitionOwner {
     return state.nextNeeded(0) < before ? writer.write({ kind: "purge", before }) : undefined;
   }
 
-  /** Divides the limits of a group. */
-  allocate(controller: Leadership, group: number, demands: readonly Demand[]): Allocation[] {
-    const { view, clock } = this.#options;
-    const { topic, settings } = this.queue(group).info;
-    const { ofGroups } = allocatorsOf(controller);
-    const allocator = ofGroups.get(group) ?? new LimitAllocator(clock.monotonicMs());
-    ofGroups.set(group, allocator);
-    const { calendar } = clock;
-    const allocations = allocator.allocate(
-      settings,
-      view.topic(topic)?.partitions ?? 0,
-      demands,
-      clock.monotonicMs(),
-      calendar && clock.wallMs(),
-    );
-    // The clock of a test cluster must stop for each start, because a leap saves only a few of them.
-    if (calendar !== undefined && settings.rateMax > 0 && demands.some(({ wanted }) => wanted > 0)) {
-      calendar.wakeAt(clock.wallMs() + allocator.pauseMs(settings), allocator.stopClock);
-    }
-    return allocations;
-  }
-
-  /** Like `allocate`, for the limits of the group's tenants. */
-  allocatePermits(controller: Leadership, group: number, reports: readonly TenantReport[]): TenantAnswer[] {
-    const { view, clock } = this.#options;
-    const { topic, settings } = this.queue(group).info;
-    const limits = tenantLimitsOf(settings);
-    const { ofTenants } = allocatorsOf(controller);
-    const known = ofTenants.get(group);
-    const allocator =
-      known?.signature === signatureOf(limits) ? known : new TenantAllocator(controller.term, limits, clock);
-    ofTenants.set(group, allocator);
-    return allocator.allocate(view.topic(topic)?.partitions ?? 0, reports);
+  /** Returns the accounts that this broker keeps as the controller. */
+  allocators(controller: Leadership): Allocators {
+    return controller.state(Allocators, () => new Allocators(controller.term, this.#options));
   }
 
   policyOf(info: QueueGroupInfo, isServed = info.amqp !== undefined): QueuePolicy | undefined {

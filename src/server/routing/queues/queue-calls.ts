@@ -92,7 +92,7 @@ function controllerCalls(routing: Routing) {
       ...toController,
       needs: brokersOnly,
       answer: ({ group, demands }: { readonly group: number; readonly demands: readonly Demand[] }) =>
-        queues.allocate(queuesAdmin.controllerLeadership(), group, demands),
+        queues.allocators(queuesAdmin.controllerLeadership()).allocate(queues.queue(group).info, demands),
     }),
     permits: peers.define({
       kind: "permits",
@@ -100,7 +100,7 @@ function controllerCalls(routing: Routing) {
       feature: features.jobFeatures,
       needs: brokersOnly,
       answer: ({ group, reports }: { readonly group: number; readonly reports: readonly TenantReport[] }) =>
-        queues.allocatePermits(queuesAdmin.controllerLeadership(), group, reports),
+        queues.allocators(queuesAdmin.controllerLeadership()).allocatePermits(queues.queue(group).info, reports),
     }),
   };
 }
