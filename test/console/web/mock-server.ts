@@ -28,8 +28,6 @@ const TYPES: Readonly<Record<string, string>> = {
 };
 
 export interface MockOptions {
-  /** Default: any free port. */
-  readonly port?: number;
   readonly scenario?: Scenario;
   readonly readOnly?: boolean;
   readonly playground?: boolean;
@@ -57,15 +55,30 @@ export interface MockServer {
   readonly searches: number;
   /** Sends a new record of partition 7 to the searches that are under way. */
   arrive(offset: number): void;
-  close(): Promise<void>;
+  /** Breaks off the answers that are under way. */
+  close(): void;
 }
 
-export async function startMockServer(options: MockOptions = {}): Promise<MockServer> {
+/**
+ * The one HTTP server of this process. It passes each request to the newest mock.
+ *
+ * With another port for each test, Chromium would start another process for the page. The server never closes a new
+ * connection either: if the previous page opened it, Chromium may use it for the next page, and then fails with
+ * ERR_SOCKET_NOT_CONNECTED without a retry.
+ */
+const server = createServer().unref();
+await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
+
+export function startMockServer(options: MockOptions = {}): MockServer {
   const { scenario = "busy", now = Date.now } = options;
   const cluster = new MockCluster(scenario, now);
   const changes: { path: string; body: unknown }[] = [];
   const searches = new Set<ServerResponse>();
-  const server = createServer((request, response) => {
+  const unfinished = new Set<ServerResponse>();
+  server.removeAllListeners("request");
+  server.on("request", (request, response) => {
+    unfinished.add(response);
+    response.once("close", () => unfinished.delete(response));
     const url = new URL(request.url ?? "/", "http://console");
     if (!url.pathname.startsWith("/api/")) return serveFile(url.pathname, response);
     const path = url.pathname.slice("/api".length).split("/").slice(1).map(decodeURIComponent);
@@ -101,7 +114,6 @@ export async function startMockServer(options: MockOptions = {}): Promise<MockSe
       json(response, { reason: "NOT_FOUND", message: `${path.at(-1)} does not exist; look into the list` }, 404);
     else json(response, answer);
   });
-  await new Promise<void>((resolve) => server.listen(options.port ?? 0, "127.0.0.1", resolve));
   const { port } = server.address() as AddressInfo;
   return {
     url: `http://127.0.0.1:${port}`,
@@ -115,9 +127,8 @@ export async function startMockServer(options: MockOptions = {}): Promise<MockSe
           `${JSON.stringify({ kind: "record", record: cluster.record(7, offset) } satisfies SearchLine)}\n`,
         );
     },
-    close: async () => {
-      server.closeAllConnections();
-      await new Promise((resolve) => server.close(resolve));
+    close: () => {
+      for (const response of unfinished) response.destroy();
     },
   };
 }

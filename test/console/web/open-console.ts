@@ -1,6 +1,5 @@
 import type { TestContext } from "node:test";
 import type { BrowserContextOptions, Page } from "playwright-core";
-import { freePorts } from "../../../src/tools/local-cluster/free-ports.js";
 import { openPage, SharedPage } from "../../support/browser.js";
 import { type MockOptions, type MockServer, startMockServer } from "./mock-server.js";
 
@@ -39,8 +38,6 @@ async function navigate(page: Page, path: string): Promise<void> {
 }
 
 const widePage = new SharedPage((browser) => atFixedTime(browser.newPage({ ...ZONE, ...WIDE })));
-/** With another port, Chromium would start another process for the page. */
-const [port = 0] = await freePorts(1);
 
 /**
  * Opens a page of the console, which shows a mock cluster. Times are in UTC.
@@ -56,9 +53,9 @@ export async function openConsole(
   window?: BrowserContextOptions,
 ): Promise<OpenConsole> {
   const page = await (window === undefined ? widePage.borrow(t) : atFixedTime(openPage(t, { ...ZONE, ...window })));
-  const server = await startMockServer({ now: () => NOW_MS, port, ...mock });
-  // A hook would be skipped after an error of the page, and the next test needs the port.
-  t.signal.addEventListener("abort", () => void server.close());
+  const server = startMockServer({ now: () => NOW_MS, ...mock });
+  // A hook would be skipped after an error of the page.
+  t.signal.addEventListener("abort", () => server.close());
   let isLoaded = false;
   const open = async (other: string): Promise<void> => {
     await (isLoaded ? navigate(page, other) : page.goto(server.url + other));
