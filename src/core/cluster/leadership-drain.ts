@@ -161,9 +161,14 @@ export class LeadershipDrain {
 
   #candidates(configuration: Replica["configuration"]): NodeId[] {
     const { view } = this.#options;
-    if (this.#cause === "partlyLinked") return takersFromPartlyLinked(view, configuration);
-    const fromSick = this.#cause === "sick" ? takersFromSick(view, configuration, (id) => this.#hasConfirmed(id)) : [];
-    return fromSick.length === 0 && this.#isDrained ? takersFromDrained(view, configuration) : fromSick;
+    if (this.#cause === "sick") {
+      const takers = takersFromSick(view, configuration, (id) => this.#hasConfirmed(id));
+      if (takers.length > 0) return takers;
+    } else if (view.linkHealthOf(view.self) !== "intact") {
+      const takers = takersFromPartlyLinked(view, configuration);
+      if (takers.length > 0) return takers;
+    }
+    return this.#isDrained ? takersFromDrained(view, configuration) : [];
   }
 }
 

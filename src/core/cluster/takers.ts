@@ -13,11 +13,12 @@ const votersOf = (configuration: Configuration): NodeId[] =>
   (configuration.incoming ?? configuration).voters.map(({ nodeId }) => nodeId);
 
 /**
- * Whether the broker `to` may take a leadership of the drained broker `from`. A sick broker would hand it back, unless
- * the drained broker is sick too.
+ * Whether the broker `to` may take a leadership of the drained broker `from`. A broker with a sick disk or a broken
+ * link would hand it back, unless the drained broker is unfit too.
  */
 export function takesFromDrained(view: View, { from, to }: { readonly from: NodeId; readonly to: NodeId }): boolean {
   if (to === from || !view.isAlive(to) || view.broker(to)?.state !== undefined) return false;
+  if (view.linkHealthOf(to) !== "intact" && isFit(view, from)) return false;
   const health = view.diskHealthOf(to);
   return health === "healthy" || (isWritable(health) && view.diskHealthOf(from) !== "healthy");
 }
@@ -26,16 +27,11 @@ export const takersFromDrained = (view: View, configuration: Configuration): Nod
   votersOf(configuration).filter((to) => takesFromDrained(view, { from: view.self, to }));
 
 /**
- * Returns the voters that every broker reaches, and that have no reason to hand the leadership back. Releases before
- * 0.5.0 do not announce their links.
+ * Returns the voters that every broker reaches, including drained ones. Releases before 0.5.0 do not announce their
+ * links.
  */
 export const takersFromPartlyLinked = (view: View, configuration: Configuration): NodeId[] =>
-  votersOf(configuration).filter(
-    (to) =>
-      isFit(view, to) &&
-      view.broker(to)?.state === undefined &&
-      supports(view.featureLevelOf(to) ?? 0, features.diskHealth),
-  );
+  votersOf(configuration).filter((to) => isFit(view, to) && supports(view.featureLevelOf(to) ?? 0, features.diskHealth));
 
 /**
  * Returns the voters with healthy disks, including drained ones. Returns none if too few voters can write to elect a

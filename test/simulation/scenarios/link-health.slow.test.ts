@@ -32,6 +32,23 @@ for (const isOneWay of [false, true]) {
     ));
 }
 
+test("a drained broker leads while the link between the other two is broken, also if one of them is drained", () =>
+  Scenario.run(
+    async (scenario, { quire }) => {
+      const [drainedEnd, end, hub] = scenario.brokers as [SimBroker, SimBroker, SimBroker];
+      for (const { nodeId } of [drainedEnd, hub]) await quire.admin.drainBroker(nodeId);
+      await scenario.until(() => leads(end) === 4);
+      const mend = cutOff(scenario, drainedEnd, [end]);
+      await scenario.until(() => leads(hub) === 4);
+      const terms = termsOf(scenario);
+      await scenario.sleep(60 * SECOND_MS);
+      assert.deepEqual(termsOf(scenario), terms, "nothing moves back and forth");
+      mend();
+      await scenario.until(() => leads(end) === 4);
+    },
+    { partitions: 3 },
+  ));
+
 test("a link that fails again and again moves the leaderships only at first", () =>
   Scenario.run(
     async (scenario) => {
