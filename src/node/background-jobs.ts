@@ -15,6 +15,7 @@ import type { LocalView } from "../core/cluster/local-view.js";
 import type { MetadataMachine } from "../core/cluster/metadata/metadata-machine.js";
 import type { Sizes } from "../core/cluster/moves/plan-evacuation.js";
 import { ProducerNameExpiry } from "../core/cluster/producer-name-expiry.js";
+import { ownsTopic } from "../core/cluster/queue-info.js";
 import { RebuildJob } from "../core/cluster/rebuild/rebuild-job.js";
 import { StartingBrokers } from "../core/cluster/starting-brokers.js";
 import { reportProducerUse } from "../core/links/report-producer-use.js";
@@ -233,7 +234,7 @@ function createExpiryJobs(context: BrokerContext, parts: BackgroundJobsParts): r
     new RetentionJob({
       replicas,
       view,
-      isQueue: (topic) => dataPlane.queues.view.groupsOf(topic).some(({ amqp }) => amqp?.ownsTopic === true),
+      isQueue: (topic) => dataPlane.queues.view.groupsOf(topic).some(ownsTopic),
       lane: scheduler.background("retention"),
       debt: () => diskDebt(context),
       isMetadataCurrent: () => view.controller !== undefined && replicas.get(METADATA_REPLICA_SET)?.current === true,

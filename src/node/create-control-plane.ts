@@ -68,6 +68,7 @@ export function createControlPlane(
     isHeld,
     takeAwaited: () => replicas.takeAwaited(),
     logSettings: logSettingsOf(topicDefaults),
+    limitsSegmentAge: () => config.retention.limitsSegmentAge,
     clock,
     scheduler: context.scheduler,
     logger: logger.child({ part: "reconciler" }),

@@ -30,6 +30,18 @@ export const tombstoneRetentionOf = ({
 /** Whether a topic deletes records by age and size. */
 export const hasRetention = ({ cleanup }: CleanupSettings): boolean => cleanup !== "compact";
 
+/**
+ * Returns the lower of a topic's segment age and its retention time; 0 if it has neither. Only complete segments
+ * expire, so a record then lives for at most twice the retention time.
+ */
+export function limitedSegmentAgeOf(
+  settings: CleanupSettings & Record<"retentionMs" | "segmentAgeMs", number>,
+): number {
+  const { retentionMs, segmentAgeMs } = settings;
+  if (!hasRetention(settings) || retentionMs === 0) return segmentAgeMs;
+  return segmentAgeMs === 0 ? retentionMs : Math.min(segmentAgeMs, retentionMs);
+}
+
 /** 0 means no limit. */
 export interface RetentionSettings {
   readonly retentionMs?: number | undefined;

@@ -176,3 +176,6 @@ export interface QueuesAdmin {
    */
   confirmController(): Promise<void>;
 }
+
+/** Whether the group belongs to an AMQP queue that has created its topic. */
+export const ownsTopic = ({ amqp }: QueueGroupInfo): boolean => amqp?.ownsTopic === true;

@@ -2,6 +2,7 @@ import { QuireError, toQuireError } from "../../base/errors.js";
 import { METADATA_REPLICA_SET, type NodeId, type ReplicaId, type ReplicaSetId } from "../../base/ids.js";
 import type { Clock, Logger } from "../../base/ports.js";
 import type { Scheduler } from "../../base/scheduler/scheduler.js";
+import { limitedSegmentAgeOf } from "../../base/topics/cleanup.js";
 import type {
   Configuration,
   LogSettings,
@@ -18,6 +19,7 @@ import type { MetadataChange } from "./metadata/metadata-change.js";
 import type { MetadataMachine } from "./metadata/metadata-machine.js";
 import type { TargetConfiguration } from "./metadata/metadata-state.js";
 import { everyReplica } from "./metadata/partition-move.js";
+import { ownsTopic } from "./queue-info.js";
 import { planConfiguration, planExit, planReplica } from "./reconcile-plan.js";
 import { ReplicaRemovals } from "./replica-removals.js";
 import { WorkQueue } from "./work-queue.js";
@@ -38,6 +40,8 @@ export interface ReconcilerOptions {
    * whatever `flush` says.
    */
   readonly logSettings: LogSettings;
+  /** The setting `retention.limitsSegmentAge`, which changes with the cluster's compatibility. Default: false. */
+  readonly limitsSegmentAge?: () => boolean;
   readonly clock: Clock;
   readonly scheduler: Pick<Scheduler, "replication" | "background">;
   readonly logger: Logger;
@@ -99,6 +103,7 @@ export class Reconciler {
   #unwatch: () => void = () => undefined;
   /** The last logged failure of each replica set. The next attempt does not log the same failure again. */
   readonly #failures = new Map<ReplicaSetId, string>();
+  #limitsSegmentAge = false;
   #replaced = false;
   #stop: () => void = () => undefined;
   readonly #stopping = new Promise<void>((resolve) => {
@@ -206,7 +211,9 @@ export class Reconciler {
         ),
       );
     }
-    if (change.all) this.#scan(this.#all());
+    const limitedSegmentAge = this.#limitsSegmentAge;
+    this.#limitsSegmentAge = this.#options.limitsSegmentAge?.() ?? false;
+    if (change.all || limitedSegmentAge !== this.#limitsSegmentAge) this.#scan(this.#all());
     else if (change.replicaSets.length > 0) this.#scan(change.replicaSets);
   }
 
@@ -339,9 +346,13 @@ export class Reconciler {
   }
 
   #settingsOf(id: ReplicaSetId): LogSettings | undefined {
-    const settings = this.#options.machine.state.sections.topics.partitionOf(id)?.topic.settings;
-    if (settings === undefined) return undefined;
-    const { segmentBytes, segmentAgeMs, flush, flushIntervalMs } = settings;
+    const { topics, queues } = this.#options.machine.state.sections;
+    const topic = topics.partitionOf(id)?.topic;
+    if (topic === undefined) return undefined;
+    const { segmentBytes, flush, flushIntervalMs } = topic.settings;
+    // An AMQP stream keeps its newest segment whatever its age, as in RabbitMQ.
+    const isLimited = this.#limitsSegmentAge && !queues.groupsOf(topic.name).some(ownsTopic);
+    const segmentAgeMs = isLimited ? limitedSegmentAgeOf(topic.settings) : topic.settings.segmentAgeMs;
     // Old metadata may still say `interval` for a topic that now promises a sync before each acknowledgement.
     return { segmentBytes, segmentAgeMs, flush: this.#isFresh() ? flush : "batch", flushIntervalMs };
   }

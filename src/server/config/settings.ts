@@ -5,7 +5,7 @@
  */
 
 import { KIB, limits, MIB, REBUILD_AFTER_MS, timing } from "../../base/limits.js";
-import { release } from "../../base/settings/compatibility.js";
+import { formerly, release } from "../../base/settings/compatibility.js";
 import {
   address,
   addresses,
@@ -194,6 +194,19 @@ const settingsAfterProtocols = {
     max: 3600 * SECOND_MS,
     doc: "How often leaders look for expired records and for partitions to compact.",
   }),
+  "retention.limitsSegmentAge": formerly(
+    yesOrNo({
+      default: true,
+      doc: "Whether a segment is also completed when it reaches the retention time of its topic, so that it can expire.",
+    }),
+    {
+      changedIn: "0.5",
+      value: false,
+      change:
+        "Records are deleted after at most twice their retention time. Before, they could stay for the segment " +
+        "age as well, which is 7 days by default.",
+    },
+  ),
   "compaction.memoryBytes": bytes({
     default: 128 * MIB,
     min: 1024,

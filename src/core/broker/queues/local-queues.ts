@@ -10,7 +10,7 @@ import { featureRefusal, metadataNotRead } from "../../../base/refusals.js";
 import type { Lane } from "../../../base/scheduler/scheduler.js";
 import type { Sliced } from "../../../base/scheduler/sliced.js";
 import { isCompanionGroup } from "../../../base/topics/companion-topic.js";
-import type { QueueGroupInfo, QueuesView } from "../../cluster/queue-info.js";
+import { ownsTopic, type QueueGroupInfo, type QueuesView } from "../../cluster/queue-info.js";
 import type { TopicPartition, ViewChange } from "../../cluster/view.js";
 import type { Leadership, Replica } from "../../replica/replica-ports.js";
 import type { SegmentInfo } from "../../storage/log.js";
@@ -449,8 +449,6 @@ export class LocalQueues implements QueuePartitionOwner {
     return partition;
   }
 }
-
-const ownsTopic = ({ amqp }: QueueGroupInfo): boolean => amqp?.ownsTopic === true;
 
 const queueClosing = (queue: ServedQueue): QuireError =>
   new QuireError("NOT_READY", `${describeQueue(queue)} may be about to be deleted; try again in a moment`, {

@@ -5,7 +5,7 @@ import { periodically } from "../../../base/periodically.js";
 import type { Clock, ClusterTime, Logger, Moment, Timer } from "../../../base/ports.js";
 import type { BackgroundLane } from "../../../base/scheduler/scheduler.js";
 import { runSliced, type Sliced } from "../../../base/scheduler/sliced.js";
-import { hasRetention } from "../../../base/topics/cleanup.js";
+import { hasRetention, limitedSegmentAgeOf } from "../../../base/topics/cleanup.js";
 import type { ClusterView, TopicPartition, TopicSettings } from "../../cluster/view.js";
 import type { Replica } from "../../replica/replica-ports.js";
 import type { SegmentInfo } from "../../storage/log.js";
@@ -147,7 +147,7 @@ export class RetentionJob {
     const at = { topic, partition: found.partition.partition };
     const retained = { replica, at, settings, isQueue: isQueue(topic) };
     if (clock.calendar !== undefined && hasRecordsInHead(replica) && !isHeldByMessages(retained)) {
-      this.#segmentAgeMs = Math.min(this.#segmentAgeMs, settings.segmentAgeMs || Number.POSITIVE_INFINITY);
+      this.#segmentAgeMs = Math.min(this.#segmentAgeMs, limitedSegmentAgeOf(settings) || Number.POSITIVE_INFINITY);
       this.#due.add(replica);
     }
     if (this.#expiring.has(replica)) return void this.#due.add(replica);
