@@ -1,7 +1,8 @@
 /** Translates the settings of a Kafka topic that decide which records it keeps, and their timestamps. */
 
+import { limits } from "../../../../base/limits.js";
+import { KafkaBatchAt } from "../../../../base/records/kafka-batch.js";
 import { type NumberBounds, nearest } from "../../../../base/topics/number-bounds.js";
-import { isLarge } from "../../../../base/topics/size-limits.js";
 import { topicBounds } from "../../../../base/topics/topic-settings.js";
 import type { TopicSettings } from "../../../../client/index.js";
 import type { TopicConfigs } from "../wire-client/topic-configs.js";
@@ -29,7 +30,8 @@ export function settingsOfKafkaTopic(configs: TopicConfigs): TopicSettings {
     retentionBytes: limitOf("retention.bytes", topicBounds.retentionBytes),
   };
   // The size itself is not copied, because a converted batch can be larger than its original.
-  const sizes = isLarge(numberOf("max.message.bytes")) && { recordBytesMax: topicBounds.recordBytesMax.max };
+  const hasLargeRecords = numberOf("max.message.bytes") > limits.recordBytes + KafkaBatchAt.records;
+  const sizes = hasLargeRecords && { recordBytesMax: topicBounds.recordBytesMax.max };
   const timestamps = configs.get("message.timestamp.type") === "LogAppendTime" && { timestampType: "append" as const };
   if (!compacts) return { cleanup: "delete", ...retention, ...sizes, ...timestamps };
   const tombstoneMs = numberOf("delete.retention.ms");

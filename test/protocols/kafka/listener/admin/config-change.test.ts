@@ -57,7 +57,7 @@ test("Kafka's values for 'never' and 'at once' keep their meaning, within Quire'
   for (const value of ["600001", LONG_MAX]) assert.deepEqual(set("max.compaction.lag.ms", value), {});
 });
 
-test("max.message.bytes above the limit of a batch asks for large records, and a lower value takes that back", () => {
+test("max.message.bytes above the limit of a record asks for large records, and a lower value takes that back", () => {
   const usual = 2 ** 21;
   assert.deepEqual(set("max.message.bytes", "1048588"), { settings: { batchBytesMax: 1_048_588 } });
   assert.deepEqual(set("max.message.bytes", "10000000"), {
@@ -68,9 +68,16 @@ test("max.message.bytes above the limit of a batch asks for large records, and a
   });
   const large = after(defaults, set("max.message.bytes", "10000000"));
   assert.equal(TOPIC_CONFIGS.find(({ name }) => name === "max.message.bytes")?.show(large), "10000000");
-  assert.deepEqual(set("max.message.bytes", String(usual), large), {
-    settings: { batchBytesMax: usual, recordBytesMax: 0 },
+  for (const bytes of [1_100_000, 2_000_000, usual]) {
+    const settings = { batchBytesMax: bytes, recordBytesMax: bytes };
+    assert.deepEqual(set("max.message.bytes", String(bytes), large), { settings });
+  }
+  assert.deepEqual(set("max.message.bytes", "1048588", large), {
+    settings: { batchBytesMax: 1_048_588, recordBytesMax: 0 },
   });
+  const reset = [{ name: "max.message.bytes", value: null, configOperation: ConfigOperation.delete }];
+  assert.deepEqual(changeOf(reset, large, defaults).settings?.recordBytesMax, 0);
+  assert.equal(changeOf(reset, defaults, defaults).settings?.recordBytesMax, undefined);
 });
 
 test("every accepted number gives settings that the controller accepts", () => {
@@ -166,6 +173,7 @@ test("a client that sends back what it has read changes nothing, and one that se
     flushIntervalMs: 20,
     compactionLagMs: 7,
     tombstoneRetentionMs: 9_000,
+    recordBytesMax: 5_000,
   } as const;
   const topic = after(defaults, { writeQuorum: 1, settings: own });
   const entries = topicEntries(topic, defaults);

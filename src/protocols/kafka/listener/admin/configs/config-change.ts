@@ -33,7 +33,8 @@ export function changeOf(edits: readonly ConfigEdit[], present: TopicState, defa
     const state = { ...present, ...change, settings: { ...present.settings, ...change.settings } };
     const text = textAfter(edit, config, { state, defaults });
     texts.set(config.name, text);
-    const step = config.set({ name: config.name, text }, state);
+    const isReset = edit.configOperation === ConfigOperation.delete;
+    const step = config.set({ name: config.name, text, isReset }, state);
     change = { ...change, ...step, ...(step.settings && { settings: { ...change.settings, ...step.settings } }) };
   }
   const tiered = tieredAfter(texts, present.settings.tiered);

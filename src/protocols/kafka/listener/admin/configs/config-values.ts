@@ -9,6 +9,8 @@ export const LONG_MAX = "9223372036854775807";
 export interface Given {
   readonly name: string;
   readonly text: string;
+  /** Whether the request resets the configuration, so that `text` is its default. */
+  readonly isReset?: boolean;
 }
 
 export const refuseValue = ({ name, text }: Given, remedy: string): never =>

@@ -6,6 +6,7 @@
 
 import { QuireError } from "../../../../../base/errors.js";
 import { features, supports } from "../../../../../base/feature-level.js";
+import { isLarge } from "../../../../../base/topics/size-limits.js";
 import { type ConfigEdit, ConfigOperation, changeOf, editedList } from "./config-change.js";
 import type { Given } from "./config-values.js";
 import { type ConfigChange, TIER_CONFIGS, TOPIC_CONFIGS, type TopicConfig, type TopicState } from "./topic-configs.js";
@@ -89,7 +90,7 @@ export function keepingChangeOf(
   { topic, defaults }: Record<"topic" | "defaults", TopicState>,
   featureLevel: number,
 ): ConfigChange {
-  if (!supports(featureLevel, features.kafkaConfigs)) return changeOf(edits, topic, defaults);
+  if (!supports(featureLevel, features.kafkaConfigs)) return withUsualRecords(changeOf(edits, topic, defaults));
   const values = new Map(describedConfigs(topic, defaults).map(({ config, value }) => [config.name, value]));
   const unedited = SEGMENT_AGES.filter((name) => !edits.some((edit) => edit.name === name));
   const repeated =
@@ -106,6 +107,12 @@ export function keepingChangeOf(
   return texts.length === 0
     ? change
     : { ...change, settings: { ...change.settings, kafkaConfigs: Object.fromEntries(texts) } };
+}
+
+/** Drops a limit of records that fits into a usual batch. A cluster without large records would refuse the change. */
+function withUsualRecords(change: ConfigChange): ConfigChange {
+  const { recordBytesMax, ...settings } = change.settings ?? {};
+  return recordBytesMax === undefined || isLarge(recordBytesMax) ? change : { ...change, settings };
 }
 
 function keptText({ value, configOperation }: ConfigEdit, before: string): string | null {

@@ -1,5 +1,7 @@
 /** Kafka's topic configurations, and what each means in Quire. docs/reference/kafka.md has the same facts for users. */
 
+import { limits } from "../../../../../base/limits.js";
+import { KafkaBatchAt } from "../../../../../base/records/kafka-batch.js";
 import { type Cleanup, tombstoneRetentionOf } from "../../../../../base/topics/cleanup.js";
 import { nearest } from "../../../../../base/topics/number-bounds.js";
 import { majority } from "../../../../../base/topics/quorum-settings.js";
@@ -71,16 +73,26 @@ function cleanupOf(given: Given): Cleanup {
   return found === undefined ? refuseValue(given, "use delete, compact or both") : (found[0] as Cleanup);
 }
 
+/** The size of a Kafka batch with one record of the usual limit. */
+const USUAL_RECORD_BATCH_BYTES = limits.recordBytes + KafkaBatchAt.records;
+
 /**
- * A size above the usual limit of a batch asks for large records. One above Quire's largest record is lowered, because
- * published topic definitions name 25 or 50 MB as a generous ceiling, and a refusal would keep their applications from
- * starting.
+ * A size with room for more than the usual limit of a record also sets that limit, because Kafka limits only batches.
+ * One above Quire's largest record is lowered, because published topic definitions name 25 or 50 MB as a generous
+ * ceiling, and a refusal would keep their applications from starting.
  */
-function sizesOf(given: Given, { settings: { recordBytesMax = 0 } }: TopicState): Partial<TopicSettings> {
+function sizesOf(given: Given, { settings }: TopicState): Partial<TopicSettings> {
+  const { recordBytesMax = 0 } = settings;
   const bytes = wholeNumber(given, 0);
   const batchBytesMax = nearest(bytes, topicBounds.batchBytesMax);
-  if (bytes > batchBytesMax) return { batchBytesMax, recordBytesMax: nearest(bytes, topicBounds.recordBytesMax) };
-  return recordBytesMax > batchBytesMax ? { batchBytesMax, recordBytesMax: 0 } : { batchBytesMax };
+  // A lower limit that was chosen in Quire survives a client that sends back what it has read.
+  if (bytes === settings.batchBytesMax && recordBytesMax > 0 && recordBytesMax <= limits.recordBytes)
+    return { batchBytesMax };
+  if (bytes > USUAL_RECORD_BATCH_BYTES && given.isReset !== true)
+    return { batchBytesMax, recordBytesMax: nearest(bytes, topicBounds.recordBytesMax) };
+  return recordBytesMax > Math.min(batchBytesMax, USUAL_RECORD_BATCH_BYTES)
+    ? { batchBytesMax, recordBytesMax: 0 }
+    : { batchBytesMax };
 }
 
 /**
@@ -153,7 +165,7 @@ const MAPPED: readonly TopicConfig[] = [
     set: (given) => change({ tombstoneRetentionMs: nearest(wholeNumber(given, 0), topicBounds.tombstoneRetentionMs) }),
   }),
   row("max.message.bytes", "int", "message.max.bytes", {
-    doc: "Quire's batchBytesMax. A value above 2 MiB sets recordBytesMax, to at most 17 MiB.",
+    doc: "Quire's batchBytesMax. A value above 1 MiB also sets recordBytesMax, to at most 17 MiB.",
     show: ({ settings }) => String(Math.max(settings.batchBytesMax, settings.recordBytesMax ?? 0)),
     set: (given, state) => change(sizesOf(given, state)),
   }),
