@@ -1,5 +1,6 @@
 // Reads one of Kafka's message definitions, and reduces it to a range of versions.
 import { readFileSync } from "node:fs";
+import { LATER_VERSIONS } from "./versions.mjs";
 
 /**
  * @typedef {readonly [number, number]} Range The lowest and highest version. Empty if the first is greater.
@@ -24,6 +25,7 @@ export const isEmpty = ([from, to]) => from > to;
 export function readSchema(name, versions) {
   const text = readFileSync(new URL(`schemas/${name}.json`, import.meta.url), "utf8");
   const schema = JSON.parse(text.replace(/^\s*\/\/.*$/gm, ""));
+  schema.validVersions = LATER_VERSIONS[name] ?? schema.validVersions;
   if (String(within(versions, schema.validVersions)) !== String(versions))
     throw new Error(`${name} has only the versions ${schema.validVersions}`);
   const flexibleFrom =

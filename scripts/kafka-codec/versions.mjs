@@ -6,7 +6,7 @@
  * @type {Readonly<Record<string, readonly [number, number]>>}
  */
 export const API_VERSIONS = {
-  Produce: [0, 11],
+  Produce: [0, 12],
   Fetch: [0, 13],
   ListOffsets: [0, 9],
   Metadata: [0, 12],
@@ -28,8 +28,8 @@ export const API_VERSIONS = {
   OffsetForLeaderEpoch: [0, 4],
   AddPartitionsToTxn: [0, 3],
   AddOffsetsToTxn: [0, 3],
-  EndTxn: [0, 3],
-  TxnOffsetCommit: [0, 3],
+  EndTxn: [0, 5],
+  TxnOffsetCommit: [0, 5],
   DescribeAcls: [0, 3],
   CreateAcls: [0, 3],
   DeleteAcls: [0, 3],
@@ -65,6 +65,13 @@ export const API_VERSIONS = {
   AlterShareGroupOffsets: [0, 0],
   DeleteShareGroupOffsets: [0, 0],
 };
+
+/**
+ * The versions of schemas from Kafka 3.9.1, if a later release has added one with the same fields.
+ *
+ * @type {Readonly<Record<string, string>>}
+ */
+export const LATER_VERSIONS = { ProduceRequest: "0-12", ProduceResponse: "0-12" };
 
 /** The broker's side of these APIs is written by hand. The generated one is only for tests, which compare the two. */
 export const HAND_WRITTEN = ["Produce", "Fetch"];

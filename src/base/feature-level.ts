@@ -352,6 +352,10 @@ const table = {
   mqttFences: { level: 11, adds: ["MQTT", "backlogs that keep their order when partitions are added"] },
   /** Brokers can ask which Kafka groups wait for a child of a growth, and at which offsets their members fetch. */
   heldFetches: { level: 11, adds: ["Kafka", "groups without offsets get the partitions of `--keep-order` at once"] },
+  /** The step `end-epoch` of Kafka's transactional ids, and `followsEnd` in their snapshot. */
+  transactionEpochs: { level: 11, adds: ["Kafka", "a new epoch for each transaction (`transaction.version` 2)"] },
+  /** `isRoomy` in the step `init` of Kafka's transactional ids. Older replicas would refuse ids, or forget others. */
+  manyTransactionalIds: { level: 11, adds: ["Kafka", "300,000 transactional ids instead of 60,000"] },
   /** The cluster stores the release whose defaults it uses. */
   compatibility: {
     level: 11,

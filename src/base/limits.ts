@@ -312,6 +312,11 @@ export const transactionLimits = {
   producerReuseMs: 60_000,
   /** Above this number, a coordinator forgets the longest idle producers of the users who have the most. */
   producersPerCoordinator: 10_000,
+  /**
+   * Above this number, a coordinator also forgets Kafka's transactional ids that were used within `producerIdleMs`.
+   * Replicas decide with it, so a change needs a feature level.
+   */
+  transactionalIdsPerCoordinator: 50_000,
   /** Maximum number of committed transactions of one coordinator whose markers are not in all participants yet. */
   committingPerCoordinator: 50_000,
   /** Maximum size of a transactional id of Kafka's clients. */

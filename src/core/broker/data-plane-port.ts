@@ -16,6 +16,7 @@ import type { Backup } from "./backup/backup-port.js";
 import type { Copies } from "./copies/copies-port.js";
 import type { GroupOffsets } from "./group-offsets/group-offsets-port.js";
 import type { FenceAnswer, FenceRequest } from "./growth/fence-writer.js";
+import type { KafkaInstance, KafkaWriter } from "./kafka-transactions/id-steps.js";
 import type { LeaderParts } from "./partition/leader-parts.js";
 import type { InheritedIds } from "./queues/ids/inherited-ids.js";
 import type { RecordSelector } from "./read/record-selector.js";
@@ -270,7 +271,7 @@ export interface DataPlane extends GroupOffsets, Copies {
   /** Like `produce`, for a Kafka batch in the open transaction of a transactional id. Reports THROTTLED to `done`. */
   produceInTransaction(
     request: ProduceRequest,
-    transactionalId: string,
+    writer: Omit<KafkaWriter, keyof KafkaInstance>,
     done: (outcome: ProduceResult | Error) => void,
   ): void;
   /**

@@ -31,6 +31,7 @@ import type { CommittedOffset, CommittedOffsetQuery, OffsetCommit } from "./grou
 import { LocalGroupOffsets } from "./group-offsets/local-group-offsets.js";
 import { fenceRefusal } from "./growth/fence-refusal.js";
 import { answerFence, type FenceAnswer, type FenceRequest } from "./growth/fence-writer.js";
+import type { KafkaInstance, KafkaWriter } from "./kafka-transactions/id-steps.js";
 import type { LeaderServices } from "./leader-services.js";
 import { BatchMergers } from "./merge/batch-merger.js";
 import { type ConfirmOptions, withConfirmedRange } from "./partition/confirm-read.js";
@@ -264,10 +265,10 @@ export class LocalDataPlane implements DataPlane {
 
   produceInTransaction(
     request: ProduceRequest,
-    transactionalId: string,
+    writer: Omit<KafkaWriter, keyof KafkaInstance>,
     done: (outcome: ProduceResult | Error) => void,
   ): void {
-    produceInTransaction(this.#produce, this.#appendTimes, request, transactionalId, done);
+    produceInTransaction(this.#produce, this.#appendTimes, request, writer, done);
   }
 
   fence(request: FenceRequest): Promise<FenceAnswer> {

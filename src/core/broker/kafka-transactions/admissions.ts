@@ -1,7 +1,7 @@
 import { QuireError } from "../../../base/errors.js";
 import type { TransactionId } from "../../../base/transaction-id.js";
 import type { AdmittedTransaction } from "../transactions/transactions-port.js";
-import type { KafkaProducer } from "./id-steps.js";
+import type { KafkaWriter } from "./id-steps.js";
 
 /** The answer holds only until the callback returns, so the callback must propose its entry at once. */
 export type Admit = (outcome: AdmittedTransaction | QuireError) => void;
@@ -13,7 +13,7 @@ export type Admit = (outcome: AdmittedTransaction | QuireError) => void;
 const WAITING_MAX = 1_000;
 
 interface Waiter {
-  readonly producer: KafkaProducer;
+  readonly producer: KafkaWriter;
   readonly admit: Admit;
 }
 
@@ -30,17 +30,17 @@ interface Question {
  * producer are admitted in the order of their arrival.
  */
 export class Admissions {
-  readonly #ask: (producer: KafkaProducer) => Promise<AdmittedTransaction | QuireError>;
+  readonly #ask: (producer: KafkaWriter) => Promise<AdmittedTransaction | QuireError>;
   /** Both by producer id. */
-  readonly #open = new Map<number, { readonly producer: KafkaProducer; readonly transaction: AdmittedTransaction }>();
+  readonly #open = new Map<number, { readonly producer: KafkaWriter; readonly transaction: AdmittedTransaction }>();
   readonly #questions = new Map<number, Question>();
 
   /** @param ask never rejects */
-  constructor(ask: (producer: KafkaProducer) => Promise<AdmittedTransaction | QuireError>) {
+  constructor(ask: (producer: KafkaWriter) => Promise<AdmittedTransaction | QuireError>) {
     this.#ask = ask;
   }
 
-  admit(producer: KafkaProducer, admit: Admit): void {
+  admit(producer: KafkaWriter, admit: Admit): void {
     const question = this.#questions.get(producer.producerId);
     const open = this.#open.get(producer.producerId);
     if (question !== undefined && question.waiting.length >= WAITING_MAX) admit(tooManyWaiting());
@@ -92,5 +92,5 @@ const tooManyWaiting = (): QuireError =>
     },
   );
 
-const isSame = (a: KafkaProducer, b: KafkaProducer): boolean =>
+const isSame = (a: KafkaWriter, b: KafkaWriter): boolean =>
   a.producerEpoch === b.producerEpoch && a.transactionalId === b.transactionalId;

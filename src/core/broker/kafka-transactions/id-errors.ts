@@ -35,10 +35,11 @@ export function idRefusal(refusal: IdRefusal, transactionalId: string): QuireErr
         `${name} has no open transaction, and its last one did not end in the requested way`,
       );
     case "full": {
-      const { producersPerCoordinator: ids, participants } = transactionLimits;
+      const { transactionalIdsPerCoordinator: ids, participants } = transactionLimits;
       const message =
         `${name} exceeds the limit of ${ids} ids in use for each coordinator, ` +
-        `or of ${participants} partitions in a transaction; use fewer`;
+        `or of ${participants} partitions in a transaction; use fewer, ` +
+        `and run "quire cluster upgrade" if the cluster is not at its newest feature level`;
       return new QuireError("QUOTA_EXCEEDED", message, { details: { limit: ids } });
     }
     default:

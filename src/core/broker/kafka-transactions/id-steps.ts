@@ -12,6 +12,12 @@ export interface KafkaProducer extends KafkaInstance {
   readonly transactionalId: string;
 }
 
+/** A producer that writes to a participant. */
+export interface KafkaWriter extends KafkaProducer {
+  /** Whether the write adds its participant to the transaction, and begins one if none is open (KIP-890, part 2). */
+  readonly adds?: boolean | undefined;
+}
+
 export interface NewInstance {
   readonly transactionalId: string;
   readonly timeoutMs: number;
@@ -25,9 +31,9 @@ export interface NewInstance {
 export type IdStep =
   /**
    * With `isFair`, from feature level 9 on, a full coordinator keeps room for every user, and a producer id without an
-   * owner is replaced.
+   * owner is replaced. With `isRoomy`, from level 11 on, it keeps more ids, and forgets those of a single use first.
    */
-  | ({ readonly kind: "init"; readonly isFair?: true | undefined } & NewInstance)
+  | ({ readonly kind: "init"; readonly isFair?: true | undefined; readonly isRoomy?: true | undefined } & NewInstance)
   /** Begins a transaction unless one is open, and adds participants to it. */
   | ({ readonly kind: "add"; readonly participants: readonly number[] } & KafkaProducer)
   /**
@@ -35,6 +41,11 @@ export type IdStep =
    * waited.
    */
   | ({ readonly kind: "end"; readonly commit: boolean; readonly epochMax: number } & KafkaProducer)
+  /**
+   * The decision of a producer that gets a new epoch with it, from feature level 11 on. The epoch therefore names the
+   * transaction. `spareId` is needed when the epochs have run out.
+   */
+  | ({ readonly kind: "end-epoch"; readonly commit: boolean; readonly spareId?: number | undefined } & KafkaProducer)
   /** Aborts a transaction without its producer: after its timeout, for an operator, or because it was never begun. */
   | ({ readonly kind: "abort" } & TransactionId)
   /** Forgets a decided transaction whose markers are in all its participants. */
@@ -51,4 +62,5 @@ export type IdStep =
  * - `full`: the coordinator has too many ids, or the transaction too many participants.
  */
 export type IdRefusal = "unknown" | "fenced" | "busy" | "contradicts" | "full";
-export type IdResult = "done" | "decides" | IdRefusal | (KafkaInstance & { readonly hasAborted: boolean });
+/** `hasDecided` says that the step that has started the instance has also decided a transaction. */
+export type IdResult = "done" | "decides" | IdRefusal | (KafkaInstance & { readonly hasDecided: boolean });

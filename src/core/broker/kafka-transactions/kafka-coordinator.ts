@@ -2,6 +2,7 @@ import { assert } from "../../../base/assert.js";
 import { QuireError } from "../../../base/errors.js";
 import { features, supports } from "../../../base/feature-level.js";
 import { EntryKind } from "../../../base/records/entry-kind.js";
+import { metadataBehind } from "../../../base/refusals.js";
 import { type TransactionId, transactionName } from "../../../base/transaction-id.js";
 import type { TopicPartition } from "../../cluster/view.js";
 import type { Leadership, Replica } from "../../replica/replica-ports.js";
@@ -14,7 +15,7 @@ import type { TransactionServices } from "../transactions/transaction-services.j
 import type { Ending, TransactionAnswer, TransactionRequest } from "../transactions/transactions-port.js";
 import { idRefusal, notInTransaction } from "./id-errors.js";
 import type { IdResult, IdStep, KafkaInstance, KafkaProducer, NewInstance } from "./id-steps.js";
-import type { KafkaTransaction, TransactionalId, TransactionalIds } from "./transactional-ids.js";
+import { type KafkaTransaction, needsNewId, type TransactionalId, type TransactionalIds } from "./transactional-ids.js";
 
 /**
  * The interval at which timeouts are checked and delivered transactions are completed, while there are transactions.
@@ -74,9 +75,10 @@ export class KafkaCoordinator {
    */
   async init(instance: NewInstance): Promise<KafkaInstance> {
     const isFair = supports(this.#services.view, features.producerShares) || undefined;
-    const result = await this.#request({ kind: "init", ...instance, isFair });
+    const isRoomy = supports(this.#services.view, features.manyTransactionalIds) || undefined;
+    const result = await this.#request({ kind: "init", ...instance, isFair, isRoomy });
     assert(typeof result === "object", "an accepted init step returns the instance");
-    if (result.hasAborted) this.#count("aborted");
+    if (result.hasDecided) this.#count("aborted");
     await this.#untilDelivered(instance.transactionalId);
     return { producerId: result.producerId, producerEpoch: result.producerEpoch };
   }
@@ -98,27 +100,46 @@ export class KafkaCoordinator {
 
   /** Resolves when the decision is in the log. @throws QuireError as `idRefusal` */
   async end(producer: KafkaProducer, commit: boolean): Promise<void> {
-    const { pause } = this.#host;
     const epochMax = (this.#state.all.get(producer.transactionalId)?.nextEpoch ?? 0) - 1;
-    if (commit && pause.ended !== undefined) await pause.ended;
-    if (commit) pause.admitted += 1;
-    if ((await this.#request({ kind: "end", ...producer, commit, epochMax })) === "decides")
+    if ((await this.#decide({ kind: "end", ...producer, commit, epochMax })) === "decides")
       this.#count(commit ? "committed" : "aborted");
+  }
+
+  /**
+   * Like `end`, and returns the instance with which the producer goes on. Every request with the former epoch is
+   * refused from then on.
+   *
+   * @param takeId returns an unused producer id of this coordinator
+   * @throws QuireError as `idRefusal`, NOT_READY
+   */
+  async endEpoch(producer: KafkaProducer, commit: boolean, takeId: () => Promise<number>): Promise<KafkaInstance> {
+    const { view } = this.#services;
+    // Clients learn of this request from brokers that know the feature level.
+    if (!supports(view, features.transactionEpochs)) throw metadataBehind(view.self, this.#host.at.topic);
+    const known = this.#state.all.get(producer.transactionalId);
+    const spareId = known !== undefined && needsNewId(known) ? await takeId() : undefined;
+    const result = await this.#decide({ kind: "end-epoch", ...producer, commit, spareId });
+    assert(typeof result === "object", "an accepted end-epoch step returns the instance");
+    if (result.hasDecided) this.#count(commit ? "committed" : "aborted");
+    return { producerId: result.producerId, producerEpoch: result.producerEpoch };
   }
 
   /**
    * Names the open transaction of a producer to one of its participants.
    *
-   * @throws QuireError PRODUCER_FENCED, PRODUCER_NOT_FOUND, INVALID_TRANSACTION
+   * @throws QuireError PRODUCER_FENCED, PRODUCER_NOT_FOUND, INVALID_TRANSACTION, and with `adds` as `add`
    */
   async admit(request: TransactionRequest<"admit">): Promise<TransactionAnswer<"admit">> {
-    // A replaced leader could name a transaction that has ended, or refuse one that has begun.
-    await confirm({ ...this.#services, confirmMsMax: CONFIRM_MS_MAX }, this.#host.at, this.#host.replica);
+    const { transactionalId, producerId, producerEpoch, participant, adds } = request;
+    // A replaced leader could name a transaction that has ended, or refuse one that has begun. An applied step proves
+    // the leadership too.
+    if (adds === true && !isOpenIn(this.#state.all.get(transactionalId)?.transaction, participant))
+      await this.add({ transactionalId, producerId, producerEpoch }, [participant]);
+    else await confirm({ ...this.#services, confirmMsMax: CONFIRM_MS_MAX }, this.#host.at, this.#host.replica);
     const id = this.#state.find(request);
-    if (typeof id === "string") throw idRefusal(id, request.transactionalId);
+    if (typeof id === "string") throw idRefusal(id, transactionalId);
     const { transaction, firstEpoch } = id;
-    if (transaction?.isCommitted !== undefined || transaction?.participants.includes(request.participant) !== true)
-      throw notInTransaction(id.transactionalId);
+    if (!isOpenIn(transaction, participant)) throw notInTransaction(transactionalId);
     return { epoch: transaction.epoch, firstEpoch };
   }
 
@@ -175,7 +196,14 @@ export class KafkaCoordinator {
     this.#deliver(this.#state.transaction(name));
   }
 
-  async #request(step: Extract<IdStep, { kind: "init" | "add" | "end" }>): Promise<IdResult> {
+  async #decide(step: Extract<IdStep, { kind: "end" | "end-epoch" }>): Promise<IdResult> {
+    const { pause } = this.#host;
+    if (step.commit && pause.ended !== undefined) await pause.ended;
+    if (step.commit) pause.admitted += 1;
+    return await this.#request(step);
+  }
+
+  async #request(step: Extract<IdStep, { transactionalId: string }>): Promise<IdResult> {
     const result = await this.#write(step);
     if (typeof result === "string" && result !== "done" && result !== "decides")
       throw idRefusal(result, step.transactionalId);
@@ -265,5 +293,8 @@ export class KafkaCoordinator {
     this.#services.metrics.counter("quire_transactions_total", { outcome }).add();
   }
 }
+
+const isOpenIn = (transaction: KafkaTransaction | undefined, participant: number): transaction is KafkaTransaction =>
+  transaction !== undefined && transaction.isCommitted === undefined && transaction.participants.includes(participant);
 
 const nameOf = ({ producerId, epoch }: TransactionId): TransactionId => ({ producerId, epoch });

@@ -28,6 +28,8 @@ export interface TransactionalId extends KafkaProducer {
   readonly owner: string | undefined;
   /** The instance at whose own request this one was started. A retry of that request names it again. */
   readonly replaced: KafkaInstance | undefined;
+  /** Set if that request has ended a transaction. `hasCommitted` is then its decision, until the next one begins. */
+  readonly followsEnd?: true | undefined;
   /**
    * The epoch of this instance's first transaction. Kafka's sequences begin there, and continue through the later ones.
    */
@@ -107,6 +109,8 @@ export class TransactionalIds implements ModuleState {
         return this.#add(step, nowMs);
       case "end":
         return this.#end(step, nowMs);
+      case "end-epoch":
+        return this.#endEpoch(step, nowMs);
       case "abort":
         return this.#abort(step);
       case "complete":
@@ -120,20 +124,18 @@ export class TransactionalIds implements ModuleState {
     }
   }
 
-  #init(
-    { transactionalId, timeoutMs, spareId, replaces, owner, isFair }: Extract<IdStep, { kind: "init" }>,
-    nowMs: number,
-  ): IdResult {
+  #init(step: Extract<IdStep, { kind: "init" }>, nowMs: number): IdResult {
+    const { transactionalId, timeoutMs, spareId, replaces, owner, isFair } = step;
     const known = this.all.get(transactionalId);
-    if (known === undefined && !(isFair ? this.#makeRoomFor(owner, nowMs) : this.#makeRoom(nowMs))) return "full";
+    if (known === undefined && !this.#makeRoom(step, nowMs)) return "full";
     if (known !== undefined && replaces !== undefined && !isSame(known, replaces)) {
       return isSame(known.replaced, replaces)
-        ? { producerId: known.producerId, producerEpoch: known.producerEpoch, hasAborted: false }
+        ? { producerId: known.producerId, producerEpoch: known.producerEpoch, hasDecided: false }
         : "fenced";
     }
     const transaction = known?.transaction;
-    const hasAborted = transaction !== undefined && transaction.isCommitted === undefined;
-    if (hasAborted) transaction.isCommitted = false;
+    const hasDecided = transaction !== undefined && transaction.isCommitted === undefined;
+    if (hasDecided) transaction.isCommitted = false;
     // Every user can write with an id from an earlier release. A running producer keeps its id.
     const getsOwner =
       isFair && replaces === undefined && known !== undefined && !hasOwner(known.producerId) && hasOwner(spareId);
@@ -148,7 +150,7 @@ export class TransactionalIds implements ModuleState {
       usedMs: nowMs,
     };
     this.#insert({ transactionalId, ...instance, timeoutMs, owner, replaced: replaces, ...progress });
-    return { ...instance, hasAborted };
+    return { ...instance, hasDecided };
   }
 
   #add(step: Extract<IdStep, { kind: "add" }>, nowMs: number): IdResult {
@@ -179,6 +181,40 @@ export class TransactionalIds implements ModuleState {
     return "decides";
   }
 
+  /** Follows the table of states in Kafka's `TransactionCoordinator.endTransaction`. */
+  #endEpoch(step: Extract<IdStep, { kind: "end-epoch" }>, nowMs: number): IdResult {
+    const { commit, spareId } = step;
+    const id = this.all.get(step.transactionalId);
+    if (id === undefined) return "unknown";
+    if (id.followsEnd && isSame(id.replaced, step)) {
+      if (hasBegun(id)) return "fenced";
+      if (commit !== id.hasCommitted) return "contradicts";
+      return { producerId: id.producerId, producerEpoch: id.producerEpoch, hasDecided: false };
+    }
+    if (id.producerId !== step.producerId) return "unknown";
+    // The producer of a transaction that the cluster has aborted may abort it too, and go on.
+    if (id.producerEpoch !== step.producerEpoch || (id.isFenced && commit)) return "fenced";
+    const open = id.transaction?.isCommitted === undefined ? id.transaction : undefined;
+    // An abort needs no transaction, because a batch that was given up may still begin one with this epoch.
+    if (commit && open === undefined && !(hasBegun(id) && id.hasCommitted)) return "contradicts";
+    if (spareId === undefined && needsNewId(id)) return "busy";
+    if (open !== undefined) open.isCommitted = commit;
+    const { nextEpoch, ...instance } = successorOf(id, spareId ?? 0);
+    this.#remove(id);
+    this.#insert({
+      ...id,
+      ...instance,
+      replaced: { producerId: id.producerId, producerEpoch: id.producerEpoch },
+      followsEnd: true,
+      firstEpoch: nextEpoch,
+      nextEpoch,
+      isFenced: false,
+      hasCommitted: commit,
+      usedMs: nowMs,
+    });
+    return { ...instance, hasDecided: open !== undefined };
+  }
+
   #abort(name: TransactionId): IdResult {
     const id = this.ofProducer(name.producerId);
     // An abort marker may follow, so no later transaction may get this name.
@@ -199,8 +235,42 @@ export class TransactionalIds implements ModuleState {
     return "done";
   }
 
-  /** Returns whether there is room for another id. An id in use is never removed, because its producer would stop. */
-  #makeRoom(nowMs: number): boolean {
+  /**
+   * Returns whether there is room for another id. A user displaces no id of a user with fewer ids, and a user with few
+   * ids may exceed the limit.
+   *
+   * Flink takes new ids for each checkpoint. Such ids are forgotten first, because a running producer stops when it
+   * loses its id.
+   */
+  #makeRoom({ owner, isFair, isRoomy }: Extract<IdStep, { kind: "init" }>, nowMs: number): boolean {
+    if (!isFair) return this.#makeRoomBeforeLevel9(nowMs);
+    const { producersPerCoordinator, transactionalIdsPerCoordinator, producerIdleMs, producerReuseMs } =
+      transactionLimits;
+    const { size } = this.all;
+    if (size < producersPerCoordinator) return true;
+    if (isRoomy) {
+      if (this.#displace(owner, nowMs - producerIdleMs, isOfSingleUse)) return true;
+      if (size < transactionalIdsPerCoordinator) return true;
+      if (this.#displace(owner, nowMs - producerReuseMs, isOfSingleUse)) return true;
+    }
+    if (this.#displace(owner, nowMs - producerIdleMs)) return true;
+    const limit = isRoomy ? transactionalIdsPerCoordinator : producersPerCoordinator;
+    return hasReserve({ size, owned: this.#countOf(owner), limit });
+  }
+
+  /** Forgets the longest unused id that was last used at `latestMs` or earlier. Returns whether there was one. */
+  #displace(owner: string | undefined, latestMs: number, isEligible?: (id: TransactionalId) => boolean): boolean {
+    const owned = this.#countOf(owner);
+    for (const id of this.all.values()) {
+      if (id.usedMs > latestMs) break;
+      if (id.transaction !== undefined || isEligible?.(id) === false || this.#countOf(id.owner) < owned) continue;
+      this.#remove(id);
+      return true;
+    }
+    return false;
+  }
+
+  #makeRoomBeforeLevel9(nowMs: number): boolean {
     for (const id of this.all.values()) {
       if (
         this.all.size < transactionLimits.producersPerCoordinator ||
@@ -210,22 +280,6 @@ export class TransactionalIds implements ModuleState {
       if (id.transaction === undefined) this.#remove(id);
     }
     return this.all.size < transactionLimits.producersPerCoordinator;
-  }
-
-  /**
-   * Like `makeRoom`, but a user displaces no id of a user with fewer ids, and a user with few ids may exceed the limit.
-   */
-  #makeRoomFor(owner: string | undefined, nowMs: number): boolean {
-    const { producersPerCoordinator: limit, producerIdleMs } = transactionLimits;
-    if (this.all.size < limit) return true;
-    const owned = this.#countOf(owner);
-    for (const id of this.all.values()) {
-      if (id.usedMs + producerIdleMs > nowMs) break;
-      if (id.transaction !== undefined || this.#countOf(id.owner) < owned) continue;
-      this.#remove(id);
-      return true;
-    }
-    return hasReserve({ size: this.all.size, owned, limit });
   }
 
   #countOf(owner: string | undefined): number {
@@ -260,6 +314,7 @@ const SAVED_KEYS: (keyof TransactionalId | keyof KafkaTransaction)[] = [
   "timeoutMs",
   "owner",
   "replaced",
+  "followsEnd",
   "firstEpoch",
   "nextEpoch",
   "isFenced",
@@ -275,10 +330,19 @@ const SAVED_KEYS: (keyof TransactionalId | keyof KafkaTransaction)[] = [
 const isSame = (a: KafkaInstance | undefined, b: KafkaInstance): boolean =>
   a?.producerId === b.producerId && a.producerEpoch === b.producerEpoch;
 
+/** Whether the present instance has begun a transaction. */
+export const hasBegun = ({ firstEpoch, nextEpoch }: TransactionalId): boolean => nextEpoch > firstEpoch;
+
+const isOfSingleUse = ({ nextEpoch }: TransactionalId): boolean => nextEpoch <= 1;
+
+/** Whether the next instance gets another producer id. */
+export const needsNewId = ({ producerEpoch, nextEpoch }: TransactionalId): boolean =>
+  producerEpoch >= PRODUCER_EPOCH_MAX || nextEpoch >= EPOCH_RENEWED;
+
 const successorOf = (
   known: TransactionalId | undefined,
   spareId: number,
 ): KafkaInstance & { readonly nextEpoch: number } =>
-  known === undefined || known.producerEpoch >= PRODUCER_EPOCH_MAX || known.nextEpoch >= EPOCH_RENEWED
+  known === undefined || needsNewId(known)
     ? { producerId: spareId, producerEpoch: 0, nextEpoch: 0 }
     : { producerId: known.producerId, producerEpoch: known.producerEpoch + 1, nextEpoch: known.nextEpoch };

@@ -8,7 +8,7 @@ import type { Term } from "../../../base/ids.js";
 import type { EncodedResults } from "../../../base/queues/job-results.js";
 import type { TransactionId } from "../../../base/transaction-id.js";
 import type { TopicPartition } from "../../cluster/view.js";
-import type { KafkaProducer } from "../kafka-transactions/id-steps.js";
+import type { KafkaWriter } from "../kafka-transactions/id-steps.js";
 
 /** An instance of a named producer: the id of the name, and the first epoch of the instance. */
 export interface NamedInstance {
@@ -87,7 +87,7 @@ interface Requests {
   /**
    * The question of a participant before the first write of a Kafka producer's transaction. From feature level 7 on.
    */
-  admit(request: KafkaProducer & { readonly participant: number }): AdmittedTransaction;
+  admit(request: KafkaWriter & { readonly participant: number }): AdmittedTransaction;
 
   /** For a participant. */
   "hold-offset"(request: TransactionId & OffsetProgress): Held;

@@ -1,5 +1,6 @@
 import { QuireError } from "../../../base/errors.js";
 import type { ProduceRequest, ProduceResult } from "../data-plane-port.js";
+import type { KafkaInstance, KafkaWriter } from "../kafka-transactions/id-steps.js";
 import type { Participant } from "../transactions/participant/participant.js";
 import { refuseBatch } from "./admit-batch.js";
 import type { AppendTimes } from "./append-times.js";
@@ -13,7 +14,7 @@ export function produceInTransaction(
   options: ProduceOptions,
   appendTimes: AppendTimes,
   request: ProduceRequest,
-  transactionalId: string,
+  writer: Omit<KafkaWriter, keyof KafkaInstance>,
   done: (outcome: ProduceResult | Error) => void,
 ): void {
   const { producerId, producerEpoch, body } = request.batch;
@@ -26,7 +27,7 @@ export function produceInTransaction(
     refuse(thrown);
     return;
   }
-  participant.admit({ transactionalId, producerId, producerEpoch }, (outcome) => {
+  participant.admit({ ...writer, producerId, producerEpoch }, (outcome) => {
     options.inflight.give(body.length);
     try {
       if (outcome instanceof QuireError) throw outcome;

@@ -42,7 +42,7 @@ export const Produce: ApiCodec<ProduceRequest, ProduceResponse> = {
   key: 0,
   name: "Produce",
   minVersion: 0,
-  maxVersion: 11,
+  maxVersion: 12,
   flexibleFrom: FLEXIBLE_FROM,
 
   readRequest(reader, version) {

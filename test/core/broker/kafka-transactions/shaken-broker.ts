@@ -9,7 +9,7 @@ import { Scheduler } from "../../../../src/base/scheduler/scheduler.js";
 import { COORDINATOR_TOPIC, KAFKA_GROUPS_TOPIC } from "../../../../src/base/topics/coordinator-topic.js";
 import { LocalDataPlane } from "../../../../src/core/broker/data-plane.js";
 import type { ProduceRequest, ProduceResult } from "../../../../src/core/broker/data-plane-port.js";
-import type { KafkaProducer } from "../../../../src/core/broker/kafka-transactions/id-steps.js";
+import type { KafkaProducer, KafkaWriter } from "../../../../src/core/broker/kafka-transactions/id-steps.js";
 import type { KafkaCoordinator } from "../../../../src/core/broker/kafka-transactions/kafka-coordinator.js";
 import { AbortedOffsets } from "../../../../src/core/broker/transactions/participant/aborted-offsets.js";
 import type { AskLeaders, TransactionRequest } from "../../../../src/core/broker/transactions/transactions-port.js";
@@ -104,10 +104,10 @@ export class ShakenBroker {
   /** The coordinator in `COORDINATOR` has the multiples of 6. */
   #lastId = 0;
 
-  constructor(seed = 1) {
+  constructor(seed = 1, featureLevel = features.kafka.level) {
     this.random = new SeededRandom(seed);
     this.clock.soon = (run) => void this.#soon.push(run);
-    this.#view.featureLevel = features.kafka.level;
+    this.#view.featureLevel = featureLevel;
     for (const topic of [
       this.#view.addTopic("orders", 2),
       this.#view.addTopic(COORDINATOR_TOPIC),
@@ -162,6 +162,13 @@ export class ShakenBroker {
     };
   }
 
+  /** Ends a transaction like a client of Kafka 4. */
+  async endEpoch({ transactionalId, producerId, producerEpoch }: KafkaProducer, commit: boolean): Promise<KafkaWriter> {
+    const producer = { transactionalId, producerId, producerEpoch };
+    const next = await this.coordinator.endEpoch(producer, commit, async () => (this.#lastId += 6));
+    return { transactionalId, ...next, adds: true };
+  }
+
   add(producer: KafkaProducer, ...partitions: TopicPartition[]): Promise<void> {
     return this.coordinator.add(
       producer,
@@ -171,7 +178,7 @@ export class ShakenBroker {
 
   /** Writes one record. Without a transactional id, the producer is only idempotent. */
   write(
-    { transactionalId, producerId, producerEpoch }: KafkaProducer,
+    { transactionalId, producerId, producerEpoch, adds }: KafkaWriter,
     at: TopicPartition,
     baseSequence: number,
     text: string,
@@ -197,12 +204,12 @@ export class ShakenBroker {
       const done = (outcome: ProduceResult | Error): void =>
         outcome instanceof Error ? reject(outcome) : resolve(outcome);
       if (transactionalId === "") this.dataPlane.produce(request, done);
-      else this.dataPlane.produceInTransaction(request, transactionalId, done);
+      else this.dataPlane.produceInTransaction(request, { transactionalId, adds }, done);
     });
   }
 
   /** Lets a transaction hold the offset 1 of a group. */
-  hold(producer: KafkaProducer, groupId: string): Promise<unknown> {
+  hold(producer: KafkaWriter, groupId: string): Promise<unknown> {
     const offsets = [{ replicaSetId: this.replica(orders(0)).replicaSetId, offset: 1, leaderEpoch: -1, metadata: "" }];
     const committer = { memberId: "", instanceId: null, generation: -1, isTransactional: true };
     return holdInTransaction(this.dataPlane.transactions, kafkaGroupsOf(this.dataPlane).at(GROUPS), {

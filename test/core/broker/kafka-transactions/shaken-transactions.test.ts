@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { QuireError } from "../../../../src/base/errors.js";
+import { features } from "../../../../src/base/feature-level.js";
 import { EntryKind } from "../../../../src/base/records/entry-kind.js";
 import { transactionName } from "../../../../src/base/transaction-id.js";
 import { decodeSteps } from "../../../../src/core/broker/formats/steps-codec.js";
@@ -23,7 +24,7 @@ interface Attempt {
 
 /**
  * Follows the rules of Kafka's clients: it repeats a request until it has an answer, and takes a new epoch after it has
- * given up a batch.
+ * given up a batch. A client of Kafka 4 gets an epoch with each end, so the network may repeat all its requests.
  */
 class Client {
   readonly attempts: Attempt[] = [];
@@ -32,8 +33,10 @@ class Client {
   readonly #transactionalId: string;
   #producer: KafkaProducer | undefined;
   #sequences = [0, 0];
+  readonly #isKafka4: boolean;
 
-  constructor(broker: ShakenBroker, name: string, transactionalId: string) {
+  constructor(broker: ShakenBroker, name: string, transactionalId: string, isKafka4: boolean) {
+    this.#isKafka4 = isKafka4;
     this.#broker = broker;
     this.#name = name;
     this.#transactionalId = transactionalId;
@@ -68,23 +71,30 @@ class Client {
     const broker = this.#broker;
     const { random } = broker;
     for (const partition of random.shuffled([0, 1]).slice(random.below(2))) {
-      await this.#ask(() => broker.add(producer, orders(partition)));
+      if (!this.#isKafka4) await this.#ask(() => broker.add(producer, orders(partition)));
       for (let left = 1 + random.below(2); left > 0; left--)
         await this.#ask(this.#batch(producer, partition, attempt), true);
       if (!random.oneIn(12)) continue;
       const abandoned = this.#batch(producer, partition, attempt);
       broker.clock.after(random.below(100), () => void broker.send(abandoned));
-      await this.#ask(() => broker.coordinator.end(producer, false));
-      await this.#init(producer);
+      await this.#end(producer, false);
+      if (!this.#isKafka4) await this.#init(producer);
       return;
     }
-    await this.#ask(() => broker.add(producer, GROUPS));
-    await this.#ask(() => broker.hold(producer, attempt.name));
+    if (!this.#isKafka4) await this.#ask(() => broker.add(producer, GROUPS));
+    await this.#ask(() => broker.hold({ ...producer, adds: this.#isKafka4 }, attempt.name), this.#isKafka4);
     if (random.oneIn(20)) await this.#sleep(TIMEOUT_MS);
     const commit = !random.oneIn(4);
     if (commit) attempt.outcome = "unknown";
-    await this.#ask(() => broker.coordinator.end(producer, commit));
+    await this.#end(producer, commit);
     if (commit) attempt.outcome = "committed";
+  }
+
+  async #end(producer: KafkaProducer, commit: boolean): Promise<void> {
+    const broker = this.#broker;
+    if (!this.#isKafka4) return await this.#ask(() => broker.coordinator.end(producer, commit));
+    this.#producer = await this.#ask(() => broker.endEpoch(producer, commit), true);
+    this.#sequences = [0, 0];
   }
 
   #batch(producer: KafkaProducer, partition: number, { name, texts }: Attempt): () => Promise<unknown> {
@@ -92,7 +102,7 @@ class Client {
     const text = `${name}.${texts.length}`;
     this.#sequences[partition] = sequence + 1;
     texts.push(text);
-    return () => this.#broker.write(producer, orders(partition), sequence, text);
+    return () => this.#broker.write({ ...producer, adds: this.#isKafka4 }, orders(partition), sequence, text);
   }
 
   async #ask<Answer>(handle: () => Promise<Answer>, repeatable = false): Promise<Answer> {
@@ -131,9 +141,14 @@ function checkNothingFollowsMarkers(broker: ShakenBroker, partition: number): vo
 
 test("with lost, late and repeated messages, elections and rival instances, each transaction counts entirely or not at all, and none stays open", async () => {
   const outcomes = new Set<string>();
-  for (let seed = 1; seed <= SEEDS; seed++) {
-    const broker = new ShakenBroker(seed);
-    const clients = [new Client(broker, "a", "one"), new Client(broker, "b", "one"), new Client(broker, "c", "two")];
+  for (let seed = 1; seed <= 2 * SEEDS; seed++) {
+    const isKafka4 = seed % 2 === 0;
+    const broker = new ShakenBroker(seed, isKafka4 ? features.transactionEpochs.level : undefined);
+    const clients = [
+      new Client(broker, "a", "one", isKafka4),
+      new Client(broker, "b", "one", seed % 4 === 0),
+      new Client(broker, "c", "two", isKafka4),
+    ];
     try {
       broker.isShaken = true;
       await broker.until(Promise.all(clients.map((client, at) => client.run(at * 500))));

@@ -33,7 +33,7 @@ const end = (by: KafkaInstance, commit: boolean, epochMax = 100): IdStep => ({
 const started = (producerId: number, producerEpoch: number): IdResult => ({
   producerId,
   producerEpoch,
-  hasAborted: false,
+  hasDecided: false,
 });
 
 function apply(ids: TransactionalIds, steps: readonly IdStep[], acceptedTimeMs = 1_000): readonly IdResult[] {
@@ -147,4 +147,97 @@ test("the next instance replaces a producer id without an owner, and a running p
     "unknown",
     started(first, 1),
   ]);
+});
+
+const endEpoch = (by: KafkaInstance, commit: boolean, spareId?: number): IdStep => ({
+  kind: "end-epoch",
+  transactionalId: "id",
+  ...by,
+  commit,
+  spareId,
+});
+const decided = (producerId: number, producerEpoch: number): IdResult => ({
+  producerId,
+  producerEpoch,
+  hasDecided: true,
+});
+const complete = (producerId: number, epoch: number): IdStep => ({ kind: "complete", producerId, epoch });
+
+test("an end with a new epoch can be retried until the next transaction begins, and never ends that one", () => {
+  const ids = new TransactionalIds();
+  const [first, second] = [instance(6, 0), instance(6, 1)];
+  assert.deepEqual(apply(ids, [init(6), add(first), endEpoch(first, true), add(first)]).slice(2), [
+    decided(6, 1),
+    "fenced",
+  ]);
+  ids.decode(ids.encode());
+  assert.deepEqual(apply(ids, [endEpoch(first, true), endEpoch(first, false), endEpoch(second, true)]), [
+    started(6, 1),
+    "contradicts",
+    "contradicts",
+  ]);
+  apply(ids, [complete(6, 0), add(second)]);
+  assert.deepEqual(apply(ids, [endEpoch(first, true), endEpoch(first, false), end(first, true)]), [
+    "fenced",
+    "fenced",
+    "fenced",
+  ]);
+  assert.deepEqual(apply(ids, [endEpoch(second, false)]), [decided(6, 2)]);
+  assert.deepEqual(
+    [ids.transaction({ producerId: 6, epoch: 1 })?.isCommitted, ids.all.get("id")?.firstEpoch],
+    [false, 2],
+  );
+});
+
+test("an abort gives a new epoch without a transaction and after a timeout, but not to a replaced instance", () => {
+  const ids = new TransactionalIds();
+  const timeout: IdStep = { kind: "abort", producerId: 6, epoch: 0 };
+  assert.deepEqual(apply(ids, [init(6), endEpoch(instance(6, 0), false)])[1], started(6, 1));
+  apply(ids, [add(instance(6, 1)), timeout]);
+  assert.deepEqual(apply(ids, [endEpoch(instance(6, 1), true), endEpoch(instance(6, 1), false)]), [
+    "fenced",
+    started(6, 2),
+  ]);
+  assert.deepEqual(apply(ids, [complete(6, 0), add(instance(6, 2))])[1], "done");
+  apply(ids, [init(12)]);
+  assert.deepEqual(apply(ids, [endEpoch(instance(6, 2), false), endEpoch(instance(6, 1), false)]), [
+    "fenced",
+    "fenced",
+  ]);
+});
+
+test("the end of the last epoch gives another producer id, also to a retry, and keeps the transaction's name", () => {
+  const ids = new TransactionalIds();
+  apply(ids, [init(6), ...Array.from({ length: PRODUCER_EPOCH_MAX }, (_, at) => endEpoch(instance(6, at), false))]);
+  const last = instance(6, PRODUCER_EPOCH_MAX);
+  assert.deepEqual(apply(ids, [add(last), endEpoch(last, true), endEpoch(last, true, 12), endEpoch(last, true)]), [
+    "done",
+    "busy",
+    decided(12, 0),
+    started(12, 0),
+  ]);
+  assert.equal(ids.transaction({ producerId: 6, epoch: 0 })?.isCommitted, true);
+  assert.deepEqual(apply(ids, [add(instance(12, 0)), complete(6, 0), add(instance(12, 0))]), ["busy", "done", "done"]);
+});
+
+test("a new id for each checkpoint is accepted at any age of the others, and displaces no id with a history", () => {
+  const { producersPerCoordinator, transactionalIdsPerCoordinator, producerIdleMs, producerReuseMs } =
+    transactionLimits;
+  const ids = new TransactionalIds();
+  let count = 0;
+  const checkpoints = (length: number, atMs: number) => {
+    const next = (): IdStep =>
+      ({ ...init(12 + 6 * count, undefined, `sink-${count++}`), isFair: true, isRoomy: true }) as IdStep;
+    return apply(ids, Array.from({ length }, next), atMs).filter((result) => result === "full").length;
+  };
+  const by = instance(6, 0);
+  apply(ids, [init(6), add(by), end(by, true), complete(6, 0), add(by), end(by, true), complete(6, 1)], 0);
+  assert.equal(checkpoints(producersPerCoordinator - 1, 0), 0);
+  assert.equal(checkpoints(100, producerIdleMs), 0);
+  assert.equal(ids.all.size, producersPerCoordinator, "an id of a single use is kept for an hour");
+
+  ids.decode(Buffer.from(JSON.stringify([ids.all.get("id")])));
+  assert.equal(checkpoints(transactionalIdsPerCoordinator - 1, producerIdleMs), 0);
+  assert.equal(checkpoints(100, producerIdleMs + producerReuseMs), 0);
+  assert.deepEqual([ids.all.size, ids.all.has("id")], [transactionalIdsPerCoordinator, true]);
 });

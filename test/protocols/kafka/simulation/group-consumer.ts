@@ -114,7 +114,12 @@ export class GroupConsumer implements Owner, Disposable {
     const { groupId } = this.#options;
     if (!(await transactor.addGroup(groupId))) return false;
     const request = { ...transactor.names, ...this.#commitOf([{ ...position, consumed: to }]) };
-    const answer = await this.#kafka.toCoordinator({ key: groupId }, TxnOffsetCommitClient, request, firstErrorOf);
+    const answer = await this.#kafka.toCoordinator(
+      { key: groupId },
+      transactor.versioned(TxnOffsetCommitClient),
+      request,
+      firstErrorOf,
+    );
     return answer !== undefined && firstErrorOf(answer) === ErrorCode.NONE;
   }
 

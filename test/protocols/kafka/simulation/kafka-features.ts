@@ -93,7 +93,14 @@ export const kafkaFeatures: readonly Feature[] = [
   kafkaFeature({
     name: "kafka transactions",
     writes: true,
-    paths: ["committed", "aborted", "fenced", "expired"].map((how) => `${how} Kafka transactions`) as [string],
+    paths: [
+      "committed Kafka transactions",
+      "aborted Kafka transactions",
+      "fenced Kafka transactions",
+      "expired Kafka transactions",
+      "new epochs after Kafka transactions",
+      "late copies of Kafka requests",
+    ],
     cast: () => ({ writers: { "kafka-tx": { withoutQuire: transact } } }),
   }),
   groupFeature(

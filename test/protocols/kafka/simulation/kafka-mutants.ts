@@ -44,6 +44,14 @@ export const kafkaMutants: readonly Mutant[] = [
       "true",
     ]),
   ),
+  inMix(
+    ["kafka transactions", "kafka reader"],
+    mutantsOf("kafka")("a late EndTxn ends the next transaction", [
+      "core/broker/kafka-transactions/transactional-ids.js",
+      'if (hasBegun(id)) return "fenced";',
+      "if (hasBegun(id)) return this.#endEpoch({ ...step, producerEpoch: id.producerEpoch }, nowMs);",
+    ]),
+  ),
   leftTo(
     WAITS_TEST,
     growth("a Kafka group gets a child before it has passed the fence", [WAITS, "child.wait = waits[at];", ""]),

@@ -54,6 +54,7 @@ export async function transact(life: SocketRoleLife): Promise<void> {
   await kafka.untilMetadata();
   const transactor = await Transactor.init(kafka, "writer");
   for (; transactor !== undefined && life.isOn(); await pace(life, 300)) {
+    const { names } = transactor;
     const batches = draw(kafka, 4, { transaction: {} });
     const all = [...batches.values()].flat();
     for (const { value } of all) history.undecided.add(value);
@@ -72,7 +73,7 @@ export async function transact(life: SocketRoleLife): Promise<void> {
     if (isFenced) stage.count("fenced Kafka transactions");
     else if (isLate && !hasEnded) stage.count("expired Kafka transactions");
     // A batch that was given up must not arrive in the next transaction, so the Java client takes a new epoch.
-    if (!hasEnded || !isComplete) return;
+    if (!hasEnded || (!isComplete && transactor.names === names)) return;
     if (mayCommit) all.forEach((sent, at) => sent.acknowledge(written[at]));
     stage.count(mayCommit ? "committed Kafka transactions" : "aborted Kafka transactions");
   }

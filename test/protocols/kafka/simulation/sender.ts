@@ -16,6 +16,9 @@ export interface SenderOptions {
   readonly id?: ProducerId | undefined;
   readonly transactionalId?: string;
   readonly packing?: Packing;
+  readonly produce?: typeof ProduceClient;
+  /** Called for each request, with a function that sends it again. */
+  readonly sent?: (again: () => Promise<unknown>) => void;
 }
 
 export type Outgoing = Pick<Sent, "key" | "value">;
@@ -96,7 +99,7 @@ export class Sender {
   }
 
   async #transmit(lane: Lane, batch: Batch, leaderId: number) {
-    const { id, transactionalId = null, packing = "none" } = this.#options;
+    const { id, transactionalId = null, packing = "none", produce = ProduceClient, sent } = this.#options;
     if (batch.bytes === undefined) {
       const records = batch.records.map(({ key, value }) => kafkaRecord(key, value, batch.timestampMs));
       batch.bytes = kafkaBatch(records, {
@@ -108,7 +111,9 @@ export class Sender {
     }
     const topicData = [{ name: this.#kafka.topic, partitionData: [{ index: lane.partition, records: batch.bytes }] }];
     const request = { transactionalId, acks: -1, timeoutMs: 2_000, topicData };
-    return (await this.#kafka.toBroker(leaderId, ProduceClient, request))?.responses[0]?.partitionResponses[0];
+    const send = () => this.#kafka.toBroker(leaderId, produce, request);
+    sent?.(send);
+    return (await send())?.responses[0]?.partitionResponses[0];
   }
 
   #acknowledge(lane: Lane, baseOffset: number): void {

@@ -2,8 +2,10 @@ import type { ClientCodec } from "../../../../src/protocols/kafka/protocol/api-c
 import { ErrorCode } from "../../../../src/protocols/kafka/protocol/error-codes.js";
 import { AddOffsetsToTxnClient } from "../../../../src/protocols/kafka/tools/wire-client/generated/add-offsets-to-txn.js";
 import { AddPartitionsToTxnClient } from "../../../../src/protocols/kafka/tools/wire-client/generated/add-partitions-to-txn.js";
+import { ApiVersionsClient } from "../../../../src/protocols/kafka/tools/wire-client/generated/api-versions.js";
 import { EndTxnClient } from "../../../../src/protocols/kafka/tools/wire-client/generated/end-txn.js";
 import { InitProducerIdClient } from "../../../../src/protocols/kafka/tools/wire-client/generated/init-producer-id.js";
+import { ProduceClient } from "../../../../src/protocols/kafka/tools/wire-client/generated/produce.js";
 import type { Seen } from "./kafka-history.js";
 import { type Outgoing, type ProducerId, Sender } from "./sender.js";
 import { errorCodeOf, type SimKafka } from "./sim-kafka.js";
@@ -12,26 +14,48 @@ export const TRANSACTION_MS = 3_000;
 /** `max.block.ms`. */
 const BLOCK_MS = 8_000;
 
-/** One instance of a transactional producer. After a failure, a program must replace it. */
+/** The longest time for which the network holds back a copy of a request. */
+const DELAY_MS_MAX = 1_500;
+
+/**
+ * One instance of a transactional producer. After a failure, a program must replace it.
+ *
+ * Half of all instances are clients of Kafka 4, which get a new epoch for each transaction if the cluster offers it.
+ * The network repeats some of their requests in later transactions, which older clients do not survive.
+ */
 export class Transactor {
-  readonly names: ProducerId & { readonly transactionalId: string };
+  names: ProducerId & { readonly transactionalId: string };
+  readonly hasEpochs: boolean;
   readonly #kafka: SimKafka;
-  readonly #sender: Sender;
+  #sender: Sender;
 
   /** Fences the earlier instances. */
   static async init(kafka: SimKafka, transactionalId: string): Promise<Transactor | undefined> {
     const request = { transactionalId, transactionTimeoutMs: TRANSACTION_MS, producerId: -1, producerEpoch: -1 };
     const id = await ask(kafka, transactionalId, InitProducerIdClient, request, errorCodeOf);
-    return id && new Transactor(kafka, transactionalId, id);
+    const software = { clientSoftwareName: "apache-kafka-java", clientSoftwareVersion: "4.4.0" };
+    const versions = id && kafka.life.random.oneIn(2) ? await kafka.toAny(ApiVersionsClient, software) : undefined;
+    const hasEpochs = versions?.finalizedFeatures.some(({ name }) => name === "transaction.version") === true;
+    return (
+      id &&
+      new Transactor(kafka, { transactionalId, producerId: id.producerId, producerEpoch: id.producerEpoch }, hasEpochs)
+    );
   }
 
-  private constructor(kafka: SimKafka, transactionalId: string, id: ProducerId) {
+  private constructor(kafka: SimKafka, names: Transactor["names"], hasEpochs: boolean) {
     this.#kafka = kafka;
-    this.names = { transactionalId, producerId: id.producerId, producerEpoch: id.producerEpoch };
-    this.#sender = new Sender(kafka, { id, transactionalId });
+    this.names = names;
+    this.hasEpochs = hasEpochs;
+    this.#sender = this.#newSender();
+  }
+
+  /** Returns a request in the versions that this instance uses. */
+  versioned<Api extends { readonly maxVersion: number }>(api: Api): Api {
+    return this.hasEpochs ? api : { ...api, maxVersion: api.maxVersion - 1 };
   }
 
   async send(partition: number, records: readonly Outgoing[]): Promise<Seen[] | undefined> {
+    if (this.hasEpochs) return await this.#sender.send(partition, records);
     const { transactionalId, producerId, producerEpoch } = this.names;
     const request = {
       v3AndBelowTransactionalId: transactionalId,
@@ -50,6 +74,7 @@ export class Transactor {
   }
 
   async addGroup(groupId: string): Promise<boolean> {
+    if (this.hasEpochs) return true;
     const request = { ...this.names, groupId };
     return (await ask(this.#kafka, request.transactionalId, AddOffsetsToTxnClient, request, errorCodeOf)) !== undefined;
   }
@@ -57,7 +82,32 @@ export class Transactor {
   /** After false, a commit may still have succeeded. */
   async end(outcome: "commit" | "abort"): Promise<boolean> {
     const request = { ...this.names, committed: outcome === "commit" };
-    return (await ask(this.#kafka, request.transactionalId, EndTxnClient, request, errorCodeOf)) !== undefined;
+    const end = () => ask(this.#kafka, request.transactionalId, this.versioned(EndTxnClient), request, errorCodeOf);
+    const response = await end();
+    // An older connection to the coordinator may lack the newest version.
+    if (response === undefined || response.producerId === -1) return response !== undefined;
+    this.#repeatLater(end);
+    this.names = { ...this.names, producerId: response.producerId, producerEpoch: response.producerEpoch };
+    this.#sender = this.#newSender();
+    this.#kafka.life.stage.count("new epochs after Kafka transactions");
+    return true;
+  }
+
+  #newSender(): Sender {
+    const { transactionalId, ...id } = this.names;
+    return new Sender(this.#kafka, {
+      id,
+      transactionalId,
+      produce: this.versioned(ProduceClient),
+      ...(this.hasEpochs && { sent: (again) => this.#repeatLater(again) }),
+    });
+  }
+
+  #repeatLater(request: () => Promise<unknown>): void {
+    const { life } = this.#kafka;
+    if (!life.random.oneIn(3)) return;
+    life.stage.count("late copies of Kafka requests");
+    life.pause(life.random.below(DELAY_MS_MAX)).then(request).catch(life.stage.onViolation);
   }
 }
 

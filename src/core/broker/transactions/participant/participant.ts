@@ -9,7 +9,7 @@ import type { Leadership, Member, Replica } from "../../../replica/replica-ports
 import { staleGeneration } from "../../group-offsets/group-owners.js";
 import type { LocalGroupOffsets } from "../../group-offsets/local-group-offsets.js";
 import { Admissions, type Admit } from "../../kafka-transactions/admissions.js";
-import type { KafkaProducer } from "../../kafka-transactions/id-steps.js";
+import type { KafkaWriter } from "../../kafka-transactions/id-steps.js";
 import { PartitionState } from "../../partition/partition-state.js";
 import { RequestedSteps } from "../../partition/requested-steps.js";
 import type { LocalQueues } from "../../queues/local-queues.js";
@@ -33,7 +33,12 @@ export interface ParticipantServices extends TransactionServices {
 /** The time for which a transaction waits for another one that holds the same offset. */
 const OFFSET_WAIT_MS = 500;
 /** The errors by which a coordinator refuses a write of a Kafka producer. All others mean that it has not answered. */
-const ID_REFUSALS: ReadonlySet<Reason> = new Set(["PRODUCER_FENCED", "PRODUCER_NOT_FOUND", "INVALID_TRANSACTION"]);
+const ID_REFUSALS: ReadonlySet<Reason> = new Set([
+  "PRODUCER_FENCED",
+  "PRODUCER_NOT_FOUND",
+  "INVALID_TRANSACTION",
+  "QUOTA_EXCEEDED",
+]);
 
 /** The transactions of one partition during one term in which this broker leads it. */
 export class Participant implements ParticipantObserver {
@@ -106,12 +111,12 @@ export class Participant implements ParticipantObserver {
   }
 
   /** Calls `admit` with the open transaction of a Kafka producer, possibly before it returns. See `Admissions`. */
-  admit(producer: KafkaProducer, admit: Admit): void {
+  admit(producer: KafkaWriter, admit: Admit): void {
     this.#admissions ??= new Admissions((asking) => this.#askCoordinator(asking));
     this.#admissions.admit(producer, admit);
   }
 
-  async #askCoordinator(producer: KafkaProducer): Promise<AdmittedTransaction | QuireError> {
+  async #askCoordinator(producer: KafkaWriter): Promise<AdmittedTransaction | QuireError> {
     const question = {
       kind: "admit",
       ...coordinatorOf(producer.producerId),

@@ -38,6 +38,9 @@ export function offsetCommit(
   });
 }
 
+/** From this version of TxnOffsetCommit on, clients send no AddOffsetsToTxn. */
+const ADDS_FROM = 5;
+
 /** Lets the coordinator hold offsets until a transaction ends. */
 export async function txnOffsetCommit(
   edge: GroupEdge,
@@ -50,7 +53,7 @@ export async function txnOffsetCommit(
   return await putOffsets(edge, { ...request, retentionTimeMs: -1 }, call, async (offsets) => {
     const { transactions, dataPlane } = edge.routing;
     const hold = {
-      producer: { transactionalId, producerId, producerEpoch },
+      producer: { transactionalId, producerId, producerEpoch, adds: call.version >= ADDS_FROM },
       groupId,
       committer: committerOf(request, true),
       offsets,

@@ -1,5 +1,5 @@
 import { assert } from "../../../../base/assert.js";
-import { features, NEWEST_FEATURE_LEVEL, OLDEST_FEATURE_LEVEL } from "../../../../base/feature-level.js";
+import { features, NEWEST_FEATURE_LEVEL, OLDEST_FEATURE_LEVEL, supports } from "../../../../base/feature-level.js";
 import { metricsOf } from "../../../../base/metrics/metrics-of.js";
 import type { Counter, Metrics } from "../../../../base/ports.js";
 import type { ClusterView } from "../../../../core/cluster/view.js";
@@ -8,6 +8,7 @@ import { kafkaMetrics } from "../../model/kafka-metrics.js";
 import type { ApiFacts } from "../../protocol/api-codec.js";
 import { ErrorCode } from "../../protocol/error-codes.js";
 import { ApiVersions, type ApiVersionsResponse } from "../../protocol/generated/api-versions.js";
+import { EndTxn } from "../../protocol/generated/end-txn.js";
 import { SaslAuthenticate } from "../../protocol/generated/sasl-authenticate.js";
 import { SaslHandshake } from "../../protocol/generated/sasl-handshake.js";
 import { encodeResponse, type RequestHeader } from "../../protocol/headers.js";
@@ -15,6 +16,8 @@ import type { ServedApi } from "./api.js";
 
 export const PRODUCE_KEY = 0;
 export const FETCH_KEY = 1;
+/** From this version on, EndTxn gives the producer a new epoch. */
+export const END_EPOCH_FROM = 5;
 
 /** The APIs and versions that the listener serves. */
 export class ApiTable {
@@ -64,9 +67,10 @@ export class ApiTable {
   /** Answers ApiVersions. A client with an unknown version gets version 0, from which it learns the versions to try. */
   versions(header: RequestHeader): Buffer[] {
     if (header.apiVersion >= ApiVersions.minVersion && header.apiVersion <= ApiVersions.maxVersion) {
+      const { featureLevel } = this.#view;
       return encodeResponse(ApiVersions, header, {
-        apiKeys: [...this.#facts.values()].map(advertised),
-        ...featuresOf(this.#view.featureLevel),
+        apiKeys: [...this.#facts.values()].map((facts) => advertised(atLevel(facts, featureLevel))),
+        ...featuresOf(featureLevel),
       });
     }
     return encodeResponse(
@@ -80,11 +84,20 @@ export class ApiTable {
 const advertised = ({ key, minVersion, maxVersion }: ApiFacts) => ({ apiKey: key, minVersion, maxVersion });
 
 /**
- * Kafka's features whose level 1 means that a kind of group is served, with the feature level it needs.
- * `transaction.version` is absent, because its level 2 would make producers use KIP-890 part 2. `metadata.version` is
- * absent, because it names a release of Kafka.
+ * Only EndTxn depends on the feature level. A client that sees `transaction.version` at one broker stops adding its
+ * partitions at all of them, so the other requests must already have their new versions on older connections.
  */
-const GROUP_FEATURES = { "group.version": features.kafka.level, "share.version": features.shareGroups.level };
+const atLevel = (facts: ApiFacts, featureLevel: number): ApiFacts =>
+  facts === EndTxn && !supports(featureLevel, features.transactionEpochs)
+    ? { ...facts, maxVersion: END_EPOCH_FROM - 1 }
+    : facts;
+
+/** Kafka's features, and what each needs. `metadata.version` is absent, because it names a release of Kafka. */
+const KAFKA_FEATURES = [
+  { name: "group.version", level: 1, needs: features.kafka },
+  { name: "share.version", level: 1, needs: features.shareGroups },
+  { name: "transaction.version", level: 2, needs: features.transactionEpochs },
+];
 
 /**
  * Returns the features of ApiVersions. Only the feature level changes, and it only rises, so it is also their epoch.
@@ -97,8 +110,8 @@ function featuresOf(featureLevel: number): ApiVersionsResponse {
       maxVersion: NEWEST_FEATURE_LEVEL,
       level: featureLevel,
     },
-    ...Object.entries(GROUP_FEATURES).flatMap(([name, needed]) =>
-      featureLevel >= needed ? { name, minVersion: 1, maxVersion: 1, level: 1 } : [],
+    ...KAFKA_FEATURES.flatMap(({ name, level, needs }) =>
+      supports(featureLevel, needs) ? { name, minVersion: 1, maxVersion: level, level } : [],
     ),
   ];
   return {

@@ -1,4 +1,3 @@
-import { transactionalOwner } from "../../../../base/access/producer-owner.js";
 import { QuireError } from "../../../../base/errors.js";
 import { transactionLimits } from "../../../../base/limits.js";
 import { COORDINATOR_PARTITIONS } from "../../../../base/topics/coordinator-topic.js";
@@ -31,12 +30,8 @@ export async function initProducerId(
     async (coordinator, at) => {
       checkTimeout(timeoutMs);
       await edge.idRate.take(call, COORDINATOR_PARTITIONS);
-      const owner = call.caller.principal;
-      const spareId = await edge.producerIds.takeFor(
-        at.partition,
-        owner === undefined ? undefined : transactionalOwner(transactionalId),
-      );
-      return await coordinator.init({ transactionalId, timeoutMs, spareId, replaces, owner });
+      const spareId = await edge.takeId(call, at, transactionalId);
+      return await coordinator.init({ transactionalId, timeoutMs, spareId, replaces, owner: call.caller.principal });
     },
   );
 }

@@ -5,6 +5,9 @@ import type { ProduceRequest, ProduceResult } from "../../../../core/broker/data
 import { describeId, idRefusal } from "../../../../core/broker/kafka-transactions/id-errors.js";
 import type { KafkaCall, KafkaEdge } from "../server/api.js";
 
+/** From this version of Produce on, clients send no AddPartitionsToTxn. */
+const ADDS_FROM = 12;
+
 /**
  * Writes a batch with the transactional flag. Calls `done` exactly once, possibly before it returns. Returns a promise
  * while the batch waits for a permission. The next batch must wait for that promise, because it would overtake this one
@@ -35,8 +38,8 @@ export function produceTransactional(
     done(idRefusal("unknown", transactionalId));
     return undefined;
   }
-  const write = (): void =>
-    routing.dataPlane.produceInTransaction({ ...request, isTransactional: true }, transactionalId, done);
+  const writer = { transactionalId, adds: call.version >= ADDS_FROM };
+  const write = (): void => routing.dataPlane.produceInTransaction({ ...request, isTransactional: true }, writer, done);
   if (call.permissions?.allows({ operation: "write", resource: "producer", name: transactionalId }) === false) {
     return call
       .may("write", "producer", transactionalId)

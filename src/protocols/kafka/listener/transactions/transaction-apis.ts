@@ -3,6 +3,7 @@ import { AddPartitionsToTxn } from "../../protocol/generated/add-partitions-to-t
 import { EndTxn, type EndTxnRequest, type EndTxnResponse } from "../../protocol/generated/end-txn.js";
 import { InitProducerId } from "../../protocol/generated/init-producer-id.js";
 import { type KafkaCall, type KafkaEdge, type ServedApi, serve } from "../server/api.js";
+import { END_EPOCH_FROM } from "../server/api-table.js";
 import { addOffsetsToTxn, addPartitionsToTxn } from "./add-to-transaction.js";
 import { initProducerId } from "./init-producer-id.js";
 import { TransactionEdge } from "./transaction-edge.js";
@@ -22,9 +23,12 @@ function endTxn(
   { transactionalId, producerId, producerEpoch, committed }: EndTxnRequest,
   call: KafkaCall,
 ): Promise<EndTxnResponse> {
+  const producer = { transactionalId, producerId, producerEpoch };
   const refuse = (errorCode: number): EndTxnResponse => ({ errorCode });
-  return edge.withId(call, { transactionalId, fencedFrom: 2 }, refuse, async (coordinator) => {
-    await coordinator.end({ transactionalId, producerId, producerEpoch }, committed);
+  return edge.withId(call, { transactionalId, fencedFrom: 2 }, refuse, async (coordinator, at) => {
+    if (call.version >= END_EPOCH_FROM)
+      return await coordinator.endEpoch(producer, committed, () => edge.takeId(call, at, transactionalId));
+    await coordinator.end(producer, committed);
     return {};
   });
 }

@@ -1,3 +1,4 @@
+import { transactionalOwner } from "../../../../base/access/producer-owner.js";
 import { QuireError, type Reason } from "../../../../base/errors.js";
 import type { KafkaCoordinator } from "../../../../core/broker/kafka-transactions/kafka-coordinator.js";
 import type { TopicPartition } from "../../../../core/cluster/view.js";
@@ -50,6 +51,12 @@ export class TransactionEdge {
       if (LOGGED.has(thrown.reason)) this.#log(thrown, call);
       return refuse(codeOf(thrown, call.version >= fencedFrom));
     }
+  }
+
+  /** Returns an unused producer id of the coordinator `at`, for a transactional id. */
+  takeId({ caller }: KafkaCall, at: TopicPartition, transactionalId: string): Promise<number> {
+    const owner = caller.principal === undefined ? undefined : transactionalOwner(transactionalId);
+    return this.producerIds.takeFor(at.partition, owner);
   }
 
   #log({ message }: QuireError, { clientId }: KafkaCall): void {

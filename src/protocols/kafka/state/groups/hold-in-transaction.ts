@@ -1,11 +1,11 @@
 import { QuireError } from "../../../../base/errors.js";
-import type { KafkaProducer } from "../../../../core/broker/kafka-transactions/id-steps.js";
+import type { KafkaWriter } from "../../../../core/broker/kafka-transactions/id-steps.js";
 import type { LocalTransactions } from "../../../../core/broker/transactions/local-transactions.js";
 import type { KafkaGroupCoordinator } from "./kafka-group-coordinator.js";
 import type { Committer, OffsetToCommit, Refusal } from "./kafka-groups-port.js";
 
 export interface OffsetsToHold {
-  readonly producer: KafkaProducer;
+  readonly producer: KafkaWriter;
   readonly groupId: string;
   readonly committer: Committer;
   readonly offsets: readonly OffsetToCommit[];

@@ -4,7 +4,7 @@ import { QuireError } from "../../../../../base/errors.js";
 import { replicaSetId } from "../../../../../base/ids.js";
 import { runSliced } from "../../../../../base/scheduler/sliced.js";
 import { COORDINATOR_TOPIC, isInternalTopic } from "../../../../../base/topics/coordinator-topic.js";
-import type { TransactionalId } from "../../../../../core/broker/kafka-transactions/transactional-ids.js";
+import { hasBegun, type TransactionalId } from "../../../../../core/broker/kafka-transactions/transactional-ids.js";
 import type { Routing } from "../../../../../server/routing/routing.js";
 import { ErrorCode } from "../../../protocol/error-codes.js";
 import type {
@@ -34,10 +34,11 @@ const STATES = [
   "Dead",
 ] as const;
 
-function stateOf({ transaction, firstEpoch, nextEpoch, hasCommitted }: TransactionalId): (typeof STATES)[number] {
+function stateOf(id: TransactionalId): (typeof STATES)[number] {
+  const { transaction, followsEnd, hasCommitted } = id;
   if (transaction?.isCommitted !== undefined) return transaction.isCommitted ? "PrepareCommit" : "PrepareAbort";
   if (transaction !== undefined) return "Ongoing";
-  if (nextEpoch === firstEpoch) return "Empty";
+  if (!hasBegun(id) && !followsEnd) return "Empty";
   return hasCommitted ? "CompleteCommit" : "CompleteAbort";
 }
 
