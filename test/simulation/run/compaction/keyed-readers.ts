@@ -1,4 +1,5 @@
 /** The clients that read the compacted topic. Each returns true when it has done its last check after the faults. */
+import { endsAtDamage } from "../tiers/ends-at-damage.js";
 import { type ReceivedRecord, type Table, text } from "../../../../src/client/index.js";
 import { replacedOffsets } from "../../checkers/compaction/check-compaction.js";
 import { entryOf, isTombstone, keyOf, type SeenRecord } from "../../checkers/compaction/keyed-history.js";
@@ -23,9 +24,9 @@ const seen = ({ offset, key, valueBytes }: ReceivedRecord<string>): SeenRecord =
 export async function keepTable(life: ClientLife, context: KeyedContext): Promise<boolean> {
   const includes = context.observer.acknowledgedEnds;
   const table = await life.quire.topic(KEYED, { serializer: text }).table(WAIT);
-  table.done.catch((error: unknown) => life.process.handleUncaught(error));
+  const hasEnded = endsAtDamage(table, (thrown) => life.process.handleUncaught(thrown));
   try {
-    return await useTable(life, context, table, includes);
+    return await useTable(life, context, table, { opened: includes, hasEnded });
   } finally {
     await table.close();
   }
@@ -35,7 +36,7 @@ async function useTable(
   life: ClientLife,
   context: KeyedContext,
   table: Table<string>,
-  opened: readonly number[],
+  { opened, hasEnded }: { readonly opened: readonly number[]; readonly hasEnded: () => boolean },
 ): Promise<boolean> {
   const { client, random, plan, observer, isQuiet, areFaultsOver } = context;
   const { process } = life;
@@ -66,7 +67,7 @@ async function useTable(
     const asked = isLast ? observer.ends : observer.acknowledgedEnds;
     while ((await table.sync(WAIT).then(() => true, ignoreRefusal)) !== true) {
       await life.pause(100);
-      if (!life.isOn()) return false;
+      if (!life.isOn() || hasEnded()) return false;
     }
     includes = asked;
     if (!isLast) continue;

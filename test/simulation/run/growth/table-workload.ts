@@ -1,4 +1,5 @@
 /** A compacted topic whose tombstones stay briefly, and tables. */
+import { endsAtDamage } from "../tiers/ends-at-damage.js";
 import type { Table } from "../../../../src/client/index.js";
 import type { KeyLedger } from "../../checkers/ledger/key-ledger.js";
 import { nameOf, type Sent } from "../../checkers/ledger/sent.js";
@@ -72,7 +73,7 @@ async function keepTable(life: Life, isFinal: () => boolean): Promise<boolean> {
   const { stage, name, random } = life;
   const { ledger } = stage;
   const table = await life.topic.table(WAIT);
-  table.done.catch((thrown: unknown) => life.process.handleUncaught(thrown));
+  const hasEnded = endsAtDamage(table, (thrown) => life.process.handleUncaught(thrown));
   const seen = new Map<string, Sent>();
   const onSet = (sent: Sent | undefined): void => {
     if (sent?.outcome !== "acknowledged") return;
@@ -83,7 +84,7 @@ async function keepTable(life: Life, isFinal: () => boolean): Promise<boolean> {
   };
   table.onChange(({ kind, value }) => kind === "set" && onSet(ledger.byValue.get(value)), { existing: true });
   try {
-    for (; life.isOn() && !happens(life, 5); await life.pause(random.between(0, 2_000))) {
+    for (; life.isOn() && !hasEnded() && !happens(life, 5); await life.pause(random.between(0, 2_000))) {
       const [included, isLast] = [newestAcknowledged(ledger), isFinal()];
       if ((await table.sync(WAIT).then(() => true, ignoreRefusal)) !== true) continue;
       compare(life, table, included);
