@@ -4,6 +4,8 @@
  * direct connection, also if this broker dies.
  */
 
+import { type NodeId } from "../base/ids.js";
+import { QuireError } from "../base/errors.js";
 import { features } from "../base/feature-level.js";
 import { notConnected, requireFeature } from "../base/refusals.js";
 import { isLarge } from "../base/topics/size-limits.js";
@@ -12,7 +14,7 @@ import type { BrokerInfo, ClusterView } from "../core/cluster/view.js";
 import type { ActiveCall } from "../server/listener/grpc/active-call.js";
 import type { ServerStream } from "../server/listener/grpc/server-stream.js";
 import type { BrokerStream, BrokerStreamEvents, BrokerStreams } from "../wire/broker-streams.js";
-import { DESTINATION_KEY, tunnelHeaders } from "../wire/forwarding.js";
+import { DESTINATION_KEY, tunnelHeaders, isTunnelled } from "../wire/forwarding.js";
 import type { ProduceRequest } from "../wire/messages/messages.js";
 import type { BidiMethod, ServerStreamMethod, UnaryMethod } from "../wire/method.js";
 import { produceService, transactionService } from "../wire/services.js";
@@ -26,13 +28,16 @@ type Method = UnaryMethod<unknown, unknown> | ServerStreamMethod<unknown, unknow
 const hasLargeBatches = (request: unknown): boolean =>
   isLarge((request as ProduceRequest).batches.reduce((sum, { batch }) => sum + (batch?.body.length ?? 0), 0));
 
+const misdirected = (self: NodeId, to: NodeId): QuireError =>
+  new QuireError("NOT_READY", `broker ${self} has just learned that this stream is for broker ${to}; open it again`);
+
 interface Route {
   readonly to: BrokerInfo;
   readonly method: Method;
 }
 
 export interface TunnelOptions {
-  readonly view: Pick<ClusterView, "self" | "featureLevel" | "brokers" | "isAlive">;
+  readonly view: Pick<ClusterView, "self" | "featureLevel" | "brokers" | "isAlive" | "watch">;
   readonly queues: Pick<LocalQueues, "view">;
   /** This broker answers a method itself unless its row says `isTunnelled`. */
   readonly methods: MethodTable;
@@ -64,7 +69,10 @@ export class Tunnel {
   /** Connects the stream with the other broker. Returns false if it is for this one. */
   open(call: ActiveCall, stream: ServerStream<unknown>): boolean {
     const route = this.#routeOf(call);
-    if (route === undefined) return false;
+    if (route === undefined) {
+      this.#endIfMisdirected(call, stream);
+      return false;
+    }
     // The other broker applies the quotas, because only it can hold records back without delaying the heartbeats among
     // them.
     call.quota = undefined;
@@ -79,6 +87,26 @@ export class Tunnel {
       observer,
     });
     return true;
+  }
+
+  /**
+   * Ends a stream for an unknown address when the view learns that another broker has that address. The client would
+   * otherwise keep the stream, and be refused on it for ever.
+   */
+  #endIfMisdirected(call: ActiveCall, stream: ServerStream<unknown>): void {
+    const { view, methods } = this.#options;
+    if (!isTunnelled(call.headers) || this.#destinationOf(call) !== undefined) return;
+    if (methods.get(call.method)?.isTunnelled !== true) return;
+    const unwatch = view.watch(() => {
+      const nodeId = this.#destinationOf(call)?.nodeId ?? view.self;
+      if (nodeId !== view.self) stream.fail(misdirected(view.self, nodeId));
+    });
+    call.onEnd(unwatch);
+  }
+
+  #destinationOf({ headers }: ActiveCall): BrokerInfo | undefined {
+    const [address] = headers.get(DESTINATION_KEY);
+    return address === undefined ? undefined : this.#options.view.brokers().find((broker) => broker.address === address);
   }
 
   #openAt(
@@ -107,16 +135,14 @@ export class Tunnel {
    * An unknown address means this broker: it may be that of a load balancer. If the view lags, the refusal makes the
    * client try again.
    */
-  #routeOf({ method: path, headers }: ActiveCall): Route | undefined {
-    const [address] = headers.get(DESTINATION_KEY);
-    if (address === undefined) return undefined;
+  #routeOf(call: ActiveCall): Route | undefined {
     const { view } = this.#options;
-    const to = view.brokers().find((broker) => broker.address === address);
+    const to = this.#destinationOf(call);
     if (to === undefined || to.nodeId === view.self) return undefined;
     // This broker may be the one that is cut off. It would hold any request until its search for a leader ends, while
     // the client could ask another one.
     if (!view.isAlive(to.nodeId)) throw notConnected(to.nodeId);
-    const row = this.#options.methods.get(path);
+    const row = this.#options.methods.get(call.method);
     if (row?.isTunnelled !== true) return undefined;
     requireFeature(view, features.relay);
     return { to, method: row.method as Method };

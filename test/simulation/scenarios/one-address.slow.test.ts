@@ -6,7 +6,7 @@ import type { ConnectOptions } from "../../../src/client/index.js";
 import { callUnary, openBidi } from "../../../src/wire/call.js";
 import { clientChannelOptions } from "../../../src/wire/channel-options.js";
 import { DESTINATION_KEY } from "../../../src/wire/forwarding.js";
-import { produceService, transactionService } from "../../../src/wire/services.js";
+import { produceService, transactionService, fetchService } from "../../../src/wire/services.js";
 import type { SimBroker } from "../run/sim-broker.js";
 import { atEveryStep, STEP_FAULTS } from "./every-step.js";
 import { assertBetween, GROUP, numbers, Scenario, type ScenarioClient, SECOND_MS } from "./scenario.js";
@@ -54,6 +54,29 @@ test("a client that reaches one broker sends, reads, consumes, works and commits
     },
     { partitions: 3 },
   ));
+
+test("a broker that has just started ends the streams that it took for its own, when it learns of their broker", () =>
+  Scenario.run(async (scenario) => {
+    await scenario.until(() => scenario.leader);
+    const leader = scenario.leader as SimBroker;
+    const [entry] = followers(scenario) as [SimBroker];
+    const { process } = await scenario.connect();
+    const view = entry.routing?.view ?? assert.fail();
+    const { brokers } = view;
+    view.brokers = () => [];
+    const metadata = new Metadata();
+    metadata.set(DESTINATION_KEY, leader.address);
+    const channel = scenario.network.portsOf(process).dial(entry.address, clientChannelOptions);
+    let ending: string | undefined;
+    openBidi(channel, fetchService.Subscribe, { metadata }).on("error", ({ message }: Error) => (ending = message));
+    await scenario.sleep(SECOND_MS);
+    assert.equal(ending, undefined);
+
+    view.brokers = brokers;
+    await (await scenario.connect()).quire.topic("news").create({ partitions: 1 });
+    await scenario.until(() => ending !== undefined, SECOND_MS);
+    assert.match(String(ending), /has just learned that this stream is for broker/);
+  }));
 
 test("the error of a client that reaches only one broker suggests direct: false", () =>
   Scenario.run(async (scenario) => {
