@@ -61,7 +61,9 @@ export class AmqpSession {
   private constructor(context: SessionContext) {
     const { world, brokers, random, life, plan } = context;
     this.#context = context;
-    this.broker = random.pick(brokers) as SimBroker;
+    // A load balancer drops a broker that stays silent. Clients would otherwise rarely meet while most brokers do.
+    const answering = brokers.filter(({ lastingFault }) => lastingFault !== "paused" && lastingFault !== "without power");
+    this.broker = random.pick(answering.length > 0 ? answering : brokers) as SimBroker;
     this.name = `${context.newName()}@${this.broker.machine.name}`;
     this.#endMs = world.nowMs + random.between(0, 2 * plan.sessionMs);
     this.client = new RawClient(life.connectSocket(`${this.broker.machine.name}:${PORT}`));
