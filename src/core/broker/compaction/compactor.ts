@@ -17,7 +17,7 @@ import type { ReadPace } from "../read/read-pace.js";
 import { historyOf } from "../tiers/state/history-of.js";
 import { Pass, type PassResult } from "./pass.js";
 import { PassLog } from "./pass-log.js";
-import { type PassPlan, planPass } from "./pass-plan.js";
+import { bytesSince, type PassPlan, planPass } from "./pass-plan.js";
 import { ALL_PASSED, PassState } from "./pass-state.js";
 import type { Relatives } from "./relatives.js";
 
@@ -64,6 +64,16 @@ interface Due {
   readonly at: TopicPartition;
   readonly settings: TopicSettings;
   readonly plan: PassPlan;
+}
+
+/**
+ * Interrupted passes share one overdraft, so that repeated ones cannot fill a disk. All that the log has received since
+ * the first of them counts as spent.
+ */
+function remainingOverdraft({ log }: Replica, state: PassState): number {
+  if (!state.isBehind) return OVERDRAFT_BYTES;
+  const since = Math.min(state.freshAfter, state.recent.at(-1)?.index ?? 0);
+  return Math.max(0, OVERDRAFT_BYTES - bytesSince(log, since));
 }
 
 /** Compacts the partitions that this broker leads, one pass at a time. */
@@ -173,16 +183,12 @@ export class Compactor {
     const beganMs = clock.monotonicMs();
     try {
       if (plan.needsOldRecord && !(await this.#beginsWithOldRecord(due))) return false;
-      // Each interrupted pass may have used the overdraft.
-      const mayOverdraw = !partition.stateOf(PassState).isBehind;
-      if ((!mayOverdraw && !this.#hasRoom(replica, 0)) || this.#obstacle(due) !== undefined) return false;
+      const overdraft = remainingOverdraft(replica, partition.stateOf(PassState));
+      if ((overdraft === 0 && !this.#hasRoom(replica, 0)) || this.#obstacle(due) !== undefined) return false;
       // Carried records within the pass would count as growth of the log, and make the next pass due.
       await queues.beforeCompaction(replica, plan.to);
       if (this.#obstacle(due) !== undefined) return false;
-      const { cleanTo, removedRecords, isPartial } = await this.#run(
-        due,
-        replica.log.bytes + (mayOverdraw ? OVERDRAFT_BYTES : 0),
-      );
+      const { cleanTo, removedRecords, isPartial } = await this.#run(due, replica.log.bytes + overdraft);
       metrics.counter("quire_compaction_passes_total", { outcome: "completed" }).add();
       metrics.counter("quire_compaction_removed_records_total", {}).add(removedRecords);
       const tookMs = Math.round(clock.monotonicMs() - beganMs);

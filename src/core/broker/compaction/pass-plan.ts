@@ -92,13 +92,16 @@ const waitMs = ({ settings, checkMs }: PlannedPartition, bytes: number): number 
 
 /** Returns the size of the log from the segment on in which the last pass has begun, or from that of an older chunk. */
 function grownBytes({ replica, partition }: PlannedPartition): number {
-  const log = wholeLogOf(replica);
   const since = Math.min(
     partition.stateOf(PassState).recent.at(-1)?.index ?? 0,
     partition.stateOf(ChunkDirectory).oldestNeededIndex(),
   );
-  return log.segments().reduce((rest, { last, bytes }) => (last.index < since ? rest - bytes : rest), log.bytes);
+  return bytesSince(wholeLogOf(replica), since);
 }
+
+/** Returns the size of a log from the segment on that holds this index. */
+export const bytesSince = (log: Pick<Replica["log"], "segments" | "bytes">, index: number): number =>
+  log.segments().reduce((rest, { last, bytes }) => (last.index < index ? rest - bytes : rest), log.bytes);
 
 /** Returns the size of the hidden records in chunks from which queue groups need nothing any more. */
 function finishedJobBytes(partition: PartitionState): number {

@@ -374,17 +374,27 @@ test("a queue group that begins during a pass ends the pass, and its jobs are th
   assert.ok(cluster.leader.log.bytes < KIB, "the finished job is removed without further records");
 });
 
-test("on a full disk, an interrupted pass is not repeated until there is room", async () => {
+test("on a full disk, interrupted passes share what they may take from the reserve", async () => {
   const cluster = await CompactedCluster.start();
   await cluster.write("a=1", "a=2");
   await cluster.compact({ hasRoom: () => false });
   assert.deepEqual(await cluster.read(), ["1:a=2"], "a small pass uses the reserve");
+  const interrupt = (compactionLagMs: number): Promise<void> =>
+    cluster.compact({ pace: beforeRead(1, async () => cluster.configure({ compactionLagMs })) });
   await cluster.write("a=3");
-  await cluster.compact({ pace: beforeRead(1, async () => cluster.configure({ compactionLagMs: 1 })) });
-  await cluster.compact({ afterMs: 10 * REST_MS, hasRoomAt: () => false });
+  await interrupt(1);
   assert.deepEqual(await cluster.read(), ["1:a=2", "2:a=3"]);
+  await cluster.compact({ afterMs: 10 * REST_MS, hasRoomAt: () => false });
+  assert.deepEqual(await cluster.read(), ["2:a=3"], "a small pass is repeated");
+
+  await cluster.write("a=4");
+  await interrupt(0);
+  for (let count = 0; count < 64; count++) await cluster.write(`a=${"v".repeat(MIB / 2)}`);
+  await cluster.write("a=5");
+  await cluster.compact({ afterMs: 10 * REST_MS, hasRoomAt: () => false });
+  assert.equal(findState(cluster.leader, PassState)?.cleanTo, 3, "the share of the reserve is spent");
   await cluster.compact();
-  assert.deepEqual(await cluster.read(), ["2:a=3"]);
+  assert.deepEqual(await cluster.read(), ["68:a=5"]);
 });
 
 test("a batch with a record without a key is refused", async () => {
