@@ -343,12 +343,15 @@ export class ChildWaits {
   /** Without an offset, `auto.offset.reset=latest` would skip the records that a child has got while it was held. */
   async #commitStarts(children: readonly Child[]): Promise<void> {
     if (children.length === 0) return;
-    const { requests, commit } = this.#options;
+    const { requests, commit, offsetOf, isProvisional } = this.#options;
     const firsts = await requests.firstOffsets(children);
     const begun = this.#begunTopicsOf(children);
     const offsets = children.flatMap(({ id, topic }, at): OffsetToCommit[] => {
-      const offset = firsts[at];
-      if (offset === undefined || this.#hasOffset(id)) return [];
+      // Only a stored offset tells the next coordinator of a group without offsets that the child is newer than its
+      // members. It is 0 until the child's leader answers.
+      const offset = firsts[at] ?? (begun.has(topic) ? undefined : 0);
+      const isGuess = isProvisional(id) && offsetOf(id) === 0 && offset !== 0;
+      if (offset === undefined || (this.#hasOffset(id) && !isGuess)) return [];
       return [{ ...offsetIn(id, offset), metadata: begun.has(topic) ? "" : PROVISIONAL }];
     });
     // A full coordinator refuses the offsets, which must not stop the group. After an error, the next check repeats.

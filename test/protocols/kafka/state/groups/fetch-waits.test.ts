@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { setImmediate } from "node:timers/promises";
 import type { ReplicaSetId } from "../../../../../src/base/ids.js";
 import type { FetchedPartition } from "../../../../../src/core/broker/data-plane-port.js";
 import { type GrownTarget, HeldFetches } from "../../../../../src/protocols/kafka/listener/data/held-fetches.js";
@@ -25,7 +26,11 @@ const member = (memberId: string, ...partitions: Reader["partitions"]): Reader =
 });
 
 /** A group whose members are named after their hosts. `owned` is what it had when it first saw the child. */
-async function setUp(readers: readonly Reader[], owned: Reader["partitions"] = []) {
+async function setUp(
+  readers: readonly Reader[],
+  owned: Reader["partitions"] = [],
+  firsts: (number | undefined)[] = [0],
+) {
   const view = new FakeView(1);
   const clock = new FakeClock();
   const topic = view.addTopic("t", 2, { growths });
@@ -51,7 +56,7 @@ async function setUp(readers: readonly Reader[], owned: Reader["partitions"] = [
         })),
       findWaits: async (children, offsetOf) =>
         children.map(() => ((offsetOf(PARENT) ?? 0) < FENCE ? { partition: 0, offset: FENCE } : undefined)),
-      firstOffsets: async () => [0],
+      firstOffsets: async () => firsts,
       catchUp: async () => true,
     },
     offsetOf: (id) => offsets.get(id)?.offset,
@@ -165,4 +170,15 @@ test("a connection is held by the likeliest claims, and only at the first record
   assert.equal(await isHeld([{ clientHost: "proxy" }]), true);
   assert.equal(await isHeld([{ clientHost: "other" }, { waits: false }]), false);
   assert.equal(await isHeld([{ isActive: false }, { waits: false }]), false);
+});
+
+test("a running group stores its start in a child before the child has a leader, for the next coordinator", async () => {
+  const firsts: (number | undefined)[] = [undefined];
+  const { waits, clock, childOffset } = await setUp([member("a", PARENT)], [PARENT], firsts);
+  assert.deepEqual([childOffset(), waits.isHeld(CHILD)], [0, true]);
+  firsts[0] = 3;
+  clock.advance(1_000);
+  await waits.check(["t"], { owned: () => [PARENT] });
+  await setImmediate();
+  assert.deepEqual([childOffset(), waits.isHeld(CHILD)], [3, false]);
 });
