@@ -162,6 +162,12 @@ export const PROBLEM_TEXTS: Readonly<Record<ProblemKind, ProblemText>> = {
       "because its [authors](docs/reference/security.md#routes-and-their-authors) lack a permission.",
     firstStep: "Restore the permission, declare the route again as a user who has it, or delete the route.",
   },
+  CLIENT_STUCK: {
+    meaning:
+      "A client of Kafka, AMQP, MQTT or RocketMQ has repeated a request for 10 seconds that cannot succeed, such " +
+      "as one for a missing topic, or a message that closes its connection. Many clients do not report this.",
+    firstStep: "Follow the remedy of the problem. It ends about a minute after the last attempt.",
+  },
   SCHEDULE_HELD: {
     meaning:
       "A leader cannot interpret a [schedule](docs/build/jobs.md#schedules), usually because its Node lacks " +

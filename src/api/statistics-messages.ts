@@ -51,6 +51,7 @@ export function brokerMessage(broker: BrokerState, { running }: Connectivity): I
     certificates: _certificates,
     heldSchedules: _held,
     suspendedRoutes: _routes,
+    stuckClients: _stuck,
     damagedFiles: _damaged,
     ...reported
   } = rest;

@@ -11,6 +11,7 @@ import { ForwardedCalls } from "../core/links/forwarded-calls.js";
 import { dialledPipe } from "../core/links/peer-pipes.js";
 import type { PeerStreams } from "../core/links/peer-streams.js";
 import type { RunningProtocol } from "../protocols/protocol.js";
+import { StuckClients } from "../server/observe/stuck-clients.js";
 import { createRouting } from "../server/routing/create-routing.js";
 import type { Routing } from "../server/routing/routing.js";
 import { RuleWaivers } from "../server/security/rule-waivers.js";
@@ -61,6 +62,7 @@ export function createRequestRouting(
       brokerMetrics: metrics,
       audit,
       toDeleteTopic: (topic) => parts.protocols().flatMap((protocol) => protocol.toDeleteTopic?.(topic) ?? []),
+      stuckClients: new StuckClients(clock, logger.child({ part: "clients" })),
       waivers: new RuleWaivers(audit, logger.child({ part: "rules" }), config.auth),
     },
     {

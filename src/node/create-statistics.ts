@@ -107,6 +107,7 @@ export function createStatistics(
     lags: new GroupLags({ replicas: all, view, groups: view, leaderships: dataPlane.leaderships, clock, lane }),
     queues: new QueueMeter({ queues: () => dataPlane.queues.all, count: reportOf, rows, clock, lane }),
     heldSchedules: () => dataPlane.queues.heldSchedules,
+    stuckClients: () => routing.stuckClients?.list() ?? [],
     suspendedRoutes: () => routing.authorRights.suspended,
     losses: () => lostRecords.reports,
     holdUps: () => dataPlane.transactions.holdUps(),

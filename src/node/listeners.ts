@@ -44,6 +44,7 @@ export class Listeners {
       openSession,
       clock,
       lane: routing.scheduler.background("connections"),
+      stuckClients: routing.stuckClients,
       logger,
       metrics,
     });

@@ -108,6 +108,8 @@ export interface BrokerReport extends ResourceReport, SecurityReport {
   readonly heldSchedules?: readonly HeldSchedule[];
   /** One sentence for each route whose authors lack a permission. */
   readonly suspendedRoutes?: readonly string[];
+  /** Some of the clients that repeat a refused request. */
+  readonly stuckClients?: readonly { readonly summary: string; readonly remedy: string }[];
   /** Some of the losses whose records the broker keeps after a rollback. */
   readonly losses?: readonly LossReport[];
   readonly holdUps?: readonly HoldUp[];

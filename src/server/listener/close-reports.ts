@@ -1,9 +1,10 @@
 import { InvariantError } from "../../base/assert.js";
 import { QuireError } from "../../base/errors.js";
-import type { Clock, Logger, Metrics } from "../../base/ports.js";
+import { shown } from "../../base/shown.js";
 import { limitFailureLog } from "../../wire/tls/failure-log.js";
 import { type CloseReason, ConnectionRefusal } from "./connection-refusal.js";
 import type { ListenerPort, SocketProtocol } from "./listener.js";
+import type { SocketServerOptions } from "./socket-server.js";
 
 export type ReportClose = (host: string, error: unknown, clientId?: string) => void;
 
@@ -17,7 +18,7 @@ export const withArticle = (title: string): string => `${/^([aeiou]|MQTT)/i.test
 export function closeReports(
   { name, title }: ListenerPort,
   protocol: Pick<SocketProtocol, "closed">,
-  { clock, logger, metrics }: { readonly clock: Clock; readonly logger: Logger; readonly metrics: Metrics },
+  { clock, logger, metrics, stuckClients }: Pick<SocketServerOptions, "clock" | "logger" | "metrics" | "stuckClients">,
 ): ReportClose {
   const logClose = limitFailureLog(clock, (fields) =>
     logger.warn(fields, `closed the connection of ${withArticle(title)} client`),
@@ -39,7 +40,22 @@ export function closeReports(
     if (reason === "internal") logFault(host, String(error instanceof Error ? error.stack : error));
     else if (reason !== "idle" && reason !== "not_ready")
       logClose(host, (error as Error).message, clientId === undefined ? {} : { clientId });
+    if (isLasting(error)) {
+      const client = `the ${title} client ${clientId ? `${shown(clientId)} ` : ""}at ${host}`;
+      const [why = "", ...remedy] = error.message.split("; ");
+      stuckClients?.refused({
+        key: `${client} ${reason}`,
+        summary: `${client} connects again and again, and is closed because ${why}`,
+        remedy: remedy.join("; ") || "correct the client",
+      });
+    }
   };
+}
+
+/** Whether a client that sends the same bytes again gets the same refusal. Failed logins have the audit log. */
+function isLasting(error: unknown): error is Error {
+  if (error instanceof QuireError) return error.retry === "never" && closeReasonOf(error) === "refused";
+  return error instanceof ConnectionRefusal && (error.reason === "unsupported" || error.reason === "too_large");
 }
 
 function closeReasonOf(error: unknown): CloseReason {

@@ -34,6 +34,8 @@ export interface ListenerPort {
   /** The setting of `listen`. Default: `NAME.listen`. */
   readonly setting?: string;
   readonly fleet?: FleetSettings;
+  /** A second address with the same connections and settings. */
+  readonly alias?: { readonly listen: string; readonly setting: string } | undefined;
 }
 
 export type OpenSession = (options: ClientSessionOptions) => ClientSession;

@@ -7,6 +7,7 @@ import type { ClusterView } from "../../core/cluster/view.js";
 import type { ProxyGate } from "../../wire/proxy/proxy-gate.js";
 import type { PortTls } from "../../wire/tls/tls-gate.js";
 import type { ProtocolGate } from "../../wire/wrong-port/protocol-gate.js";
+import type { StuckClients } from "../observe/stuck-clients.js";
 import type { ClientSession } from "./client-session.js";
 import { closeReports, type ReportClose, withArticle } from "./close-reports.js";
 import { clusterRefusal } from "./cluster-refusal.js";
@@ -37,6 +38,7 @@ export interface SocketServerOptions {
   readonly lane: Lane;
   readonly logger: Logger;
   readonly metrics: Metrics;
+  readonly stuckClients?: StuckClients | undefined;
   readonly limits?: Partial<ListenerLimits>;
 }
 
@@ -94,6 +96,7 @@ class PortListener implements SocketListener {
   readonly #report: ReportClose;
   readonly #sessions = new Map<ProtocolConnection, ClientSession>();
   #listening: ListeningPort | undefined;
+  #alias: ListeningPort | undefined;
   #onEmpty: (() => void) | undefined;
   #turnedAway: QuireError | undefined;
 
@@ -110,9 +113,21 @@ class PortListener implements SocketListener {
   }
 
   async start(): Promise<void> {
+    const { name, listen, fleet, alias, setting = `${name}.listen` } = this.#port;
+    const listening = await this.#listenAt(listen, setting);
+    this.#listening = listening;
+    if (fleet !== undefined) this.#limitFleet(fleet.connectionsMax, listening);
+    if (alias === undefined) return;
+    this.#alias = await this.#listenAt(alias.listen, alias.setting).catch((thrown: unknown) => {
+      listening.close();
+      throw thrown;
+    });
+  }
+
+  #listenAt(listen: string, setting: string): Promise<ListeningPort> {
     const { listenSockets, tls, logger } = this.#options;
-    const { name, title, listen, fleet, setting = `${name}.listen` } = this.#port;
-    this.#listening = await listenSockets({
+    const { name, title, fleet } = this.#port;
+    return listenSockets({
       address: listen,
       tls: tls?.(name),
       protocolGate: this.#options.protocolGate?.(name),
@@ -126,7 +141,6 @@ class PortListener implements SocketListener {
         cause,
       });
     });
-    if (fleet !== undefined) this.#limitFleet(fleet.connectionsMax, this.#listening);
   }
 
   async resolve(host: string): Promise<string | undefined> {
@@ -150,6 +164,7 @@ class PortListener implements SocketListener {
   async stop(graceMs: number): Promise<void> {
     const why = stopping();
     this.#listening?.close();
+    this.#alias?.close();
     let count = 0;
     for (const [connection, session] of this.#sessions) {
       connection.drain(why);

@@ -74,6 +74,7 @@ export function createRouting(
     administrators: broker.administrators ?? [],
     brokerMetrics: broker.brokerMetrics ?? noOpMetrics,
     waivers: broker.waivers,
+    stuckClients: broker.stuckClients,
     toDeleteTopic: broker.toDeleteTopic,
     authorRights: new AuthorRights({
       view,

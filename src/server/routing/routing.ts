@@ -10,6 +10,7 @@ import type { AccessAdmin } from "../../core/cluster/access-info.js";
 import type { GroupsAdmin, GroupsView } from "../../core/cluster/group-info.js";
 import type { QueuesAdmin } from "../../core/cluster/queue-info.js";
 import type { ClusterAdmin, ClusterView } from "../../core/cluster/view.js";
+import type { StuckClients } from "../observe/stuck-clients.js";
 import type { Audit } from "../security/audit.js";
 import type { AuthorRights } from "../security/author-rights.js";
 import type { RuleWaivers } from "../security/rule-waivers.js";
@@ -52,6 +53,7 @@ export interface LocalBroker {
   readonly brokerMetrics?: Metrics;
   readonly audit?: Audit | undefined;
   readonly waivers?: RuleWaivers | undefined;
+  readonly stuckClients?: StuckClients | undefined;
   /** See `RunningProtocol.toDeleteTopic`. */
   readonly toDeleteTopic?: ((topic: string) => readonly Permission[]) | undefined;
 }

@@ -12,6 +12,7 @@ import type {
   RowsCursor,
   SecurityReport,
 } from "../../core/links/broker-report.js";
+import type { StuckClient } from "../observe/stuck-clients.js";
 import type { FollowerDelays } from "./follower-delays.js";
 import type { GroupLags, MeasuredLags } from "./group-lags.js";
 import type { Hurry } from "./hurry.js";
@@ -25,6 +26,7 @@ export interface BrokerReporterOptions extends TopicMeterOptions {
   readonly queues: QueueMeter;
   readonly heldSchedules?: () => readonly HeldSchedule[];
   readonly suspendedRoutes?: () => readonly string[];
+  readonly stuckClients?: () => readonly StuckClient[];
   readonly losses?: () => readonly LossReport[];
   readonly holdUps?: () => readonly HoldUp[];
   readonly verification?: () => Pick<BrokerReport, "verification" | "damagedFiles">;
@@ -189,6 +191,7 @@ export class BrokerReporter {
       groups: measured.reported,
       queues: queues.map((queue) => queue.report),
       heldSchedules: this.#options.heldSchedules?.().slice(0, HELD_SCHEDULES_MAX) ?? [],
+      stuckClients: this.#options.stuckClients?.() ?? [],
       suspendedRoutes: this.#options.suspendedRoutes?.() ?? [],
       losses: this.#options.losses?.() ?? [],
       holdUps: this.#options.holdUps?.() ?? [],

@@ -34,6 +34,7 @@ const HEADLINES: Readonly<Record<string, string>> = {
   GROUP_BEHIND: "# consumer groups fall behind",
   GROUP_UNCONSUMED: "# consumer groups have records that no consumer reads",
   ROUTE_SUSPENDED: "Access rules have stopped # routes",
+  CLIENT_STUCK: "# clients repeat requests that cannot succeed",
   SCHEDULE_HELD: "# schedules add no jobs",
   QUEUE_ABANDONED: "# unused queues are losing their jobs, or will soon",
   QUEUE_FULL: "# queues are held up by failed or unfinished jobs",

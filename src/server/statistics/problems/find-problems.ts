@@ -1,5 +1,6 @@
 import type { Sliced } from "../../../base/scheduler/sliced.js";
 import { sortSliced } from "../../../base/scheduler/sort-sliced.js";
+import { clientProblems } from "./client-problems.js";
 import { brokersDown, controllerMissing, coordinatorsLeaderless, partitionsLeaderless } from "./cluster-problems.js";
 import { diskProblems } from "./disk-problems.js";
 import type { Findings, FindProblems } from "./findings.js";
@@ -32,6 +33,7 @@ const FINDERS: readonly FindProblems[] = [
   transactionProblems,
   groupProblems,
   routeProblems,
+  clientProblems,
   scheduleProblems,
   securityProblems,
 ];

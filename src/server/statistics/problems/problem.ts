@@ -32,6 +32,7 @@ export const severities = {
   GROUP_BEHIND: "warning",
   GROUP_UNCONSUMED: "warning",
   ROUTE_SUSPENDED: "warning",
+  CLIENT_STUCK: "warning",
   SCHEDULE_HELD: "warning",
   QUEUE_ABANDONED: "warning",
   QUEUE_FULL: "warning",

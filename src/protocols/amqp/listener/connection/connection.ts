@@ -1,6 +1,5 @@
 import { QuireError } from "../../../../base/errors.js";
 import type { Timer } from "../../../../base/ports.js";
-import { ConnectionRefusal } from "../../../../server/listener/connection-refusal.js";
 import type { AcceptedSocket, ProtocolConnection } from "../../../../server/listener/listener.js";
 import { type ListenerLimits, SMALL_REQUEST_BYTES } from "../../../../server/listener/listener-limits.js";
 import { amqpLimits } from "../../model/amqp-limits.js";
@@ -12,6 +11,7 @@ import type { Method, MethodKind } from "../codec/methods.js";
 import { AmqpException, closeFieldsOf, REPLY_CODES, refusalOf, replyOf } from "../reply-codes.js";
 import type { AmqpEdge } from "./amqp-edge.js";
 import { type Agreed, Handshake } from "./handshake.js";
+import { headerRefusal } from "./header-refusal.js";
 import { InputMemory } from "./input-memory.js";
 import { Liveness, type Observed } from "./liveness.js";
 import { Output } from "./output.js";
@@ -189,12 +189,7 @@ export class Connection implements ProtocolConnection {
     this.#hasHeader = true;
     if (header.equals(PROTOCOL_HEADER) || header.equals(OLDER_HEADER)) this.#handshake.start();
     else {
-      this.#report(
-        new ConnectionRefusal(
-          "unsupported",
-          `the client began with the bytes ${header.toString("hex")}, which are not the header of AMQP 0-9-1`,
-        ),
-      );
+      this.#report(headerRefusal(header));
       this.#reader.discard();
       this.#output.raw(PROTOCOL_HEADER);
       void this.#finish();

@@ -1,8 +1,10 @@
 import { QuireError } from "../../../../base/errors.js";
 import { isTopicName } from "../../../../base/names.js";
 import type { TopicInfo } from "../../../../core/cluster/view.js";
+import { noteMissingTopic } from "../../../../server/routing/note-missing-topic.js";
 import { createTopic } from "../../../../server/routing/topics.js";
 import { ErrorCode } from "../../protocol/error-codes.js";
+import { callToCreate } from "../admin/finer-rights.js";
 import type { KafkaCall, KafkaEdge } from "./api.js";
 import { KAFKA_INTERNAL_TOPICS } from "./kafka-internal-topics.js";
 import { toErrorCode } from "./to-error-code.js";
@@ -13,6 +15,7 @@ import { toErrorCode } from "./to-error-code.js";
  */
 const LOOKUPS_MAX = 100;
 const CREATIONS_MAX = 10;
+const KAFKA = { title: "Kafka", setting: "kafka.autoCreateTopics" };
 
 /**
  * Returns each topic that a Metadata request names, or its error code. Creates missing topics if the client and the
@@ -38,16 +41,20 @@ export async function findNamedTopics(
   // It fails if the controller knows a topic that has not arrived here, which a client retries like an unknown one.
   if (missing.length > 0) await topicLookup.catchUp(missing.slice(0, LOOKUPS_MAX), call).catch(toErrorCode);
   if (mayCreate && edge.settings.autoCreateTopics) {
-    const permitted: string[] = [];
+    const permitted: { readonly name: string; readonly creating: KafkaCall }[] = [];
     for (const name of missing.filter((name) => view.topic(name) === undefined && !KAFKA_INTERNAL_TOPICS.has(name))) {
-      const may = await call.may("create", "topic", name);
-      absent.set(name, may ? ErrorCode.LEADER_NOT_AVAILABLE : ErrorCode.TOPIC_AUTHORIZATION_FAILED);
-      if (may) permitted.push(name);
+      const creating = await callToCreate(edge, call, name);
+      absent.set(name, creating ? ErrorCode.LEADER_NOT_AVAILABLE : ErrorCode.TOPIC_AUTHORIZATION_FAILED);
+      if (creating) permitted.push({ name, creating });
     }
     await Promise.all(
-      permitted.slice(0, CREATIONS_MAX).map(async (name) => absent.set(name, await create(edge, name, call))),
+      permitted
+        .slice(0, CREATIONS_MAX)
+        .map(async ({ name, creating }) => absent.set(name, await create(edge, name, creating))),
     );
   }
+  if (mayCreate && !edge.settings.autoCreateTopics)
+    for (const name of missing.slice(0, CREATIONS_MAX)) noteMissingTopic(edge.routing, name, KAFKA);
   return new Map(
     [...names].map((name) => [
       name,
