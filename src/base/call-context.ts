@@ -16,6 +16,8 @@ export interface Caller {
   readonly roles?: readonly string[];
   /** Present if the JWT does not list all roles of the caller. The denials of every role of JWTs then apply. */
   readonly hasUnknownRoles?: true;
+  /** The `subjectKey` of the certificate with which the caller has logged in. */
+  readonly subject?: string;
   /**
    * The name that a client with a login gives itself, for the audit log. Nobody checks it. The console names the
    * address of its browser here.

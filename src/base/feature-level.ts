@@ -356,6 +356,14 @@ const table = {
   transactionEpochs: { level: 11, adds: ["Kafka", "a new epoch for each transaction (`transaction.version` 2)"] },
   /** `isRoomy` in the step `init` of Kafka's transactional ids. Older replicas would refuse ids, or forget others. */
   manyTransactionalIds: { level: 11, adds: ["Kafka", "300,000 transactional ids instead of 60,000"] },
+  /** Rules with hosts, subjects or Kafka's further operations. A broker of a lower level would miss such a denial. */
+  kafkaAcls: {
+    level: 11,
+    subject: "a rule with a host, a certificate's subject or an operation of Kafka needs",
+    adds: ["Security", "rules for hosts and certificate subjects; all operations of Kafka's ACLs"],
+  },
+  /** Brokers can ask each other for the connection of a RocketMQ request, and pass its reply on. */
+  remotingReplies: { level: 11, adds: ["RocketMQ", "replies to requests that have arrived at another broker"] },
   /** The cluster stores the release whose defaults it uses. */
   compatibility: {
     level: 11,

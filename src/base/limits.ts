@@ -353,6 +353,8 @@ export const kafkaGroupLimits = {
 
 /** The limits of users, rules and quotas. They are part of the cluster metadata, which every broker keeps in memory. */
 export const accessLimits = {
+  /** Maximum size of a principal with a host or the subject of a certificate. */
+  principalBytes: 512,
   users: 50_000,
   /** Maximum size of all users together, with their roles and tokens, in a snapshot of the cluster metadata. */
   usersBytes: 32 * MIB,

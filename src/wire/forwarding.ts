@@ -18,6 +18,8 @@ const CREDENTIAL_KEY = "quire-caller-credential";
 const ROLES_KEY = "quire-caller-roles-bin";
 /** Present if the original caller may have further roles. */
 const UNKNOWN_ROLES_KEY = "quire-caller-unknown-roles";
+/** The header with the subject of the original caller's certificate. */
+const SUBJECT_KEY = "quire-caller-subject-bin";
 
 /**
  * The header with which a client names the advertised address of the broker that is to answer. Any other broker passes
@@ -42,6 +44,7 @@ export function forwardingHeaders(caller?: Caller, headers: Metadata = new Metad
   if (caller?.credential !== undefined) headers.set(CREDENTIAL_KEY, caller.credential);
   if (caller?.roles !== undefined) headers.set(ROLES_KEY, Buffer.from(JSON.stringify(caller.roles)));
   if (caller?.hasUnknownRoles) headers.set(UNKNOWN_ROLES_KEY, "1");
+  if (caller?.subject !== undefined) headers.set(SUBJECT_KEY, Buffer.from(caller.subject));
   return headers;
 }
 
@@ -57,11 +60,13 @@ export function forwardedCaller(headers: Metadata): Caller | undefined {
   if (address === undefined && principal === undefined) return undefined;
   const [credential] = headers.get(CREDENTIAL_KEY);
   const [roles] = headers.get(ROLES_KEY);
+  const [subject] = headers.get(SUBJECT_KEY);
   return {
     address: address?.toString() ?? "",
     principal: principal?.toString(),
     ...(credential !== undefined && { credential: credential.toString() as CredentialKind }),
     ...(roles !== undefined && { roles: JSON.parse(roles.toString()) as string[] }),
     ...(headers.get(UNKNOWN_ROLES_KEY).length > 0 && { hasUnknownRoles: true }),
+    ...(subject !== undefined && { subject: subject.toString() }),
   };
 }

@@ -1,13 +1,20 @@
 /** Kafka's clients on a cluster that requires TLS and logins. kafkajs is the independent implementation of SASL. */
+
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
+import { join } from "node:path";
 import { after, before, test } from "node:test";
 import kafkajs, { type SASLOptions } from "kafkajs";
 import type { Quire } from "../../src/client/index.js";
 import { ErrorCode } from "../../src/protocols/kafka/protocol/error-codes.js";
+import { CreateAclsClient } from "../../src/protocols/kafka/tools/wire-client/generated/create-acls.js";
+import { CreatePartitionsClient } from "../../src/protocols/kafka/tools/wire-client/generated/create-partitions.js";
+import { CreateTopicsClient } from "../../src/protocols/kafka/tools/wire-client/generated/create-topics.js";
 import { DescribeClientQuotasClient } from "../../src/protocols/kafka/tools/wire-client/generated/describe-client-quotas.js";
+import { DescribeConfigsClient } from "../../src/protocols/kafka/tools/wire-client/generated/describe-configs.js";
 import { EndTxnClient } from "../../src/protocols/kafka/tools/wire-client/generated/end-txn.js";
 import { FetchClient } from "../../src/protocols/kafka/tools/wire-client/generated/fetch.js";
+import { IncrementalAlterConfigsClient } from "../../src/protocols/kafka/tools/wire-client/generated/incremental-alter-configs.js";
 import { InitProducerIdClient } from "../../src/protocols/kafka/tools/wire-client/generated/init-producer-id.js";
 import { ListOffsetsClient } from "../../src/protocols/kafka/tools/wire-client/generated/list-offsets.js";
 import { MetadataClient } from "../../src/protocols/kafka/tools/wire-client/generated/metadata.js";
@@ -227,4 +234,75 @@ test("quotas are not described to a user who may not describe the cluster", asyn
   await logIn(connection, "bob", PASSWORD);
   const { errorCode, entries } = await connection.send(DescribeClientQuotasClient, 1, {});
   assert.deepEqual([errorCode, entries], [ErrorCode.CLUSTER_AUTHORIZATION_FAILED, null]);
+});
+
+test("ACLs for a certificate's subject and a host read back, and decide at a broker that forwards", async () => {
+  await cluster.succeed(["certs", "issue", "--user", "carla", "--folder", cluster.folder]);
+  await admin.security.createUser("carla");
+  const filesOf = (user: string) => ({
+    cert: readFileSync(join(cluster.folder, `user-${user}`, "user.crt")),
+    key: readFileSync(join(cluster.folder, `user-${user}`, "user.key")),
+  });
+  using operator = await open(filesOf("admin"));
+  const [CREATE, ALTER, DESCRIBE_CONFIGS, ALTER_CONFIGS] = [5, 7, 10, 11];
+  const acl = (operation: number, resourceName: string, principal = "User:CN=carla", host = "*") => {
+    const resourceType = resourceName === "kafka-cluster" ? 4 : 2;
+    return { resourceType, resourceName, resourcePatternType: 3, principal, host, operation, permissionType: 3 };
+  };
+  const creations = [
+    acl(CREATE, "kafka-cluster"),
+    acl(ALTER, "grown"),
+    acl(ALTER_CONFIGS, "tuned", "User:carla", "127.0.0.0/8"),
+    acl(ALTER_CONFIGS, "tuned", "User:carla", "0:0:0:0:0:0:0:1"),
+    acl(ALTER_CONFIGS, "grown", "User:carla", "192.0.2.1"),
+    acl(DESCRIBE_CONFIGS, "grown", "User:CN=carla,O=Other"),
+  ];
+  const { results } = await operator.send(CreateAclsClient, 3, { creations });
+  assert.deepEqual(new Set(results.map(({ errorCode }) => errorCode)), new Set([ErrorCode.NONE]));
+  assert.deepEqual((await admin.security.rules({ principal: "user:carla" })).length, creations.length);
+
+  // At least one of two brokers is not the controller.
+  for (const [at, nodeId] of [1, 2].entries()) {
+    using carla = await KafkaConnection.open(addressOf(nodeId), {
+      tls: { ca, ...filesOf("carla") },
+      timeoutMs: WAIT_MS_MAX,
+    });
+    const names = ["grown", "tuned"];
+    const topics = [names[at] as string, `more-${at}`].map((name) => ({
+      name,
+      numPartitions: 1,
+      replicationFactor: 1,
+    }));
+    const created = await carla.send(CreateTopicsClient, 7, { topics });
+    assert.deepEqual(
+      created.topics.map(({ errorCode }) => errorCode),
+      [ErrorCode.NONE, ErrorCode.NONE],
+    );
+  }
+  for (const nodeId of [1, 2]) {
+    using carla = await KafkaConnection.open(addressOf(nodeId), {
+      tls: { ca, ...filesOf("carla") },
+      timeoutMs: WAIT_MS_MAX,
+    });
+    const names = ["grown", "tuned"];
+    const configs = [{ name: "retention.ms", configOperation: 0, value: `${nodeId}000000` }];
+    const resources = names.map((resourceName) => ({
+      resourceType: 2,
+      resourceName,
+      configs,
+      configurationKeys: null,
+    }));
+    const topics = names.map((name) => ({ name, count: nodeId + 1, assignments: null }));
+    const codes = [
+      (await carla.send(CreatePartitionsClient, 3, { topics })).results,
+      (await carla.send(IncrementalAlterConfigsClient, 1, { resources })).responses,
+      (await carla.send(DescribeConfigsClient, 4, { resources })).results,
+    ].map((each) => each.map(({ errorCode }) => errorCode));
+    const { NONE, TOPIC_AUTHORIZATION_FAILED: DENIED } = ErrorCode;
+    assert.deepEqual(codes, [
+      [NONE, DENIED],
+      [DENIED, NONE],
+      [DENIED, NONE],
+    ]);
+  }
 });

@@ -1,5 +1,13 @@
 /** Checks of the fields of SecurityService. An error never repeats a field that may hold a secret by mistake. */
-import { type AccessRule, OPERATIONS, type Quota, RESOURCES } from "../../base/access/access.js";
+
+import {
+  type AccessRule,
+  CORE_RESOURCES,
+  KAFKA_OPERATIONS,
+  OPERATIONS,
+  type Quota,
+  RESOURCES,
+} from "../../base/access/access.js";
 import {
   isAnyName,
   isAnyRole,
@@ -10,6 +18,8 @@ import {
   PLAIN_NAMES,
   STORED_NAMES,
 } from "../../base/access/access-names.js";
+import { isHost } from "../../base/access/networks.js";
+import { hasConditions, parsePrincipal } from "../../base/access/principals.js";
 import { isRuleName, ruleFilterProblem } from "../../base/access/rule-names.js";
 import { accessLimits } from "../../base/limits.js";
 import { isTokenId } from "../../server/security/logins/api-token.js";
@@ -64,6 +74,23 @@ export const tokenIdField = (id: string, field: string): string =>
     : refuseField(field, "is not the id of a token", 'use the 16 hexadecimal digits that "quire token list" shows');
 
 export function principalField(principal: string, field: string): string {
+  if (!hasConditions(principal)) return holderField(principal, field);
+  const { holder, host, subject } = parsePrincipal(principal);
+  if (Buffer.byteLength(principal) > accessLimits.principalBytes || /\p{Cc}/u.test(principal))
+    refuseField(field, shown(principal), `use at most ${accessLimits.principalBytes} bytes without control characters`);
+  if (principal.startsWith("host:") && (host === undefined || !isHost(host)))
+    refuseField(field, shown(principal), "name an IP address or a network, as in host:192.0.2.0/24/user:NAME");
+  if (subject !== undefined && !(holder.startsWith("user:") && isStoredName(holder.slice("user:".length))))
+    refuseField(
+      field,
+      shown(principal),
+      "name a subject whose one common name is a user, as in subject:CN=NAME,O=Shop",
+    );
+  holderField(holder, field);
+  return principal;
+}
+
+function holderField(principal: string, field: string): string {
   // Such a rule would apply to nobody, and a device that it should lock out would stay connected.
   if (/^(user:device:[^:]*$|role:device:.*:)/.test(principal))
     refuseField(field, shown(principal), "use user:device:FLEET:NAME or role:device:FLEET");
@@ -93,6 +120,9 @@ export function ruleField(message: ChangeRulesRequest["add"][number], path: stri
     );
   }
   if (operation === "impersonate") oneOf(["vhost"], resource, `${path}.resource`);
+  const resources = KAFKA_OPERATIONS[operation];
+  if (resources !== undefined) oneOf(resources, resource, `${path}.resource`);
+  if (hasConditions(principal)) oneOf(CORE_RESOURCES, resource, `${path}.resource`);
   if (resource === "mqtt") oneOf(["read", "write", "all"], operation, `${path}.operation`);
   return {
     principal,

@@ -1,4 +1,6 @@
 /** The RPCs that list users, rules and quotas. */
+import type { AccessRule } from "../../base/access/access.js";
+import { hasConditions, holderOf } from "../../base/access/principals.js";
 import type { CallContext } from "../../base/call-context.js";
 import { accessLimits } from "../../base/limits.js";
 import { describeUser } from "../../core/cluster/access-info.js";
@@ -37,11 +39,9 @@ export async function listRules(edge: Edge, request: messages.ListRulesRequest):
   const principal = request.principal && principalField(request.principal, "principal");
   const page = new ListPage(request, principal.slice(0, SELECTION_LENGTH_MAX));
   const access = await newestAccess(edge);
-  const { items, nextPageToken } = pageOf(
-    page,
-    [...(principal === "" ? access.rules() : access.rulesOf(principal))],
-    ruleKey,
-  );
+  const rules = principal === "" ? [...access.rules()] : access.rulesOf(holderOf(principal));
+  const isListed = (rule: AccessRule): boolean => !hasConditions(principal) || rule.principal === principal;
+  const { items, nextPageToken } = pageOf(page, rules.filter(isListed), ruleKey);
   return { rules: items, nextPageToken };
 }
 

@@ -4,9 +4,36 @@
 import type { QuireError } from "../errors.js";
 import { targetOf } from "../topics/companion-topic.js";
 
-/** `impersonate` is only for a virtual host of AMQP, from feature level 10 on. */
-export const OPERATIONS = ["read", "write", "create", "alter", "delete", "describe", "impersonate"] as const;
+/** `impersonate` is only for a virtual host of AMQP, from feature level 10 on. See also `KAFKA_OPERATIONS`. */
+export const OPERATIONS = [
+  "read",
+  "write",
+  "create",
+  "alter",
+  "delete",
+  "describe",
+  "impersonate",
+  "describe-configs",
+  "alter-configs",
+  "add-partitions",
+  "cluster-action",
+  "idempotent-write",
+  "two-phase-commit",
+] as const;
 export type Operation = (typeof OPERATIONS)[number];
+
+/**
+ * The operations that only Kafka's requests need, with their resources. From feature level 11 on. `alter` includes
+ * `alter-configs` and `add-partitions`, which is Kafka's ALTER on a topic. No request needs the last three.
+ */
+export const KAFKA_OPERATIONS: Readonly<Partial<Record<Operation | "all", readonly CoreResource[]>>> = {
+  "describe-configs": ["topic", "group", "cluster"],
+  "alter-configs": ["topic", "group", "cluster"],
+  "add-partitions": ["topic"],
+  "cluster-action": ["cluster"],
+  "idempotent-write": ["cluster"],
+  "two-phase-commit": ["producer"],
+};
 
 /** `group` covers consumer groups and queue groups. `producer` covers the names of idempotent producers. */
 export const CORE_RESOURCES = ["topic", "group", "producer", "cluster"] as const;
@@ -84,7 +111,7 @@ export interface Permissions {
 
 /** Allows or denies an operation. A request needs a rule that allows it, and no rule that denies it. */
 export interface AccessRule {
-  /** `user:NAME`, `role:NAME`, or `user:*` for all users. */
+  /** `user:NAME`, `role:NAME`, or `user:*` for all users. principals.ts has the forms with conditions. */
   readonly principal: string;
   readonly deny: boolean;
   readonly operation: Operation | "all";
@@ -128,8 +155,8 @@ export const principalsOf = (user: string, roles: readonly string[]): string[] =
 ];
 
 /**
- * Whether `rules`, which all apply to one user, allow `permission`. Allowing any operation also allows `describe`. A
- * denial implies nothing.
+ * Whether `rules`, which all apply to one user, allow `permission`. Allowing an operation also allows `describe`,
+ * except for some of Kafka's. A denial implies nothing.
  */
 export function allows(rules: Iterable<AccessRule>, permission: Permission): boolean {
   const { operation, resource, isImplied } = permission;
@@ -139,11 +166,20 @@ export function allows(rules: Iterable<AccessRule>, permission: Permission): boo
     if (rule.resource !== resource) continue;
     // A permission for a prefix is denied by a rule for any of its names.
     if (!matchesName(rule.name, name) && !(rule.deny && matchesName(name, rule.name))) continue;
-    const isNamed = rule.operation === operation || rule.operation === "all";
-    if (rule.deny && isNamed) return false;
-    if (!rule.deny && (isNamed || operation === "describe")) isAllowed = true;
+    const isNamed = rule.operation === operation || rule.operation === "all" || isPartOf(operation, rule);
+    if (rule.deny && (isNamed || (resource === "topic" && isPartOf(rule.operation, permission)))) return false;
+    if (!rule.deny && (isNamed || implies(rule, operation))) isAllowed = true;
   }
   return isAllowed;
+}
+
+const isPartOf = (part: AccessRule["operation"], { operation }: Pick<AccessRule, "operation">): boolean =>
+  operation === "alter" && (part === "alter-configs" || part === "add-partitions");
+
+function implies(rule: AccessRule, operation: Operation): boolean {
+  if (operation === "describe") return rule.operation === "add-partitions" || !(rule.operation in KAFKA_OPERATIONS);
+  if (operation !== "describe-configs") return false;
+  return rule.operation === "alter-configs" || isPartOf("alter-configs", rule);
 }
 
 /** Returns the name that rules are matched with. A companion topic has the rules of its target. */

@@ -6,9 +6,10 @@
 import { features, supports } from "../feature-level.js";
 import { limits } from "../limits.js";
 import { featureRefusal, requireFeature } from "../refusals.js";
-import { type AccessRule, isCoreResource, type Resource } from "./access.js";
+import { type AccessRule, isCoreResource, KAFKA_OPERATIONS, type Resource } from "./access.js";
 import { checkUserNameAtLevel, isDeviceName } from "./access-names.js";
 import { filterProblem, isShared, levelsProblem } from "./level-filters.js";
+import { hasConditions } from "./principals.js";
 
 const TOPIC = /^[A-Za-z0-9._-]*$/;
 /** Kafka's group ids and transactional ids are any text. Control characters separate the fields of a rule's key. */
@@ -56,6 +57,8 @@ export const hasPartialPlaceholder = ({ resource, name }: Pick<AccessRule, "reso
  * @throws QuireError FEATURE_LEVEL_UNSUPPORTED
  */
 export function checkRuleNamesAtLevel(rules: readonly AccessRule[], featureLevel: number): void {
+  if (rules.some(({ principal, operation }) => hasConditions(principal) || operation in KAFKA_OPERATIONS))
+    requireFeature(featureLevel, features.kafkaAcls);
   for (const { principal } of rules) checkUserNameAtLevel(principal.slice("user:".length), featureLevel);
   if (
     !supports(featureLevel, features.mqtt) &&

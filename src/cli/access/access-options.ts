@@ -11,7 +11,7 @@ export const userArgument = { user: { type: "string", demandOption: true, descri
 export const lifetimeMsOf = (text: string | undefined): number | undefined =>
   durationWithin("lifetime", text, { min: 1_000, max: accessLimits.tokenLifetimeMs });
 
-const WHO = "The name of a user, role:NAME for a role, or '*' for all users";
+const WHO = "The name of a user, role:NAME for a role, or '*' for all users. Also subject:DN or host:IP/user:NAME";
 const ALL_OPERATIONS = [...OPERATIONS, "all"] as const;
 
 export const whoArgument = { type: "string", describe: WHO } as const;
@@ -38,7 +38,7 @@ export const resourceOptions = {
   cluster: { type: "boolean", default: false, describe: "On the cluster itself, with its users, rules and quotas" },
 } as const;
 
-export const principalOf = (who: string): string => (/^(user|role):/.test(who) ? who : `user:${who}`);
+export const principalOf = (who: string): string => (/^(user|role|host|subject):/.test(who) ? who : `user:${who}`);
 
 /** Returns a rule for each operation and resource. @throws QuireError INVALID_FIELD */
 export function rulesOf(

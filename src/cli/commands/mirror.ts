@@ -69,6 +69,11 @@ export const mirrorCommand = command({
       default: false,
       describe: "With --source-kafka from a Quire cluster, copy delayed jobs although they then run at once",
     },
+    acls: {
+      type: "boolean",
+      default: false,
+      describe: "With --source-kafka, also copy all ACLs, and create the users that they name by certificate",
+    },
     exclude: { ...text, describe: "Leave out these topics or patterns: a,b,…" },
     prefix: { ...text, default: "", describe: "Put this text before the names of the copies" },
     groups: {
@@ -110,6 +115,12 @@ export const mirrorCommand = command({
     const choice = topicChoice({ topics, exclude: listOf(args.exclude), groups: listOf(args.groups), prefix });
     const { "source-kafka": sourceKafka, "target-kafka": targetKafka } = args;
     checkKafkaFlags({ sourceKafka, targetKafka, sourceBrokers: args["source-brokers"], groups: args.groups });
+    if (args.acls && (sourceKafka === undefined || prefix !== "")) {
+      throw new QuireError(
+        "INVALID_SETTING",
+        '--acls needs --source-kafka, and names without --prefix; from Quire, copy rules with "quire export"',
+      );
+    }
     const flag = sourceKafka === undefined ? undefined : "--source-kafka";
     const from = await sideConnection("source", {
       brokers: sourceKafka ?? args["source-brokers"],
@@ -154,6 +165,7 @@ export const mirrorCommand = command({
         mechanism,
         target: listeners,
         dropsJobOptions,
+        copiesAcls: args.acls,
         timeoutMs: timeoutMs(timeout),
         signal,
       };

@@ -25,6 +25,7 @@ const KINDS: readonly string[] = [
   "TRANSACTION_BLOCKS_READERS",
   "GROUP_BEHIND",
   "ROUTE_SUSPENDED",
+  "CLIENT_STUCK",
   "QUEUE_FULL",
 ];
 /** A broker waits for a second for others that do not report. */

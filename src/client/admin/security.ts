@@ -195,7 +195,9 @@ export class Security {
     await this.#delete(securityService.DeleteToken, { user: options.user, id }, options, "TOKEN_NOT_FOUND");
   }
 
-  /** Returns the rules that have exactly this `principal`, such as `user:alice`. Default: all rules. */
+  /**
+   * Returns the rules of one `principal`, such as `user:alice`, with those for its hosts and subjects. Default: all.
+   */
   async rules(options: CallLimits & { readonly principal?: string } = {}): Promise<readonly AccessRule[]> {
     checkNames("rules", options, ["principal", ...LIMIT_NAMES]);
     const pages = await this.#pages(securityService.ListRules, { principal: options.principal }, options);

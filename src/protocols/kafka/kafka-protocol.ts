@@ -68,6 +68,7 @@ async function listen(
       recordBytesMax: config.produce.recordBytesMax,
       batchBytesMax: config.produce.batchBytesMax,
       autoCreateTopics: kafka.autoCreateTopics,
+      exactAcls: () => kafka.exactAcls,
       defaultPartitions: kafka.defaultPartitions,
       topicDefaults,
       localRetentionMs: config.topics.localRetentionMs,

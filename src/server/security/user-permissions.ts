@@ -12,11 +12,13 @@ import {
 import { JWT_PREFIX } from "../../base/access/access-names.js";
 import { hasDenials } from "../../base/access/check-permissions.js";
 import { isShared, withoutShare } from "../../base/access/level-filters.js";
+import { holderOf } from "../../base/access/principals.js";
 import type { Caller } from "../../base/call-context.js";
 import { QuireError } from "../../base/errors.js";
 import { limits } from "../../base/limits.js";
 import { onAbort } from "../../base/on-abort.js";
 import type { IdentityView } from "../../core/cluster/access-info.js";
+import { rulesAt } from "./conditional-rules.js";
 import { allowsName, allowsPartOf, deniesName, deniesPartOf, placeholdersOf } from "./name-rules.js";
 import { WAIVER_HINT } from "./rule-waivers.js";
 
@@ -25,6 +27,8 @@ const OF_SOURCES: Readonly<Partial<Record<Operation, readonly Operation[]>>> = {
   read: ["read"],
   delete: ["delete"],
   alter: ["alter", "read"],
+  "alter-configs": ["alter-configs", "read"],
+  "add-partitions": ["add-partitions"],
 };
 const DENIED_SOURCE = "it holds the failed messages of a topic that a rule denies this user";
 
@@ -142,14 +146,17 @@ export function deniesSource(access: IdentityView, ruleLists: RuleLists, permiss
     );
 }
 
+/** The author of a route has no address and no connection, and gets its rules for all hosts and subjects. */
 export function ruleListsOf(
   access: IdentityView,
-  caller: Omit<UserPermissionsOptions["caller"], "address">,
+  caller: Omit<UserPermissionsOptions["caller"], "address"> & { readonly address?: string },
 ): RuleLists {
+  const { address } = caller;
   const principals = principalsOf(caller.principal, caller.roles ?? access.rolesOf(caller.principal));
   const ofUnknownRoles = caller.hasUnknownRoles ? roleDenials(access) : [];
   // `filter` reserves room for 17 elements, and the copy has none to spare. Each MQTT connection keeps such an array.
   return [...principals.map((principal) => access.rulesOf(principal)), ofUnknownRoles]
+    .map((rules) => (address === undefined ? rules : rulesAt(rules, { ...caller, address })))
     .filter(({ length }) => length > 0)
     .slice();
 }
@@ -191,7 +198,7 @@ function roleDenials(access: Rules): readonly AccessRule[] {
   const found = known.get(access);
   if (found?.version === access.version) return found.denials;
   const denials = [...access.rules()].filter(
-    ({ deny, principal }) => deny && principal.startsWith(`role:${JWT_PREFIX}`),
+    ({ deny, principal }) => deny && holderOf(principal).startsWith(`role:${JWT_PREFIX}`),
   );
   known.set(access, { version: access.version, denials });
   return denials;

@@ -1,6 +1,7 @@
 import { principalsOf } from "../../base/access/access.js";
 import { isWideName } from "../../base/access/access-names.js";
 import type { Authorship } from "../../base/access/authors.js";
+import { holderOf } from "../../base/access/principals.js";
 import { checkRuleNamesAtLevel } from "../../base/access/rule-names.js";
 import { QuireError } from "../../base/errors.js";
 import { features } from "../../base/feature-level.js";
@@ -70,7 +71,7 @@ export async function restoreAccessOfAuthors(
     own.has(principal) && !ofAuthors.has(principal) && !(hasUnknownRoles && principal.startsWith("role:"));
   await restoreAccess(security, {
     users,
-    rules: rules.filter(({ deny, principal }) => !(deny && canWait(principal))),
+    rules: rules.filter(({ deny, principal }) => !(deny && canWait(holderOf(principal)))),
     quotas: [],
   });
 }

@@ -5,7 +5,7 @@ import type { HeldDeadLetter, Range } from "../../base/records/copied-batch.js";
 import type { DetailsRequest, JobDetailsPage, ShareGroupConfigs } from "../../client/backup/backup-calls.js";
 import type { CopiedPartition, CopiedRange, ReadCopyOptions, ReadRange } from "../../client/copy/copier.js";
 import type { GroupPosition } from "../../client/copy/group-positions.js";
-import type { QueueDescription, TopicDescription } from "../../client/index.js";
+import type { AccessRule, QueueDescription, TopicDescription } from "../../client/index.js";
 import type { TopicChoice } from "./topic-choice.js";
 
 export interface SourceTopic
@@ -61,6 +61,14 @@ export interface MirrorSource {
   leftOut(choice: TopicChoice): Promise<readonly string[]>;
   /** Absent in a source without jobs. */
   readonly details?: SourceDetails;
+  /** Absent unless the access rules are copied. */
+  rules?(): Promise<SourceRules>;
+}
+
+export interface SourceRules {
+  readonly rules: readonly AccessRule[];
+  /** Names what has no rule, with the reason. */
+  readonly leftOut: readonly string[];
 }
 
 interface SourceDetails {

@@ -11,6 +11,7 @@ import { GroupMirror } from "./group-mirror.js";
 import { at, attempt, type MirrorContext, sideError } from "./mirror-context.js";
 import type { SourceTopic } from "./mirror-source.js";
 import { mirrorQueues } from "./queue-mirror.js";
+import { RuleMirror } from "./rule-mirror.js";
 import { ShareMirror } from "./share-mirror.js";
 import { createCopy } from "./target-topic.js";
 import { TopicMirror } from "./topic-mirror.js";
@@ -42,6 +43,7 @@ export class Mirror {
   readonly topics = new Map<string, TopicMirror>();
   readonly #groups: readonly GroupMirror[];
   readonly #shares: ShareMirror;
+  readonly #rules: RuleMirror;
   /** Whether the groups have not been copied since the start, or since a topic or partition was found. */
   #hasNewTopics = true;
   #queues: readonly QueueDescription[] = [];
@@ -65,6 +67,7 @@ export class Mirror {
       ...(kafkaGroups ? [new GroupMirror(this.context, kafkaGroups, "Kafka group")] : []),
     ];
     this.#shares = new ShareMirror(this.context);
+    this.#rules = new RuleMirror(this.context);
   }
 
   /** Whether chosen topics still lack their copies, partitions or groups. The lag does not cover these. */
@@ -118,13 +121,14 @@ export class Mirror {
     );
   }
 
-  /** Copies the positions of groups. */
+  /** Copies the positions of groups, and the access rules. */
   async followGroups(): Promise<void> {
     // A changed share configuration changes queue groups, whose own settings must win.
     const shares = this.#shares.round(this.#queues.flatMap(({ group, shareGroup }) => (shareGroup ? group : [])));
     await Promise.all([
       ...this.#groups.map((groups) => groups.round(this.topics)),
       shares.then(() => this.followQueues()),
+      this.#rules.round(),
     ]);
     this.#hasNewTopics = false;
   }

@@ -1,6 +1,7 @@
 import type { Socket } from "node:net";
-import type { TLSSocket } from "node:tls";
+import type { PeerCertificate, TLSSocket } from "node:tls";
 import { DEVICE_PREFIX, isDeviceName } from "../../base/access/access-names.js";
+import { subjectKey } from "../../base/access/principals.js";
 import { hasBrokerUri, nodeIdIn } from "./certificate-names.js";
 import type { ClientAuthorities } from "./client-authorities.js";
 import { explainVerification } from "./explain-failure.js";
@@ -12,7 +13,9 @@ export interface ConnectionSecurity {
    * The certificate of a user, if an authority in `tls.clientCaFile` has issued it, or of a device, with the role of
    * its fleet. The certificate of a broker names no user.
    */
-  readonly certificate: { readonly user: string; readonly expiresMs: number; readonly role?: string } | undefined;
+  readonly certificate:
+    | { readonly user: string; readonly expiresMs: number; readonly role?: string; readonly subject?: string }
+    | undefined;
   /**
    * Why the certificate that the other side has presented does not count, for example "the certificate has expired".
    */
@@ -64,7 +67,8 @@ export function securityOf(socket: Socket, audience: Audience): ConnectionSecuri
   const expiresMs = Date.parse(presented.valid_to);
   const signer = authorities?.classify(presented.raw);
   if (typeof signer === "string") return refused(signer);
-  if (signer?.fleet === undefined) return { isEncrypted: true, certificate: { user, expiresMs } };
+  if (signer?.fleet === undefined)
+    return { isEncrypted: true, certificate: { user, expiresMs, subject: subjectOf(presented) } };
   const role = DEVICE_PREFIX + signer.fleet;
   const device = `${role}:${user}`;
   // No rule could lock out a device with such a name.
@@ -72,5 +76,11 @@ export function securityOf(socket: Socket, audience: Audience): ConnectionSecuri
     return refused("the common name (CN) of the device is too long, has a control character, or ends with *");
   return { isEncrypted: true, certificate: { user: device, expiresMs, role } };
 }
+
+/** Node returns an array for a type that occurs several times. */
+const subjectOf = ({ subject }: PeerCertificate): string =>
+  subjectKey(
+    Object.entries(subject).flatMap(([type, values]) => [values].flat().map((value) => [type, String(value)] as const)),
+  );
 
 const refused = (certificateProblem: string): ConnectionSecurity => ({ ...ENCRYPTED, certificateProblem });

@@ -73,7 +73,14 @@ test("a denial wins over a more exact permission, in any order", () => {
 });
 
 test("allowing an operation allows describe, and denying one does not deny describe", () => {
-  for (const operation of OPERATIONS) assert.equal(allows([rule(operation, "a")], topic("describe", "a")), true);
+  const without = OPERATIONS.filter((operation) => !allows([rule(operation, "a")], topic("describe", "a")));
+  assert.deepEqual(without, [
+    "describe-configs",
+    "alter-configs",
+    "cluster-action",
+    "idempotent-write",
+    "two-phase-commit",
+  ]);
   assert.equal(allows([rule("all", "a"), rule("read", "a", { deny: true })], topic("describe", "a")), true);
 });
 

@@ -1,4 +1,5 @@
 import type { AccessRule } from "../../../base/access/access.js";
+import { holderOf } from "../../../base/access/principals.js";
 import { accessLimits } from "../../../base/limits.js";
 import type { ChangeRules } from "../access-info.js";
 import { checkAccessLimit } from "./access-limit.js";
@@ -9,7 +10,7 @@ const NO_RULES: readonly AccessRule[] = [];
 export const ruleKey = ({ principal, resource, name, operation, deny }: AccessRule): string =>
   `${principal}\n${resource}\n${name}\n${operation}\n${deny ? "deny" : "allow"}`;
 
-/** The access rules, by principal. A change replaces only the arrays of the principals whose rules change. */
+/** The access rules, by their principals without conditions. A change replaces only the arrays that change. */
 export class RuleTable {
   readonly #byPrincipal = new Map<string, readonly AccessRule[]>();
   #count = 0;
@@ -25,7 +26,8 @@ export class RuleTable {
   /** @throws QuireError QUOTA_EXCEEDED; no rule has then changed */
   change({ add, remove }: Pick<ChangeRules, "add" | "remove">): { added: number; removed: number } {
     const drafts = new Map<string, Map<string, AccessRule>>();
-    const draftOf = ({ principal }: AccessRule): Map<string, AccessRule> => {
+    const draftOf = (changed: AccessRule): Map<string, AccessRule> => {
+      const principal = holderOf(changed.principal);
       const draft = drafts.get(principal) ?? new Map(this.of(principal).map((rule) => [ruleKey(rule), rule]));
       drafts.set(principal, draft);
       return draft;
@@ -35,7 +37,7 @@ export class RuleTable {
     const count = this.#count + added.length - removed.length;
     checkAccessLimit("the cluster", "access rules", { count, limit: accessLimits.rules });
     this.#count = count;
-    for (const principal of new Set([...removed, ...added].map((rule) => rule.principal))) {
+    for (const principal of new Set([...removed, ...added].map((rule) => holderOf(rule.principal)))) {
       const rules = [...(drafts.get(principal)?.values() ?? [])];
       if (rules.length === 0) this.#byPrincipal.delete(principal);
       else this.#byPrincipal.set(principal, rules);

@@ -2,6 +2,7 @@
 
 import { features } from "../../../base/feature-level.js";
 import { limits } from "../../../base/limits.js";
+import { formerly } from "../../../base/settings/compatibility.js";
 import { duration, integer, yesOrNo } from "../../../base/settings/kinds.js";
 import {
   type HasProtocols,
@@ -21,6 +22,19 @@ const settings = {
     max: limits.partitionsPerTopic,
     doc: "Partitions of a topic for which a Kafka client names no number.",
   }),
+  exactAcls: formerly(
+    yesOrNo({
+      default: true,
+      doc: "Whether Kafka clients need DESCRIBE_CONFIGS to read configurations, and CREATE on the cluster allows all topics.",
+    }),
+    {
+      changedIn: "0.5",
+      value: false,
+      change:
+        "As in Kafka, a Kafka client with restricted permissions needs describe-configs or alter to read " +
+        "configurations and quotas. create or all on the cluster lets it create every topic.",
+    },
+  ),
   initialRebalanceDelayMs: duration({
     default: 300,
     min: 0,

@@ -34,6 +34,8 @@ export interface CertificateCredentials {
   readonly expiresMs: number;
   /** Present for a device: the role of the fleet whose authority has issued the certificate. */
   readonly role?: string;
+  /** As `subjectKey` returns it. Absent for a device. */
+  readonly subject?: string;
 }
 
 /** What a client presents, in any protocol. */
@@ -52,6 +54,7 @@ export interface Login {
   readonly roles?: readonly string[];
   /** Present if the user of a JWT may have further roles. */
   readonly hasUnknownRoles?: true;
+  readonly subject?: string;
   /** The id of an API token. */
   readonly tokenId?: string;
   /** When an API token or a JWT expires, in cluster time. Absent if it never does. */
@@ -101,11 +104,13 @@ export const callerOf = ({
   credential,
   roles,
   hasUnknownRoles,
+  subject,
 }: Login): Omit<Caller, "address" | "clientId"> => ({
   principal: user,
   credential,
   ...(roles && { roles }),
   ...(hasUnknownRoles && { hasUnknownRoles }),
+  ...(subject !== undefined && { subject }),
 });
 
 export const credentialsRefused = (message: string): QuireError => new QuireError("CREDENTIALS_REFUSED", message);

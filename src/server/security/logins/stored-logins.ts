@@ -113,7 +113,7 @@ function storedTokenLogin(
 
 export function certificateLogin(
   { access, administrators, nowMs }: Identities,
-  { user, expiresMs }: CertificateCredentials,
+  { user, expiresMs, subject }: CertificateCredentials,
 ): Login | undefined {
   // An administrator from the OpenID Connect provider logs in only with a JWT.
   const isAdministrator = administrators.has(user) && !user.startsWith(JWT_PREFIX);
@@ -122,6 +122,7 @@ export function certificateLogin(
   return {
     user,
     credential: "certificate",
+    ...(subject !== undefined && { subject }),
     key: `certificate ${userId}`,
     refusal() {
       if (nowMs() >= expiresMs)

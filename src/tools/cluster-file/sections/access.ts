@@ -11,6 +11,7 @@ import {
 } from "../../../api/security/access-fields.js";
 import { type AccessRule, allows, OPERATIONS, principalsOf, RESOURCES } from "../../../base/access/access.js";
 import { checkUserNameAtLevel } from "../../../base/access/access-names.js";
+import { holderOf } from "../../../base/access/principals.js";
 import { checkRuleNamesAtLevel } from "../../../base/access/rule-names.js";
 import { features } from "../../../base/feature-level.js";
 import { ifGiven } from "../../../base/if-given.js";
@@ -134,7 +135,7 @@ const storedUser = (name: string, planning: Planning): string[] =>
 
 const ruleShape = record(
   {
-    principal: text("user:NAME, role:NAME, or user:* for all users."),
+    principal: text("user:NAME, role:NAME, or user:* for all users. Also subject:DN and host:IP/PRINCIPAL."),
     operation: choice("The operation that the rule allows or denies.", [...OPERATIONS, "all"]),
     resource: choice("The kind of resource. group includes queue groups, and queue is an AMQP queue.", RESOURCES),
   },
@@ -161,8 +162,10 @@ export const rules: Section<Rule> = {
       ...(name !== "" && { name }),
       ...(deny && { deny }),
     })),
-  uses: ({ principal }, planning) =>
-    principal.startsWith("user:") ? storedUser(principal.slice("user:".length), planning) : [],
+  uses({ principal }, planning) {
+    const holder = holderOf(principal);
+    return holder.startsWith("user:") ? storedUser(holder.slice("user:".length), planning) : [];
+  },
   compare: () => [],
   // A denial is in force whenever the rule that it restricts is.
   rank: ({ deny }) => (deny ? 0 : 1),

@@ -5,7 +5,7 @@ import { checkRuleNamesAtLevel, isRuleName } from "../../../../src/base/access/r
 import { onQueue, ruleNameOf } from "../../../../src/base/access/scoped-rule-names.js";
 import { features } from "../../../../src/base/feature-level.js";
 import { onExchange } from "../../../../src/protocols/amqp/model/amqp-permissions.js";
-import { aclsOf } from "../../../../src/protocols/kafka/listener/admin/access/acl.js";
+import { aclsOf } from "../../../../src/protocols/kafka/model/acl.js";
 
 const rule = (name: string): AccessRule => ({
   principal: "user:ada",

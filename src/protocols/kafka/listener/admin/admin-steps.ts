@@ -65,7 +65,11 @@ export const refuseRepeated = (name: string): never =>
 
 /** @throws QuireError PERMISSION_DENIED */
 export async function need(call: KafkaCall, operation: Operation, resource: Resource, name = ""): Promise<void> {
-  if (await call.may(operation, resource, name)) return;
+  if (!(await call.may(operation, resource, name))) refuseOperation(call, operation, resource, name);
+}
+
+/** @throws QuireError PERMISSION_DENIED */
+export function refuseOperation(call: KafkaCall, operation: Operation, resource: Resource, name: string): never {
   const object = resource === "cluster" ? "the cluster" : `${resource} ${shown(name)}`;
   throw new QuireError(
     "PERMISSION_DENIED",

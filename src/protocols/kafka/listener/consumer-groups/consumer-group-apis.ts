@@ -10,7 +10,8 @@ import { describeGroup } from "./describe-api.js";
 import { answerHeartbeat } from "./heartbeat-api.js";
 import { TopicPatterns } from "./topic-patterns.js";
 
-export function consumerGroupApis({ routing }: KafkaEdge): ServedApi[] {
+export function consumerGroupApis(edge: KafkaEdge): ServedApi[] {
+  const { routing } = edge;
   const patterns = new TopicPatterns();
   return [
     serve(ConsumerGroupHeartbeat, (request, call) => answerHeartbeat(routing, patterns, request, call).catch(failure)),
@@ -24,7 +25,7 @@ export function consumerGroupApis({ routing }: KafkaEdge): ServedApi[] {
         }));
         const isIncluded = includeAuthorizedOperations && group.errorCode === undefined;
         groups.push(
-          isIncluded ? { ...group, authorizedOperations: authorizedOperations(call, "group", groupId) } : group,
+          isIncluded ? { ...group, authorizedOperations: authorizedOperations(edge, call, "group", groupId) } : group,
         );
       }
       return { groups };

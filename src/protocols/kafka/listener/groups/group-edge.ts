@@ -14,6 +14,7 @@ const LOG_PAUSE_MS = 10_000;
 /** What the handlers of groups share. */
 export class GroupEdge {
   readonly routing: KafkaRouting;
+  readonly settings: KafkaEdge["settings"];
   readonly native: NativeGroups;
   /** The connections that have listed or described groups, which lag exporters do and consumers do not. */
   readonly observers = new WeakSet<KafkaCall["connection"]>();
@@ -22,6 +23,7 @@ export class GroupEdge {
 
   constructor(edge: KafkaEdge) {
     this.routing = edge.routing;
+    this.settings = edge.settings;
     this.native = new NativeGroups(edge.routing);
     this.#edge = edge;
   }

@@ -1,24 +1,26 @@
 import type { CoreResource, Operation } from "../../../../base/access/access.js";
-import type { CallContext } from "../../../../base/call-context.js";
+import { OPERATIONS } from "../../model/acl.js";
+import { type AclEdge, hasExactAcls, seesConfigs } from "../admin/finer-rights.js";
+import type { KafkaCall } from "./api.js";
 
-/**
- * Kafka's number of each operation that a resource has, and the operation of Quire that allows it. 10 and 11 describe
- * and alter configurations.
- */
-const OPERATIONS: Readonly<Record<Exclude<CoreResource, "producer">, Readonly<Record<number, Operation>>>> = {
-  topic: { 3: "read", 4: "write", 5: "create", 6: "delete", 7: "alter", 8: "describe", 10: "describe", 11: "alter" },
-  group: { 3: "read", 6: "delete", 8: "describe" },
-  cluster: { 7: "alter", 8: "describe", 10: "describe", 11: "alter" },
+/** The operations that Kafka reports for each kind of resource, besides DESCRIBE_CONFIGS. */
+const REPORTED: Readonly<Record<Exclude<CoreResource, "producer">, readonly Exclude<Operation, "impersonate">[]>> = {
+  topic: ["read", "write", "create", "delete", "add-partitions", "describe", "alter-configs"],
+  group: ["read", "delete", "describe", "alter-configs"],
+  cluster: ["create", "alter", "describe", "alter-configs", "cluster-action", "idempotent-write"],
 };
 
 /** Returns the set of bits with which a response says what the caller may do with a resource. */
 export function authorizedOperations(
-  { permissions }: CallContext,
-  resource: keyof typeof OPERATIONS,
+  edge: AclEdge,
+  call: KafkaCall,
+  resource: keyof typeof REPORTED,
   name: string,
 ): number {
-  let bits = 0;
-  for (const [bit, operation] of Object.entries(OPERATIONS[resource]))
-    if (permissions?.allows({ operation, resource, name }) ?? true) bits |= 1 << Number(bit);
+  let bits = seesConfigs(edge, call, resource, name) ? 1 << OPERATIONS["describe-configs"] : 0;
+  for (const operation of REPORTED[resource]) {
+    if (operation === "create" && resource === "cluster" && !hasExactAcls(edge)) continue;
+    if (call.permissions?.allows({ operation, resource, name }) ?? true) bits |= 1 << OPERATIONS[operation];
+  }
   return bits;
 }

@@ -48,7 +48,7 @@ async function metadata(edge: KafkaEdge, request: MetadataRequest, call: KafkaCa
     topicId: topic.topicId,
     partitions: topic.assignments.map((partition) => describePartition(edge, partition, reach)),
     ...(request.includeTopicAuthorizedOperations && {
-      topicAuthorizedOperations: authorizedOperations(call, "topic", topic.name),
+      topicAuthorizedOperations: authorizedOperations(edge, call, "topic", topic.name),
     }),
   });
   const noName = call.version >= FIRST_VERSION_WITH_NULL_NAMES ? null : "";
@@ -72,7 +72,7 @@ async function metadata(edge: KafkaEdge, request: MetadataRequest, call: KafkaCa
     controllerId,
     topics,
     ...(request.includeClusterAuthorizedOperations && {
-      clusterAuthorizedOperations: authorizedOperations(call, "cluster", ""),
+      clusterAuthorizedOperations: authorizedOperations(edge, call, "cluster", ""),
     }),
   };
 }
@@ -117,7 +117,7 @@ function describeCluster(edge: KafkaEdge, request: DescribeClusterRequest, call:
     controllerId: controllerOf(edge),
     brokers: brokersOf(edge).map(({ nodeId, ...broker }) => ({ brokerId: nodeId, ...broker })),
     ...(request.includeClusterAuthorizedOperations && {
-      clusterAuthorizedOperations: authorizedOperations(call, "cluster", ""),
+      clusterAuthorizedOperations: authorizedOperations(edge, call, "cluster", ""),
     }),
   };
 }

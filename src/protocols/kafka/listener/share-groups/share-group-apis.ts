@@ -30,7 +30,9 @@ export function shareGroupApis(edge: KafkaEdge): ServedApi[] {
       const groups = await answerEach(call, [...new Set(groupIds)], async (groupId) => ({
         groupId,
         ...(await describeShareGroup(routing, groupId, call).catch(failure)),
-        ...(includeAuthorizedOperations && { authorizedOperations: authorizedOperations(call, "group", groupId) }),
+        ...(includeAuthorizedOperations && {
+          authorizedOperations: authorizedOperations(edge, call, "group", groupId),
+        }),
       }));
       return { groups };
     }),

@@ -9,6 +9,7 @@ import type { KafkaCluster } from "../wire-client/kafka-cluster.js";
 import { errorOf } from "../wire-client/kafka-error.js";
 import { PartitionReader } from "../wire-client/partition-reader.js";
 import { type TopicConfigs, topicConfigs } from "../wire-client/topic-configs.js";
+import { listAcls, rulesOfAcls } from "./kafka-acls.js";
 import { jobsRefusal, KafkaJobGuard } from "./kafka-job-guard.js";
 import { COPIED_CONFIGS, settingsOfKafkaTopic } from "./kafka-settings.js";
 import { kafkaShareConfigs } from "./kafka-share-configs.js";
@@ -34,7 +35,7 @@ const NO_GROUPS: MirroredGroups = {
  */
 export function kafkaSource(
   { source, target }: { source: KafkaCluster; target: KafkaCluster | undefined },
-  { dropsJobOptions = false } = {},
+  { dropsJobOptions = false, copiesAcls = false } = {},
 ): MirrorSource {
   const reader = new PartitionReader(source);
   const guard = dropsJobOptions ? undefined : new KafkaJobGuard(source, reader.offsets);
@@ -82,7 +83,8 @@ export function kafkaSource(
     finishedJobs: async () => ({ finished: [], held: [] }),
     groups: target === undefined ? NO_GROUPS : kafkaGroups({ source, target }),
     shareConfigs: async () => (target === undefined ? [] : (await kafkaShareConfigs(source)).usable),
-    leftOut: (choice) => leftInKafka(source, choice),
+    leftOut: (choice) => leftInKafka(source, choice, { copiesAcls }),
+    ...(copiesAcls && { rules: async () => rulesOfAcls(await listAcls(source)) }),
   };
 }
 

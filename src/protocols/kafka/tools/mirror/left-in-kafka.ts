@@ -2,15 +2,14 @@ import { QuireError } from "../../../../base/errors.js";
 import { namedThings } from "../../../../base/text/named-things.js";
 import type { TopicChoice } from "../../../../tools/mirror/topic-choice.js";
 import { findLeftOut } from "../../../../tools/state-kinds/searches.js";
-import { ErrorCode } from "../../protocol/error-codes.js";
-import { DescribeAclsClient } from "../wire-client/generated/describe-acls.js";
 import { DescribeClientQuotasClient } from "../wire-client/generated/describe-client-quotas.js";
 import { DescribeUserScramCredentialsClient } from "../wire-client/generated/describe-user-scram-credentials.js";
 import { ListTransactionsClient } from "../wire-client/generated/list-transactions.js";
 import { listGroups } from "../wire-client/group-offsets.js";
 import type { KafkaCluster } from "../wire-client/kafka-cluster.js";
 import { succeeded } from "../wire-client/kafka-error.js";
-import { ownConfigs } from "../wire-client/topic-configs.js";
+import { brokerConfigs, ownConfigs } from "../wire-client/topic-configs.js";
+import { listAcls } from "./kafka-acls.js";
 import { isQuire } from "./kafka-job-guard.js";
 import { COPIED_CONFIGS } from "./kafka-settings.js";
 import { kafkaShareConfigs } from "./kafka-share-configs.js";
@@ -20,19 +19,16 @@ const QUIRE_SOURCE =
   "because Kafka's protocol does not show them. " +
   "The source is a Quire cluster: use --source-brokers, which also copies Kafka groups. " +
   "Delete the copies first, because a later run cannot add job options";
-/** The number 1 means "any" in each of these fields. */
-const ALL_ACLS = {
-  resourceTypeFilter: 1,
-  patternTypeFilter: 1,
-  operation: 1,
-  permissionType: 1,
-  resourceNameFilter: null,
-  principalFilter: null,
-  hostFilter: null,
-};
+const CREATED_TOPICS =
+  "the automatic creation of topics (auto.create.topics.enable). " +
+  "If programs rely on it, set kafka.autoCreateTopics on the target's brokers";
 
 /** Implements `MirrorSource.leftOut` for a cluster that is read through Kafka's protocol. */
-export function leftInKafka(cluster: KafkaCluster, { hasTopic, hasGroup }: TopicChoice): Promise<string[]> {
+export function leftInKafka(
+  cluster: KafkaCluster,
+  { hasTopic, hasGroup }: TopicChoice,
+  { copiesAcls = false } = {},
+): Promise<string[]> {
   const { brokers } = cluster;
   return findLeftOut({
     "job options of a Quire cluster": async () => ((await isQuire(cluster)) ? [QUIRE_SOURCE] : []),
@@ -63,13 +59,13 @@ export function leftInKafka(cluster: KafkaCluster, { hasTopic, hasGroup }: Topic
       const others = names.filter((name) => !COPIED_CONFIGS.includes(name));
       return namedThings(others, "topic configuration");
     },
+    async "settings of the brokers"() {
+      const configs = await brokerConfigs(cluster, ["auto.create.topics.enable"]);
+      return configs.get("auto.create.topics.enable") === "true" ? [CREATED_TOPICS] : [];
+    },
     async ACLs() {
-      const response = await cluster.askAny((address) => brokers.send(address, DescribeAclsClient, ALL_ACLS));
-      if (response.errorCode === ErrorCode.SECURITY_DISABLED) return [];
-      const principals = succeeded("listing the ACLs", response).resources.flatMap(({ acls }) =>
-        acls.map(({ principal }) => principal),
-      );
-      return namedThings(principals, "principal", "the ACLs of");
+      const principals = copiesAcls ? [] : (await listAcls(cluster)).map(({ principal }) => principal);
+      return namedThings(principals, "principal", "the ACLs of").map((text) => `${text}; --acls copies them`);
     },
     async users() {
       const response = await cluster.askAny((address) =>

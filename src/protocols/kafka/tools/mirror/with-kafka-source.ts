@@ -18,6 +18,7 @@ export interface KafkaSides {
   /** The target with the addresses of its Kafka listeners. Undefined if no groups are copied. */
   readonly target: ChosenCluster | undefined;
   readonly dropsJobOptions: boolean;
+  readonly copiesAcls?: boolean;
   readonly timeoutMs: number;
   readonly signal: AbortSignal;
 }

@@ -1,13 +1,15 @@
 import type { QuireError } from "../../../../base/errors.js";
 import { DescribeConfigsClient, type DescribeConfigsResourceResult } from "./generated/describe-configs.js";
-import type { KafkaCluster } from "./kafka-cluster.js";
-import { errorOf } from "./kafka-error.js";
+import { MetadataClient } from "./generated/metadata.js";
+import { addressOf, type KafkaCluster } from "./kafka-cluster.js";
+import { errorOf, succeeded } from "./kafka-error.js";
 
 /** The numbers of the protocol: the type of a resource, and the source of a value that was set on it. */
 export const RESOURCES = {
   topic: { resourceType: 2, ownSource: 1 },
   group: { resourceType: 32, ownSource: 8 },
 } as const;
+const BROKER = 4;
 const RESOURCES_PER_REQUEST = 500;
 
 /** The settings in force, by Kafka's names, including the defaults of the brokers. */
@@ -26,6 +28,16 @@ export const ownConfigs = (
   kind: keyof typeof RESOURCES,
   names: readonly string[],
 ): Promise<Described> => describe(cluster, kind, names, null);
+
+/** Returns some settings of any broker. @throws QuireError */
+export async function brokerConfigs(cluster: KafkaCluster, keys: readonly string[]): Promise<TopicConfigs> {
+  const { brokers } = await cluster.askAny((address) => cluster.brokers.send(address, MetadataClient, { topics: [] }));
+  const [broker] = brokers;
+  if (broker === undefined) return new Map();
+  const resources = [{ resourceType: BROKER, resourceName: String(broker.nodeId), configurationKeys: keys }];
+  const { results } = await cluster.brokers.send(addressOf(broker), DescribeConfigsClient, { resources });
+  return valuesOf(results.flatMap((result) => succeeded("reading its settings", result).configs));
+}
 
 type Described = Map<string, TopicConfigs | QuireError>;
 

@@ -1,14 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { AccessRule } from "../../../../../src/base/access/access.js";
-import {
-  type Acl,
-  type AclFilter,
-  aclsOf,
-  matches,
-} from "../../../../../src/protocols/kafka/listener/admin/access/acl.js";
-import { creationsOf, deletionsOf } from "../../../../../src/protocols/kafka/listener/admin/access/acl-changes.js";
+import { creationsOf, deletionOf } from "../../../../../src/protocols/kafka/listener/admin/access/acl-changes.js";
+import { type AclFilter, matches } from "../../../../../src/protocols/kafka/listener/admin/access/acl-filter.js";
+import { type Acl, aclsOf } from "../../../../../src/protocols/kafka/model/acl.js";
+import { rulesOfAcls } from "../../../../../src/protocols/kafka/tools/mirror/kafka-acls.js";
 
+const LEVEL_10 = { hasAllRules: false, isExact: false };
+const EXACT = { hasAllRules: true, isExact: true };
 const [ALTER, DESCRIBE, DESCRIBE_CONFIGS, ALTER_CONFIGS] = [7, 8, 10, 11];
 const [MATCH, LITERAL, PREFIXED, DENY] = [2, 3, 4, 2];
 const CLUSTER = { resourceType: 4, resourceName: "kafka-cluster" };
@@ -38,8 +37,8 @@ const filter = (fields: Partial<AclFilter>): AclFilter => ({
   },
   ...fields,
 });
-const create = (acls: Partial<Acl>[], present: AccessRule[] = []) =>
-  creationsOf(acls.map(acl), (principal) => present.filter((rule) => rule.principal === principal));
+const create = (acls: Partial<Acl>[], present: AccessRule[] = [], support = LEVEL_10) =>
+  creationsOf(acls.map(acl), (principal) => present.filter((rule) => rule.principal === principal), support);
 
 test("the ACLs of a rule create that rule", () => {
   const rules: AccessRule[] = [
@@ -56,25 +55,27 @@ test("the ACLs of a rule create that rule", () => {
 
 test("an ACL is refused if its rule would allow more, or would have no effect", () => {
   const cases: [Partial<Acl>, RegExp][] = [
-    [{ host: "192.0.2.1" }, /apply to all hosts/],
+    [{ host: "192.0.2.1" }, /use the host \*/],
     [{ resourceName: "shop*" }, /resource name/],
     [{ resourceName: "", patternType: PREFIXED }, /resource name/],
     [{ resourceName: "*", patternType: PREFIXED }, /resource name/],
     [{ patternType: MATCH }, /pattern type/],
-    [{ principal: "User:CN=ann" }, /principal/],
-    [{ principal: "User:cn=ann" }, /common name/],
-    [{ principal: "User:O=Shop, CN=ann" }, /common name/],
-    [{ principal: "User:1.2.840.113549.1.9.1=#1603614062,CN=ann,O=Shop" }, /common name/],
+    [{ principal: "User:CN=ann" }, /only a user's name/],
+    [{ principal: "User:CN=ann,CN=bob" }, /one common name/],
+    [{ principal: "User:CN=*" }, /one common name/],
+    [{ principal: "User:ANONYMOUS" }, /require a login/],
+    [{ host: "shop.example" }, /use an IP address/],
+    [{ host: "192.0.2.0/33" }, /use an IP address/],
     [{ principal: "Group:ann" }, /principal/],
     [{ operation: ALTER }, /ask for both/],
     [{ operation: ALTER_CONFIGS }, /ask for both/],
     [{ operation: DESCRIBE_CONFIGS }, /ask for both/],
-    [{ operation: 1 }, /no counterpart/],
+    [{ operation: 1 }, /no meaning/],
     [{ permissionType: 1 }, /ALLOW or DENY/],
     [{ resourceType: 6 }, /resource type/],
-    [{ ...CLUSTER, operation: 5 }, /CREATE on topics/],
-    [{ ...CLUSTER, operation: ALTER_CONFIGS }, /no counterpart/],
-    [{ ...CLUSTER, operation: 12, permissionType: DENY }, /no counterpart/],
+    [{ ...CLUSTER, operation: 5 }, /CREATE on the topic/],
+    [{ ...CLUSTER, operation: ALTER_CONFIGS }, /cluster upgrade/],
+    [{ ...CLUSTER, operation: 12, permissionType: DENY }, /cluster upgrade/],
   ];
   for (const [fields, text] of cases) assert.match(String(create([fields])[0]), text, JSON.stringify(fields));
   for (const each of create([{ operation: ALTER }, { operation: ALTER_CONFIGS, principal: "User:bob" }]))
@@ -113,13 +114,68 @@ test("the filter MATCH finds the ACLs that apply to a name, and the others compa
   );
 });
 
-test("deleting half of a rule removes one that allows, and leaves one that denies", () => {
+test("below level 11, deleting half of a rule removes one that allows, and leaves one that denies", () => {
   const allowed: AccessRule = { ...read, operation: "alter" };
   const outcomes = (...operations: number[]) =>
-    deletionsOf(
-      operations.map((operation) => filter({ operation })),
-      [read, allowed, { ...allowed, deny: true }],
-    ).map(({ acls, refusal }) => [acls.length, refusal === undefined]);
+    [read, allowed, { ...allowed, deny: true }]
+      .flatMap(
+        (rule) =>
+          deletionOf(
+            operations.map((operation) => filter({ operation })),
+            rule,
+            LEVEL_10,
+          ) ?? [],
+      )
+      .map(({ acls, refusal }) => [acls.length, refusal === undefined]);
   assert.deepEqual(outcomes(ALTER).map(String), ["2,true", "1,false"]);
   assert.deepEqual(outcomes(ALTER, ALTER_CONFIGS, ALTER).map(String), ["2,true", "2,true"]);
+});
+
+test("each ACL of Kafka reads back as it was created, and alone", () => {
+  const operations = {
+    2: [2, 3, 4, 5, 6, 7, 8, 10, 11],
+    3: [2, 3, 6, 8, 10, 11],
+    4: [2, 5, 7, 8, 9, 10, 11, 12],
+    5: [2, 4, 8, 15],
+  };
+  for (const [type, codes] of Object.entries(operations))
+    for (const operation of codes)
+      for (const principal of [
+        "User:ann",
+        "User:*",
+        "User:CN=ann,OU=Shop\\, Inc.",
+        "User:1.2.840.113549.1.9.1=#1603614062,CN=ann",
+      ])
+        for (const host of ["*", "192.0.2.1", "0:0:0:0:0:0:0:1", "192.0.2.0/24"]) {
+          const asked = acl({ resourceType: Number(type), ...(type === "4" && CLUSTER), operation, principal, host });
+          assert.deepEqual(aclsOf(create([asked], [], EXACT)[0] as AccessRule), [asked]);
+        }
+});
+
+test("ALTER and ALTER_CONFIGS together are the rule alter, whose halves can be deleted one by one", () => {
+  const whole: AccessRule = { ...read, operation: "alter" };
+  const both = [{ operation: ALTER }, { operation: ALTER_CONFIGS }];
+  assert.deepEqual(create(both, [], EXACT), [whole, whole]);
+  assert.deepEqual(create([{ operation: ALTER }], [whole], EXACT), [whole]);
+  const half: AccessRule = { ...read, operation: "alter-configs" };
+  assert.deepEqual(create(both, [half], EXACT), [{ ...read, operation: "add-partitions" }, half]);
+  for (const deny of [false, true]) {
+    const deletion = deletionOf([filter({ operation: ALTER })], { ...whole, deny }, EXACT);
+    assert.deepEqual([deletion?.acls.length, deletion?.rest], [1, { ...half, deny }]);
+  }
+});
+
+test("a mirror leaves out the grants of a principal with a denial that has no rule, and says so", () => {
+  const unusable = acl({ permissionType: DENY, host: "shop.example" });
+  const ofBob = acl({ principal: "User:bob" });
+  const { rules, leftOut } = rulesOfAcls([acl(), unusable, ofBob, acl({ permissionType: DENY, resourceName: "Pay" })]);
+  assert.deepEqual(rules, [
+    { ...read, principal: "user:bob" },
+    { ...read, deny: true, name: "Pay" },
+  ]);
+  assert.match(
+    leftOut.join("\n"),
+    /^an ACL of User:ann: the host is "shop.example".*\nthe grants that apply to User:ann/,
+  );
+  assert.deepEqual(rulesOfAcls([ofBob, { ...unusable, principal: "User:*" }]).rules, []);
 });

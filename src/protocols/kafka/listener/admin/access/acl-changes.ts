@@ -1,157 +1,97 @@
 /** Decides which rules a request adds or removes. No decision allows more than the request asks for. */
-import { type AccessRule, CORE_RESOURCES, type Resource } from "../../../../../base/access/access.js";
-import { isAnyName, isAnyRole, PLAIN_NAMES, STORED_NAMES } from "../../../../../base/access/access-names.js";
-import { isRuleName } from "../../../../../base/access/rule-names.js";
+import { type AccessRule, KAFKA_OPERATIONS } from "../../../../../base/access/access.js";
+import { hasConditions, holderOf } from "../../../../../base/access/principals.js";
 import { QuireError } from "../../../../../base/errors.js";
-import { limits } from "../../../../../base/limits.js";
 import { ruleKey } from "../../../../../core/cluster/metadata/rule-table.js";
-import { refuse, shown } from "../refusal.js";
-import {
-  type Acl,
-  type AclFilter,
-  aclsOf,
-  CLUSTER_NAME,
-  KafkaOnlyOperation,
-  matches,
-  OPERATIONS,
-  PatternType,
-  PermissionType,
-  RESOURCE_TYPES,
-} from "./acl.js";
+import { type Acl, AclProblem, aclsOf, partsOf, ruleOf } from "../../../model/acl.js";
+import { refuse } from "../refusal.js";
+import { type AclFilter, matches } from "./acl-filter.js";
 
 /** The rule to add for an ACL; null if the ACL needs none; or its refusal. */
 export type Creation = AccessRule | null | QuireError;
 
-/** What a rule is about, without its operation. */
-type Subject = Omit<AccessRule, "operation">;
-
-/**
- * Whether the request has an ACL with this operation for the same subject, or the cluster has a rule that stands for
- * it.
- */
-type HasSibling = (operation: number) => boolean;
-
-/** Returns one decision for each ACL. @param rulesOf returns the present rules of a principal */
-export function creationsOf(acls: readonly Acl[], rulesOf: (principal: string) => readonly AccessRule[]): Creation[] {
-  const keyOf = (acl: Acl, operation = acl.operation): string =>
-    JSON.stringify([
-      acl.resourceType,
-      acl.resourceName,
-      acl.patternType,
-      acl.principal,
-      acl.host,
-      acl.permissionType,
-      operation,
-    ]);
-  const principals = new Set(acls.map(({ principal }) => principal.charAt(0).toLowerCase() + principal.slice(1)));
-  const present = [...principals].flatMap((principal) => rulesOf(principal).flatMap(aclsOf));
-  const decideBeside = (siblings: readonly Acl[]): Creation[] => {
-    const known = new Set([...present, ...siblings].map((acl) => keyOf(acl)));
-    return acls.map((acl) => creationOf(acl, (other) => known.has(keyOf(acl, other))));
-  };
-  // A refused ACL gets no rule, so it cannot stand for a sibling.
-  const first = decideBeside(acls);
-  return decideBeside(acls.filter((_, at) => !(first[at] instanceof QuireError)));
+export interface AclSupport {
+  /** Whether the cluster has `features.kafkaAcls`. Otherwise, rules have no conditions and fewer operations. */
+  readonly hasAllRules: boolean;
+  /** The setting `kafka.exactAcls`. */
+  readonly isExact: boolean;
 }
 
-function creationOf(acl: Acl, hasSibling: HasSibling): Creation {
-  try {
-    const subject = subjectOf(acl);
-    const operation = operationOf(acl.operation, subject, hasSibling);
-    return operation && { ...subject, operation };
-  } catch (thrown) {
-    if (thrown instanceof QuireError) return thrown;
-    throw thrown;
-  }
-}
+/** Whether the request or the cluster has a rule that differs from the decided one only in this operation. */
+type HasSibling = (operation: AccessRule["operation"]) => boolean;
 
 const invalid = (message: string): never => refuse("INVALID_REQUEST", message);
 
-function subjectOf(acl: Acl): Subject {
-  const { host, permissionType, resourceType } = acl;
-  if (host !== "*") invalid(`the host is ${shown(host)}; Quire's rules apply to all hosts, so use *`);
-  if (permissionType !== PermissionType.allow && permissionType !== PermissionType.deny)
-    invalid(`the permission type is ${permissionType}; use ALLOW or DENY`);
-  const resource =
-    CORE_RESOURCES.find((each) => RESOURCE_TYPES[each] === resourceType) ??
-    invalid(
-      `the resource type is ${resourceType}; Quire has rules for topics, groups, transactional ids and the cluster`,
-    );
-  return {
-    principal: principalOf(acl.principal),
-    deny: permissionType === PermissionType.deny,
-    resource,
-    name: nameOf(resource, acl),
+/** Returns one decision for each ACL. @param rulesOf returns the present rules of a principal without conditions */
+export function creationsOf(
+  acls: readonly Acl[],
+  rulesOf: (principal: string) => readonly AccessRule[],
+  support: AclSupport,
+): Creation[] {
+  const asked = acls.map(ruleOf);
+  const isRule = (each: AccessRule | AclProblem): each is AccessRule => !(each instanceof AclProblem);
+  const holders = new Set(asked.filter(isRule).map(({ principal }) => holderOf(principal)));
+  const present = [...holders].flatMap((holder) => rulesOf(holder));
+  const presentKeys = new Set(present.map(ruleKey));
+  const decideBeside = (siblings: readonly AccessRule[]): Creation[] => {
+    const known = new Set([...present.flatMap(partsOf), ...siblings].map(ruleKey));
+    return asked.map((rule) => {
+      try {
+        if (!isRule(rule)) return invalid(rule.message);
+        const hasSibling: HasSibling = (operation) => known.has(ruleKey({ ...rule, operation }));
+        const operation = operationFor(rule, hasSibling, support);
+        // A part that has a rule of its own would be listed twice beside `alter`.
+        const hasPart = partsOf({ ...rule, operation: operation ?? "all" }).some((part) =>
+          presentKeys.has(ruleKey(part)),
+        );
+        return operation && (hasPart ? rule : { ...rule, operation });
+      } catch (thrown) {
+        if (thrown instanceof QuireError) return thrown;
+        throw thrown;
+      }
+    });
   };
+  // A refused ACL gets no rule, so it cannot stand for a sibling.
+  const first = decideBeside(asked.filter(isRule));
+  return decideBeside(asked.filter((_, at) => !(first[at] instanceof QuireError)).filter(isRule));
 }
 
-function principalOf(principal: string): string {
-  const [, kind = "", name = ""] = /^(User|Role):(.*)$/s.exec(principal) ?? [];
-  // In Kafka, these mean the subject of a certificate and the clients without a login. Such a denial would stop nobody.
-  if (/^User:([\w.]+=.*[,+] *)?CN=/i.test(principal) || principal === "User:ANONYMOUS")
-    return invalid(`the principal is ${shown(principal)}; name a user, or only the common name of its certificate`);
-  if (kind === "Role" ? isAnyRole(name) : name === "*" || isAnyName(name)) return `${kind.toLowerCase()}:${name}`;
-  return invalid(
-    `the principal is ${shown(principal)}; use User:NAME, Role:NAME or User:*, ` +
-      `with a name of ${kind === "Role" ? PLAIN_NAMES : STORED_NAMES}`,
-  );
-}
+function operationFor(rule: AccessRule, hasSibling: HasSibling, support: AclSupport): AccessRule["operation"] | null {
+  const { operation, resource, deny } = rule;
+  if (operation === "create" && resource === "cluster" && !support.isExact)
+    invalid("CREATE on the cluster has an effect only with kafka.exactAcls; set it, or use CREATE on the topic *");
+  const isPart = resource === "topic" && (operation === "add-partitions" || operation === "alter-configs");
+  const isWhole = isPart && hasSibling("add-partitions") && hasSibling("alter-configs");
+  if (support.hasAllRules) return isWhole ? "alter" : operation;
 
-function nameOf(resource: Resource, { resourceName, patternType }: Acl): string {
-  const isLiteral = patternType === PatternType.literal;
-  if (!isLiteral && patternType !== PatternType.prefixed)
-    invalid(`the pattern type is ${patternType}; use LITERAL or PREFIXED`);
-  if (resource === "cluster")
-    return isLiteral && resourceName === CLUSTER_NAME
-      ? ""
-      : invalid(`the cluster has the literal name ${CLUSTER_NAME}`);
-  if (isLiteral && resourceName === "*") return "*";
-  const name = isLiteral ? resourceName : `${resourceName}*`;
-  // A literal name that ends in a star, or an empty prefix, would match more names as a rule.
-  if (resourceName !== "" && !resourceName.includes("*") && isRuleName(resource, name)) return name;
-  const characters = resource === "topic" ? "of A-Z a-z 0-9 . _ -" : "without * and control characters";
-  return invalid(
-    `the resource name is ${shown(resourceName)}; ` +
-      `use 1 to ${limits.topicNameLength} bytes ${characters}, or the literal name *`,
-  );
-}
-
-function operationOf(code: number, subject: Subject, hasSibling: HasSibling): AccessRule["operation"] | null {
-  const { resource, deny } = subject;
-  if (resource === "topic" && (code === OPERATIONS.alter || code === KafkaOnlyOperation.alterConfigs)) {
-    const isWhole =
-      hasSibling(OPERATIONS.all) || (hasSibling(OPERATIONS.alter) && hasSibling(KafkaOnlyOperation.alterConfigs));
-    return isWhole
+  const upgrade = 'or run "quire cluster upgrade"';
+  if (hasConditions(rule.principal)) invalid(`use the host * and only a user's name, ${upgrade}`);
+  if (isPart)
+    return isWhole || hasSibling("all")
       ? "alter"
-      : invalid("Quire has one permission for ALTER and ALTER_CONFIGS on a topic; ask for both in one request");
-  }
-  if (code === KafkaOnlyOperation.describeConfigs) return describeConfigsOf(subject, hasSibling);
+      : invalid(`ALTER and ALTER_CONFIGS on a topic are one permission; ask for both in one request, ${upgrade}`);
   // Every user may produce with idempotence.
-  if (code === KafkaOnlyOperation.idempotentWrite && resource === "cluster" && !deny) return null;
-  if (code === OPERATIONS.create && resource === "cluster")
-    invalid("CREATE on the cluster has no effect in Quire; use CREATE on topics, such as the topic *");
-  const found = Object.entries(OPERATIONS).find(([, each]) => each === code)?.[0] as
-    | AccessRule["operation"]
-    | undefined;
-  return (
-    found ??
-    invalid(
-      `Quire has no counterpart of the operation ${code} on this resource; ` +
-        "use READ, WRITE, CREATE, DELETE, ALTER, DESCRIBE or ALL",
-    )
-  );
+  if (operation === "idempotent-write" && !deny) return null;
+  // Configurations are visible to every user who may describe the resource, so the ACL must say nothing new.
+  if (operation === "describe-configs")
+    return (deny ? DENYING_DESCRIBE : ALLOWING_DESCRIBE).some(hasSibling)
+      ? null
+      : invalid(`DESCRIBE and DESCRIBE_CONFIGS are one permission; ask for both in one request, ${upgrade}`);
+  return operation in KAFKA_OPERATIONS
+    ? invalid(`use READ, WRITE, CREATE, DELETE, ALTER, DESCRIBE or ALL, ${upgrade}`)
+    : operation;
 }
 
-/**
- * Configurations are visible to every user who may describe the resource, so the ACL is accepted only where it says
- * nothing new.
- */
-function describeConfigsOf({ deny }: Subject, hasSibling: HasSibling): null {
-  const covering = deny ? [OPERATIONS.all, OPERATIONS.describe] : Object.values(OPERATIONS);
-  return covering.some(hasSibling)
-    ? null
-    : invalid("Quire has one permission for DESCRIBE and DESCRIBE_CONFIGS; ask for both in one request");
-}
+const DENYING_DESCRIBE = ["all", "describe"] as const;
+const ALLOWING_DESCRIBE = [
+  ...DENYING_DESCRIBE,
+  "read",
+  "write",
+  "create",
+  "delete",
+  "alter",
+  "add-partitions",
+] as const;
 
 export interface Deletion {
   readonly rule: AccessRule;
@@ -160,35 +100,31 @@ export interface Deletion {
    * all rules.
    */
   readonly acls: readonly { readonly filter: number; readonly acl: Acl }[];
+  /** The part of the rule that stays, as a rule of its own. */
+  readonly rest?: AccessRule;
   /** Present if the rule must stay. */
   readonly refusal?: string;
 }
 
 /**
- * Half of a rule that allows takes the whole rule with it. Half of a rule that denies cannot, because that would allow
- * the other half.
+ * Without `hasAllRules`, half of a rule that allows takes the whole rule with it. Half of a rule that denies cannot,
+ * because that would allow the other half.
  */
-export function deletionsOf(filters: readonly AclFilter[], rules: Iterable<AccessRule>): Deletion[] {
-  const deletions: Deletion[] = [];
-  for (const rule of rules) {
-    const all = aclsOf(rule).map((acl) => ({ acl, filter: filters.findIndex((filter) => matches(filter, acl)) }));
-    const found = all.filter(({ filter }) => filter >= 0);
-    const [first] = found;
-    if (first === undefined) continue;
-    const isRefused = rule.deny && found.length < all.length;
-    if (isRefused)
-      deletions.push({
-        rule,
-        acls: found,
-        refusal: "one rule denies ALTER and ALTER_CONFIGS on a topic; delete both in one request",
-      });
-    else
-      deletions.push({
-        rule,
-        acls: all.map(({ acl, filter }) => ({ acl, filter: filter < 0 ? first.filter : filter })),
-      });
-  }
-  return deletions;
+export function deletionOf(
+  filters: readonly AclFilter[],
+  rule: AccessRule,
+  { hasAllRules }: AclSupport,
+): Deletion | undefined {
+  const all = aclsOf(rule).map((acl) => ({ acl, filter: filters.findIndex((filter) => matches(filter, acl)) }));
+  const acls = all.filter(({ filter }) => filter >= 0);
+  const [first] = acls;
+  if (first === undefined) return undefined;
+  const rest = partsOf(rule).find((_, at) => all[at]?.filter === -1);
+  if (rest === undefined) return { rule, acls };
+  if (hasAllRules) return { rule, acls, rest };
+  if (rule.deny)
+    return { rule, acls, refusal: "one rule denies ALTER and ALTER_CONFIGS on a topic; delete both in one request" };
+  return { rule, acls: all.map(({ acl }) => ({ acl, filter: first.filter })) };
 }
 
 export const distinctRules = (rules: readonly AccessRule[]): AccessRule[] => [

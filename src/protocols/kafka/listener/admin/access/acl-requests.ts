@@ -2,18 +2,26 @@
 
 import type { AccessRule } from "../../../../../base/access/access.js";
 import { QuireError } from "../../../../../base/errors.js";
+import { features, supports } from "../../../../../base/feature-level.js";
 import { accessLimits } from "../../../../../base/limits.js";
 import { changeAccess, newestAccess } from "../../../../../server/routing/access.js";
 import { audited } from "../../../../../server/routing/audited.js";
+import { type Acl, aclsOf, PermissionType } from "../../../model/acl.js";
 import { ErrorCode } from "../../../protocol/error-codes.js";
 import type { CreateAclsRequest, CreateAclsResponse } from "../../../protocol/generated/create-acls.js";
 import type { DeleteAclsRequest, DeleteAclsResponse } from "../../../protocol/generated/delete-acls.js";
 import type { DescribeAclsRequest, DescribeAclsResponse } from "../../../protocol/generated/describe-acls.js";
 import type { KafkaCall, KafkaEdge } from "../../server/api.js";
 import { checkCount, flatMapAll, need } from "../admin-steps.js";
+import { hasExactAcls } from "../finer-rights.js";
 import { type Outcome, outcomeOf, SUCCESS } from "../refusal.js";
-import { type Acl, aclsOf, matches, PermissionType } from "./acl.js";
-import { creationsOf, deletionsOf, distinctRules } from "./acl-changes.js";
+import { type AclSupport, creationsOf, deletionOf, distinctRules } from "./acl-changes.js";
+import { matches } from "./acl-filter.js";
+
+const supportOf = (edge: KafkaEdge): AclSupport => ({
+  hasAllRules: supports(edge.routing.view, features.kafkaAcls),
+  isExact: hasExactAcls(edge),
+});
 
 export async function describeAcls(
   { routing }: KafkaEdge,
@@ -46,7 +54,7 @@ export async function createAcls(
     await need(call, "alter", "cluster");
     const access = await newestAccess(edge.routing);
     const acls = creations.map(({ resourcePatternType, ...acl }) => ({ ...acl, patternType: resourcePatternType }));
-    const decided = creationsOf(acls, (principal) => access.rulesOf(principal));
+    const decided = creationsOf(acls, (principal) => access.rulesOf(principal), supportOf(edge));
     const add = distinctRules(decided.flatMap((each) => (each === null || each instanceof QuireError ? [] : each)));
     // With only the other ACLs in force, users could do what the refused one was meant to prevent.
     const refusedDenial = decided.find(
@@ -77,14 +85,17 @@ export async function deleteAcls(
     // A large deletion takes several changes. Rules that deny go last, so that no step allows more than the start or
     // the end.
     const rules = [...(await newestAccess(edge.routing)).rules()];
-    const deletions = await flatMapAll(call, rules, (rule) => deletionsOf(filters, [rule]));
+    const deletions = await flatMapAll(call, rules, (rule) =>
+      [deletionOf(filters, rule, supportOf(edge)) ?? []].flat(),
+    );
     deletions.sort((a, b) => Number(a.rule.deny) - Number(b.rule.deny));
     const filterResults = filters.map(() => ({ ...SUCCESS, matchingAcls: [] as (Acl & Outcome)[] }));
     let outcome = SUCCESS;
     while (deletions.length > 0) {
       const some = deletions.splice(0, accessLimits.rulesPerRequest);
       const remove = some.flatMap(({ rule, refusal }) => (refusal === undefined ? rule : []));
-      if (outcome === SUCCESS) outcome = await changeRules(edge, { add: [], remove }, call);
+      const add = some.flatMap(({ rest }) => rest ?? []);
+      if (outcome === SUCCESS) outcome = await changeRules(edge, { add, remove }, call);
       for (const { acls, refusal } of some) {
         const result =
           refusal === undefined ? outcome : { errorCode: ErrorCode.INVALID_REQUEST, errorMessage: refusal };

@@ -9,7 +9,8 @@ import type {
   AlterClientQuotasResponse,
 } from "../../../protocol/generated/alter-client-quotas.js";
 import type { KafkaCall, KafkaEdge } from "../../server/api.js";
-import { answerEach, checkCount, distinct, need, refuseRepeated } from "../admin-steps.js";
+import { answerEach, checkCount, distinct, refuseRepeated } from "../admin-steps.js";
+import { needToAlter } from "../finer-rights.js";
 import { outcomeOf, refuse, SUCCESS, shown } from "../refusal.js";
 
 type Entry = AlterClientQuotasRequest["entries"][number];
@@ -39,7 +40,7 @@ export async function alterQuotas(
   const entries = await answerEach(call, distinct(request.entries, keyOf), async ({ item, isRepeated }) => {
     const { entity } = item;
     try {
-      await need(call, "alter", "cluster");
+      const changing = await needToAlter(call, "alter-configs", { resource: "cluster" });
       if (isRepeated) refuseRepeated(keyOf(item));
       const holder = holderOf(item);
       const rates = ratesOf(item);
@@ -49,7 +50,7 @@ export async function alterQuotas(
         ? { quota: { ...NO_LIMITS, ...holder, ...rates }, ifPresent: rates }
         : { quota };
       if (!request.validateOnly)
-        await audited(call, { quota }, () => changeAccess(routing, { kind: "set-quota", ...change }, call));
+        await audited(call, { quota }, () => changeAccess(routing, { kind: "set-quota", ...change }, changing));
       return { entity, ...SUCCESS };
     } catch (thrown) {
       return { entity, ...outcomeOf(thrown) };

@@ -1,4 +1,5 @@
 /** DescribeClientQuotas. Kafka's tool for configurations cannot describe a user's SCRAM credentials without it. */
+
 import type { Quota } from "../../../../../base/access/access.js";
 import { newestAccess } from "../../../../../server/routing/access.js";
 import type {
@@ -6,7 +7,8 @@ import type {
   DescribeClientQuotasResponse,
 } from "../../../protocol/generated/describe-client-quotas.js";
 import type { KafkaCall, KafkaEdge } from "../../server/api.js";
-import { flatMapAll, need } from "../admin-steps.js";
+import { flatMapAll } from "../admin-steps.js";
+import { needConfigs } from "../finer-rights.js";
 import { outcomeOf, refuse, SUCCESS } from "../refusal.js";
 
 /** The numbers of the protocol. The third one selects the default entity, whose name is null. */
@@ -15,14 +17,14 @@ const MatchType = { exact: 0, any: 2 } as const;
 const COMPONENTS_MAX = 2;
 
 export async function describeQuotas(
-  { routing }: KafkaEdge,
+  edge: KafkaEdge,
   filter: DescribeClientQuotasRequest,
   call: KafkaCall,
 ): Promise<DescribeClientQuotasResponse> {
   try {
-    await need(call, "describe", "cluster");
+    await needConfigs(edge, call, "cluster");
     checkComponents(filter);
-    const quotas = [...(await newestAccess(routing)).quotas()];
+    const quotas = [...(await newestAccess(edge.routing)).quotas()];
     return { ...SUCCESS, entries: await flatMapAll(call, quotas, (quota) => quotaEntries(filter, [quota])) };
   } catch (thrown) {
     return { ...outcomeOf(thrown), entries: null };

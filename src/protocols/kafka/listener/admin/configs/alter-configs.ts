@@ -13,7 +13,8 @@ import type {
   IncrementalAlterConfigsResponse,
 } from "../../../protocol/generated/incremental-alter-configs.js";
 import type { KafkaCall, KafkaEdge } from "../../server/api.js";
-import { answerEach, checkCount, distinct, need, refuseRepeated } from "../admin-steps.js";
+import { answerEach, checkCount, distinct, refuseRepeated } from "../admin-steps.js";
+import { needToAlter } from "../finer-rights.js";
 import { outcomeOf, refuse, SUCCESS, shortened } from "../refusal.js";
 import { auditedConfigs, type ConfigEdit, ConfigOperation, editsAtLevel, replacingEdits } from "./config-change.js";
 import { defaultsOf } from "./config-entries.js";
@@ -70,7 +71,7 @@ async function alter<Config extends Omit<ConfigEdit, "configOperation">>(
           );
           return { ...resource, ...SUCCESS };
         }
-        await need(call, "alter", "topic", name);
+        const changing = await needToAlter(call, "alter-configs", { resource: "topic", name });
         await audited(
           call,
           validateOnly ? undefined : { topic: { name: shortened(name), configs: auditedConfigs(configs) } },
@@ -79,7 +80,7 @@ async function alter<Config extends Omit<ConfigEdit, "configOperation">>(
             await editTopic(
               edge,
               { name, edits: editsOf(configs), replacesAll: editsOf === replacingEdits, validateOnly },
-              call,
+              changing,
             );
           },
         );
@@ -143,7 +144,7 @@ async function editTopic(
  * brokers when it ends.
  */
 async function checkBrokerEdits(edits: readonly ConfigEdit[], call: KafkaCall): Promise<void> {
-  await need(call, "alter", "cluster");
+  await needToAlter(call, "alter-configs", { resource: "cluster" });
   if (edits.every(({ configOperation }) => configOperation === ConfigOperation.delete)) return;
   refuse("INVALID_REQUEST", "a broker reads its settings when it starts; change its settings file, and restart it");
 }

@@ -1,6 +1,7 @@
 import type { DescribeConfigsRequest, DescribeConfigsResponse } from "../../../protocol/generated/describe-configs.js";
 import type { KafkaCall, KafkaEdge } from "../../server/api.js";
-import { answerEach, checkCount, distinct, ITEMS_MAX, need } from "../admin-steps.js";
+import { answerEach, checkCount, distinct, ITEMS_MAX } from "../admin-steps.js";
+import { needConfigs } from "../finer-rights.js";
 import { outcomeOf, refuse, SUCCESS, shown } from "../refusal.js";
 import { userTopic } from "../topics/user-topic.js";
 import { brokerEntries } from "./broker-entries.js";
@@ -43,12 +44,15 @@ export async function describeConfigs(
 
 async function entriesOf(edge: KafkaEdge, resource: ConfigResource, call: KafkaCall): Promise<ConfigEntry[]> {
   const { resourceName: name } = resource;
-  if (kindOf(resource) === "group") return await groupEntries(edge.routing, name, call);
+  if (kindOf(resource) === "group") {
+    await needConfigs(edge, call, "group", name);
+    return groupEntries(edge.routing, name);
+  }
   if (kindOf(resource) === "topic") {
-    await need(call, "describe", "topic", name);
+    await needConfigs(edge, call, "topic", name);
     return topicEntries(await userTopic(edge.routing, name, call), defaultsOf(edge));
   }
-  await need(call, "describe", "cluster");
+  await needConfigs(edge, call, "cluster");
   // The empty name asks for what was set for all brokers at run time.
   if (name === "") return [];
   const { self } = edge.routing.view;

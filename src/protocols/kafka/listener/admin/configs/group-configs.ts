@@ -10,7 +10,7 @@ import { changeShareSettings, newestShareSettings } from "../../../../../server/
 import type { Routing } from "../../../../../server/routing/routing.js";
 import type { KafkaCall } from "../../server/api.js";
 import { needJobs, queueGroupsOf } from "../../share-groups/share-group.js";
-import { need } from "../admin-steps.js";
+import { needToAlter } from "../finer-rights.js";
 import { refuse, shortened, shown } from "../refusal.js";
 import { type ConfigEdit, ConfigOperation } from "./config-change.js";
 import type { ConfigEntry } from "./config-entries.js";
@@ -19,8 +19,7 @@ import { ConfigType } from "./topic-configs.js";
 /** The numbers of the protocol. */
 const Source = { default: 5, group: 8 } as const;
 
-export async function groupEntries({ queues }: Routing, group: string, call: KafkaCall): Promise<ConfigEntry[]> {
-  await need(call, "describe", "group", group);
+export function groupEntries({ queues }: Routing, group: string): ConfigEntry[] {
   const chosen = queues.view.shareSettings(group);
   return SHARE_CONFIGS.map(({ name, setting, allowed }) => {
     const inherited = { name, value: String(SHARE_DEFAULTS[setting]), source: Source.default };
@@ -54,12 +53,12 @@ export async function alterGroupConfigs(
   { name, configs, replacesAll, validateOnly }: GroupAlteration,
   call: KafkaCall,
 ): Promise<void> {
-  await need(call, "alter", "group", name);
+  const changing = await needToAlter(call, "alter-configs", { resource: "group", name });
   checkQueueGroupName(name);
   const edited = Object.fromEntries(configs.map(changeOf));
   if (validateOnly) return;
   await audited(call, { group: shortened(name), settings: edited }, async () => {
-    await newestShareSettings(routing, name, call);
+    await newestShareSettings(routing, name, changing);
     const cleared = replacesAll
       ? Object.keys(routing.queues.view.shareSettings(name)).map((setting) => [setting, null])
       : [];
@@ -76,7 +75,7 @@ export async function alterGroupConfigs(
       );
     if ("deliveriesMax" in change)
       for (const group of queueGroupsOf(routing, name)) await needJobs(call, "describe", group);
-    await changeShareSettings(routing, name, change, call);
+    await changeShareSettings(routing, name, change, changing);
   });
 }
 

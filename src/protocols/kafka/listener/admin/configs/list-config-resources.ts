@@ -1,21 +1,24 @@
 import { maySee } from "../../../../../base/call-context.js";
-import { ErrorCode } from "../../../protocol/error-codes.js";
 import type {
   ListConfigResourcesRequest,
   ListConfigResourcesResponse,
 } from "../../../protocol/generated/list-config-resources.js";
 import type { KafkaCall, KafkaEdge } from "../../server/api.js";
+import { toErrorCode } from "../../server/to-error-code.js";
 import { flatMapAll } from "../admin-steps.js";
+import { needConfigs } from "../finer-rights.js";
 
 const ResourceType = { topic: 2, broker: 4, clientMetrics: 16, group: 32 } as const;
 
 /** Lists topics, brokers, and share groups with configurations. The lists of all other types are empty. */
 export async function listConfigResources(
-  { routing: { view, queues } }: KafkaEdge,
+  edge: KafkaEdge,
   request: ListConfigResourcesRequest,
   call: KafkaCall,
 ): Promise<ListConfigResourcesResponse> {
-  if (!(await call.may("describe", "cluster", ""))) return { errorCode: ErrorCode.CLUSTER_AUTHORIZATION_FAILED };
+  const errorCode = await needConfigs(edge, call, "cluster").catch((thrown: unknown) => toErrorCode(thrown, "cluster"));
+  if (errorCode !== undefined) return { errorCode };
+  const { view, queues } = edge.routing;
   const types = new Set(call.version === 0 ? [ResourceType.clientMetrics] : request.resourceTypes);
   const all = [
     ...(await flatMapAll(call, view.topics(), ({ name }) =>

@@ -9,7 +9,8 @@ import type {
   CreatePartitionsTopic,
 } from "../../../protocol/generated/create-partitions.js";
 import type { KafkaCall, KafkaEdge } from "../../server/api.js";
-import { answerEach, checkCount, distinct, need, refuseRepeated } from "../admin-steps.js";
+import { answerEach, checkCount, distinct, refuseRepeated } from "../admin-steps.js";
+import { needToAlter } from "../finer-rights.js";
 import { refuse, SUCCESS, shortened } from "../refusal.js";
 import { topicOutcomeOf } from "./topic-outcome.js";
 import { checkPartitionCount, placementsOf } from "./topic-request.js";
@@ -26,9 +27,9 @@ export async function createPartitions(
     const { name, count } = topic;
     try {
       if (isRepeated) refuseRepeated(name);
-      await need(call, "alter", "topic", name);
+      const changing = await needToAlter(call, "add-partitions", { resource: "topic", name });
       await audited(call, validateOnly ? undefined : { topic: { name: shortened(name), partitions: count } }, () =>
-        grow(edge, topic, validateOnly, call),
+        grow(edge, topic, validateOnly, changing),
       );
       return { name, ...SUCCESS };
     } catch (thrown) {

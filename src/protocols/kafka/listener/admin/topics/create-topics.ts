@@ -1,4 +1,3 @@
-import { maySee } from "../../../../../base/call-context.js";
 import { audited } from "../../../../../server/routing/audited.js";
 import { checkReady, createTopic } from "../../../../../server/routing/topics.js";
 import { ZERO_UUID } from "../../../protocol/empty-values.js";
@@ -10,10 +9,11 @@ import type {
   CreateTopicsResponse,
 } from "../../../protocol/generated/create-topics.js";
 import type { KafkaCall, KafkaEdge } from "../../server/api.js";
-import { answerEach, checkCount, distinct, need, refuseRepeated } from "../admin-steps.js";
+import { answerEach, checkCount, distinct, refuseOperation, refuseRepeated } from "../admin-steps.js";
 import { auditedConfigs } from "../configs/config-change.js";
 import { defaultsOf, topicEntries } from "../configs/config-entries.js";
 import type { ConfigRefusalLog } from "../configs/config-refusal-log.js";
+import { callToCreate, seesConfigs } from "../finer-rights.js";
 import { SUCCESS, shortened } from "../refusal.js";
 import { topicOutcomeOf } from "./topic-outcome.js";
 import { topicRequestOf } from "./topic-request.js";
@@ -35,9 +35,9 @@ export async function createTopics(
       const { name } = topic;
       try {
         if (isRepeated) refuseRepeated(name);
-        await need(call, "create", "topic", name);
+        const creating = (await callToCreate(edge, call, name)) ?? refuseOperation(call, "create", "topic", name);
         return await audited(call, validateOnly ? undefined : auditedTopic(topic), () =>
-          create(edge, topic, validateOnly, call),
+          create(edge, topic, validateOnly, creating),
         );
       } catch (thrown) {
         const outcome = topicOutcomeOf(thrown);
@@ -62,7 +62,7 @@ async function create(
     call,
   );
   const result = { name: topic.name, topicId: created.topicId || ZERO_UUID, ...SUCCESS };
-  if (!maySee(call, "topic", topic.name))
+  if (!seesConfigs(edge, call, "topic", topic.name))
     return { ...result, topicConfigErrorCode: ErrorCode.TOPIC_AUTHORIZATION_FAILED, configs: [] };
   return {
     ...result,

@@ -1,0 +1,61 @@
+/** The decisions in which Kafka's ACLs are finer than the permissions of Quire's own calls. */
+import { implied, type Operation, type Resource } from "../../../../base/access/access.js";
+import { features, supports } from "../../../../base/feature-level.js";
+import type { KafkaCall, KafkaEdge } from "../server/api.js";
+import { need } from "./admin-steps.js";
+
+export type AclEdge = Pick<KafkaEdge, "routing" | "settings">;
+
+/** Below the feature level, no rule could allow DESCRIBE_CONFIGS. */
+export const hasExactAcls = ({ routing, settings }: AclEdge): boolean =>
+  settings.exactAcls?.() === true && supports(routing.view, features.kafkaAcls);
+
+/** Decides by the known rules, and writes no audit line. Without exact ACLs, `describe` is enough. */
+export function seesConfigs(edge: AclEdge, { permissions }: KafkaCall, resource: Resource, name = ""): boolean {
+  const permission = { operation: "describe-configs", resource, name } as const;
+  if (permissions === undefined || permissions.allows(permission)) return true;
+  if (hasExactAcls(edge)) return false;
+  return permissions.allows({ ...permission, operation: "describe" }) && permissions.allows(implied(permission));
+}
+
+/** @throws QuireError PERMISSION_DENIED */
+export async function needConfigs(edge: AclEdge, call: KafkaCall, resource: Resource, name = ""): Promise<void> {
+  if (!hasExactAcls(edge) && !seesConfigs(edge, call, resource, name)) await need(call, "describe", resource, name);
+  if (!seesConfigs(edge, call, resource, name)) await need(call, "describe-configs", resource, name);
+}
+
+/**
+ * Checks a part of `alter`. Returns the call with which the change is made.
+ *
+ * @throws QuireError PERMISSION_DENIED
+ */
+export async function needToAlter(
+  call: KafkaCall,
+  part: Extract<Operation, "alter-configs" | "add-partitions">,
+  { resource, name = "" }: { readonly resource: Resource; readonly name?: string },
+): Promise<KafkaCall> {
+  if (call.permissions?.allows({ operation: part, resource, name }) === false)
+    await need(call, "alter", resource, name);
+  await need(call, part, resource, name);
+  return call.permissions?.allows({ operation: "alter", resource, name }) === false ? asDecided(call) : call;
+}
+
+/**
+ * Returns the call with which a topic is created, or undefined if the caller may not. With exact ACLs, CREATE on the
+ * cluster allows every topic, as in Kafka.
+ */
+export async function callToCreate(edge: AclEdge, call: KafkaCall, name: string): Promise<KafkaCall | undefined> {
+  const { permissions } = call;
+  const isOfCluster = hasExactAcls(edge) && permissions?.allows({ operation: "create", resource: "cluster", name: "" });
+  if (isOfCluster && !permissions?.allows({ operation: "create", resource: "topic", name })) return asDecided(call);
+  return (await call.may("create", "topic", name)) ? call : undefined;
+}
+
+/**
+ * Returns a call that is forwarded without its user, because the controller would ask for the wider permission of
+ * Quire's call. The checks on this broker and its audit line keep the user.
+ */
+const asDecided = (call: KafkaCall): KafkaCall => ({
+  ...call,
+  caller: { principal: undefined, address: call.caller.address },
+});

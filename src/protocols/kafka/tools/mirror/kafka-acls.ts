@@ -1,0 +1,46 @@
+import { groupBy } from "../../../../base/algorithms/group-by.js";
+import type { SourceRules } from "../../../../tools/mirror/mirror-source.js";
+import { type Acl, AclProblem, PermissionType, ruleOf } from "../../model/acl.js";
+import { ErrorCode } from "../../protocol/error-codes.js";
+import { DescribeAclsClient } from "../wire-client/generated/describe-acls.js";
+import type { KafkaCluster } from "../wire-client/kafka-cluster.js";
+import { succeeded } from "../wire-client/kafka-error.js";
+
+/** The number 1 means "any" in each of these fields. */
+const ALL_ACLS = {
+  resourceTypeFilter: 1,
+  patternTypeFilter: 1,
+  operation: 1,
+  permissionType: 1,
+  resourceNameFilter: null,
+  principalFilter: null,
+  hostFilter: null,
+};
+
+/** Returns no ACLs for a cluster without an authorizer. */
+export async function listAcls(cluster: KafkaCluster): Promise<Acl[]> {
+  const response = await cluster.askAny((address) => cluster.brokers.send(address, DescribeAclsClient, ALL_ACLS));
+  if (response.errorCode === ErrorCode.SECURITY_DISABLED) return [];
+  return succeeded("listing the ACLs", response).resources.flatMap(({ acls, ...resource }) =>
+    acls.map((acl) => ({ ...resource, ...acl })),
+  );
+}
+
+/** Translates ACLs. A principal with a denial that has no rule gets no grants, because it would get too much. */
+export function rulesOfAcls(acls: readonly Acl[]): SourceRules {
+  const translated = acls.map((acl) => ({ acl, rule: ruleOf(acl) }));
+  const isDenial = ({ permissionType }: Acl): boolean => permissionType === PermissionType.deny;
+  const failed = translated.flatMap(({ acl, rule }) => (rule instanceof AclProblem ? { acl, why: rule.message } : []));
+  const held = new Set(failed.flatMap(({ acl }) => (isDenial(acl) ? acl.principal : [])));
+  const isHeld = (acl: Acl): boolean => !isDenial(acl) && (held.has(acl.principal) || held.has("User:*"));
+  const byReason = groupBy(failed, ({ acl, why }) => `an ACL of ${acl.principal}: ${why}`);
+  return {
+    rules: translated.flatMap(({ acl, rule }) => (rule instanceof AclProblem || isHeld(acl) ? [] : rule)),
+    leftOut: [
+      ...byReason.keys(),
+      ...[...held].map(
+        (principal) => `the grants that apply to ${principal}, because one of its denials is not copied`,
+      ),
+    ],
+  };
+}
