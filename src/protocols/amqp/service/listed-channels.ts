@@ -13,6 +13,8 @@ export interface ConsumingStatus {
 export interface PublishingStatus {
   readonly confirms: boolean;
   readonly isTransactional: boolean;
+  /** The published messages without an answer. Absent before release 0.5.0. */
+  readonly unconfirmed?: number;
 }
 
 /** A channel as operators see it. Brokers exchange it as JSON. */

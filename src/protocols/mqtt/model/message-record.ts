@@ -129,7 +129,7 @@ export function messageOfRecord(
   let expiresAtMs = NEVER;
   let qos: Qos = 1;
   let retain = false;
-  let clientId = "";
+  let clientId: string | undefined;
   let isShortened = false;
   let properties: ReadProperties | undefined;
   for (const { key, value } of headers) {
@@ -150,8 +150,22 @@ export function messageOfRecord(
   const seconds = Math.ceil(Math.max(0, Math.min(ttlMs, expiresAtMs - timestampMs)) / 1_000);
   if (Number.isFinite(seconds))
     properties = { ...properties, expirySeconds: Math.min(seconds, properties?.expirySeconds ?? SECONDS_MAX) };
-  const whole = { name, payload, qos, retain, properties: properties ?? NO_PROPERTIES, clientId, offset, timestampMs };
-  const message = isShortened ? { ...whole, isShortened } : whole;
+  const whole = {
+    name,
+    payload,
+    qos,
+    retain,
+    properties: properties ?? NO_PROPERTIES,
+    clientId: clientId ?? "",
+    offset,
+    timestampMs,
+  };
+  // Only the crossing and the restore of a retained message write an empty client id.
+  const hasCrossed = clientId === "" && !whole.retain;
+  const message =
+    isShortened || hasCrossed
+      ? { ...whole, ...(isShortened && { isShortened }), ...(hasCrossed && { hasCrossed }) }
+      : whole;
   return Number.isFinite(expiresAtMs) ? { ...message, expiresAtMs } : message;
 }
 

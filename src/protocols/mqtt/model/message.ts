@@ -36,6 +36,8 @@ export interface StoredMessage extends Message {
   readonly expiresAtMs?: number;
   /** Whether the record has headers that the message lacks. */
   readonly isShortened?: boolean;
+  /** Whether an AMQP client has published it to `mqtt.exchange`. */
+  readonly hasCrossed?: boolean;
 }
 
 export const NO_PROPERTIES: MessageProperties = {};

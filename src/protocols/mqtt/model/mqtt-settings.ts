@@ -24,6 +24,13 @@ const settings = {
     max: mqttLimits.inflight,
     doc: "Maximum number of unacknowledged messages that an MQTT client is sent. Its Receive Maximum can lower it.",
   }),
+  // A Mosquitto bridge acknowledges and drops the messages beyond its own limit, which is 20 by default.
+  qos2InflightMax: integer({
+    default: 20,
+    min: 1,
+    max: mqttLimits.inflight,
+    doc: "The same when a message with QoS 2 is sent to a client of MQTT 3.1.1, which cannot state its own limit.",
+  }),
   queuedMax: integer({
     default: 100_000,
     min: 1,
@@ -99,6 +106,17 @@ const settings = {
     max: 17 * MIB,
     doc: "Maximum size of a packet from an MQTT client. A message must also fit into a record of its topic.",
   }),
+  topicTakesPackets: formerly(
+    yesOrNo({
+      default: true,
+      doc: "Whether the topic `mqtt` is created with room for every packet that `mqtt.packetBytesMax` admits.",
+    }),
+    {
+      changedIn: "0.5",
+      value: false,
+      change: "A new topic `mqtt` takes messages of 2 MiB instead of 1 MiB.",
+    },
+  ),
   announceRecordLimit: formerly(
     yesOrNo({
       default: true,

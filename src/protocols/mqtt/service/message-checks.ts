@@ -68,7 +68,7 @@ function recordLimitOf({ view, writer }: MqttRouting, topic: string): number {
  * By this much and the client id, a record can be larger than its PUBLISH: by its headers, and by an MQTT topic that an
  * alias replaces.
  */
-const RECORD_OVERHEAD_BYTES = KIB + mqttLimits.nameBytes;
+export const RECORD_OVERHEAD_BYTES = KIB + mqttLimits.nameBytes;
 
 /**
  * The topic with the smallest records decides, because CONNACK has one size for all MQTT topics.

@@ -62,7 +62,9 @@ export class AmqpSession {
     const { world, brokers, random, life, plan } = context;
     this.#context = context;
     // A load balancer drops a broker that stays silent. Clients would otherwise rarely meet while most brokers do.
-    const answering = brokers.filter(({ lastingFault }) => lastingFault !== "paused" && lastingFault !== "without power");
+    const answering = brokers.filter(
+      ({ lastingFault }) => lastingFault !== "paused" && lastingFault !== "without power",
+    );
     this.broker = random.pick(answering.length > 0 ? answering : brokers) as SimBroker;
     this.name = `${context.newName()}@${this.broker.machine.name}`;
     this.#endMs = world.nowMs + random.between(0, 2 * plan.sessionMs);

@@ -66,6 +66,18 @@ test("nothing crosses without the setting", async () => {
   assert.deepEqual([await bodiesIn(admin, "all"), seenBy(device)], [["down"], ["a/b up"]]);
 });
 
+test("a filter with a dot gets the messages from AMQP that RabbitMQ gives it, and only its own from MQTT", async () => {
+  await using stage = await startStage([], 1, ON);
+  const { admin } = stage;
+  const devices = [await watch(admin, "v1.0/#"), await admin.mqtt(persistent("stored"))];
+  await devices[1]?.subscribe("v1.0/#");
+  await send(admin, "v1.0.a", "down");
+  const sender = await admin.mqtt();
+  for (const name of ["v1/0/a", "v1.0/a"]) await sender.publish(name, "up");
+  await stage.settle();
+  for (const device of devices) assert.deepEqual(seenBy(device).sort(), ["v1.0/a up", "v1/0/a down"]);
+});
+
 test("each message reaches both sides once and in order, also beside a queue on the topic of MQTT", async () => {
   await using stage = await startStage([], 1, ON);
   const { admin } = stage;
@@ -164,7 +176,7 @@ test("a service needs the rules of both sides, also behind another exchange and 
   const device = await watch(admin);
   for (const key of ["b.c", "a.secret", "a/secret"])
     assert.deepEqual([await send(shop, key, "denied"), await shop.publish("amq.fanout", key)], [false, false], key);
-  assert.equal(await send(shop, "a.b", "x".repeat(2 ** 20)), false);
+  assert.equal(await send(shop, "a.b", "x".repeat(3 * 2 ** 20)), false);
   assert.deepEqual([await send(shop, "a.b", "allowed"), await send(shop, "a.#", "no name")], [true, true]);
   await shop.raw.call(2, "channel.open");
   await shop.raw.call(2, "tx.select");

@@ -14,6 +14,10 @@ export class Confirms {
     this.#port = port;
   }
 
+  get unconfirmed(): number {
+    return this.#open.size;
+  }
+
   next(): number {
     this.#open.add(++this.#last);
     return this.#last;

@@ -41,7 +41,11 @@ export class Publishing implements PublishingPart {
   }
 
   get status(): PublishingPart["status"] {
-    return { confirms: this.#confirms !== undefined, isTransactional: this.#transaction !== undefined };
+    return {
+      confirms: this.#confirms !== undefined,
+      isTransactional: this.#transaction !== undefined,
+      unconfirmed: this.#confirms?.unconfirmed ?? 0,
+    };
   }
 
   publish({ mandatory, immediate }: Method<"basic.publish">, given: AmqpMessage): Handled {

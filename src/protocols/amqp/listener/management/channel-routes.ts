@@ -59,6 +59,7 @@ function channelJson(channel: ListedChannel) {
     prefetch_count: channel.prefetch,
     global_prefetch_count: channel.sharedPrefetch,
     messages_unacknowledged: channel.unacknowledged,
+    messages_unconfirmed: channel.unconfirmed ?? 0,
     connection_details: { name: connection, peer_host, peer_port },
   };
 }

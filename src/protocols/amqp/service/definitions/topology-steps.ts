@@ -175,6 +175,9 @@ export function queueSteps(importing: Importing): Step[] {
   }));
 }
 
+/** Nobody would read such a queue, and it would store a copy of every matching message. */
+const MQTT_SESSION_QUEUE = /^mqtt-subscription-.*qos[01]$/s;
+
 async function decideQueue(
   importing: Importing,
   entry: FileEntry<"queues">,
@@ -190,6 +193,10 @@ async function decideQueue(
     (name.startsWith(RESERVED_PREFIX) && !isMadeStoredName(name))
   )
     return skipped("this auto-delete or server-named queue is temporary in Quire; its client declares it again");
+  if (MQTT_SESSION_QUEUE.test(name))
+    return skipped(
+      "it is RabbitMQ's queue for an MQTT session; in Quire, that client subscribes again and has a backlog",
+    );
   const defaultOfCluster = topology.defaultQueueType(vhost) ?? "classic";
   const type = entry.type || (durable && !belongsToClient(plain) ? (defaultOfFile ?? defaultOfCluster) : "classic");
   const { "x-queue-type": named, ...others } = entry.arguments;

@@ -2,9 +2,9 @@ import { features, supports } from "../../../../base/feature-level.js";
 import type { ReplicaSetId } from "../../../../base/ids.js";
 import { KIB } from "../../../../base/limits.js";
 import { runSliced, type Sliced, scan } from "../../../../base/scheduler/sliced.js";
-import { FilterTree } from "../../model/filter-tree.js";
 import type { StoredMessage } from "../../model/message.js";
 import { isShared, withoutShare } from "../../model/names.js";
+import { SubscriptionTree } from "../../model/subscription-tree.js";
 import type { Cut, Matches } from "../../state/sessions/steps.js";
 import { fencesBefore } from "../feed/fences-before.js";
 import { type FeedReceiver, MessageFeed } from "../feed/message-feed.js";
@@ -19,8 +19,8 @@ const NUMBER_CHARS = 12;
  */
 export class Matcher implements FeedReceiver {
   readonly #coordination: Coordination;
-  readonly #plain = new FilterTree<string>();
-  readonly #shared = new FilterTree<Set<string>>();
+  readonly #plain: SubscriptionTree<string>;
+  readonly #shared: SubscriptionTree<Set<string>>;
   /** The filters of steps that are not applied yet, with their numbers of steps. */
   readonly #pending = new Map<string, number>();
   /** The sources whose positions have advanced since their last step. */
@@ -36,6 +36,8 @@ export class Matcher implements FeedReceiver {
 
   constructor(coordination: Coordination) {
     this.#coordination = coordination;
+    this.#plain = new SubscriptionTree(coordination.routing.mqttBroker.config);
+    this.#shared = new SubscriptionTree(coordination.routing.mqttBroker.config);
     // Restored backlogs have no fences yet, and a device may connect at once.
     if (coordination.tables.backlogs.lists.size > 0) this.#writeFences();
     this.#loaded = runSliced(coordination.routing.scheduler.of({}), this.#load());
@@ -94,11 +96,12 @@ export class Matcher implements FeedReceiver {
   }
 
   /** Hosts deliver QoS 0 from their own feeds, except to shared groups. */
-  visit(_source: ReplicaSetId, { name, qos, offset }: StoredMessage): number {
-    const filters = qos === 0 ? [] : this.#plain.match(name);
+  visit(_source: ReplicaSetId, message: StoredMessage): number {
+    const { qos, offset } = message;
+    const filters = qos === 0 ? [] : this.#plain.match(message);
     if (!this.#shared.isEmpty) {
       const { byFilter } = this.#coordination.tables.groups;
-      for (const groups of this.#shared.match(name)) {
+      for (const groups of this.#shared.match(message)) {
         for (const filter of groups)
           if (qos > 0 || byFilter.get(filter)?.isOnline || this.#pending.has(filter)) filters.push(filter);
       }

@@ -2,6 +2,7 @@ import type { ReplicaSetId } from "../../../../base/ids.js";
 import { metadataNotRead } from "../../../../base/refusals.js";
 import type { OffsetRange } from "../../../../core/broker/data-plane-port.js";
 import type { TopicPartition } from "../../../../core/cluster/view.js";
+import { crossedFilterOf } from "../../model/subscription-tree.js";
 import type { Cut } from "../../state/sessions/steps.js";
 import type { LeaderCall, LeaderCalls } from "../leader-calls-port.js";
 import type { MqttRouting } from "../mqtt-routing.js";
@@ -53,8 +54,9 @@ export class SourceRanges {
    * Descendants come first, because a scan must let them hand over their retained messages before it visits the homes.
    */
   async cutFor(filters: readonly string[]): Promise<Cut> {
-    const { view, mqtt } = this.#routing;
-    const sources = [...new Set(filters.flatMap((filter) => mqtt.mappings.sourcesOf(filter)))];
+    const { view, mqtt, mqttBroker } = this.#routing;
+    const crossed = mqttBroker.config.exchange === "" ? [] : filters.flatMap((filter) => crossedFilterOf(filter) ?? []);
+    const sources = [...new Set([...filters, ...crossed].flatMap((filter) => mqtt.mappings.sourcesOf(filter)))];
     const ends = new Map(
       await Promise.all(sources.map(async ({ id }) => [id, (await this.of(id)).readableOffset] as const)),
     );

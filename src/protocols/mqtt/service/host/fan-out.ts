@@ -2,9 +2,9 @@ import { sumOf } from "../../../../base/algorithms/sum-of.js";
 import type { ReplicaSetId } from "../../../../base/ids.js";
 import type { Timer } from "../../../../base/ports.js";
 import { runSliced, type Sliced } from "../../../../base/scheduler/sliced.js";
-import { FilterTree } from "../../model/filter-tree.js";
 import type { StoredMessage } from "../../model/message.js";
 import type { Grant } from "../../model/subscription.js";
+import { SubscriptionTree } from "../../model/subscription-tree.js";
 import type { Cut } from "../../state/sessions/steps.js";
 import { type FeedReceiver, MessageFeed, WORK_PER_STEP } from "../feed/message-feed.js";
 import type { MqttRouting } from "../mqtt-routing.js";
@@ -16,7 +16,7 @@ import { Broadcast, type LiveSubscriber, type Subscribers } from "./broadcast.js
  */
 export class FanOut implements FeedReceiver {
   readonly #routing: MqttRouting;
-  readonly #tree = new FilterTree<Subscribers>();
+  readonly #tree: SubscriptionTree<Subscribers>;
   #feed: MessageFeed | undefined;
   #cutting = 0;
   /** At most one, which bounds the memory. Messages with few subscribers do not wait for it. */
@@ -25,6 +25,7 @@ export class FanOut implements FeedReceiver {
 
   constructor(routing: MqttRouting) {
     this.#routing = routing;
+    this.#tree = new SubscriptionTree(routing.mqttBroker.config);
   }
 
   /**
@@ -71,7 +72,7 @@ export class FanOut implements FeedReceiver {
   }
 
   visit(source: ReplicaSetId, message: StoredMessage): number | Promise<void> {
-    const matches = this.#tree.match(message.name);
+    const matches = this.#tree.match(message);
     const work = sumOf(matches, ({ size }) => size);
     if (work < WORK_PER_STEP) {
       (matches.length > 1 ? merged(matches) : matches[0])?.forEach((grants, subscriber) => {

@@ -38,8 +38,10 @@ export class PacketWindow {
     this.#session = session;
   }
 
-  get isFull(): boolean {
-    return this.#sent >= this.#session.inflightMax;
+  isFullFor(qos: number): boolean {
+    const { inflightMax, client, host } = this.#session;
+    if (this.#sent >= inflightMax) return true;
+    return qos === 2 && !client.takesProperties && this.#sent >= host.routing.mqttBroker.config.qos2InflightMax;
   }
 
   /** The deliveries in flight, without those that a shared group counts. */

@@ -194,7 +194,7 @@ export class Sender implements LiveSubscriber {
     const seconds = remainingSeconds(message, host.routing.time);
     // The standard lets no message expire whose delivery has begun.
     if (seconds === -1 && !isRepeated) return this.#skip(outgoing, qos, "message_expired");
-    if (qos > 0 && window.isFull) return false;
+    if (qos > 0 && window.isFullFor(qos)) return false;
     delivery.expirySeconds = seconds === -1 ? 0 : seconds;
     delivery.isDuplicate = isRepeated;
     delivery.retain ||= outgoing.isRetained;

@@ -183,11 +183,19 @@ test("the channels of other brokers are listed until they close, and so are the 
   await channel.assertQueue("jobs");
   await channel.prefetch(3);
   channel.sendToQueue("jobs", Buffer.alloc(1));
+  await channel.waitForConfirms();
   await channel.get("jobs");
   const [listed, ...others] = await json(`GET vhosts/${vhost}/channels`);
   assert.deepEqual(
-    [listed.node, listed.confirm, listed.prefetch_count, listed.messages_unacknowledged, others],
-    ["quire@broker-2", true, 3, 1, []],
+    [
+      listed.node,
+      listed.confirm,
+      listed.prefetch_count,
+      listed.messages_unacknowledged,
+      listed.messages_unconfirmed,
+      others,
+    ],
+    ["quire@broker-2", true, 3, 1, 0, []],
   );
   assert.deepEqual(await json(`GET channels/${encodeURIComponent(listed.name)}`), listed);
   await connection.close();

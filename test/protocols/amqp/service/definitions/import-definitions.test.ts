@@ -102,6 +102,7 @@ test("later queues get the imported default type and its policies, and an export
     queues: [
       { vhost, name: "amq.gen-a" },
       { vhost, name: "auto", auto_delete: true },
+      { vhost, name: "mqtt-subscription-sensorqos1" },
     ],
   });
   for (const name of ["older", "later", "later"]) await amqp.declare("queue", { vhost, name });
