@@ -4,9 +4,9 @@
  * direct connection, also if this broker dies.
  */
 
-import { type NodeId } from "../base/ids.js";
 import { QuireError } from "../base/errors.js";
 import { features } from "../base/feature-level.js";
+import type { NodeId } from "../base/ids.js";
 import { notConnected, requireFeature } from "../base/refusals.js";
 import { isLarge } from "../base/topics/size-limits.js";
 import type { LocalQueues } from "../core/broker/queues/local-queues.js";
@@ -14,7 +14,7 @@ import type { BrokerInfo, ClusterView } from "../core/cluster/view.js";
 import type { ActiveCall } from "../server/listener/grpc/active-call.js";
 import type { ServerStream } from "../server/listener/grpc/server-stream.js";
 import type { BrokerStream, BrokerStreamEvents, BrokerStreams } from "../wire/broker-streams.js";
-import { DESTINATION_KEY, tunnelHeaders, isTunnelled } from "../wire/forwarding.js";
+import { DESTINATION_KEY, isTunnelled, tunnelHeaders } from "../wire/forwarding.js";
 import type { ProduceRequest } from "../wire/messages/messages.js";
 import type { BidiMethod, ServerStreamMethod, UnaryMethod } from "../wire/method.js";
 import { produceService, transactionService } from "../wire/services.js";
@@ -106,7 +106,9 @@ export class Tunnel {
 
   #destinationOf({ headers }: ActiveCall): BrokerInfo | undefined {
     const [address] = headers.get(DESTINATION_KEY);
-    return address === undefined ? undefined : this.#options.view.brokers().find((broker) => broker.address === address);
+    return address === undefined
+      ? undefined
+      : this.#options.view.brokers().find((broker) => broker.address === address);
   }
 
   #openAt(

@@ -101,6 +101,7 @@ export interface HasProtocols {
 
 /** The part of the configuration against which protocols check their settings. */
 export interface CheckedConfig extends HasProtocols {
+  readonly processes: number;
   readonly auth: { readonly administrators: readonly string[] };
   readonly security: { readonly required: boolean };
 }

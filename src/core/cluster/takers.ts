@@ -31,7 +31,9 @@ export const takersFromDrained = (view: View, configuration: Configuration): Nod
  * links.
  */
 export const takersFromPartlyLinked = (view: View, configuration: Configuration): NodeId[] =>
-  votersOf(configuration).filter((to) => isFit(view, to) && supports(view.featureLevelOf(to) ?? 0, features.diskHealth));
+  votersOf(configuration).filter(
+    (to) => isFit(view, to) && supports(view.featureLevelOf(to) ?? 0, features.diskHealth),
+  );
 
 /**
  * Returns the voters with healthy disks, including drained ones. Returns none if too few voters can write to elect a

@@ -17,6 +17,7 @@ import { addHalfMessageMetrics } from "./service/half-message-metrics.js";
 import { halfMessageProblems } from "./service/half-message-problems.js";
 import { defineHalfCalls } from "./service/half-requests.js";
 import { LiveProducers } from "./service/live-producers.js";
+import { Replies } from "./service/replies.js";
 import { rocketmqNames } from "./service/rocketmq-names.js";
 import type { RocketmqRouting } from "./service/rocketmq-routing.js";
 import { LocalHalfMessages } from "./state/local-half-messages.js";
@@ -28,6 +29,7 @@ export const rocketmqProtocol: Protocol = {
     const routing: RocketmqRouting = {
       ...host.routing,
       liveProducers: new LiveProducers(),
+      replies: new Replies(host.routing),
       companions: new Companions(host.routing),
       groupCalls: defineGroupCalls(host.routing, remotingCoordinator),
       remotingTopics: new RemotingTopics(host.routing.groups),

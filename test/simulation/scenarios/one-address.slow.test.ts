@@ -6,7 +6,7 @@ import type { ConnectOptions } from "../../../src/client/index.js";
 import { callUnary, openBidi } from "../../../src/wire/call.js";
 import { clientChannelOptions } from "../../../src/wire/channel-options.js";
 import { DESTINATION_KEY } from "../../../src/wire/forwarding.js";
-import { produceService, transactionService, fetchService } from "../../../src/wire/services.js";
+import { fetchService, produceService, transactionService } from "../../../src/wire/services.js";
 import type { SimBroker } from "../run/sim-broker.js";
 import { atEveryStep, STEP_FAULTS } from "./every-step.js";
 import { assertBetween, GROUP, numbers, Scenario, type ScenarioClient, SECOND_MS } from "./scenario.js";

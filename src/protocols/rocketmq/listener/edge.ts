@@ -15,6 +15,8 @@ import type {
 
 export interface RocketmqSettings {
   readonly autoCreateTopics: boolean;
+  readonly brokerProperties: boolean;
+  readonly vipPort: boolean;
   readonly delayLevels: readonly number[];
   readonly transactionCheckAfterMs: number;
   readonly transactionCheckIntervalMs: number;

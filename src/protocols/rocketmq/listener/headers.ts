@@ -14,6 +14,10 @@ export const RocketmqHeader = {
   priority: "rocketmq-priority",
   /** The number that a Remoting producer may attach. Absent if it is 0. */
   flag: "rocketmq-flag",
+  /** The delay level with which a Remoting message was sent or retried. */
+  delayLevel: "rocketmq-delay-level",
+  /** `true` in a Remoting message that was sent in a transaction. */
+  isTransactional: "rocketmq-transactional",
   /** How often a Remoting consumer has returned the message. Absent if it is 0. */
   reconsumeTimes: "rocketmq-reconsume-times",
   /** The user properties that have no header of their own, as a JSON object. */

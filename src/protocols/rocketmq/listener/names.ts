@@ -15,6 +15,7 @@ type Given = Resource | null | undefined;
 const DEAD_LETTERS = "%DLQ%";
 
 export const escaped = (name: string): string => name.replaceAll("%", ".").replaceAll("|", "_7C");
+export const unescaped = (name: string): string => name.replaceAll(".", "%").replaceAll("_7C", "|");
 const prefixOf = (resource: Given): string =>
   resource?.resourceNamespace ? `${escaped(resource.resourceNamespace)}.` : "";
 

@@ -2,6 +2,7 @@ import { toQuireError } from "../../../base/errors.js";
 import { metadataBehind, topicNotFound } from "../../../base/refusals.js";
 import type { TopicInfo } from "../../../core/cluster/view.js";
 import { audited } from "../../../server/routing/audited.js";
+import { noteMissingTopic } from "../../../server/routing/note-missing-topic.js";
 import { createTopic } from "../../../server/routing/topics.js";
 import type { SessionCall } from "../../../server/security/session-call.js";
 import type { RocketmqCall, RocketmqEdge, UnaryHandler } from "./edge.js";
@@ -9,6 +10,7 @@ import { type Endpoints, type Init, type MessageQueue, MessageType, Permission, 
 import { topicOf } from "./names.js";
 import { Code, Refusal } from "./status.js";
 
+const ROCKETMQ = { title: "RocketMQ", setting: "rocketmq.autoCreateTopics" };
 const ORIGINAL_TYPES = [MessageType.NORMAL, MessageType.FIFO, MessageType.DELAY, MessageType.TRANSACTION];
 const ALL_TYPES = [...ORIGINAL_TYPES, MessageType.PRIORITY];
 
@@ -80,6 +82,7 @@ export async function findTopic(
     }
   }
   const topic = view.topic(name);
+  if (topic === undefined && view.controller !== undefined) noteMissingTopic(routing, name, ROCKETMQ);
   // Without a controller, nobody has confirmed that the topic is missing.
   if (topic === undefined) throw view.controller === undefined ? metadataBehind(view.self, name) : topicNotFound(name);
   return topic;

@@ -40,6 +40,11 @@ export const rocketmqMetrics = {
       "Requests of RocketMQ's Remoting clients, by method and by the code of their outcome, such as SUCCESS or " +
       "TOPIC_NOT_EXIST. The method Unsupported counts those that Quire does not serve.",
   },
+  quire_rocketmq_replies_total: {
+    type: "counter",
+    labels: ["outcome"],
+    help: "Replies to RocketMQ requests: sent, or dropped because the requester has gone or no longer waits.",
+  },
   quire_rocketmq_requests_total: {
     type: "counter",
     labels: ["method", "code"],

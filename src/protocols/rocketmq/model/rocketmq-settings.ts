@@ -1,5 +1,6 @@
 /** The listeners and the settings of RocketMQ. */
 import { features } from "../../../base/feature-level.js";
+import { formerly } from "../../../base/settings/compatibility.js";
 import { duration, integer, yesOrNo } from "../../../base/settings/kinds.js";
 import {
   type FurtherListener,
@@ -27,6 +28,21 @@ const settings = {
   autoCreateTopics: yesOrNo({
     default: false,
     doc: "Whether a missing topic is created when a RocketMQ client asks for its route.",
+  }),
+  brokerProperties: formerly(
+    yesOrNo({
+      default: true,
+      doc: "Whether Remoting consumers get the properties `TRAN_MSG`, `DELAY`, `CLUSTER`, `MSG_REGION` and `TRACE_ON`.",
+    }),
+    {
+      changedIn: "0.5",
+      value: false,
+      change: "Remoting messages keep `TRAN_MSG` and `DELAY`, which take effect again if a consumer sends them on.",
+    },
+  ),
+  vipPort: yesOrNo({
+    default: false,
+    doc: "Whether the broker also listens two ports below `rocketmq.remotingListen`, for Java clients before 4.5.1.",
   }),
   delayLevels,
   transactionCheckAfterMs: duration({
@@ -60,6 +76,13 @@ export const rocketmqSettings: ProtocolSettings = {
   dev: { settings: { autoCreateTopics: "true" }, effect: "missing topics are created for them" },
   further: [ROCKETMQ_REMOTING],
   settings,
+  contradictions: (config) =>
+    rocketmqConfig(config).vipPort && config.processes > 2
+      ? [
+          `rocketmq.vipPort needs a port that another of the ${config.processes} processes has; ` +
+            "use at most 2, or start the clients with -Dcom.rocketmq.sendMessageWithVIPChannel=false",
+        ]
+      : [],
 };
 
 export const rocketmqConfig = (config: HasProtocols): SectionOf<typeof settings> =>

@@ -1,11 +1,12 @@
 /** The clients that read the compacted topic. Each returns true when it has done its last check after the faults. */
-import { endsAtDamage } from "../tiers/ends-at-damage.js";
+
 import { type ReceivedRecord, type Table, text } from "../../../../src/client/index.js";
 import { replacedOffsets } from "../../checkers/compaction/check-compaction.js";
 import { entryOf, isTombstone, keyOf, type SeenRecord } from "../../checkers/compaction/keyed-history.js";
 import { Violation } from "../../checkers/violation.js";
 import { ignoreRefusal } from "../queues/sim-worker.js";
 import type { ClientLife } from "../sim-client.js";
+import { endsAtDamage } from "../tiers/ends-at-damage.js";
 import { KEYED, KEYED_GROUP } from "./compaction-plan.js";
 import { drawWrite, type KeyedContext } from "./keyed-writers.js";
 

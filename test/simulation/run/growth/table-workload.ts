@@ -1,5 +1,5 @@
 /** A compacted topic whose tombstones stay briefly, and tables. */
-import { endsAtDamage } from "../tiers/ends-at-damage.js";
+
 import type { Table } from "../../../../src/client/index.js";
 import type { KeyLedger } from "../../checkers/ledger/key-ledger.js";
 import { nameOf, type Sent } from "../../checkers/ledger/sent.js";
@@ -14,6 +14,7 @@ import {
   sendInBursts,
   type TopicWorkload,
 } from "../stage/stage.js";
+import { endsAtDamage } from "../tiers/ends-at-damage.js";
 
 const WAIT = { timeoutMs: 5_000 };
 

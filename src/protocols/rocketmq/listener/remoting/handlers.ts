@@ -9,6 +9,7 @@ import { checkClientConfig } from "./consume/pull-filter.js";
 import { recallMessage } from "./delays.js";
 import type { HandlerRow } from "./edge.js";
 import { isToRetryTopic } from "./read-send.js";
+import { sendReply } from "./replies.js";
 import { getRoute } from "./route.js";
 import { sendMessage } from "./send.js";
 import { endTransaction } from "./transactions.js";
@@ -25,6 +26,8 @@ export const handlers: Readonly<Record<number, HandlerRow>> = {
   [RequestCode.SEND_MESSAGE]: { name: "Send", ...sending },
   [RequestCode.SEND_MESSAGE_V2]: { name: "Send", ...sending },
   [RequestCode.SEND_BATCH_MESSAGE]: { name: "SendBatch", ...sending },
+  [RequestCode.SEND_REPLY_MESSAGE]: { name: "SendReply", handle: sendReply, quota: "own", outlivesClient: true },
+  [RequestCode.SEND_REPLY_MESSAGE_V2]: { name: "SendReply", handle: sendReply, quota: "own", outlivesClient: true },
   // Transactions.
   [RequestCode.END_TRANSACTION]: { name: "EndTransaction", handle: endTransaction, outlivesClient: true },
   // Recalls.

@@ -1,4 +1,5 @@
 /** The properties of a message travel as one text: `name \u0001 value \u0002`, repeated. */
+import { BROKER_NAME } from "./names.js";
 
 export const VALUE_SEPARATOR = "\u0001";
 export const PROPERTY_SEPARATOR = "\u0002";
@@ -25,9 +26,21 @@ export const Property = {
   transactionId: "__transactionId__",
   retryTopic: "RETRY_TOPIC",
   originId: "ORIGIN_MESSAGE_ID",
+  cluster: "CLUSTER",
+  replyTo: "REPLY_TO_CLIENT",
+  correlationId: "CORRELATION_ID",
+  ttl: "TTL",
+  pushReplyMs: "PUSH_REPLY_TIME",
   /** Quire's own: the size of a body that is too large for a client. */
   omittedBytes: "QUIRE_OMITTED_BODY_BYTES",
 } as const;
+
+/** RocketMQ's broker adds them to every message. Consumers write no traces without a region. */
+export const BROKER_PROPERTIES: ReadonlyMap<string, string> = new Map([
+  [Property.cluster, BROKER_NAME],
+  ["MSG_REGION", "DefaultRegion"],
+  ["TRACE_ON", "true"],
+]);
 
 /** Skips a property without a name or a value, as clients do. */
 export function parseProperties(text: string): Map<string, string> {
@@ -42,3 +55,35 @@ export function parseProperties(text: string): Map<string, string> {
   }
   return properties;
 }
+
+/** Leaves out the properties that do not fit. Those of `first` replace others of the same names. */
+export function propertiesText(
+  properties: ReadonlyMap<string, string>,
+  first?: Readonly<Record<string, string>>,
+): string {
+  const all =
+    first === undefined ? properties : new Map([...Object.entries(first), ...properties, ...Object.entries(first)]);
+  let text = "";
+  for (const [name, value] of all) text += propertyText(name, value);
+  // A character has at most three bytes.
+  if (3 * text.length <= PROPERTIES_BYTES_MAX) return text;
+  text = "";
+  let room = PROPERTIES_BYTES_MAX;
+  for (const [name, value] of all) {
+    const property = propertyText(name, value);
+    const bytes = Buffer.byteLength(property);
+    if (bytes > room) continue;
+    room -= bytes;
+    text += property;
+  }
+  return text;
+}
+
+const propertyText = (name: string, value: string): string =>
+  withoutSeparators(name) + VALUE_SEPARATOR + withoutSeparators(value) + PROPERTY_SEPARATOR;
+
+/** A separator in a value would end it, and let the rest pose as another property. */
+export const withoutSeparators = (text: string): string =>
+  text.includes(VALUE_SEPARATOR) || text.includes(PROPERTY_SEPARATOR)
+    ? `base64:${Buffer.from(text).toString("base64")}`
+    : text;

@@ -37,7 +37,8 @@ const BATCH_MESSAGES_MAX = 10_000;
 const BATCH_PROPERTIES_MAX = 100_000;
 const NOT_IN_BATCHES = [Property.delaySeconds, Property.delayMs, Property.deliveryMs];
 
-const namesOf = ({ code }: Command) => (code === RequestCode.SEND_MESSAGE ? LONG_NAMES : SHORT_NAMES);
+const namesOf = ({ code }: Command) =>
+  code === RequestCode.SEND_MESSAGE || code === RequestCode.SEND_REPLY_MESSAGE ? LONG_NAMES : SHORT_NAMES;
 const illegal = (message: string): RemotingRefusal => new RemotingRefusal(ResponseCode.MESSAGE_ILLEGAL, message);
 
 export const isBatch = (command: Command): boolean =>

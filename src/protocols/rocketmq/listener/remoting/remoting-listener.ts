@@ -1,6 +1,7 @@
 import { setMaxListeners } from "node:events";
+import { hostOf, portOf } from "../../../../base/address.js";
 import { MIB } from "../../../../base/limits.js";
-import type { Listener, ListenerParts } from "../../../../server/listener/listener.js";
+import type { Listener, ListenerParts, ListenerPort } from "../../../../server/listener/listener.js";
 import { RequestBudget } from "../../../../server/listener/request-budget.js";
 import { stopping } from "../../../../server/listener/socket-server.js";
 import type { RocketmqRouting } from "../../service/rocketmq-routing.js";
@@ -29,7 +30,7 @@ export function remotingListener(
   const edge = createEdge({ routing, logger, metrics, settings, address: port.advertise, stopped: stopped.signal });
   const parts = { edge, handlers, reports: new Reports(edge) };
   const budgets = { budget: sockets.budget, strangersBudget: new RequestBudget(STRANGERS_BYTES_MAX) };
-  const listener = sockets.serve(port, {
+  const listener = sockets.serve(settings.vipPort ? withVipPort(port) : port, {
     messages: LOGIN_MESSAGES,
     accept: (accepted) => new Session(parts, { ...accepted, ...budgets }).connection,
   });
@@ -44,6 +45,12 @@ export function remotingListener(
     },
   };
 }
+
+/** Java clients before 4.5.1 send their messages two ports below the one that a route names. */
+const withVipPort = (port: ListenerPort): ListenerPort => ({
+  ...port,
+  alias: { listen: `${hostOf(port.listen)}:${portOf(port.listen) - 2}`, setting: "rocketmq.vipPort" },
+});
 
 /** Adds the state that the handlers of one broker share. */
 function createEdge(

@@ -4,6 +4,7 @@ import { retryRoute } from "./consume/retry-topics.js";
 import type { Handler } from "./edge.js";
 import { textIn } from "./fields.js";
 import { BROKER_NAME, topicOf } from "./names.js";
+import { isReplyTopic } from "./replies.js";
 
 /**
  * A producer that finds no route asks for this one, and then sends to four queues that may not exist. Quire creates a
@@ -22,7 +23,10 @@ export const getRoute: Handler = async (edge, command, call) => {
   const clientTopic = textIn(command, "topic");
   if (clientTopic === TEMPLATE_TOPIC) throw topicNotFound(clientTopic);
   const topic = topicOf(clientTopic);
-  const partitions = (await retryRoute(edge, topic, call)) ?? (await findTopic(edge, topic, call)).partitions;
+  const partitions =
+    isReplyTopic(clientTopic) && edge.routing.view.topic(topic) === undefined
+      ? 1
+      : ((await retryRoute(edge, topic, call)) ?? (await findTopic(edge, topic, call)).partitions);
   const route = JSON.stringify({
     brokerDatas: [{ brokerAddrs: { 0: edge.address }, brokerName: BROKER_NAME, cluster: BROKER_NAME }],
     filterServerTable: {},

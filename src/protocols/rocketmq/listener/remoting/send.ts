@@ -17,6 +17,7 @@ import type { Handler, Peer, RemotingEdge } from "./edge.js";
 import { offsetMessageId, positionOf } from "./position.js";
 import { isBatch, readBatch, readSend } from "./read-send.js";
 import { RemotingRefusal } from "./refusal.js";
+import { expectReply } from "./replies.js";
 import { recordOf, type Send, type SpecialSend, sendAnswer } from "./sent-message.js";
 import { isPrepared, sendHalf } from "./transactions.js";
 
@@ -95,6 +96,7 @@ function begin(sending: Sending, given: Send, body: Buffer, own: SpecialSend | u
     const messages = readBatch(send.message, limitsOf(edge, send.topic).batchBytesMax);
     answer = append(sending, send.topic, partition, messages.map(recordOf));
   } else {
+    if (own === undefined) expectReply(edge, send, peer);
     const special = own ?? specialSendOf(edge, send);
     answer = special?.(edge, send, call, peer) ?? append(sending, send.topic, send.partition, [recordOf(send.message)]);
   }

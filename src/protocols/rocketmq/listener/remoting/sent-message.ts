@@ -6,7 +6,7 @@ import { addHeader, addUserProperties, type Header, keysText } from "../record-h
 import type { Answer, Fields } from "./command.js";
 import type { Peer, RemotingEdge } from "./edge.js";
 import { offsetMessageId, type Place, positionOf } from "./position.js";
-import { Property } from "./properties.js";
+import { BROKER_PROPERTIES, Property } from "./properties.js";
 
 export interface SentMessage {
   readonly properties: Map<string, string>;
@@ -64,10 +64,14 @@ export function recordOf({ properties, body, flag, reconsumeTimes, bornMs, bornH
   addHeader(headers, RocketmqHeader.bornHost, properties.get(Property.bornHost) ?? bornHost);
   addHeader(headers, RocketmqHeader.traceContext, properties.get(Property.traceContext));
   addHeader(headers, RocketmqHeader.deliveryMs, properties.get(Property.deliveryMs));
+  const level = properties.get(Property.delayLevel);
+  if (properties.get(Property.isPrepared) === "true") addHeader(headers, RocketmqHeader.isTransactional, "true");
+  else if (Number(level) > 0) addHeader(headers, RocketmqHeader.delayLevel, level);
   if (flag !== 0) addHeader(headers, RocketmqHeader.flag, flag);
   if (reconsumeTimes !== 0) addHeader(headers, RocketmqHeader.reconsumeTimes, reconsumeTimes);
   const others: [string, string][] = [];
-  for (const property of properties) if (!NOT_USER_PROPERTIES.has(property[0])) others.push(property);
+  for (const [name, value] of properties)
+    if (!NOT_USER_PROPERTIES.has(name) && BROKER_PROPERTIES.get(name) !== value) others.push([name, value]);
   if (others.length > 0) addUserProperties(headers, others);
   const messageGroup = properties.get(Property.messageGroup);
   return messageGroup ? { key: Buffer.from(messageGroup), value: body, headers } : { value: body, headers };

@@ -21,6 +21,8 @@ const WITH_MESSAGES: readonly number[] = [
   RequestCode.SEND_MESSAGE,
   RequestCode.SEND_MESSAGE_V2,
   RequestCode.SEND_BATCH_MESSAGE,
+  RequestCode.SEND_REPLY_MESSAGE,
+  RequestCode.SEND_REPLY_MESSAGE_V2,
 ];
 
 export interface SessionParts {
@@ -166,7 +168,6 @@ const tooManyPolls = (): QuireError =>
 const REMEDIES: readonly { readonly codes: readonly number[]; readonly remedy: string }[] = [
   { codes: [12, 33], remedy: 'messages cannot be found by key or id; use "quire consume" with a filter' },
   { codes: [17, 215, 216], remedy: 'create and delete topics with "quire topic", or set rocketmq.autoCreateTopics' },
-  { codes: [324, 325], remedy: "request and reply is not served; send the reply to a topic of its own" },
   {
     codes: [400, 401, 200_050, 200_051, 200_052, 200_053, 200_054, 200_055, 200_151],
     remedy: "POP consumers are not served; leave clientRebalance on, or use a gRPC consumer",

@@ -4,8 +4,9 @@ import { MIB } from "../../../../base/limits.js";
 import { RocketmqHeader } from "../headers.js";
 import { keysOf, numberOf, type ReadRecord, readHeaders, TIME_MS_MAX, textOf } from "../record-headers.js";
 import { hostBytesOf } from "./host-bytes.js";
+import { BROKER_NAME } from "./names.js";
 import { type Place, positionOf } from "./position.js";
-import { PROPERTIES_BYTES_MAX, PROPERTY_SEPARATOR, Property, VALUE_SEPARATOR } from "./properties.js";
+import { BROKER_PROPERTIES, Property, propertiesText } from "./properties.js";
 import type { SentMessage } from "./sent-message.js";
 
 export interface StoredAt extends Place {
@@ -19,6 +20,8 @@ export interface StoredAt extends Place {
   /** That of the client. */
   readonly language?: string | undefined;
   readonly sysFlag?: number | undefined;
+  /** The setting `rocketmq.brokerProperties`. */
+  readonly hasBrokerProperties?: boolean | undefined;
   /** They replace the record's properties of the same names. */
   readonly properties?: Readonly<Record<string, string>> | undefined;
 }
@@ -54,6 +57,8 @@ export function sentMessageOf(
   add(Property.messageGroup, record.key && textOf(record.key));
   add(Property.traceContext, own.get(RocketmqHeader.traceContext));
   add(Property.deliveryMs, own.get(RocketmqHeader.deliveryMs));
+  add(Property.delayLevel, own.get(RocketmqHeader.delayLevel));
+  add(Property.isPrepared, own.get(RocketmqHeader.isTransactional));
   for (const name in userProperties) add(name, userProperties[name]);
   return {
     properties,
@@ -73,6 +78,7 @@ export function storedMessage(record: ReadRecord, at: StoredAt): Buffer {
   let first = at.properties;
   if (body !== message.body) first = { ...first, [Property.omittedBytes]: String(message.body.length) };
   if (bornHost === undefined && message.bornHost !== "") message.properties.set(Property.bornHost, message.bornHost);
+  setBrokerProperties(message.properties, record, at);
   const properties = propertiesText(message.properties, first);
   const propertiesBytes = Buffer.byteLength(properties);
   const topic = topicFor(at, message);
@@ -103,6 +109,19 @@ export function storedMessage(record: ReadRecord, at: StoredAt): Buffer {
   return bytes;
 }
 
+function setBrokerProperties(properties: Map<string, string>, { headers }: ReadRecord, at: StoredAt): void {
+  if (at.hasBrokerProperties) {
+    for (const [name, value] of BROKER_PROPERTIES) if (!properties.has(name)) properties.set(name, value);
+    return;
+  }
+  for (const { key } of headers) {
+    if (key === RocketmqHeader.delayLevel) properties.delete(Property.delayLevel);
+    if (key === RocketmqHeader.isTransactional) properties.delete(Property.isPrepared);
+  }
+  // No client can create a reply without it.
+  if (properties.has(Property.replyTo)) properties.set(Property.cluster, BROKER_NAME);
+}
+
 /**
  * Clients allow long names only for retry topics. A consumer replaces that name with the original topic anyway, so
  * older clients can read such a message too.
@@ -112,34 +131,6 @@ function topicFor({ clientTopic, isRetry }: StoredAt, { properties }: SentMessag
   const original = properties.get(Property.retryTopic);
   return original !== undefined && Buffer.byteLength(original) <= SHORT_TOPIC_BYTES_MAX ? original : clientTopic;
 }
-
-function propertiesText(properties: ReadonlyMap<string, string>, first: StoredAt["properties"]): string {
-  const all =
-    first === undefined ? properties : new Map([...Object.entries(first), ...properties, ...Object.entries(first)]);
-  let text = "";
-  for (const [name, value] of all) text += propertyText(name, value);
-  // A character has at most three bytes.
-  if (3 * text.length <= PROPERTIES_BYTES_MAX) return text;
-  text = "";
-  let room = PROPERTIES_BYTES_MAX;
-  for (const [name, value] of all) {
-    const property = propertyText(name, value);
-    const bytes = Buffer.byteLength(property);
-    if (bytes > room) continue;
-    room -= bytes;
-    text += property;
-  }
-  return text;
-}
-
-const propertyText = (name: string, value: string): string =>
-  withoutSeparators(name) + VALUE_SEPARATOR + withoutSeparators(value) + PROPERTY_SEPARATOR;
-
-/** A separator in a value would end it, and let the rest pose as another property. */
-export const withoutSeparators = (text: string): string =>
-  text.includes(VALUE_SEPARATOR) || text.includes(PROPERTY_SEPARATOR)
-    ? `base64:${Buffer.from(text).toString("base64")}`
-    : text;
 
 /** Writes a safe integer that is not negative. */
 function writeLong(bytes: Buffer, value: number, at: number): void {

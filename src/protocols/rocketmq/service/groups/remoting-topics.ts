@@ -1,5 +1,13 @@
-import type { GroupsView } from "../../../../core/cluster/group-info.js";
+import type { GroupInfo, GroupsView } from "../../../../core/cluster/group-info.js";
 import { consumersOf, isRemotingGroup } from "./members.js";
+
+/** Returns no topics for a group of another protocol. */
+export function topicsOfGroup(group: GroupInfo | undefined): ReadonlySet<string> {
+  if (!isRemotingGroup(group)) return new Set();
+  const topics = new Set(group.topics);
+  for (const { subscriptions } of consumersOf(group)) for (const { topic } of subscriptions) topics.add(topic);
+  return topics;
+}
 
 /** The topics to which a Remoting consumer subscribes, or in which a Remoting group has offsets. */
 export class RemotingTopics {
@@ -19,12 +27,9 @@ export class RemotingTopics {
   #update(groups: GroupsView, name: string): void {
     for (const topic of this.#byGroup.get(name) ?? []) this.#count(topic, -1);
     this.#byGroup.delete(name);
-    const group = groups.group(name);
-    if (!isRemotingGroup(group)) return;
-    const topics = new Set(group.topics);
-    for (const { subscriptions } of consumersOf(group)) for (const { topic } of subscriptions) topics.add(topic);
+    const topics = topicsOfGroup(groups.group(name));
     for (const topic of topics) this.#count(topic, 1);
-    this.#byGroup.set(name, topics);
+    if (topics.size > 0) this.#byGroup.set(name, topics);
   }
 
   #count(topic: string, difference: number): void {

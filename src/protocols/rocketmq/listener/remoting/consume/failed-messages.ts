@@ -1,5 +1,5 @@
 /** Takes back the messages that consumers have failed to handle, for a later attempt or as dead letters. */
-import { QuireError } from "../../../../../base/errors.js";
+import { QuireError, toRefusal } from "../../../../../base/errors.js";
 import { shown } from "../../../../../base/shown.js";
 import { awaitTime } from "../../../../../server/routing/await-time.js";
 import { onTopic } from "../../../../../server/routing/needs.js";
@@ -9,16 +9,18 @@ import { write } from "../../../../../server/routing/streams/write.js";
 import type { SessionCall } from "../../../../../server/security/session-call.js";
 import { delayOfLevel } from "../../../model/delay-levels.js";
 import { appendLater } from "../../../service/delays/hold.js";
+import { topicsOfGroup } from "../../../service/groups/remoting-topics.js";
 import { RocketmqHeader } from "../../headers.js";
-import { ResponseCode } from "../command.js";
+import { unescaped } from "../../names.js";
+import { type Command, ResponseCode } from "../command.js";
 import type { Handler, RemotingEdge } from "../edge.js";
 import { integerIn, textIn } from "../fields.js";
 import { deadLetterTopicOf, groupOf, groupOfRetryTopic, retryTopicOf, topicOf } from "../names.js";
-import { type Place, placeOf, positionOf } from "../position.js";
-import { Property } from "../properties.js";
+import { CPP, type Place, placeOf, positionOf, tagOf } from "../position.js";
+import { Property, withoutSeparators } from "../properties.js";
 import { FinalRefusal } from "../refusal.js";
 import { recordOf, type SpecialSend, sendAnswer } from "../sent-message.js";
-import { sentMessageOf, withoutSeparators } from "../stored-message.js";
+import { sentMessageOf } from "../stored-message.js";
 import { deadLetter, type Failure, headerOf, retryRecord, sourceTopicOf, validTopic } from "./failed-record.js";
 import { findKnownRecord, type QueueRecord } from "./queue-reads.js";
 import { ensureDeadLetterTopic, ensureRetryTopic, toRead, toReadSource, toUse, withImplied } from "./retry-topics.js";
@@ -30,10 +32,35 @@ const FIRST_LEVEL = 3;
 /** The request has a position but no message. A client sends the message itself if this fails: see `retrySendOf`. */
 export const sendBack: Handler = async (edge, command, call) => {
   const group = groupOf(textIn(command, "group"));
-  const place = placeOf(textIn(command, "offset"));
-  const originTopic = place.isRetry ? undefined : textIn(command, "originTopic");
+  const place = placeOf(textIn(command, "offset"), command.language);
+  if (place.isRetry || place.topicTag === undefined) {
+    await takeBack(edge, command, call, place.isRetry ? undefined : textIn(command, "originTopic"));
+    return {};
+  }
+  // Two topics with the same tag are rare, and a needless retry is better than a lost message.
+  const topics = command.fields["originTopic"] ? [command.fields["originTopic"]] : taggedTopics(edge, group, place);
+  const outcomes = await Promise.all(topics.map((topic) => takeBack(edge, command, call, topic).catch(toRefusal)));
+  if (outcomes.includes(undefined)) return {};
+  throw outcomes[0] ?? new FinalRefusal(ResponseCode.SYSTEM_ERROR, `group ${group} does not read the message's topic`);
+};
+
+/** Returns the topics of a group that have the tag of this place, by their names in the client. */
+function taggedTopics({ routing }: RemotingEdge, group: string, { topicTag }: Place): string[] {
+  const topics = topicsOfGroup(routing.groups.group(group));
+  return [...topics].filter((topic) => tagOf(topic) === topicTag && !groupOfRetryTopic(topic)).map(unescaped);
+}
+
+/** @param originTopic undefined for a message in the group's retry topic */
+async function takeBack(
+  edge: RemotingEdge,
+  command: Command,
+  call: SessionCall,
+  originTopic: string | undefined,
+): Promise<undefined> {
+  const group = groupOf(textIn(command, "group"));
+  const place = placeOf(textIn(command, "offset"), command.language);
   const topic = originTopic === undefined ? retryTopicOf(group) : topicOf(originTopic);
-  const meantId = textIn(command, "originMsgId");
+  const meantId = command.language === CPP ? command.fields["originMsgId"] : textIn(command, "originMsgId");
   const level = integerIn(command, "delayLevel", 0);
   const retriesMax = integerIn(command, "maxReconsumeTimes", RETRIES_MAX);
   await call.require(toRead(edge, group, topic));
@@ -41,10 +68,11 @@ export const sendBack: Handler = async (edge, command, call) => {
   const at = { topic, partition: place.partition, offset: place.offset };
   // A topic that was deleted and created again has other messages at the same offsets.
   const isMeant = (record: QueueRecord): boolean =>
+    !meantId ||
     isOffsetIdOf(place, meantId) ||
     meantId === withoutSeparators(sentMessageOf(record, at).properties.get(Property.id) ?? "");
   const record = await findKnownRecord(edge.routing, at, call, isMeant);
-  if (record === undefined) throw notStored(at, meantId);
+  if (record === undefined) throw notStored(at, meantId ?? "");
   const { properties, reconsumeTimes } = sentMessageOf(record, at);
   const id = properties.get(Property.id) ?? "";
   if (isRetry) await call.require([...toRead(edge, group, topic), ...toReadSource(call, topic, sourceTopicOf(record))]);
@@ -60,11 +88,11 @@ export const sendBack: Handler = async (edge, command, call) => {
   if (level < 0 || reconsumeTimes >= retriesMax) {
     await bury(edge, failure, deadLetter(record, failure, level < 0 ? "rejected" : "failed"), call);
   } else {
-    const retry = { failure, record: retryRecord(record, failure), level: level || FIRST_LEVEL + reconsumeTimes };
+    const next = level || FIRST_LEVEL + reconsumeTimes;
+    const retry = { failure, record: retryRecord(record, failure, next), level: next };
     await retryLater(edge, { ...retry, id: `retry ${topic} ${at.partition} ${at.offset} ${id}` }, call);
   }
-  return {};
-};
+}
 
 /** A client that has got no id with a message derives one from its position. */
 const isOffsetIdOf = (place: Place, id: string): boolean =>
@@ -106,7 +134,11 @@ export function retrySendOf(topic: string): SpecialSend | undefined {
       const letter = deadLetter(recordOf(message), { ...failure, attempts }, "failed");
       return sendAnswer(edge, await bury(edge, failure, letter, call));
     }
-    const retry = { failure, record: retryRecord(recordOf(message), failure), id: `retry ${routing.random.uuid()}` };
+    const retry = {
+      failure,
+      record: retryRecord(recordOf(message), failure, level),
+      id: `retry ${routing.random.uuid()}`,
+    };
     return sendAnswer(edge, await retryLater(edge, { ...retry, level }, call));
   };
 }

@@ -42,15 +42,17 @@ export function validTopic(clientTopic: string | undefined): string | undefined 
   }
 }
 
-export function retryRecord({ key, value, headers: given }: Content, failure: Failure): PlainRecord {
+export function retryRecord({ key, value, headers: given }: Content, failure: Failure, level = 0): PlainRecord {
   const added: Header[] = [];
   addHeader(added, RocketmqHeader.id, failure.id);
   addHeader(added, RocketmqHeader.reconsumeTimes, Math.min(failure.attempts, INT32_MAX));
   addHeader(added, RocketmqHeader.retryOf, failure.place);
   addHeader(added, Property.retryTopic, failure.clientTopic);
   addHeader(added, Property.originId, failure.originId);
+  if (level > 0) addHeader(added, RocketmqHeader.delayLevel, level);
+  const replaced = [RocketmqHeader.delayLevel, ...added.map((header) => header.key)];
   // The added ones come first, because the last ones may not fit.
-  const headers = [...added, ...given.filter((header) => !added.some((each) => each.key === header.key))];
+  const headers = [...added, ...given.filter((header) => !replaced.includes(header.key))];
   return { ...(key && { key }), ...(value && { value }), headers: headers.slice(0, HEADERS_MAX) };
 }
 

@@ -10,6 +10,7 @@ import { RocketmqHeader } from "../../headers.js";
 import { type Answer, ResponseCode } from "../command.js";
 import type { Handler, Peer, RemotingEdge } from "../edge.js";
 import { groupOfRetryTopic } from "../names.js";
+import { CPP, tagOf } from "../position.js";
 import { storeHostFor } from "../store-host.js";
 import { storedMessage } from "../stored-message.js";
 import { awaitAncestors } from "./await-ancestors.js";
@@ -170,7 +171,10 @@ async function awaitMessages(pull: Pull, cursor: QueueCursor): Promise<Buffer[]>
  */
 async function takeMessages({ edge, request, call, peer }: Pull, cursor: QueueCursor, taken: Taken): Promise<void> {
   const { topic, clientTopic, partition, isRetry, messagesMax, bytesMax } = request;
+  const { language } = peer;
   const storeHost = storeHostFor(edge, peer);
+  const topicTag = language === CPP ? tagOf(topic) : undefined;
+  const hasBrokerProperties = edge.settings.brokerProperties;
   // Release 0.4.0 has not marked the sources of its retries, so those of other groups are checked here too.
   const checksSources = call.permissions !== undefined && groupOfRetryTopic(topic) !== undefined;
   const { messages } = taken;
@@ -186,8 +190,18 @@ async function takeMessages({ edge, request, call, peer }: Pull, cursor: QueueCu
       const { bytes } = taken;
       // The body alone usually shows that a large message does not fit, which saves encoding it twice.
       if (bytes > 0 && bytes + (record.value?.length ?? 0) > bytesMax) break;
-      const at = { topic, clientTopic, partition, offset: record.offset, isRetry, storeHost, language: peer.language };
-      const message = storedMessage(record, at);
+      const { offset } = record;
+      const message = storedMessage(record, {
+        topic,
+        clientTopic,
+        partition,
+        offset,
+        isRetry,
+        topicTag,
+        storeHost,
+        language,
+        hasBrokerProperties,
+      });
       if (bytes > 0 && bytes + message.length > bytesMax) break;
       taken.bytes += message.length;
       messages.push(message);
