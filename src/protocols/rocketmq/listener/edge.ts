@@ -15,8 +15,9 @@ import type {
 
 export interface RocketmqSettings {
   readonly autoCreateTopics: boolean;
-  readonly brokerProperties: boolean;
-  readonly vipPort: boolean;
+  /** It changes with `compatibility` while the broker runs. */
+  readonly brokerProperties: () => boolean;
+  readonly vipChannel: boolean;
   readonly delayLevels: readonly number[];
   readonly transactionCheckAfterMs: number;
   readonly transactionCheckIntervalMs: number;

@@ -40,7 +40,7 @@ const settings = {
       change: "Remoting messages keep `TRAN_MSG` and `DELAY`, which take effect again if a consumer sends them on.",
     },
   ),
-  vipPort: yesOrNo({
+  vipChannel: yesOrNo({
     default: false,
     doc: "Whether the broker also listens two ports below `rocketmq.remotingListen`, for Java clients before 4.5.1.",
   }),
@@ -77,9 +77,9 @@ export const rocketmqSettings: ProtocolSettings = {
   further: [ROCKETMQ_REMOTING],
   settings,
   contradictions: (config) =>
-    rocketmqConfig(config).vipPort && config.processes > 2
+    rocketmqConfig(config).vipChannel && config.processes > 2
       ? [
-          `rocketmq.vipPort needs a port that another of the ${config.processes} processes has; ` +
+          `rocketmq.vipChannel needs a port that another of the ${config.processes} processes has; ` +
             "use at most 2, or start the clients with -Dcom.rocketmq.sendMessageWithVIPChannel=false",
         ]
       : [],

@@ -30,7 +30,7 @@ export function remotingListener(
   const edge = createEdge({ routing, logger, metrics, settings, address: port.advertise, stopped: stopped.signal });
   const parts = { edge, handlers, reports: new Reports(edge) };
   const budgets = { budget: sockets.budget, strangersBudget: new RequestBudget(STRANGERS_BYTES_MAX) };
-  const listener = sockets.serve(settings.vipPort ? withVipPort(port) : port, {
+  const listener = sockets.serve(settings.vipChannel ? withVipPort(port) : port, {
     messages: LOGIN_MESSAGES,
     accept: (accepted) => new Session(parts, { ...accepted, ...budgets }).connection,
   });
@@ -49,7 +49,7 @@ export function remotingListener(
 /** Java clients before 4.5.1 send their messages two ports below the one that a route names. */
 const withVipPort = (port: ListenerPort): ListenerPort => ({
   ...port,
-  alias: { listen: `${hostOf(port.listen)}:${portOf(port.listen) - 2}`, setting: "rocketmq.vipPort" },
+  alias: { listen: `${hostOf(port.listen)}:${portOf(port.listen) - 2}`, setting: "rocketmq.vipChannel" },
 });
 
 /** Adds the state that the handlers of one broker share. */

@@ -9,13 +9,13 @@ import { startRocketmqCluster } from "../../support/rocketmq-cluster.js";
 
 const { SUCCESS } = ResponseCode;
 
-test("with rocketmq.vipPort, a send to the port minus 2 is served", async () => {
-  await using mq = await startRocketmqCluster({ settings: { "rocketmq.vipPort": true } });
+test("with rocketmq.vipChannel, a send to the port minus 2 is served", async () => {
+  await using mq = await startRocketmqCluster({ settings: { "rocketmq.vipChannel": true } });
   await mq.quire.topic("Orders").create({ partitions: 1 });
   const old = new RemotingClient(mq.cluster.startClient().connectSocket(`${hostOf(2)}:9874`));
   assert.equal((await old.send("Orders", "order")).code, SUCCESS);
   assert.deepEqual((await pullFrom(mq.remoting(), "Orders", 0)).bodies, ["order"]);
-  const content = { processes: 3, rocketmq: { remotingListen: "127.0.0.1:9876", vipPort: true } };
+  const content = { processes: 3, rocketmq: { remotingListen: "127.0.0.1:9876", vipChannel: true } };
   assert.throws(() => resolve({ file: { name: "quire.yaml", content } }), /another of the 3 processes/);
 });
 

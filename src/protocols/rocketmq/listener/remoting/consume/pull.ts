@@ -174,7 +174,7 @@ async function takeMessages({ edge, request, call, peer }: Pull, cursor: QueueCu
   const { language } = peer;
   const storeHost = storeHostFor(edge, peer);
   const topicTag = language === CPP ? tagOf(topic) : undefined;
-  const hasBrokerProperties = edge.settings.brokerProperties;
+  const hasBrokerProperties = edge.settings.brokerProperties();
   // Release 0.4.0 has not marked the sources of its retries, so those of other groups are checked here too.
   const checksSources = call.permissions !== undefined && groupOfRetryTopic(topic) !== undefined;
   const { messages } = taken;
