@@ -13,6 +13,7 @@ import type { CreateServer, Dial, ServerSecurity } from "../wire/transport.js";
 import { ProtocolGate } from "../wire/wrong-port/protocol-gate.js";
 import { BrokerCredentials } from "./broker-credentials.js";
 import type { BrokerPorts } from "./broker-ports.js";
+import { withListenerTls } from "./listener-tls.js";
 
 /** The channels and servers of a broker, with the TLS and the limits that its settings ask for. */
 export interface BrokerTransport {
@@ -31,8 +32,8 @@ export interface BrokerTransport {
   readonly protocolGate: (name: string) => ProtocolGate;
   /** Like `protocolGate`. Undefined for a port without the PROXY protocol. */
   readonly proxyGate: (name: string) => ProxyGate | undefined;
-  /** How the port for clients with this name uses TLS. Absent without a certificate. */
-  readonly clientTls?: (name: string) => PortTls;
+  /** How the port for clients with this name uses TLS. Absent or undefined if it has none. */
+  readonly clientTls?: (name: string) => PortTls | undefined;
   /** When the loaded certificate and authorities expire. Empty without TLS. */
   certificateExpiries(): readonly CertificateExpiry[];
   close(): void;
@@ -46,7 +47,18 @@ interface BrokerTransportOptions {
 }
 
 /** @throws QuireError INVALID_SETTING if the files of TLS cannot be used */
-export async function openBrokerTransport({
+export async function openBrokerTransport(options: BrokerTransportOptions): Promise<BrokerTransport> {
+  const transport = await openSharedTransport(options);
+  const { config, ports, logger } = options;
+  try {
+    return await withListenerTls(transport, { config, clock: ports.clock, logger: logger.child({ part: "tls" }) });
+  } catch (thrown) {
+    transport.close();
+    throw thrown;
+  }
+}
+
+async function openSharedTransport({
   config,
   ports,
   logger: parent,

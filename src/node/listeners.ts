@@ -48,16 +48,21 @@ export class Listeners {
       logger,
       metrics,
     });
+    const rows = listenersOf(context.config);
     const byProtocol = new Map<string, Listener>();
     metrics.gauge("quire_connections", (report) => {
       report(clientServer.connections, { protocol: "grpc" });
-      for (const [protocol, { connections = 0 }] of new Map([...byProtocol, ...sockets.listeners]))
-        report(connections, { protocol });
+      const counts = new Map<string, number>();
+      for (const [name, { connections = 0 }] of new Map([...byProtocol, ...sockets.listeners])) {
+        const protocol = rows.find((row) => row.name === name)?.repeats ?? name;
+        counts.set(protocol, (counts.get(protocol) ?? 0) + connections);
+      }
+      for (const [protocol, count] of counts) report(count, { protocol });
     });
     const shared = { routing, logger, metrics, sockets, guards, grpcServerOf: transport.listenerServer };
     for (const addresses of context.listeners) {
       const { name } = addresses;
-      const row = listenersOf(context.config).find((each) => each.name === name);
+      const row = rows.find((each) => each.name === name);
       assert(row !== undefined, "a listener has a row in the table");
       const listener = await protocols.named(row.protocol).listen({
         ...shared,

@@ -80,7 +80,7 @@ export class ContractCluster implements AsyncDisposable {
         ...[
           "--http-open-metrics",
           "true",
-          ...allListeners.flatMap(({ option }) => [`--${option}-listen`, "127.0.0.1:0"]),
+          ...allListeners.flatMap(({ option, repeats }) => (repeats ? [] : [`--${option}-listen`, "127.0.0.1:0"])),
         ],
       ],
       flagsOf: (id) => [

@@ -39,6 +39,16 @@ settings: {}
 # Further environment variables, in the form of Kubernetes.
 env: []
 
+# Kafka's clients outside Kubernetes, through settings.kafka.externalListen and one Service for each broker. {id} stands for its number.
+kafkaExternal:
+  # The address that clients dial, such as kafka-{id}.example.com:9094, or nodes.example.com:3000{id} with NodePort.
+  advertise: ""
+  serviceType: LoadBalancer
+  # For each Service, such as external-dns.alpha.kubernetes.io/hostname: kafka-{id}.example.com.
+  annotations: {}
+  # A Secret with tls.crt and tls.key for all these host names. Without it, clients see the brokers' certificates.
+  tlsSecret: ""
+
 # The credentials for the bucket that settings.tiering.store and settings.tiering.endpoint name. Set at most one. EKS Pod Identity needs neither.
 tiering:
   # A Secret with the keys AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. Restart the pods after you change it.

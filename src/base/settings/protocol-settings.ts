@@ -28,10 +28,15 @@ export interface ListenerRow {
   readonly dev?: { readonly settings: Readonly<Record<string, string>>; readonly effect: string };
   readonly management?: ManagementPort;
   /**
-   * Listeners for the protocol's other wire formats. Each has the settings `NAMEListen` and `NAMEAdvertise` in the
-   * protocol's section, and is on or off by itself. Their names differ from those of all other listeners.
+   * Listeners for the protocol's other wire formats or networks. Each has the settings `NAMEListen` and `NAMEAdvertise`
+   * in the protocol's section, and is on or off by itself. Their names differ from those of all other listeners.
    */
   readonly further?: readonly FurtherListener[];
+  /**
+   * Marks a further listener that serves the wire format of the first one to another network. It has the settings of
+   * listener-security.ts, and only those who ask for it get it.
+   */
+  readonly repeats?: string;
 }
 
 export type FurtherListener = Omit<ListenerRow, "dev" | "management" | "further">;

@@ -30,7 +30,7 @@ const ORDERS = {
   out: "bytesOut",
   requests: "requests",
 } as const satisfies Record<string, ConnectionOrder>;
-const PROTOCOLS = ["grpc", ...allListeners.map(({ name }) => name)];
+const PROTOCOLS = ["grpc", ...allListeners.flatMap(({ name, repeats }) => (repeats ? [] : name))];
 const NAME_COLUMNS = 32;
 const SUBSCRIPTIONS_SHOWN = 2;
 

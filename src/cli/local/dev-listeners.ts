@@ -32,7 +32,9 @@ export function servedListeners(args: Args): ChosenListener[] {
   const implied = listeners.filter(
     ({ management }) => management !== undefined && args[`${management.name}-port-base`] !== undefined,
   );
-  const further = allListeners.filter(({ protocol, option }) => option !== protocol && isAskedFor(protocol, args));
+  const further = allListeners.filter(
+    ({ protocol, option, repeats }) => option !== protocol && repeats === undefined && isAskedFor(protocol, args),
+  );
   const options = [...implied.map(({ name }) => name), ...further.map(({ option }) => option)];
   return chosenListeners({ ...args, ...Object.fromEntries(options.map((option) => [option, true])) });
 }

@@ -2,6 +2,7 @@ import { resolve } from "node:path";
 import { displayName } from "../../base/topics/display-name.js";
 import type { Listener, ListenerParts } from "../../server/listener/listener.js";
 import type { Host, Protocol } from "../protocol.js";
+import type { KafkaListener } from "./listener/server/listener.js";
 import { kafkaConfig } from "./model/kafka-settings.js";
 import { askLags } from "./service/ask-lags.js";
 import { defineFetchCalls } from "./service/fetch-calls.js";
@@ -37,8 +38,9 @@ export const kafkaProtocol: Protocol = {
     const lags = new KafkaGroupLags({ groups, view, lagsAt: (offsets) => askLags(routing, offsets), clock, lane });
     // Reading the broker's report starts the next measurement.
     addKafkaLagGauges(metrics, () => statistics.own.latest() && lags.latest, clock);
+    const siblings: KafkaListener[] = [];
     return {
-      listen: (parts) => listen(host, routing, parts),
+      listen: (parts) => listen(host, routing, { ...parts, siblings }),
       names: {
         ofQueue: ({ name, isShare }) => isShare && displayName({ kind: "Kafka share group", name, protocol: "kafka" }),
       },
@@ -56,11 +58,12 @@ export const kafkaProtocol: Protocol = {
 async function listen(
   { config, topicDefaults, replicas, statistics }: Host,
   routing: KafkaRouting,
-  parts: ListenerParts,
+  parts: ListenerParts & { readonly siblings: KafkaListener[] },
 ): Promise<Listener> {
-  const { KafkaListener } = await import("./listener/server/listener.js");
+  const server = await import("./listener/server/listener.js");
   const kafka = kafkaConfig(config);
-  return new KafkaListener({
+  const own = parts.port.security;
+  return new server.KafkaListener({
     ...parts,
     routing,
     statistics: statistics.cluster,
@@ -75,9 +78,9 @@ async function listen(
       hasStore: config.tiering.store !== "",
       dataFolder: resolve(config.dataFolder),
       described: {
-        listen: kafka.listen,
-        hasTls: config.tls.certFile !== "",
-        hasLogins: config.auth.mode !== "off",
+        listen: own === undefined ? kafka.listen : parts.port.listen,
+        hasTls: own?.tls !== "off" && (own?.certFile || config.tls.certFile) !== "",
+        hasLogins: own?.login !== "anonymous" && config.auth.mode !== "off",
         retentionCheckMs: config.retention.checkMs,
         groupExpireMs: config.groups.expireMs,
         producerExpireMs: config.producers.expireMs,

@@ -12,6 +12,7 @@ export interface Exposure {
   readonly lacksLogins: boolean;
 }
 
+/** A listener's own `off` or `anonymous` does not count, because it is deliberate. `security.required` refuses it. */
 export function exposureOf(config: Config): Exposure {
   const { tls, auth } = config;
   const addresses = listeningAddresses(config).flatMap(([, address]) =>

@@ -1,4 +1,5 @@
 import { address, type Setting } from "../../base/settings/kinds.js";
+import { securitySettingsOf } from "../../base/settings/listener-security.js";
 import {
   type NamedListener,
   namedListeners,
@@ -14,7 +15,12 @@ export const listenerSettings = (protocols: readonly ProtocolSettings[]): Settin
   Object.fromEntries(
     protocols.flatMap((row) =>
       [
-        ...namedListeners(row).flatMap((listener) => Object.entries(addressSettings(listener))),
+        ...namedListeners(row).flatMap((listener) =>
+          Object.entries({
+            ...addressSettings(listener),
+            ...(listener.repeats && securitySettingsOf(listener.name, row.name)),
+          }),
+        ),
         ...Object.entries(row.settings),
       ].map(([key, setting]) => [`${row.name}.${key}`, setting]),
     ),

@@ -1,4 +1,5 @@
 /** The listeners of a configuration: the ports of protocols beside gRPC. */
+import { type ListenerSecurity, securityNames } from "../../base/settings/listener-security.js";
 import {
   type HasProtocols,
   type ListenerRow,
@@ -9,7 +10,8 @@ import {
   sectionOf,
 } from "../../base/settings/protocol-settings.js";
 
-export const clientsOf = ({ title }: ListenerRow): string => `${title}'s clients`;
+export const clientsOf = ({ title, repeats }: ListenerRow): string =>
+  repeats ? `${title} clients` : `${title}'s clients`;
 
 /** Returns the keys of a protocol's settings that are addresses of the broker. */
 export const addressKeysOf = (row: ListenerRow): string[] => [
@@ -26,7 +28,12 @@ export const addressOf = (config: HasProtocols, protocol: ProtocolSettings, key:
   String(sectionOf(config, protocol)[key]);
 
 /** A row with the values of its two settings. */
-export type ConfiguredListener = NamedListener & { readonly listen: string; readonly advertise: string };
+export type ConfiguredListener = NamedListener & {
+  readonly listen: string;
+  readonly advertise: string;
+  /** Only for a row with `repeats`. */
+  readonly security?: ListenerSecurity;
+};
 
 export const listenersOf = (config: HasProtocols): ConfiguredListener[] =>
   config.protocols.flatMap((protocol) =>
@@ -34,8 +41,16 @@ export const listenersOf = (config: HasProtocols): ConfiguredListener[] =>
       ...row,
       listen: addressOf(config, protocol, row.keys.listen),
       advertise: addressOf(config, protocol, row.keys.advertise),
+      ...(row.repeats !== undefined && { security: securityOf(config, protocol, row.name) }),
     })),
   );
+
+function securityOf(config: HasProtocols, protocol: ProtocolSettings, name: string): ListenerSecurity {
+  const section = sectionOf(config, protocol);
+  const entries = Object.entries(securityNames(name)).map(([field, key]) => [field, section[key]]);
+  // The table of settings has checked the values.
+  return Object.fromEntries(entries) as ListenerSecurity;
+}
 
 export const listenersOn = (config: HasProtocols): ConfiguredListener[] =>
   listenersOf(config).filter(({ listen }) => listen !== "off");

@@ -4,6 +4,8 @@
 
 import { DEVICE_PREFIX } from "../../base/access/access-names.js";
 import { isLoopbackHost } from "../../base/address.js";
+import { securityNames } from "../../base/settings/listener-security.js";
+import { type ConfiguredListener, listenersOn } from "./listeners.js";
 import { portsOf } from "./ports-of.js";
 import type { Resolved } from "./settings.js";
 
@@ -15,6 +17,7 @@ export const securityContradictions = (resolved: Resolved): string[] => [
   ...jwt(resolved),
   ...fleets(resolved),
   ...proxy(resolved),
+  ...listenersOn(resolved.config).flatMap((listener) => ownSecurity(resolved, listener)),
   ...resolved.config.protocols.flatMap((protocol) => protocol.contradictions?.(resolved.config) ?? []),
   ...required(resolved),
 ];
@@ -27,6 +30,30 @@ function proxy({ config }: Resolved): string[] {
   return ports
     .filter((name) => !names.includes(name))
     .map((name) => `proxy.ports has ${name}, which is no port for clients; choose from ${names.join(", ")}`);
+}
+
+function ownSecurity({ config }: Resolved, { protocol, name, security: own }: ConfiguredListener): string[] {
+  if (own === undefined) return [];
+  const names = securityNames(`${protocol}.${name}`);
+  const hasCertificate = own.certFile !== "" || config.tls.certFile !== "";
+  const problems: [boolean, string][] = [
+    [(own.certFile === "") !== (own.keyFile === ""), `set both ${names.certFile} and ${names.keyFile}, or neither`],
+    [own.tls === "off" && own.certFile !== "", `${names.tls} is off, but ${names.certFile} is set; remove one`],
+    [
+      own.tls === "require" && !hasCertificate,
+      `${names.tls} is require, but there is no certificate; set ${names.certFile}`,
+    ],
+    [
+      own.login === "required" && config.auth.mode === "off",
+      `${names.login} is required, but auth.mode is off; set it to optional or required`,
+    ],
+    [own.tls === "off" && config.security.required, `security.required is true, but ${names.tls} is off; remove one`],
+    [
+      own.login === "anonymous" && config.security.required,
+      `security.required is true, but ${names.login} admits clients without a login; remove one`,
+    ],
+  ];
+  return problems.flatMap(([applies, problem]) => (applies ? problem : []));
 }
 
 function tls({ config: { tls: files }, origins }: Resolved): string[] {

@@ -3,6 +3,7 @@ import type { QuireError } from "../../base/errors.js";
 import { onAbort } from "../../base/on-abort.js";
 import type { Clock } from "../../base/ports.js";
 import type { ClientLane } from "../../base/scheduler/scheduler.js";
+import type { ListenerSecurity } from "../../base/settings/listener-security.js";
 import type { ConnectionSecurity } from "../../wire/tls/connection-security.js";
 import { changeEvent } from "../security/audit.js";
 import { callerOf, type Login } from "../security/logins/login.js";
@@ -24,6 +25,7 @@ export interface ClientSessionOptions {
   readonly address: string;
   readonly security: ConnectionSecurity;
   readonly fleet?: FleetSettings | undefined;
+  readonly ownSecurity?: ListenerSecurity | undefined;
   /** Closes the connection at once, because its login was revoked or has expired. */
   disconnect(why: QuireError): void;
   /** Puts the connection into the list of connections. */

@@ -16,10 +16,11 @@ export const withArticle = (title: string): string => `${/^([aeiou]|MQTT)/i.test
  * the process.
  */
 export function closeReports(
-  { name, title }: ListenerPort,
+  { repeats, name: portName, title }: ListenerPort,
   protocol: Pick<SocketProtocol, "closed">,
   { clock, logger, metrics, stuckClients }: Pick<SocketServerOptions, "clock" | "logger" | "metrics" | "stuckClients">,
 ): ReportClose {
+  const name = repeats ?? portName;
   const logClose = limitFailureLog(clock, (fields) =>
     logger.warn(fields, `closed the connection of ${withArticle(title)} client`),
   );

@@ -1,6 +1,7 @@
 /** What a protocol gets from the broker, and what it gives to it. */
 import type { QuireError } from "../../base/errors.js";
 import type { Logger, Metrics } from "../../base/ports.js";
+import type { ListenerSecurity } from "../../base/settings/listener-security.js";
 import type { CreateServer } from "../../wire/transport.js";
 import type { Routing } from "../routing/routing.js";
 import type { LoginMessages } from "../security/logins/login-policy.js";
@@ -34,6 +35,9 @@ export interface ListenerPort {
   /** The setting of `listen`. Default: `NAME.listen`. */
   readonly setting?: string;
   readonly fleet?: FleetSettings;
+  /** See `ListenerRow`. */
+  readonly repeats?: string;
+  readonly security?: ListenerSecurity;
   /** A second address with the same connections and settings. */
   readonly alias?: { readonly listen: string; readonly setting: string } | undefined;
 }

@@ -1,4 +1,5 @@
 import { QuireError } from "../../base/errors.js";
+import { ANONYMOUS_USER, type ListenerSecurity } from "../../base/settings/listener-security.js";
 import type { ConnectionSecurity } from "../../wire/tls/connection-security.js";
 import { type Credentials, credentialsRefused, type Login, type LoginConnection } from "../security/logins/login.js";
 import {
@@ -19,6 +20,8 @@ export interface SessionLoginOptions {
   readonly security: ConnectionSecurity;
   readonly messages: LoginMessages;
   readonly fleet?: FleetSettings | undefined;
+  /** The settings of a listener that has its own. */
+  readonly ownSecurity?: ListenerSecurity | undefined;
 }
 
 interface LoginOwner {
@@ -33,6 +36,12 @@ export type SaslLogin = (
   message: Buffer,
   clientId: string,
 ) => Promise<{ readonly answer: Buffer; readonly isComplete: boolean }>;
+
+const policyWith = ({ logins, isRequired, allowPlaintext }: LoginPolicy, own: ListenerSecurity): LoginPolicy => ({
+  logins,
+  isRequired: own.login === "default" ? isRequired : own.login === "required",
+  allowPlaintext: allowPlaintext || own.tls === "off",
+});
 
 /** Finds out who uses a connection. Its user never changes, but can log in again with newer credentials. */
 export class SessionLogin {
@@ -49,7 +58,7 @@ export class SessionLogin {
 
   constructor(policy: LoginPolicy, options: SessionLoginOptions, owner: LoginOwner) {
     this.#owner = owner;
-    this.#policy = policy;
+    this.#policy = options.ownSecurity === undefined ? policy : policyWith(policy, options.ownSecurity);
     this.#options = options;
     this.#isAnonymous = policy.logins === undefined;
   }
@@ -61,7 +70,11 @@ export class SessionLogin {
 
   /** The user whose rules and quotas apply. Undefined if the client is not restricted. */
   get user(): string | undefined {
-    return this.#login?.user ?? (this.#options.fleet?.anonymousUser || undefined);
+    const { fleet, ownSecurity } = this.#options;
+    if (this.#login !== undefined) return this.#login.user;
+    return (
+      fleet?.anonymousUser || (ownSecurity?.login === "anonymous" && this.#policy.logins ? ANONYMOUS_USER : undefined)
+    );
   }
 
   /** Whether the client has sent its credentials, and waits for the broker. */

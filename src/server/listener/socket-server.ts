@@ -28,7 +28,7 @@ import type { ByteSocket, ListeningPort, ListenSockets, Peer } from "./socket-po
 export interface SocketServerOptions {
   readonly listenSockets: ListenSockets;
   /** Undefined without a certificate. */
-  readonly tls: ((name: string) => PortTls) | undefined;
+  readonly tls: ((name: string) => PortTls | undefined) | undefined;
   readonly protocolGate?: (name: string) => ProtocolGate;
   readonly proxyGate?: (name: string) => ProxyGate | undefined;
   readonly view: Pick<ClusterView, "ready" | "featureLevel">;
@@ -204,12 +204,13 @@ class PortListener implements SocketListener {
       return this.#report(host, refusal);
     }
     const { messages } = this.#protocol;
-    const { name, fleet } = this.#port;
+    const { name, repeats, fleet, security: ownSecurity } = this.#port;
     const listing = { traffic: socket, close: (why: QuireError) => this.#dismiss(connection, session, why) };
     const disconnect = (why: QuireError): void => connection.close(why);
     const session: ClientSession = this.#options.openSession({
-      protocol: name,
+      protocol: repeats ?? name,
       fleet,
+      ownSecurity,
       messages,
       address,
       security,

@@ -110,7 +110,8 @@ export class CertificateFiles implements MaterialSource {
   #load(material: TlsMaterial): string {
     if (isDeepStrictEqual(material, this.#material)) return "";
     try {
-      checkSameCluster({ loaded: this.#material, changed: material }, this.#options.files);
+      const { files } = this.#options;
+      if (files.ofListener === undefined) checkSameCluster({ loaded: this.#material, changed: material }, files);
       this.#expiries = this.#check(material);
     } catch (thrown) {
       return toQuireError(thrown).message;
@@ -155,7 +156,7 @@ async function readMaterial(files: TlsFiles): Promise<TlsMaterial> {
   return {
     cert: await readPem(files, "certFile"),
     key: await readPem(files, "keyFile"),
-    ca: await readPem(files, "caFile"),
+    ca: files.ofListener && files.caFile === "" ? "" : await readPem(files, "caFile"),
     clientCa: files.clientCaFile === "" ? "" : await readPem(files, "clientCaFile"),
     ...(deviceCas.length > 0 && { deviceCas }),
   };

@@ -13,10 +13,15 @@ export interface TlsFiles {
   readonly caFile: string;
   readonly clientCaFile: string;
   readonly deviceCaFiles?: readonly { readonly fleet: string; readonly file: string }[];
+  /**
+   * The settings of the first two files, if they belong to one listener. No broker sees that certificate, so it may be
+   * of any authority, and `caFile` may be empty.
+   */
+  readonly ofListener?: { readonly certFile: string; readonly keyFile: string };
 }
 
 /** A setting with one file, or a position in `deviceCaFiles`. */
-export type FileName = Exclude<keyof TlsFiles, "deviceCaFiles"> | number;
+export type FileName = Exclude<keyof TlsFiles, "deviceCaFiles" | "ofListener"> | number;
 
 /** The certificate of a file that expires first. */
 export interface CertificateExpiry {
@@ -45,7 +50,8 @@ export const pathOf = (files: TlsFiles, name: FileName): string =>
   typeof name === "number" ? (files.deviceCaFiles?.[name]?.file ?? "") : files[name];
 
 export function unusableFile(files: TlsFiles, name: FileName, problem: string): QuireError {
-  const setting = typeof name === "number" ? "tls.deviceCaFiles" : `tls.${name}`;
+  const ofListener = name === "certFile" || name === "keyFile" ? files.ofListener?.[name] : undefined;
+  const setting = ofListener ?? (typeof name === "number" ? "tls.deviceCaFiles" : `tls.${name}`);
   return new QuireError("INVALID_SETTING", `${pathOf(files, name)} ${problem} (${setting})`, { details: { setting } });
 }
 
@@ -60,7 +66,6 @@ export function checkMaterial(
   { files, nodeId, nowMs }: Expectation,
 ): readonly CertificateExpiry[] {
   const chain = certificatesIn(material.cert, files, "certFile");
-  const authorities = certificatesIn(material.ca, files, "caFile");
   const [own] = chain;
   if (!own.checkPrivateKey(keyIn(material.key, files))) {
     throw unusableFile(
@@ -70,17 +75,33 @@ export function checkMaterial(
     );
   }
   const problem =
-    holderProblem(own, nodeId) ??
+    (files.ofListener ? undefined : holderProblem(own, nodeId)) ??
     chain.map((certificate) => timeProblem(certificate, nowMs)).find((found) => found !== undefined);
   if (problem !== undefined) throw unusableFile(files, "certFile", problem);
+  const expiries = [firstExpiry("broker", files.certFile, chain)];
+  if (files.ofListener === undefined) expiries.push(...checkAuthorities(material, chain, { files, nowMs }));
+  checkContext(material, files);
+  return expiries;
+}
+
+function checkAuthorities(
+  material: TlsMaterial,
+  chain: Certificates,
+  { files, nowMs }: Omit<Expectation, "nodeId">,
+): CertificateExpiry[] {
+  const authorities = certificatesIn(material.ca, files, "caFile");
   checkAuthority(chain, authorities, { files, nowMs });
-  const expiries = [firstExpiry("broker", files.certFile, chain), firstExpiry("authority", files.caFile, authorities)];
+  const expiries = [firstExpiry("authority", files.caFile, authorities)];
   const ofUsers = files.clientCaFile === "" ? undefined : certificatesIn(material.clientCa, files, "clientCaFile");
   const ofClients = (material.deviceCas ?? []).map(({ ca }, at) =>
     checkFleet(ca, [...chain, ...authorities, ...(ofUsers ?? [])], files, at),
   );
   if (ofUsers !== undefined) ofClients.push(firstExpiry("client_authority", files.clientCaFile, ofUsers));
   expiries.push(...ofClients.sort((a, b) => a.expiresMs - b.expiresMs).slice(0, 1));
+  return expiries;
+}
+
+function checkContext(material: TlsMaterial, files: TlsFiles): void {
   try {
     createSecureContext(contextOptions(material, material.ca));
   } catch (thrown) {
@@ -90,7 +111,6 @@ export function checkMaterial(
       `cannot be used for TLS: ${(thrown as Error).message}; issue another certificate`,
     );
   }
-  return expiries;
 }
 
 /** A fleet needs a root of its own. An authority below the root of brokers or users could issue their certificates. */

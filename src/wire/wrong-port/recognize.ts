@@ -49,6 +49,8 @@ const GREETINGS: Readonly<Record<string, readonly Greeting[]>> = {
   "amqp-management": ["http"],
   remoting: ["remoting"],
   kafka: ["kafka"],
+  internal: ["kafka"],
+  external: ["kafka"],
   amqp: ["amqp"],
   // A WebSocket begins with HTTP.
   mqtt: ["mqtt", "http"],

@@ -9,11 +9,16 @@ import { attempt, lacks, run } from "./tools.js";
 
 const CHART = "deploy/helm/quire";
 const IMAGE = "--set=image.repository=registry.example/quire";
+const EXTERNAL = [
+  "--set=settings.kafka.externalListen=0.0.0.0:29092,kafkaExternal.tlsSecret=public",
+  '--set-json=kafkaExternal.advertise="kafka-{id}.example.com:9094"',
+];
 const VARIANTS: Readonly<Record<string, readonly string[]>> = {
   default: [],
   open: [
     "--set=tls.source=none,replicas=1,founders=1,antiAffinity=preferred,hook.enabled=false,metrics.serviceMonitor=true,tiering.keysSecret=keys",
   ],
+  external: EXTERNAL,
   full: [
     "--set=settings.tiering.store=s3://history,tiering.roleArn=role,serviceAccountAnnotations.note=c",
     "--set=tls.source=cert-manager,replicas=17,rackLabel=topology.kubernetes.io/zone,storage.className=ssd,priorityClassName=high,image.pullSecrets={pull}",
@@ -104,6 +109,22 @@ test("each listener that is on gets a port of the brokers and the services, with
       .filter((port) => !/ 9[678]01$/.test(port)),
   );
   assert.deepEqual(added, Array(3).fill(["amqp-management 15672", "kafka 9092", "night 7071", "pigeon 7070"]));
+});
+
+test("each broker gets a service and an address of its own for Kafka's clients outside", { skip }, async () => {
+  const objects = parseAllDocuments(await run(template(IMAGE, ...EXTERNAL))).map((document) => document.toJS());
+  const services = objects.filter(
+    (object) => object?.metadata.labels["app.kubernetes.io/component"] === "kafka-external",
+  );
+  assert.deepEqual(
+    services.map(({ spec }) => [spec.type, spec.selector["apps.kubernetes.io/pod-index"], spec.ports]),
+    ["1", "2", "3"].map((id) => ["LoadBalancer", id, [{ name: "external", port: 9094, targetPort: "external" }]]),
+  );
+  const { env } = objects.find((object) => object?.kind === "StatefulSet").spec.template.spec.containers[0];
+  assert.equal(
+    env.find(({ name }: { name: string }) => name === "QUIRE_KAFKA_EXTERNAL_ADVERTISE").value,
+    "kafka-$(QUIRE_NODE_ID).example.com:9094",
+  );
 });
 
 test("further settings add to those of the chart, and cannot turn logins off", { skip }, async () => {

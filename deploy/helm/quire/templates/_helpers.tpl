@@ -139,6 +139,9 @@ securityContext:
 {{- range $name := list "processes" "machine" -}}
 {{- if hasKey $.Values.settings $name }}{{ fail (printf "settings.%s does not work with the chart, which runs, certifies and removes one broker for each pod; remove it, and raise replicas for more brokers" $name) }}{{ end -}}
 {{- end -}}
+{{- if and (.Values.kafkaExternal).advertise (not (dig "kafka" "externalListen" "" .Values.settings)) -}}
+{{- fail "kafkaExternal.advertise needs the listener; set settings.kafka.externalListen=0.0.0.0:29092" -}}
+{{- end -}}
 {{- with dig "tiering" "store" "" .Values.settings -}}
 {{- if not (hasPrefix "s3://" .) }}{{ fail (printf "settings.tiering.store is %s, but the pods share no folder; use s3://BUCKET/PREFIX" .) }}{{ end -}}
 {{- end -}}

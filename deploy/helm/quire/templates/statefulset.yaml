@@ -74,6 +74,13 @@ spec:
             - { name: POD_HOST, value: "{{ $name }}-$(QUIRE_NODE_ID).{{ include "quire.domain" . }}" }
             - { name: QUIRE_ADVERTISE, value: "$(POD_HOST):9701" }
             - { name: QUIRE_PEER_ADVERTISE, value: "$(POD_HOST):9801" }
+            {{- with (.Values.kafkaExternal).advertise }}
+            - { name: QUIRE_KAFKA_EXTERNAL_ADVERTISE, value: {{ replace "{id}" "$(QUIRE_NODE_ID)" . | quote }} }
+            {{- end }}
+            {{- if (.Values.kafkaExternal).tlsSecret }}
+            - { name: QUIRE_KAFKA_EXTERNAL_CERT_FILE, value: /run/quire/kafka-external/tls.crt }
+            - { name: QUIRE_KAFKA_EXTERNAL_KEY_FILE, value: /run/quire/kafka-external/tls.key }
+            {{- end }}
             - { name: FOUNDERS, value: {{ .Values.founders | quote }} }
             - { name: FOUNDER_PEERS, value: {{ include "quire.founders" (dict "root" . "port" 9801 "hasIds" true) | quote }} }
             - { name: FOUNDER_ADDRESSES, value: {{ include "quire.founders" (dict "root" . "port" 9801) | quote }} }
@@ -133,6 +140,9 @@ spec:
             {{- if .Values.rackLabel }}
             - { name: rack, mountPath: /run/quire/rack, readOnly: true }
             {{- end }}
+            {{- if (.Values.kafkaExternal).tlsSecret }}
+            - { name: kafka-external, mountPath: /run/quire/kafka-external, readOnly: true }
+            {{- end }}
             {{- if $tiering.roleArn }}
             - { name: store, mountPath: /run/quire/store, readOnly: true }
             {{- end }}
@@ -164,6 +174,9 @@ spec:
             sources:
               - serviceAccountToken: { path: token, expirationSeconds: 600 }
               - configMap: { name: kube-root-ca.crt }
+        {{- end }}
+        {{- with (.Values.kafkaExternal).tlsSecret }}
+        - { name: kafka-external, secret: { secretName: {{ . | quote }}, defaultMode: 288 } }
         {{- end }}
         {{- if $tiering.roleArn }}
         - name: store

@@ -5,6 +5,7 @@ import { limits } from "../../../base/limits.js";
 import { formerly } from "../../../base/settings/compatibility.js";
 import { duration, integer, yesOrNo } from "../../../base/settings/kinds.js";
 import {
+  type FurtherListener,
   type HasProtocols,
   type ProtocolSettings,
   type SectionOf,
@@ -51,13 +52,27 @@ const settings = {
   }),
 };
 
+const connectWith = (addresses: readonly string[]): string => `bootstrap.servers=${addresses.join(",")}`;
+
+/** A client learns the addresses of the listener through which it asks. Each listener needs them in the metadata. */
+const forNetwork = (name: string, usualPort: number): FurtherListener => ({
+  name,
+  title: `${name} Kafka`,
+  usualPort,
+  featureLevel: features.listeners.level,
+  clientsFindLeaders: true,
+  connectWith,
+  repeats: "kafka",
+});
+
 export const kafkaSettings: ProtocolSettings = {
   name: "kafka",
   title: "Kafka",
   usualPort: 9092,
   featureLevel: features.kafka.level,
   clientsFindLeaders: true,
-  connectWith: (addresses) => `bootstrap.servers=${addresses.join(",")}`,
+  connectWith,
+  further: [forNetwork("internal", 19092), forNetwork("external", 29092)],
   // Kafka creates missing topics by default, and its tutorials rely on that.
   dev: { settings: { autoCreateTopics: "true" }, effect: "missing topics are created for them" },
   settings,

@@ -4,7 +4,7 @@ import { allListeners } from "../../../../src/node/settings.js";
 import { drivers } from "./drivers.js";
 
 test("each row of the table of listeners has a driver for the contract suite, which needs a leader only if the row says so", () => {
-  for (const { name, clientsFindLeaders } of allListeners) {
+  for (const { name, clientsFindLeaders } of allListeners.filter(({ repeats }) => repeats === undefined)) {
     assert.ok(
       drivers.some(({ protocol, needsLeader }) => protocol === name && needsLeader === clientsFindLeaders),
       `add a driver for ${name} to drivers.ts`,

@@ -1,5 +1,6 @@
 import { setMaxListeners } from "node:events";
 import { splitAddress } from "../../../../base/address.js";
+import { sumOf } from "../../../../base/algorithms/sum-of.js";
 import type { NodeId } from "../../../../base/ids.js";
 import { metricsOf } from "../../../../base/metrics/metrics-of.js";
 import { ConnectionRefusal } from "../../../../server/listener/connection-refusal.js";
@@ -32,6 +33,8 @@ export interface KafkaListenerOptions
     Pick<KafkaEdge, "routing" | "settings" | "statistics" | "logBytesOf"> {
   /** Default: `servedApis`. */
   readonly apis?: typeof servedApis;
+  /** The Kafka listeners of this broker, to which this one adds itself. They share their gauges. */
+  readonly siblings?: KafkaListener[];
 }
 
 /** The server for Kafka clients. */
@@ -73,8 +76,13 @@ export class KafkaListener implements Listener {
       closed: (reason) =>
         metricsOf(metrics, kafkaMetrics).counter("quire_kafka_connections_closed_total", { reason }).add(),
     });
+    const { siblings = [] } = options;
+    if (siblings.push(this) > 1) return;
     metricsOf(metrics, kafkaMetrics).gauge("quire_kafka_connections", (report) =>
-      report(this.#listener.connections, {}),
+      report(
+        sumOf(siblings, (each) => each.#listener.connections),
+        {},
+      ),
     );
     metricsOf(metrics, kafkaMetrics).gauge("quire_kafka_request_bytes", (report) => report(budget.bytes, {}));
   }
@@ -93,8 +101,9 @@ export class KafkaListener implements Listener {
    * off. It names all brokers, so that its clients can leave.
    */
   #addressOf(nodeId: NodeId): KafkaAddress | undefined {
-    const { view } = this.#options.routing;
-    const address = nodeId === view.self ? this.#options.port.advertise : view.broker(nodeId)?.listeners?.["kafka"];
+    const { port, routing } = this.#options;
+    const { view } = routing;
+    const address = nodeId === view.self ? port.advertise : view.broker(nodeId)?.listeners?.[port.name];
     return address !== undefined && (view.isAlive(nodeId) || view.controller === undefined || view.isStranded)
       ? splitAddress(address)
       : undefined;
