@@ -251,7 +251,7 @@ test("a user that Kafka's requests have created may do what its ACLs allow, and 
     permissionType: 3,
   };
   const refused = await other.send(CreateAclsClient, 3, {
-    creations: [acl, { ...acl, permissionType: 2, host: "192.0.2.1" }],
+    creations: [acl, { ...acl, permissionType: 2, host: "no address" }],
   });
   assert.deepEqual(codesOf(refused.results), [ErrorCode.INVALID_REQUEST, ErrorCode.INVALID_REQUEST]);
   await admin.createAcls({ acl: [acl] });

@@ -73,7 +73,13 @@ test("a move keeps records, gaps, settings, and the offsets of Kafka's groups wi
   const shared = { group: "mailer", configs: [{ name: "share.auto.offset.reset", value: "earliest" }] };
   await (await source.backupCalls()).restoreShareConfigs(shared);
   await source.security.changeRules({
-    add: [{ principal: "user:mover", deny: false, operation: "describe", resource: "cluster", name: "" }],
+    add: (["describe", "describe-configs"] as const).map((operation) => ({
+      principal: "user:mover",
+      deny: false,
+      operation,
+      resource: "cluster",
+      name: "",
+    })),
   });
 
   const { code, stdout, stderr } = await mirror("shop.* --once --source-sasl SCRAM-SHA-512");

@@ -32,13 +32,12 @@ test("each changed default follows the cluster in both directions, unless the br
   );
   for (const release of ["0.3", "0.10", "0.3", "0.4"]) {
     for (const each of [effective, pinned]) each.follow(release);
-    for (const { setting, isSet, formerValue, newValue } of rows) {
+    for (const { setting, isSet, changedIn, formerValue, newValue } of rows) {
+      const valueIn = (value: string) =>
+        value === "0.3" || (value === "0.4" && changedIn === "0.5") ? formerValue : newValue;
       assert.notEqual(formerValue, newValue, setting);
-      assert.equal(
-        String(settingValue(effective.config, setting)),
-        release === "0.3" && !isSet ? formerValue : newValue,
-      );
-      assert.equal(String(settingValue(pinned.config, setting)), newValue);
+      assert.equal(String(settingValue(effective.config, setting)), isSet ? newValue : valueIn(release));
+      assert.equal(String(settingValue(pinned.config, setting)), valueIn("0.4"));
       assert.equal(String(settingValue(config, setting)), newValue, "the resolved settings stay as they are");
     }
   }

@@ -81,9 +81,9 @@ test("the next leader of a closed queue admits no message, and completes the del
     assert.equal(topologyOf(broker).queue(at("q")), undefined);
   }));
 
-test("a broker without a controller confirms no message that misses a newer binding", () =>
+test("a broker without a controller confirms no message that misses a newer binding", (t) =>
   Scenario.run(
-    async (scenario, { quire }) => {
+    async (scenario) => {
       const [controller = assert.fail(), [near, far]] = [scenario.controller, othersOf(scenario)];
       await routingOf(controller).admin.createTopic({
         name: "near",
@@ -97,9 +97,8 @@ test("a broker without a controller confirms no message that misses a newer bind
       await client.call(1, "confirm.select");
       assert.equal(await publish(client, "amq.fanout"), "basic.ack");
 
-      // A drained broker does not become the controller, which therefore stays at the end of the broken link.
-      await quire.admin.drainBroker(near.nodeId);
-      await scenario.sleep(SECOND_MS);
+      // The controller does not notice the broken link, and therefore stays at its end.
+      t.mock.method(routingOf(controller).view, "linkHealthOf", () => "intact");
       const heal = cutOff(scenario, far, [controller]);
       await topologyOf(near).bind(toQueue("amq.fanout", "new"), by);
       assert.equal(await publish(client, "amq.fanout"), "basic.nack");

@@ -16,6 +16,10 @@ const ALL_PROPERTIES: PublishOptions = {
 
 test("a packet of the announced size is stored, and so is a larger one that fits", () =>
   MqttScenario.run(async (mqtt) => {
+    const { quire } = mqtt.client;
+    await mqtt.raw(1);
+    await quire.topic("mqtt").update({ settings: { recordBytesMax: MIB } });
+    await mqtt.scenario.sleep(1_000);
     const client = await mqtt.raw(1, { clientId: "c".repeat(512) });
     const announced = client.connack?.properties?.maximumPacketSize ?? 0;
     const rest = generate(publishPacket("a", Buffer.alloc(MIB), ALL_PROPERTIES), { protocolVersion: 5 }).length - MIB;
@@ -23,7 +27,6 @@ test("a packet of the announced size is stored, and so is a larger one that fits
     assert.equal(await client.publish("a", Buffer.alloc(announced + 500)), 0);
     assert.equal(await client.publish("a", Buffer.alloc(MIB)), 0x97);
 
-    const { quire } = mqtt.client;
     await quire.topic("large").create({ partitions: 1, settings: { recordBytesMax: 5 * MIB } });
     await quire.mqtt().map("large/#", "large");
     assert.equal(await announcedTo(mqtt), announced + 512 - 1, "a larger topic does not raise the size");

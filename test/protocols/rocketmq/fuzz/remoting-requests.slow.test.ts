@@ -47,6 +47,12 @@ const EXAMPLES: readonly (readonly [keyof typeof RequestCode, Example])[] = [
   ["SEND_MESSAGE_V2", send({ TIMER_DELAY_SEC: "3600" })],
   ["SEND_MESSAGE_V2", send({ TRAN_MSG: "true", PGROUP: "producers", CHECK_IMMUNITY_TIME_IN_SECONDS: "60" }, { f: 4 })],
   ["SEND_BATCH_MESSAGE", send({}, { m: true }, batchBody([{ body: "1", properties: { TAGS: "a" } }, { body: "2" }]))],
+  ["SEND_MESSAGE_V2", send({ CORRELATION_ID: "1", REPLY_TO_CLIENT: clientID, TTL: "60000" })],
+  [
+    "SEND_REPLY_MESSAGE",
+    { fields: { topic, bornTimestamp: 1, properties: "CORRELATION_ID\x012\x02REPLY_TO_CLIENT\x01a\x02" } },
+  ],
+  ["SEND_REPLY_MESSAGE_V2", send({ CORRELATION_ID: "1", REPLY_TO_CLIENT: clientID })],
   ["RECALL_MESSAGE", { fields: { topic, recallHandle: btoa(`v1 ${topic} quire 1 id ${"x".repeat(27)}`) } }],
   [
     "END_TRANSACTION",

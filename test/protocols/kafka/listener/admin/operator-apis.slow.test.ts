@@ -90,6 +90,8 @@ async function producersOf(name: string, partition = 0) {
 }
 
 /** Starts a Kafka producer, and creates a topic with the name of its transactional id. */
+const END_TXN_IN_SAME_EPOCH = { ...EndTxnClient, maxVersion: 4 };
+
 async function startProducer(transactionalId: string) {
   await quire.topic(transactionalId).create({ partitions: 2 });
   const coordinator =
@@ -129,7 +131,9 @@ async function startProducer(transactionalId: string) {
     }
   };
   const commit = async () =>
-    errorsOf(await send(coordinator, EndTxnClient, { transactionalId, producerId, producerEpoch, committed: true }));
+    errorsOf(
+      await send(coordinator, END_TXN_IN_SAME_EPOCH, { transactionalId, producerId, producerEpoch, committed: true }),
+    );
   const describe = async () =>
     (await send(coordinator, DescribeTransactionsClient, { transactionalIds: [transactionalId] })).transactionStates[0];
   return { producerId, write, commit, describe };

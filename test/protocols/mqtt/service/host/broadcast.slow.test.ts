@@ -27,7 +27,10 @@ function crowdOf(fanOut: FanOut, filter: string, count = WORK_PER_STEP): Recorde
 }
 
 test("a broadcast takes turns, and only another broadcast waits for it, but nothing overtakes it", async () => {
-  const fanOut = new FanOut({ scheduler: new Scheduler(new FakeClock()) } as MqttRouting);
+  const fanOut = new FanOut({
+    scheduler: new Scheduler(new FakeClock()),
+    mqttBroker: { config: { exchange: "" } },
+  } as MqttRouting);
   const visit = (name: string) => fanOut.visit(replicaSetId(1), { name } as StoredMessage);
   const crowd = crowdOf(fanOut, "all", 4 * WORK_PER_STEP);
   const [overlapping, addressed, leaving, changing] = crowd.slice(-4) as [Recorder, Recorder, Recorder, Recorder];

@@ -74,7 +74,12 @@ test("a failed message returns after 10 and 30 s with its id, and then becomes a
     const { messages } = await retriesOf(client, group, offset);
     last = messages[0] as RawMessage;
     assert.deepEqual([messages.length, last.reconsumeTimes, String(last.body)], [1, offset + 1, "order"]);
-    assert.deepEqual(last.properties, { ...message.properties, RETRY_TOPIC: group, ORIGIN_MESSAGE_ID: id });
+    assert.deepEqual(last.properties, {
+      ...message.properties,
+      RETRY_TOPIC: group,
+      ORIGIN_MESSAGE_ID: id,
+      DELAY: String(3 + offset),
+    });
   }
   assert.equal((await sendBack(client, group, last, { maxReconsumeTimes: 2 })).code, SUCCESS);
   assert.deepEqual(await lettersIn("shop.DLQ.Billing"), [
