@@ -120,6 +120,7 @@ export const ERROR_MEANINGS: Readonly<Record<Reason, string>> = {
   UNSUPPORTED: "The broker does not support a part of the request. It may be older than the client.",
   BACKUP_NOT_FOUND: "Command line only: the backup or its bucket does not exist.",
   BACKUP_IN_PROGRESS: "Command line only: another command is changing the destination.",
+  REGISTRY_UNAVAILABLE: "Command line only: the schema registry of `quire consume` cannot be read.",
   BACKUP_STORE_FAILED: "Command line only: the folder or bucket cannot be read or written.",
   BACKUP_DAMAGED: "Command line only: a file of a backup is missing, or does not match its checksum.",
   STORE_UNAVAILABLE: "The records are in the object store, which the broker cannot reach.",

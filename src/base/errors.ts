@@ -207,6 +207,8 @@ export const REASONS = {
   BACKUP_IN_PROGRESS: row("UNAVAILABLE", "wait"),
   BACKUP_STORE_FAILED: row("UNAVAILABLE", "wait"),
   BACKUP_DAMAGED: row("DATA_LOSS", "never", "file problem"),
+  // Only the command line reports it.
+  REGISTRY_UNAVAILABLE: row("UNAVAILABLE", "wait"),
   // The object store of tiered topics has a problem.
   STORE_UNAVAILABLE: row("UNAVAILABLE", "wait", "topic partition"),
   STORE_DAMAGED: row("DATA_LOSS", "never", "file"),

@@ -5,6 +5,7 @@ import type { Consumer, Filter, Quire, ReceivedRecord } from "../../client/index
 import { command } from "../command-line/command.js";
 import { ExitCode } from "../command-line/exit-codes.js";
 import { interruption } from "../command-line/signals.js";
+import { addDecoded, type Decode, type DecodedParts, decodingWith, withDecoded } from "../lines/decoding.js";
 import { formatJsonRecord } from "../lines/json-record.js";
 import { recordFilter } from "../lines/record-filter.js";
 import { type ConnectionArgs, connectionOptions, withQuire } from "../options/connection.js";
@@ -73,6 +74,13 @@ export const consumeCommand = command({
       default: false,
       describe: "Print each record as a JSON object with its key, offset, time and headers",
     },
+    registry: {
+      type: "string",
+      requiresArg: true,
+      describe:
+        "URL of a schema registry, with USER:PASSWORD@ if it needs a login. " +
+        "Prints its Avro, Protobuf and JSON Schema records as JSON",
+    },
     ...vhostOption,
     ...connectionOptions,
   },
@@ -82,6 +90,7 @@ export const consumeCommand = command({
     ["$0 consume orders --key 'eu.*.#' --where 'amount > 100'", "records that the brokers select by key and headers"],
     ["$0 consume orders --filter c-81 --follow", "records that contain c-81, and new ones as they come"],
     ["$0 consume orders --from 15m --to-end", "the records of the last 15 minutes"],
+    ["$0 consume orders --registry http://localhost:8081", "Avro or Protobuf records as JSON"],
     ["$0 consume orders --group billing", "records that the group has not processed yet"],
     ["$0 consume orders --partition 2 --from 1200 --count 1", "the record with offset 1200 of partition 2"],
   ],
@@ -93,14 +102,19 @@ export const consumeCommand = command({
     if (args.follow && args["to-end"])
       throw new QuireError("INVALID_FIELD", "--follow and --to-end exclude each other; give one of them");
     const signal = interruption();
-    const format = args.json ? formatJsonRecord : plainLine(args["key-separator"], args.tombstone);
+    const plain = plainLine(args["key-separator"], args.tombstone);
+    const format = (record: ReceivedRecord<unknown>, decoded: DecodedParts | undefined): Buffer | string => {
+      if (decoded === undefined) return args.json ? formatJsonRecord(record) : plain(record);
+      return args.json ? addDecoded(formatJsonRecord(record), decoded) : plain(withDecoded(record, decoded));
+    };
     const job: Job = {
       ...args,
       selection: filterOf(args),
       from,
       countMax,
       signal,
-      print: (record) => write(format(record)),
+      decode: args.registry === undefined ? undefined : decodingWith(args.registry),
+      print: (record, decoded) => write(format(record, decoded)),
     };
     await (args.group === undefined ? consumeTopic(job) : consumeInGroup(args.group, job));
     // Without --count and --to-end, Ctrl-C is the normal way to end this command.
@@ -120,7 +134,8 @@ interface Job extends ConnectionArgs {
   readonly "to-end": boolean;
   readonly uncommitted: boolean;
   readonly signal: AbortSignal;
-  readonly print: (record: ReceivedRecord<unknown>) => Promise<void>;
+  readonly decode: Decode | undefined;
+  readonly print: (record: ReceivedRecord<unknown>, decoded: DecodedParts | undefined) => Promise<void>;
 }
 
 /** Prints the records of a topic. Ends after the last record to print, or when the command is interrupted. */
@@ -141,10 +156,11 @@ async function consumeTopic({ topic, from, countMax, partition, filter, signal, 
     try {
       for await (const record of records) {
         notice?.received();
-        const isWanted = isFound?.(record) ?? true;
+        const decoded = args.decode && (await args.decode(record));
+        const isWanted = isFound?.(decoded ? withDecoded(record, decoded) : record) ?? true;
         scan?.count(isWanted);
         if (!isWanted) continue;
-        await print(record);
+        await print(record, decoded);
         count += 1;
         if (count >= countMax) return;
       }
@@ -192,7 +208,7 @@ async function consumeInGroup(
     const notice = noticeOf(quire, { ...args, topic, partition, countMax });
     const handler = async (record: ReceivedRecord<unknown>): Promise<void> => {
       notice?.received();
-      await print(record);
+      await print(record, args.decode && (await args.decode(record)));
       count += 1;
       // After `close`, the consumer still commits this record when the handler returns, but processes no other record.
       if (count >= countMax) void consumer?.close();
@@ -236,6 +252,8 @@ async function write(line: Buffer | string): Promise<void> {
   if (!process.stdout.write(line)) await once(process.stdout, "drain");
 }
 
+type PlainParts = Pick<ReceivedRecord<unknown>, "keyBytes" | "valueBytes" | "isTombstone">;
+
 const NEWLINE = Buffer.from("\n");
 const NOTHING = Buffer.alloc(0);
 
@@ -243,10 +261,9 @@ const NOTHING = Buffer.alloc(0);
  * Returns a function that formats a record as a line with the unchanged bytes of the value. If `separator` is given,
  * the key and the separator precede the value.
  */
-function plainLine(separator: string | undefined, tombstone = ""): (record: ReceivedRecord<unknown>) => Buffer {
+function plainLine(separator: string | undefined, tombstone = ""): (record: PlainParts) => Buffer {
   const marker = Buffer.from(tombstone);
-  const shown = ({ valueBytes, isTombstone }: ReceivedRecord<unknown>): Buffer =>
-    valueBytes ?? (isTombstone ? marker : NOTHING);
+  const shown = ({ valueBytes, isTombstone }: PlainParts): Buffer => valueBytes ?? (isTombstone ? marker : NOTHING);
   if (separator === undefined) return (record) => Buffer.concat([shown(record), NEWLINE]);
   const between = Buffer.from(separator);
   return (record) => Buffer.concat([record.keyBytes ?? NOTHING, between, shown(record), NEWLINE]);

@@ -8,6 +8,7 @@ import { consolePorts } from "../../server/config/ports-of.js";
 import { createLogger } from "../../server/observe/logger.js";
 import type { BrokerProcess } from "../../tools/local-cluster/broker-process.js";
 import type { LocalCluster } from "../../tools/local-cluster/local-cluster.js";
+import { registryAddress } from "../../tools/registry/fetch-schema.js";
 import { printMessage } from "../output/print.js";
 import { LocalPlayground } from "./local-playground.js";
 
@@ -19,6 +20,8 @@ export interface DevConsole {
 
 const CLOSE_MS_MAX = 2_000;
 
+const REGISTRY_VARIABLE = "QUIRE_HTTP_SCHEMA_REGISTRY";
+
 /**
  * Serves the console in this process, so that it survives the loss of any broker. Its port is the one below those on
  * which the brokers serve theirs, or any free port if that one is not available.
@@ -26,9 +29,11 @@ const CLOSE_MS_MAX = 2_000;
 export async function startDevConsole(cluster: LocalCluster): Promise<DevConsole> {
   const [first = ""] = cluster.httpAddresses;
   const port = Number(first.slice(first.lastIndexOf(":") + 1)) - 1;
+  const url = process.env[REGISTRY_VARIABLE];
   const options = {
     hosts: [],
     readOnly: false,
+    registry: url ? registryAddress(url, REGISTRY_VARIABLE) : undefined,
     ports: consolePorts({ client: cluster.addresses[0] ?? "off", http: first }),
     brokers: async () => cluster.addresses,
     playground: new LocalPlayground(cluster.brokers, reportChange),

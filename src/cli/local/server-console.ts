@@ -1,5 +1,6 @@
 /** The console, metrics and probes of `quire server`. */
 
+import { readFile } from "node:fs/promises";
 import { hostOf } from "../../base/address.js";
 import { QuireError } from "../../base/errors.js";
 import { type Logger, type Metrics, noOpMetrics, silentLogger } from "../../base/ports.js";
@@ -13,6 +14,7 @@ import { balancersOf, portsOf } from "../../server/config/ports-of.js";
 import type { Config, Resolved } from "../../server/config/settings.js";
 import { BrokerMetrics } from "../../server/observe/broker-metrics.js";
 import { measureRuntime } from "../../server/observe/runtime-metrics.js";
+import { type RegistryAddress, registryAddress } from "../../tools/registry/fetch-schema.js";
 import { CertificateFiles } from "../../wire/tls/certificate-files.js";
 import { version } from "../command-line/version.js";
 
@@ -43,6 +45,7 @@ export async function startServerConsole({ config, origins }: Resolved, logger: 
   const isDefault = origins["http.listen"] === "default";
   const takenBy = httpPortTakenBy(config);
   if (takenBy !== undefined) return withoutHttp(logger, listen, `it is the port of ${takenBy}`);
+  const registry = await registryOf(config.http);
   // The console starts before the broker, so it follows the files itself. The broker logs their changes and problems.
   const files = { files: config.tls, nodeId: config.nodeId, clock: systemClock, logger: silentLogger };
   const certificates = config.tls.certFile === "" ? undefined : await CertificateFiles.open(files);
@@ -61,6 +64,7 @@ export async function startServerConsole({ config, origins }: Resolved, logger: 
       listen,
       hosts: [...hosts, hostOf(config.advertise || config.listen)],
       readOnly,
+      registry,
       ports: portsOf(config),
       balancers: balancersOf(config, "http"),
       security: securityOf(config),
@@ -136,4 +140,21 @@ export function browserAddressOf(
   return host === "0.0.0.0" || host === "[::]"
     ? `${hostOf(advertise || forClients)}${listen.slice(host.length)}`
     : listen;
+}
+
+/** @throws QuireError INVALID_SETTING */
+async function registryOf(http: Config["http"]): Promise<RegistryAddress | undefined> {
+  const { schemaRegistry, schemaRegistryLoginFile: file } = http;
+  if (schemaRegistry === "") return undefined;
+  const { url, login } = registryAddress(schemaRegistry, "http.schemaRegistry");
+  const refuse = (message: string): never => {
+    throw new QuireError("INVALID_SETTING", message);
+  };
+  if (login !== undefined)
+    refuse("http.schemaRegistry has a password, which `quire config` would show; use http.schemaRegistryLoginFile");
+  if (file === "") return { url };
+  const text = await readFile(file, "utf8").catch(({ message }: Error) =>
+    refuse(`${file} cannot be read: ${message} (http.schemaRegistryLoginFile)`),
+  );
+  return { url, login: text.trim() };
 }

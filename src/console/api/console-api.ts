@@ -6,6 +6,8 @@ import { type Clock, type Logger, silentLogger } from "../../base/ports.js";
 import { systemClock, systemRandom } from "../../base/system-ports.js";
 import { type ConnectOptions, connect, type Quire } from "../../client/index.js";
 import { protocolRoutes } from "../../installed/console.js";
+import type { RegistryAddress } from "../../tools/registry/fetch-schema.js";
+import { RecordDecoder } from "../../tools/registry/record-decoder.js";
 import type { AuditChange } from "../console-change.js";
 import { type ConsoleSecurity, type LoginParameters, NO_SECURITY } from "../console-security.js";
 import type { Playground } from "../playground.js";
@@ -39,6 +41,7 @@ export interface ConsoleApiOptions {
   readonly servedBy?: number | undefined;
   readonly loginParameters?: LoginParameters;
   readonly readOnly: boolean;
+  readonly registry?: RegistryAddress | undefined;
   /** Default: no TLS and no logins. */
   readonly security?: ConsoleSecurity;
   /** Receives logins and the changes of users, with the addresses of their browsers. */
@@ -101,10 +104,11 @@ class ClusterConsoleApi implements ConsoleApi {
       logger,
     });
     this.#scrapers = new Scrapers({ ...common, logger: logger.child({ path: "/metrics" }) });
+    const decoder = options.registry && new RecordDecoder(options.registry, clock);
     this.#routes = [
       ...readRoutes({ playground: options.playground !== undefined, servedBy: options.servedBy }),
-      searchRoute(clock),
-      ...recordRoutes(clock),
+      searchRoute(clock, decoder),
+      ...recordRoutes(clock, decoder),
       ...changeRoutes,
       ...queueRoutes,
       ...jobRoutes,

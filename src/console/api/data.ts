@@ -1,6 +1,7 @@
 import { isUtf8 } from "node:buffer";
 import { KIB, limits } from "../../base/limits.js";
 import type { ReceivedRecord } from "../../client/index.js";
+import type { RecordDecoder } from "../../tools/registry/record-decoder.js";
 import type { Data, FoundRecord } from "./messages.js";
 
 /** The size up to which values in a list of records are parsed to find out whether they are JSON. */
@@ -68,14 +69,27 @@ function isJson(bytes: Buffer, parsedBytes: number): boolean {
 export function recordOf(
   { partition, offset, timestampMs, keyBytes, valueBytes, headers }: ReceivedRecord<unknown>,
   previewBytes: number,
+  decoder?: RecordDecoder,
 ): FoundRecord {
   return {
     partition,
     offset,
     timestampMs,
-    key: dataOf(keyBytes, previewBytes),
-    value: dataOf(valueBytes, previewBytes),
+    key: decodedData(keyBytes, previewBytes, decoder),
+    value: decodedData(valueBytes, previewBytes, decoder),
     headers: headersOf(headers, previewBytes),
+  };
+}
+
+function decodedData(bytes: Buffer | undefined, previewBytes: number, decoder: RecordDecoder | undefined): Data {
+  const data = dataOf(bytes, previewBytes);
+  const decoded = decoder?.decode(bytes);
+  if (decoded === undefined) return data;
+  const { schemaId } = decoded;
+  if ("problem" in decoded) return { ...data, decoded: { schemaId, problem: decoded.problem } };
+  return {
+    ...data,
+    decoded: { schemaId, format: decoded.format, data: dataOf(Buffer.from(decoded.json), previewBytes) },
   };
 }
 

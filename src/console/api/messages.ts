@@ -170,6 +170,10 @@ export interface Data {
   readonly preview: string;
   /** The size of the whole value in bytes. */
   readonly bytes: number;
+  /** With `http.schemaRegistry`, for a key or value that names a schema: its JSON, or why there is none. */
+  readonly decoded?:
+    | { readonly schemaId: number; readonly format: string; readonly data: Data }
+    | { readonly schemaId: number; readonly problem: string };
 }
 
 export interface FoundRecord {

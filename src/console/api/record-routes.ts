@@ -3,6 +3,7 @@ import { limits } from "../../base/limits.js";
 import type { Clock } from "../../base/ports.js";
 import { shortened } from "../../base/shown.js";
 import { bytes, type Quire, QuireError, type ReceivedRecord } from "../../client/index.js";
+import type { RecordDecoder } from "../../tools/registry/record-decoder.js";
 import { HttpError } from "./api-error.js";
 import { dataOf, recordOf, WHOLE_PREVIEW_BYTES } from "./data.js";
 import { explainWait } from "./explain-wait.js";
@@ -22,7 +23,7 @@ const EXTENSIONS: Readonly<Record<Data["kind"], string>> = { json: "json", text:
 const PATH = "/topics/:topic/records/:partition/:offset";
 
 /** The requests that return or send one record. */
-export function recordRoutes(clock: Clock): readonly Route[] {
+export function recordRoutes(clock: Clock, decoder?: RecordDecoder): readonly Route[] {
   const download = (part: "key" | "value"): Route => ({
     kind: "stream",
     path: `${PATH}/${part}`,
@@ -42,10 +43,9 @@ export function recordRoutes(clock: Clock): readonly Route[] {
       memoryBytes: RECORD_MEMORY_BYTES,
       async run(quire, request) {
         Fields.ofQuery(request.query, []);
-        return recordOf(
-          await readRecord(quire, request, clock, request.signal),
-          WHOLE_PREVIEW_BYTES,
-        ) satisfies WholeRecord;
+        const record = await readRecord(quire, request, clock, request.signal);
+        await decoder?.prepare([record]);
+        return recordOf(record, WHOLE_PREVIEW_BYTES, decoder) satisfies WholeRecord;
       },
     },
     download("key"),

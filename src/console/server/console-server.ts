@@ -6,6 +6,7 @@ import { packageFile } from "../../base/package-file.js";
 import type { PortDirectory } from "../../base/port-directory.js";
 import type { Logger } from "../../base/ports.js";
 import { systemClock } from "../../base/system-ports.js";
+import type { RegistryAddress } from "../../tools/registry/fetch-schema.js";
 import { ProxyGate } from "../../wire/proxy/proxy-gate.js";
 import { ProtocolGate } from "../../wire/wrong-port/protocol-gate.js";
 import type { ConsoleApi } from "../api/console-api.js";
@@ -25,6 +26,7 @@ export interface ConsoleServerOptions {
   /** Host names by which browsers may call the server, besides `localhost`, IP addresses and the host of `listen`. */
   readonly hosts: readonly string[];
   readonly readOnly: boolean;
+  readonly registry?: RegistryAddress | undefined;
   /** Default: no logins, and no TLS to brokers. */
   readonly security?: ConsoleSecurity;
   /** Returns addresses of brokers to which the API connects (`host:port`). Empty while there are none. */
@@ -219,6 +221,7 @@ class LazyApi {
       servedBy: (await broker?.state())?.nodeId,
       loginParameters: async () => (await broker?.state())?.loginParameters,
       readOnly,
+      registry: this.#options.registry,
       security,
       logger,
       audit,

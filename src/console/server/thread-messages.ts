@@ -2,6 +2,7 @@
 
 import type { PortDirectory } from "../../base/port-directory.js";
 import type { MetricFamily } from "../../server/observe/metric-family.js";
+import type { RegistryAddress } from "../../tools/registry/fetch-schema.js";
 import type { TlsMaterial } from "../../wire/tls/tls-material.js";
 import type { ConsoleChange } from "../console-change.js";
 import type { ConsoleSecurity } from "../console-security.js";
@@ -12,6 +13,7 @@ export interface ThreadOptions {
   readonly listen: string;
   readonly hosts: readonly string[];
   readonly readOnly: boolean;
+  readonly registry?: RegistryAddress | undefined;
   readonly ports?: PortDirectory | undefined;
   readonly balancers?: readonly string[] | undefined;
   readonly security?: ConsoleSecurity;

@@ -127,6 +127,16 @@ const settingsBeforeProtocols = {
       "IP addresses, `localhost` and the hosts in `http.listen` and `advertise` always work.",
   }),
   "http.readOnly": yesOrNo({ default: false, doc: "Whether the console is read-only." }),
+  "http.schemaRegistry": text({
+    default: "",
+    lengthMax: 2_048,
+    doc: "URL of a registry with Confluent's API. The console then shows Avro, Protobuf and JSON Schema records as JSON.",
+  }),
+  "http.schemaRegistryLoginFile": text({
+    default: "",
+    lengthMax: 4_096,
+    doc: "File with `USER:PASSWORD` for `http.schemaRegistry`.",
+  }),
   "http.openMetrics": yesOrNo({
     default: false,
     doc: "Whether `/metrics` is served without credentials even if `auth.mode` is required.",

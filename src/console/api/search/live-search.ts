@@ -1,5 +1,6 @@
 import type { Clock } from "../../../base/ports.js";
 import type { Topic } from "../../../client/index.js";
+import type { RecordDecoder } from "../../../tools/registry/record-decoder.js";
 import { LIST_PREVIEW_BYTES, recordOf } from "../data.js";
 import type { FoundRecord, SearchLine } from "../messages.js";
 import type { RecordMatcher } from "./record-matcher.js";
@@ -24,6 +25,7 @@ export interface LiveSearchOptions {
   /** The partitions that are left out, because they have no leader. */
   readonly unavailable?: readonly number[];
   readonly matches: RecordMatcher;
+  readonly decoder?: RecordDecoder | undefined;
   readonly clock: Clock;
   readonly signal: AbortSignal;
   readonly write: (line: SearchLine) => Promise<void>;
@@ -38,6 +40,7 @@ export async function followNewest({
   partitions,
   unavailable = [],
   matches,
+  decoder,
   clock,
   signal,
   write,
@@ -77,12 +80,13 @@ export async function followNewest({
   const pace = new SearchPace(clock, async () => {});
   try {
     for await (const batch of reader.batches()) {
+      if (decoder !== undefined) await decoder.prepare(batch);
       for (const record of batch) {
         counts.scanned += 1;
         if (matches(record)) {
           counts.matches += 1;
           if (newest.length === MATCHES_PER_SEND) newest.shift();
-          newest.push(recordOf(record, LIST_PREVIEW_BYTES));
+          newest.push(recordOf(record, LIST_PREVIEW_BYTES, decoder));
         }
         if (pace.isDue()) await pace.pause();
       }

@@ -1,4 +1,5 @@
 import type { ReceivedRecord } from "../../../client/index.js";
+import type { RecordDecoder } from "../../../tools/registry/record-decoder.js";
 import { LIST_PREVIEW_BYTES, recordOf } from "../data.js";
 import type { FoundRecord } from "../messages.js";
 import type { RecordMatcher } from "./record-matcher.js";
@@ -115,7 +116,7 @@ export class PartitionCursor {
     return { from, to };
   }
 
-  search(record: ReceivedRecord<unknown>, matches: RecordMatcher): void {
+  search(record: ReceivedRecord<unknown>, matches: RecordMatcher, decoder?: RecordDecoder): void {
     const block = this.#block;
     const { offset, timestampMs } = record;
     if (block === undefined || offset < block.from || offset >= block.to || (block.isCut && !this.#isBackward)) return;
@@ -128,7 +129,7 @@ export class PartitionCursor {
       if (!this.#isBackward) return;
       block.matches.shift();
     }
-    block.matches.push(recordOf(record, LIST_PREVIEW_BYTES));
+    block.matches.push(recordOf(record, LIST_PREVIEW_BYTES, decoder));
   }
 
   /** Whether the current block has more matches than it keeps. Its other records are read again. */

@@ -1,5 +1,6 @@
 import type { Clock } from "../../../base/ports.js";
 import type { Topic } from "../../../client/index.js";
+import type { RecordDecoder } from "../../../tools/registry/record-decoder.js";
 import type { FoundRecord, SearchLine } from "../messages.js";
 import { timelyBatches } from "../timely-batches.js";
 import type { PartitionCursor } from "./partition-cursor.js";
@@ -25,6 +26,7 @@ export interface RecordSearchOptions {
   readonly topic: Topic<unknown>;
   readonly cursors: readonly PartitionCursor[];
   readonly matches: RecordMatcher;
+  readonly decoder?: RecordDecoder | undefined;
   readonly limit: number;
   readonly scanMax: number;
   readonly clock: Clock;
@@ -87,7 +89,7 @@ export class RecordSearch {
 
   /** Searches the next block of each cursor. Returns whether a block had more matches than its cursor keeps. */
   async #read(cursors: readonly PartitionCursor[], records: number): Promise<{ readonly isCut: boolean }> {
-    const { topic, matches, limit, signal, clock } = this.#options;
+    const { topic, matches, decoder, limit, signal, clock } = this.#options;
     const blockRecords = Math.ceil(records / cursors.length);
     const matchesMax = Math.max(
       1,
@@ -104,9 +106,10 @@ export class RecordSearch {
     };
     for await (const batch of timelyBatches(topic, { ...range, outOfRange: "earliest", signal }, clock)) {
       const cursor = byPartition.get(batch.partition);
+      if (decoder !== undefined) await decoder.prepare(batch);
       for (const record of batch) {
         received += 1;
-        cursor?.search(record, matches);
+        cursor?.search(record, matches, decoder);
         if (this.#pace.isDue()) await this.#pace.pause();
       }
     }

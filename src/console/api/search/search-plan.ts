@@ -2,6 +2,7 @@ import type { Clock } from "../../../base/ports.js";
 import type { GrownTopic } from "../../../base/topics/growth.js";
 import { delay } from "../../../base/waiting.js";
 import type { Topic } from "../../../client/index.js";
+import type { RecordDecoder } from "../../../tools/registry/record-decoder.js";
 import type { OneAtATime } from "../one-at-a-time.js";
 import { PartitionCursor } from "./partition-cursor.js";
 import { type ResumePoint, resumeToken } from "./resume-token.js";
@@ -18,6 +19,7 @@ export interface SearchParts {
   readonly signal: AbortSignal;
   /** Brokers read from their disks to find the offset of a time, so only one search at a time asks for it. */
   readonly timeLookups: OneAtATime;
+  readonly decoder?: RecordDecoder | undefined;
 }
 
 /** The partitions of a search, and where it begins in each of them. */

@@ -1,6 +1,7 @@
 import { MIB } from "../../../base/limits.js";
 import type { Clock } from "../../../base/ports.js";
 import { bytes, type Quire, type ReceivedRecord, type Topic } from "../../../client/index.js";
+import type { RecordDecoder } from "../../../tools/registry/record-decoder.js";
 import { errorAnswer } from "../api-error.js";
 import { explainWait } from "../explain-wait.js";
 import { LineWriter } from "../line-writer.js";
@@ -17,14 +18,14 @@ import { parseSearch, partitionsOf, type SearchRequest } from "./search-request.
 const SEARCH_MEMORY_BYTES = 6 * MIB;
 
 /** The search in the records of a topic. */
-export function searchRoute(clock: Clock): Route {
+export function searchRoute(clock: Clock, decoder?: RecordDecoder): Route {
   const timeLookups = new OneAtATime();
   return {
     kind: "stream",
     path: "/topics/:topic/records",
     memoryBytes: SEARCH_MEMORY_BYTES,
     run: (quire, request) =>
-      answerSearch(quire, request, parseSearch(request.query), { clock, timeLookups, signal: request.signal }),
+      answerSearch(quire, request, parseSearch(request.query), { clock, timeLookups, decoder, signal: request.signal }),
   };
 }
 
@@ -58,7 +59,7 @@ async function answerSearch(
 async function liveSearch(
   topic: Topic<unknown>,
   search: SearchRequest,
-  { clock, signal }: SearchParts,
+  { clock, decoder, signal }: SearchParts,
 ): Promise<RunSearch> {
   const { leaderless, ...grown } = await partitionsOfTopic(topic, clock, signal);
   const chosen = partitionsOf(search, topic.name, grown);
@@ -70,14 +71,23 @@ async function liveSearch(
   const partitions = unavailable.length === 0 ? chosen : chosen.filter((partition) => !leaderless.has(partition));
   const isAll =
     unavailable.length === 0 && search.partition === undefined && (search.key === undefined || search.allPartitions);
-  const matches = recordMatcher(search.key, search.text);
+  const matches = recordMatcher(search.key, search.text, decoder);
   return (write) =>
-    followNewest({ topic, partitions: isAll ? undefined : partitions, unavailable, matches, clock, signal, write });
+    followNewest({
+      topic,
+      partitions: isAll ? undefined : partitions,
+      unavailable,
+      matches,
+      decoder,
+      clock,
+      signal,
+      write,
+    });
 }
 
 async function plannedSearch(topic: Topic<unknown>, search: SearchRequest, parts: SearchParts): Promise<RunSearch> {
   const { cursors, sinceMs, unavailable, resume } = await planSearch(topic, search, parts);
-  const hasText = recordMatcher(search.key, search.text);
+  const hasText = recordMatcher(search.key, search.text, parts.decoder);
   const matches =
     sinceMs === 0 ? hasText : (record: ReceivedRecord<unknown>) => record.timestampMs >= sinceMs && hasText(record);
   const { limit, scanMax } = search;
@@ -86,6 +96,7 @@ async function plannedSearch(topic: Topic<unknown>, search: SearchRequest, parts
       topic,
       cursors,
       matches,
+      decoder: parts.decoder,
       limit,
       scanMax,
       clock: parts.clock,

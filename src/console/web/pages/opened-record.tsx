@@ -8,7 +8,7 @@ import { zone } from "../shell/preferences.js";
 import { pathOf } from "../shell/requests.js";
 import { mayChange, onTopic } from "../shell/rights.js";
 import { links } from "../shell/route.js";
-import { PREVIEW_LENGTH, Preview } from "./preview.js";
+import { PREVIEW_LENGTH, Preview, readable } from "./preview.js";
 import { sendAgain } from "./send-record.js";
 import { isWhole, isWholeRecord, ValueView } from "./value-view.js";
 
@@ -69,12 +69,14 @@ function Contents({
         data={value}
         actions={
           <>
-            {isWhole(value) && value.kind !== "none" && (
+            {isWhole(readable(value)) && value.kind !== "none" && (
               <button
                 type="button"
                 onClick={async () => {
-                  await copyText(value.preview);
-                  toast(value.kind === "binary" ? "Copied the value as hexadecimal digits" : "Copied the value");
+                  await copyText(readable(value).preview);
+                  toast(
+                    readable(value).kind === "binary" ? "Copied the value as hexadecimal digits" : "Copied the value",
+                  );
                 }}
               >
                 Copy
@@ -99,7 +101,7 @@ function Contents({
 
 /** A key or the value of a header. The few that are long get the same view as values. */
 const Short = ({ data }: { readonly data: Data }) =>
-  data.preview.length > PREVIEW_LENGTH ? <ValueView data={data} /> : <Preview data={data} />;
+  readable(data).preview.length > PREVIEW_LENGTH ? <ValueView data={data} /> : <Preview data={data} />;
 
 const Header = ({ header }: { readonly header: WholeRecord["headers"][number] }) => (
   <>

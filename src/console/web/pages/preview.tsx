@@ -4,14 +4,12 @@ export const PREVIEW_LENGTH = 300;
 /** The number of characters before the first match that a preview shows. */
 const BEFORE_MATCH = 30;
 
+/** Returns the JSON of a key or value that a schema registry has explained, or else the data itself. */
+export const readable = (data: Data): Data => (data.decoded && "data" in data.decoded ? data.decoded.data : data);
+
 /** The beginning of a key or value, or the part around the first match of `text`. */
-export function Preview({
-  data: { kind, preview, bytes },
-  text,
-}: {
-  readonly data: Data;
-  readonly text?: string | undefined;
-}) {
+export function Preview({ data, text }: { readonly data: Data; readonly text?: string | undefined }) {
+  const { kind, preview, bytes } = readable(data);
   if (kind === "none") return <span class="muted">none</span>;
   if (bytes === 0) return <span class="muted">empty</span>;
   if (kind === "binary")

@@ -7,6 +7,7 @@ import { bytesOfHex, hexLines } from "../model/hex.js";
 import { type JsonNode, parseJsonTree } from "../model/json-tree.js";
 import { Choice } from "../parts/choice.js";
 import { JsonView } from "./json-view.js";
+import { readable } from "./preview.js";
 
 type View = "json" | "text" | "hex";
 
@@ -19,7 +20,9 @@ export const isWholeRecord = ({ key, value, headers }: WholeRecord): boolean =>
   [key, value, ...headers.map((header) => header.value)].every(isWhole);
 
 /** A value as a JSON tree, as text or as hexadecimal digits: always as text nodes, never as markup. */
-export function ValueView({ data, actions }: { readonly data: Data; readonly actions?: ComponentChildren }) {
+export function ValueView({ data: raw, actions }: { readonly data: Data; readonly actions?: ComponentChildren }) {
+  const data = readable(raw);
+  const { decoded } = raw;
   const tree = useMemo(() => (data.kind === "json" && isWhole(data) ? parseJsonTree(data.preview) : undefined), [data]);
   const views: View[] = [
     ...(tree === undefined ? [] : ["json" as const]),
@@ -47,7 +50,12 @@ export function ValueView({ data, actions }: { readonly data: Data; readonly act
       {!isWhole(data) && (
         <p class="muted">The value has {formatBytes(data.bytes)}. This is its beginning; download it to see all.</p>
       )}
-      {data.bytes > 0 && <Content data={data} view={chosen.value} tree={tree} />}
+      {decoded && (
+        <p class="muted">
+          {"problem" in decoded ? `Not decoded: ${decoded.problem}.` : `${decoded.format}, schema ${decoded.schemaId}`}
+        </p>
+      )}
+      {data.bytes > 0 && <Content data={chosen.value === "hex" ? raw : data} view={chosen.value} tree={tree} />}
     </div>
   );
 }
