@@ -126,6 +126,8 @@ test("settings that promise a protection which the listener would lack are refus
       });
   assert.throws(problemOf({ externalTls: "require" }), /no certificate; set kafka.externalCertFile/);
   assert.throws(problemOf({ externalLogin: "required" }), /auth.mode is off/);
+  const auth = { mode: "optional", allowPlaintext: true, administrators: ["ANONYMOUS"] };
+  assert.throws(problemOf({ externalLogin: "anonymous" }, { auth }), /auth.administrators has ANONYMOUS/);
   assert.throws(problemOf({ externalKeyFile: "key" }), /set both/);
   assert.throws(problemOf({ externalLogin: "anonymous" }, { security: { required: true } }), /admits clients without/);
 });

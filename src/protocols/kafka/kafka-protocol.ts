@@ -72,6 +72,7 @@ async function listen(
       batchBytesMax: config.produce.batchBytesMax,
       autoCreateTopics: kafka.autoCreateTopics,
       exactAcls: () => kafka.exactAcls,
+      requiresLogins: config.auth.mode === "required",
       defaultPartitions: kafka.defaultPartitions,
       topicDefaults,
       localRetentionMs: config.topics.localRetentionMs,

@@ -4,7 +4,7 @@
 
 import { DEVICE_PREFIX } from "../../base/access/access-names.js";
 import { isLoopbackHost } from "../../base/address.js";
-import { securityNames } from "../../base/settings/listener-security.js";
+import { ANONYMOUS_USER, securityNames } from "../../base/settings/listener-security.js";
 import { type ConfiguredListener, listenersOn } from "./listeners.js";
 import { portsOf } from "./ports-of.js";
 import type { Resolved } from "./settings.js";
@@ -44,8 +44,12 @@ function ownSecurity({ config }: Resolved, { protocol, name, security: own }: Co
       `${names.tls} is require, but there is no certificate; set ${names.certFile}`,
     ],
     [
-      own.login === "required" && config.auth.mode === "off",
-      `${names.login} is required, but auth.mode is off; set it to optional or required`,
+      own.login !== "default" && config.auth.mode === "off",
+      `${names.login} is ${own.login}, but auth.mode is off, so no rule would apply; set it to optional or required`,
+    ],
+    [
+      own.login === "anonymous" && config.auth.administrators.includes(ANONYMOUS_USER),
+      `${names.login} is anonymous, and auth.administrators has ${ANONYMOUS_USER}; give that user rules instead`,
     ],
     [own.tls === "off" && config.security.required, `security.required is true, but ${names.tls} is off; remove one`],
     [

@@ -146,17 +146,16 @@ export function deniesSource(access: IdentityView, ruleLists: RuleLists, permiss
     );
 }
 
-/** The author of a route has no address and no connection, and gets its rules for all hosts and subjects. */
+/** The author of a route has no address and no connection, and gets its grants for all hosts and subjects. */
 export function ruleListsOf(
   access: IdentityView,
   caller: Omit<UserPermissionsOptions["caller"], "address"> & { readonly address?: string },
 ): RuleLists {
-  const { address } = caller;
   const principals = principalsOf(caller.principal, caller.roles ?? access.rolesOf(caller.principal));
   const ofUnknownRoles = caller.hasUnknownRoles ? roleDenials(access) : [];
   // `filter` reserves room for 17 elements, and the copy has none to spare. Each MQTT connection keeps such an array.
   return [...principals.map((principal) => access.rulesOf(principal)), ofUnknownRoles]
-    .map((rules) => (address === undefined ? rules : rulesAt(rules, { ...caller, address })))
+    .flatMap((rules) => rulesAt(rules, caller))
     .filter(({ length }) => length > 0)
     .slice();
 }

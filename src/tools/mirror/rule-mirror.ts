@@ -33,7 +33,9 @@ export class RuleMirror {
 
   async #follow(rules: readonly AccessRule[]): Promise<void> {
     const wanted = new Set(rules.map(keyOf));
-    const added = rules.filter((rule) => !this.#copied.has(keyOf(rule)));
+    const unknown = rules.filter((rule) => !this.#copied.has(keyOf(rule)));
+    const own = new Set(unknown.length === 0 ? [] : (await this.#context.target.security.rules()).map(keyOf));
+    const added = unknown.filter((rule) => !own.has(keyOf(rule)));
     const removed = [...this.#copied].flatMap(([key, rule]) => (wanted.has(key) ? [] : rule));
     const isDenial = ({ deny }: AccessRule): boolean => deny;
     const isGrant = ({ deny }: AccessRule): boolean => !deny;

@@ -29,7 +29,8 @@ test("a subject names the user of its common name, however its text is escaped",
 });
 
 test("a rule for a host applies at its addresses, in any notation", () => {
-  const appliesAt = (host: string, address: string) => rulesAt([rule(`host:${host}/user:ann`)], { address }).length > 0;
+  const appliesAt = (host: string, address: string) =>
+    rulesAt([rule(`host:${host}/user:ann`)], { address }).flat().length > 0;
   assert.ok(appliesAt("192.0.2.1", "192.0.2.1:4000") && appliesAt("192.0.2.1", "[::ffff:192.0.2.1]:4000"));
   assert.ok(appliesAt("0:0:0:0:0:0:0:1", "[::1]:4000") && appliesAt("192.0.2.0/24", "192.0.2.200:4000"));
   assert.ok(!appliesAt("192.0.2.1", "192.0.2.10:4000") && !appliesAt("192.0.2.0/24", "192.0.3.1:4000"));
@@ -40,10 +41,17 @@ test("a grant needs its subject or host, and a denial also holds where these are
     rule("subject:CN=ann,O=Shop\\, Inc.", deny),
     rule("host:192.0.2.1/user:ann", deny),
   ]);
-  const selected = (caller: Parameters<typeof rulesAt>[1]) => rulesAt(rules, caller).map((each) => rules.indexOf(each));
+  const selected = (caller: Parameters<typeof rulesAt>[1]) =>
+    rulesAt(rules, caller)
+      .flat()
+      .map((each) => rules.indexOf(each));
   assert.deepEqual(selected({ address: "192.0.2.1:1", subject: SHOP }), [0, 1, 2, 3]);
   assert.deepEqual(selected({ address: "192.0.2.2:1", subject: subjectKey([["CN", "ann"]]) }), []);
   assert.deepEqual(selected({ address: "" }), [2, 3]);
+  assert.deepEqual(selected({}), [0, 1, 2], "a route runs at no host");
+  const browser = { subject: "another", clientId: "console-192.0.2.1" };
+  assert.deepEqual(selected({ ...browser, address: "127.0.0.1:1" }), [3], "a browser's host only restricts");
+  assert.deepEqual(selected({ ...browser, clientId: "console-192.0.2.2", address: "192.0.2.1:1" }), [3]);
 });
 
 test("the rules with conditions are deleted with their user", () => {

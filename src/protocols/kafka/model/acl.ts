@@ -115,9 +115,6 @@ function principalOf({ principal, host }: Acl): string {
 
 function userOf(principal: string): string {
   const [, kind = "", name = ""] = /^(User|Role):(.*)$/s.exec(principal) ?? [];
-  // Rules do not restrict clients without a login, so such a denial would stop nobody.
-  if (principal === "User:ANONYMOUS")
-    invalid(`the principal is ${shown(principal)}; rules apply only to users, so require a login with auth.mode`);
   if (/^User:([\w.]+=.*[,+] *)?CN=/i.test(principal)) {
     const subject = SUBJECT_PREFIX + name;
     const holder = holderOf(subject);

@@ -2,7 +2,9 @@
  * Logins with a certificate from the authority of a fleet. The prefix of their names keeps them apart from stored users
  * and administrators.
  */
+
 import { DEVICE_PREFIX } from "../../../base/access/access-names.js";
+import { hasConditions } from "../../../base/access/principals.js";
 import type { QuireError } from "../../../base/errors.js";
 import type { AccessView } from "../../../core/cluster/access-info.js";
 import { type CertificateCredentials, credentialsExpired, credentialsRefused, type Login } from "./login.js";
@@ -16,7 +18,10 @@ export const isLockedOut = (access: Pick<AccessView, "rulesOf">, user: string): 
   user.startsWith(DEVICE_PREFIX) &&
   access
     .rulesOf(`user:${user}`)
-    .some(({ deny, operation, resource }) => deny && operation === "all" && resource === "cluster");
+    .some(
+      ({ principal, deny, operation, resource }) =>
+        deny && operation === "all" && resource === "cluster" && !hasConditions(principal),
+    );
 
 export class DeviceLogin implements Login {
   readonly credential = "certificate";

@@ -1,5 +1,7 @@
 /** Translates RabbitMQ's tags and permissions into access rules. No result allows more than RabbitMQ does. */
+
 import type { AccessRule, Operation } from "../../../../base/access/access.js";
+import { hasConditions } from "../../../../base/access/principals.js";
 import { isRuleName } from "../../../../base/access/rule-names.js";
 import { ruleNameOf } from "../../../../base/access/scoped-rule-names.js";
 import { shown } from "../../../../base/shown.js";
@@ -131,5 +133,5 @@ export const rulesFor = (user: string, grants: readonly Grant[]): AccessRule[] =
   }));
 
 /** Identifies a rule among those of its principal. */
-export const keyOfRule = ({ deny, operation, resource, name }: AccessRule): string =>
-  `${deny} ${operation} ${resource} ${name}`;
+export const keyOfRule = ({ principal, deny, operation, resource, name }: AccessRule): string =>
+  `${hasConditions(principal) ? `${principal} ` : ""}${deny} ${operation} ${resource} ${name}`;

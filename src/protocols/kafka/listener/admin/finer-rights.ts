@@ -42,12 +42,13 @@ export async function needToAlter(
 
 /**
  * Returns the call with which a topic is created, or undefined if the caller may not. With exact ACLs, CREATE on the
- * cluster allows every topic, as in Kafka.
+ * cluster allows every topic that is not denied.
  */
 export async function callToCreate(edge: AclEdge, call: KafkaCall, name: string): Promise<KafkaCall | undefined> {
   const { permissions } = call;
   const isOfCluster = hasExactAcls(edge) && permissions?.allows({ operation: "create", resource: "cluster", name: "" });
-  if (isOfCluster && !permissions?.allows({ operation: "create", resource: "topic", name })) return asDecided(call);
+  const ofTopic = { operation: "create", resource: "topic", name } as const;
+  if (isOfCluster && !permissions?.allows(ofTopic) && permissions?.allows(implied(ofTopic))) return asDecided(call);
   return (await call.may("create", "topic", name)) ? call : undefined;
 }
 

@@ -24,6 +24,7 @@ export interface KafkaSettings {
   /** Whether this broker has `tiering.store`. */
   readonly hasStore?: boolean;
   readonly dataFolder: string;
+  readonly requiresLogins?: boolean;
   /** The settings that only DescribeConfigs reads. */
   readonly described: {
     readonly listen: string;

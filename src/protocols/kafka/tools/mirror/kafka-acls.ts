@@ -32,14 +32,16 @@ export function rulesOfAcls(acls: readonly Acl[]): SourceRules {
   const isDenial = ({ permissionType }: Acl): boolean => permissionType === PermissionType.deny;
   const failed = translated.flatMap(({ acl, rule }) => (rule instanceof AclProblem ? { acl, why: rule.message } : []));
   const held = new Set(failed.flatMap(({ acl }) => (isDenial(acl) ? acl.principal : [])));
-  const isHeld = (acl: Acl): boolean => !isDenial(acl) && (held.has(acl.principal) || held.has("User:*"));
+  const isHeld = (acl: Acl): boolean =>
+    !isDenial(acl) && (held.has(acl.principal) || held.has("User:*") || (acl.principal === "User:*" && held.size > 0));
   const byReason = groupBy(failed, ({ acl, why }) => `an ACL of ${acl.principal}: ${why}`);
   return {
     rules: translated.flatMap(({ acl, rule }) => (rule instanceof AclProblem || isHeld(acl) ? [] : rule)),
     leftOut: [
       ...byReason.keys(),
       ...[...held].map(
-        (principal) => `the grants that apply to ${principal}, because one of its denials is not copied`,
+        (principal) =>
+          `the grants that apply to ${principal}, also those for User:*, because one of its denials is not copied`,
       ),
     ],
   };

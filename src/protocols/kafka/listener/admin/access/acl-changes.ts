@@ -1,7 +1,9 @@
 /** Decides which rules a request adds or removes. No decision allows more than the request asks for. */
+
 import { type AccessRule, KAFKA_OPERATIONS } from "../../../../../base/access/access.js";
 import { hasConditions, holderOf } from "../../../../../base/access/principals.js";
 import { QuireError } from "../../../../../base/errors.js";
+import { ANONYMOUS_USER } from "../../../../../base/settings/listener-security.js";
 import { ruleKey } from "../../../../../core/cluster/metadata/rule-table.js";
 import { type Acl, AclProblem, aclsOf, partsOf, ruleOf } from "../../../model/acl.js";
 import { refuse } from "../refusal.js";
@@ -15,6 +17,8 @@ export interface AclSupport {
   readonly hasAllRules: boolean;
   /** The setting `kafka.exactAcls`. */
   readonly isExact: boolean;
+  /** Whether `auth.mode` is required. Otherwise, a client without a login may do everything. */
+  readonly requiresLogins?: boolean | undefined;
 }
 
 /** Whether the request or the cluster has a rule that differs from the decided one only in this operation. */
@@ -58,6 +62,8 @@ export function creationsOf(
 
 function operationFor(rule: AccessRule, hasSibling: HasSibling, support: AclSupport): AccessRule["operation"] | null {
   const { operation, resource, deny } = rule;
+  if (holderOf(rule.principal) === `user:${ANONYMOUS_USER}` && !support.requiresLogins)
+    invalid("no rule restricts User:ANONYMOUS here; require a login with auth.mode, and use an anonymous listener");
   if (operation === "create" && resource === "cluster" && !support.isExact)
     invalid("CREATE on the cluster has an effect only with kafka.exactAcls; set it, or use CREATE on the topic *");
   const isPart = resource === "topic" && (operation === "add-partitions" || operation === "alter-configs");
@@ -107,13 +113,13 @@ export interface Deletion {
 }
 
 /**
- * Without `hasAllRules`, half of a rule that allows takes the whole rule with it. Half of a rule that denies cannot,
+ * Without exact ACLs, half of a rule that allows takes the whole rule with it. Half of a rule that denies cannot,
  * because that would allow the other half.
  */
 export function deletionOf(
   filters: readonly AclFilter[],
   rule: AccessRule,
-  { hasAllRules }: AclSupport,
+  { hasAllRules, isExact }: AclSupport,
 ): Deletion | undefined {
   const all = aclsOf(rule).map((acl) => ({ acl, filter: filters.findIndex((filter) => matches(filter, acl)) }));
   const acls = all.filter(({ filter }) => filter >= 0);
@@ -121,7 +127,7 @@ export function deletionOf(
   if (first === undefined) return undefined;
   const rest = partsOf(rule).find((_, at) => all[at]?.filter === -1);
   if (rest === undefined) return { rule, acls };
-  if (hasAllRules) return { rule, acls, rest };
+  if (hasAllRules && (isExact || rule.deny)) return { rule, acls, rest };
   if (rule.deny)
     return { rule, acls, refusal: "one rule denies ALTER and ALTER_CONFIGS on a topic; delete both in one request" };
   return { rule, acls: all.map(({ acl }) => ({ acl, filter: first.filter })) };

@@ -21,6 +21,7 @@ import { matches } from "./acl-filter.js";
 const supportOf = (edge: KafkaEdge): AclSupport => ({
   hasAllRules: supports(edge.routing.view, features.kafkaAcls),
   isExact: hasExactAcls(edge),
+  requiresLogins: edge.settings.requiresLogins,
 });
 
 export async function describeAcls(
