@@ -70,9 +70,9 @@ function textOf({ nodeId, state, leaders, keptLeaders, kept }: BrokerProgress): 
   const more = keptLeaders > names.length ? ` and ${formatCount(keptLeaders - names.length)} more` : "";
   return [
     `Broker ${nodeId} is drained, but must keep ${plural(keptLeaders, "partition")} without ` +
-      `a replica on another active, connected broker: ${names.join(", ")}${more}.`,
+      `a replica on another active broker with intact links: ${names.join(", ")}${more}.`,
     "While it is stopped, they may be unavailable. " +
-      "To avoid that, give their topics more replicas: quire topic update TOPIC --replicas 3",
+      "To avoid that, repair the links that quire cluster status names, or give their topics more replicas: quire topic update TOPIC --replicas 3",
     resume,
   ];
 }

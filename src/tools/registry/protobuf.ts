@@ -5,6 +5,8 @@ import type { Schema } from "./fetch-schema.js";
 /** Registries know these files, so schemas import them without a reference. */
 const WELL_KNOWN = ["any", "duration", "empty", "field_mask", "struct", "timestamp", "wrappers"];
 const AS_JSON = { longs: String, enums: String, bytes: String, defaults: true, json: true };
+/** An empty message takes two bytes, and is shown with all its fields. */
+const FIELDS_MAX = 2_000_000;
 const PARSING = { keepCase: true };
 
 /** The returned function throws for bytes that do not fit the schema. @throws Error for an invalid schema */
@@ -16,11 +18,33 @@ export function protobufDecoder({ text, referenced }: Schema): (bytes: Buffer) =
   // A record names its message by its position in the file, and other files may share the package.
   const alone = protobuf.parse(text, PARSING);
   const file = alone.package ? (alone.root.lookup(alone.package) as protobuf.Namespace) : alone.root;
+  const numbersMax = FIELDS_MAX / Math.max(1, widthOf(root));
   return (bytes) => {
-    const reader = protobuf.Reader.create(bytes);
+    const reader = limitedReader(bytes, numbersMax);
     const type = root.lookupType(messageIn(file, reader).fullName);
     return JSON.stringify(type.toObject(type.decode(reader), AS_JSON));
   };
+}
+
+/** Returns the largest number of fields in a message. */
+const widthOf = (item: protobuf.ReflectionObject): number =>
+  item instanceof protobuf.Namespace
+    ? item.nestedArray.reduce(
+        (most, inner) => Math.max(most, widthOf(inner)),
+        item instanceof protobuf.Type ? item.fieldsArray.length : 0,
+      )
+    : 0;
+
+/** Each inner message costs two numbers: its tag and its length. */
+function limitedReader(bytes: Buffer, numbersMax: number): protobuf.Reader {
+  const reader = protobuf.Reader.create(bytes);
+  const read = reader.uint32.bind(reader);
+  let count = 0;
+  reader.uint32 = () => {
+    if (++count > numbersMax) throw new Error("the value is too large");
+    return read();
+  };
+  return reader;
 }
 
 /** Reads the positions of a message and of those around it. None stand for the first message. */

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { clusterReport } from "../../../src/cli/doctor/ask-cluster.js";
-import { resolve } from "../../../src/node/settings.js";
+import { resolve, show } from "../../../src/node/settings.js";
 import { changedDefaults, EffectiveConfig } from "../../../src/server/config/effective-config.js";
 import { settingValue } from "../../../src/server/config/resolve.js";
 import { InProcessCluster } from "../../support/in-process-cluster.js";
@@ -36,9 +36,9 @@ test("each changed default follows the cluster in both directions, unless the br
       const valueIn = (value: string) =>
         value === "0.3" || (value === "0.4" && changedIn === "0.5") ? formerValue : newValue;
       assert.notEqual(formerValue, newValue, setting);
-      assert.equal(String(settingValue(effective.config, setting)), isSet ? newValue : valueIn(release));
-      assert.equal(String(settingValue(pinned.config, setting)), valueIn("0.4"));
-      assert.equal(String(settingValue(config, setting)), newValue, "the resolved settings stay as they are");
+      assert.equal(show(effective.config, setting), isSet ? newValue : valueIn(release));
+      assert.equal(show(pinned.config, setting), valueIn("0.4"));
+      assert.equal(show(config, setting), newValue, "the resolved settings stay as they are");
     }
   }
 });
@@ -94,7 +94,7 @@ test("a new cluster stores the setting, denials hold with it, and the doctor nam
   assert.deepEqual(
     findings.filter(({ check }) => check === "settings").map(({ summary }) => summary),
     [
-      "compatibility is 0.3, so the safer defaults of amqp.confirmNeeds, auth.strictRules, tiering.detectCopies " +
+      "compatibility is 0.3, so the safer defaults of amqp.confirmNeeds, mqtt.qos2InflightMax, auth.strictRules, tiering.detectCopies " +
         "are not in effect",
     ],
   );

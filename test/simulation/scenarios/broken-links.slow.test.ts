@@ -68,12 +68,14 @@ for (const direct of [true, false]) {
     }));
 }
 
-test("the statistics and the description of a topic are true at the end of a broken link, whose own view is not", () =>
+test("the statistics and the description of a topic are true at the end of a broken link, whose own view is not", (t) =>
   run(async (scenario, first) => {
-    // A drained broker takes no leaderships, so the ends of the link keep theirs.
     const third = scenario.brokers.findLast((broker) => broker !== scenario.controller) ?? assert.fail();
     await first.quire.admin.drainBroker(third.nodeId);
     await scenario.sleep(3 * SECOND_MS);
+    // A broker of an earlier release takes no leaderships back, so the ends of the link keep theirs.
+    for (const { routing } of scenario.brokers)
+      t.mock.method(routing?.view ?? assert.fail(), "featureLevelOf", () => 10);
     const { other } = await breakLink(scenario);
     const { quire, topic } = await connectOnlyTo(scenario, other, false);
     await scenario.until(async () => kindsOf(await quire.statistics().cluster()).length > 0);

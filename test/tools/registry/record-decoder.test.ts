@@ -53,13 +53,16 @@ test("an Avro record shows its values, with all digits, and with the types of ot
 });
 
 test("a few bytes that claim a huge array or endless nesting are refused", async () => {
+  const fields = Array.from({ length: 100 }, (_, at) => `repeated Wide f${at} = ${at + 1};`);
   await using registry = await startRegistry({
     "/schemas/ids/1": avroOf({ type: "array", items: "null" }),
     "/schemas/ids/2": avroOf(recordOf("Loop", { next: "Loop" })),
+    "/schemas/ids/3": { schemaType: "PROTOBUF", schema: `syntax = "proto3"; message Wide { ${fields.join(" ")} }` },
   });
   const { decode } = decoderAt(registry.urlWithLogin);
   assert.match(String(await decode(framed(1, Buffer.from("feffffffffff0100", "hex")))), /too large/);
   assert.match(String(await decode(framed(2))), /do not fit schema 2/);
+  assert.match(String(await decode(framed(3, Buffer.of(0), Buffer.alloc(1_000_000, Buffer.of(10, 0))))), /too large/);
 });
 
 test("a Protobuf record names its message by position, and a JSON record keeps its text", async () => {

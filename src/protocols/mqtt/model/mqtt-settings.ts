@@ -25,12 +25,21 @@ const settings = {
     doc: "Maximum number of unacknowledged messages that an MQTT client is sent. Its Receive Maximum can lower it.",
   }),
   // A Mosquitto bridge acknowledges and drops the messages beyond its own limit, which is 20 by default.
-  qos2InflightMax: integer({
-    default: 20,
-    min: 1,
-    max: mqttLimits.inflight,
-    doc: "The same when a message with QoS 2 is sent to a client of MQTT 3.1.1, which cannot state its own limit.",
-  }),
+  qos2InflightMax: formerly(
+    integer({
+      default: 20,
+      min: 1,
+      max: mqttLimits.inflight,
+      doc: "The same when a message with QoS 2 is sent to a client of MQTT 3.1.1, which cannot state its own limit.",
+    }),
+    {
+      changedIn: "0.5",
+      value: mqttLimits.inflight,
+      change:
+        "A client of MQTT 3.1.1 gets at most 20 messages with QoS 2 at a time. A Mosquitto bridge drops further ones.",
+      isSafer: true,
+    },
+  ),
   queuedMax: integer({
     default: 100_000,
     min: 1,

@@ -21,24 +21,40 @@ export interface Requester {
   readonly topic: string;
   /** Returns false if the client has gone. */
   push(reply: Reply): boolean;
+  /** Returns a function that cancels the call. */
+  onClose(closed: () => void): () => void;
 }
 
 export interface FoundRequest {
-  readonly nodeId: NodeId;
   readonly topic: string;
+  /** Several if the client has repeated its request through another broker. */
+  readonly nodeIds: readonly NodeId[];
 }
+
+interface Waiting extends Requester {
+  readonly sinceMs: number;
+  readonly untilMs: number;
+  unwatch(): void;
+}
+
+type Known = { readonly topic: string; readonly ageMs: number } | null;
 
 /** For each broker. Beyond it, the oldest request gets no reply. */
 const WAITING_MAX = 100_000;
 const WAIT_MS_MAX = 3_600_000;
-const CALL_MS = 2_000;
+/** A broker that hangs delays replies by this time, until it counts as down. Clients wait for 3 s. */
+const FIND_MS = 500;
+const PUSH_MS = 2_000;
 
-/** The requests that wait for a reply at this broker, and the way to those at other brokers. */
+/**
+ * The requests that wait for a reply at this broker, and the way to those at other brokers. A reader of a request could
+ * send its ids to a topic of its own, so only the topic of the oldest request counts.
+ */
 export class Replies {
   readonly #routing: Routing;
   /** By the client's id and the request's id, oldest first. */
-  readonly #waiting = new Map<string, Requester & { readonly untilMs: number }>();
-  readonly #find: AskBroker<{ readonly key: string }, string | null>;
+  readonly #waiting = new Map<string, Waiting>();
+  readonly #find: AskBroker<{ readonly key: string }, Known>;
   readonly #push: AskBroker<Reply & { readonly key: string }, boolean>;
 
   constructor(routing: Routing) {
@@ -49,7 +65,7 @@ export class Replies {
       kind: "find-requester",
       writes: false,
       isFrequent: true,
-      answer: ({ key }) => this.#requester(key)?.topic ?? null,
+      answer: ({ key }) => this.#known(key),
     });
     this.#push = routing.peers.defineForBrokers({
       ...row,
@@ -59,56 +75,68 @@ export class Replies {
     });
   }
 
-  /** A reader of the request cannot take its place by sending the same ids to a topic of its own. */
   expect(key: string, requester: Requester, waitMs: number): void {
-    const nowMs = this.#routing.clock.monotonicMs();
-    if ((this.#requester(key)?.topic ?? requester.topic) !== requester.topic) return;
-    this.#waiting.delete(key);
+    const sinceMs = this.#routing.clock.monotonicMs();
+    if ((this.#known(key)?.topic ?? requester.topic) !== requester.topic) return;
+    this.#forget(key);
     for (const [oldest, { untilMs }] of this.#waiting) {
-      if (untilMs > nowMs && this.#waiting.size < WAITING_MAX) break;
-      this.#waiting.delete(oldest);
+      if (untilMs > sinceMs && this.#waiting.size < WAITING_MAX) break;
+      this.#forget(oldest);
     }
-    this.#waiting.set(key, { ...requester, untilMs: nowMs + Math.min(waitMs, WAIT_MS_MAX) });
+    const unwatch = requester.onClose(() => this.#waiting.delete(key));
+    this.#waiting.set(key, { ...requester, sinceMs, untilMs: sinceMs + Math.min(waitMs, WAIT_MS_MAX), unwatch });
   }
 
-  /**
-   * Returns the first broker that knows the request, so that a silent broker delays no reply. Returns undefined if
-   * none does.
-   */
+  /** Returns undefined if no broker knows the request. */
   async find(key: string): Promise<FoundRequest | undefined> {
     const { view } = this.#routing;
-    const topic = this.#requester(key)?.topic;
-    if (topic !== undefined) return { nodeId: view.self, topic };
-    if (!supports(view.featureLevel, features.remotingReplies)) return undefined;
-    const others = view.brokers().filter(({ nodeId }) => nodeId !== view.self);
-    return await new Promise((resolve, reject) => {
-      const asked = others.map(async ({ nodeId }) => {
-        const found = await this.#find(nodeId, { key }, this.#call()).catch(toRefusal);
-        if (typeof found === "string") resolve({ nodeId, topic: found });
-      });
-      Promise.all(asked).then(() => resolve(undefined), reject);
-    });
+    const others = supports(view, features.remotingReplies)
+      ? view.brokers().filter(({ nodeId }) => nodeId !== view.self && view.isAlive(nodeId))
+      : [];
+    const answers = await Promise.all([
+      { nodeId: view.self, known: this.#known(key) },
+      ...others.map(async ({ nodeId }) => ({
+        nodeId,
+        known: await this.#find(nodeId, { key }, this.#call(FIND_MS)).catch(toRefusal),
+      })),
+    ]);
+    const found = answers.flatMap(({ nodeId, known }) =>
+      known === null || known instanceof QuireError ? [] : { nodeId, ...known },
+    );
+    const topic = found.sort((a, b) => b.ageMs - a.ageMs)[0]?.topic;
+    return topic === undefined
+      ? undefined
+      : { topic, nodeIds: found.flatMap((each) => (each.topic === topic ? each.nodeId : [])) };
   }
 
   /** Returns whether the reply was sent to the requester. */
-  async push({ nodeId }: FoundRequest, key: string, reply: Reply): Promise<boolean> {
-    if (nodeId === this.#routing.view.self) return this.#pushHere(key, reply);
-    const pushed = await this.#push(nodeId, { key, ...reply }, this.#call()).catch(toRefusal);
-    return !(pushed instanceof QuireError) && pushed;
+  async push({ nodeIds }: FoundRequest, key: string, reply: Reply): Promise<boolean> {
+    const pushed = nodeIds.map((nodeId) =>
+      nodeId === this.#routing.view.self
+        ? this.#pushHere(key, reply)
+        : this.#push(nodeId, { key, ...reply }, this.#call(PUSH_MS)).catch(toRefusal),
+    );
+    return (await Promise.all(pushed)).includes(true);
   }
 
   #pushHere(key: string, reply: Reply): boolean {
-    const requester = this.#requester(key);
-    this.#waiting.delete(key);
-    return requester?.push(reply) === true;
+    const waiting = this.#waiting.get(key);
+    this.#forget(key);
+    return waiting?.push(reply) === true;
   }
 
-  #requester(key: string): Requester | undefined {
+  #known(key: string): Known {
+    const nowMs = this.#routing.clock.monotonicMs();
     const found = this.#waiting.get(key);
-    return found !== undefined && found.untilMs > this.#routing.clock.monotonicMs() ? found : undefined;
+    return found === undefined || found.untilMs <= nowMs ? null : { topic: found.topic, ageMs: nowMs - found.sinceMs };
   }
 
-  #call(): CallContext {
-    return ownCall(countdown(this.#routing.clock, CALL_MS));
+  #forget(key: string): void {
+    this.#waiting.get(key)?.unwatch();
+    this.#waiting.delete(key);
+  }
+
+  #call(timeoutMs: number): CallContext {
+    return ownCall(countdown(this.#routing.clock, timeoutMs));
   }
 }

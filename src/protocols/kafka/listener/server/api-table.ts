@@ -64,6 +64,11 @@ export class ApiTable {
     return this.#apis.get(apiKey);
   }
 
+  /** Whether ApiVersions offers the EndTxn that begins a new epoch. */
+  get hasTransactionEpochs(): boolean {
+    return supports(this.#view, features.transactionEpochs);
+  }
+
   /** Answers ApiVersions. A client with an unknown version gets version 0, from which it learns the versions to try. */
   versions(header: RequestHeader): Buffer[] {
     if (header.apiVersion >= ApiVersions.minVersion && header.apiVersion <= ApiVersions.maxVersion) {

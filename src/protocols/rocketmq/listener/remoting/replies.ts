@@ -35,7 +35,11 @@ export function expectReply({ routing }: RemotingEdge, { topic, message }: Send,
   if (key === undefined) return;
   const push = ({ fields, body }: Reply): boolean =>
     peer.send(RequestCode.PUSH_REPLY_MESSAGE_TO_CLIENT, fields, Buffer.from(body, "base64"));
-  routing.replies.expect(key, { topic, push }, Math.max(WAIT_MS, Number(message.properties.get(Property.ttl)) || 0));
+  routing.replies.expect(
+    key,
+    { topic, push, onClose: (closed) => peer.onClose(closed) },
+    Math.max(WAIT_MS, Number(message.properties.get(Property.ttl)) || 0),
+  );
 }
 
 /**

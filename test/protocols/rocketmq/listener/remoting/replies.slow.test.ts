@@ -81,3 +81,13 @@ test("only a reader of the request's topic can reply", async () => {
   assert.equal(await reply(eve, "secret"), SUCCESS);
   assert.deepEqual(repliesTo(requester), [[326, "secret", 4]]);
 });
+
+test("a reader cannot divert a reply, and a request that was repeated through another broker gets it", async () => {
+  await mq.quire.topic("Own").create({ partitions: 1 });
+  (await request("twice")).close();
+  const requester = await request("twice", { nodeId: 3 });
+  await mq.cluster.clock.advance(50);
+  const reader = await request("twice", { nodeId: 2, topic: "Own" });
+  assert.equal(await reply(mq.remoting(2), "twice"), SUCCESS);
+  assert.deepEqual([repliesTo(requester), repliesTo(reader)], [[[326, "twice", 4]], []]);
+});

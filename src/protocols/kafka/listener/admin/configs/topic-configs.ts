@@ -86,7 +86,7 @@ function sizesOf(given: Given, { settings }: TopicState): Partial<TopicSettings>
   const bytes = wholeNumber(given, 0);
   const batchBytesMax = nearest(bytes, topicBounds.batchBytesMax);
   // A lower limit that was chosen in Quire survives a client that sends back what it has read.
-  if (bytes === settings.batchBytesMax && recordBytesMax > 0 && recordBytesMax <= limits.recordBytes)
+  if (bytes === settings.batchBytesMax && recordBytesMax > 0 && recordBytesMax <= bytes && given.isReset !== true)
     return { batchBytesMax };
   if (bytes > USUAL_RECORD_BATCH_BYTES && given.isReset !== true)
     return { batchBytesMax, recordBytesMax: nearest(bytes, topicBounds.recordBytesMax) };

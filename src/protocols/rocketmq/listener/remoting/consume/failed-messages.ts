@@ -40,6 +40,8 @@ export const sendBack: Handler = async (edge, command, call) => {
   // Two topics with the same tag are rare, and a needless retry is better than a lost message.
   const topics = command.fields["originTopic"] ? [command.fields["originTopic"]] : taggedTopics(edge, group, place);
   const outcomes = await Promise.all(topics.map((topic) => takeBack(edge, command, call, topic).catch(toRefusal)));
+  const passing = outcomes.find((outcome) => outcome !== undefined && !(outcome instanceof FinalRefusal));
+  if (passing !== undefined) throw passing;
   if (outcomes.includes(undefined)) return {};
   throw outcomes[0] ?? new FinalRefusal(ResponseCode.SYSTEM_ERROR, `group ${group} does not read the message's topic`);
 };
@@ -89,7 +91,11 @@ async function takeBack(
     await bury(edge, failure, deadLetter(record, failure, level < 0 ? "rejected" : "failed"), call);
   } else {
     const next = level || FIRST_LEVEL + reconsumeTimes;
-    const retry = { failure, record: retryRecord(record, failure, next), level: next };
+    const retry = {
+      failure,
+      record: retryRecord(record, failure, edge.settings.brokerProperties() ? next : 0),
+      level: next,
+    };
     await retryLater(edge, { ...retry, id: `retry ${topic} ${at.partition} ${at.offset} ${id}` }, call);
   }
 }
@@ -136,7 +142,7 @@ export function retrySendOf(topic: string): SpecialSend | undefined {
     }
     const retry = {
       failure,
-      record: retryRecord(recordOf(message), failure, level),
+      record: retryRecord(recordOf(message), failure, message.hasBrokerProperties ? level : 0),
       id: `retry ${routing.random.uuid()}`,
     };
     return sendAnswer(edge, await retryLater(edge, { ...retry, level }, call));
