@@ -1,3 +1,4 @@
+import { execFileSync } from "node:child_process";
 import yargs from "yargs";
 import { hideBin } from "yargs/helpers";
 import { ALL_MUTANTS } from "../../test/simulation/mutants/all-mutants.js";
@@ -24,6 +25,12 @@ const options = await yargs(hideBin(process.argv))
     },
     mixed: { type: "boolean", default: false, describe: "Only mistakes that mixed runs must find" },
     except: { type: "string", requiresArg: true, describe: "Leave out the mistakes in this part" },
+    "changed-by": {
+      type: "string",
+      array: true,
+      requiresArg: true,
+      describe: "Only mistakes in the files that these commits have changed. All of them take hours",
+    },
     seeds: {
       type: "number",
       requiresArg: true,
@@ -47,8 +54,10 @@ interface Finding {
 }
 
 const { only, mixed, except, seeds, minutes, processes } = options;
+const changed = options["changed-by"] && new Set(options["changed-by"].flatMap(compiledFilesOf));
 const chosen = ALL_MUTANTS.filter(({ part, name }) => only === undefined || part === only || name.includes(only))
   .filter(({ part }) => part !== except)
+  .filter(({ edits }) => changed === undefined || edits.some(({ file }) => changed.has(file)))
   .filter(({ mix }) => !mixed || mix !== undefined);
 if (chosen.length === 0) {
   console.error(`no mistake and no part has the name ${JSON.stringify(only)}; the parts are ${PARTS.join(", ")}`);
@@ -62,6 +71,11 @@ for (const mutant of chosen) {
   console.error(`${findings.length} of ${chosen.length}  ${rowOf(finding)}`);
 }
 printResults();
+
+function compiledFilesOf(commit: string): string[] {
+  const files = execFileSync("git", ["show", "--format=", "--name-only", commit], { encoding: "utf8" });
+  return files.split("\n").map((file) => file.replace(/\.ts$/, ".js"));
+}
 
 /**
  * Runs the tests to which the mistake is left, or seeds until one finds a violation that it does not find in the
