@@ -178,6 +178,10 @@ stageTest(
     await first.kill();
     await start(2_000).finish();
     await checkCopy(stage, await stage.read("Input"));
+    // Each transaction of Kafka 4 has a new epoch, and the successor alone needs more than ten of them.
+    const producers = await startTools(stage)("TransactionsCommand", "describe-producers --topic Output --partition 0");
+    const epoch = Math.max(...Array.from(producers.matchAll(/^\d+\s+(\d+)\s/gm), (row) => Number(row[1])));
+    if (!IS_3_9) assert.ok(epoch > 10, producers);
   },
 );
 
