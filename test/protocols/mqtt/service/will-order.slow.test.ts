@@ -129,6 +129,7 @@ test("devices that share an MQTT topic keep their different wills, and an older 
     const newer = await mqtt.raw(2, willOf("offline"));
     await (await mqtt.raw(3, willOf("offline"))).publish("box/other", "a message on another MQTT topic");
     await older.publish("box/state", "online", { retain: true });
+    assert.deepEqual(await mqtt.payloads(watcher), ["online"], "no open connection has lost its will");
     for (const client of [other, newer]) client.close();
-    assert.deepEqual((await mqtt.payloads(watcher)).sort(), ["offline", "online", "other offline"]);
+    assert.deepEqual((await mqtt.payloads(watcher)).sort(), ["offline", "other offline"]);
   }));
