@@ -14,6 +14,17 @@ const UNNOTICED: Readonly<Record<string, string>> = {
   "balance.rebuildAfterMs": "it is off",
   "clients.failFast": "it is off",
   "disk.hungAfterMs": "a hung disk served nobody before",
+  "http.schemaRegistry": "it is off",
+  "http.schemaRegistryLoginFile": "it belongs to http.schemaRegistry",
+  ...Object.fromEntries(
+    ["internal", "external"].flatMap((listener) =>
+      ["Listen", "Advertise", "Tls", "CertFile", "KeyFile", "Login"].map((key) => [
+        `kafka.${listener}${key}`,
+        "the listener is off",
+      ]),
+    ),
+  ),
+  "rocketmq.vipChannel": "it is off",
   "verify.periodMs": "a verification only reads, and repairs damage",
   "verify.bytesPerSecond": "it belongs to verify.periodMs",
 };
