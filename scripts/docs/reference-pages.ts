@@ -2,10 +2,17 @@
  * The generated pages of the manual. They get the protocols from the lists in src/installed, so a build without a
  * protocol omits its settings and metrics.
  */
+import { differencesPage } from "./differences-page.js";
 import { errorsPage } from "./errors-page.js";
 import { featureLevelsPage } from "./feature-levels-page.js";
 import { metricsPage } from "./metrics-page.js";
 import type { Page } from "./page.js";
 import { settingsPage } from "./settings-page.js";
 
-export const referencePages = (): Page[] => [settingsPage(), metricsPage(), errorsPage(), featureLevelsPage()];
+export const referencePages = (): Page[] => [
+  settingsPage(),
+  metricsPage(),
+  errorsPage(),
+  featureLevelsPage(),
+  differencesPage(),
+];

@@ -1,7 +1,7 @@
 import type { Method } from "../../../src/protocols/amqp/listener/codec/methods.js";
 import { type Field, fieldOf, longField, textField } from "../../../src/protocols/amqp/model/field-table.js";
 import { methodOf } from "../../protocols/amqp/support/raw-client.js";
-import { Dice } from "./dice.js";
+import { Dice } from "../../support/finder/dice.js";
 import { isExcluded } from "./exclusions.js";
 import type { ChannelModel, Model } from "./model.js";
 import { CHANNELS, type Names, type Operation } from "./operation.js";

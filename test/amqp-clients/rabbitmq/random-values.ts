@@ -7,7 +7,7 @@ import {
   textField,
 } from "../../../src/protocols/amqp/model/field-table.js";
 import type { MessageProperties } from "../../../src/protocols/amqp/model/message.js";
-import type { Dice } from "./dice.js";
+import type { Dice } from "../../support/finder/dice.js";
 
 /** No run lasts this long. */
 export const LONG_TTL_MS = 86_400_000;
