@@ -1,4 +1,4 @@
-import type { NodeId } from "../../../../src/base/ids.js";
+import { METADATA_REPLICA_SET, type NodeId } from "../../../../src/base/ids.js";
 import type { MetadataSections } from "../../../../src/core/cluster/metadata/metadata-sections.js";
 import { Violation } from "../../checkers/violation.js";
 import type { ClusterSimulation } from "../cluster-simulation.js";
@@ -26,6 +26,9 @@ export async function loseBroker(simulation: ClusterSimulation, ending: Ending):
   const metadata = (): MetadataSections => newestMetadata(brokers) as MetadataSections;
   const idOf = ({ nodeId }: SimBroker): NodeId => nodeId as NodeId;
   await wait(CALM_MS * plan.pace);
+  // A partition that still replaces the replica of a wiped disk would not survive a second loss.
+  if (!(await ending.until(() => !brokers.some(leadsLearner))) && !ending.mayBeHalted())
+    throw ending.timeout("the learners of all partitions become voters");
   const members = brokers.filter(({ isOff }) => !isOff);
   const lost = random.pick(members.filter((one) => metadata().brokers.all.get(idOf(one))?.state === undefined));
   if (lost === undefined || ending.mayBeHalted()) return undefined;
@@ -66,6 +69,12 @@ export async function loseBroker(simulation: ClusterSimulation, ending: Ending):
     throw ending.timeout(`the moves of a rebuild end (${whyOperationsUnfinished(brokers)})`);
   return lost.isOff ? lost : undefined;
 }
+
+const leadsLearner = ({ replicas }: SimBroker): boolean =>
+  [...(replicas?.all() ?? [])].some(
+    ({ replicaSetId, role, configuration }) =>
+      replicaSetId !== METADATA_REPLICA_SET && role === "leader" && configuration.learners.length > 0,
+  );
 
 function takeAway(broker: SimBroker): void {
   broker.isOff = true;
