@@ -54,8 +54,8 @@ export interface SessionClient {
 
 export interface SessionClosing {
   /**
-   * `postpone` is for a broker that stops: the will is sent only if the client does not return within
-   * `mqttLimits.graceMs`.
+   * `postpone` is for a broker that stops or sends its clients away: the will is sent only if the client does not
+   * return within `mqttLimits.graceMs`.
    */
   readonly will: "send" | "discard" | "postpone";
   /** The Session Expiry Interval of a DISCONNECT. */

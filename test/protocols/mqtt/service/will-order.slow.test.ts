@@ -33,6 +33,23 @@ for (const [fault, cause] of Object.entries(FAULTS)) {
     }));
 }
 
+test("a broker that sends its clients away for its sick disk publishes the wills of those that do not return", () =>
+  MqttScenario.run(async (mqtt) => {
+    const watcher = await watching(mqtt);
+    const clients = [
+      await mqtt.raw(1, { clientId: "returns", ...willOf("returns", false) }),
+      await mqtt.raw(1, { clientId: "gone", ...willOf("gone", false) }),
+    ];
+    mqtt.broker(1).disk.failWrites("EIO", 3_600_000);
+    await mqtt.client.quire.topic("changes-the-metadata").create();
+    await Promise.all(clients.map((client) => client.ended()));
+    const returned = await mqtt.raw(2, { clientId: "returns", ...willOf("returns", false) });
+    assert.deepEqual(await mqtt.payloads(watcher), []);
+    await mqtt.scenario.sleep(mqttLimits.graceMs);
+    assert.deepEqual(await mqtt.payloads(watcher), ["gone"]);
+    await returned.ping();
+  }));
+
 test("a newcomer neither ends an open connection with its will, nor touches the wills of other devices", () =>
   MqttScenario.run(async (mqtt) => {
     const watcher = await mqtt.raw(3);

@@ -7,6 +7,7 @@ import { lineLimits } from "../../../../base/limits.js";
 import { onAbort } from "../../../../base/on-abort.js";
 import type { Timer } from "../../../../base/ports.js";
 import { stranded } from "../../../../base/refusals.js";
+import { pause } from "../../../../base/waiting.js";
 import { fromOutcome } from "../../../../server/routing/peer-outcome.js";
 import type { Line } from "../../../../server/routing/peers/pipe.js";
 import { mqttLimits } from "../../model/mqtt-limits.js";
@@ -128,6 +129,16 @@ export class CoordinatorLine {
     return new Promise((resolve, reject) =>
       this.ask(connectionId, request, (answer) => (answer instanceof QuireError ? reject(answer) : resolve(answer))),
     );
+  }
+
+  /**
+   * Ends a connection after the grace period, unless its client has returned. The coordinator does so only for a host
+   * that is gone, but a broker with a sick disk sends its clients away and stays.
+   */
+  async endAfterGrace(connectionId: number): Promise<void> {
+    const { clock, mqtt } = this.#routing;
+    await pause(clock, mqttLimits.graceMs, mqtt.stopped);
+    if (!mqtt.stopped.aborted) this.ask(connectionId, { kind: "disconnect", sendsWill: true });
   }
 
   /** Whether the line has broken, and no leader has welcomed it since. */

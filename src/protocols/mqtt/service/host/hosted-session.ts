@@ -203,7 +203,7 @@ export class HostedSession implements Session, SessionParts, ConnectionHandler {
     return this.#closed;
   }
 
-  /** The will follows the last messages. A postponed one is left to the coordinator, which soon misses this broker. */
+  /** The will follows the last messages. */
   async #close({ will, expiryMs }: SessionClosing): Promise<void> {
     const { line, connectionId } = this;
     this.#sys?.close();
@@ -214,6 +214,7 @@ export class HostedSession implements Session, SessionParts, ConnectionHandler {
       this.#publisher?.giveUp(leftBehind());
     await this.#publisher?.settled();
     line.forget(connectionId);
+    if (will === "postpone") void line.endAfterGrace(connectionId);
     const last =
       will === "postpone"
         ? line.request(connectionId, { kind: "unsubscribe", filters: [] })
