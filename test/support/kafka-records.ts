@@ -1,10 +1,10 @@
 /** Writes and reads Kafka's record batches in the plainest way, independently of the product's code. */
 import assert from "node:assert/strict";
 import { gunzipSync, gzipSync } from "node:zlib";
-import { init as initZstd, compress as zstd } from "@bokuweb/zstd-wasm";
+import { init as initZstd, decompress as unzstd, compress as zstd } from "@bokuweb/zstd-wasm";
 import { crc32c } from "@node-rs/crc32";
-import { compressFrameSync } from "lz4-napi";
-import { compressSync as snappy } from "snappy";
+import { compressFrameSync, decompressFrameSync } from "lz4-napi";
+import { compressSync as snappy, uncompressSync } from "snappy";
 
 export interface KafkaRecord {
   readonly key: Buffer | null;
@@ -108,13 +108,37 @@ export function resealed(batch: Buffer): Buffer {
   return batch;
 }
 
-/** Checks a batch that is uncompressed or has gzip, and returns its records. */
-export function recordsOfKafkaBatch(batch: Buffer): KafkaRecord[] {
+function unsnappy(bytes: Buffer): Buffer {
+  if (bytes[0] !== 0x82 || bytes.toString("latin1", 1, 7) !== "SNAPPY") return uncompressSync(bytes) as Buffer;
+  const blocks: Buffer[] = [];
+  for (let at = 16; at < bytes.length; at += 4 + bytes.readInt32BE(at))
+    blocks.push(uncompressSync(bytes.subarray(at + 4, at + 4 + bytes.readInt32BE(at))) as Buffer);
+  return Buffer.concat(blocks);
+}
+
+/** By the number in the attributes. */
+const UNPACKINGS: readonly ((bytes: Buffer) => Buffer)[] = [
+  (bytes) => bytes,
+  (bytes) => gunzipSync(bytes),
+  unsnappy,
+  (bytes) => decompressFrameSync(bytes),
+  (bytes) => Buffer.from(unzstd(bytes, { defaultHeapSize: 4 * 1024 * 1024 })),
+];
+
+/** Checks a batch without gaps, and returns its records. */
+export const recordsOfKafkaBatch = (batch: Buffer): KafkaRecord[] =>
+  placedRecordsOf(batch).map(({ offsetDelta, ...record }, position) => {
+    assert.equal(offsetDelta, position);
+    return record;
+  });
+
+/** Checks a batch, and returns its records with their places. */
+export function placedRecordsOf(batch: Buffer): (KafkaRecord & { readonly offsetDelta: number })[] {
   assert.deepEqual(
     [batch.readInt32BE(8), batch[16], batch.readUInt32BE(17)],
     [batch.length - 12, 2, crc32c(batch.subarray(21))],
   );
-  const bytes = (batch.readInt16BE(21) & 7) === 1 ? gunzipSync(batch.subarray(61)) : batch.subarray(61);
+  const bytes = UNPACKINGS[batch.readInt16BE(21) & 7]?.(batch.subarray(61)) ?? assert.fail("unknown compression");
   let at = 0;
   const number = (): number => {
     let value = 0n;
@@ -129,17 +153,17 @@ export function recordsOfKafkaBatch(batch: Buffer): KafkaRecord[] {
     at += Math.max(0, length);
     return length < 0 ? null : bytes.subarray(at - length, at);
   };
-  const records = Array.from({ length: batch.readInt32BE(57) }, (_, position): KafkaRecord => {
+  const records = Array.from({ length: batch.readInt32BE(57) }, () => {
     const end = number() + at++;
     const timestampMs = Number(batch.readBigInt64BE(27)) + number();
-    assert.equal(number(), position);
+    const offsetDelta = number();
     const [key, value] = [field(), field()];
     const headers = Array.from({ length: number() }, () => ({
       key: field() ?? assert.fail("the key of a header is null"),
       value: field(),
     }));
     assert.equal(at, end);
-    return { key, value, headers, timestampMs };
+    return { key, value, headers, timestampMs, offsetDelta };
   });
   assert.equal(at, bytes.length);
   return records;

@@ -72,6 +72,7 @@ async function listen(
       batchBytesMax: config.produce.batchBytesMax,
       autoCreateTopics: kafka.autoCreateTopics,
       exactAcls: () => kafka.exactAcls,
+      exactConfigs: () => kafka.exactConfigs,
       requiresLogins: config.auth.mode === "required",
       defaultPartitions: kafka.defaultPartitions,
       topicDefaults,

@@ -19,6 +19,12 @@ const CALL_BYTES = KIB;
 
 let native: Promise<typeof import("snappy")> | undefined;
 
+/** Returns one raw block, which all clients read. @throws QuireError UNSUPPORTED */
+export async function compressSnappy(bytes: Buffer): Promise<Buffer> {
+  native ??= importPackage("snappy", "snappy");
+  return await (await native).compress(bytes);
+}
+
 /** @throws Error if the bytes are damaged or contain more than `bytesMax`; QuireError UNSUPPORTED */
 export async function uncompressSnappy(bytes: Buffer, bytesMax: number): Promise<Buffer> {
   native ??= importPackage("snappy", "snappy");

@@ -36,6 +36,19 @@ const settings = {
         "configurations and quotas. create or all on the cluster lets it create every topic.",
     },
   ),
+  exactConfigs: formerly(
+    yesOrNo({
+      default: true,
+      doc: "Whether a topic's compression.type takes effect, and a max.message.bytes of 2 MiB allows records of that size.",
+    }),
+    {
+      changedIn: "0.5",
+      value: false,
+      change:
+        "As in Kafka, brokers compress the batches of Kafka producers as a topic's compression.type says, so its " +
+        "consumers need that codec. Setting max.message.bytes to its default of 2 MiB allows records above 1 MiB.",
+    },
+  ),
   initialRebalanceDelayMs: duration({
     default: 300,
     min: 0,

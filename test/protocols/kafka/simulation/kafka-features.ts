@@ -1,6 +1,7 @@
 import type { Feature, FeatureContext } from "../../../simulation/run/mix/feature.js";
 import type { TopicPlan } from "../../../simulation/run/plan.js";
-import type { Cast, Stage } from "../../../simulation/run/stage/stage.js";
+import { ignoreRefusal } from "../../../simulation/run/queues/sim-worker.js";
+import type { Cast, Life, Stage } from "../../../simulation/run/stage/stage.js";
 import { CLIENTS } from "./group-consumer.js";
 import { historyOf } from "./kafka-history.js";
 import {
@@ -18,6 +19,7 @@ import { SESSION_MS } from "./memberships.js";
 import { shareGroup } from "./share-consumer.js";
 
 const RACK = "kafka rack";
+const RECOMPRESSIONS = "changes of compression.type";
 const PROTOCOLS = ["eager", "cooperative", "new"] as const;
 
 /** Kafka has many features, so each is a little rarer than usual. */
@@ -38,6 +40,24 @@ function producer(name: string, options: Omit<ProducerOptions, "figure">, ...rar
   });
   return kafkaFeature({ name, writes: true, paths: [figure, ...rare], cast });
 }
+
+/** The other codecs are native code, whose threads the simulation cannot schedule. */
+async function changeCompression(life: Life): Promise<void> {
+  for (; life.isOn(); await life.pause(life.random.between(500, 5_000))) {
+    const configs = { "compression.type": life.random.pick(["uncompressed", "gzip", "producer"]) };
+    const calls = await life.quire.backupCalls();
+    const hasChanged = await calls.setKafkaConfigs(life.stage.topic, configs).then(() => true, ignoreRefusal);
+    if (hasChanged) life.stage.count(RECOMPRESSIONS);
+  }
+}
+
+const withRecompression = (feature: Feature): Feature => ({
+  ...feature,
+  cast(stage, context) {
+    const cast = feature.cast?.(stage, context);
+    return { ...cast, writers: { ...cast?.writers, "kafka-recompression": changeCompression } };
+  },
+});
 
 /** What `fixed` leaves open is drawn. KafkaJS has only the eager protocol. */
 function groupFeature(
@@ -89,7 +109,7 @@ export const kafkaFeatures: readonly Feature[] = [
     "epochs that a Kafka producer has raised",
   ),
   producer("kafka plain producer", { isIdempotent: false }),
-  producer("kafka compression", { isIdempotent: true, packing: "gzip" }),
+  withRecompression(producer("kafka compression", { isIdempotent: true, packing: "gzip" }, RECOMPRESSIONS)),
   kafkaFeature({
     name: "kafka transactions",
     writes: true,

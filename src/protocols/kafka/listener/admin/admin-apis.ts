@@ -17,7 +17,7 @@ import { createAcls, deleteAcls, describeAcls } from "./access/acl-requests.js";
 import { describeQuotas } from "./access/describe-quotas.js";
 import { alterScramCredentials, describeScramCredentials } from "./access/scram-requests.js";
 import { alterConfigs, incrementalAlterConfigs } from "./configs/alter-configs.js";
-import { configRefusalLog } from "./configs/config-refusal-log.js";
+import { configLog } from "./configs/config-log.js";
 import { describeConfigs } from "./configs/describe-configs.js";
 import { describeLogDirs } from "./describe-log-dirs.js";
 import { createPartitions } from "./topics/create-partitions.js";
@@ -26,15 +26,15 @@ import { deleteRecords } from "./topics/delete-records.js";
 import { deleteTopics } from "./topics/delete-topics.js";
 
 export function adminApis(edge: KafkaEdge): ServedApi[] {
-  const logRefusal = configRefusalLog(edge);
+  const log = configLog(edge);
   return [
-    serve(CreateTopics, (request, call) => createTopics(edge, request, call, logRefusal)),
+    serve(CreateTopics, (request, call) => createTopics(edge, request, call, log)),
     serve(DeleteTopics, (request, call) => deleteTopics(edge, request, call)),
     serve(CreatePartitions, (request, call) => createPartitions(edge, request, call)),
     serve(DeleteRecords, (request, call) => deleteRecords(edge, request, call)),
     serve(DescribeConfigs, (request, call) => describeConfigs(edge, request, call)),
-    serve(AlterConfigs, (request, call) => alterConfigs(edge, request, call, logRefusal)),
-    serve(IncrementalAlterConfigs, (request, call) => incrementalAlterConfigs(edge, request, call, logRefusal)),
+    serve(AlterConfigs, (request, call) => alterConfigs(edge, request, call, log)),
+    serve(IncrementalAlterConfigs, (request, call) => incrementalAlterConfigs(edge, request, call, log)),
     serve(DescribeAcls, (request, call) => describeAcls(edge, request, call)),
     serve(CreateAcls, (request, call) => createAcls(edge, request, call)),
     serve(DeleteAcls, (request, call) => deleteAcls(edge, request, call)),

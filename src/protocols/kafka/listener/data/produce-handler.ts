@@ -5,6 +5,7 @@ import { QuireError, toQuireError } from "../../../../base/errors.js";
 import type { AcksName } from "../../../../base/records/record-batch.js";
 import type { ProduceResult } from "../../../../core/broker/data-plane-port.js";
 import { fullAdmissionFor } from "../../../../core/broker/write/produce-admission.js";
+import type { TopicSettings } from "../../../../core/cluster/view.js";
 import { EdgeMetrics } from "../../../../server/routing/edge-metrics.js";
 import { isMissing } from "../../../../server/routing/topic-lookup.js";
 import { producerIdRefusal } from "../../../../server/security/producer-id-refusal.js";
@@ -14,6 +15,7 @@ import type { PartitionResult, ProduceRequest, ProduceResponse } from "../../pro
 import { FromMessageSets, isMessageSet } from "../message-sets/from-message-sets.js";
 import { LargestTimestamps } from "../records/largest-timestamps.js";
 import { type OfferedKafkaBatch, offerKafkaBatch } from "../records/offer-kafka-batch.js";
+import { otherCompressionFor, Recompressor } from "../records/recompressor.js";
 import type { KafkaCall, KafkaEdge } from "../server/api.js";
 import { produceTransactional } from "../transactions/produce-transactional.js";
 import { produceErrorCode } from "./produce-error-code.js";
@@ -51,6 +53,7 @@ export class ProduceHandler {
   readonly #logRefusal: ReportFailure;
   readonly #timestamps: LargestTimestamps;
   readonly #messageSets: FromMessageSets;
+  readonly #recompressor = new Recompressor();
   readonly #waitlists = new WeakMap<object, Waitlist>();
 
   constructor(edge: KafkaEdge) {
@@ -173,18 +176,28 @@ export class ProduceHandler {
     try {
       const batch = offerKafkaBatch(written.records);
       this.#checkProducer(batch, call);
-      if (batch.kafka?.firstKeyless !== 0 && this.#edge.routing.view.topic(topic) !== undefined)
-        call.subscriptions?.touch(keyedWrites(topic));
+      const settings = this.#edge.routing.view.topic(topic)?.settings;
+      if (batch.kafka?.firstKeyless !== 0 && settings !== undefined) call.subscriptions?.touch(keyedWrites(topic));
       call.charge({ bytesInPerSecond: batch.body.length, recordsInPerSecond: batch.recordCount });
-      if (!batch.lacksMaxTimestamp) return this.#pass(pending, written, batch);
-      return this.#timestamps
-        .complete(batch)
+      const preparing = this.#prepare(batch, settings);
+      if (preparing === undefined) return this.#pass(pending, written, batch);
+      return preparing
         .then((completed) => this.#pass(pending, written, completed))
         .catch((thrown: unknown) => fail(written, thrown));
     } catch (thrown) {
       fail(written, thrown);
       return undefined;
     }
+  }
+
+  /** Returns undefined if the batch can be stored as it is. */
+  #prepare(batch: OfferedKafkaBatch, settings: TopicSettings | undefined): Promise<OfferedKafkaBatch> | undefined {
+    const completing = batch.lacksMaxTimestamp ? this.#timestamps.complete(batch) : undefined;
+    const compression = settings && otherCompressionFor(settings, batch.body);
+    if (!settings || !compression || this.#edge.settings.exactConfigs?.() !== true) return completing;
+    return (completing ?? Promise.resolve(batch)).then((completed) =>
+      this.#recompressor.recompress(completed, compression, settings.batchBytesMax),
+    );
   }
 
   #pass(

@@ -18,6 +18,8 @@ export interface KafkaSettings {
   readonly defaultPartitions: number;
   /** Returns `kafka.exactAcls`, which changes with the cluster's compatibility. Default: false. */
   readonly exactAcls?: () => boolean;
+  /** The same for `kafka.exactConfigs`. */
+  readonly exactConfigs?: () => boolean;
   readonly topicDefaults: TopicSettings;
   /** `topics.localRetentionMs`. */
   readonly localRetentionMs: number;

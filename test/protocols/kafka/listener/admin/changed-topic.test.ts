@@ -43,7 +43,7 @@ test("an edit of a list begins with the value that was just set through another 
     edge,
     { resources: [{ resourceType: TOPIC, resourceName: "orders", configs }], validateOnly: false },
     call,
-    () => {},
+    { refused() {}, accepted() {} },
   );
   assert.deepEqual(leader.admin.calls, [["updateTopic", "orders", { settings: { cleanup: "compact" } }]]);
 });

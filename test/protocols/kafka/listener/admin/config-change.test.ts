@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { NEWEST_FEATURE_LEVEL } from "../../../../../src/base/feature-level.js";
 import { quorumProblem } from "../../../../../src/base/topics/quorum-settings.js";
 import { checkTopicSettings, resolveTiering } from "../../../../../src/core/cluster/controller/check-topic-settings.js";
 import {
@@ -11,6 +12,7 @@ import {
 } from "../../../../../src/protocols/kafka/listener/admin/configs/config-change.js";
 import { topicEntries } from "../../../../../src/protocols/kafka/listener/admin/configs/config-entries.js";
 import { LONG_MAX } from "../../../../../src/protocols/kafka/listener/admin/configs/config-values.js";
+import { keepingChangeOf } from "../../../../../src/protocols/kafka/listener/admin/configs/kept-configs.js";
 import {
   type ConfigChange,
   defaultState,
@@ -182,6 +184,15 @@ test("a client that sends back what it has read changes nothing, and one that se
   }
   const reset = after(topic, changeOf(replacingEdits([]), topic, defaults));
   assert.deepEqual(topicEntries(reset, defaults), topicEntries(defaults, defaults));
+});
+
+test("without kafka.exactConfigs, a client that sends back the default size leaves the limit of a record alone", () => {
+  const sent = replacingEdits(topicEntries(defaults, defaults));
+  const recordLimit = (topic: TopicState, isExact: boolean, edits = sent) =>
+    keepingChangeOf(edits, { topic, defaults, isExact }, NEWEST_FEATURE_LEVEL).settings?.recordBytesMax;
+  assert.deepEqual([recordLimit(defaults, false), recordLimit(defaults, true)], [undefined, 2 ** 21]);
+  assert.equal(recordLimit(after(defaults, set("max.message.bytes", "10000000")), false), 0);
+  assert.equal(recordLimit(defaults, false, [edit("max.message.bytes", "2000000")]), 2_000_000);
 });
 
 test("a client that sends back what it has read can raise segment.ms, and a smaller max.compaction.lag.ms wins each time it is sent", () => {

@@ -19,7 +19,7 @@ test("the batches of a transaction keep their order when the rule for its id arr
     done({ baseOffset: sequences.push(batch.baseSequence) - 1 });
   const routing = {
     clock: new FakeClock(),
-    view: { producerName() {} },
+    view: { producerName() {}, topic() {} },
     dataPlane: { inflightBytes: 0, inflightBytesMax: 1, produceInTransaction },
   };
   const handler = new ProduceHandler({ routing, metrics: noOpMetrics } as unknown as KafkaEdge);
@@ -81,7 +81,7 @@ test("a compressed batch without a possible largest timestamp gets the true one,
 test("a batch needs a producer id of its user, or in a transaction one of its transactional id", async () => {
   const write = (...rest: unknown[]) => (rest.at(-1) as (outcome: object) => void)({ baseOffset: 0 });
   const dataPlane = { inflightBytes: 0, inflightBytesMax: 1, produce: write, produceInTransaction: write };
-  const routing = { clock: new FakeClock(), view: { producerName() {} }, dataPlane };
+  const routing = { clock: new FakeClock(), view: { producerName() {}, topic() {} }, dataPlane };
   const handler = new ProduceHandler({ routing, metrics: noOpMetrics } as unknown as KafkaEdge);
   const permissions = { allows: () => true, refusal: () => new Error("the user may not alter the cluster") };
   const call = {

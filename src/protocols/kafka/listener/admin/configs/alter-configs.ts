@@ -18,7 +18,7 @@ import { needToAlter } from "../finer-rights.js";
 import { outcomeOf, refuse, SUCCESS, shortened } from "../refusal.js";
 import { auditedConfigs, type ConfigEdit, ConfigOperation, editsAtLevel, replacingEdits } from "./config-change.js";
 import { defaultsOf } from "./config-entries.js";
-import type { ConfigRefusalLog } from "./config-refusal-log.js";
+import type { ConfigLog } from "./config-log.js";
 import { type ConfigResource, keyOfResource, kindOf } from "./config-resource.js";
 import { alterGroupConfigs } from "./group-configs.js";
 import { dependsOnPresent, keepingChangeOf } from "./kept-configs.js";
@@ -33,22 +33,22 @@ export const alterConfigs = (
   edge: KafkaEdge,
   request: AlterConfigsRequest,
   call: KafkaCall,
-  logRefusal: ConfigRefusalLog,
-): Promise<AlterConfigsResponse> => alter(edge, request, replacingEdits, call, logRefusal);
+  log: ConfigLog,
+): Promise<AlterConfigsResponse> => alter(edge, request, replacingEdits, call, log);
 
 export const incrementalAlterConfigs = (
   edge: KafkaEdge,
   request: IncrementalAlterConfigsRequest,
   call: KafkaCall,
-  logRefusal: ConfigRefusalLog,
-): Promise<IncrementalAlterConfigsResponse> => alter(edge, request, (edits) => edits, call, logRefusal);
+  log: ConfigLog,
+): Promise<IncrementalAlterConfigsResponse> => alter(edge, request, (edits) => edits, call, log);
 
 async function alter<Config extends Omit<ConfigEdit, "configOperation">>(
   edge: KafkaEdge,
   { resources, validateOnly }: Alteration<Config>,
   editsOf: (configs: readonly Config[]) => readonly ConfigEdit[],
   call: KafkaCall,
-  logRefusal: ConfigRefusalLog,
+  log: ConfigLog,
 ): Promise<AlterConfigsResponse> {
   const { routing } = edge;
   checkCount(resources.length, "resources");
@@ -81,13 +81,14 @@ async function alter<Config extends Omit<ConfigEdit, "configOperation">>(
               edge,
               { name, edits: editsOf(configs), replacesAll: editsOf === replacingEdits, validateOnly },
               changing,
+              log,
             );
           },
         );
         return { ...resource, ...SUCCESS };
       } catch (thrown) {
         const outcome = outcomeOf(thrown);
-        logRefusal(call, name, outcome);
+        log.refused(call, name, outcome);
         return { ...resource, ...outcome };
       }
     },
@@ -115,6 +116,7 @@ async function editTopic(
   edge: KafkaEdge,
   { name, edits, replacesAll, validateOnly }: TopicAlteration,
   call: KafkaCall,
+  log: ConfigLog,
 ): Promise<void> {
   const { routing } = edge;
   for (let attempt = 1; ; attempt++) {
@@ -122,16 +124,19 @@ async function editTopic(
     const { featureLevel } = routing.view;
     const change = keepingChangeOf(
       editsAtLevel(edits, featureLevel),
-      { topic, defaults: defaultStateFor(topic, defaultsOf(edge)) },
+      { topic, defaults: defaultStateFor(topic, defaultsOf(edge)), isExact: edge.settings.exactConfigs?.() },
       featureLevel,
     );
     if (validateOnly) checkOwnedTopicChange(queueOwning(routing.view, name), topic, change);
     if (validateOnly) checkSchemasChange(topic, change.settings);
-    if (validateOnly || Object.keys(change).length === 0) return;
+    if (validateOnly) return;
+    const kafkaConfigs = { ...topic.settings.kafkaConfigs, ...change.settings?.kafkaConfigs };
+    const changed = { ...topic, ...change, settings: { ...topic.settings, ...change.settings, kafkaConfigs } };
+    if (Object.keys(change).length === 0) return log.accepted(call, changed, edits);
     const isConditional = supports(featureLevel, features.atomicEdits) && !replacesAll && edits.some(dependsOnPresent);
     try {
       await updateTopic(routing, name, isConditional ? { ...change, ifVersion: topic.version } : change, call);
-      return;
+      return log.accepted(call, changed, edits);
     } catch (thrown) {
       if (!(isConditional && thrown instanceof QuireError && thrown.reason === "CONFLICT") || attempt === ATTEMPTS_MAX)
         throw thrown;

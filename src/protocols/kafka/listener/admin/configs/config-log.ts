@@ -3,19 +3,45 @@ import { limitFailureLog } from "../../../../../wire/tls/failure-log.js";
 import { ErrorCode } from "../../../protocol/error-codes.js";
 import type { KafkaCall, KafkaEdge } from "../../server/api.js";
 import { type Outcome, shown } from "../refusal.js";
+import { type ConfigEdit, ConfigOperation } from "./config-change.js";
+import { TOPIC_CONFIGS, type TopicState } from "./topic-configs.js";
 
-/** Logs the outcome for a topic if it is a refused configuration. */
-export type ConfigRefusalLog = (call: KafkaCall, topic: string, outcome: Outcome) => void;
+export interface ConfigLog {
+  /**
+   * Logs the outcome for a topic if it is a refused configuration. Quire refuses some that Kafka accepts, and kafkajs
+   * reports only "Configuration is invalid" in place of the response's text.
+   */
+  refused(call: KafkaCall, topic: string, outcome: Outcome): void;
+  /** Warns of each value that is not in force. It reads back as it was set, so its client cannot notice that. */
+  accepted(call: KafkaCall, topic: TopicState & { readonly name: string }, edits: readonly ConfigEdit[]): void;
+}
 
-/**
- * Quire refuses some configurations that Kafka accepts, and kafkajs reports only "Configuration is invalid" in place of
- * the response's text.
- */
-export function configRefusalLog({ routing, logger }: KafkaEdge): ConfigRefusalLog {
-  const log = limitFailureLog(routing.clock, (fields) =>
+export function configLog({ routing, logger, settings }: KafkaEdge): ConfigLog {
+  const logRefusal = limitFailureLog(routing.clock, (fields) =>
     logger.warn(fields, "refused a topic configuration of a Kafka client"),
   );
-  return ({ caller }, topic, { errorCode, errorMessage }) => {
-    if (errorCode === ErrorCode.INVALID_CONFIG) log(hostOf(caller.address), `topic ${shown(topic)}: ${errorMessage}`);
+  const logUnserved = limitFailureLog(routing.clock, (fields) =>
+    logger.warn(fields, "accepted a topic configuration of a Kafka client that does not take full effect"),
+  );
+  return {
+    refused({ caller }, topic, { errorCode, errorMessage }) {
+      if (errorCode === ErrorCode.INVALID_CONFIG)
+        logRefusal(hostOf(caller.address), `topic ${shown(topic)}: ${errorMessage}`);
+    },
+    accepted({ caller }, topic, edits) {
+      for (const why of unservedConfigs(topic, edits, settings.exactConfigs?.() === true))
+        logUnserved(hostOf(caller.address), why, { topic: topic.name });
+    },
   };
+}
+
+/** Returns a sentence for each value that `edits` have set and that is not in force in `topic`. */
+export function unservedConfigs(topic: TopicState, edits: readonly ConfigEdit[], isExact: boolean): string[] {
+  return edits.flatMap(({ name, value, configOperation }) => {
+    const config = TOPIC_CONFIGS.find((each) => each.name === name);
+    if (config === undefined || value === null || configOperation !== ConfigOperation.set) return [];
+    const text = value.trim();
+    const why = config.whyUnserved?.({ name, text }, topic, isExact);
+    return why === undefined ? [] : `${name} is ${shown(text)}, but ${why}`;
+  });
 }

@@ -87,7 +87,7 @@ function stateWith(kept: readonly Kept[], start: TopicState): TopicState {
 /** Like `changeOf`, and keeps the given texts if the cluster can. @throws QuireError for the first invalid edit */
 export function keepingChangeOf(
   edits: readonly ConfigEdit[],
-  { topic, defaults }: Record<"topic" | "defaults", TopicState>,
+  { topic, defaults, isExact }: Record<"topic" | "defaults", TopicState> & { readonly isExact?: boolean | undefined },
   featureLevel: number,
 ): ConfigChange {
   if (!supports(featureLevel, features.kafkaConfigs)) return withUsualRecords(changeOf(edits, topic, defaults));
@@ -97,7 +97,12 @@ export function keepingChangeOf(
     unedited.length === 1
       ? unedited.map((name) => ({ name, value: values.get(name) ?? null, configOperation: ConfigOperation.set }))
       : [];
-  const change = changeOf([...edits, ...repeated], topic, defaults);
+  const exact = changeOf([...edits, ...repeated], topic, defaults);
+  // A tool that sends back the default of max.message.bytes would raise the limit of a record.
+  const change =
+    !isExact && exact.settings?.recordBytesMax === defaults.settings.batchBytesMax
+      ? withFormerRecordLimit(exact, topic)
+      : exact;
   const texts = edits.flatMap((edit) => {
     const before = values.get(edit.name);
     if (before === undefined) return [];
@@ -107,6 +112,13 @@ export function keepingChangeOf(
   return texts.length === 0
     ? change
     : { ...change, settings: { ...change.settings, kafkaConfigs: Object.fromEntries(texts) } };
+}
+
+/** Keeps the topic's limit of a record, unless it exceeds the new limit of a batch. */
+function withFormerRecordLimit(change: ConfigChange, topic: TopicState): ConfigChange {
+  const { recordBytesMax = 0, ...settings } = change.settings ?? {};
+  const isTooLarge = (topic.settings.recordBytesMax ?? 0) > recordBytesMax;
+  return { ...change, settings: isTooLarge ? { ...settings, recordBytesMax: 0 } : settings };
 }
 
 /** Drops a limit of records that fits into a usual batch. A cluster without large records would refuse the change. */

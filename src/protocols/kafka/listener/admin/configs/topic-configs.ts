@@ -48,9 +48,15 @@ export interface TopicConfig {
   set(given: Given, state: TopicState): ConfigChange;
   /** Whether an accepted value may be read back. Default: if setting it again would not change what `show` returns. */
   holds?(given: Given, state: TopicState): boolean;
+  /**
+   * Returns why an accepted value is not in force in the changed topic, with a remedy.
+   *
+   * @param isExact the setting `kafka.exactConfigs`
+   */
+  whyUnserved?(given: Given, state: TopicState, isExact: boolean): string | undefined;
 }
 
-type Meaning = Pick<TopicConfig, "doc" | "show" | "set" | "holds">;
+type Meaning = Pick<TopicConfig, "doc" | "show" | "set" | "holds" | "whyUnserved">;
 
 const row = (name: string, type: TopicConfig["type"], brokerName: string, meaning: Meaning): TopicConfig => ({
   name,
@@ -58,6 +64,18 @@ const row = (name: string, type: TopicConfig["type"], brokerName: string, meanin
   ...(brokerName !== "" && { brokerName }),
   ...meaning,
 });
+
+/** A number that Quire moves into its own range. */
+const clamped = (name: string, type: "int" | "long", brokerName: string, meaning: Meaning): TopicConfig =>
+  row(name, type, brokerName, {
+    ...meaning,
+    whyUnserved(given, state, isExact) {
+      const inForce = meaning.show(state);
+      if (Math.max(-1, Number(given.text)) === Number(inForce)) return meaning.whyUnserved?.(given, state, isExact);
+      const isUnlimited = inForce === "-1" && given.text === LONG_MAX;
+      return isUnlimited ? undefined : `${inForce} is in force; set that value, which is the nearest that Quire has`;
+    },
+  });
 
 const change = (settings: Partial<TopicSettings>): ConfigChange => ({ settings });
 
@@ -118,12 +136,12 @@ const MAPPED: readonly TopicConfig[] = [
     show: ({ settings }) => POLICIES[settings.cleanup ?? "delete"],
     set: (given) => change({ cleanup: cleanupOf(given) }),
   }),
-  row("retention.ms", "long", "log.retention.ms", {
+  clamped("retention.ms", "long", "log.retention.ms", {
     doc: "Quire's retentionMs.",
     show: ({ settings }) => String(settings.retentionMs || -1),
     set: (given) => change({ retentionMs: limitOrZero(wholeNumber(given, -1), topicBounds.retentionMs) }),
   }),
-  row("retention.bytes", "long", "log.retention.bytes", {
+  clamped("retention.bytes", "long", "log.retention.bytes", {
     doc: "Quire's retentionBytes.",
     show: ({ settings }) => String(settings.retentionBytes || -1),
     // Every negative size means "no limit" in Kafka.
@@ -135,12 +153,12 @@ const MAPPED: readonly TopicConfig[] = [
         ),
       }),
   }),
-  row("segment.bytes", "int", "log.segment.bytes", {
+  clamped("segment.bytes", "int", "log.segment.bytes", {
     doc: "Quire's segmentBytes.",
     show: ({ settings }) => String(settings.segmentBytes),
     set: (given) => change({ segmentBytes: nearest(wholeNumber(given, 1), topicBounds.segmentBytes) }),
   }),
-  row("segment.ms", "long", "log.roll.ms", {
+  clamped("segment.ms", "long", "log.roll.ms", {
     doc: "Quire's segmentAgeMs.",
     show: ({ settings }) => String(settings.segmentAgeMs || LONG_MAX),
     set: (given) => change({ segmentAgeMs: limitOrZero(wholeNumber(given, 1), topicBounds.segmentAgeMs) }),
@@ -154,20 +172,24 @@ const MAPPED: readonly TopicConfig[] = [
     set: lowerSegmentAge,
     holds: (given, state) => lowerSegmentAge(given, state).settings === undefined,
   }),
-  row("min.compaction.lag.ms", "long", "log.cleaner.min.compaction.lag.ms", {
+  clamped("min.compaction.lag.ms", "long", "log.cleaner.min.compaction.lag.ms", {
     doc: "Quire's compactionLagMs.",
     show: ({ settings }) => String(settings.compactionLagMs ?? 0),
     set: (given) => change({ compactionLagMs: nearest(wholeNumber(given, 0), topicBounds.compactionLagMs) }),
   }),
-  row("delete.retention.ms", "long", "log.cleaner.delete.retention.ms", {
+  clamped("delete.retention.ms", "long", "log.cleaner.delete.retention.ms", {
     doc: "Quire's tombstoneRetentionMs.",
     show: ({ settings }) => String(tombstoneRetentionOf(settings)),
     set: (given) => change({ tombstoneRetentionMs: nearest(wholeNumber(given, 0), topicBounds.tombstoneRetentionMs) }),
   }),
-  row("max.message.bytes", "int", "message.max.bytes", {
+  clamped("max.message.bytes", "int", "message.max.bytes", {
     doc: "Quire's batchBytesMax. A value above 1 MiB also sets recordBytesMax, to at most 17 MiB.",
     show: ({ settings }) => String(Math.max(settings.batchBytesMax, settings.recordBytesMax ?? 0)),
     set: (given, state) => change(sizesOf(given, state)),
+    whyUnserved: ({ text }, { settings }, isExact) =>
+      !isExact && Number(text) > USUAL_RECORD_BATCH_BYTES && !settings.recordBytesMax
+        ? "a record is still limited to 1 MiB; set kafka.exactConfigs, and set the value again"
+        : undefined,
   }),
   row("message.timestamp.type", "string", "log.message.timestamp.type", {
     doc: "Quire's timestampType.",
@@ -178,7 +200,7 @@ const MAPPED: readonly TopicConfig[] = [
       return settings.timestampType === undefined ? {} : change({ timestampType: "create" });
     },
   }),
-  row("min.insync.replicas", "int", "min.insync.replicas", {
+  clamped("min.insync.replicas", "int", "min.insync.replicas", {
     doc: "Quire's writeQuorum: at least a majority of the replicas, and at most all.",
     show: ({ writeQuorum }) => String(writeQuorum),
     set: (given, state) => ({ writeQuorum: writeQuorumOf(given, state) }),
@@ -244,19 +266,16 @@ export const TIER_CONFIGS: readonly TopicConfig[] = [
   ),
 ];
 
+const NO_EFFECT = "Quire has no such mechanism; leave it out";
+
 /** A configuration that only tunes Kafka's internals. A valid value is accepted, and has no effect. */
-const ignored = (
-  name: string,
-  type: TopicConfig["type"],
-  brokerName: string,
-  value: string,
-  words?: readonly string[],
-): TopicConfig =>
+const ignored = (name: string, type: TopicConfig["type"], brokerName: string, value: string): TopicConfig =>
   row(name, type, brokerName, {
     doc: "Accepted, and without effect in Quire.",
     show: () => value,
+    whyUnserved: ({ text }) => (text.toLowerCase() === value ? undefined : NO_EFFECT),
     set(given) {
-      if (words !== undefined || type === "boolean") oneOf(given, words ?? ["true", "false"]);
+      if (type === "boolean") oneOf(given, ["true", "false"]);
       else if (type !== "list" && (given.text === "" || !Number.isFinite(Number(given.text))))
         refuseValue(given, "use a number");
       return {};
@@ -275,6 +294,7 @@ const fixed = (
     doc: `Always ${values[0]}, because ${because}.`,
     show: () => values[0],
     holds: ({ text }) => text.toLowerCase() === values[0],
+    whyUnserved: ({ text }) => (text.toLowerCase() === values[0] ? undefined : `${because}; leave it out`),
     set: (given) =>
       values.some((value) => value.toLowerCase() === given.text.toLowerCase())
         ? {}
@@ -308,14 +328,20 @@ const UNMAPPED: readonly TopicConfig[] = [
     ["false"],
     "Quire elects no leader that lacks committed records",
   ),
-  ignored("compression.type", "string", "compression.type", "producer", [
-    "producer",
-    "uncompressed",
-    "gzip",
-    "snappy",
-    "lz4",
-    "zstd",
-  ]),
+  // The produce handler reads the kept text.
+  row("compression.type", "string", "compression.type", {
+    doc: "The compression in which the batches of Kafka producers are stored.",
+    show: () => "producer",
+    set(given) {
+      oneOf(given, ["producer", "uncompressed", "gzip", "snappy", "lz4", "zstd"]);
+      return {};
+    },
+    whyUnserved({ name, text }, { settings }, isExact) {
+      if (text.toLowerCase() === "producer") return undefined;
+      if (settings.kafkaConfigs?.[name] == null) return 'the cluster cannot keep it; run "quire cluster upgrade"';
+      return isExact ? undefined : "batches are stored as they arrive; set kafka.exactConfigs";
+    },
+  }),
   ignored("compression.gzip.level", "int", "compression.gzip.level", "-1"),
   ignored("compression.lz4.level", "int", "compression.lz4.level", "9"),
   ignored("compression.zstd.level", "int", "compression.zstd.level", "3"),
@@ -328,12 +354,13 @@ const UNMAPPED: readonly TopicConfig[] = [
   row("message.format.version", "string", "log.message.format.version", {
     doc: "Accepted, and without effect in Quire.",
     show: () => "3.0-IV1",
+    whyUnserved: ({ text }) => (text.startsWith("3.") ? undefined : NO_EFFECT),
     set: () => ({}),
   }),
   ignored("min.cleanable.dirty.ratio", "double", "log.cleaner.min.cleanable.ratio", "0.5"),
   ignored("preallocate", "boolean", "log.preallocate", "false"),
-  ignored("remote.copy.lag.bytes", "long", "", "-1"),
-  ignored("remote.copy.lag.ms", "long", "", "0"),
+  ignored("remote.copy.lag.bytes", "long", "log.remote.copy.lag.bytes", "-1"),
+  ignored("remote.copy.lag.ms", "long", "log.remote.copy.lag.ms", "0"),
   ignored("segment.index.bytes", "int", "log.index.size.max.bytes", "10485760"),
   ignored("segment.jitter.ms", "long", "log.roll.jitter.ms", "0"),
 ];

@@ -1,3 +1,5 @@
+import { QuireError, type Reason } from "../../../../../base/errors.js";
+import { isTopicName } from "../../../../../base/names.js";
 import { audited } from "../../../../../server/routing/audited.js";
 import { checkReady, createTopic } from "../../../../../server/routing/topics.js";
 import { ZERO_UUID } from "../../../protocol/empty-values.js";
@@ -12,11 +14,13 @@ import type { KafkaCall, KafkaEdge } from "../../server/api.js";
 import { answerEach, checkCount, distinct, refuseOperation, refuseRepeated } from "../admin-steps.js";
 import { auditedConfigs } from "../configs/config-change.js";
 import { defaultsOf, topicEntries } from "../configs/config-entries.js";
-import type { ConfigRefusalLog } from "../configs/config-refusal-log.js";
+import type { ConfigLog } from "../configs/config-log.js";
 import { callToCreate, seesConfigs } from "../finer-rights.js";
 import { SUCCESS, shortened } from "../refusal.js";
 import { topicOutcomeOf } from "./topic-outcome.js";
-import { topicRequestOf } from "./topic-request.js";
+import { editsOf, topicRequestOf } from "./topic-request.js";
+
+const PRECEDING: ReadonlySet<Reason> = new Set(["TOPIC_ALREADY_EXISTS", "PERMISSION_DENIED"]);
 
 /**
  * The timeout of the request is not used: an answer always waits until the topic can be used, as far as the listener's
@@ -26,7 +30,7 @@ export async function createTopics(
   edge: KafkaEdge,
   { topics, validateOnly }: CreateTopicsRequest,
   call: KafkaCall,
-  logRefusal: ConfigRefusalLog,
+  log: ConfigLog,
 ): Promise<CreateTopicsResponse> {
   checkCount(topics.length, "topics");
   const named = distinct(topics, ({ name }) => name);
@@ -37,11 +41,13 @@ export async function createTopics(
         if (isRepeated) refuseRepeated(name);
         const creating = (await callToCreate(edge, call, name)) ?? refuseOperation(call, "create", "topic", name);
         return await audited(call, validateOnly ? undefined : auditedTopic(topic), () =>
-          create(edge, topic, validateOnly, creating),
+          create(edge, { topic, validateOnly }, creating, log).catch((thrown: unknown) => {
+            throw existingOr(edge, name, thrown);
+          }),
         );
       } catch (thrown) {
         const outcome = topicOutcomeOf(thrown);
-        logRefusal(call, name, outcome);
+        log.refused(call, name, outcome);
         return { name, ...outcome, configs: [] };
       }
     }),
@@ -50,17 +56,15 @@ export async function createTopics(
 
 async function create(
   edge: KafkaEdge,
-  topic: CreatableTopic,
-  validateOnly: boolean,
+  { topic, validateOnly }: { readonly topic: CreatableTopic; readonly validateOnly: boolean },
   call: KafkaCall,
+  log: ConfigLog,
 ): Promise<CreatableTopicResult> {
   checkReady(edge.routing.view);
   const defaults = defaultsOf(edge);
-  const created = await createTopic(
-    edge.routing,
-    { ...topicRequestOf(topic, defaults, edge.routing.view.featureLevel), validateOnly },
-    call,
-  );
+  const request = topicRequestOf(topic, defaults, edge.routing.view.featureLevel, edge.settings.exactConfigs?.());
+  const created = await createTopic(edge.routing, { ...request, validateOnly }, call);
+  if (!validateOnly) log.accepted(call, created, editsOf(topic));
   const result = { name: topic.name, topicId: created.topicId || ZERO_UUID, ...SUCCESS };
   if (!seesConfigs(edge, call, "topic", topic.name))
     return { ...result, topicConfigErrorCode: ErrorCode.TOPIC_AUTHORIZATION_FAILED, configs: [] };
@@ -70,6 +74,17 @@ async function create(
     replicationFactor: created.replicas,
     configs: topicEntries(created, defaults),
   };
+}
+
+/**
+ * Applications create their topics at each start and ignore only TOPIC_ALREADY_EXISTS. As in Kafka, that error
+ * therefore precedes those of the definition.
+ */
+function existingOr({ routing }: KafkaEdge, name: string, thrown: unknown): unknown {
+  const isRefused = thrown instanceof QuireError && thrown.retry === "never" && !PRECEDING.has(thrown.reason);
+  return isRefused && isTopicName(name) && routing.view.topic(name) !== undefined
+    ? new QuireError("TOPIC_ALREADY_EXISTS", `topic ${name} already exists; use it, or delete it first`)
+    : thrown;
 }
 
 const auditedTopic = ({ name, numPartitions, replicationFactor, assignments, configs }: CreatableTopic) => ({

@@ -26,7 +26,8 @@ export async function deleteTopics(
       ? edge.routing.view.topics().map(({ topicId, name }) => [topicId, name])
       : [],
   );
-  const named = distinct(topics, ({ name, topicId }) => `${topicId} ${name}`);
+  // A topic can also be repeated as its name and its id.
+  const named = distinct(topics, ({ name, topicId }) => name ?? namesById.get(topicId) ?? ` ${topicId}`);
   const responses = await answerEach(
     call,
     named,
@@ -37,11 +38,12 @@ export async function deleteTopics(
           refuse("INVALID_REQUEST", "name a topic either by its name or by its id");
         const name = topic.name ?? (await nameOf(edge, topic, namesById, call));
         await need(call, "delete", "topic", name);
+        const topicId = edge.routing.view.topic(name)?.topicId ?? topic.topicId;
         await audited(call, { name: shortened(name) }, async () => {
           checkTopicName(name);
           await deleteTopic(edge.routing, name, call, topic.name === null ? topic.topicId : undefined);
         });
-        return { ...topic, name, ...SUCCESS };
+        return { name, topicId, ...SUCCESS };
       } catch (thrown) {
         return { ...topic, ...topicOutcomeOf(thrown) };
       }

@@ -5,7 +5,7 @@ import { checkTopicName } from "../../../../../base/names.js";
 import type { TopicRequest } from "../../../../../core/cluster/view.js";
 import type { CreatableTopic } from "../../../protocol/generated/create-topics.js";
 import { KAFKA_INTERNAL_TOPICS } from "../../server/kafka-internal-topics.js";
-import { ConfigOperation } from "../configs/config-change.js";
+import { type ConfigEdit, ConfigOperation } from "../configs/config-change.js";
 import { keepingChangeOf } from "../configs/kept-configs.js";
 import { type ClusterDefaults, defaultState } from "../configs/topic-configs.js";
 import { refuse } from "../refusal.js";
@@ -14,7 +14,12 @@ import { refuse } from "../refusal.js";
 const DEFAULT = -1;
 
 /** @throws QuireError for a request that the controller need not see */
-export function topicRequestOf(topic: CreatableTopic, defaults: ClusterDefaults, featureLevel: number): TopicRequest {
+export function topicRequestOf(
+  topic: CreatableTopic,
+  defaults: ClusterDefaults,
+  featureLevel: number,
+  isExact?: boolean,
+): TopicRequest {
   checkTopicName(topic.name);
   if (KAFKA_INTERNAL_TOPICS.has(topic.name)) {
     refuse(
@@ -24,11 +29,16 @@ export function topicRequestOf(topic: CreatableTopic, defaults: ClusterDefaults,
   }
   const shape = topic.assignments.length === 0 ? countedShape(topic, defaults) : assignedShape(topic);
   const state = defaultState({ ...defaults, replicas: shape.replicas });
-  // Unlike AlterConfigs, Kafka's CreateTopics takes the last value of a repeated name.
-  const configs = new Map(topic.configs.map((config) => [config.name, config]));
-  const edits = [...configs.values()].map((config) => ({ ...config, configOperation: ConfigOperation.set }));
-  return { name: topic.name, ...shape, ...keepingChangeOf(edits, { topic: state, defaults: state }, featureLevel) };
+  const change = keepingChangeOf(editsOf(topic), { topic: state, defaults: state, isExact }, featureLevel);
+  return { name: topic.name, ...shape, ...change };
 }
+
+/** Unlike AlterConfigs, Kafka's CreateTopics takes the last value of a repeated name. */
+export const editsOf = ({ configs }: CreatableTopic): ConfigEdit[] =>
+  [...new Map(configs.map((config) => [config.name, config])).values()].map((config) => ({
+    ...config,
+    configOperation: ConfigOperation.set,
+  }));
 
 function countedShape({ numPartitions, replicationFactor }: CreatableTopic, defaults: ClusterDefaults) {
   const partitions = numPartitions === DEFAULT ? (defaults.partitions ?? 1) : numPartitions;
