@@ -17,6 +17,7 @@ export const OPERATIONS = [
   "alter-configs",
   "add-partitions",
   "cluster-action",
+  "create-topics",
   "idempotent-write",
   "two-phase-commit",
 ] as const;
@@ -31,6 +32,7 @@ export const KAFKA_OPERATIONS: Readonly<Partial<Record<Operation | "all", readon
   "alter-configs": ["topic", "group", "cluster"],
   "add-partitions": ["topic"],
   "cluster-action": ["cluster"],
+  "create-topics": ["cluster"],
   "idempotent-write": ["cluster"],
   "two-phase-commit": ["producer"],
 };
@@ -174,7 +176,8 @@ export function allows(rules: Iterable<AccessRule>, permission: Permission): boo
 }
 
 const isPartOf = (part: AccessRule["operation"], { operation }: Pick<AccessRule, "operation">): boolean =>
-  operation === "alter" && (part === "alter-configs" || part === "add-partitions");
+  (operation === "alter" && (part === "alter-configs" || part === "add-partitions")) ||
+  (operation === "create" && part === "create-topics");
 
 function implies(rule: AccessRule, operation: Operation): boolean {
   if (operation === "describe") return rule.operation === "add-partitions" || !(rule.operation in KAFKA_OPERATIONS);

@@ -78,6 +78,7 @@ test("allowing an operation allows describe, and denying one does not deny descr
     "describe-configs",
     "alter-configs",
     "cluster-action",
+    "create-topics",
     "idempotent-write",
     "two-phase-commit",
   ]);

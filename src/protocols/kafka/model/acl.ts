@@ -33,6 +33,7 @@ export const OPERATIONS: Readonly<Record<Operation, number>> = {
   read: 3,
   write: 4,
   create: 5,
+  "create-topics": 5,
   delete: 6,
   alter: 7,
   "add-partitions": 7,
@@ -148,6 +149,8 @@ function nameOf(resource: CoreResource, { resourceName, patternType }: Acl): str
 }
 
 function operationOf(code: number, resource: CoreResource): Operation {
+  // `create` on the cluster would also allow `describe`, which shows all users and rules.
+  if (code === OPERATIONS.create) return resource === "cluster" ? "create-topics" : "create";
   if (code === OPERATIONS.alter) return resource === "topic" ? "add-partitions" : "alter";
   const operation = (Object.keys(OPERATIONS) as Operation[]).find((each) => OPERATIONS[each] === code);
   return operation !== undefined && KAFKA_OPERATIONS[operation]?.includes(resource) !== false

@@ -46,7 +46,8 @@ export async function needToAlter(
  */
 export async function callToCreate(edge: AclEdge, call: KafkaCall, name: string): Promise<KafkaCall | undefined> {
   const { permissions } = call;
-  const isOfCluster = hasExactAcls(edge) && permissions?.allows({ operation: "create", resource: "cluster", name: "" });
+  const isOfCluster =
+    hasExactAcls(edge) && permissions?.allows({ operation: "create-topics", resource: "cluster", name: "" });
   const ofTopic = { operation: "create", resource: "topic", name } as const;
   if (isOfCluster && !permissions?.allows(ofTopic) && permissions?.allows(implied(ofTopic))) return asDecided(call);
   return (await call.may("create", "topic", name)) ? call : undefined;

@@ -10,6 +10,7 @@ import type {
 import type { ConsumerGroup, Member } from "../../state/groups/consumer/consumer-group.js";
 import { ConsumerMembership } from "../../state/groups/consumer/consumer-membership.js";
 import type { PartitionSet } from "../../state/groups/consumer/partition-set.js";
+import { union } from "../../state/groups/consumer/partition-set.js";
 import { kafkaGroupsOf } from "../../state/groups/local-kafka-groups.js";
 import type { KafkaCall } from "../server/api.js";
 
@@ -44,8 +45,8 @@ export async function describeGroup({ dataPlane }: Routing, groupId: string, cal
     clientId: profile.clientId,
     clientHost: `/${profile.clientHost}`,
     subscribedTopicNames: profile.topics.filter((name) => maySee(call, "topic", name)),
-    subscribedTopicRegex: profile.pattern || null,
-    assignment: assignmentOf(holding.assigned),
+    subscribedTopicRegex: profile.pattern,
+    assignment: assignmentOf(union([holding.assigned, holding.revoked])),
     targetAssignment: assignmentOf(target),
     memberType: CONSUMER,
   });

@@ -57,7 +57,8 @@ export async function listOffsets(
         tiers = { localOffset: logStartOffset, storedOffset: 0 },
         term,
       } = await dataPlane.confirmedRange(at);
-      return { offset: timestamp === EARLIEST_LOCAL ? tiers.localOffset : tiers.storedOffset - 1, leaderEpoch: term };
+      const found = timestamp === EARLIEST_LOCAL ? tiers.localOffset : tiers.storedOffset - 1;
+      return found < 0 ? NOT_FOUND : { offset: found, leaderEpoch: term };
     }
     // Later versions have further values. Some clients send them in any version.
     if (timestamp < LARGEST_TIMESTAMP) return { errorCode: ErrorCode.UNSUPPORTED_VERSION };

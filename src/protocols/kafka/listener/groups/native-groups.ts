@@ -18,6 +18,7 @@ import {
   type KafkaGroupSummary,
   kafkaCoordinatorOf,
 } from "../../state/groups/kafka-groups-port.js";
+import { ShareMembers } from "../share-groups/share-members.js";
 import { describeConsumers, describeWorkers } from "./native-members.js";
 
 /** The longest wait for other brokers. One partition without a leader must not make a lag exporter time out. */
@@ -77,7 +78,7 @@ export class NativeGroups {
     const reports = await reportQueues(this.#routing, queues, call);
     const working = new Set(queues.filter((_, at) => reports[at]?.workers.length !== 0).map(({ name }) => name));
     const hasMembers = (name: string): boolean =>
-      working.has(name) || (this.#routing.groups.group(name)?.members.size ?? 0) > 0;
+      working.has(name) || (this.#routing.groups.group(name)?.members.size ?? 0) > 0 || this.#hasShareMembers(name);
     return names.map((groupId) => ({
       groupId,
       type: "classic",
@@ -149,6 +150,16 @@ export class NativeGroups {
       this.#queues = { version: queues.view.version, byName: groupBy(shown, ({ name }) => name) };
     }
     return this.#queues.byName;
+  }
+
+  /** The coordinator may have moved since the name was chosen. */
+  #hasShareMembers(name: string): boolean {
+    try {
+      return ShareMembers.at(this.#routing, name).of(name).size > 0;
+    } catch (thrown) {
+      if (thrown instanceof QuireError) return false;
+      throw thrown;
+    }
   }
 
   #soon(call: CallContext): CallContext {

@@ -7,7 +7,7 @@ import type { KafkaCall } from "./api.js";
 const REPORTED: Readonly<Record<Exclude<CoreResource, "producer">, readonly Exclude<Operation, "impersonate">[]>> = {
   topic: ["read", "write", "create", "delete", "add-partitions", "describe", "alter-configs"],
   group: ["read", "delete", "describe", "alter-configs"],
-  cluster: ["create", "alter", "describe", "alter-configs", "cluster-action", "idempotent-write"],
+  cluster: ["create-topics", "alter", "describe", "alter-configs", "cluster-action", "idempotent-write"],
 };
 
 /** Returns the set of bits with which a response says what the caller may do with a resource. */
@@ -19,7 +19,7 @@ export function authorizedOperations(
 ): number {
   let bits = seesConfigs(edge, call, resource, name) ? 1 << OPERATIONS["describe-configs"] : 0;
   for (const operation of REPORTED[resource]) {
-    if (operation === "create" && resource === "cluster" && !hasExactAcls(edge)) continue;
+    if (operation === "create-topics" && !hasExactAcls(edge)) continue;
     if (call.permissions?.allows({ operation, resource, name }) ?? true) bits |= 1 << OPERATIONS[operation];
   }
   return bits;

@@ -20,6 +20,7 @@ type TopicMetadata = NonNullable<MetadataResponse["topics"]>[number];
 
 /** The `endpointType` of DescribeCluster that asks for brokers, and not for Kafka's separate controllers. */
 const BROKER_ENDPOINTS = 1;
+const CONTROLLER_ENDPOINTS = 2;
 const FIRST_VERSION_WITH_NULL_NAMES = 12;
 /** A stranded broker guesses another leader after this time, because the last one may be dead. */
 const GUESS_MS = 1_000;
@@ -43,20 +44,27 @@ async function metadata(edge: KafkaEdge, request: MetadataRequest, call: KafkaCa
   // A leader that joins this list later counts as not available, so the response names only listed brokers.
   const brokers = brokersOf(edge);
   const reach = { listed: new Set(brokers.map(({ nodeId }) => nodeId)), isStranded: view.isStranded };
+  const operationsOn = (name: string) =>
+    request.includeTopicAuthorizedOperations && {
+      topicAuthorizedOperations: authorizedOperations(edge, call, "topic", name),
+    };
+  const refuse = (name: string, errorCode: number): TopicMetadata => ({
+    name,
+    errorCode,
+    ...(errorCode !== ErrorCode.TOPIC_AUTHORIZATION_FAILED && operationsOn(name)),
+  });
   const describe = (topic: TopicInfo): TopicMetadata => ({
     name: topic.name,
     topicId: topic.topicId,
     partitions: topic.assignments.map((partition) => describePartition(edge, partition, reach)),
-    ...(request.includeTopicAuthorizedOperations && {
-      topicAuthorizedOperations: authorizedOperations(edge, call, "topic", topic.name),
-    }),
+    ...operationsOn(topic.name),
   });
   const noName = call.version >= FIRST_VERSION_WITH_NULL_NAMES ? null : "";
   const controllerId = controllerOf(edge);
   const lane = edge.routing.scheduler.of(call);
   const topics: TopicMetadata[] = [];
   await lane.each(named, ([name, found]) => {
-    topics.push(typeof found === "number" ? { name, errorCode: found } : describe(found));
+    topics.push(typeof found === "number" ? refuse(name, found) : describe(found));
   });
   await lane.each(asked === null || ids.size > 0 ? view.topics() : [], (topic) => {
     // Clients match their patterns with this list, and would get the records of a companion early and twice.
@@ -72,7 +80,7 @@ async function metadata(edge: KafkaEdge, request: MetadataRequest, call: KafkaCa
     controllerId,
     topics,
     ...(request.includeClusterAuthorizedOperations && {
-      clusterAuthorizedOperations: authorizedOperations(edge, call, "cluster", ""),
+      clusterAuthorizedOperations: clusterOperations(edge, call),
     }),
   };
 }
@@ -107,7 +115,10 @@ function describePartition(
 function describeCluster(edge: KafkaEdge, request: DescribeClusterRequest, call: KafkaCall): DescribeClusterResponse {
   if (request.endpointType !== BROKER_ENDPOINTS) {
     return {
-      errorCode: ErrorCode.MISMATCHED_ENDPOINT_TYPE,
+      errorCode:
+        ErrorCode[
+          request.endpointType === CONTROLLER_ENDPOINTS ? "MISMATCHED_ENDPOINT_TYPE" : "UNSUPPORTED_ENDPOINT_TYPE"
+        ],
       errorMessage: "Quire has no separate controllers; use --bootstrap-server",
     };
   }
@@ -117,10 +128,16 @@ function describeCluster(edge: KafkaEdge, request: DescribeClusterRequest, call:
     controllerId: controllerOf(edge),
     brokers: brokersOf(edge).map(({ nodeId, ...broker }) => ({ brokerId: nodeId, ...broker })),
     ...(request.includeClusterAuthorizedOperations && {
-      clusterAuthorizedOperations: authorizedOperations(edge, call, "cluster", ""),
+      clusterAuthorizedOperations: clusterOperations(edge, call),
     }),
   };
 }
+
+/** As in Kafka, a user who may not describe the cluster learns of no operation. */
+const clusterOperations = (edge: KafkaEdge, call: KafkaCall): number =>
+  call.permissions?.allows({ operation: "describe", resource: "cluster", name: "" }) === false
+    ? 0
+    : authorizedOperations(edge, call, "cluster", "");
 
 const brokersOf = (edge: KafkaEdge) =>
   edge.routing.view.brokers().flatMap(({ nodeId, rack }) => {

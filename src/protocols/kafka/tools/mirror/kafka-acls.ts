@@ -1,6 +1,7 @@
+import type { AccessRule } from "../../../../base/access/access.js";
 import { groupBy } from "../../../../base/algorithms/group-by.js";
 import type { SourceRules } from "../../../../tools/mirror/mirror-source.js";
-import { type Acl, AclProblem, PermissionType, ruleOf } from "../../model/acl.js";
+import { type Acl, AclProblem, PermissionType, partsOf, ruleOf } from "../../model/acl.js";
 import { ErrorCode } from "../../protocol/error-codes.js";
 import { DescribeAclsClient } from "../wire-client/generated/describe-acls.js";
 import type { KafkaCluster } from "../wire-client/kafka-cluster.js";
@@ -36,7 +37,7 @@ export function rulesOfAcls(acls: readonly Acl[]): SourceRules {
     !isDenial(acl) && (held.has(acl.principal) || held.has("User:*") || (acl.principal === "User:*" && held.size > 0));
   const byReason = groupBy(failed, ({ acl, why }) => `an ACL of ${acl.principal}: ${why}`);
   return {
-    rules: translated.flatMap(({ acl, rule }) => (rule instanceof AclProblem || isHeld(acl) ? [] : rule)),
+    rules: joined(translated.flatMap(({ acl, rule }) => (rule instanceof AclProblem || isHeld(acl) ? [] : rule))),
     leftOut: [
       ...byReason.keys(),
       ...[...held].map(
@@ -45,4 +46,18 @@ export function rulesOfAcls(acls: readonly Acl[]): SourceRules {
       ),
     ],
   };
+}
+
+/** ALTER and ALTER_CONFIGS on a topic become the one rule that Quire's own calls need, as in CreateAcls. */
+function joined(rules: readonly AccessRule[]): AccessRule[] {
+  const keyOf = ({ principal, resource, name, operation, deny }: AccessRule): string =>
+    JSON.stringify([principal, resource, name, operation, deny]);
+  const keys = new Set(rules.map(keyOf));
+  return rules.flatMap((rule) => {
+    const whole: AccessRule = { ...rule, operation: "alter" };
+    const parts = partsOf(whole);
+    const isPart = parts.length > 1 && parts.some(({ operation }) => operation === rule.operation);
+    if (!isPart || !parts.every((part) => keys.has(keyOf(part)))) return rule;
+    return rule.operation === parts[0]?.operation ? whole : [];
+  });
 }

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { AccessRule } from "../../../../../src/base/access/access.js";
+import { type AccessRule, allows } from "../../../../../src/base/access/access.js";
 import { creationsOf, deletionOf } from "../../../../../src/protocols/kafka/listener/admin/access/acl-changes.js";
 import { type AclFilter, matches } from "../../../../../src/protocols/kafka/listener/admin/access/acl-filter.js";
 import { type Acl, aclsOf } from "../../../../../src/protocols/kafka/model/acl.js";
@@ -178,4 +178,22 @@ test("a mirror leaves out the grants of a principal with a denial that has no ru
     /^an ACL of User:ann: the host is "shop.example".*\nthe grants that apply to User:ann/,
   );
   assert.deepEqual(rulesOfAcls([ofBob, { ...unusable, principal: "User:*" }]).rules, []);
+});
+
+test("a mirror joins ALTER and ALTER_CONFIGS on a topic, and leaves a lone one", () => {
+  const { rules } = rulesOfAcls([
+    acl({ operation: 11 }),
+    acl({ operation: 7 }),
+    acl({ operation: 7, resourceName: "Pay" }),
+  ]);
+  assert.deepEqual(
+    rules.map(({ operation }) => operation),
+    ["alter", "add-partitions"],
+  );
+});
+
+test("CREATE on the cluster does not allow describing it, which would show all users and rules", () => {
+  const { rules } = rulesOfAcls([acl({ ...CLUSTER, operation: 5 })]);
+  const may = (operation: "create-topics" | "describe") => allows(rules, { operation, resource: "cluster", name: "" });
+  assert.deepEqual([may("create-topics"), may("describe")], [true, false]);
 });

@@ -64,7 +64,7 @@ function operationFor(rule: AccessRule, hasSibling: HasSibling, support: AclSupp
   const { operation, resource, deny } = rule;
   if (holderOf(rule.principal) === `user:${ANONYMOUS_USER}` && !support.requiresLogins)
     invalid("no rule restricts User:ANONYMOUS here; require a login with auth.mode, and use an anonymous listener");
-  if (operation === "create" && resource === "cluster" && !support.isExact)
+  if (operation === "create-topics" && !support.isExact)
     invalid("CREATE on the cluster has an effect only with kafka.exactAcls; set it, or use CREATE on the topic *");
   const isPart = resource === "topic" && (operation === "add-partitions" || operation === "alter-configs");
   const isWhole = isPart && hasSibling("add-partitions") && hasSibling("alter-configs");
