@@ -1,43 +1,12 @@
 /** `quire mirror --source-kafka` with a real Kafka of one node as the source. */
 import assert from "node:assert/strict";
-import { join } from "node:path";
 import kafkajs from "kafkajs";
-import { freePorts } from "../../src/tools/local-cluster/free-ports.js";
-import { startJava } from "../support/outside-clients/start-java.js";
 import { runQuire } from "../support/run-quire.js";
 import { WAIT_MS_MAX } from "../support/until.js";
 import { type RunTool, startTools } from "./java.js";
 import { COMPRESSIONS } from "./pipeline.js";
 import { type Stage, stageTest } from "./stage.js";
-
-/** Returns the address of Kafka. Its tools wait until it answers there. */
-async function startKafka(stage: Stage): Promise<string> {
-  const [address = "", controller] = (await freePorts(2)).map((port) => `127.0.0.1:${port}`);
-  const file = stage.properties("kafka", {
-    "node.id": 1,
-    "process.roles": "broker,controller",
-    listeners: `PLAINTEXT://${address},CONTROLLER://${controller}`,
-    "controller.listener.names": "CONTROLLER",
-    "controller.quorum.voters": `1@${controller}`,
-    "log.dirs": join(stage.folder, "kafka"),
-    "offsets.topic.replication.factor": 1,
-    "offsets.topic.num.partitions": 1,
-    "transaction.state.log.replication.factor": 1,
-    "transaction.state.log.min.isr": 1,
-    "transaction.state.log.num.partitions": 1,
-    "group.initial.rebalance.delay.ms": 0,
-  });
-  await startJava(stage, "format", [
-    "kafka.tools.StorageTool",
-    "format",
-    "--cluster-id",
-    "the-source-of-a-mirror",
-    "--config",
-    file,
-  ]).finish();
-  startJava(stage, "kafka", ["kafka.Kafka", file]);
-  return address;
-}
+import { startKafka } from "./start-kafka.js";
 
 /** Returns the first committed records of Orders, with everything that Kafka's own consumer sees of them. */
 async function consume(tool: RunTool, count: number, flags = "--partition 0 --offset earliest"): Promise<string[]> {
@@ -53,9 +22,11 @@ async function consume(tool: RunTool, count: number, flags = "--partition 0 --of
 
 const valuesOf = (lines: readonly string[]) => lines.map((line) => line.split("\t").at(-1));
 
-async function mirror(stage: Stage, source: string): Promise<string> {
+async function mirror(stage: Stage, source: string, ...flags: readonly string[]): Promise<string> {
   const sides = ["--source-kafka", source, "--target-brokers", stage.quireBrokers, "--target-kafka", stage.brokers];
-  const { code, stdout, stderr } = await runQuire(["mirror", "*", "--once", ...sides], { timeoutMs: WAIT_MS_MAX });
+  const { code, stdout, stderr } = await runQuire(["mirror", "*", "--once", ...flags, ...sides], {
+    timeoutMs: WAIT_MS_MAX,
+  });
   assert.equal(code, 0, stderr);
   return stdout;
 }
@@ -63,7 +34,7 @@ async function mirror(stage: Stage, source: string): Promise<string> {
 stageTest(
   "a move from Kafka keeps committed records of each compression with their offsets, settings, and the position of a group",
   async (stage) => {
-    const address = await startKafka(stage);
+    const [address = ""] = (await startKafka(stage)).addresses;
     const [source, target] = [startTools(stage, address), startTools(stage)];
     await source("TopicCommand", "--create --topic Orders --partitions 1 --config retention.ms=86400000");
     for (const codec of COMPRESSIONS)
@@ -121,4 +92,34 @@ stageTest(
     );
     assert.deepEqual(await consume(target, 2, "--group Shop --from-beginning"), original.slice(-2));
   },
+);
+
+stageTest(
+  "a move from Kafka keeps its ACLs, as Kafka's own tool lists them",
+  async (stage) => {
+    const [address = ""] = (await startKafka(stage)).addresses;
+    const [source, target] = [startTools(stage, address), startTools(stage)];
+    await source("TopicCommand", "--create --topic Orders --partitions 1");
+    for (const acls of [
+      "--allow-principal User:CN=ann,O=Shop --producer --topic Orders --transactional-id Writer --idempotent",
+      "--allow-principal User:bob --allow-host 192.0.2.1 --consumer --topic Ord --group Shop --resource-pattern-type prefixed",
+      "--deny-principal User:bob --operation Alter --operation AlterConfigs --operation DescribeConfigs --topic *",
+      "--allow-principal User:* --operation Describe --operation Create --operation ClusterAction --cluster",
+    ])
+      await source("AclCommand", `--add ${acls}`);
+    await mirror(stage, address, "--acls");
+    const listed = async (tool: RunTool): Promise<string[]> =>
+      (await tool("AclCommand", "--list"))
+        .split("Current ACLs for resource ")
+        .flatMap((block) => {
+          const [resource, ...acls] = block.trim().split("\n");
+          return acls.map((acl) => `${resource} ${acl.trim()}`);
+        })
+        .sort();
+    const original = await listed(source);
+    assert.ok(original.length >= 14, original.join("\n"));
+    assert.deepEqual(await listed(target), original);
+  },
+  "none",
+  ["--auth-mode=optional", "--auth-allow-plaintext=true"],
 );

@@ -10,6 +10,7 @@ await runSuites("Kafka", import.meta.url, {
   share: [CLIENTS["java-4.4"], "share"],
   connect: [CLIENTS["java-3.9"], "connect"],
   mirror: [CLIENTS["java-4.4"], "mirror"],
+  original: [CLIENTS["java-4.4"], "original"],
   python: [CLIENTS.python, "python"],
   sentry: [CLIENTS.sentry, "sentry"],
   kcat: [CLIENTS.kcat, "kcat"],
