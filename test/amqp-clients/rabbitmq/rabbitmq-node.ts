@@ -9,6 +9,13 @@ import { until } from "../../support/until.js";
 
 const SCRIPTS = join("lib", "rabbitmq", "sbin");
 
+export interface RabbitmqOptions {
+  /** Such as `rabbitmq_mqtt`. A plugin with a listener needs a line in `settings`, or it opens its default port. */
+  readonly plugins?: readonly string[];
+  /** Further lines of rabbitmq.conf, such as `mqtt.listeners.tcp.1 = 127.0.0.1:PORT` with a free port. */
+  readonly settings?: readonly string[];
+}
+
 /** One RabbitMQ node on free ports of the loopback interface. All its files are in a temporary folder. */
 export class RabbitmqNode implements AsyncDisposable {
   readonly address: string;
@@ -40,10 +47,10 @@ export class RabbitmqNode implements AsyncDisposable {
   }
 
   /** @param prefix the folder in which RabbitMQ is installed */
-  static async start(prefix: string): Promise<RabbitmqNode> {
+  static async start(prefix: string, options: RabbitmqOptions = {}): Promise<RabbitmqNode> {
     const node = new RabbitmqNode(prefix, await freePorts(3));
     try {
-      await node.#start(prefix);
+      await node.#start(prefix, options);
       return node;
     } catch (error) {
       await node[Symbol.asyncDispose]();
@@ -63,15 +70,16 @@ export class RabbitmqNode implements AsyncDisposable {
     return join(this.#folder, name);
   }
 
-  async #start(prefix: string): Promise<void> {
-    const settings = [
+  async #start(prefix: string, { plugins = [], settings = [] }: RabbitmqOptions): Promise<void> {
+    const lines = [
       `listeners.tcp.1 = ${this.address}`,
       "distribution.listener.interface = 127.0.0.1",
       "log.console = true",
       "log.file = false",
+      ...settings,
     ];
-    writeFileSync(this.#file("rabbitmq.conf"), `${settings.join("\n")}\n`);
-    writeFileSync(this.#file("plugins"), "[].\n");
+    writeFileSync(this.#file("rabbitmq.conf"), `${lines.join("\n")}\n`);
+    writeFileSync(this.#file("plugins"), `[${plugins.join(",")}].\n`);
     // A node that finds no epmd starts one as a daemon, which would stay behind.
     this.#spawn(join(prefix, "bin", "epmd"), ["-d"]);
     await this.#untilPrinted("epmd running");
