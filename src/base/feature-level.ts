@@ -362,6 +362,12 @@ const table = {
     subject: "a rule with a host, a certificate's subject or an operation of Kafka needs",
     adds: ["Security", "rules for hosts and certificate subjects; all operations of Kafka's ACLs"],
   },
+  /** A broker can be asked for the virtual hosts and the tuning of its AMQP connections. */
+  listedConnections: {
+    level: 11,
+    subject: "the list of a virtual host's connections needs",
+    adds: ["AMQP", "the virtual host, state and tuning of connections in the management API"],
+  },
   /** Brokers can ask each other for the connection of a RocketMQ request, and pass its reply on. */
   remotingReplies: { level: 11, adds: ["RocketMQ", "replies to requests that have arrived at another broker"] },
   /** The cluster stores the release whose defaults it uses. */

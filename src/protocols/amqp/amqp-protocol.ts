@@ -10,6 +10,7 @@ import { createAmqpParts } from "./service/amqp-parts.js";
 import type { AmqpRouting } from "./service/amqp-routing.js";
 import { LocalExchange } from "./service/crossing/local-exchange.js";
 import { SubscribersTarget } from "./service/crossing/subscribers-target.js";
+import { addRabbitmqGauges } from "./service/rabbitmq-gauges.js";
 import { servedQueues } from "./service/stored/served-queues.js";
 import { amqpAdmin } from "./state/amqp-admin.js";
 
@@ -19,6 +20,12 @@ export const amqpProtocol: Protocol = {
     const { config, statistics, metrics } = host;
     const routing = createAmqpRouting(host);
     addAmqpMetrics(metrics, routing, () => statistics.own.latest()?.queues ?? []);
+    const facts = {
+      release: host.release,
+      diskReserveBytes: config.disk.reserveBytes,
+      latest: () => statistics.own.latest(),
+    };
+    if (routing.amqp.counters !== undefined) addRabbitmqGauges(routing, routing.amqp.counters, facts);
     return {
       routing,
       methods: withParts(routing, amqpMethods),
@@ -38,7 +45,7 @@ export const amqpProtocol: Protocol = {
   },
 };
 
-function createAmqpRouting({ routing: core, config }: Host): AmqpRouting {
+function createAmqpRouting({ routing: core, config, logger }: Host): AmqpRouting {
   const routing: AmqpRouting = {
     ...core,
     get amqp() {
@@ -51,7 +58,7 @@ function createAmqpRouting({ routing: core, config }: Host): AmqpRouting {
     },
     amqpConfig: amqpConfig(config),
   };
-  const amqp = createAmqpParts(routing);
+  const amqp = createAmqpParts(routing, logger);
   return routing;
 }
 

@@ -76,6 +76,11 @@ export class ClientSession {
     return this.#options.address;
   }
 
+  /** The id in the list of connections. */
+  get connectionId(): string {
+    return this.#guards.connections.idOf(this.#listed);
+  }
+
   /** The lane of this connection's work. A login as another user changes it. */
   get lane(): ClientLane {
     return this.#listed.laneOf(this.login.user);

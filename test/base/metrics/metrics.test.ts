@@ -6,7 +6,7 @@ test("the names of metrics follow the conventions of Prometheus", () => {
   for (const [name, metric] of Object.entries(metrics)) {
     const unit = "unit" in metric ? `_${metric.unit}` : "";
     const total = metric.type === "counter" ? "_total" : "";
-    assert.match(name, /^quire(_[a-z]+)+$/);
+    assert.match(name, /^(quire|rabbitmq)(_[a-z]+)+$/);
     assert.ok(name.endsWith(`${unit}${total}`), `${name} ends with ${unit}${total}`);
     assert.equal(
       name.endsWith("_total"),

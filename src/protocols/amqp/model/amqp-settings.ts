@@ -99,6 +99,10 @@ const settings = {
       change: "Quorum queues obey priorities, and stored queues tell all 255 of them apart.",
     },
   ),
+  rabbitmqMetrics: yesOrNo({
+    default: false,
+    doc: "Whether the broker also exports metrics with RabbitMQ's names, for the Grafana dashboard RabbitMQ-Overview.",
+  }),
   // Off by default, because release 0.4.0 writes no keys there.
   keysInOnePartition: yesOrNo({
     default: false,

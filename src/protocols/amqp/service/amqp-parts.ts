@@ -1,15 +1,18 @@
+import type { Logger } from "../../../base/ports.js";
 import { queueRulesOf, queueTypeOf } from "../model/queue-rules.js";
 import type { AmqpView } from "../state/amqp-info.js";
 import { amqpOf } from "../state/local-amqp.js";
 import type { AmqpParts, AmqpRouting } from "./amqp-routing.js";
 import { AmqpTransactions } from "./amqp-transactions.js";
+import { IgnoredSettings } from "./ignored-settings.js";
+import { createRabbitmqCounters } from "./rabbitmq-counters.js";
 import type { StoredTopology } from "./temporary/temporary-port.js";
 import { createTemporaryQueues } from "./temporary/temporary-queues.js";
 import { defineAmqpCalls } from "./topology/amqp-calls.js";
 import { LocalTopology } from "./topology/local-topology.js";
 import { UsageLimits } from "./usage-limits.js";
 
-export function createAmqpParts(routing: AmqpRouting): AmqpParts {
+export function createAmqpParts(routing: AmqpRouting, logger: Logger): AmqpParts {
   const temporary = createTemporaryQueues(routing, storedTopologyOf(amqpOf(routing.view)));
   return {
     topology: new LocalTopology(routing, temporary),
@@ -17,6 +20,8 @@ export function createAmqpParts(routing: AmqpRouting): AmqpParts {
     temporary,
     limits: new UsageLimits(routing),
     transactions: new AmqpTransactions(routing, routing.ownProducerIds),
+    ignored: new IgnoredSettings(logger),
+    counters: routing.amqpConfig.rabbitmqMetrics ? createRabbitmqCounters(routing.brokerMetrics) : undefined,
   };
 }
 

@@ -3,6 +3,8 @@ import type { AmqpConfig } from "../model/amqp-settings.js";
 import type { AmqpAdmin } from "../state/amqp-info.js";
 import type { AmqpTransactions } from "./amqp-transactions.js";
 import type { SubscribersTarget } from "./crossing/subscribers-target.js";
+import type { IgnoredSettings } from "./ignored-settings.js";
+import type { RabbitmqCounters } from "./rabbitmq-counters.js";
 import type { RelayOptions, TemporaryQueues } from "./temporary/temporary-port.js";
 import type { AmqpCalls } from "./topology/amqp-calls.js";
 import type { Topology } from "./topology-port.js";
@@ -24,6 +26,9 @@ export interface AmqpParts {
   readonly temporary: TemporaryQueues;
   readonly limits: UsageLimits;
   readonly transactions: AmqpTransactions;
+  readonly ignored: IgnoredSettings;
+  /** Present with the setting `amqp.rabbitmqMetrics`. */
+  readonly counters: RabbitmqCounters | undefined;
   /** Present with the setting `mqtt.exchange`. */
   subscribers?: SubscribersTarget;
 }

@@ -1,4 +1,5 @@
 import { SetsByKey } from "../../../base/algorithms/sets-by-key.js";
+import { type Sliced, scan } from "../../../base/scheduler/sliced.js";
 import { amqpLimits } from "../model/amqp-limits.js";
 import type { ListedConsumer } from "./listed-consumers.js";
 
@@ -15,14 +16,27 @@ export interface PublishingStatus {
   readonly isTransactional: boolean;
   /** The published messages without an answer. Absent before release 0.5.0. */
   readonly unconfirmed?: number;
+  /** Noted only with the setting `amqp.rabbitmqMetrics`. */
+  readonly hasPublished?: boolean;
 }
 
 /** A channel as operators see it. Brokers exchange it as JSON. */
 export interface ListedChannel
-  extends Pick<ListedConsumer, "nodeId" | "address" | "channel" | "user">,
+  extends Pick<ListedConsumer, "nodeId" | "address" | "connectionId" | "channel" | "user">,
     ConsumingStatus,
     PublishingStatus {
   readonly vhost: string;
+}
+
+/** What only AMQP knows about a connection. Brokers exchange it as JSON. */
+export interface ListedConnection {
+  readonly id: string;
+  readonly vhost: string;
+  readonly channels: number;
+  readonly channelMax: number;
+  readonly frameMax: number;
+  readonly heartbeatSeconds: number;
+  readonly isBlocked: boolean;
 }
 
 interface ChannelSource {
@@ -34,12 +48,12 @@ export type ConnectionOwner = Pick<ListedChannel, "vhost" | "user">;
 
 /** The connections of this broker with their channels. A connection registers once, so a new channel costs nothing. */
 export class ListedChannels {
-  readonly #owners = new Map<ChannelSource, ConnectionOwner>();
+  readonly #owners = new Map<ChannelSource, ConnectionOwner & { describe(): ListedConnection }>();
   readonly #byVhost = new SetsByKey<string, ChannelSource>();
   readonly #byUser = new SetsByKey<string, ChannelSource>();
 
-  add(connection: ChannelSource, owner: ConnectionOwner): void {
-    this.#owners.set(connection, owner);
+  add(connection: ChannelSource, owner: ConnectionOwner, describe: () => ListedConnection): void {
+    this.#owners.set(connection, { ...owner, describe });
     this.#byVhost.add(owner.vhost, connection);
     this.#byUser.add(owner.user, connection);
   }
@@ -50,6 +64,18 @@ export class ListedChannels {
     this.#owners.delete(connection);
     this.#byVhost.delete(owner.vhost, connection);
     this.#byUser.delete(owner.user, connection);
+  }
+
+  get connectionCount(): number {
+    return this.#owners.size;
+  }
+
+  *countPublishers(): Sliced<number> {
+    let count = 0;
+    yield* scan([...this.#owners.keys()], (connection) => {
+      for (const { hasPublished } of connection.listed()) if (hasPublished) count += 1;
+    });
+    return count;
   }
 
   connectionsIn(vhost: string): number {
@@ -65,6 +91,12 @@ export class ListedChannels {
     let count = 0;
     for (const { size } of user === undefined ? this.#owners.keys() : this.#byUser.get(user)) count += size;
     return count;
+  }
+
+  /** @param vhost undefined for all */
+  connections(vhost: string | undefined): ListedConnection[] {
+    const selected = [...this.#owners.values()].filter((each) => each.vhost === (vhost ?? each.vhost));
+    return selected.slice(0, amqpLimits.listedChannels).map(({ describe }) => describe());
   }
 
   /** @param vhost undefined for all */

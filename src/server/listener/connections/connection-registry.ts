@@ -52,7 +52,7 @@ export class ConnectionRegistry implements LocalConnections {
     this.#host = {
       clock: options.clock,
       book: options.book ?? new TrafficBook({ clock: options.clock, lane: () => options.lane }),
-      openLane: (user, connection) => options.scheduler.client(user, this.#idOf(connection)),
+      openLane: (user, connection) => options.scheduler.client(user, this.idOf(connection)),
     };
   }
 
@@ -82,7 +82,7 @@ export class ConnectionRegistry implements LocalConnections {
   list({ selection, order, after, countMax, named }: ConnectionQuery): SelectedConnections {
     const { nodeId, clock } = this.#options;
     const nowMs = clock.monotonicMs();
-    const matches = connectionMatcher(selection, (connection) => this.#idOf(connection), named);
+    const matches = connectionMatcher(selection, (connection) => this.idOf(connection), named);
     const first: Candidate[] = [];
     let worst: Candidate | undefined;
     let total = 0;
@@ -135,7 +135,7 @@ export class ConnectionRegistry implements LocalConnections {
 
   #withId(id: string): ClientConnection | undefined {
     const connection = this.#bySerial.get(parseConnectionId(id).serial);
-    return connection !== undefined && this.#idOf(connection) === id ? connection : undefined;
+    return connection !== undefined && this.idOf(connection) === id ? connection : undefined;
   }
 
   #sample(): void {
@@ -145,10 +145,10 @@ export class ConnectionRegistry implements LocalConnections {
   }
 
   #describe(connection: ClientConnection, nowMs: number): ConnectionDescription {
-    return { id: this.#idOf(connection), nodeId: this.#options.nodeId, ...connection.describe(nowMs) };
+    return { id: this.idOf(connection), nodeId: this.#options.nodeId, ...connection.describe(nowMs) };
   }
 
-  #idOf({ serial }: ClientConnection): string {
+  idOf({ serial }: ClientConnection): string {
     const { nodeId, random } = this.#options;
     this.#run ??= random
       .below(36 ** RUN_LENGTH)

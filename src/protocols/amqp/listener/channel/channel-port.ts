@@ -26,6 +26,8 @@ export interface ChannelConnection {
   readonly user: string;
   /** The client's `host:port`. */
   readonly address: string;
+  /** Returns the id in the list of connections. */
+  listedId(): string;
   /** The capabilities that the client announced, such as `consumer_cancel_notify`. */
   readonly capabilities: ReadonlySet<string>;
   /** Whether the prefetch limit for each consumer also changes the running ones. */

@@ -144,6 +144,7 @@ export class Consuming implements ConsumingPart {
     const tag = this.#newTag(method);
     const queue = await this.#useQueue(method);
     if (queue.kind === "stream") this.#checkStream(queue, method);
+    if (method.arguments.length > 0) this.#port.routing.amqp.ignored.checkConsumer(queue, method.arguments);
     const consumer = new Consumer(this.#host, { queue, method, tag, prefetch: this.#prefetch });
     await consumer.subscribe();
     this.#open.add(consumer);

@@ -86,6 +86,7 @@ export class Declaring implements DeclaringPart {
     const { queue, counts } = await (method.passive
       ? topology.inspectQueue(at, by)
       : topology.declareQueue({ ...at, durable, exclusive, autoDelete, arguments: table }, by));
+    if (!method.passive) this.#port.routing.amqp.counters?.queuesDeclared.add();
     this.#port.lastQueue = queue.spec.name;
     return {
       kind: "queue.declare-ok",

@@ -10,6 +10,7 @@ import { amqpMetrics } from "../../model/amqp-metrics.js";
 import { preconditionFailed } from "../../model/amqp-refusals.js";
 import type { AmqpMessage } from "../../model/message.js";
 import { MessageRouter, type RoutedMessage, usageOf } from "../../service/publish.js";
+import type { RabbitmqCounters } from "../../service/rabbitmq-counters.js";
 import type { Method } from "../codec/methods.js";
 import { AmqpException, REPLY_CODES } from "../reply-codes.js";
 import type { ChannelPort, Handled, PublishingMethod, PublishingPart } from "./channel-port.js";
@@ -27,6 +28,8 @@ export class Publishing implements PublishingPart {
   readonly #port: ChannelPort;
   readonly #batcher: PublishBatcher;
   readonly #counters: Partial<Record<Outcome, Counter>> = {};
+  readonly #rabbitmq: RabbitmqCounters | undefined;
+  #hasPublished = false;
   #confirms: Confirms | undefined;
   #transaction: Transaction | undefined;
   /** Serves the messages until the next `flush`. */
@@ -34,6 +37,7 @@ export class Publishing implements PublishingPart {
 
   constructor(port: ChannelPort) {
     this.#port = port;
+    this.#rabbitmq = port.routing.amqp.counters;
     this.#batcher = new PublishBatcher(port, {
       finished: (tag, refusal) => this.#finished(tag, refusal),
       flush: () => this.#confirms?.flush(),
@@ -45,11 +49,13 @@ export class Publishing implements PublishingPart {
       confirms: this.#confirms !== undefined,
       isTransactional: this.#transaction !== undefined,
       unconfirmed: this.#confirms?.unconfirmed ?? 0,
+      hasPublished: this.#hasPublished,
     };
   }
 
   publish({ mandatory, immediate }: Method<"basic.publish">, given: AmqpMessage): Handled {
     if (immediate) throw new AmqpException("NOT_IMPLEMENTED", "immediate=true");
+    if (this.#rabbitmq !== undefined) this.#countReceived(this.#rabbitmq, given);
     const message = this.#withReplyAddress(given);
     const { call } = this.#begin();
     const turn = call.isLimited() ? call.turn(usageOf(message)) : undefined;
@@ -155,6 +161,7 @@ export class Publishing implements PublishingPart {
     if (routed.refusal !== undefined) return this.#deny(routed.refusal);
     const isRouted = routed.queues.length > 0;
     this.#count(isRouted ? "routed" : isMandatory ? "returned" : "dropped");
+    if (this.#rabbitmq !== undefined) this.#countRouted(this.#rabbitmq, routed, isMandatory);
     if (this.#transaction !== undefined) return void this.#transaction.add(routed, isMandatory);
     const tag = this.#confirms?.next() ?? NO_TAG;
     if (isRouted) return void this.#batcher.add(routed, tag);
@@ -172,6 +179,7 @@ export class Publishing implements PublishingPart {
 
   #finished(tag: number, refusal: Refusal | undefined): void {
     if (refusal !== undefined) this.#count("refused");
+    else if (tag !== NO_TAG) this.#rabbitmq?.confirmed.add();
     if (tag !== NO_TAG) return refusal === undefined ? this.#confirms?.ack(tag) : this.#confirms?.nack(tag);
     // The message has come after the deletion, so it is as unroutable as the next one.
     if (refusal?.queue.wasDeletedEmpty === true) return;
@@ -199,6 +207,20 @@ export class Publishing implements PublishingPart {
   #answer(kind: "confirm.select-ok" | `tx.${"select" | "commit" | "rollback"}-ok`): undefined {
     this.#port.send({ kind });
     return undefined;
+  }
+
+  #countReceived(counters: RabbitmqCounters, { body }: AmqpMessage): void {
+    this.#hasPublished = true;
+    counters.received.add();
+    counters.bodyBytes.record(body.length);
+    if (this.#confirms !== undefined) counters.receivedToConfirm.add();
+  }
+
+  #countRouted(counters: RabbitmqCounters, { queues }: RoutedMessage, isMandatory: boolean): void {
+    counters.routed.add(queues.length);
+    if (queues.length > 0) return;
+    counters[isMandatory ? "returned" : "dropped"].add();
+    if (this.#confirms !== undefined) counters.confirmed.add();
   }
 
   #count(outcome: Outcome): void {

@@ -25,7 +25,7 @@ export class Channels {
     const {
       vhost,
       routing,
-      connection: { address, user },
+      connection: { address, user, listedId },
     } = this.#host;
     for (const { id, parts, isOpen } of this.#channels.values()) {
       if (isOpen)
@@ -33,6 +33,7 @@ export class Channels {
           vhost,
           nodeId: routing.view.self,
           address,
+          connectionId: listedId(),
           user,
           channel: id,
           ...parts.consuming.status,
@@ -96,12 +97,15 @@ export class Channels {
         `expected method frame, got content on the closed channel ${id} instead`,
       );
     if (method?.kind !== "channel.open") throw new AmqpException("CHANNEL_ERROR", "expected 'channel.open'");
-    if (id > this.#channelMax)
+    // As in RabbitMQ, the limit is one of open channels, whatever their numbers are.
+    if (this.#channels.size >= this.#channelMax)
       throw new AmqpException(
         "NOT_ALLOWED",
-        `channel number ${id} is above the negotiated channel_max (${this.#channelMax})`,
+        `the connection has ${this.#channelMax} channels, which is the negotiated channel_max; open another connection`,
       );
     this.#channels.set(id, new Channel(id, this.#host));
+    const { counters } = this.#host.routing.amqp;
+    if (counters !== undefined) counters.opened.channels += 1;
     output.send(id, { kind: "channel.open-ok" });
   }
 }

@@ -57,6 +57,7 @@ export class VhostSession {
       closed,
       user,
       address: session.address,
+      listedId: () => session.connectionId,
       capabilities,
       hasLivePrefetch,
       isBrokerStopping,
@@ -69,7 +70,16 @@ export class VhostSession {
     const shared = { vhost, routing, logger, metrics, connection, output, memory, holds: this.holds };
     this.channels = new Channels({ ...shared, createParts, call, turn, fail, progressed }, channelMax);
     this.#exclusiveQueues = routing.amqp.temporary.openConnection(id, (why) => fail(forced(why.message), undefined));
-    routing.amqp.temporary.channels.add(this.channels, { vhost, user });
+    routing.amqp.temporary.channels.add(this.channels, { vhost, user }, () => ({
+      id: session.connectionId,
+      vhost,
+      channels: this.channels.size,
+      channelMax,
+      frameMax,
+      heartbeatSeconds: agreed.heartbeat,
+      isBlocked: this.holds.isBlocked,
+    }));
+    if (routing.amqp.counters !== undefined) routing.amqp.counters.opened.connections += 1;
     // A broker that stops does not wait for ever for `end`.
     onAbort(session.closed, () => this.#abort());
   }

@@ -12,7 +12,7 @@ import type { FieldTable } from "../../model/field-table.js";
 import type { AmqpMessage } from "../../model/message.js";
 import type { AmqpName, AmqpQueueSpec, BindingSpec, QueueRules } from "../../model/topology.js";
 import type { AmqpQueue, QueueCounts } from "../amqp-queue.js";
-import type { ListedChannel, ListedChannels } from "../listed-channels.js";
+import type { ListedChannel, ListedChannels, ListedConnection } from "../listed-channels.js";
 import type { ListedConsumer, ListedConsumers } from "../listed-consumers.js";
 import type { TopologyCall } from "../topology-port.js";
 
@@ -24,6 +24,7 @@ export interface TemporaryQueues {
   readonly usedBytes: number;
   /** Returns the number of this broker's queues in a virtual host. */
   ownCount(vhost: string): number;
+  ownQueues(): { readonly counts: QueueCounts }[];
   /**
    * Returns the queue or reply address to which a message for this name goes. For a name that another broker has just
    * made, the result is good only for publishing: its `spec` is a guess.
@@ -94,6 +95,8 @@ export interface TemporaryQueues {
   /** The same for channels. `listChannels` needs feature level 10. */
   readonly channels: ListedChannels;
   listChannels(vhost: string | undefined, context: CallContext): Promise<ListedChannel[]>;
+  /** Needs feature level 11. */
+  listConnections(vhost: string | undefined, context: CallContext): Promise<ListedConnection[]>;
   /**
    * Opens an address for direct replies to a channel. `receive` gets each reply once, and drops it if the client reads
    * too slowly.

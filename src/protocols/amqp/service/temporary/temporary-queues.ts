@@ -9,7 +9,7 @@ import type { AmqpName, AmqpQueueSpec } from "../../model/topology.js";
 import type { AmqpQueue, QueueCounts } from "../amqp-queue.js";
 import type { AmqpRouting } from "../amqp-routing.js";
 import { sendDeadLetters } from "../dead-letters/send-dead-letters.js";
-import { type ListedChannel, ListedChannels } from "../listed-channels.js";
+import { type ListedChannel, ListedChannels, type ListedConnection } from "../listed-channels.js";
 import { type ListedConsumer, ListedConsumers } from "../listed-consumers.js";
 import type { TopologyCall } from "../topology-port.js";
 import { ChosenNames } from "./names/chosen-names.js";
@@ -127,6 +127,10 @@ class BrokerTemporaryQueues implements TemporaryQueues {
     return queues;
   }
 
+  ownQueues(): MemoryQueue[] {
+    return Array.from(this.#own.all(), ({ queue }) => queue);
+  }
+
   async counts(vhost: string, context: CallContext): Promise<ReadonlyMap<AmqpQueue, QueueCounts>> {
     const counts = new Map<AmqpQueue, QueueCounts>(await this.#remote.counts(vhost, context));
     for (const { queue } of this.#own.all()) if (queue.spec.vhost === vhost) counts.set(queue, queue.counts);
@@ -214,6 +218,10 @@ class BrokerTemporaryQueues implements TemporaryQueues {
 
   async listChannels(vhost: string | undefined, context: CallContext): Promise<ListedChannel[]> {
     return [...this.channels.of(vhost), ...(await this.#remote.channels(vhost, context))];
+  }
+
+  async listConnections(vhost: string | undefined, context: CallContext): Promise<ListedConnection[]> {
+    return [...this.channels.connections(vhost), ...(await this.#remote.connections(vhost, context))];
   }
 
   openReplyAddress(vhost: string, receive: (message: AmqpMessage) => void): ReplyAddress {

@@ -110,6 +110,7 @@ async function create(
   const { vhost, name } = spec;
   checkVhost(known, spec);
   checkQueueSpec(spec);
+  known.routing.amqp.ignored.checkArguments(spec, spec.arguments);
   const { deadLetterExchange, deadLetterRoutingKey = "" } = queueRulesOf(spec.arguments);
   if (deadLetterExchange !== undefined) {
     await by.call.require([

@@ -108,6 +108,7 @@ export async function setPolicy(known: KnownTopology, policy: PolicySpec, by: To
   checkPolicyDefinition(policy);
   await begin(known, [onVhost("alter", policy.vhost)], by);
   await change(known, { kind: "set-policy", policy: await authoredPolicy(known, policy, by) }, by);
+  known.routing.amqp.ignored.checkPolicy(policy);
 }
 
 export async function deletePolicy(known: KnownTopology, { vhost, name }: AmqpName, by: TopologyCall): Promise<void> {

@@ -19,6 +19,7 @@ import type {
   QueueConsumer,
   Subscription,
 } from "../../../../../src/protocols/amqp/service/amqp-queue.js";
+import { IgnoredSettings } from "../../../../../src/protocols/amqp/service/ignored-settings.js";
 import { ListedConsumers } from "../../../../../src/protocols/amqp/service/listed-consumers.js";
 import { ownSessionCall } from "../../../../../src/server/routing/streams/own-session-call.js";
 import { FakeClock, settle } from "../../../../support/fake-clock.js";
@@ -117,6 +118,7 @@ export function openChannel({ capabilities = ["consumer_cancel_notify"], clientP
   const amqp = {
     topology: { useQueue: async ({ name }: { name: keyof typeof queues }) => queues[name] },
     temporary: { openReplyAddress, consumers: new ListedConsumers() },
+    ignored: new IgnoredSettings(recordingLogger(warnings)),
   };
   const port = {
     ...{ id: 1, vhost: "/", logger: recordingLogger(warnings), metrics: noOpMetrics },

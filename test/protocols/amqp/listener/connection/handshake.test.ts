@@ -64,10 +64,16 @@ test("a missing virtual host, limits beyond the offer and an unknown mechanism a
   assert.match(await scene.refusalOf(scene.dial().open({ frameMax: 4_095 })), /^530 .* frame_max = 4095/);
   assert.match(await scene.refusalOf(scene.dial().open({ channelMax: 2_048 })), /^530 .* channel_max = 2048/);
   assert.match(await scene.refusalOf(scene.dial().open({ login: { mechanism: "GSSAPI" } })), /^503 /);
-  assert.match(
-    await scene.refusalOf((await scene.connect({ channelMax: 2 })).call(3, "channel.open")),
-    /^530 .* channel_max \(2\)/,
-  );
+});
+
+test("channel_max limits the open channels, whatever their numbers are", async () => {
+  const scene = await ListenerScene.start();
+  const client = scene.dial();
+  const opening = async () => {
+    await client.open({ channelMax: 2 });
+    for (const channel of [9, 65_535, 1]) await client.call(channel, "channel.open");
+  };
+  assert.match(await scene.refusalOf(opening()), /^530 .* has 2 channels/);
 });
 
 test("nothing but the handshake is served before the login", async () => {

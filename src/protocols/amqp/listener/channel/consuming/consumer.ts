@@ -209,6 +209,7 @@ export class Consumer implements QueueConsumer, Origin, Sharer {
       timeoutMs,
       nodeId: routing.view.self,
       address: connection.address,
+      connectionId: connection.listedId(),
       channel: id,
       user: connection.user,
       arguments: jsonOfTable(this.arguments),

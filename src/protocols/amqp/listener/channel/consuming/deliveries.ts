@@ -68,6 +68,11 @@ export class Deliveries {
       if (!noAck) this.#unacknowledged.add({ tag: this.#lastTag, origin, delivery, sinceMs });
     }
     if (noAck) this.#unwritten.push({ origin, deliveries: deliveries.slice(0, sent) });
+    const { counters } = this.#port.routing.amqp;
+    if (counters === undefined) return;
+    counters.delivered.add(sent);
+    counters["consumerTag" in envelope ? "consumed" : "got"][noAck ? "auto" : "manual"].add(sent);
+    counters.redelivered.add(deliveries.slice(0, sent).filter(({ redelivered }) => redelivered).length);
   }
 
   /** Acknowledges the deliveries that the client does not acknowledge. */
@@ -79,7 +84,9 @@ export class Deliveries {
 
   /** @throws QuireError PRECONDITION_FAILED for an unknown tag, also in a transaction */
   settle(tag: number, multiple: boolean, disposition: Disposition): void {
-    for (const held of this.#unacknowledged.take(tag, multiple)) {
+    const taken = this.#unacknowledged.take(tag, multiple);
+    if (disposition === "ack") this.#port.routing.amqp.counters?.acknowledged.add(taken.length);
+    for (const held of taken) {
       if (this.#buffered === undefined) this.settlements.add(held.origin, held.delivery, disposition);
       else this.#buffered.push({ held, disposition });
     }

@@ -37,6 +37,7 @@ export class Getters {
     const got = await getter.source.get();
     if (got !== undefined) return this.#deliveries.send(getter, [got.delivery], { messageCount: got.remaining }, noAck);
     getter.freed(1);
+    this.#port.routing.amqp.counters?.emptyGets.add();
     this.#port.send({ kind: "basic.get-empty" });
   }
 

@@ -85,6 +85,8 @@ export class GuestSession {
         return this.#options.consumers.of(note.vhost);
       case "channels":
         return this.#options.channels.of(note.vhost);
+      case "connections":
+        return this.#options.channels.connections(note.vhost);
       case "purge":
         return this.#queueOf(note).purge();
       case "touch":

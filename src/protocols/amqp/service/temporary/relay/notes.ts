@@ -8,7 +8,7 @@ import type { Outcome } from "../../../../../server/routing/peer-outcome.js";
 import type { Packed } from "../../../model/packed.js";
 import type { AmqpQueueSpec } from "../../../model/topology.js";
 import type { Disposition, QueueCounts } from "../../amqp-queue.js";
-import type { ListedChannel } from "../../listed-channels.js";
+import type { ListedChannel, ListedConnection } from "../../listed-channels.js";
 import type { ListedConsumer } from "../../listed-consumers.js";
 import type { ExchangeBinding } from "../temporary-port.js";
 
@@ -84,6 +84,8 @@ export type GuestNotes = {
   consumers: Exchange<{ readonly vhost: string | undefined }, readonly ListedConsumer[]>;
   /** From feature level 10 on. */
   channels: Exchange<{ readonly vhost: string | undefined }, readonly ListedChannel[]>;
+  /** From feature level 11 on. */
+  connections: Exchange<{ readonly vhost: string | undefined }, readonly ListedConnection[]>;
   purge: Exchange<AtQueue, number>;
   touch: Exchange<AtQueue, QueueCounts>;
   delete: Exchange<AtQueue<DeleteOptions>, number>;

@@ -4,7 +4,7 @@ import { features, supports } from "../../../../../base/feature-level.js";
 import type { NodeId } from "../../../../../base/ids.js";
 import type { AmqpName } from "../../../model/topology.js";
 import type { QueueCounts } from "../../amqp-queue.js";
-import type { ListedChannel } from "../../listed-channels.js";
+import type { ListedChannel, ListedConnection } from "../../listed-channels.js";
 import type { ListedConsumer } from "../../listed-consumers.js";
 import { keyOf, ownerOfReplyName, parseQueueName } from "../names/queue-names.js";
 import { notReady, patienceMs, retries, within } from "../retries.js";
@@ -93,6 +93,10 @@ export class RemoteOwners {
 
   channels(vhost: string | undefined, context: CallContext): Promise<ListedChannel[]> {
     return this.#askAll(context, async (owner) => (await owner.connect()?.ask({ kind: "channels", vhost })) ?? []);
+  }
+
+  connections(vhost: string | undefined, context: CallContext): Promise<ListedConnection[]> {
+    return this.#askAll(context, async (owner) => (await owner.connect()?.ask({ kind: "connections", vhost })) ?? []);
   }
 
   close(): void {
