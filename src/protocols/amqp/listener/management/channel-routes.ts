@@ -6,10 +6,10 @@ import { filterInTurns, mapInTurns } from "../../../../base/scheduler/long-lists
 import { shown } from "../../../../base/shown.js";
 import { onVhost } from "../../model/amqp-permissions.js";
 import type { ListedChannel } from "../../service/listed-channels.js";
-import { channelDetails, DESCRIBE_CLUSTER, existingConnection, may } from "./cluster-routes.js";
+import { channelDetails, existingConnection } from "./connection-routes.js";
 import { type Answer, notFound } from "./http-problem.js";
 import { listedByName, withColumns } from "./list-query.js";
-import { type ApiRequest, laneOf, type Routes } from "./route.js";
+import { type ApiRequest, DESCRIBE_CLUSTER, laneOf, may, type Routes } from "./route.js";
 
 export const channelRoutes: Routes = {
   "GET channels": (request) => listChannels(request, () => true),
@@ -20,7 +20,10 @@ export const channelRoutes: Routes = {
   },
   async "GET channels/:name"(request) {
     const { name } = request.at;
-    const [channel] = await visibleChannels(request, (each) => channelDetails(each).name === name);
+    // Release 0.4.0 names a channel by its client's address.
+    const hasName: Selection = (each) =>
+      channelDetails(each).name === name || `${each.address} (${each.channel})` === name;
+    const [channel] = await visibleChannels(request, hasName);
     if (channel === undefined) throw notFound(`no channel ${shown(name)}`);
     return withColumns(channelJson(channel), request.query);
   },

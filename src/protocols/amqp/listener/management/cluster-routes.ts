@@ -1,31 +1,17 @@
-/** The overview, health checks, connections and consumers. */
+/** The overview and health checks. */
 
-import type { Permission } from "../../../../base/access/access.js";
-import { onQueue } from "../../../../base/access/scoped-rule-names.js";
 import { portOf, splitAddress } from "../../../../base/address.js";
-import type {
-  ConnectionDescription,
-  ConnectionSelection,
-} from "../../../../base/connections/connection-description.js";
-import { connectionNotFound } from "../../../../base/connections/connection-id.js";
-import { type ConnectionPlace, placeOf } from "../../../../base/connections/connection-query.js";
 import { features, supports } from "../../../../base/feature-level.js";
-import { filterInTurns, mapInTurns } from "../../../../base/scheduler/long-lists.js";
 import { shown } from "../../../../base/shown.js";
-import { audited } from "../../../../server/routing/audited.js";
-import { closeConnection, listConnections } from "../../../../server/routing/connections.js";
-import { onVhost } from "../../model/amqp-permissions.js";
+import { nodeName } from "../../model/node-name.js";
 import { listObjects } from "../../service/definitions/list-objects.js";
 import { UserAccess } from "../../service/definitions/user-access.js";
-import type { ListedConsumer } from "../../service/listed-consumers.js";
+import { connectionsPage } from "./connection-routes.js";
 import { type Answer, badRequest, NO_CONTENT, ok } from "./http-problem.js";
-import { listed, listedByName, withColumns } from "./list-query.js";
+import { listedByName, withColumns } from "./list-query.js";
 import { QueueSums, visitQueues } from "./queue-sums.js";
-import { type ApiRequest, laneOf, nodeName, type Routes } from "./route.js";
+import { ALTER_CLUSTER, type ApiRequest, DESCRIBE_CLUSTER, may, type Routes } from "./route.js";
 
-export const DESCRIBE_CLUSTER: Permission = { operation: "describe", resource: "cluster", name: "" };
-export const ALTER_CLUSTER: Permission = { operation: "alter", resource: "cluster", name: "" };
-const PAGE = 1_000;
 const HEALTHY = ok({ status: "ok" });
 
 /** The flags of RabbitMQ that stand for something that clients can use here. None can be disabled. */
@@ -64,24 +50,7 @@ export const clusterRoutes: Routes = {
       .filter((name) => !protocols.includes(name.toLowerCase().replace(/^amqp.*9.?1$/, "amqp")));
     return missing.length === 0 ? HEALTHY : failed("No active listener", { missing, protocols });
   },
-
-  "GET connections": async (request) => listedByName((await amqpConnections(request)).map(connectionJson), request),
-  "GET connections/:name": async (request) =>
-    withColumns(connectionJson(await existingConnection(request)), request.query),
-  async "DELETE connections/:name"(request) {
-    const { routing, connections, call } = request;
-    await call.require([ALTER_CLUSTER]);
-    const { id, protocol, address, user, clientId } = await existingConnection(request);
-    await audited(call, { id, protocol, address, user, clientId }, () =>
-      closeConnection({ ...routing, connections }, id, call),
-    );
-    return NO_CONTENT;
-  },
-  "GET consumers/:vhost?": listConsumers,
 };
-
-export const may = ({ call }: ApiRequest, permission: Permission): boolean =>
-  call.permissions?.allows(permission) ?? true;
 
 /**
  * The tags of the stored user, and the tag for its rights on the cluster, which can also come from a role.
@@ -156,120 +125,4 @@ async function checkDisks({ statistics }: ApiRequest, only: number | undefined):
   return full.length === 0
     ? HEALTHY
     : failed("a disk is full", { alarms: full.map((nodeId) => ({ node: nodeName(nodeId), resource: "disk" })) });
-}
-
-const connectionsPage = (
-  { routing, connections, call }: ApiRequest,
-  selection: ConnectionSelection,
-  after: ConnectionPlace | undefined,
-  countMax: number,
-) =>
-  listConnections(
-    { ...routing, connections },
-    { selection: { ...selection, protocol: "amqp" }, order: "age", after, countMax },
-    call,
-  );
-
-async function amqpConnections(
-  request: ApiRequest,
-  selection: ConnectionSelection = {},
-): Promise<ConnectionDescription[]> {
-  await request.call.require([DESCRIBE_CLUSTER]);
-  const all: ConnectionDescription[] = [];
-  for (;;) {
-    const last = all.at(-1);
-    const { connections, hasMore } = await connectionsPage(request, selection, last && placeOf("age", last), PAGE);
-    all.push(...connections);
-    if (!hasMore || connections.length === 0) return all;
-  }
-}
-
-export async function existingConnection(request: ApiRequest): Promise<ConnectionDescription> {
-  const [connection] = await amqpConnections(request, { id: request.at.name });
-  if (connection === undefined) throw connectionNotFound(request.at.name);
-  return connection;
-}
-
-/** Describes a connection like RabbitMQ. The name is the id of `quire connection list`. */
-function connectionJson({
-  id,
-  nodeId,
-  address,
-  tls,
-  user = "guest",
-  clientId,
-  openedMs,
-  bytesIn,
-  bytesOut,
-}: ConnectionDescription) {
-  const { host, port } = splitAddress(address);
-  return {
-    name: id,
-    node: nodeName(nodeId),
-    protocol: "AMQP 0-9-1",
-    user,
-    ssl: tls,
-    connected_at: openedMs,
-    peer_host: host,
-    peer_port: port,
-    recv_oct_details: { rate: bytesIn },
-    send_oct_details: { rate: bytesOut },
-    client_properties: clientId === "" ? {} : { connection_name: clientId },
-  };
-}
-
-/** Lists the consumers. The addresses and users of other clients are facts about the cluster, like its connections. */
-async function listConsumers(request: ApiRequest): Promise<Answer> {
-  const { routing, vhost, call } = request;
-  await call.require([DESCRIBE_CLUSTER]);
-  const isVisible = ({ queue }: ListedConsumer): boolean =>
-    may(request, onVhost("describe", queue.vhost)) && may(request, onQueue("describe", queue));
-  const lane = laneOf(request);
-  const consumers = await filterInTurns(lane, await routing.amqp.temporary.listConsumers(vhost, call), isVisible);
-  return await listed(await mapInTurns(lane, consumers, consumerJson), request);
-}
-
-/** Only the leader of a queue knows which single consumer is active, so all count as active. */
-function consumerJson({
-  queue,
-  tag,
-  noAck,
-  exclusive,
-  prefetch,
-  timeoutMs,
-  arguments: table,
-  nodeId,
-  address,
-  channel,
-  user,
-}: ListedConsumer) {
-  return {
-    queue,
-    consumer_tag: tag,
-    ack_required: !noAck,
-    exclusive,
-    prefetch_count: prefetch,
-    consumer_timeout: timeoutMs,
-    arguments: table,
-    active: true,
-    channel_details: channelDetails({ nodeId, address, channel, user }),
-  };
-}
-
-export function channelDetails({
-  nodeId,
-  address,
-  channel,
-  user,
-}: Pick<ListedConsumer, "nodeId" | "address" | "channel" | "user">) {
-  const { host, port } = splitAddress(address);
-  return {
-    name: `${address} (${channel})`,
-    number: channel,
-    connection_name: address,
-    node: nodeName(nodeId),
-    peer_host: host,
-    peer_port: port,
-    user,
-  };
 }

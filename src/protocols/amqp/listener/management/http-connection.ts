@@ -144,15 +144,14 @@ export class HttpConnection implements ProtocolConnection {
     });
   }
 
-  async #send(response: ServerResponse, { status, json, location }: Answer): Promise<void> {
+  async #send(response: ServerResponse, { status, json, headers }: Answer): Promise<void> {
     const body = json === undefined ? undefined : Buffer.from(await jsonInTurns(this.#accepted.session.lane, json));
     this.#enter("answered");
     response.writeHead(status, {
       ...HEADERS,
       ...(status !== 204 && { "content-length": body?.length ?? 0 }),
       ...(body !== undefined && { "content-type": "application/json" }),
-      ...(location !== undefined && { location }),
-      ...(status === 401 && { "www-authenticate": 'Basic realm="Quire"' }),
+      ...headers,
     });
     response.end(body);
   }

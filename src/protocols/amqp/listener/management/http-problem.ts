@@ -4,10 +4,12 @@ import { type GrpcStatusName, toQuireError } from "../../../../base/errors.js";
 export class HttpProblem extends Error {
   override name = "HttpProblem";
   readonly status: number;
+  readonly headers: Answer["headers"];
 
-  constructor(status: number, reason: string) {
+  constructor(status: number, reason: string, headers?: Answer["headers"]) {
     super(reason);
     this.status = status;
+    this.headers = headers;
   }
 }
 
@@ -18,8 +20,7 @@ export const notFound = (reason: string): HttpProblem => new HttpProblem(404, re
 export interface Answer {
   readonly status: number;
   readonly json?: unknown;
-  /** The header `Location`, relative to the path of the request. */
-  readonly location?: string;
+  readonly headers?: Readonly<Record<string, string>> | undefined;
 }
 
 export const ok = (json: unknown): Answer => ({ status: 200, json });
@@ -52,8 +53,13 @@ const ERRORS: Readonly<Record<number, string>> = {
 export function answerOfError(thrown: unknown): Answer {
   const error = thrown instanceof HttpProblem ? thrown : toQuireError(thrown);
   const status = typeof error.status === "number" ? error.status : (STATUSES[error.status] ?? 400);
+  const reason = error.message;
+  // RabbitMQ has two spellings, and asks only a caller without a login for a password.
+  if (error.status === "PERMISSION_DENIED") return { status, json: { error: "not_authorised", reason } };
+  const ownHeaders = error instanceof HttpProblem ? error.headers : undefined;
   return {
     status,
-    json: { error: ERRORS[status] ?? (status < 500 ? "bad_request" : "unavailable"), reason: error.message },
+    headers: status === 401 ? { "www-authenticate": 'Basic realm="Quire"' } : ownHeaders,
+    json: { error: ERRORS[status] ?? (status < 500 ? "bad_request" : "unavailable"), reason },
   };
 }

@@ -9,14 +9,15 @@ import { shortText } from "../../model/json-fields.js";
 import { logInAs } from "../connection/log-in.js";
 import { checkHost, checkNotFromPage } from "./browser-rules.js";
 import { channelRoutes } from "./channel-routes.js";
-import { ALTER_CLUSTER, clusterRoutes } from "./cluster-routes.js";
+import { clusterRoutes } from "./cluster-routes.js";
+import { connectionRoutes } from "./connection-routes.js";
 import { HttpConnection, type HttpRequest } from "./http-connection.js";
 import { type Answer, HttpProblem } from "./http-problem.js";
 import { messageRoutes } from "./message-routes.js";
 import { nodeRoutes } from "./node-routes.js";
 import { queueRoutes } from "./queue-routes.js";
 import { readJson } from "./read-json.js";
-import { findRoute, type ManagedBroker, type Routes } from "./route.js";
+import { ALTER_CLUSTER, findRoute, type ManagedBroker, type Routes } from "./route.js";
 import { topologyRoutes } from "./topology-routes.js";
 import { userRoutes } from "./user-routes.js";
 
@@ -33,6 +34,7 @@ const ROUTES: Routes = {
   ...messageRoutes,
   ...userRoutes,
   ...nodeRoutes,
+  ...connectionRoutes,
   ...channelRoutes,
 };
 

@@ -25,14 +25,16 @@ export const messageRoutes: Routes = {
   async "POST exchanges/:vhost/:name/publish"({ routing, at, body, user, call }) {
     const { payload } = body;
     if (typeof payload !== "string") throw badRequest("payload must be a text");
+    const isBase64 = oneOf("payload_encoding", body["payload_encoding"], ["string", "base64"]) === "base64";
+    if (isBase64 && /[^\w\s+/=-]/.test(payload))
+      routing.amqp.ignored.warn("characters of a payload that are not base64", "set payload_encoding to string", {
+        vhost: at.vhost,
+      });
     const message = {
       exchange: exchangeAt(at).name,
       routingKey: shortText("routing_key", body["routing_key"]),
       properties: propertiesOfJson(objectOf("properties", body["properties"])),
-      body: Buffer.from(
-        payload,
-        oneOf("payload_encoding", body["payload_encoding"], ["string", "base64"]) === "string" ? "utf8" : "base64",
-      ),
+      body: Buffer.from(payload, isBase64 ? "base64" : "utf8"),
     };
     const target = { vhost: at.vhost, exchange: message.exchange, routingKey: message.routingKey };
     const routed = await audited(call, target, () => publishMessage(routing, message, { vhost: at.vhost, user, call }));
@@ -49,6 +51,7 @@ export const messageRoutes: Routes = {
     const isBase64 = oneOf("encoding", body["encoding"] ?? "auto", ["auto", "base64"]) === "base64";
     const truncate = wholeNumber("truncate", body["truncate"] ?? amqpLimits.bodyBytes, 0, Number.MAX_SAFE_INTEGER);
     const queue = await routing.amqp.topology.useQueue(at, "read", request);
+    if (count === 0) return ok([]);
     const messages = await audited(call, { ...at, mode: disposition }, () =>
       getMessages(queue, call, {
         count,

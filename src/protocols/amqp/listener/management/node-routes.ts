@@ -1,9 +1,10 @@
 /** Shows the brokers as RabbitMQ's nodes. */
+
 import { shown } from "../../../../base/shown.js";
-import { DESCRIBE_CLUSTER } from "./cluster-routes.js";
+import { nodeName } from "../../model/node-name.js";
 import { notFound } from "./http-problem.js";
 import { listedByName, withColumns } from "./list-query.js";
-import { type ApiRequest, nodeName, type Routes } from "./route.js";
+import { type ApiRequest, DESCRIBE_CLUSTER, type Routes } from "./route.js";
 
 export const nodeRoutes: Routes = {
   "GET nodes": async (request) => await listedByName(await nodesJson(request), request),

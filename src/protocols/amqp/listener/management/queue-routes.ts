@@ -5,13 +5,14 @@ import { reportQueues } from "../../../../server/routing/queues/queue-groups.js"
 import { lifetimeCounts } from "../../../../server/statistics/lifetime-counts.js";
 import { amqpQueueNotFound } from "../../model/amqp-refusals.js";
 import { queueJson } from "../../model/definitions-json.js";
+import { nodeName } from "../../model/node-name.js";
 import { tableOfJson } from "../../model/table-json.js";
 import { type CountedQueue, describeQueues, queueDescriber } from "../../service/definitions/describe-queues.js";
 import { listObjects } from "../../service/definitions/list-objects.js";
 import { amqpOf } from "../../state/local-amqp.js";
 import { type Answer, declared, NO_CONTENT } from "./http-problem.js";
 import { listed, nameFilterOf, withColumns } from "./list-query.js";
-import { type ApiRequest, entryOf, laneOf, nodeName, type Routes } from "./route.js";
+import { type ApiRequest, entryOf, laneOf, type Routes } from "./route.js";
 
 export const queueRoutes: Routes = {
   "GET queues/detailed": listQueues,
@@ -94,6 +95,7 @@ function statusJson(queue: CountedQueue, { routing }: ApiRequest) {
   const { type, exclusive, policy, nodeId, ready, unacknowledged = 0, consumers } = queue;
   const known = (count: number): number | undefined => (ready === undefined ? undefined : count);
   const rules = routing.amqp.topology.queue(queue)?.rules;
+  const hasStats = (queue.received ?? queue.publishedPerSecond ?? queue.deliveredPerSecond) !== undefined;
   // A literal that begins with a spread would cost a hidden class for each queue.
   return {
     type,
@@ -108,12 +110,14 @@ function statusJson(queue: CountedQueue, { routing }: ApiRequest) {
     messages: known((ready ?? 0) + unacknowledged),
     messages_ready: ready,
     messages_unacknowledged: known(unacknowledged),
-    message_stats: {
-      publish: queue.received,
-      ack: queue.acknowledged,
-      publish_details: rate(queue.publishedPerSecond),
-      deliver_get_details: rate(queue.deliveredPerSecond),
-      ack_details: rate(queue.acknowledgedPerSecond),
-    },
+    message_stats: hasStats
+      ? {
+          publish: queue.received,
+          ack: queue.acknowledged,
+          publish_details: rate(queue.publishedPerSecond),
+          deliver_get_details: rate(queue.deliveredPerSecond),
+          ack_details: rate(queue.acknowledgedPerSecond),
+        }
+      : undefined,
   };
 }

@@ -3,13 +3,13 @@ import { badRequest, HttpProblem } from "./http-problem.js";
 
 const [QUOTE, BACKSLASH, COMMA, BRACKET, BRACE] = Buffer.from('"\\,[{');
 
-/** An empty body is an empty object. @throws HttpProblem */
+/** An empty body and `null` are an empty object. @throws HttpProblem */
 export function readJson(body: Buffer, valuesMax: number): Record<string, unknown> {
   if (body.length > valuesMax && hasMoreValues(body, valuesMax))
     throw new HttpProblem(413, `the body has more than ${valuesMax} values, which is the limit`);
   let json: unknown;
   try {
-    json = body.length === 0 ? {} : JSON.parse(body.toString());
+    json = body.length === 0 ? {} : (JSON.parse(body.toString()) ?? {});
   } catch {
     // The parser's message would quote the body, which may contain a password.
     throw badRequest("the body is not JSON");

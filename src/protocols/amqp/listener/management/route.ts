@@ -1,5 +1,6 @@
 /** The input of a route, and the matching of paths to routes. */
 
+import type { Permission } from "../../../../base/access/access.js";
 import type { Lane } from "../../../../base/scheduler/scheduler.js";
 import { shown } from "../../../../base/shown.js";
 import type { ListenerPort } from "../../../../server/listener/listener.js";
@@ -49,17 +50,17 @@ export interface FoundRoute {
 export function findRoute(routes: Routes, method: string, url: string): FoundRoute {
   const [path = "", ...search] = url.split("?");
   const [root, api, ...segments] = path.replace(/\/$/, "").split("/").map(decoded);
-  let isKnownPath = false;
+  const allowed = new Set<string>();
   for (const [name, handle] of root === "" && api === "api" ? Object.entries(routes) : []) {
-    const [verb, pattern = ""] = name.split(" ");
+    const [verb = "", pattern = ""] = name.split(" ");
     const parameters = match(pattern.split("/"), segments);
     if (parameters === undefined) continue;
     if (verb === (method === "HEAD" ? "GET" : method))
       return { name, handle, parameters, query: new URLSearchParams(search.join("?")) };
-    isKnownPath = true;
+    allowed.add(verb);
   }
   const problem = `Quire does not serve ${method} ${shown(path)}; its manual lists the served part of RabbitMQ's management API`;
-  throw isKnownPath ? new HttpProblem(405, problem) : notFound(problem);
+  throw allowed.size === 0 ? notFound(problem) : new HttpProblem(405, problem, { allow: [...allowed].join(", ") });
 }
 
 function match(pattern: readonly string[], segments: readonly string[]): Record<string, string> | undefined {
@@ -97,6 +98,10 @@ export function oneOf<const Choice extends string>(field: string, value: unknown
   return choice;
 }
 
-export const nodeName = (nodeId: number): string => `quire@broker-${nodeId}`;
+export const DESCRIBE_CLUSTER: Permission = { operation: "describe", resource: "cluster", name: "" };
+export const ALTER_CLUSTER: Permission = { operation: "alter", resource: "cluster", name: "" };
+
+export const may = ({ call }: ApiRequest, permission: Permission): boolean =>
+  call.permissions?.allows(permission) ?? true;
 
 export const laneOf = ({ routing, call }: ApiRequest): Lane => routing.scheduler.of(call);

@@ -15,12 +15,22 @@ import { type AmqpKind, compareNames } from "../../model/descriptions.js";
 import { exchangeTypeOf } from "../../model/exchange-rules.js";
 import { bytesOf } from "../../model/short-text.js";
 import { tableOfJson } from "../../model/table-json.js";
-import type { AmqpName, BindingSpec, ExchangeInfo, PolicySpec } from "../../model/topology.js";
+import {
+  type AmqpName,
+  type BindingSpec,
+  type ExchangeInfo,
+  type ExchangeSpec,
+  type PolicySpec,
+  QUEUE_TYPES,
+  type VhostSpec,
+} from "../../model/topology.js";
 import { declareObject } from "../../service/definitions/change-objects.js";
 import { deleteVhostWithPermissions } from "../../service/definitions/change-permissions.js";
 import { exportDefinitions } from "../../service/definitions/export-definitions.js";
 import { importDefinitions } from "../../service/definitions/import-definitions.js";
 import { listObjects } from "../../service/definitions/list-objects.js";
+import type { IgnoredSettings } from "../../service/ignored-settings.js";
+import { amqpOf } from "../../state/local-amqp.js";
 import { type Answer, badRequest, declared, NO_CONTENT, notFound, ok } from "./http-problem.js";
 import { listed, listedByName, withColumns } from "./list-query.js";
 import { QueueSums, visitQueues } from "./queue-sums.js";
@@ -40,14 +50,15 @@ export const topologyRoutes: Routes = {
     );
     const spec = { name, defaultQueueType: defaultQueueTypeOf(entry), ...Object.fromEntries(texts) };
     await declareObject(routing, { kind: "vhost", spec }, call);
+    warnOfIgnoredFields(routing.amqp.ignored, spec, body);
     return declared(existed);
   },
   "DELETE vhosts/:vhost": (request) => deleteVhostWithPermissions(request, request.at.vhost).then(() => NO_CONTENT),
 
   "GET exchanges/:vhost?": async (request) =>
-    await listSorted(await visible(request, "exchange"), exchangeJson, request),
+    await listSorted(await visible(request, "exchange"), (each) => exchangeStatus(each, request), request),
   "GET exchanges/:vhost/:name": async (request) =>
-    withColumns(exchangeJson(await existingExchange(request, "describe")), request.query),
+    withColumns(exchangeStatus(await existingExchange(request, "describe"), request), request.query),
   async "PUT exchanges/:vhost/:name"({ routing, at, body, call }) {
     const {
       type,
@@ -98,7 +109,8 @@ export const topologyRoutes: Routes = {
     const spec = { ...ends, routingKey, arguments: tableOfJson(table) };
     await declareObject(request.routing, { kind: "binding", spec }, request.call);
     // Terraform identifies the binding by the last segment.
-    return { ...declared(false), location: [spec.destination, propertiesKey(spec)].map(encodeURIComponent).join("/") };
+    const location = [spec.destination, propertiesKey(spec)].map(encodeURIComponent).join("/");
+    return { ...declared(false), headers: { location } };
   },
   "GET bindings/:vhost/e/:source/:type/:destination/:key": async (request) =>
     withColumns(keyedJson(await existingBinding(request)), request.query),
@@ -156,17 +168,38 @@ export const topologyRoutes: Routes = {
 const visible = <Kind extends AmqpKind>({ routing, vhost, call }: ApiRequest, kind: Kind) =>
   listObjects(routing, kind, vhost, call);
 
+function warnOfIgnoredFields(
+  ignored: IgnoredSettings,
+  { name: vhost, defaultQueueType }: VhostSpec,
+  body: ApiRequest["body"],
+): void {
+  const isSet = (field: string): boolean => String(body[field]) === "true";
+  if (isSet("tracing")) ignored.warn("the field tracing", "read a queue's topic with quire consume", { vhost });
+  if (isSet("protected_from_deletion"))
+    ignored.warn("the field protected_from_deletion", "deny delete on the virtual host with quire rule", { vhost });
+  // RabbitMQ writes the text `undefined` for a virtual host without a default.
+  const namesType = Boolean(body["default_queue_type"]) && body["default_queue_type"] !== "undefined";
+  if (namesType && defaultQueueType === undefined)
+    ignored.warn("an unknown default_queue_type", `use one of ${QUEUE_TYPES.join(", ")}`, { vhost });
+}
+
+const exchangeStatus = (exchange: ExchangeSpec, { routing }: ApiRequest) =>
+  Object.assign(exchangeJson(exchange), { policy: amqpOf(routing.view).policyFor("exchange", exchange)?.name });
+
 async function vhostsJson(request: ApiRequest) {
-  const defaults = { description: "", tags: [], default_queue_type: "classic", tracing: false };
+  const defaults = { description: "", tags: [], default_queue_type: "classic" };
   const vhosts = await visible(request, "vhost");
   const hasStats = request.query.get("disable_stats") !== "true";
   const sums = new Map(hasStats ? vhosts.map(({ name }) => [name, new QueueSums()]) : []);
   if (hasStats) await visitQueues(request, (queue) => sums.get(queue.vhost)?.add(queue));
   return vhosts.map((spec) => {
     const own = sums.get(spec.name);
+    const metadata = { ...defaults, ...vhostJson(spec).metadata };
     return {
-      ...defaults,
-      ...vhostJson(spec),
+      name: spec.name,
+      ...metadata,
+      metadata,
+      tracing: false,
       ...(own?.lacksMessages === false && own.messages),
       message_stats: own?.messageStats,
     };
@@ -213,7 +246,13 @@ function endsOf({
 }: ApiRequest): Omit<BindingSpec, "routingKey" | "arguments"> {
   const destinationType =
     oneOf("the type of the destination in the path", type, ["q", "e"]) === "q" ? "queue" : "exchange";
-  return { vhost, source: exchangeAt({ vhost, name: source }).name, destinationType, destination };
+  const exchange = (name: string): string => exchangeAt({ vhost, name }).name;
+  return {
+    vhost,
+    source: exchange(source),
+    destinationType,
+    destination: type === "e" ? exchange(destination) : destination,
+  };
 }
 
 function isBetween(request: ApiRequest): (binding: BindingSpec) => boolean {
@@ -243,8 +282,19 @@ async function visibleBindings(
   return await filterInTurns(lane, implicit.concat(await visible(request, "binding")), matches);
 }
 
-const listBindings = async (request: ApiRequest, matches: (binding: BindingSpec) => boolean): Promise<Answer> =>
-  await listed(await mapInTurns(laneOf(request), await visibleBindings(request, matches), keyedJson), request);
+const BINDING_ORDER = ["vhost", "source", "destination", "routingKey", "destinationType"] as const;
+
+function compareBindings(a: BindingSpec, b: BindingSpec): number {
+  const field = BINDING_ORDER.find((each) => a[each] !== b[each]);
+  if (field === undefined) return 0;
+  return a[field] < b[field] ? -1 : 1;
+}
+
+async function listBindings(request: ApiRequest, matches: (binding: BindingSpec) => boolean): Promise<Answer> {
+  const lane = laneOf(request);
+  const sorted = await sortInTurns(lane, await visibleBindings(request, matches), compareBindings);
+  return await listed(await mapInTurns(lane, sorted, keyedJson), request);
+}
 
 /**
  * Scripts write the routing key itself in place of `properties_key`, which RabbitMQ accepts unless it has `%`, `+` or
@@ -253,8 +303,10 @@ const listBindings = async (request: ApiRequest, matches: (binding: BindingSpec)
 async function existingBinding(request: ApiRequest): Promise<BindingSpec> {
   const { key } = request.parameters;
   const between = await visibleBindings(request, isBetween(request));
+  // Release 0.4.0 writes a space as %20.
+  const wanted = key?.replaceAll("%20", "+");
   const binding =
-    between.find((each) => propertiesKey(each) === key) ??
+    between.find((each) => propertiesKey(each) === wanted) ??
     between.find((each) => each.arguments.length === 0 && each.routingKey === key);
   if (binding === undefined) throw notFound("no such binding; list the bindings, and use the properties_key of one");
   return binding;
@@ -266,7 +318,8 @@ const keyedJson = (binding: BindingSpec) => ({ ...bindingJson(binding), properti
 function propertiesKey(binding: BindingSpec): string {
   const escaped = bytesOf(binding.routingKey)
     .toString("latin1")
-    .replace(/[^\w.-]/g, (byte) => `%${byte.charCodeAt(0).toString(16).toUpperCase().padStart(2, "0")}`);
+    .replace(/[^\w.-]/g, (byte) => `%${byte.charCodeAt(0).toString(16).toUpperCase().padStart(2, "0")}`)
+    .replaceAll("%20", "+");
   if (binding.arguments.length === 0) return escaped || "~";
   return `${escaped}~${createHash("sha256").update(bindingKey(binding)).digest("base64url").slice(0, 16)}`;
 }

@@ -15,10 +15,9 @@ import {
 import { accessOf, changeAudited, setUser, setUserLimits } from "../../service/definitions/change-users.js";
 import { listObjects } from "../../service/definitions/list-objects.js";
 import { UserAccess, vhostsByRuleName } from "../../service/definitions/user-access.js";
-import { ALTER_CLUSTER, DESCRIBE_CLUSTER } from "./cluster-routes.js";
 import { type Answer, badRequest, declared, NO_CONTENT, notFound } from "./http-problem.js";
 import { listed, listedByName, withColumns } from "./list-query.js";
-import { type ApiRequest, entryOf, laneOf, oneOf, type Routes } from "./route.js";
+import { ALTER_CLUSTER, type ApiRequest, DESCRIBE_CLUSTER, entryOf, laneOf, oneOf, type Routes } from "./route.js";
 
 const routes: Routes = {
   "GET users": async (request) => await listedByName(await ofAllUsers(request, userJson), request),
@@ -37,6 +36,10 @@ const routes: Routes = {
     const existed = routing.view.access.user(name) !== undefined;
     const keepsPassword = (body["password"] ?? body["password_hash"] ?? null) === null;
     const lost = await setUser(request, entryOf("users", { ...body, name }), keepsPassword);
+    if (body["permissions"] !== undefined)
+      routing.amqp.ignored.warn("the field permissions", "use PUT /api/permissions/VHOST/USER", { user: name });
+    if (body["administrator"] !== undefined)
+      routing.amqp.ignored.warn("the field administrator", "add administrator to the tags", { user: name });
     return warned(existed, lost);
   },
   async "DELETE users/:name"(request) {

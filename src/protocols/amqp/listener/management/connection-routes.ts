@@ -1,0 +1,182 @@
+/** The connections and consumers of all brokers. */
+
+import { onQueue } from "../../../../base/access/scoped-rule-names.js";
+import { splitAddress } from "../../../../base/address.js";
+import type {
+  ConnectionDescription,
+  ConnectionSelection,
+} from "../../../../base/connections/connection-description.js";
+import { connectionNotFound, isConnectionId } from "../../../../base/connections/connection-id.js";
+import { type ConnectionPlace, placeOf } from "../../../../base/connections/connection-query.js";
+import { features, supports } from "../../../../base/feature-level.js";
+import { requireFeature } from "../../../../base/refusals.js";
+import { filterInTurns, mapInTurns } from "../../../../base/scheduler/long-lists.js";
+import { audited } from "../../../../server/routing/audited.js";
+import { closeConnection, listConnections } from "../../../../server/routing/connections.js";
+import { onVhost } from "../../model/amqp-permissions.js";
+import { nodeName } from "../../model/node-name.js";
+import type { ListedConnection } from "../../service/listed-channels.js";
+import type { ListedConsumer } from "../../service/listed-consumers.js";
+import { type Answer, NO_CONTENT } from "./http-problem.js";
+import { listed, listedByName, withColumns } from "./list-query.js";
+import { ALTER_CLUSTER, type ApiRequest, DESCRIBE_CLUSTER, laneOf, may, type Routes } from "./route.js";
+
+const PAGE = 1_000;
+/** The name of a client without a login. */
+const GUEST = "guest";
+
+export const connectionRoutes: Routes = {
+  "GET connections": async (request) => listedByName(await described(request, await amqpConnections(request)), request),
+  async "GET vhosts/:vhost/connections"(request) {
+    const all = await amqpConnections(request);
+    requireFeature(request.routing.view.featureLevel, features.listedConnections);
+    const inVhost = (await described(request, all)).filter(({ vhost }) => vhost === request.vhost);
+    return await listedByName(inVhost, request);
+  },
+  async "GET connections/username/:name"(request) {
+    const ofUser = (await amqpConnections(request)).filter(({ user = GUEST }) => user === request.at.name);
+    return await listedByName(await described(request, ofUser), request);
+  },
+  async "GET connections/:name"(request) {
+    const [json = {}] = await described(request, [await existingConnection(request)]);
+    return withColumns(json, request.query);
+  },
+  async "DELETE connections/:name"(request) {
+    const { routing, connections, call } = request;
+    await call.require([ALTER_CLUSTER]);
+    const { id, protocol, address, user, clientId } = await existingConnection(request);
+    await audited(call, { id, protocol, address, user, clientId }, () =>
+      closeConnection({ ...routing, connections }, id, call),
+    );
+    return NO_CONTENT;
+  },
+  "GET consumers/:vhost?": listConsumers,
+};
+
+export const connectionsPage = (
+  { routing, connections, call }: ApiRequest,
+  selection: ConnectionSelection,
+  after: ConnectionPlace | undefined,
+  countMax: number,
+) =>
+  listConnections(
+    { ...routing, connections },
+    { selection: { ...selection, protocol: "amqp" }, order: "age", after, countMax },
+    call,
+  );
+
+async function amqpConnections(
+  request: ApiRequest,
+  selection: ConnectionSelection = {},
+): Promise<ConnectionDescription[]> {
+  await request.call.require([DESCRIBE_CLUSTER]);
+  const all: ConnectionDescription[] = [];
+  for (;;) {
+    const last = all.at(-1);
+    const { connections, hasMore } = await connectionsPage(request, selection, last && placeOf("age", last), PAGE);
+    all.push(...connections);
+    if (!hasMore || connections.length === 0) return all;
+  }
+}
+
+export async function existingConnection(request: ApiRequest): Promise<ConnectionDescription> {
+  const { name: id } = request.at;
+  await request.call.require([DESCRIBE_CLUSTER]);
+  const [connection] = isConnectionId(id) ? await amqpConnections(request, { id }) : [];
+  if (connection === undefined) throw connectionNotFound(id);
+  return connection;
+}
+
+/** Adds what only AMQP knows. A connection that is still in its handshake has no such details. */
+async function described(request: ApiRequest, connections: readonly ConnectionDescription[]) {
+  const { routing, vhost, call } = request;
+  const lane = laneOf(request);
+  const details = new Map<string, ListedConnection>();
+  if (supports(routing.view, features.listedConnections))
+    await lane.each(await routing.amqp.temporary.listConnections(vhost, call), (each) => {
+      if (may(request, onVhost("describe", each.vhost))) details.set(each.id, each);
+    });
+  return await mapInTurns(lane, connections, (each) => connectionJson(each, details.get(each.id)));
+}
+
+/** Describes a connection like RabbitMQ. The name is the id of `quire connection list`. */
+function connectionJson(
+  { id, nodeId, address, tls, user = GUEST, clientId, openedMs, bytesIn, bytesOut }: ConnectionDescription,
+  details: ListedConnection | undefined,
+) {
+  const { host, port } = splitAddress(address);
+  return {
+    name: id,
+    node: nodeName(nodeId),
+    protocol: "AMQP 0-9-1",
+    user,
+    type: "network",
+    vhost: details?.vhost,
+    state: details && (details.isBlocked ? "blocked" : "running"),
+    channels: details?.channels,
+    channel_max: details?.channelMax,
+    frame_max: details?.frameMax,
+    timeout: details?.heartbeatSeconds,
+    ssl: tls,
+    connected_at: openedMs,
+    peer_host: host,
+    peer_port: port,
+    recv_oct_details: { rate: bytesIn },
+    send_oct_details: { rate: bytesOut },
+    client_properties: clientId === "" ? {} : { connection_name: clientId },
+  };
+}
+
+/** Lists the consumers. The addresses and users of other clients are facts about the cluster, like its connections. */
+async function listConsumers(request: ApiRequest): Promise<Answer> {
+  const { routing, vhost, call } = request;
+  await call.require([DESCRIBE_CLUSTER]);
+  const isVisible = ({ queue }: ListedConsumer): boolean =>
+    may(request, onVhost("describe", queue.vhost)) && may(request, onQueue("describe", queue));
+  const lane = laneOf(request);
+  const consumers = await filterInTurns(lane, await routing.amqp.temporary.listConsumers(vhost, call), isVisible);
+  return await listed(await mapInTurns(lane, consumers, consumerJson), request);
+}
+
+/** Only the leader of a queue knows which single consumer is active, so all count as active. */
+function consumerJson({
+  queue,
+  tag,
+  noAck,
+  exclusive,
+  prefetch,
+  timeoutMs,
+  arguments: table,
+  ...owner
+}: ListedConsumer) {
+  return {
+    queue,
+    consumer_tag: tag,
+    ack_required: !noAck,
+    exclusive,
+    prefetch_count: prefetch,
+    consumer_timeout: timeoutMs,
+    arguments: table,
+    active: true,
+    channel_details: channelDetails(owner),
+  };
+}
+
+export function channelDetails({
+  nodeId,
+  address,
+  connectionId = address,
+  channel,
+  user,
+}: Pick<ListedConsumer, "nodeId" | "address" | "connectionId" | "channel" | "user">) {
+  const { host, port } = splitAddress(address);
+  return {
+    name: `${connectionId} (${channel})`,
+    number: channel,
+    connection_name: connectionId,
+    node: nodeName(nodeId),
+    peer_host: host,
+    peer_port: port,
+    user,
+  };
+}
